@@ -40,7 +40,7 @@ add_executable(redis_commands baselines/redis_commands.c compare/documents.c)
 target_link_libraries(redis_commands PRIVATE benchlib)
 
 # The loads of the scripts.
-add_executable(write_load compare/write_load.c compare/writes.c)
+add_executable(write_load compare/write_load.c compare/writes.c compare/documents.c compare/nats_client.c)
 target_link_libraries(write_load PRIVATE benchlib)
 add_executable(watch_load compare/watch_load.c compare/writes.c)
 target_link_libraries(watch_load PRIVATE benchlib)
@@ -83,13 +83,13 @@ endif()
 # These look inside libtiers as the tests do. So their sources stand with the tests: programs in this
 # folder use public headers only.
 foreach(program hot_bench cold_bench sampling_bench)
-  add_executable(${program} ${PROJECT_SOURCE_DIR}/tests/bench/${program}.c)
-  target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR}/tiers)
+  add_executable(${program} ${PROJECT_SOURCE_DIR}/tests/unit/microbench/${program}.c)
+  target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR}/tiers ${PROJECT_SOURCE_DIR}/src)
   target_link_libraries(${program} PRIVATE benchlib)
 endforeach()
 
 foreach(module log history)
-  add_executable(${module}_bench ${PROJECT_SOURCE_DIR}/tests/bench/${module}_bench.c)
+  add_executable(${module}_bench ${PROJECT_SOURCE_DIR}/tests/unit/microbench/${module}_bench.c)
   target_include_directories(${module}_bench PRIVATE ${PROJECT_SOURCE_DIR}/src)
   target_link_libraries(${module}_bench PRIVATE benchlib tierkv_${module})
 endforeach()
@@ -124,20 +124,20 @@ if(TARGET concurrent_tests)
   add_dependencies(concurrent_tests tierbench)
 endif()
 
-add_test(NAME bench/report COMMAND ${PROJECT_SOURCE_DIR}/tests/bench/report)
+add_test(NAME bench/report COMMAND ${PROJECT_SOURCE_DIR}/tests/system/bench/report)
 set_tests_properties(bench/report PROPERTIES LABELS bench TIMEOUT 1800)
 
 # The parts of bench/server that have most peers, small.
-foreach(part random folder)
+foreach(part random folder steady growth reads cost)
   add_test(NAME bench/server_${part}
-           COMMAND ${PROJECT_SOURCE_DIR}/tests/bench/server_smoke ${PROJECT_BINARY_DIR} ${part})
+           COMMAND ${PROJECT_SOURCE_DIR}/tests/system/bench/server_smoke ${PROJECT_BINARY_DIR} ${part})
   set_tests_properties(bench/server_${part} PROPERTIES LABELS bench TIMEOUT 1800 PROCESSORS 4)
 endforeach()
 
 # Each part of bench/tiers, small: whether it tells its figures, not which.
 foreach(part hot range warm cold stream space memory curve simulate)
   add_test(NAME bench/tiers_${part}
-           COMMAND ${PROJECT_SOURCE_DIR}/tests/bench/tiers_smoke ${PROJECT_BINARY_DIR} ${part})
+           COMMAND ${PROJECT_SOURCE_DIR}/tests/system/bench/tiers_smoke ${PROJECT_BINARY_DIR} ${part})
   set_tests_properties(bench/tiers_${part} PROPERTIES LABELS bench TIMEOUT 1800 PROCESSORS 2)
 endforeach()
 

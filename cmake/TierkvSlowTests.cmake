@@ -1,11 +1,11 @@
 # Tells slow tests from quick ones. tests/run runs the quick ones, and builds only the target quick_tests for them.
 
-set(slow_tests_file ${PROJECT_SOURCE_DIR}/tests/slow)
+set(slow_tests_file ${PROJECT_SOURCE_DIR}/tests/lib/slow)
 file(STRINGS ${slow_tests_file} slow_tests REGEX "^[^#]")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${slow_tests_file})
 add_custom_target(quick_tests)
 
-# Call it at the end of each folder with tests. Slow are those in tests/slow, and those that need other
+# Call it at the end of each folder with tests. Slow are those in tests/lib/slow, and those that need other
 # people's programs. They start in the order of that file, so that no long one runs alone at the end.
 function(tierkv_tests_mark_slow)
   get_directory_property(tests TESTS)

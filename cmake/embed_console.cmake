@@ -1,4 +1,4 @@
-# Writes the table of src/console/files.h:
+# Writes the table of src/api/console/files.h:
 # cmake -DPAGE=FOLDER -DOWN=NAME;... -DLIBRARIES=NAME=FILE;... -DOUTPUT=FILE.c -P embed_console.cmake
 
 set(entries ${LIBRARIES})
@@ -38,4 +38,4 @@ foreach(entry IN LISTS entries)
 endforeach()
 
 file(REMOVE "${OUTPUT}.part.gz")
-file(WRITE "${OUTPUT}" "#include \"console/files.h\"\nconst struct console_file console_files[] = {\n${rows}{0}};\n")
+file(WRITE "${OUTPUT}" "#include \"api/console/files.h\"\nconst struct console_file console_files[] = {\n${rows}{0}};\n")

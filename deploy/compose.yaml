@@ -3,7 +3,7 @@
 name: tierkv
 
 x-node: &node
-  image: ${TIERKV_IMAGE:-localhost/tierkv:0.3.0}
+  image: ${TIERKV_IMAGE:-localhost/tierkv:0.4.0}
   environment:
     TIERKV_DATA_DIR: /data
     TIERKV_COLD_DIR: /cold

@@ -1,56 +1,72 @@
-# One static library for each folder of src, with what is below it, so that the link lines show who needs whom.
+# One static library for each module, from the lowest layer up, so that the link lines show who needs whom.
 include_directories(${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
 
-function(tierkv_module name)
-  file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${name}/*.c)
+# tierkv_module(FOLDER LIBRARY...): the library has the last name of the folder, and all its sources that belong to
+# no module within it.
+set(name_of_library client)
+set(name_of_loop front)
+set(name_of_machine state)
+function(tierkv_module folder)
+  cmake_path(GET folder FILENAME name)
+  file(GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ${folder}/*.c)
+  if(DEFINED name_of_${name})
+    set(name ${name_of_${name}})
+  endif()
+  list(FILTER sources EXCLUDE REGEX "^${folder}/(access_trace|console|json)/")
   add_library(tierkv_${name} STATIC ${sources})
   target_link_libraries(tierkv_${name} PUBLIC ${ARGN})
 endfunction()
 
 set(client_packages PkgConfig::TIERKV_CURL PkgConfig::TIERKV_JANSSON)
-tierkv_module(common)
-tierkv_module(client tierkv_common Threads::Threads PRIVATE ${client_packages})
-tierkv_public_library(client "tierkv_client;tierkv_common" tierkv Threads::Threads ${client_packages})
+tierkv_module(base Threads::Threads)
+tierkv_module(client/library tierkv_base PRIVATE ${client_packages})
+tierkv_public_library(client "tierkv_client;tierkv_base" tierkv Threads::Threads ${client_packages})
 if(NOT TIERKV_PROGRAMS)
   return()
 endif()
 
-tierkv_module(base tierkv_common Threads::Threads PRIVATE PkgConfig::TIERKV_YAML)
-tierkv_module(log tierkv_base PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_URING)
-tierkv_module(command tierkv_tiers PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_ZSTD)
-tierkv_module(naming Threads::Threads PkgConfig::TIERKV_XXHASH)
-tierkv_module(grants Threads::Threads PkgConfig::TIERKV_JANSSON)
-tierkv_module(security tierkv_base tierkv_grants tierkv_naming tierkv_command PkgConfig::TIERKV_OPENSSL PkgConfig::TIERKV_ARGON2
-              PkgConfig::TIERKV_XXHASH)
-tierkv_module(access_trace tierkv_base PkgConfig::TIERKV_OPENSSL)
-tierkv_module(state tierkv_grants tierkv_naming tierkv_command tierkv_tiers)
-tierkv_module(history tierkv_base tierkv_log tierkv_state tierkv_command PkgConfig::TIERKV_XXHASH)
-tierkv_module(peer tierkv_base tierkv_security PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_RAFT PkgConfig::TIERKV_UV)
-tierkv_module(raft tierkv_peer tierkv_log tierkv_state PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_RAFT)
-tierkv_module(replica tierkv_raft tierkv_peer tierkv_access_trace tierkv_history tierkv_state PkgConfig::TIERKV_JANSSON)
-tierkv_module(backup PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
-tierkv_module(watch tierkv_base tierkv_tiers PkgConfig::TIERKV_XXHASH)
-tierkv_module(dns tierkv_base resolv)
-tierkv_module(storage tierkv_backup tierkv_base tierkv_replica tierkv_state tierkv_command tierkv_tiers)
-tierkv_module(json tierkv_base PkgConfig::TIERKV_JANSSON)
-tierkv_module(formats tierkv_json PkgConfig::TIERKV_YAML)
-tierkv_module(kv tierkv_replica tierkv_watch PkgConfig::TIERKV_XXHASH)
-tierkv_module(checks tierkv_kv ${client_packages} PkgConfig::TIERKV_XXHASH)
-tierkv_module(monitor tierkv_replica PkgConfig::TIERKV_XXHASH)
-tierkv_module(front tierkv_kv tierkv_replica tierkv_watch PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL)
-tierkv_module(http tierkv_front tierkv_json PkgConfig::TIERKV_H2O
-              PkgConfig::TIERKV_OPENSSL ${TIERKV_WSLAY_LIBRARY} PkgConfig::TIERKV_JANSSON)
-tierkv_module(grpc tierkv_front PkgConfig::TIERKV_NGHTTP2 PkgConfig::TIERKV_ZLIB)
-tierkv_module(server tierkv_monitor tierkv_http tierkv_grpc)
+tierkv_module(base/json tierkv_base PkgConfig::TIERKV_JANSSON)
+
+tierkv_module(runtime tierkv_base PRIVATE PkgConfig::TIERKV_YAML)
+tierkv_module(runtime/access_trace tierkv_runtime PkgConfig::TIERKV_OPENSSL)
+
+tierkv_module(state/command tierkv_tiers PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_ZSTD)
+tierkv_module(state/naming tierkv_base PkgConfig::TIERKV_XXHASH)
+tierkv_module(state/grants tierkv_base PkgConfig::TIERKV_JANSSON)
+tierkv_module(state/machine tierkv_grants tierkv_naming tierkv_command tierkv_tiers)
+tierkv_module(state/backup tierkv_base PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
+
+tierkv_module(security tierkv_runtime tierkv_grants tierkv_naming tierkv_command PkgConfig::TIERKV_OPENSSL
+              PkgConfig::TIERKV_ARGON2 PkgConfig::TIERKV_XXHASH)
+
+tierkv_module(cluster/log tierkv_runtime PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_URING)
+tierkv_module(cluster/history tierkv_log tierkv_state PkgConfig::TIERKV_XXHASH)
+tierkv_module(cluster/peer tierkv_security PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_RAFT PkgConfig::TIERKV_UV)
+tierkv_module(cluster/raft tierkv_peer tierkv_log tierkv_state PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_RAFT)
+tierkv_module(cluster/replica tierkv_raft tierkv_peer tierkv_access_trace tierkv_history tierkv_state
+              PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_XXHASH)
+
+tierkv_module(core/watch tierkv_runtime tierkv_tiers PkgConfig::TIERKV_XXHASH)
+tierkv_module(core/kv tierkv_replica tierkv_watch PkgConfig::TIERKV_XXHASH)
+tierkv_module(core/checks tierkv_kv ${client_packages} PkgConfig::TIERKV_XXHASH)
+tierkv_module(core/monitor tierkv_replica PkgConfig::TIERKV_XXHASH)
+tierkv_module(core/storage tierkv_backup tierkv_replica)
+
+tierkv_module(front/dns tierkv_runtime resolv)
+tierkv_module(front/loop tierkv_kv tierkv_replica tierkv_watch PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL)
+tierkv_module(front/http tierkv_front tierkv_json PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL
+              ${TIERKV_WSLAY_LIBRARY} PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_XXHASH)
+tierkv_module(front/grpc tierkv_front PkgConfig::TIERKV_NGHTTP2 PkgConfig::TIERKV_ZLIB)
+tierkv_module(front/server tierkv_monitor tierkv_http tierkv_grpc)
 # libh2o's header of HTTP/2 connections includes one that its package lacks.
 set_source_files_properties(
-  http/h2o/answer_fields.c server/patrol.c http/h2o/guard.c http/h2o/guard_body.c http/h2o/guard_expect.c PROPERTIES
-  INCLUDE_DIRECTORIES ${CMAKE_CURRENT_SOURCE_DIR}/http/h2o/internal)
+  front/http/h2o/answer_fields.c front/http/h2o/guard.c front/http/h2o/guard_body.c front/http/h2o/guard_expect.c
+  front/server/patrol.c PROPERTIES INCLUDE_DIRECTORIES ${CMAKE_CURRENT_SOURCE_DIR}/front/http/h2o/internal)
 
-tierkv_module(console Threads::Threads PkgConfig::TIERKV_ZLIB)
+tierkv_module(api/console tierkv_base PkgConfig::TIERKV_ZLIB)
 find_path(TIERKV_CODEMIRROR lib/codemirror.js PATHS /usr/share/javascript/codemirror REQUIRED)
 find_file(TIERKV_JSDIFF diff/lib/index.mjs PATHS /usr/share/nodejs REQUIRED)
-set(page ${CMAKE_CURRENT_SOURCE_DIR}/console/page)
+set(page ${CMAKE_CURRENT_SOURCE_DIR}/api/console/page)
 set(embed ${PROJECT_SOURCE_DIR}/cmake/embed_console.cmake)
 set(libraries lib/diff.js=${TIERKV_JSDIFF})
 foreach(file lib/codemirror.js lib/codemirror.css mode/javascript/javascript.js mode/properties/properties.js mode/yaml/yaml.js)
@@ -71,7 +87,8 @@ add_custom_command(OUTPUT openapi_json.c DEPENDS ${description} ${PROJECT_SOURCE
                    COMMAND ${CMAKE_COMMAND} -DINPUT=${description} -DNAME=openapi_json -DOUTPUT=openapi_json.c
                            -P ${PROJECT_SOURCE_DIR}/cmake/embed.cmake)
 target_sources(tierkv_api PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/openapi_json.c)
-tierkv_module(node tierkv_dns tierkv_storage tierkv_backup tierkv_base tierkv_replica tierkv_client PkgConfig::TIERKV_JANSSON)
+
+tierkv_module(node tierkv_dns tierkv_storage tierkv_client PkgConfig::TIERKV_JANSSON)
 
 set(allocator)
 if(TIERKV_JEMALLOC AND TIERKV_JEMALLOC_FOUND)
@@ -79,10 +96,11 @@ if(TIERKV_JEMALLOC AND TIERKV_JEMALLOC_FOUND)
 endif()
 
 add_executable(tierkvd main.c)
-target_link_libraries(tierkvd PRIVATE tierkv_node tierkv_storage tierkv_api tierkv_server tierkv_replica tierkv_state tierkv_command
-                      tierkv_tiers tierkv_base ${allocator})
+target_link_libraries(tierkvd PRIVATE tierkv_node tierkv_storage tierkv_api tierkv_server tierkv_replica ${allocator})
 
-file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS cli/*.c)
+tierkv_module(client/cli/formats tierkv_json PkgConfig::TIERKV_YAML)
+file(GLOB_RECURSE cli_sources CONFIGURE_DEPENDS client/cli/*.c)
+list(FILTER cli_sources EXCLUDE REGEX "/client/cli/formats/")
 add_executable(tierkv ${cli_sources})
 target_link_libraries(tierkv PRIVATE tierkv_client tierkv_formats tierkv_backup ${client_packages} PkgConfig::TIERKV_OPENSSL)
 

@@ -8,36 +8,40 @@
  * once with status 1: what was acknowledged is in the logs of a majority, and
  * flushing once more might make things worse. The first SIGTERM or SIGINT
  * drains, a second one ends the process at once. */
-#include "access_trace/trace.h"
 #include "api/etcd/call.h"
 #include "api/etcd/rpc.h"
 #include "api/routes.h"
-#include "base/config.h"
-#include "base/listeners.h"
-#include "base/log.h"
-#include "base/memory_budget.h"
-#include "base/service.h"
-#include "base/signals.h"
-#include "checks/checker.h"
-#include "monitor/monitor.h"
+#include "cluster/replica/replica.h"
+#include "core/checks/checker.h"
+#include "core/monitor/monitor.h"
+#include "core/storage/backups.h"
+#include "core/storage/storage.h"
+#include "core/watch/feed.h"
+#include "front/server/server.h"
 #include "node/addresses.h"
+#include "node/boot_id.h"
 #include "node/datadir.h"
 #include "node/dns_service.h"
 #include "node/joining.h"
+#include "node/lookout.h"
 #include "node/protection.h"
 #include "node/rejoin.h"
 #include "node/restore.h"
 #include "node/tracing.h"
-#include "replica/replica.h"
-#include "server/server.h"
-#include "storage/backups.h"
-#include "storage/storage.h"
+#include "runtime/access_trace/trace.h"
+#include "runtime/crash.h"
+#include "runtime/listeners.h"
+#include "runtime/log.h"
+#include "runtime/memory_budget.h"
+#include "runtime/service.h"
+#include "runtime/settings/config.h"
+#include "runtime/signals.h"
 #include "tiers/tiers.h"
-#include "watch/feed.h"
 
 #include <dlfcn.h>
 #include <errno.h>
 #include <sched.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -73,6 +77,7 @@ struct node {
     struct protection protection;
     struct datadir datadir;
     bool datadir_opened;
+    atomic_bool signs_later; /* The node was in no cluster when its replica started */
     bool restored; /* This process has looked after the setting `restore`, and need not again */
     uint64_t restored_cluster_id;
     struct access_trace *trace; /* Stays open while the node starts anew; NULL: there is none */
@@ -85,6 +90,7 @@ struct node {
     struct checker *checker;
     struct monitor *monitor;
     struct joining joining;
+    struct lookout *lookout;
     struct addresses addresses;
     uint32_t connections_max;
     struct tiers_cost_tiers tier_prices, tier_latencies;
@@ -100,13 +106,30 @@ static void on_replica_failed(void *context, const char *reason)
     service_fail("raft", reason);
 }
 
-static void on_upgraded(void *context)
+static void on_upgraded(void *context, unsigned cluster_version)
 {
     struct node *node = context;
     char error_text[ERROR_TEXT_BYTES] = "";
-    if (datadir_upgrade(&node->datadir, error_text, sizeof(error_text)) != 0) {
+    if (datadir_upgrade(&node->datadir, cluster_version, error_text, sizeof(error_text)) != 0) {
         log_warning("data directory not marked as upgraded", LOG_TEXT("reason", error_text));
     }
+}
+
+/* False: the node is in no cluster yet. */
+static bool directory_sign(const struct node *node)
+{
+    char error_text[ERROR_TEXT_BYTES] = "";
+    const int result = datadir_sign(&node->datadir, error_text, sizeof(error_text));
+    if (result < 0) {
+        log_warning("directories not marked as this node's", LOG_TEXT("reason", error_text));
+    }
+    return result != DATADIR_NO_CLUSTER;
+}
+
+static bool directory_sign_later(void *context)
+{
+    const struct node *node = context;
+    return node->signs_later && directory_sign(node);
 }
 
 /* As /readyz says. */
@@ -251,19 +274,26 @@ static void allocator_fit(uint64_t memory_bytes, bool hot_is_fixed)
     }
 }
 
+/* Of the whole process. */
+static uint64_t memory_bytes_of(const struct config *config)
+{
+    uint64_t container_bytes, machine_bytes;
+    if (config->memory_bytes != 0) {
+        return config->memory_bytes;
+    }
+    tiers_memory_limits(&container_bytes, &machine_bytes);
+    return memory_budget_default(container_bytes, machine_bytes, config->hot_bytes != 0);
+}
+
 /* Settings that are left to `auto` share what memory there is. */
 static void memory_share(struct node *node)
 {
     const struct config *config = &node->config;
-    uint64_t container_bytes, machine_bytes, bytes = config->memory_bytes;
+    const uint64_t bytes = memory_bytes_of(config);
     node->memory = (struct memory_budget){.hot = memory_part(config->hot_bytes),
                                           .buffers = memory_part(config->buffers_bytes_max),
                                           .operations = memory_part(config->operations_bytes_max),
                                           .log_cache = memory_part(config->log_cache_bytes)};
-    if (bytes == 0) {
-        tiers_memory_limits(&container_bytes, &machine_bytes);
-        bytes = memory_budget_default(container_bytes, machine_bytes, node->memory.hot.fixed);
-    }
     const uint64_t needed =
         memory_budget_share(bytes, config_write_bytes_max(config), http_loops(node), &node->memory);
     allocator_fit(bytes, node->memory.hot.fixed);
@@ -278,12 +308,12 @@ static void memory_share(struct node *node)
     }
 }
 
-/* Unflushed writes at which applying pauses. A hot tier that takes what memory there is must not
- * make the way back after a crash as long. */
+/* Unflushed writes at which applying pauses. A large hot tier must not make the way back after a
+ * crash as long. */
 static uint64_t dirty_bytes_max(const struct node *node)
 {
     const uint64_t most = 128ull << 20;
-    if (node->config.dirty_bytes_max != 0 || node->memory.hot.fixed) {
+    if (node->config.dirty_bytes_max != 0) {
         return node->config.dirty_bytes_max;
     }
     return node->memory.hot.bytes / 2 < most ? node->memory.hot.bytes / 2 : most;
@@ -294,12 +324,47 @@ static int tiers_open_by_settings(struct node *node)
     const struct storage_place place = {.warm_path = node->datadir.warm_path,
                                         .cold_path = node->datadir.cold_path,
                                         .hot_bytes = node->memory.hot.bytes,
-                                        .dirty_bytes_max = dirty_bytes_max(node)};
+                                        .dirty_bytes_max = dirty_bytes_max(node),
+                                        .cold_chore = directory_sign_later,
+                                        .context = node};
     char error_text[ERROR_TEXT_BYTES] = "";
     if (storage_open(&node->storage, &node->config, &place, error_text, sizeof(error_text)) != 0) {
         return fail_start("tiers not opened", error_text);
     }
+    if (datadir_adopt(&node->datadir, error_text, sizeof(error_text)) != 0) {
+        log_warning("directories not marked as this node's", LOG_TEXT("reason", error_text));
+    }
     return 0;
+}
+
+/* After a reload. Only the hot tier changes its share of the memory. It may always shrink, even if
+ * the node was started with too much. */
+static int tiers_resize_by_settings(void *context, char *error_text, size_t error_text_size)
+{
+    struct node *node = context;
+    const struct config *config = &node->config;
+    const struct memory_budget before = node->memory;
+    struct memory_budget *memory = &node->memory;
+    const uint64_t bytes = memory_bytes_of(config);
+
+    memory->hot = memory_part(config->hot_bytes);
+    memory->buffers.fixed = memory->operations.fixed = memory->log_cache.fixed = true;
+    const uint64_t needed =
+        memory_budget_share(bytes, config_write_bytes_max(config), http_loops(node), memory);
+    const struct storage_place place = {.hot_bytes = memory->hot.bytes,
+                                        .dirty_bytes_max = dirty_bytes_max(node)};
+    if (needed > bytes && memory->hot.fixed && memory->hot.bytes > before.hot.bytes) {
+        snprintf(
+            error_text, error_text_size,
+            "hot_bytes does not fit: the node would need %llu MiB of memory, and has %llu MiB. "
+            "Lower hot_bytes, or restart with more memory_bytes",
+            (unsigned long long)(needed >> 20) + 1, (unsigned long long)(bytes >> 20));
+    } else if (storage_resize(&node->storage, config, &place, error_text, error_text_size) == 0) {
+        allocator_fit(bytes, memory->hot.fixed);
+        return 0;
+    }
+    *memory = before;
+    return -1;
 }
 
 static int ports_open(struct node *node)
@@ -316,7 +381,7 @@ static int ports_open(struct node *node)
 static int state_begin(void *context, struct replica_state_paths *ret_paths, char *error_text,
                        size_t error_text_size)
 {
-    const struct node *node = context;
+    struct node *node = context;
     struct datadir_next next;
     if (datadir_next(&node->datadir, &next, error_text, error_text_size) != 0) {
         return -1;
@@ -353,11 +418,11 @@ static void state_received(void *context)
     signals_reopen();
 }
 
-static bool member_runs(void *context, const char *http_address, const char *raft_address,
-                        uint64_t incarnation, uint64_t cluster_id)
+static bool on_neighbour_ask(void *context, const char *http_address,
+                             struct replica_neighbour *ret_neighbour)
 {
     struct node *node = context;
-    return joining_member_runs(&node->joining, http_address, raft_address, incarnation, cluster_id);
+    return joining_neighbour_ask(&node->joining, http_address, ret_neighbour);
 }
 
 static int replica_open(struct node *node)
@@ -381,7 +446,8 @@ static int replica_open(struct node *node)
         .founder = node->joining.founder,
         .force_new_cluster = config->force_new_cluster,
         .restored_cluster_id = node->restored_cluster_id,
-        .member_runs = member_runs,
+        .boot_id = boot_id_read(),
+        .neighbour_ask = on_neighbour_ask,
         .election_timeout_ms = (uint32_t)config->election_timeout,
         .heartbeat_ms = (uint32_t)config->heartbeat,
         .operations_max = (uint32_t)config->operations_max,
@@ -415,6 +481,7 @@ static int replica_open(struct node *node)
     if (replica_start(&options, &node->replica, error_text, sizeof(error_text)) != 0) {
         return fail_start("raft not started", error_text);
     }
+    node->signs_later = !directory_sign(node);
     listeners_close(&node->addresses.raft.reserved);
     storage_lead_to(&node->storage, node->replica);
     joining_await_objection(&node->joining, node->replica);
@@ -532,7 +599,8 @@ static int joining_open(struct node *node)
                       node->addresses.raft_told, node->addresses.etcd_told, &reason) != 0) {
         return fail_start("joining not started", reason);
     }
-    return 0;
+    node->lookout = lookout_start(node->replica, &node->joining.node_client, &node->config);
+    return node->lookout != NULL ? 0 : fail_start("lookout not started", "out of memory");
 }
 
 static int node_open(struct node *node)
@@ -580,6 +648,8 @@ static int node_close(struct node *node, bool is_final)
     monitor_stop(node->monitor);
     dns_service_close(&node->dns);
     joining_stop(&node->joining, is_final);
+    lookout_stop(node->lookout);
+    node->lookout = NULL;
     if (node->replica != NULL) {
         storage_lead_to(&node->storage, NULL);
         replica_stop(node->replica);
@@ -604,6 +674,7 @@ static int node_close(struct node *node, bool is_final)
     node->backups = NULL;
     node->replica = NULL;
     node->datadir_opened = false;
+    node->signs_later = false;
     return result;
 }
 
@@ -611,8 +682,12 @@ static int node_close(struct node *node, bool is_final)
  * failed. */
 static int node_run(struct node *node, int argc, char **argv)
 {
-    const struct service service = {
-        .config = &node->config, .argc = argc, .argv = argv, .is_ready = is_ready, .context = node};
+    const struct service service = {.config = &node->config,
+                                    .argc = argc,
+                                    .argv = argv,
+                                    .is_ready = is_ready,
+                                    .apply = tiers_resize_by_settings,
+                                    .context = node};
     for (;;) {
         if (node_open(node) != 0) {
             node_close(node, false);
@@ -648,6 +723,7 @@ int main(int argc, char **argv)
         return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
     }
     service_log_open(&node.config);
+    crash_open(TIERKV_VERSION);
     signals_open();
     log_start();
     int result = node_run(&node, argc, argv);

@@ -22,18 +22,12 @@ endif()
 add_compile_options(-Wno-unused-parameter)
 
 file(GLOB lib_sources CONFIGURE_DEPENDS lib/*.c)
-if(lib_sources)
-  add_library(testlib STATIC ${lib_sources})
-  # The cluster harness starts it; a text, since the library comes before the program.
-  target_compile_definitions(testlib PRIVATE TIERKVD_PATH="${PROJECT_BINARY_DIR}/src/tierkvd")
-  target_include_directories(testlib PUBLIC ${PROJECT_SOURCE_DIR}/src)
-  target_link_libraries(testlib PUBLIC tierkv_client PkgConfig::TIERKV_CMOCKA PkgConfig::TIERKV_CURL
-                        PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_NGHTTP2 PkgConfig::TIERKV_OPENSSL Threads::Threads resolv)
-else()
-  add_library(testlib INTERFACE)
-  target_link_libraries(testlib INTERFACE PkgConfig::TIERKV_CMOCKA PkgConfig::TIERKV_CURL
-                        PkgConfig::TIERKV_JANSSON)
-endif()
+add_library(testlib STATIC ${lib_sources})
+# The cluster harness starts it; a text, since the library comes before the program.
+target_compile_definitions(testlib PRIVATE TIERKVD_PATH="${PROJECT_BINARY_DIR}/src/tierkvd")
+target_include_directories(testlib PUBLIC ${PROJECT_SOURCE_DIR}/src)
+target_link_libraries(testlib PUBLIC tierkv_client PkgConfig::TIERKV_CMOCKA PkgConfig::TIERKV_CURL
+                      PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_NGHTTP2 PkgConfig::TIERKV_OPENSSL Threads::Threads resolv)
 
 # It takes the place of the C library's file operations, so that only those link it who ask for it.
 file(GLOB fault_sources CONFIGURE_DEPENDS lib/faults/*.c)
@@ -42,59 +36,47 @@ add_library(faultlib STATIC ${fault_sources})
 # The libraries that the tests of each folder link.
 set(libs_tiers tierkv_tiers m PkgConfig::TIERKV_LMDB PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD
                PkgConfig::TIERKV_URING)
-set(libs_command tierkv_command tierkv_tiers)
-set(libs_state tierkv_state tierkv_command tierkv_tiers)
-set(libs_naming tierkv_naming)
-set(libs_grants tierkv_grants)
+set(libs_base tierkv_json)
+set(libs_runtime tierkv_access_trace tierkv_tiers)
+set(libs_state tierkv_state tierkv_backup)
 set(libs_security tierkv_security)
-set(libs_access_trace tierkv_access_trace tierkv_tiers)
-set(libs_log tierkv_log)
-set(libs_history tierkv_history)
-set(libs_replica tierkv_replica)
-set(libs_raft ${libs_replica})
-set(libs_peer ${libs_replica})
-set(libs_watch tierkv_watch tierkv_tiers)
-set(libs_dns tierkv_dns)
+set(libs_cluster tierkv_replica)
+set(libs_core tierkv_checks tierkv_monitor tierkv_storage)
 # A fake stands in for the replica: its symbols are found before the library's.
-set(libs_http tierkv_api tierkv_server tierkv_replica)
-set(libs_formats tierkv_formats)
-set(libs_json tierkv_json)
-set(libs_checks tierkv_checks)
-set(libs_monitor tierkv_monitor)
-set(libs_kv tierkv_kv)
-set(libs_api ${libs_http})
-# Its tests talk to small servers on libh2o.
-set(libs_client tierkv_client PkgConfig::TIERKV_H2O PkgConfig::TIERKV_JANSSON)
-set(libs_bench benchlib PkgConfig::TIERKV_ZSTD PkgConfig::TIERKV_ZLIB PkgConfig::TIERKV_LZMA)
+set(libs_front tierkv_api tierkv_server tierkv_dns tierkv_replica)
+set(libs_api ${libs_front})
 # State transfer's end is seen with the engine.
 set(libs_node tierkv_node tierkv_replica ${libs_tiers})
-set(libs_common tierkv_common)
-set(libs_base tierkv_base)
-set(libs_backup tierkv_backup)
-set(libs_storage tierkv_storage)
+# Its tests talk to small servers on libh2o.
+set(libs_client tierkv_client tierkv_formats PkgConfig::TIERKV_H2O PkgConfig::TIERKV_JANSSON)
+set(libs_bench benchlib PkgConfig::TIERKV_ZSTD PkgConfig::TIERKV_ZLIB PkgConfig::TIERKV_LZMA)
 set(libs_faults faultlib PkgConfig::TIERKV_LMDB)
 
 # Several drivers of Raft over a simulated network and the log's disk in memory. Its objects are named before
 # the libraries, so that they take the place of the real disk.
-add_library(simulation_of_drivers OBJECT unit/raft/simulation.c sim/sim_network.c lib/log_disk/log_disk.c)
-target_link_libraries(simulation_of_drivers PUBLIC testlib ${libs_raft})
+add_library(simulation_of_drivers OBJECT unit/cluster/raft/simulation.c sim/sim_network.c lib/log_disk/log_disk.c)
+target_link_libraries(simulation_of_drivers PUBLIC testlib ${libs_cluster})
 target_link_options(simulation_of_drivers INTERFACE LINKER:--wrap=state_cluster_id)
 
 # The same holds for the fake replica behind the tests of the server.
-add_library(server_fixture OBJECT unit/http/fake_replica.c unit/http/raw_client.c)
-target_link_libraries(server_fixture PUBLIC testlib ${libs_http})
-
-# For each program; against those that hang. The longest take a minute of processor time, of which a busy
-# machine gives them a tenth.
-set(time_max_s 1800)
+add_library(server_fixture OBJECT unit/front/fake_replica.c unit/front/raw_client.c)
+target_link_libraries(server_fixture PUBLIC testlib ${libs_front})
 
 set(environment "")
 if(TIERKV_SANITIZE MATCHES thread)
   # ThreadSanitizer leaves too little address space for a map of the default size. What it is to overlook is the
   # libraries' own.
   list(APPEND environment "TIERKV_WARM_MAP_BYTES=8GiB"
-       "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/tsan.supp:allocator_may_return_null=1")
+       "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/lib/sanitizer/tsan.supp:allocator_may_return_null=1")
 endif()
+
+# tierkv_test(NAME LABELS PROCESSORS COMMAND...). The timeout is against tests that hang: the longest take a minute of
+# processor time, of which a busy machine gives them a tenth.
+function(tierkv_test name labels processors)
+  add_test(NAME ${name} COMMAND ${ARGN})
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" PROCESSORS ${processors} TIMEOUT 1800
+                       ENVIRONMENT "${environment}")
+endfunction()
 
 set(TIERKV_TRACES "" CACHE PATH "Folder of recorded traces and their reference.tsv, for tests; or empty")
 set(traces_folder "${TIERKV_TRACES}")
@@ -103,19 +85,19 @@ if(traces_folder)
 endif()
 
 # Modules whose code several threads run.
-set(concurrent_modules access_trace api base dns http log naming peer raft replica security tiers)
+set(concurrent_folders "^(api|base|cluster/(log|peer|raft|replica)|front|runtime|security|state/naming|tiers)(/|$)")
 # Tests among theirs that run one thread, at length.
-set(single_threaded_tests log_log_test tiers_cold_scan_test tiers_hot_table_test
-                          tiers_mover_copies_test tiers_mover_gather_test tiers_mover_mover_test
+set(single_threaded_tests cluster_log_log_test tiers_cold_scan_test tiers_hot_table_test
+                          tiers_mover_copies_test tiers_mover_mover_test
                           tiers_profiler_cache_model_test tiers_profiler_profiler_test tiers_scan_test
                           tiers_warm_scrub_test)
 add_custom_target(concurrent_tests)
 
 # These run a second time as in a container, where the kernel refuses io_uring.
 set(tests_without_io_uring
-    base_uring_model base_uring cold_cold cold_delay cold_reader_damage cold_reader_race cold_reader cold_scan
-    cold_write crash_points delay engine faults log_disk mover_cold mover_compact mover_demote reader_reader)
-add_executable(without_io_uring launch/without_io_uring.c)
+    uring_uring_model uring_uring cold_cold cold_delay cold_reader_damage cold_reader_race cold_reader cold_scan
+    cold_write crash_points delay engine faults cluster_log_disk mover_cold mover_compact mover_demote reader_reader)
+add_executable(without_io_uring lib/launch/without_io_uring.c)
 target_link_libraries(without_io_uring PRIVATE testlib)
 
 file(GLOB_RECURSE unit_sources CONFIGURE_DEPENDS unit/*_test.c)
@@ -123,36 +105,27 @@ foreach(source ${unit_sources})
   get_filename_component(name ${source} NAME_WE)
   get_filename_component(folder ${source} DIRECTORY)
   file(RELATIVE_PATH folder ${CMAKE_CURRENT_SOURCE_DIR}/unit ${folder})
-  string(REGEX REPLACE "/.*" "" module ${folder})
+  string(REGEX REPLACE "/.*" "" layer ${folder})
   string(REPLACE "/" "_" program ${folder}_${name})
   # They calculate, at length, and have little to do with memory.
   if(TIERKV_SANITIZE AND program MATCHES "(profiler_(cache_model|profiler)|simulate_simulator)_test$")
     continue()
   endif()
   add_executable(${program} ${source})
-  file(STRINGS ${source} stubs REGEX "include \"unit/client/(stub|story)")
+  file(STRINGS ${source} stubs REGEX "include \"unit/client/library/(stub|story)")
   if(stubs)
-    target_sources(${program} PRIVATE unit/client/stub.c)
+    target_sources(${program} PRIVATE unit/client/library/stub.c)
     target_link_libraries(${program} PRIVATE PkgConfig::TIERKV_H2O)
   endif()
-  if(module STREQUAL "cli") # The command line is no library
+  if(folder MATCHES "^client/cli" AND NOT folder MATCHES "/formats$") # The command line is no library
     string(REGEX REPLACE "_test$" ".c" tested ${name})
     target_sources(${program} PRIVATE ${PROJECT_SOURCE_DIR}/src/${folder}/${tested})
   endif()
-  if(module STREQUAL "history")
-    target_sources(${program} PRIVATE unit/history/story.c)
+  if(folder STREQUAL "cluster/history")
+    target_sources(${program} PRIVATE unit/cluster/history/story.c)
   endif()
-  if(module MATCHES "^(api|http)$")
+  if(layer MATCHES "^(api|front)$" AND NOT folder STREQUAL "front/dns")
     target_link_libraries(${program} PRIVATE server_fixture)
-  endif()
-  if(program STREQUAL "kv_call_test")
-    target_link_options(${program} PRIVATE LINKER:--wrap=account_reserve
-                        LINKER:--wrap=arena_take,--wrap=arena_take_zeros,--wrap=arena_copy,--wrap=arena_reserve)
-  endif()
-  if(name STREQUAL "answer_fields_test")
-    # It sees libh2o's connections, as src/http/h2o/answer_fields.c does.
-    target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR}/src/http/h2o/internal)
-    target_link_libraries(${program} PRIVATE PkgConfig::TIERKV_NGHTTP2)
   endif()
   file(STRINGS ${source} faults REGEX "include \"lib/faults/|include \"crash_scenario")
   if(faults)
@@ -162,7 +135,7 @@ foreach(source ${unit_sources})
   if(log_disk)
     target_sources(${program} PRIVATE lib/log_disk/log_disk.c)
   endif()
-  file(STRINGS ${source} simulated REGEX "include \"unit/raft/simulation.h")
+  file(STRINGS ${source} simulated REGEX "include \"unit/cluster/raft/simulation.h")
   if(simulated)
     target_link_libraries(${program} PRIVATE simulation_of_drivers)
   endif()
@@ -175,43 +148,52 @@ foreach(source ${unit_sources})
   if(name STREQUAL "simulator_test")
     target_compile_definitions(${program} PRIVATE TRACES_FOLDER="${traces_folder}")
   endif()
-  target_link_libraries(${program} PRIVATE testlib ${libs_${module}} Threads::Threads)
+  target_link_libraries(${program} PRIVATE testlib ${libs_${layer}} Threads::Threads)
   target_compile_options(${program} PRIVATE ${test_code_options})
-  add_test(NAME unit/${folder}/${name} COMMAND ${program})
-  set_tests_properties(unit/${folder}/${name} PROPERTIES LABELS unit TIMEOUT ${time_max_s} PROCESSORS 2
-                       ENVIRONMENT "${environment}")
+  # Copying the libraries' debug information is up to half of the time of a link.
+  target_link_options(${program} PRIVATE $<$<NOT:$<CONFIG:Debug>>:LINKER:-S>)
+  set(labels unit)
+  # Those on faults and simulations run on one thread.
+  if(folder MATCHES "${concurrent_folders}" AND NOT faults AND NOT simulated AND NOT program IN_LIST single_threaded_tests
+     AND NOT folder MATCHES "^(tiers/policy|base/json|runtime/settings)$"
+     AND NOT program MATCHES "^(base_(base64|duration|utf8|nearest)|runtime_memory)")
+    list(APPEND labels concurrent)
+    add_dependencies(concurrent_tests ${program})
+  endif()
+  tierkv_test(unit/${folder}/${name} "${labels}" 2 ${program})
   # Under a sanitizer every ninth point, others in each run. The release build tries them all.
   if(TIERKV_SANITIZE AND name MATCHES "^(crash_points|faults|takeover)_test$")
     set_property(TEST unit/${folder}/${name} APPEND PROPERTY ENVIRONMENT TIERKV_POINTS_STRIDE=9)
   endif()
-  # Those on faults and simulations run on one thread.
-  if(module IN_LIST concurrent_modules AND NOT faults AND NOT simulated AND NOT program IN_LIST single_threaded_tests
-     AND NOT folder MATCHES "^tiers/policy$" AND NOT program MATCHES "^base_(config|utf8|nearest|memory)")
-    set_property(TEST unit/${folder}/${name} APPEND PROPERTY LABELS concurrent)
-    add_dependencies(concurrent_tests ${program})
-  endif()
   string(REGEX REPLACE "^tiers_|_test$" "" subject ${program})
   # A sanitizer sees those that use the fallback directly. The others reach it through them.
   if(subject IN_LIST tests_without_io_uring
-     AND (NOT TIERKV_SANITIZE OR subject MATCHES "^(base_uring|cold_reader|cold_write|log_disk)$"))
-    set(second unit/${folder}/${name}_without_io_uring)
-    add_test(NAME ${second} COMMAND without_io_uring $<TARGET_FILE:${program}>)
-    get_test_property(unit/${folder}/${name} LABELS labels)
-    set_tests_properties(${second} PROPERTIES LABELS "${labels}" TIMEOUT ${time_max_s} PROCESSORS 2
-                         ENVIRONMENT "${environment}")
+     AND (NOT TIERKV_SANITIZE OR subject MATCHES "^(uring_uring|cold_reader|cold_write|cluster_log_disk)$"))
+    tierkv_test(unit/${folder}/${name}_without_io_uring "${labels}" 2 without_io_uring $<TARGET_FILE:${program}>)
   endif()
 endforeach()
 add_dependencies(concurrent_tests without_io_uring)
 
+target_link_options(cluster_replica_forward_client_test PRIVATE LINKER:--wrap=once_check,--wrap=forward_response_encode)
+target_link_options(core_kv_call_test PRIVATE LINKER:--wrap=account_reserve
+                    LINKER:--wrap=arena_take,--wrap=arena_take_zeros,--wrap=arena_copy,--wrap=arena_reserve)
+# It sees libh2o's connections, as src/front/http/h2o/answer_fields.c does.
+target_include_directories(front_http_h2o_answer_fields_test PRIVATE ${PROJECT_SOURCE_DIR}/src/front/http/h2o/internal)
+target_link_libraries(front_http_h2o_answer_fields_test PRIVATE PkgConfig::TIERKV_NGHTTP2)
+
 # Integration tests start real tierkvd processes; the programs' paths come in by definition.
 file(GLOB integration_sources CONFIGURE_DEPENDS integration/*_test.c)
-if(TARGET tierkvd)
 # The server with defects that tests must find; never installed.
 get_target_property(tierkvd_libraries tierkvd LINK_LIBRARIES)
-add_executable(tierkvd_broken ${PROJECT_SOURCE_DIR}/src/main.c broken/defects.c)
+add_executable(tierkvd_broken ${PROJECT_SOURCE_DIR}/src/main.c lib/broken/defects.c)
 target_link_libraries(tierkvd_broken PRIVATE ${tierkvd_libraries})
 target_link_options(tierkvd_broken PRIVATE LINKER:--wrap=driver_read_witnessed,--wrap=driver_submit
-                    LINKER:--wrap=requests_find,--wrap=command_view_next,--wrap=watcher_add)
+                    LINKER:--wrap=requests_find,--wrap=command_view_next,--wrap=watcher_add
+                    LINKER:--wrap=clock_gettime,--wrap=tiers_apply_ready)
+# The server with clocks that tests set.
+add_executable(tierkvd_clocks ${PROJECT_SOURCE_DIR}/src/main.c lib/broken/clocks.c)
+target_link_libraries(tierkvd_clocks PRIVATE ${tierkvd_libraries})
+target_link_options(tierkvd_clocks PRIVATE LINKER:--wrap=clock_gettime,--wrap=boot_id_read)
 foreach(source ${integration_sources})
   get_filename_component(name ${source} NAME_WE)
   # A sanitizer needs many times the memory that the test allows a node.
@@ -220,16 +202,8 @@ foreach(source ${integration_sources})
   endif()
   add_executable(integration_${name} ${source})
   target_link_libraries(integration_${name} PRIVATE testlib tierkv_client)
-  if(name MATCHES "(rights|valid_requests)_test$") # They compare their requests with the tables of the APIs
+  if(name MATCHES "(rights|(valid|repeated)_requests)_test$") # They compare their requests with the tables of the APIs
     target_link_libraries(integration_${name} PRIVATE ${libs_api})
-  endif()
-  if(name STREQUAL "removed_test") # It runs a node's joiner, to hold it at one step
-    target_link_libraries(integration_${name} PRIVATE ${libs_node})
-  endif()
-  if(name STREQUAL "valid_requests_test")
-    file(GLOB generators CONFIGURE_DEPENDS integration/valid_requests/*.c)
-    target_sources(integration_${name} PRIVATE ${generators})
-    target_compile_options(integration_${name} PRIVATE -Wno-missing-field-initializers) # In its tables
   endif()
   target_compile_options(integration_${name} PRIVATE ${test_code_options})
   target_compile_definitions(integration_${name} PRIVATE TIERKVD_PATH="$<TARGET_FILE:tierkvd>"
@@ -238,9 +212,7 @@ foreach(source ${integration_sources})
                              TIERBENCH_PATH="$<TARGET_FILE:tierbench>"
                              BROKEN_PATH="$<TARGET_FILE:tierkvd_broken>")
   add_dependencies(integration_${name} tierkvd tierkvd_broken tierkv tierbench)
-  add_test(NAME integration/${name} COMMAND integration_${name})
-  set_tests_properties(integration/${name} PROPERTIES LABELS integration TIMEOUT ${time_max_s}
-                       ENVIRONMENT "${environment}")
+  tierkv_test(integration/${name} integration 1 integration_${name})
   # They keep their nodes under load.
   if(name MATCHES "^(backup.*|crash|full_disk|history|hosts|memory.*|peers_tls|tiers|vanish|versions|watch)_test$")
     set_property(TEST integration/${name} PROPERTY PROCESSORS 2)
@@ -252,19 +224,33 @@ foreach(source ${integration_sources})
     add_dependencies(concurrent_tests integration_${name})
   endif()
 endforeach()
-endif()
+target_link_libraries(integration_removed_test PRIVATE ${libs_node}) # It runs a node's joiner, to hold it at one step
+target_compile_definitions(integration_clocks_test PRIVATE CLOCKS_PATH="$<TARGET_FILE:tierkvd_clocks>")
+add_dependencies(integration_clocks_test tierkvd_clocks)
+file(GLOB generators CONFIGURE_DEPENDS integration/valid_requests/*.c)
+target_sources(integration_valid_requests_test PRIVATE ${generators})
+target_compile_options(integration_valid_requests_test PRIVATE -Wno-missing-field-initializers) # In its tables
 
-# The program behind tests/chaos.
-if(TARGET tierkvd)
-  file(GLOB disturbance_sources CONFIGURE_DEPENDS disturbance/*.c)
-  add_executable(chaos ${disturbance_sources})
-  target_link_libraries(chaos PRIVATE testlib tierkv_backup PkgConfig::TIERKV_XXHASH)
-  target_compile_options(chaos PRIVATE ${test_code_options})
-  add_dependencies(chaos tierkvd)
-  add_test(NAME chaos COMMAND chaos 2)
-  set_tests_properties(chaos PROPERTIES LABELS chaos TIMEOUT ${time_max_s} SKIP_RETURN_CODE 77
-                       ENVIRONMENT "${environment}")
-endif()
+# The program behind tests/chaos/run. Some integration tests run its workloads, too.
+file(GLOB chaos_sources CONFIGURE_DEPENDS chaos/*.c)
+list(FILTER chaos_sources EXCLUDE REGEX "/main\\.c$")
+add_library(chaoslib STATIC ${chaos_sources})
+target_link_libraries(chaoslib PUBLIC testlib tierkv_backup PkgConfig::TIERKV_XXHASH)
+target_compile_options(chaoslib PUBLIC ${test_code_options})
+add_executable(chaos chaos/main.c)
+foreach(program chaos integration_history_test integration_hosts_test integration_partition_test)
+  target_link_libraries(${program} PRIVATE chaoslib)
+endforeach()
+add_library(chaos_clock_shift MODULE chaos/preload/clock_shift.c)
+target_compile_definitions(chaos_clock_shift PRIVATE _GNU_SOURCE)
+# The shell and other programs load it, too.
+target_compile_options(chaos_clock_shift PRIVATE -Wall -Wextra -Werror -fno-sanitize=all)
+target_link_options(chaos_clock_shift PRIVATE -fno-sanitize=all)
+set_target_properties(chaos_clock_shift PROPERTIES LINK_LIBRARIES "")
+target_compile_definitions(chaoslib PRIVATE CLOCK_SHIFT_PATH="$<TARGET_FILE:chaos_clock_shift>")
+add_dependencies(chaos tierkvd chaos_clock_shift)
+tierkv_test(chaos chaos 1 chaos 2)
+set_property(TEST chaos PROPERTY SKIP_RETURN_CODE 77)
 
 # The simulation: real nodes over simulated clocks, disks and networks. Its objects are named before the
 # libraries, so that they take the place of libuv, of the wire and of the log's disk.
@@ -273,7 +259,7 @@ list(FILTER sim_sources EXCLUDE REGEX "sim_(main|test)\\.c$")
 add_library(simulation_of_nodes OBJECT ${sim_sources} lib/log_disk/log_disk.c
             ${PROJECT_SOURCE_DIR}/src/api/consul/txn_plan.c)
 target_link_libraries(simulation_of_nodes PUBLIC testlib faultlib tierkv_node tierkv_kv tierkv_watch tierkv_replica
-                      tierkv_state tierkv_command ${libs_tiers} tierkv_base)
+                      tierkv_state tierkv_command ${libs_tiers} tierkv_runtime)
 target_link_options(simulation_of_nodes INTERFACE
                     LINKER:--wrap=driver_init,--wrap=driver_read_witnessed,--wrap=driver_submit
                     LINKER:--wrap=state_apply_entry,--wrap=state_apply_empty
@@ -282,7 +268,7 @@ target_link_options(simulation_of_nodes INTERFACE
                     LINKER:--wrap=history_feed_take,--wrap=history_feed_status
                     LINKER:--wrap=kv_next,--wrap=kv_txn_guard_read,--wrap=rebase_begin
                     LINKER:--wrap=pthread_create,--wrap=pthread_join
-                    LINKER:--wrap=pthread_cond_wait,--wrap=pthread_cond_timedwait
+                    LINKER:--wrap=pthread_cond_wait,--wrap=pthread_cond_timedwait,--wrap=pthread_cond_clockwait
                     LINKER:--wrap=nanosleep,--wrap=log_write
                     LINKER:--wrap=log_open,--wrap=log_close,--wrap=log_trim)
 # Records are charged by the size of their blocks. With glibc that depends on earlier stories of the process.
@@ -293,65 +279,36 @@ add_executable(sim sim/sim_main.c)
 target_link_libraries(sim PRIVATE simulation_of_nodes)
 # Sanitizers take their time; so many seeds reach everything that is counted.
 if(TIERKV_SANITIZE)
-  add_test(NAME sim/stories COMMAND sim --seeds 40)
+  tierkv_test(sim/stories unit 4 sim --seeds 40)
 else()
-  add_test(NAME sim/stories COMMAND sim --seeds 100 --covers)
-  add_test(NAME sim/few_stories COMMAND sim --seeds 25 --first 101)
+  tierkv_test(sim/stories unit 4 sim --seeds 100 --covers)
+  tierkv_test(sim/few_stories unit 2 sim --seeds 25 --first 101)
   add_executable(sim_test sim/sim_test.c)
   target_link_libraries(sim_test PRIVATE simulation_of_nodes)
-  add_test(NAME sim/sim_test COMMAND sim_test)
-  set_tests_properties(sim/few_stories sim/sim_test PROPERTIES LABELS unit TIMEOUT ${time_max_s} PROCESSORS 2)
+  tierkv_test(sim/sim_test unit 2 sim_test)
 endif()
-set_tests_properties(sim/stories PROPERTIES LABELS unit TIMEOUT ${time_max_s} PROCESSORS 4 ENVIRONMENT "${environment}")
 
-add_test(NAME static/include_rules COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/include_rules)
-add_test(NAME static/include_rules_self_test
-         COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/include_rules --self-test)
-add_test(NAME static/documents COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/documents)
-set_tests_properties(static/include_rules static/include_rules_self_test static/documents
-                     PROPERTIES LABELS static TIMEOUT ${time_max_s})
-
+tierkv_test(static/documents static 1 ${CMAKE_CURRENT_SOURCE_DIR}/lint/documents)
 # docs/settings.md is made from the table of settings.
-add_executable(settings_page pages/settings_page.c)
-target_link_libraries(settings_page PRIVATE tierkv_base)
-add_test(NAME static/settings_page
-         COMMAND settings_page --check ${PROJECT_SOURCE_DIR}/docs/settings.md)
-set_tests_properties(static/settings_page PROPERTIES LABELS static TIMEOUT ${time_max_s})
+add_executable(settings_page lint/settings_page.c)
+target_link_libraries(settings_page PRIVATE tierkv_runtime)
+tierkv_test(static/settings_page static 1 settings_page --check ${PROJECT_SOURCE_DIR}/docs/settings.md)
 
-# What a stranger does with the libraries that this build installs.
+set(system ${CMAKE_CURRENT_SOURCE_DIR}/system)
+set(server $<TARGET_FILE:tierkvd>)
+tierkv_test(install/deployment install 1 ${system}/deployment/run ${server})
 if(NOT TIERKV_SANITIZE)
-  add_test(NAME install/libraries COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_test ${PROJECT_BINARY_DIR})
-  set_tests_properties(install/libraries PROPERTIES LABELS install TIMEOUT 1200 PROCESSORS 3)
-endif()
-
-# Real clients of etcd and Consul, in their short form.
-if(TARGET tierkvd AND NOT TIERKV_SANITIZE)
-  file(GLOB stories CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/clients clients/*/story*)
+  tierkv_test(install/libraries install 3 ${system}/install/run ${PROJECT_BINARY_DIR})
+  file(GLOB stories CONFIGURE_DEPENDS RELATIVE ${system}/clients ${system}/clients/*/story*)
+  list(TRANSFORM stories REPLACE "/.*" "")
   foreach(story ${stories})
-    get_filename_component(name ${story} DIRECTORY)
-    add_test(NAME clients/${name}
-             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/clients/run --short --server $<TARGET_FILE:tierkvd> ${name})
-    set_tests_properties(clients/${name} PROPERTIES LABELS clients TIMEOUT ${time_max_s})
+    tierkv_test(clients/${story} clients 1 ${system}/clients/run --short --server ${server} ${story})
   endforeach()
-endif()
-
-# docs/configuration.md and its examples, with a real nginx; docs/openapi.json.
-if(TARGET tierkvd AND NOT TIERKV_SANITIZE)
-  add_test(NAME clients/guide
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/guide/run $<TARGET_FILE:tierkv> $<TARGET_FILE:tierkvd>)
-  add_test(NAME clients/openapi COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/openapi/run $<TARGET_FILE:tierkvd>)
-  set_tests_properties(clients/guide clients/openapi PROPERTIES LABELS clients TIMEOUT ${time_max_s})
-endif()
-
-# The console and the page of `tierbench --report`, in Chromium.
-if(TARGET tierkvd AND NOT TIERKV_SANITIZE)
-  add_test(NAME browser/report
-           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/browser/run $<TARGET_FILE:tierbench> $<TARGET_FILE:tierkvd>)
-  set_tests_properties(browser/report PROPERTIES LABELS browser TIMEOUT ${time_max_s})
+  tierkv_test(clients/guide clients 1 ${system}/guide/run $<TARGET_FILE:tierkv> ${server})
+  tierkv_test(clients/openapi clients 1 ${system}/openapi/run ${server})
+  tierkv_test(browser/report browser 1 ${system}/browser/run $<TARGET_FILE:tierbench> ${server})
   foreach(part keys ops)
-    add_test(NAME browser/console_${part}
-             COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/browser/run --console ${part} $<TARGET_FILE:tierkvd>)
-    set_tests_properties(browser/console_${part} PROPERTIES LABELS browser TIMEOUT ${time_max_s})
+    tierkv_test(browser/console_${part} browser 1 ${system}/browser/run --console ${part} ${server})
   endforeach()
 endif()
 
@@ -364,13 +321,13 @@ if(TIERKV_FUZZ)
     target_compile_options(${name} PRIVATE -fsanitize=fuzzer)
     target_link_options(${name} PRIVATE -fsanitize=fuzzer)
     target_link_libraries(${name} PRIVATE tierkv_formats tierkv_api tierkv_server tierkv_dns tierkv_replica tierkv_state tierkv_command tierkv_tiers
-                          tierkv_base)
+                          tierkv_runtime)
     add_dependencies(fuzzers ${name})
   endforeach()
   target_link_libraries(trace_fuzz PRIVATE benchlib)
   target_link_options(front_fuzz PRIVATE LINKER:--wrap=loop_view_renew)
-  # It sees the states of libh2o's streams, as src/front/buffers.c does.
-  target_include_directories(front_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/http/h2o/internal)
+  # It sees the states of libh2o's streams, as src/front/loop/buffers.c does.
+  target_include_directories(front_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/front/http/h2o/internal)
 endif()
 
 add_subdirectory(unit/bench/tierbench/plugin)

@@ -3,7 +3,7 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c)
 set(packages PkgConfig::TIERKV_LMDB PkgConfig::TIERKV_URING PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
 add_library(tierkv_tiers STATIC ${sources})
 target_include_directories(tierkv_tiers PUBLIC ${PROJECT_SOURCE_DIR}/include
-                           PRIVATE ${PROJECT_SOURCE_DIR}/tiers)
-target_link_libraries(tierkv_tiers PUBLIC Threads::Threads PRIVATE ${packages} m)
+                           PRIVATE ${PROJECT_SOURCE_DIR}/tiers ${PROJECT_SOURCE_DIR}/src)
+target_link_libraries(tierkv_tiers PUBLIC tierkv_base PRIVATE ${packages} m)
 
-tierkv_public_library(tiers tierkv_tiers tiers Threads::Threads ${packages} m)
+tierkv_public_library(tiers "tierkv_tiers;tierkv_base" tiers Threads::Threads ${packages} m)

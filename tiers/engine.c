@@ -17,15 +17,17 @@
 #include "fetcher/fetcher.h"
 #include "mover/mover.h"
 #include "profiler/profiler.h"
+#include "tiers/backlog.h"
 
 #include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 
 #define EVENT_DETAIL_BYTES 512
-/* If the index exceeds memory, a flush reads its pages one after the other. It must not take on all
- * of a larger index than this: on a slow SSD that would look like a disk that hangs. */
-#define UNCACHED_PAGES_MAX 32768
+/* In an index without runs, each key of a flush may cost a page. */
+#define ROW_KEYS_MAX 16384
+/* Adding a note to a record may copy it. */
+#define NOTED_VALUE_BYTES_MAX (16u << 10)
 /* See generation_is_old. */
 #define BUSY_KEYS 2048
 /* See engine_heat_is_worth_copying. */
@@ -81,7 +83,7 @@ static int current_from_warm(struct tiers *tiers, enum tiers_space space, const 
         return error;
     }
     struct warm_item item;
-    error = warm_get_near(tiers->apply_read, space, key, key_len, &item);
+    error = warm_get(tiers->apply_read, space, key, key_len, &item);
     if (!tiers->apply_group) {
         warm_read_rest(tiers->apply_read);
     }
@@ -150,8 +152,9 @@ static void sample_applied(struct tiers *tiers, uint64_t hash, const struct tier
 /* A version that is not durable is in hot. */
 /* Tells the observers of tiers/replaced.h that `by` replaces the version of that revision. */
 static void replaced_tell(struct tiers *tiers, uint64_t hash, const struct tiers_record *by,
-                          uint64_t revision)
+                          const struct engine_current *current)
 {
+    const uint64_t revision = current->meta.mod_revision;
     const bool is_wanted = revision - 1 < tiers->replaced.revision_max;
     const struct tiers_record *old = NULL;
     const bool is_held = (is_wanted || tiers->former != NULL) &&
@@ -160,7 +163,7 @@ static void replaced_tell(struct tiers *tiers, uint64_t hash, const struct tiers
     if (is_wanted) {
         struct tiers_position durable;
         tiers_position_durable(tiers, &durable);
-        tiers->replaced.call(tiers->replaced.context, by, revision, is_held ? old : NULL,
+        tiers->replaced.call(tiers->replaced.context, by, revision, is_held ? old : current->record,
                              revision <= durable.revision);
     }
     if (is_held && tiers->former != NULL) {
@@ -179,8 +182,11 @@ static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record 
     if (record == NULL) {
         return TIERS_NO_MEMORY;
     }
+    if (old->former != NULL && record->value_len <= NOTED_VALUE_BYTES_MAX) {
+        record = record_note_add(record, old->former, sizeof(*old->former));
+    }
     if (old->exists && record->space == TIERS_SPACE_USER) {
-        replaced_tell(tiers, hash, record, old->meta.mod_revision);
+        replaced_tell(tiers, hash, record, old);
     }
     /* Asking for the time is slow, and only the first record of a generation needs it. */
     uint64_t now_ms = dirty_active_opened_ms(tiers->dirty) == 0 ? engine_now_ms(tiers) : 0;
@@ -210,7 +216,7 @@ void tiers_apply_begin(struct tiers *tiers, uint64_t index)
 }
 
 /* Whether the active generation has waited long enough. While many keys keep coming, it may wait
- * for more: the more keys a flush has, the more of them share a page. */
+ * for more: the larger a run is, the fewer merges it needs. */
 static bool generation_is_old(const struct tiers *tiers, uint64_t now_ms)
 {
     const uint64_t interval_ms = tiers->options.flush_interval_ms;
@@ -220,12 +226,14 @@ static bool generation_is_old(const struct tiers *tiers, uint64_t now_ms)
            (is_busy ? tiers->flush_interval_busy_ms : interval_ms);
 }
 
-static bool generation_has_keys_enough(struct tiers *tiers, uint64_t bytes)
+static bool generation_has_rows_enough(struct tiers *tiers)
 {
-    const size_t keys = dirty_active_keys(tiers->dirty);
-    const double share = (double)bytes / (double)tiers->options.flush_bytes;
-    const double least = residency_fits(&tiers->residency) ? 0 : (double)keys / UNCACHED_PAGES_MAX;
-    return warm_write_is_full(tiers->warm, keys, share > least ? share : least);
+    struct warm_usage usage;
+    if (dirty_active_keys(tiers->dirty) < ROW_KEYS_MAX) {
+        return false;
+    }
+    warm_usage(tiers->warm, &usage);
+    return usage.runs == 0;
 }
 
 /* The applier closes large or old generations itself. So a late mover finds generations of about
@@ -238,7 +246,7 @@ static bool generation_close_if_due(struct tiers *tiers)
     }
     const uint64_t bytes = dirty_active_bytes(tiers->dirty);
     tiers->written_ms = engine_now_ms(tiers);
-    if (bytes < tiers->options.flush_bytes && !generation_has_keys_enough(tiers, bytes) &&
+    if (bytes < tiers->budgets.flush_bytes && !generation_has_rows_enough(tiers) &&
         !generation_is_old(tiers, tiers->written_ms)) {
         return false;
     }
@@ -435,8 +443,14 @@ void tiers_prefetch(struct tiers *tiers, enum tiers_space space, const struct ti
 
 bool engine_ready(struct tiers *tiers)
 {
-    return dirty_bytes(tiers->dirty) <= tiers->options.dirty_bytes_max &&
+    return dirty_bytes(tiers->dirty) <= tiers->budgets.dirty_bytes_max &&
            !atomic_load(&tiers->no_space) && atomic_load(&tiers->stopped) == 0;
+}
+
+void tiers_backlog(const struct tiers *tiers, struct tiers_backlog *ret_backlog)
+{
+    *ret_backlog = (struct tiers_backlog){.bytes = dirty_bytes(tiers->dirty),
+                                          .bytes_max = tiers->budgets.dirty_bytes_max};
 }
 
 bool tiers_apply_ready(struct tiers *tiers)
@@ -471,6 +485,7 @@ int engine_freeze(struct tiers *tiers, bool force)
 
 void engine_durable(struct tiers *tiers, const struct tiers_position *position)
 {
+    engine_dirty_limit_lower(tiers);
     pthread_mutex_lock(&tiers->position_mutex);
     tiers->durable = *position;
     pthread_mutex_unlock(&tiers->position_mutex);
@@ -528,6 +543,10 @@ void tiers_stats(struct tiers *tiers, struct tiers_stats *ret_stats)
         .dirty_bytes = dirty_bytes(tiers->dirty),
         .warm_used_bytes = in_warm.used_bytes,
         .warm_keys = in_warm.keys,
+        .warm_index_bytes = in_warm.index_bytes,
+        .warm_garbage_bytes = in_warm.garbage_bytes,
+        .warm_runs = in_warm.runs,
+        .warm_unmigrated_keys = in_warm.rows,
         .warm_value_bytes = in_warm.sums.value_bytes,
         .warm_stored_bytes = in_warm.sums.stored_bytes,
         .cold_value_bytes = in_warm.sums.cold_value_bytes,
@@ -538,6 +557,9 @@ void tiers_stats(struct tiers *tiers, struct tiers_stats *ret_stats)
         .warm_free_bytes = warm_free_bytes(tiers->warm),
         .io_uring = cold_io_uring_refusal(tiers->cold) == NULL,
     };
+    ret_stats->warm_budget_bytes = tiers->budgets.warm_bytes;
+    ret_stats->warm_index_over_budget =
+        ret_stats->warm_index_bytes > engine_index_room(ret_stats->warm_budget_bytes);
     engine_counters_sum(tiers, ret_stats);
     profiler_stats(tiers->profiler, ret_stats);
     fetcher_stats(tiers->fetcher, ret_stats);
@@ -556,7 +578,7 @@ uint64_t tiers_reusable_bytes(struct tiers *tiers, enum tiers_tier tier)
 {
     switch (tier) {
     case TIERS_TIER_WARM:
-        return warm_free_bytes(tiers->warm);
+        return atomic_load(&tiers->exports) > 0 ? 0 : warm_free_bytes(tiers->warm);
     case TIERS_TIER_COLD:
         return cold_dropped_bytes(tiers->cold);
     case TIERS_TIER_HOT:
@@ -572,17 +594,16 @@ void tiers_curve(struct tiers *tiers, struct tiers_curve *ret_curve)
 
 void tiers_placement(struct tiers *tiers, struct tiers_placement *ret_placement)
 {
-    const struct tiers_options *options = &tiers->options;
     struct hot_stats in_hot;
     hot_stats(tiers->hot, &in_hot);
     struct warm_usage in_warm;
     warm_usage(tiers->warm, &in_warm);
     *ret_placement = (struct tiers_placement){
         .hot = {.bytes = in_hot.bytes,
-                .budget_bytes = options->hot_bytes,
+                .budget_bytes = tiers->budgets.hot_bytes,
                 .keys = in_hot.user_keys},
         .warm = {.bytes = in_warm.used_bytes,
-                 .budget_bytes = options->warm_bytes,
+                 .budget_bytes = tiers->budgets.warm_bytes,
                  .keys = in_warm.keys - in_warm.system_keys - in_warm.cold_keys},
         .cold = {.bytes = cold_bytes(tiers->cold), .keys = in_warm.cold_keys},
         .promote_heat_min = atomic_load(&tiers->promote_heat_min),

@@ -15,14 +15,14 @@
 #ifndef TIERS_ENGINE_H
 #define TIERS_ENGINE_H
 
-#include "base/heat.h"
-#include "base/record.h"
 #include "cold/cold.h"
+#include "heat/heat.h"
 #include "hot/dirty.h"
 #include "hot/hot.h"
 #include "placement/shadows.h"
 #include "profiler/sampler.h"
 #include "reader/residency.h"
+#include "record/record.h"
 #include "tiers/replaced.h"
 #include "tiers/tiers.h"
 #include "warm/warm.h"
@@ -31,6 +31,7 @@
 #include <stdatomic.h>
 
 struct fetcher;
+struct fill;
 struct hints;
 struct keep_warm;
 struct mover;
@@ -92,16 +93,29 @@ static inline void engine_count(_Atomic uint64_t *counter, uint64_t n)
     atomic_store_explicit(counter, before + n, memory_order_relaxed);
 }
 
+/* The options that tiers_resize changes. Any thread reads them. */
+struct engine_budgets {
+    _Atomic uint64_t hot_bytes, warm_bytes, flush_bytes, dirty_bytes_max;
+    _Atomic uint64_t dirty_bytes_wanted; /* dirty_bytes_max falls to this, flush by flush */
+};
+
 struct tiers {
-    /* With defaults filled in. Its strings are NULL: the caller may have freed them */
+    /* As at opening, with defaults filled in: for sizes see `budgets`. Its strings are NULL: the caller
+     * may have freed them */
     struct tiers_options options;
+    struct engine_budgets budgets;
+    _Atomic uint64_t kept_free_bytes; /* See tiers_room_keep */
+    atomic_bool resized;              /* Set by tiers_resize, and cleared by the mover */
+    atomic_bool may_have_runs;        /* They begin with compression */
     struct hot *hot;
     struct dirty *dirty;
     struct warm *warm;
+    int cold_lock_fd; /* See owner_lock */
     struct cold *cold;
     struct heat *heat;
     struct mover *mover;
     struct fetcher *fetcher;
+    struct fill *fill; /* The fetcher owns it */
     struct hints *hints;
     struct keep_warm *keep_warm;
     struct sampler *sampler;
@@ -167,6 +181,25 @@ struct tiers {
  * and tiers_flush works on the caller's thread. */
 int engine_open(const struct tiers_options *options, bool mover_thread, struct tiers **ret_tiers,
                 char *error_text, size_t error_text_size);
+
+/* In open.c. Checks the options and fills in defaults. 0 or TIERS_INVALID. */
+int engine_options_complete(struct tiers_options *options, char *error_text,
+                            size_t error_text_size);
+/* In open.c. Puts the budgets of complete options into force, with all sizes that follow from them.
+ * Only the limit of the hot tier is left to hot_resize. */
+void engine_budgets_set(struct tiers *tiers, const struct tiers_options *options);
+
+/* In open.c. Takes the memory of the heat and of the warm tier's filters from the hot tier. Any thread. */
+void engine_memory_reserve(struct tiers *tiers);
+
+/* What the index may take of the warm tier's budget. The rest is for values, however large the index is. */
+static inline uint64_t engine_index_room(uint64_t budget_bytes)
+{
+    return budget_bytes / 4 * 3;
+}
+
+/* In resize.c. After a flush. Any thread. */
+void engine_dirty_limit_lower(struct tiers *tiers);
 
 uint64_t engine_now_ms(const struct tiers *tiers);
 
@@ -235,6 +268,9 @@ struct engine_current {
     uint64_t digest;
     struct tiers_meta meta;
     struct tiers_claims claims; /* Zeros: none */
+    /* Only from a preload, which owns them; else NULL. They spare others a second read of the index */
+    const struct warm_former *former;
+    const struct tiers_record *record;
 };
 
 static inline struct engine_current engine_current_of(const struct warm_item *item)

@@ -10,11 +10,12 @@
 
 #include "base/error_text.h"
 #include "base/file.h"
-#include "base/heat_file.h"
 #include "fetcher/fetcher.h"
 #include "fetcher/hints.h"
 #include "fetcher/keep_warm.h"
+#include "heat/heat_file.h"
 #include "mover/mover.h"
+#include "owner.h"
 #include "profiler/profiler.h"
 #include "reader/pool.h"
 #include "reader/range.h"
@@ -25,6 +26,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define HOT_BYTES_DEFAULT              (64ull << 20)
 #define WARM_BYTES_DEFAULT             (1ull << 30)
@@ -40,22 +42,18 @@
 #define READER_THREADS_DEFAULT         32
 #define READER_THREADS_MAX             256
 /* Per reader, which has a buffer for each. Further reads wait in its queue */
-#define DISK_DEPTH_MAX         128
-#define HEAT_BYTES_MIN         (32ull << 10)
-#define HEAT_COUNTERS_PER_BYTE 2
+#define DISK_DEPTH_MAX 128
+#define HEAT_BYTES_MIN (32ull << 10)
 /* The sketch has a byte for this many of hot_bytes, and the tracker one for this many of warm_bytes. */
-#define SKETCH_SHARE      128
-#define TRACKER_SHARE     32
-#define SKETCH_BYTES_MAX  (8ull << 20)
-#define TRACKER_BYTES_MAX (16ull << 20)
+#define SKETCH_SHARE  128
+#define TRACKER_SHARE 32
 /* Sketch and tracker may take this much beside hot_bytes. The rest counts as hot bytes, of which they
  * take at most a tenth. */
 #define HEAT_BYTES_FREE (4ull << 20)
 
 /* Cold records under way take at most this part of hot_bytes, however many readers there are. */
-#define READ_BYTES_SHARE    8
-#define READ_BYTES_LEAST    (8ull << 20)
-#define FLUSH_PAGES_DIVISOR 32
+#define READ_BYTES_SHARE 8
+#define READ_BYTES_LEAST (8ull << 20)
 /* One read in twenty may reach the cold tier. */
 #define COLD_READ_PERMILLE_DEFAULT 50
 #define POLICY_DEFAULT             "lru"
@@ -100,7 +98,7 @@ static bool keep_warm_is_valid(const struct tiers_options *options)
     return true;
 }
 
-static int options_complete(struct tiers_options *options, char *error_text, size_t error_text_size)
+int engine_options_complete(struct tiers_options *options, char *error_text, size_t error_text_size)
 {
     const char *problem = NULL;
     if (options->warm_dir == NULL || options->cold_dir == NULL) {
@@ -182,7 +180,7 @@ static int folder_make(const char *path, char *error_text, size_t error_text_siz
         }
         memcpy(part, path, end);
         part[end] = '\0';
-        bool made = file_folder_make(part, 0700) == 0;
+        bool made = file_folder_make(AT_FDCWD, part, 0700) == 0;
         bool there = made || errno == EEXIST;
         if (there && !made && end < n) {
             continue;
@@ -225,17 +223,22 @@ static int cold_tier_open(struct tiers *tiers, char *error_text, size_t error_te
             known[i] = (struct cold_known){.id = segments[i].id, .bytes = segments[i].bytes};
         }
         uint32_t depth = tiers->options.read_depth_max;
-        uint64_t read_bytes = tiers->options.hot_bytes / READ_BYTES_SHARE;
         struct cold_options options = {
             .directory = tiers->options.cold_dir,
             .segment_bytes = tiers->options.cold_segment_bytes,
             .direct_io = tiers->options.direct_io,
             .read_depth = depth < DISK_DEPTH_MAX ? depth : DISK_DEPTH_MAX,
-            .read_bytes = read_bytes > READ_BYTES_LEAST ? read_bytes : READ_BYTES_LEAST,
             .read_queue =
                 READER_RANGE_DEPTH + (depth > DISK_DEPTH_MAX ? depth - DISK_DEPTH_MAX : 0)};
-        error = cold_open(&options, known, n, warm_segment_next_id(tiers->warm), &tiers->cold,
-                          error_text, error_text_size);
+        error = owner_check(tiers->warm, tiers->options.warm_dir, &options, segments, n, error_text,
+                            error_text_size);
+        if (error == 0) {
+            error = cold_open(&options, known, n, warm_segment_next_id(tiers->warm), &tiers->cold,
+                              error_text, error_text_size);
+        }
+    }
+    if (error == 0) {
+        owner_mark(tiers->options.warm_dir, tiers->options.cold_dir);
     }
     free(known);
     free(segments);
@@ -252,18 +255,12 @@ static size_t heat_part_bytes(uint64_t wanted, uint64_t most)
     return (size_t)bytes;
 }
 
-static int heat_open(struct tiers *tiers)
+static void heat_fit(struct heat *heat, const struct tiers_options *options)
 {
-    const struct tiers_options *options = &tiers->options;
     uint64_t wanted = options->warm_bytes / TRACKER_SHARE;
     uint64_t most = options->hot_bytes / 16 + HEAT_BYTES_FREE / 2;
-    tiers->heat = heat_new(heat_part_bytes(options->hot_bytes / SKETCH_SHARE, SKETCH_BYTES_MAX) *
-                           HEAT_COUNTERS_PER_BYTE);
-    return tiers->heat != NULL &&
-                   heat_tracker_resize(tiers->heat, heat_part_bytes(wanted < most ? wanted : most,
-                                                                    TRACKER_BYTES_MAX))
-               ? 0
-               : TIERS_NO_MEMORY;
+    heat_resize(heat, heat_part_bytes(options->hot_bytes / SKETCH_SHARE, HEAT_SKETCH_BYTES_MAX),
+                heat_part_bytes(wanted < most ? wanted : most, HEAT_TRACKER_BYTES_MAX));
 }
 
 static uint64_t beyond(uint64_t bytes, uint64_t free_bytes)
@@ -271,17 +268,39 @@ static uint64_t beyond(uint64_t bytes, uint64_t free_bytes)
     return bytes > free_bytes ? bytes - free_bytes : 0;
 }
 
+void engine_memory_reserve(struct tiers *tiers)
+{
+    struct warm_usage usage;
+    warm_usage(tiers->warm, &usage);
+    hot_reserve(tiers->hot, beyond(heat_bytes(tiers->heat) + usage.filter_bytes, HEAT_BYTES_FREE));
+}
+
+void engine_budgets_set(struct tiers *tiers, const struct tiers_options *options)
+{
+    const uint64_t read_bytes = options->hot_bytes / READ_BYTES_SHARE;
+    heat_fit(tiers->heat, options);
+    engine_memory_reserve(tiers);
+    cold_read_bytes_set(tiers->cold, read_bytes > READ_BYTES_LEAST ? read_bytes : READ_BYTES_LEAST);
+    tiers->budgets.hot_bytes = options->hot_bytes;
+    tiers->budgets.warm_bytes = options->warm_bytes;
+    tiers->budgets.flush_bytes = options->flush_bytes;
+    tiers->budgets.dirty_bytes_wanted = options->dirty_bytes_max;
+    if (tiers->budgets.dirty_bytes_max < options->dirty_bytes_max) {
+        tiers->budgets.dirty_bytes_max = options->dirty_bytes_max;
+    }
+}
+
 static int memory_open(struct tiers *tiers, char *error_text, size_t error_text_size)
 {
     const struct tiers_options *options = &tiers->options;
-    warm_write_bytes_set(tiers->warm, options->hot_bytes / FLUSH_PAGES_DIVISOR);
     struct hot_options hot_options = {.bytes = options->hot_bytes, .policy = policy_first(options)};
-    int error = heat_open(tiers);
+    tiers->heat = heat_new(0);
+    int error = tiers->heat != NULL ? 0 : TIERS_NO_MEMORY;
     if (error == 0) {
         error = hot_open(&hot_options, &tiers->hot);
     }
     if (error == 0) {
-        hot_reserve(tiers->hot, beyond(heat_bytes(tiers->heat), HEAT_BYTES_FREE));
+        engine_budgets_set(tiers, options);
     }
     if (error == 0) {
         error = dirty_open(&tiers->dirty);
@@ -329,6 +348,9 @@ static void engine_free(struct tiers *tiers)
     heat_free(tiers->heat);
     if (tiers->cold != NULL) {
         cold_close(tiers->cold);
+    }
+    if (tiers->cold_lock_fd >= 0) {
+        close(tiers->cold_lock_fd);
     }
     if (tiers->warm != NULL) {
         warm_close(tiers->warm);
@@ -406,7 +428,7 @@ static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_s
     tiers->flush_interval_busy_ms = options->flush_interval_ms != 0
                                         ? options->flush_interval_ms
                                         : FLUSH_INTERVAL_BUSY_MS_DEFAULT;
-    int error = options_complete(options, error_text, error_text_size);
+    int error = engine_options_complete(options, error_text, error_text_size);
     if (error == 0) {
         error = folder_make(options->warm_dir, error_text, error_text_size);
     }
@@ -421,6 +443,10 @@ static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_s
         error = index_accept(tiers, error_text, error_text_size);
     }
     if (error == 0) {
+        error = owner_lock(options->cold_dir, &tiers->cold_lock_fd, error_text, error_text_size);
+    }
+    if (error == 0) {
+        tiers->may_have_runs = !options->runs_deferred;
         if (!options->compression_deferred) {
             tiers_compression_begin(tiers);
         }
@@ -461,6 +487,7 @@ int engine_open(const struct tiers_options *options, bool mover_thread, struct t
         return TIERS_NO_MEMORY;
     }
     tiers->options = *options;
+    tiers->cold_lock_fd = -1;
     pthread_mutex_init(&tiers->apply_mutex, NULL);
     pthread_mutex_init(&tiers->position_mutex, NULL);
     pthread_mutex_init(&tiers->registry_mutex, NULL);
@@ -502,6 +529,15 @@ int tiers_open(const struct tiers_options *options, struct tiers **ret_tiers, ch
 void tiers_compression_begin(struct tiers *tiers)
 {
     warm_compression_begin(tiers->warm);
+    if (atomic_load(&tiers->may_have_runs)) {
+        warm_runs_begin(tiers->warm);
+    }
+}
+
+void tiers_runs_begin(struct tiers *tiers)
+{
+    atomic_store(&tiers->may_have_runs, true);
+    tiers_compression_begin(tiers);
 }
 
 int tiers_close(struct tiers *tiers)

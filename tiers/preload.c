@@ -6,12 +6,18 @@
  *
  * An item has the version that its key had when it was announced. A thread finds that version in any
  * later snapshot, because the key missed the hot tier, so its last change was durable. A write of the
- * key makes the item stale. Flushes and moves change nothing that an item has.
+ * key makes the item stale. Flushes and moves change nothing of that version.
+ *
+ * An index beyond memory should be read once for a write. So an item also keeps what the flush needs, and a short value
+ * that an observer of replaced versions wants. Most pages then need not enter the page cache.
  *
  * Failures: an item stays unknown, and the applier meets the error itself. */
 #include "engine.h"
 
+#include "base/array.h"
+#include "base/key.h"
 #include "reader/pool.h"
+#include "reader/private.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -25,12 +31,18 @@
 #define ITEMS_KEPT_MAX 1024
 /* While the index seems to be in memory, one announced key out of this many is checked. */
 #define SAMPLE_KEYS 64
+/* Of the records of replaced versions: each, and all. */
+#define RECORD_BYTES_MAX  4096
+#define RECORDS_BYTES_MAX (8u << 20)
+/* Keys go to at least this many threads, since each reads the pages of large values one by one. */
+#define JOBS_MIN 4
 
 struct item {
     uint64_t hash;
-    struct engine_current current; /* Valid once `is_known` */
-    uint32_t key_at;               /* In `keys`. The end of a range follows its first key */
-    uint32_t range_keys_max;       /* 0: the item is a key */
+    struct engine_current current; /* Valid once `is_known`. The item owns its record */
+    struct warm_former former;
+    uint32_t key_at;         /* In `keys`. The end of a range follows its first key */
+    uint32_t range_keys_max; /* 0: the item is a key */
     uint16_t key_len, to_len;
     uint8_t space;
     bool is_stale;
@@ -53,10 +65,14 @@ struct tiers_preload {
     size_t n_unknown; /* Items since the last run that are left to the threads */
     size_t n_started; /* Items that earlier runs have dealt with */
     bool has_missed;  /* A page was missing */
+    bool has_ranges;
     unsigned sample_turn;
     struct warm_residency residency;
 
     /* Shared with the threads. While they run, the arrays above do not move. */
+    uint64_t replaced_max; /* See tiers_apply_observe_replaced */
+    size_t taken_at_once;
+    _Atomic uint64_t records_bytes;
     atomic_size_t taken;         /* The next item for a thread */
     _Atomic uint64_t range_keys; /* Read in this run */
     _Atomic uint64_t progress;
@@ -105,33 +121,16 @@ static bool items_grow(struct tiers_preload *preload)
 {
     const size_t capacity = preload->capacity > 0 ? 2 * preload->capacity : ITEMS_FIRST;
     uint32_t *slots = calloc(2 * capacity, sizeof(*slots));
-    struct item *items = slots != NULL ? realloc(preload->items, capacity * sizeof(*items)) : NULL;
-    if (items == NULL) {
+    if (slots == NULL || !array_resize(&preload->items, capacity)) {
         free(slots);
         return false;
     }
     free(preload->slots);
-    preload->items = items;
     preload->slots = slots;
     preload->capacity = capacity;
     for (size_t i = 0; i < preload->n; i++) {
         item_index(preload, i);
     }
-    return true;
-}
-
-static bool keys_reserve(struct tiers_preload *preload, size_t more_bytes)
-{
-    if (preload->key_bytes + more_bytes < preload->key_bytes_capacity) {
-        return true;
-    }
-    const size_t capacity = 2 * preload->key_bytes_capacity + 4 * (size_t)TIERS_LONG_KEY_BYTES_MAX;
-    unsigned char *keys = realloc(preload->keys, capacity);
-    if (keys == NULL) {
-        return false;
-    }
-    preload->keys = keys;
-    preload->key_bytes_capacity = capacity;
     return true;
 }
 
@@ -142,7 +141,8 @@ static struct item *item_add(struct tiers_preload *preload, enum tiers_space spa
     assert(atomic_load(&preload->n_running) == 0);
     if (preload->n == ITEMS_MAX || preload->key_bytes >= KEY_BYTES_MAX ||
         (preload->n == preload->capacity && !items_grow(preload)) ||
-        !keys_reserve(preload, key_len + to_len)) {
+        !array_reserve(&preload->keys, &preload->key_bytes_capacity,
+                       preload->key_bytes + key_len + to_len + 1)) {
         return NULL;
     }
     struct item *item = &preload->items[preload->n++];
@@ -168,6 +168,7 @@ bool engine_preloaded(const struct tiers *tiers, uint64_t hash, enum tiers_space
         const struct item *item = item_find(at, hash, space, key, key_len);
         if (item != NULL && !item->is_stale && atomic_load(&item->is_known)) {
             *ret_current = item->current;
+            ret_current->former = item->former.kind != WARM_FORMER_UNKNOWN ? &item->former : NULL;
             return true;
         }
     }
@@ -187,22 +188,43 @@ void engine_preloaded_written(struct tiers *tiers, uint64_t hash, const struct t
 
 /* ---- Reading, on any thread ---- */
 
-static void key_read(const struct tiers_preload *preload, struct warm_read *snapshot,
-                     struct item *item)
+/* NULL: nobody wants it, or there is no room. */
+static const struct tiers_record *record_keep(struct tiers_preload *preload,
+                                              struct warm_read *snapshot, const struct query *query,
+                                              const struct warm_item *found)
 {
+    const void *value = NULL;
+    struct tiers_record *record = NULL;
+    if (query->space == TIERS_SPACE_USER && !found->cold && found->value_len <= RECORD_BYTES_MAX &&
+        found->meta.mod_revision <= preload->replaced_max &&
+        atomic_fetch_add(&preload->records_bytes, query->key_len + found->value_len) <
+            RECORDS_BYTES_MAX &&
+        warm_value(snapshot, found, &value) == 0) {
+        (void)reader_record_make(query, found, value, found->value_len, &record);
+    }
+    return record;
+}
+
+static void key_read(struct tiers_preload *preload, struct warm_read *snapshot, struct item *item)
+{
+    const struct query query = {
+        .space = item->space, .key = preload->keys + item->key_at, .key_len = item->key_len};
     struct warm_item found;
     const int error =
-        warm_get(snapshot, item->space, preload->keys + item->key_at, item->key_len, &found);
+        warm_get_former(snapshot, query.space, query.key, query.key_len, &found, &item->former);
     if (error == 0) {
         item->current = engine_current_of(&found);
+        /* A large value has pages of its own, for which the applier must not wait. */
+        item->current.record = item->former.kind == WARM_FORMER_INLINE
+                                   ? record_keep(preload, snapshot, &query, &found)
+                                   : NULL;
     }
     atomic_store(&item->is_known, error == 0 || error == TIERS_NOT_FOUND);
 }
 
 static bool is_past(const struct item *item, const void *to, const void *key, size_t key_len)
 {
-    const int order = memcmp(key, to, key_len < item->to_len ? key_len : item->to_len);
-    return item->to_len > 0 && (order != 0 ? order > 0 : key_len >= item->to_len);
+    return item->to_len > 0 && key_compare(key, key_len, to, item->to_len) >= 0;
 }
 
 /* Visits the pages that tiers_scan will visit. The applier reads the values of system keys, too. */
@@ -227,24 +249,46 @@ static void range_read(struct tiers_preload *preload, struct warm_read *snapshot
     }
 }
 
+/* The disk gets the reads of all keys at once. Beyond memory, only the first page is cached. */
+static void items_read(struct tiers_preload *preload, struct warm_read *snapshot,
+                       struct item *items, size_t n)
+{
+    void *pages[WARM_LEAVES_MAX];
+    size_t n_pages = 0;
+    for (size_t i = 0; i < n && n > 1; i++) {
+        if (!atomic_load(&items[i].is_known)) {
+            pages[n_pages] = warm_page_missing(snapshot, items[i].space,
+                                               preload->keys + items[i].key_at, items[i].key_len);
+            n_pages += pages[n_pages] != NULL;
+        }
+    }
+    if (n_pages > 1) {
+        (void)warm_pages_fetch(snapshot, pages, n_pages,
+                               residency_fits(&preload->tiers->residency) ? n_pages : 1);
+    }
+    for (struct item *item = items; item < items + n; item++) {
+        if (item->range_keys_max == 0 && !atomic_load(&item->is_known)) {
+            key_read(preload, snapshot, item);
+        } else if (item->range_keys_max > 0 && atomic_load(&preload->range_keys) < RANGE_KEYS_MAX) {
+            range_read(preload, snapshot, item);
+        }
+        atomic_fetch_add(&preload->progress, 1);
+    }
+}
+
 static void job_run(struct reader_job *job, struct warm_read *snapshot)
 {
     struct tiers_preload *preload = ((struct job *)job)->preload;
     const struct tiers_options *options = &preload->tiers->options;
+    const size_t n = preload->taken_at_once;
     size_t i;
     while (!atomic_load(&preload->is_closing) &&
-           (i = atomic_fetch_add(&preload->taken, 1)) < preload->n) {
-        struct item *item = &preload->items[i];
-        if (atomic_load(&item->is_known) || warm_read_begin(snapshot) != 0) {
-            continue;
+           (i = atomic_fetch_add(&preload->taken, n)) < preload->n) {
+        if (warm_read_begin(snapshot) == 0) {
+            items_read(preload, snapshot, &preload->items[i],
+                       n < preload->n - i ? n : preload->n - i);
+            warm_read_end(snapshot);
         }
-        if (item->range_keys_max == 0) {
-            key_read(preload, snapshot, item);
-        } else if (atomic_load(&preload->range_keys) < RANGE_KEYS_MAX) {
-            range_read(preload, snapshot, item);
-        }
-        warm_read_end(snapshot);
-        atomic_fetch_add(&preload->progress, 1);
     }
     pthread_mutex_lock(&preload->mutex);
     if (atomic_fetch_sub(&preload->n_running, 1) == 1) {
@@ -308,6 +352,7 @@ bool tiers_preload_key(struct tiers_preload *preload, enum tiers_space space, co
     if (item == NULL) {
         return false;
     }
+    preload->replaced_max = preload->tiers->replaced.revision_max;
     item->hash = hash;
     item_index(preload, preload->n - 1);
     /* The hot tier may evict the key before the applier needs it. */
@@ -337,6 +382,7 @@ bool tiers_preload_range(struct tiers_preload *preload, enum tiers_space space, 
         return false;
     }
     item->range_keys_max = keys_max;
+    preload->has_ranges = true;
     preload->n_unknown++;
     return true;
 }
@@ -346,7 +392,10 @@ bool tiers_preload_run(struct tiers_preload *preload)
     if (preload->n_unknown > 0) {
         atomic_store(&preload->taken, preload->n_started);
         atomic_store(&preload->range_keys, 0);
-        for (size_t i = 0; i < preload->n_unknown && i < ENGINE_PRELOAD_THREADS; i++) {
+        const size_t share = preload->has_ranges ? 1 : (preload->n_unknown - 1) / JOBS_MIN + 1;
+        preload->taken_at_once = share < WARM_LEAVES_MAX ? share : WARM_LEAVES_MAX;
+        for (size_t i = 0;
+             i * preload->taken_at_once < preload->n_unknown && i < ENGINE_PRELOAD_THREADS; i++) {
             preload->jobs[i] = (struct job){.job.run = job_run, .preload = preload};
             atomic_fetch_add(&preload->n_running, 1);
             if (!reader_pool_submit(preload->tiers->preload_pool, &preload->jobs[i].job)) {
@@ -365,6 +414,16 @@ uint64_t tiers_preload_progress(const struct tiers_preload *preload)
     return atomic_load(&preload->n_running) > 0 ? 1 + atomic_load(&preload->progress) : 0;
 }
 
+static void records_release(struct tiers_preload *preload)
+{
+    for (size_t i = 0; i < preload->n && preload->records_bytes > 0; i++) {
+        if (preload->items[i].current.record != NULL) {
+            tiers_record_release(preload->items[i].current.record);
+        }
+    }
+    preload->records_bytes = 0;
+}
+
 static void items_free(struct tiers_preload *preload)
 {
     free(preload->items);
@@ -379,6 +438,7 @@ static void items_free(struct tiers_preload *preload)
 void tiers_preload_clear(struct tiers_preload *preload)
 {
     assert(atomic_load(&preload->n_running) == 0);
+    records_release(preload);
     if (preload->capacity > ITEMS_KEPT_MAX) {
         items_free(preload);
     } else if (preload->n > 0) {
@@ -386,7 +446,7 @@ void tiers_preload_clear(struct tiers_preload *preload)
     }
     preload->tiers->n_preloaded -= preload->n;
     preload->n = preload->key_bytes = preload->n_unknown = preload->n_started = 0;
-    preload->has_missed = false;
+    preload->has_missed = preload->has_ranges = false;
 }
 
 int tiers_preload_open(struct tiers *tiers, struct tiers_preload **ret_preload)
@@ -422,6 +482,7 @@ void tiers_preload_close(struct tiers_preload *preload)
     }
     *place = preload->next;
     preload->tiers->n_preloaded -= preload->n;
+    records_release(preload);
     items_free(preload);
     pthread_cond_destroy(&preload->ended);
     pthread_mutex_destroy(&preload->mutex);

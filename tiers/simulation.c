@@ -2,8 +2,8 @@
  * and the reads and writes of cold segments. */
 #include "engine.h"
 
-#include "base/uring_model.h"
 #include "mover/mover.h"
+#include "uring/uring_model.h"
 
 #include <errno.h>
 #include <unistd.h>

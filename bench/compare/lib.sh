@@ -241,6 +241,12 @@ tierkv_find_leader() {
     fail "no node says that it is the leader"
 }
 
+# tierkv_find_grpc: where the leader speaks gRPC, in $result. The nodes need --etcd-listen.
+tierkv_find_grpc() {
+    result=$(curl -sf -m 10 -d '{}' "http://$tierkv_leader/v3/cluster/member/list" |
+        sed -E "s|.*\"node$tierkv_leader_node\"[^}]*clientURLs\":\\[\"http://([^\"]*).*|\\1|")
+}
+
 tierkv_stop() {
     local name running=()
     for name in "${tierkv_nodes[@]}"; do
@@ -271,12 +277,20 @@ etcd_start() {
     done
     for ((i = 1; i <= n; i++)); do etcd_run "$i"; done
     for ((i = 1; i <= n; i++)); do until_ok "etcd$i" 30 "http://${etcd_client[i]}/health" '"true"'; done
-    etcd_leader=""
-    for ((i = 1; i <= n; i++)); do
-        if curl -s -m 2 -d '{}' "http://${etcd_client[i]}/v3/maintenance/status" |
-            grep -E '"member_id":"([0-9]+)".*"leader":"\1"' >/dev/null; then etcd_leader=${etcd_client[i]}; fi
+    etcd_find_leader
+}
+
+# etcd_find_leader: waits for one
+etcd_find_leader() {
+    local deadline=$((SECONDS + 30))
+    while ((SECONDS < deadline)); do
+        for etcd_leader in "${etcd_client[@]}"; do
+            if curl -s -m 2 -d '{}' "http://$etcd_leader/v3/maintenance/status" |
+                grep -E '"member_id":"([0-9]+)".*"leader":"\1"' >/dev/null; then return 0; fi
+        done
+        sleep 0.05
     done
-    [[ -n $etcd_leader ]] || fail "no member of etcd's $n is the leader"
+    fail "no member of etcd is the leader"
 }
 
 etcd_stop() {
@@ -352,6 +366,9 @@ bodies() {
             cat "$work/$message.message"; } >"$work/$message"
     done
 }
+
+# share_of PART WHOLE
+share_of() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.2f", a / b }'; }
 
 median() { printf '%s\n' "$@" | sort -g | awk '{ v[NR] = $1 } END { print NR % 2 ? v[(NR + 1) / 2] : (v[NR / 2] + v[NR / 2 + 1]) / 2 }'; }
 

@@ -3,11 +3,7 @@
 # The part `space` of bench/tiers: space and written bytes beside RocksDB, and cost beside Redis.
 # These are counts of bytes, so that one round is enough.
 
-document_key_bytes=36
 no_rocksdb="no RocksDB (package librocksdb-dev)"
-
-# share_of PART WHOLE
-share_of() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.2f", a / b }'; }
 
 # space_row NAME OURS THEIRS WHOLE: bytes for each byte of keys and values
 space_row() {
@@ -43,26 +39,6 @@ space_of() {
     space_row "    written, without a log, beside RocksDB" "$written" "$base_written" $whole
 }
 
-redis() { redis-cli -s "$work/redis.socket" "$@"; }
-
-# redis_memory KEYS: by how many bytes these documents let Redis grow, in $result
-redis_memory() {
-    local before deadline=$((SECONDS + 60))
-    start redis redis-server --port 0 --unixsocket "$work/redis.socket" --dir "$work" --save ''
-    until redis ping >/dev/null 2>&1; do
-        ((SECONDS < deadline)) || fail "Redis does not start: $(tail -n 3 "$work/redis.log")"
-        sleep 0.02
-    done
-    before=$(redis info memory | awk -F : '$1 == "used_memory" { printf "%.0f", $2 }')
-    "$programs/redis_commands" "$1" 1024 | redis --pipe --pipe-timeout 0 >/dev/null || fail "Redis refused a value"
-    [[ $(redis dbsize) == "$1" ]] || fail "Redis lacks keys"
-    result=$(redis info memory | awk -F : -v before="$before" '$1 == "used_memory" { printf "%.0f", $2 - before }')
-    stop_hard redis
-}
-
-# cost_of MEMORY SSD HDD WHOLE: dollars for a GB of data and a month
-cost_of() { awk -v m="$1" -v s="$2" -v h="$3" -v all="$4" 'BEGIN { printf "%.3f", (3 * m + 0.08 * s + 0.015 * h) / all }'; }
-
 # Memory holds a 30th of the data. For 99 % of the reads nearly all values must be on the SSD.
 space_cost() {
     local n=$((size * mib / (1024 + document_key_bytes))) name="cost of a GB of 1 KiB JSON, beside Redis, dollars a month"
@@ -70,7 +46,7 @@ space_cost() {
     local hot=$((whole / 30 > mib ? whole / 30 : mib))
     local tiers=(keys="$n" value_bytes=1024 hot_bytes="$hot" warm_bytes="$whole")
     if ! command -v redis-server >/dev/null; then
-        without "$name" "no Redis (package redis-server)"
+        without "$name" "$no_redis"
         return
     fi
     load documents seconds="$seconds" scattered=1 "${tiers[@]}"
@@ -81,7 +57,7 @@ space_cost() {
     told cold_share && cold_share=$result
     told anonymous_bytes && memory=$result
     empty
-    redis_memory $n
+    redis_memory $n 1024
     ours=$(cost_of "$hot" "$ssd" "$hdd" $whole) theirs=$(cost_of "$result" 0 0 $whole)
     note "$(mib_of $whole) MiB of data take $(mib_of "$result") MiB in Redis; here a hot tier of $(mib_of "$hot") MiB, $(mib_of "$ssd") MiB of SSD, $(mib_of "$hdd") MiB of HDD"
     beside "$name" "$ours" "$theirs"

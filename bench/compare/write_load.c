@@ -1,21 +1,24 @@
 /* Writes to a cluster without a pause, and reports how steadily the writes are acknowledged:
  * latencies, and the longest time without an acknowledgement. It can also stop a server by a
  * signal. Then it reports how long it took until writes were acknowledged again. bench/cluster is
- * based on it, and the part `random` of bench/server. It writes to etcd as well.
+ * based on it, and the parts of bench/server that write. It writes to etcd and NATS as well.
  *
  * Happy path: each call puts a random key. With --rate, calls begin by a schedule, even if earlier
  * ones are late, and latencies count from the scheduled time. Without it, a call begins when
- * another one ends. Calls go to the leader if it is known, else to the nodes in turn.
+ * another one ends. Calls go to the leader if it is known, else to the nodes in turn. With
+ * --fill it writes each key once, with etcd's API by transactions, and ends then.
  *
  * A call follows redirects. After a refusal (503) or a broken connection it goes to the next node
- * after a short pause, until it is acknowledged. The program exits with 1 after any other answer,
- * or if nothing was acknowledged at the end. Single-threaded.
+ * after a short pause, until it is acknowledged. So it does after an error of gRPC or NATS, once
+ * any write has succeeded. The program exits with 1 after any other answer, or if a call is not
+ * acknowledged at the end. Single-threaded.
  */
+#include "compare/connection.h"
+#include "compare/documents.h"
 #include "compare/writes.h"
 #include "tierbench/base/clock.h"
 #include "tierbench/base/latency.h"
 #include "tierbench/base/options.h"
-#include "tierbench/replay/h2_client.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -37,12 +40,16 @@
 #define CONNECT_MS_MAX  1000
 #define END_NS_MAX      (30 * NS_PER_SECOND) /* For unfinished calls at the end */
 #define KEY_PREFIX      "/key/"
-#define KEY_PATH_BYTES  (sizeof(KEY_PREFIX) + WRITES_KEY_BYTES)
+#define NATS_PREFIX     "$KV.bench."             /* The bucket that compare/nats.sh makes */
+#define KEY_BYTES       (DOCUMENT_KEY_BYTES + 1) /* The longer kind, with its NUL */
+#define KEY_PATH_BYTES  (sizeof(NATS_PREFIX) + KEY_BYTES)
+#define BATCH_KEYS_MAX  100 /* In a transaction of --fill; etcd takes 128 */
+#define BATCH_BYTES_MAX (1 << 20)
 #define ANSWER_MAX      160
 
 #define WRITE_LOAD_OPTIONS(X)                                                                      \
     X(text, endpoints, "", 0, 0, "HOST:PORT,… of all nodes")                                       \
-    X(text, api, "tierkv", 0, 0, "tierkv or etcd")                                                 \
+    X(text, api, "tierkv", 0, 0, "tierkv, etcd or nats")                                           \
     X(count, in_flight, "64", 1, CALLS_MAX, "writes under way at most")                            \
     X(count, connections, "1", 1, CONNECTIONS_MAX,                                                 \
       "to each node that gets writes; libh2o takes 100 writes at a time from one")                 \
@@ -51,7 +58,11 @@
     X(real, warmup, "0.5", 0, 1e6, "seconds before it")                                            \
     X(count, keys, "100000", 1, 9999999999, "keys that are written to")                            \
     X(count, value_bytes, "256", 1, VALUE_MAX, "size of a value")                                  \
-    X(text, values, "same", 0, 0, "same: all alike; random: each has its own random bytes")        \
+    X(text, values, "same", 0, 0,                                                                  \
+      "same: all alike; random: each has its own random bytes; json: documents, with their keys")  \
+    X(count, seed, "0", 0, 1e9, "another number gives other keys and values")                      \
+    X(count, fill, "0", 0, 2,                                                                      \
+      "writes each key once and ends; 1: at random, 2: the last one first")                        \
     X(count, cas, "0", 0, 1, "1: a key is written only if it is as the writer left it")            \
     X(count, kill, "0", 0, 1e9, "process to be sent a signal when the warm-up ends; 0: none")      \
     X(count, signal, "9", 1, 64, "that signal")
@@ -70,9 +81,12 @@ static const struct option_entry option_entries[] = {
 #undef X
 };
 
+enum api { API_TIERKV, API_ETCD, API_NATS };
+enum values { VALUES_SAME, VALUES_RANDOM, VALUES_JSON };
+
 struct node {
     char address[H2_ADDRESS_BYTES];
-    struct h2_client *clients[CONNECTIONS_MAX]; /* NULL if not connected */
+    struct connection connections[CONNECTIONS_MAX];
     uint64_t rests_until_ns;
 };
 
@@ -101,13 +115,17 @@ struct load {
     size_t n_under_way;
     unsigned char *bodies; /* Of all calls */
     uint64_t *revisions;   /* Of all keys, with --cas; 0: this program has not written it yet */
-    bool etcd;
-    bool random_values;
+    uint64_t *unfilled;    /* With --fill, the keys that no call has taken */
+    uint64_t n_unfilled;
+    size_t batch_keys; /* In a call */
+    enum api api;
+    enum values values;
     uint64_t random;
     uint64_t n_begun; /* Since the schedule began */
     uint64_t schedule_ns;
     bool measures;
-    bool refused; /* By an answer that makes a retry useless */
+    bool succeeded; /* Any write */
+    bool refused;   /* By an answer that makes a retry useless */
 
     struct latency latency;
     uint64_t measured_ns; /* When measuring began */
@@ -139,6 +157,7 @@ static void count_acknowledged(struct load *load, const struct call *call)
         }
     }
     load->last_ns = now;
+    load->succeeded = true;
 }
 
 static void call_wait(struct call *call)
@@ -180,8 +199,9 @@ static void revision_keep(struct load *load, const struct call *call)
     size_t n = call->request.answer_bytes < ANSWER_MAX ? call->request.answer_bytes : ANSWER_MAX;
 
     load->revisions[call->key] =
-        load->etcd ? writes_etcd_revision(call->answer, n)
-                   : strtoull((const char *)call->answer + strlen("{\"revision\":"), NULL, 10);
+        load->api == API_ETCD
+            ? writes_etcd_revision(call->answer, n)
+            : strtoull((const char *)call->answer + strlen("{\"revision\":"), NULL, 10);
 }
 
 static void on_write_done(struct h2_request *request)
@@ -212,7 +232,8 @@ static void on_write_done(struct h2_request *request)
         if (leader != call->node) {
             load->leader = leader;
         }
-    } else if (request->status == 0 || request->status == 503) {
+    } else if (request->status == 0 || request->status == 503 ||
+               (request->status == 500 && load->api != API_TIERKV && load->succeeded)) {
         load->n_repeated++;
         node_rests(load, call->node);
     } else if (!load->refused) {
@@ -234,8 +255,9 @@ static struct node *node_choose(struct load *load, size_t connection)
         if (node == NULL || node->rests_until_ns > now) {
             continue;
         }
-        if (node->clients[connection] != NULL ||
-            h2_client_open(node->address, CONNECT_MS_MAX, &node->clients[connection]) == 0) {
+        if (connection_is_open(&node->connections[connection]) ||
+            connection_open(&node->connections[connection], node->address, load->api == API_NATS,
+                            CONNECT_MS_MAX) == 0) {
             return node;
         }
         node_rests(load, node);
@@ -253,7 +275,8 @@ static void send_waiting(struct load *load)
         struct call *next = call->next;
         struct node *node = node_choose(load, call->connection);
         call->node = node;
-        if (node != NULL && h2_client_submit(node->clients[call->connection], &call->request)) {
+        if (node != NULL &&
+            connection_submit(&node->connections[call->connection], &call->request)) {
             load->n_under_way++;
         } else {
             if (node != NULL) {
@@ -265,47 +288,112 @@ static void send_waiting(struct load *load)
     }
 }
 
-static void call_begin(struct load *load, uint64_t began_ns)
+static void key_write(const struct load *load, uint64_t key, char name[KEY_BYTES])
 {
-    struct call *call = load->idle;
-    uint64_t key = writes_random(&load->random) % load->options.keys;
-    uint64_t revision = 0;
-    size_t value_bytes = load->options.value_bytes, value_at = 0;
+    if (load->values == VALUES_JSON) {
+        document_key(key, name);
+    } else {
+        snprintf(name, KEY_BYTES, WRITES_KEY_FORMAT, key);
+    }
+}
 
-    load->idle = call->next;
-    if (load->revisions != NULL) { /* No two calls write the same key at a time */
+/* Returns the offset behind the value. */
+static size_t value_write(struct load *load, unsigned char *body, size_t offset)
+{
+    size_t n = load->options.value_bytes;
+
+    if (load->values == VALUES_JSON) {
+        document_value(writes_random(&load->random), (char *)body + offset, n);
+    } else if (load->values == VALUES_RANDOM) {
+        writes_value(&load->random, body + offset, n);
+    } else {
+        memset(body + offset, 'v', n);
+    }
+    return offset + n;
+}
+
+static uint64_t key_choose(struct load *load, const struct call *call)
+{
+    uint64_t random = writes_random(&load->random), key = random % load->options.keys;
+
+    if (load->unfilled != NULL) {
+        uint64_t *taken = &load->unfilled[load->options.fill == 1 ? random % load->n_unfilled
+                                                                  : load->n_unfilled - 1];
+        key = *taken;
+        *taken = load->unfilled[--load->n_unfilled];
+    } else if (load->revisions != NULL) { /* No two calls write the same key at a time */
         key = key / load->options.in_flight * load->options.in_flight +
               (uint64_t)(call - load->calls);
         key = key < load->options.keys ? key : (uint64_t)(call - load->calls);
-        revision = load->revisions[key];
+    }
+    return key;
+}
+
+/* Gives the request the path and the body of one put. */
+static void put_write(struct load *load, struct call *call)
+{
+    char name[KEY_BYTES];
+    size_t value_bytes = load->options.value_bytes, value_at = 0;
+
+    call->key = key_choose(load, call);
+    key_write(load, call->key, name);
+    uint64_t revision = load->revisions != NULL ? load->revisions[call->key] : 0;
+    if (revision != 0) {
         snprintf(call->if_match, sizeof(call->if_match), "\"%" PRIu64 "\"", revision);
+        call->request.if_match = call->if_match;
     }
-    call->key = key;
-    snprintf(call->path, sizeof(call->path), KEY_PREFIX WRITES_KEY_FORMAT, key);
-    const char *etcd_path = revision != 0 ? WRITES_ETCD_TXN_PATH : WRITES_ETCD_PATH;
-    if (load->etcd && revision != 0) {
-        value_at =
-            writes_etcd_txn(call->body, call->path + strlen(KEY_PREFIX), revision, value_bytes);
-    } else if (load->etcd) {
-        value_at = writes_etcd_put(call->body, call->path + strlen(KEY_PREFIX), value_bytes);
-    }
-    if (load->random_values) {
-        writes_value(&load->random, call->body + value_at, value_bytes);
+    if (load->api != API_ETCD) {
+        stpcpy(stpcpy(call->path, load->api == API_NATS ? NATS_PREFIX : KEY_PREFIX), name);
+        call->request.path = call->path;
+    } else if (revision != 0) {
+        value_at = writes_etcd_txn(call->body, name, revision, value_bytes);
+        call->request.path = WRITES_ETCD_TXN_PATH;
     } else {
-        memset(call->body + value_at, 'v', value_bytes);
+        value_at = writes_etcd_put(call->body, name, value_bytes);
+        call->request.path = WRITES_ETCD_PATH;
     }
+    call->request.body_bytes = value_write(load, call->body, value_at);
+}
+
+/* The same for a transaction of --fill. */
+static void batch_write(struct load *load, struct call *call)
+{
+    char name[KEY_BYTES];
+    size_t n = 0;
+
+    for (size_t i = 0; i < load->batch_keys && load->n_unfilled > 0; i++) {
+        key_write(load, key_choose(load, call), name);
+        n = writes_etcd_operation(call->body, n, name, load->options.value_bytes);
+        n = value_write(load, call->body, n);
+    }
+    call->request.path = WRITES_ETCD_TXN_PATH;
+    call->request.body_bytes = n;
+}
+
+static void call_begin(struct load *load, uint64_t began_ns)
+{
+    struct call *call = load->idle;
+
+    load->idle = call->next;
     call->began_ns = began_ns;
-    call->request = (struct h2_request){.method = load->etcd ? "POST" : "PUT",
-                                        .path = load->etcd ? etcd_path : call->path,
+    call->request = (struct h2_request){.method = load->api == API_ETCD ? "POST" : "PUT",
                                         .body = call->body,
-                                        .body_bytes = value_at + value_bytes,
                                         .answer = call->answer,
                                         .answer_max = ANSWER_MAX,
-                                        .if_match = revision != 0 ? call->if_match : NULL,
-                                        .grpc = load->etcd,
+                                        .grpc = load->api == API_ETCD,
                                         .done = on_write_done,
                                         .owner = call};
+    if (load->batch_keys > 1) {
+        batch_write(load, call);
+    } else {
+        put_write(load, call);
+    }
     call_wait(call);
+}
+
+static bool is_filled(const struct load *load)
+{
+    return load->unfilled != NULL && load->n_unfilled == 0;
 }
 
 /* When the next call is due; 0: as soon as one is free. */
@@ -322,7 +410,7 @@ static void begin_due(struct load *load)
 {
     uint64_t now = clock_now_ns();
 
-    while (load->idle != NULL && due_ns(load) <= now) {
+    while (load->idle != NULL && !is_filled(load) && due_ns(load) <= now) {
         call_begin(load, load->options.rate > 0 ? due_ns(load) : now);
         load->n_begun++;
     }
@@ -332,16 +420,14 @@ static void begin_due(struct load *load)
 
 /* Sends and receives as much as possible. Closes a broken connection; its calls then go to other
  * nodes. */
-static void connection_work(struct load *load, struct node *node, struct h2_client **connection)
+static void node_work(struct load *load, struct node *node, size_t i)
 {
-    struct h2_client *client = *connection;
+    struct connection *connection = &node->connections[i];
 
-    if (h2_client_work(client)) {
-        return;
+    if (connection_is_open(connection) && !connection_work(connection)) {
+        node_rests(load, node);
+        connection_close(connection);
     }
-    *connection = NULL;
-    node_rests(load, node);
-    h2_client_close(client);
 }
 
 /* Waits for the network, but not longer than until the next call is due. */
@@ -354,14 +440,9 @@ static void exchange(struct load *load, uint64_t until_ns)
 
     send_waiting(load);
     for (size_t i = 0; i < n; i++) {
-        struct h2_client **client = &load->nodes[i / n_each].clients[i % n_each];
-        if (*client != NULL) {
-            connection_work(load, &load->nodes[i / n_each], client);
-        }
-        /* poll() passes over -1. */
-        polled[i].fd = *client != NULL ? h2_client_fd(*client) : -1;
-        polled[i].events = *client != NULL ? h2_client_events(*client) : 0;
-        polled[i].revents = 0;
+        struct node *node = &load->nodes[i / n_each];
+        node_work(load, node, i % n_each);
+        polled[i] = connection_polled(&node->connections[i % n_each]);
     }
     uint64_t now = clock_now_ns();
     if (load->waiting != NULL && until_ns > now + REST_NS / 10) {
@@ -380,8 +461,7 @@ static void exchange(struct load *load, uint64_t until_ns)
     }
     for (size_t i = 0; i < n; i++) {
         if (polled[i].revents != 0) {
-            struct node *node = &load->nodes[i / n_each];
-            connection_work(load, node, &node->clients[i % n_each]);
+            node_work(load, &load->nodes[i / n_each], i % n_each);
         }
     }
 }
@@ -390,7 +470,7 @@ static void exchange(struct load *load, uint64_t until_ns)
  * useless to go on. */
 static bool run_until(struct load *load, uint64_t end_ns)
 {
-    while (!told_to_end && !load->refused) {
+    while (!told_to_end && !load->refused && !is_filled(load)) {
         uint64_t now = clock_now_ns();
         uint64_t until = due_ns(load);
         if (now >= end_ns) {
@@ -422,6 +502,7 @@ static bool measure_writes(struct load *load)
     const struct write_load_options *options = &load->options;
 
     load->schedule_ns = clock_now_ns();
+    load->last_ns = load->schedule_ns;
     if (!run_until(load, load->schedule_ns + (uint64_t)(options->warmup * (double)NS_PER_SECOND))) {
         return false;
     }
@@ -436,7 +517,7 @@ static bool measure_writes(struct load *load)
         !finish_calls(load)) {
         return false;
     }
-    return load->latency.count > 0;
+    return load->unfilled != NULL ? load->n_unfilled == 0 : load->latency.count > 0;
 }
 
 static void print_report(const struct load *load)
@@ -470,9 +551,23 @@ static bool nodes_read(struct load *load)
     return load->n_nodes > 0 && *from == '\0';
 }
 
+static bool fill_open(struct load *load)
+{
+    size_t fitting = BATCH_BYTES_MAX / (load->options.value_bytes + WRITES_ETCD_BYTES_MAX);
+
+    if (load->api == API_ETCD) {
+        load->batch_keys = fitting < BATCH_KEYS_MAX ? fitting : BATCH_KEYS_MAX;
+    }
+    load->unfilled = calloc(load->options.keys, sizeof(*load->unfilled));
+    for (; load->unfilled != NULL && load->n_unfilled < load->options.keys; load->n_unfilled++) {
+        load->unfilled[load->n_unfilled] = load->n_unfilled;
+    }
+    return load->unfilled != NULL;
+}
+
 static bool calls_open(struct load *load)
 {
-    size_t body_bytes = load->options.value_bytes + WRITES_ETCD_BYTES_MAX;
+    size_t body_bytes = load->batch_keys * (load->options.value_bytes + WRITES_ETCD_BYTES_MAX);
 
     load->bodies = malloc(load->options.in_flight * body_bytes);
     if (load->options.cas != 0) {
@@ -500,9 +595,9 @@ int main(int argc, char **argv)
                  "acknowledged writes.\n",
         .entries = option_entries,
         .n = sizeof(option_entries) / sizeof(option_entries[0])};
-    static const char *const apis[] = {"tierkv", "etcd", NULL};
-    static const char *const values[] = {"same", "random", NULL};
-    static struct load load = {.random = WRITES_RANDOM};
+    static const char *const apis[] = {"tierkv", "etcd", "nats", NULL};
+    static const char *const values[] = {"same", "random", "json", NULL};
+    static struct load load = {.batch_keys = 1};
     int rv = options_parse(&table, &load.options, argc, argv, NULL);
 
     if (rv != 0) {
@@ -518,9 +613,18 @@ int main(int argc, char **argv)
     if (api < 0 || value < 0) {
         return 2;
     }
-    load.etcd = api == 1;
-    load.random_values = value == 1;
-    if (!calls_open(&load)) {
+    load.api = (enum api)api;
+    load.values = (enum values)value;
+    load.random = WRITES_RANDOM * (2 * load.options.seed + 1);
+    if (load.values == VALUES_JSON && load.options.value_bytes < DOCUMENT_BYTES_MIN) {
+        fprintf(stderr, "write_load: a value of JSON has at least %d bytes\n", DOCUMENT_BYTES_MIN);
+        return 2;
+    }
+    if (load.options.cas != 0 && (load.options.fill != 0 || load.api == API_NATS)) {
+        fprintf(stderr, "write_load: --cas works neither with --fill nor with NATS\n");
+        return 2;
+    }
+    if ((load.options.fill != 0 && !fill_open(&load)) || !calls_open(&load)) {
         fprintf(stderr, "write_load: out of memory\n");
         return 1;
     }
@@ -536,10 +640,11 @@ int main(int argc, char **argv)
     /* Unfinished calls refer to `load`, which exists until the end. */
     for (size_t i = 0; i < load.n_nodes; i++) {
         for (size_t j = 0; j < load.options.connections; j++) {
-            h2_client_close(load.nodes[i].clients[j]);
+            connection_close(&load.nodes[i].connections[j]);
         }
     }
     free(load.bodies);
     free(load.revisions);
+    free(load.unfilled);
     return fine && fflush(stdout) == 0 ? 0 : 1;
 }

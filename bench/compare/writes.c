@@ -69,11 +69,27 @@ size_t writes_etcd_put(unsigned char *message, const char *key, size_t value_byt
     return offset;
 }
 
+size_t writes_etcd_operation(unsigned char *message, size_t offset, const char *key,
+                             size_t value_bytes)
+{
+    unsigned char put[64], inner[16], *out = message + (offset > 0 ? offset : FRAME_BYTES);
+    size_t put_bytes = (size_t)(put_request(put, key, value_bytes) - put);
+    size_t inner_bytes = (size_t)(put_varint(inner, put_bytes + value_bytes) - inner);
+
+    *out++ = 0x12; /* TxnRequest.success, then RequestOp.request_put */
+    out = put_varint(out, 1 + inner_bytes + put_bytes + value_bytes);
+    *out++ = 0x12;
+    out = (unsigned char *)mempcpy(out, inner, inner_bytes);
+    out = (unsigned char *)mempcpy(out, put, put_bytes);
+    size_t value_at = (size_t)(out - message);
+    frame_begin(message, value_at - FRAME_BYTES + value_bytes);
+    return value_at;
+}
+
 size_t writes_etcd_txn(unsigned char *message, const char *key, uint64_t revision,
                        size_t value_bytes)
 {
-    unsigned char compare[64], put[64], *out = compare, *end;
-    size_t put_bytes = (size_t)(put_request(put, key, value_bytes) - put);
+    unsigned char compare[64], *out = compare, *end;
 
     *out++ = 0x10; /* Compare.target: MOD */
     *out++ = 2;
@@ -84,16 +100,7 @@ size_t writes_etcd_txn(unsigned char *message, const char *key, uint64_t revisio
     *end++ = 0x0a; /* TxnRequest.compare */
     end = put_varint(end, (size_t)(out - compare));
     end = (unsigned char *)mempcpy(end, compare, (size_t)(out - compare));
-    unsigned char inner[16];
-    size_t inner_bytes = (size_t)(put_varint(inner, put_bytes + value_bytes) - inner);
-    *end++ = 0x12; /* TxnRequest.success, then RequestOp.request_put */
-    end = put_varint(end, 1 + inner_bytes + put_bytes + value_bytes);
-    *end++ = 0x12;
-    end = (unsigned char *)mempcpy(end, inner, inner_bytes);
-    end = (unsigned char *)mempcpy(end, put, put_bytes);
-    size_t offset = (size_t)(end - message);
-    frame_begin(message, offset - FRAME_BYTES + value_bytes);
-    return offset;
+    return writes_etcd_operation(message, (size_t)(end - message), key, value_bytes);
 }
 
 static uint64_t get_varint(const unsigned char **at, const unsigned char *end)

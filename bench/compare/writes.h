@@ -28,6 +28,9 @@ size_t writes_etcd_put(unsigned char *message, const char *key, size_t value_byt
 /* The same for a transaction that puts the key if its mod_revision is this one. */
 size_t writes_etcd_txn(unsigned char *message, const char *key, uint64_t revision,
                        size_t value_bytes);
+/* The same for one more put in a transaction that has `offset` bytes so far; 0 begins one. */
+size_t writes_etcd_operation(unsigned char *message, size_t offset, const char *key,
+                             size_t value_bytes);
 /* The revision of a transaction's answer. 0: its condition did not hold. */
 uint64_t writes_etcd_revision(const unsigned char *answer, size_t n);
 

@@ -24,6 +24,14 @@ groups:
         annotations:
           summary: "No node knows a leader, so writes fail."
 
+      # Both clusters may have these target labels, and any of their nodes may tell.
+      - alert: TierKVTwoClusters
+        expr: max by (cluster, namespace, service) (tierkv_two_clusters{job="tierkv"}) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Two clusters of one origin run. Stop one, and keep the data of both."
+
       - alert: TierKVVoterDown
         expr: max by (cluster, namespace, service, member) (tierkv_peer_up{job="tierkv", role="voter"}) == 0
         for: 1m
@@ -87,6 +95,20 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is not ready. Its /readyz says why."
+
+      - alert: TierKVStateDiffers
+        expr: tierkv_state_differs{job="tierkv"} == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The data of {{ $labels.instance }} differs from that of most members."
+
+      - alert: TierKVClockSkew
+        expr: abs(tierkv_clock_skew_seconds{job="tierkv"}) > 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} away from those of most members."
 
       - alert: TierKVOverloaded
         expr: |
@@ -155,6 +177,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot write its history. Its log says why."
+
+      - alert: TierKVIndexTooLarge
+        expr: tierkv_tiers_warm_index_over_budget{job="tierkv"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The index of {{ $labels.instance }} takes over three quarters of warm-bytes. Raise that setting, and reload the node."
 
       - alert: TierKVKeepWarmTooLarge
         expr: max by (cluster, namespace, service) (tierkv_tiers_keep_warm_over_budget{job="tierkv"}) == 1

@@ -191,6 +191,8 @@ tests:
       - {series: 'tierkv_logins_total{job="tierkv", instance="a", result="slowed"}', values: '0x5 1+1x14'}
       - {series: 'tierkv_audit_lines_lost_total{job="tierkv", instance="a"}', values: '0x5 1+1x14'}
       - {series: 'tierkv_tiers_checksum_errors_total{job="tierkv", instance="a"}', values: '0x20'}
+      - {series: 'tierkv_tiers_warm_index_over_budget{job="tierkv", instance="a"}', values: '0x5 1x14'}
+      - {series: 'tierkv_tiers_warm_index_over_budget{job="tierkv", instance="b"}', values: '0x20'}
       - {series: 'tierkv_tiers_keep_warm_over_budget{job="tierkv", instance="a"}', values: '0x5 1x14'}
       - {series: 'tierkv_tls_expiry_timestamp_seconds{job="tierkv", instance="a"}', values: '1210200x20'}
       - {series: 'tierkv_tls_expiry_timestamp_seconds{job="tierkv", instance="b"}', values: '1210200x20'}
@@ -209,5 +211,32 @@ tests:
           - {labels: '{alertname="TierKVCertificateRevoked", instance="a"}', value: 1}
           - {labels: '{alertname="TierKVLoginsThrottled"}', value: 1}
           - {labels: '{alertname="TierKVAuditLinesLost", instance="a"}', value: 1}
+          - {labels: '{alertname="TierKVIndexTooLarge", instance="a"}', value: 1}
           - {labels: '{alertname="TierKVKeepWarmTooLarge"}', value: 1}
           - {labels: '{alertname="TierKVCertificateExpires"}', value: 1}
+
+  - name: a wrong clock and a differing state name their node, and two clusters raise one alert
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a"}', values: '1x20'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="a", reason="no_leader"}', values: '0x20'}
+      - {series: 'tierkv_clock_skew_seconds{job="tierkv", instance="a"}', values: '0 0 60 0.9x17'}
+      - {series: 'tierkv_clock_skew_seconds{job="tierkv", instance="b"}', values: '0x5 -1.5x4 0x9'}
+      - {series: 'tierkv_state_differs{job="tierkv", instance="a"}', values: '0x20'}
+      - {series: 'tierkv_state_differs{job="tierkv", instance="c"}', values: '0x5 1x4 0x9'}
+      - {series: 'tierkv_two_clusters{job="tierkv", instance="a"}', values: '0x5 1x4 0x9'}
+      - {series: 'tierkv_two_clusters{job="tierkv", instance="b"}', values: '0x5 1x4 0x9'}
+      - {series: 'tierkv_two_clusters{job="tierkv", instance="c"}', values: '0x20'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="TierKVClockSkew", instance="b"}', value: 1}
+          - {labels: '{alertname="TierKVStateDiffers", instance="c"}', value: 1}
+          - {labels: '{alertname="TierKVTwoClusters"}', value: 1}
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: []

@@ -133,8 +133,8 @@ long tierkv_client_status(const struct tierkv_client *client);
  * A key has 1 to 511 bytes, or more with `long_keys`. `ret_revision` and `ret_mod_revision` may be NULL.
  *
  * The client repeats a write if the server did not carry it out, or if the connection broke.
- * So a write may happen twice. That changes nothing, unless another client wrote the same key in
- * between: the repetition then overwrites that value.
+ * All tries carry one Idempotency-Key, so the cluster carries the write out once. Only a server of
+ * release 0.1 may do it twice.
  *
  * TIERKV_OUTCOME_UNKNOWN means that one try may have happened, and that no later try succeeded in
  * time. Read the key with TIERKV_LEVEL_CONSISTENT before you write again.
@@ -246,7 +246,8 @@ int tierkv_list(struct tierkv_client *client, const struct tierkv_list_options *
 void tierkv_rows_free(struct tierkv_rows *rows);
 
 /* Sets a key to the value that it had at an earlier revision. TIERKV_NOT_FOUND: there was no such key
- * then. TIERKV_GONE: the history does not reach back so far. */
+ * then. TIERKV_GONE: the history does not reach back so far. The key keeps its lease and its expiry;
+ * one that has ended with them is refused. */
 int tierkv_rollback(struct tierkv_client *client, const void *key, size_t key_len,
                     uint64_t revision, uint64_t *ret_revision);
 

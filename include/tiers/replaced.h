@@ -39,6 +39,10 @@ int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space spac
 int tiers_reader_peek_meta(struct tiers_reader *reader, enum tiers_space space, const void *key,
                            size_t key_len, struct tiers_meta *ret_meta);
 
+/* The same, but it returns TIERS_BUSY if it would most likely wait for that disk. */
+int tiers_reader_peek_meta_cached(struct tiers_reader *reader, enum tiers_space space,
+                                  const void *key, size_t key_len, struct tiers_meta *ret_meta);
+
 #ifdef __cplusplus
 }
 #endif

@@ -22,6 +22,13 @@ extern "C" {
     X(warm_keys, gauge, "Keys in the warm index, including keys with a cold value")                \
     X(warm_value_bytes, gauge, "Bytes of the user values in the warm tier, uncompressed")          \
     X(warm_stored_bytes, gauge, "Bytes of the user values in the warm tier, as they are stored")   \
+    X(warm_index_bytes, gauge, "Bytes of the warm tier that are not values, and cannot leave it")  \
+    X(warm_garbage_bytes, gauge, "Bytes of the warm tier's old versions that wait for a merge")    \
+    X(warm_runs, gauge, "Sorted runs of the warm tier")                                            \
+    X(warm_unmigrated_keys, gauge, "Keys of the warm tier in the format of an earlier release")    \
+    X(warm_budget_bytes, gauge, "The value of warm-bytes that is in force")                        \
+    X(warm_index_over_budget, gauge,                                                               \
+      "1 if the index takes more than three quarters of warm-bytes")                               \
     X(cold_value_bytes, gauge, "Bytes of the values in the cold tier, uncompressed")               \
     X(cold_keys, gauge, "Keys whose value is in the cold tier")                                    \
     X(cold_bytes, gauge, "Bytes of all cold segments")                                             \
@@ -101,7 +108,7 @@ void tiers_stats(struct tiers *tiers, struct tiers_stats *ret_stats);
 /* Bytes that `tier` occupies on its disk but will use again or give back. To judge whether a disk
  * has room for more writes, add them to its free space. Any thread; does not access a disk.
  *
- *   warm   free pages of the LMDB file, which does not shrink when keys are deleted
+ *   warm   free pages of the LMDB file that have not gone back to the file system; none beside a checkpoint
  *   cold   deleted segments that are still being read, or not yet given back
  *   hot    0 */
 uint64_t tiers_reusable_bytes(struct tiers *tiers, enum tiers_tier tier);

@@ -110,7 +110,8 @@ struct tiers_record {
     uint8_t space; /* enum tiers_space */
     bool tombstone : 1;
     bool has_claims : 1;
-    uint32_t charge; /* Bytes of memory that this record takes, allocator overhead included */
+    bool has_note_ : 1; /* For the engine */
+    uint32_t charge;    /* Bytes of memory that this record takes, allocator overhead included */
 #ifndef __cplusplus
     unsigned char bytes[];
 #endif
@@ -188,15 +189,14 @@ struct tiers_options {
     const char *cold_dir;
     /* Memory for records, their table and the eviction policy. At least 1 MiB */
     uint64_t hot_bytes;
-    uint64_t warm_bytes; /* Target for the used pages of the LMDB file. At least 1 MiB */
+    /* Target for the used pages of the LMDB file. At least 1 MiB. Old versions may add an eighth while many writes
+     * come. If the index takes more than three quarters, values still get a quarter */
+    uint64_t warm_bytes;
     /* Hard limit of the LMDB file: its address range. 0: 1 TiB, or less if address space is
      * limited */
     uint64_t warm_map_bytes;
     uint64_t cold_segment_bytes; /* Size at which the engine begins a new segment. 0: 256 MiB */
-    /* A flush writes at most this many bytes, or the keys that change a certain number of pages of
-     * the index: as many as fit into a 32nd of hot_bytes, 4096 to 16384. That number does not hold
-     * if flush_bytes have a key for each page of the index. A flush begins once half of either has
-     * gathered. 0: a sixteenth of hot_bytes, 256 KiB to 16 MiB. */
+    /* A flush begins once this many bytes have gathered. 0: a sixteenth of hot_bytes, 256 KiB to 16 MiB. */
     uint64_t flush_bytes;
     /* Unflushed bytes above which tiers_apply_ready is false. 0: half of hot_bytes */
     uint64_t dirty_bytes_max;
@@ -271,6 +271,11 @@ struct tiers_options {
      * TIERS_KEY_BYTES_MAX, releases 0.1 and 0.2 refuse it and its checkpoints. Without this option,
      * tiers_open refuses a state that has such a key, with TIERS_VERSION. */
     bool long_keys;
+
+    /* The warm tier keeps the layout of release 0.3 until tiers_runs_begin, so that this release can read its
+     * file and its checkpoints. That layout takes more space and many more writes. compression_deferred keeps
+     * it, too, while it lasts. No effect on a state that has runs. */
+    bool runs_deferred;
 };
 
 struct tiers;
@@ -293,6 +298,9 @@ int tiers_close(struct tiers *tiers);
 /* Ends compression_deferred, for good. Values that are stored already are compressed in the
  * background. Any thread. */
 void tiers_compression_begin(struct tiers *tiers);
+/* Ends both compression_deferred and runs_deferred, for good. Stored keys move in the background. Any
+ * thread. */
+void tiers_runs_begin(struct tiers *tiers);
 
 /* ---------------------------------------------------------------------------- applier functions */
 

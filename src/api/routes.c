@@ -8,6 +8,7 @@
 #include "api/native/history.h"
 #include "api/native/keys.h"
 #include "api/native/lease.h"
+#include "api/native/list.h"
 #include "api/native/list_leases.h"
 #include "api/native/list_usage.h"
 #include "api/native/lock.h"
@@ -16,142 +17,173 @@
 #include "api/native/watchers.h"
 #include "api/ops/backup.h"
 #include "api/ops/console.h"
+#include "api/ops/defragment.h"
 #include "api/ops/members.h"
 #include "api/ops/openapi.h"
+#include "api/ops/probes.h"
 #include "api/ops/status.h"
 #include "api/ops/tiers.h"
 #include "api/ops/timeline.h"
 #include "api/ops/top.h"
-#include "http/api.h"
-#include "http/preferences.h"
-#include "http/respond.h"
-#include "kv/lease_rule.h"
+#include "core/kv/lease_rule.h"
+#include "front/http/api.h"
+#include "front/http/respond.h"
+#include "front/http/write.h"
 
 #include <string.h>
 
-static void member_below(h2o_req_t *req, struct loop *loop, const char *rest, size_t length)
-{
-    if (length > 0) {
-        member_endpoint(req, loop, rest, length);
-    } else {
-        respond_no_such_path(req, loop);
+/* ---- The parameters of writes ---- */
+
+#define MEMBER(name) offsetof(struct write_query, name)
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define LIST(known, array)                                                                         \
+    {                                                                                              \
+        known, array, COUNT(array)                                                                 \
     }
-}
+
+/* clang-format off */
+/* Release 0.1 took these with every write. */
+#define USUAL                                                                                     \
+    {"level",     PARAMETER_LEVEL,    MEMBER(idle.level),        0, 0, NULL},                     \
+    {"max_stale", PARAMETER_DURATION, MEMBER(idle.stale_ms_max), 0, UINT64_MAX, NULL},            \
+    {"raw",       PARAMETER_FLAG,     MEMBER(idle.raw),          0, 0, NULL},                     \
+    {"force",     PARAMETER_FLAG,     MEMBER(force),             0, 0, NULL}
+#define DRY_RUN {"dry_run", PARAMETER_FLAG,   MEMBER(dry_run), 0, 0, NULL}
+#define LEASE   {"lease",   PARAMETER_NUMBER, MEMBER(lease),   1, INT64_MAX, "the id of a lease"}
+#define FENCE                                                                                     \
+    {"locked", PARAMETER_TEXT,   MEMBER(locked), 1, TIERS_LONG_KEY_BYTES_MAX, NULL},              \
+    {"token",  PARAMETER_NUMBER, MEMBER(token),  1, UINT64_MAX, "the token of a lock"}
+
+static const struct parameter
+    put_list[] = {
+        {"flags", PARAMETER_NUMBER,   MEMBER(flags),  0, UINT64_MAX, NULL}, /* CHANGE_GIVEN_FLAGS */
+        {"ttl",   PARAMETER_DURATION, MEMBER(ttl_ms), 1, UINT64_C(1) << 42, "a duration from 1ms on, such as 30s or 1h"},
+        {"keep",  PARAMETER_FLAG,     MEMBER(keep),   0, 0, NULL},
+        {"from",  PARAMETER_NUMBER,   MEMBER(from),   1, UINT64_MAX - 1, "a revision"},
+        LEASE, DRY_RUN, FENCE, USUAL},
+    key_list[] = {DRY_RUN, FENCE, USUAL},
+    post_list[] = {{"rows", PARAMETER_FLAG, MEMBER(rows), 0, 0, NULL}, USUAL},
+    prefix_list[] = {
+        {"prefix", PARAMETER_TEXT, MEMBER(prefix), 0, TIERS_LONG_KEY_BYTES_MAX, NULL},
+        {"all",    PARAMETER_FLAG, MEMBER(all),    0, 0, NULL}},
+    txn_list[] = {DRY_RUN, USUAL},
+    unlock_list[] = {LEASE},
+    member_list[] = {USUAL};
+
+static const struct parameter_list
+    of_put = LIST("ttl, lease, flags, keep, from, locked, token and dry_run", put_list),
+    of_key = LIST("locked, token and dry_run; keep, ttl, lease, flags and from belong to a PUT", key_list),
+    of_post = LIST("rows", post_list),
+    of_prefix = LIST("prefix and all", prefix_list),
+    of_txn = LIST("dry_run", txn_list),
+    of_unlock = LIST("lease", unlock_list),
+    of_member = LIST("level, raw, max_stale and force", member_list);
+
+/* ---- The routes ---- */
 
 #define READS      "GET, HEAD"
 #define TXN_RIGHTS (RIGHT_READ | RIGHT_WRITE | RIGHT_LOCK)
+#define OF_KEY     (HEADER_ETAGS | HEADER_ORIGIN)
 
 /* The most frequent requests come first. */
-/* clang-format off */
 static const struct route rows[] = {
-    {ROUTE_BELOW("/key/"),         .methods = READS,  .rights = RIGHT_READ,    .rest_handler = key_endpoint, .passes_on = true},
-    {ROUTE_BELOW("/key/"),                            .rights = RIGHT_WRITE,   .rest_handler = key_endpoint},
-    {ROUTE_AT("/key"),             .methods = READS,  .rights = RIGHT_READ,    .handler = keys_endpoint, .passes_on = true},
-    {ROUTE_AT("/key"),                                .rights = RIGHT_WRITE,   .handler = keys_endpoint},
-    {ROUTE_AT("/txn"),             .methods = "POST", .rights = TXN_RIGHTS,    .handler = txn_endpoint},
-    {ROUTE_AT("/watch"),           .methods = READS,  .rights = RIGHT_WATCH,   .handler = watch_endpoint},
-    {ROUTE_AT("/history"),         .methods = READS,  .rights = RIGHT_READ,    .handler = history_prefix_endpoint},
-    {ROUTE_BELOW("/history/"),     .methods = READS,  .rights = RIGHT_READ,    .rest_handler = history_endpoint},
-    {ROUTE_BELOW("/lock/"),  .methods = "POST, DELETE", .rights = RIGHT_LOCK,  .rest_handler = lock_endpoint},
-    {ROUTE_AT("/lock"),            .methods = READS,  .rights = RIGHT_READ | RIGHT_LOCK, .handler = list_locks_endpoint},
-    {ROUTE_AT("/lease"),           .methods = READS,  .rights = RIGHT_ADMIN,   .handler = list_leases_endpoint, .passes_on = true},
-    {ROUTE_AT("/lease"),                              .rights = LEASE_RIGHTS,  .rest_handler = lease_endpoint},
-    {ROUTE_BELOW("/lease/"),                          .rights = LEASE_RIGHTS,  .rest_handler = lease_endpoint},
+    {ROUTE_BELOW("/key/"),                 .methods = READS,    .rights = RIGHT_READ,    .rest_handler = key_get_endpoint, .headers = HEADER_ETAGS},
+    {ROUTE_BELOW("/key/"),                 .methods = "PUT",    .rights = RIGHT_WRITE,   .write = key_put_endpoint, .parameters = &of_put, .headers = OF_KEY},
+    {ROUTE_BELOW("/key/"),                 .methods = "PATCH",  .rights = RIGHT_WRITE,   .write = key_patch_endpoint, .parameters = &of_key, .headers = OF_KEY},
+    {ROUTE_BELOW("/key/"),                 .methods = "DELETE", .rights = RIGHT_WRITE,   .write = key_delete_endpoint, .parameters = &of_key, .headers = OF_KEY},
+    {ROUTE_AT("/key"),                     .methods = READS,    .rights = RIGHT_READ,    .handler = list_endpoint},
+    {ROUTE_LIKE("/key", ""),               .methods = "POST",   .rights = RIGHT_WRITE,   .write = keys_post_endpoint, .parameters = &of_post, .headers = HEADER_ORIGIN},
+    {ROUTE_AT("/key"),                     .methods = "DELETE", .rights = RIGHT_WRITE,   .write = list_delete_endpoint, .parameters = &of_prefix, .headers = HEADER_ORIGIN},
+    {ROUTE_AT("/txn"),                     .methods = "POST",   .rights = TXN_RIGHTS,    .write = txn_endpoint, .parameters = &of_txn, .headers = HEADER_ORIGIN},
+    {ROUTE_AT("/watch"),                   .methods = READS,    .rights = RIGHT_WATCH,   .handler = watch_endpoint},
+    {ROUTE_AT("/history"),                 .methods = READS,    .rights = RIGHT_READ,    .handler = history_prefix_endpoint},
+    {ROUTE_BELOW("/history/"),             .methods = READS,    .rights = RIGHT_READ,    .rest_handler = history_endpoint},
+    {ROUTE_BELOW("/lock/"),                .methods = "POST",   .rights = RIGHT_LOCK,    .write = lock_endpoint},
+    {ROUTE_BELOW("/lock/"),                .methods = "DELETE", .rights = RIGHT_LOCK,    .write = unlock_endpoint, .parameters = &of_unlock},
+    {ROUTE_AT("/lock"),                    .methods = READS,    .rights = RIGHT_READ | RIGHT_LOCK, .handler = list_locks_endpoint},
+    {ROUTE_LIKE("/lease", ""),             .methods = READS,    .rights = RIGHT_ADMIN,   .handler = list_leases_endpoint},
+    {ROUTE_LIKE("/lease", ""),             .methods = "POST",   .rights = LEASE_RIGHTS,  .write = lease_grant_endpoint},
+    {ROUTE_LIKE("/lease/", "*"),           .methods = READS,    .rights = LEASE_RIGHTS,  .rest_handler = lease_look_endpoint},
+    {ROUTE_LIKE("/lease/", "*"),           .methods = "POST",   .rights = LEASE_RIGHTS,  .write = lease_renew_endpoint},
+    {ROUTE_LIKE("/lease/", "*"),           .methods = "DELETE", .rights = LEASE_RIGHTS,  .write = lease_revoke_endpoint},
 
-    {ROUTE_AT("/livez"),           .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = livez_endpoint},
-    {ROUTE_AT("/readyz"),          .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = readyz_endpoint},
-    {ROUTE_AT("/leader"),          .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = leader_endpoint},
-    {ROUTE_AT("/status"),          .methods = READS,  .rights = RIGHT_MONITOR, .report = status_report},
-    {ROUTE_AT("/status/series"),   .methods = READS,  .rights = RIGHT_MONITOR, .report = status_series_report},
-    {ROUTE_AT("/status/events"),   .methods = READS,  .rights = RIGHT_MONITOR, .report = status_events_report},
-    {ROUTE_AT("/metrics"),         .methods = READS,  .rights = RIGHT_MONITOR, .handler = metrics_endpoint},
-    {ROUTE_AT("/members"),         .methods = READS,  .rights = RIGHT_MONITOR, .report = members_report},
-    {ROUTE_AT("/tiers"),           .methods = READS,  .rights = RIGHT_MONITOR, .report = tiers_report},
-    {ROUTE_AT("/tiers/curve"),     .methods = READS,  .rights = RIGHT_MONITOR, .report = tiers_curve_report},
-    {ROUTE_AT("/tiers/cost"),      .methods = READS,  .rights = RIGHT_MONITOR, .report = tiers_cost_report},
-    {ROUTE_AT("/tiers/top"),       .methods = READS,  .rights = RIGHT_MONITOR, .report = tiers_top_report},
-    {ROUTE_AT("/tiers/usage"),     .methods = READS,  .rights = RIGHT_READ,    .report = list_usage_report},
-    {ROUTE_AT("/watchers"),        .methods = READS,  .rights = RIGHT_WRITE,   .report = watchers_report},
-    {ROUTE_AT("/join"),            .methods = "POST", .rights = RIGHT_JOIN,    .handler = join_endpoint},
-    {ROUTE_AT("/observers"),       .methods = "POST", .rights = RIGHT_JOIN,    .handler = observers_endpoint},
-    {ROUTE_AT("/leave"),           .methods = "POST", .rights = RIGHT_JOIN,    .handler = leave_endpoint},
-    {ROUTE_BELOW("/members/"),                        .rights = RIGHT_ADMIN,   .rest_handler = member_below},
-    {ROUTE_AT("/transfer"),        .methods = "POST", .rights = RIGHT_ADMIN,   .handler = transfer_endpoint},
-    {ROUTE_AT("/backup"),          .methods = "GET",  .rights = RIGHT_ADMIN,   .handler = backup_endpoint},
+    {ROUTE_AT("/livez"),                   .methods = READS,    .rights = RIGHTS_PUBLIC, .handler = livez_endpoint},
+    {ROUTE_AT("/readyz"),                  .methods = READS,    .rights = RIGHTS_PUBLIC, .handler = readyz_endpoint},
+    {ROUTE_AT("/leader"),                  .methods = READS,    .rights = RIGHTS_PUBLIC, .handler = leader_endpoint},
+    {ROUTE_AT("/status"),                  .methods = READS,    .rights = RIGHT_MONITOR, .report = status_report},
+    {ROUTE_AT("/status/series"),           .methods = READS,    .rights = RIGHT_MONITOR, .report = status_series_report},
+    {ROUTE_AT("/status/events"),           .methods = READS,    .rights = RIGHT_MONITOR, .report = status_events_report},
+    {ROUTE_AT("/metrics"),                 .methods = READS,    .rights = RIGHT_MONITOR, .handler = metrics_endpoint},
+    {ROUTE_AT("/members"),                 .methods = READS,    .rights = RIGHT_MONITOR, .report = members_report},
+    {ROUTE_AT("/tiers"),                   .methods = READS,    .rights = RIGHT_MONITOR, .report = tiers_report},
+    {ROUTE_AT("/tiers/curve"),             .methods = READS,    .rights = RIGHT_MONITOR, .report = tiers_curve_report},
+    {ROUTE_AT("/tiers/cost"),              .methods = READS,    .rights = RIGHT_MONITOR, .report = tiers_cost_report},
+    {ROUTE_AT("/tiers/top"),               .methods = READS,    .rights = RIGHT_MONITOR, .report = tiers_top_report},
+    {ROUTE_AT("/tiers/usage"),             .methods = READS,    .rights = RIGHT_READ,    .report = list_usage_report},
+    {ROUTE_AT("/watchers"),                .methods = READS,    .rights = RIGHT_WRITE,   .report = watchers_report},
+    {ROUTE_AT("/join"),                    .methods = "POST",   .rights = RIGHT_JOIN,    .write = join_endpoint, .parameters = &of_member},
+    {ROUTE_AT("/observers"),               .methods = "POST",   .rights = RIGHT_JOIN,    .write = observers_endpoint, .parameters = &of_member},
+    {ROUTE_AT("/leave"),                   .methods = "POST",   .rights = RIGHT_JOIN,    .write = leave_endpoint, .parameters = &of_member},
+    {ROUTE_LIKE("/members/", "*"),         .methods = "DELETE", .rights = RIGHT_ADMIN,   .write = member_remove_endpoint, .parameters = &of_member},
+    {ROUTE_LIKE("/members/", "*/replace"), .methods = "POST",   .rights = RIGHT_ADMIN,   .write = member_replace_endpoint, .parameters = &of_member},
+    {ROUTE_LIKE("/members/", "*/promote"), .methods = "POST",   .rights = RIGHT_ADMIN,   .write = member_promote_endpoint, .parameters = &of_member},
+    {ROUTE_LIKE("/members/", "*/demote"),  .methods = "POST",   .rights = RIGHT_ADMIN,   .write = member_demote_endpoint, .parameters = &of_member},
+    {ROUTE_AT("/transfer"),                .methods = "POST",   .rights = RIGHT_ADMIN,   .write = transfer_endpoint, .parameters = &of_member},
+    {ROUTE_AT("/backup"),                  .methods = "GET",    .rights = RIGHT_ADMIN,   .handler = backup_endpoint},
+    {ROUTE_AT("/defragment"),              .methods = "POST",   .rights = RIGHT_ADMIN,   .write = defragment_endpoint},
 
-    {ROUTE_AT("/login"),           .methods = "POST", .rights = RIGHTS_PUBLIC, .handler = login_endpoint},
-    {ROUTE_AT("/whoami"),          .methods = READS,  .rights = RIGHT_SELF,    .handler = whoami_endpoint},
-    {ROUTE_AT("/whoami/password"), .methods = "PUT",  .rights = RIGHT_SELF,    .handler = own_password_endpoint},
-    {ROUTE_AT("/auth"),     .methods = READS ", PUT", .rights = RIGHT_ADMIN,   .handler = auth_endpoint},
-    {ROUTE_AT("/users"),                              .rights = RIGHT_ADMIN,   .rest_handler = users_endpoint},
-    {ROUTE_BELOW("/users/"),                          .rights = RIGHT_ADMIN,   .rest_handler = users_endpoint},
-    {ROUTE_AT("/roles"),                              .rights = RIGHT_ADMIN,   .rest_handler = roles_endpoint},
-    {ROUTE_BELOW("/roles/"),                          .rights = RIGHT_ADMIN,   .rest_handler = roles_endpoint},
+    {ROUTE_AT("/login"),                   .methods = "POST",   .rights = RIGHTS_PUBLIC, .write = login_endpoint},
+    {ROUTE_AT("/whoami"),                  .methods = READS,    .rights = RIGHT_SELF,    .handler = whoami_endpoint},
+    {ROUTE_AT("/whoami/password"),         .methods = "PUT",    .rights = RIGHT_SELF,    .write = own_password_endpoint},
+    {ROUTE_AT("/auth"),                    .methods = READS,    .rights = RIGHT_ADMIN,   .handler = auth_get_endpoint},
+    {ROUTE_AT("/auth"),                    .methods = "PUT",    .rights = RIGHT_ADMIN,   .write = auth_put_endpoint},
+    {ROUTE_LIKE("/users", ""),             .methods = READS,    .rights = RIGHT_ADMIN,   .handler = users_endpoint},
+    {ROUTE_LIKE("/users/", "*"),           .methods = READS,    .rights = RIGHT_ADMIN,   .rest_handler = user_get_endpoint},
+    {ROUTE_LIKE("/users/", "*"),           .methods = "PUT",    .rights = RIGHT_ADMIN,   .write = user_put_endpoint, .headers = HEADER_IF_MATCH | HEADER_IF_NONE_MATCH},
+    {ROUTE_LIKE("/users/", "*"),           .methods = "DELETE", .rights = RIGHT_ADMIN,   .write = user_remove_endpoint},
+    {ROUTE_LIKE("/users/", "*/roles/*"),   .methods = "PUT",    .rights = RIGHT_ADMIN,   .write = user_grant_endpoint},
+    {ROUTE_LIKE("/users/", "*/roles/*"),   .methods = "DELETE", .rights = RIGHT_ADMIN,   .write = user_revoke_endpoint},
+    {ROUTE_LIKE("/users/", "*/tokens"),    .methods = "POST",   .rights = RIGHT_ADMIN,   .write = token_add_endpoint},
+    {ROUTE_LIKE("/users/", "*/tokens/*"),  .methods = "DELETE", .rights = RIGHT_ADMIN,   .write = token_remove_endpoint},
+    {ROUTE_LIKE("/roles", ""),             .methods = READS,    .rights = RIGHT_ADMIN,   .handler = roles_endpoint},
+    {ROUTE_LIKE("/roles/", "*"),           .methods = READS,    .rights = RIGHT_ADMIN,   .rest_handler = role_get_endpoint},
+    {ROUTE_LIKE("/roles/", "*"),           .methods = "PUT",    .rights = RIGHT_ADMIN,   .write = role_put_endpoint, .headers = HEADER_IF_NONE_MATCH},
+    {ROUTE_LIKE("/roles/", "*"),           .methods = "DELETE", .rights = RIGHT_ADMIN,   .write = role_remove_endpoint},
+    {ROUTE_LIKE("/roles/", "*/grant"),     .methods = "POST",   .rights = RIGHT_ADMIN,   .write = role_grant_endpoint},
+    {ROUTE_LIKE("/roles/", "*/revoke"),    .methods = "POST",   .rights = RIGHT_ADMIN,   .write = role_revoke_endpoint},
 
-    {ROUTE_AT("/openapi.json"),    .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = openapi_endpoint},
-    {ROUTE_AT("/"),                .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = console_entry_endpoint, .passes_on = true},
-    {ROUTE_AT("/ui"),              .methods = READS,  .rights = RIGHTS_PUBLIC, .handler = console_entry_endpoint, .passes_on = true},
-    {ROUTE_BELOW("/ui/"),          .methods = READS,  .rights = RIGHTS_PUBLIC, .rest_handler = console_endpoint, .passes_on = true},
+    {ROUTE_AT("/openapi.json"),            .methods = READS,    .rights = RIGHTS_PUBLIC, .handler = openapi_endpoint},
+    {ROUTE_AT("/"),                        .methods = READS,    .rights = RIGHTS_PUBLIC, .handler = console_entry_endpoint, .passes_on = true},
+    {ROUTE_AT("/ui"),                      .methods = READS,    .rights = RIGHTS_PUBLIC, .handler = console_entry_endpoint, .passes_on = true},
+    {ROUTE_BELOW("/ui/"),                  .methods = READS,    .rights = RIGHTS_PUBLIC, .rest_handler = console_endpoint, .passes_on = true},
 };
 /* clang-format on */
 
-/* Whether the path is this one, or below it. */
-static bool is_within(const char *path, size_t length, const char *folder)
+static void method_refuse(h2o_req_t *req, struct loop *loop, h2o_iovec_t path)
 {
-    const size_t n = strlen(folder);
-    return length >= n && memcmp(path, folder, n) == 0 && (length == n || path[n] == '/');
-}
+    static const char *const methods[] = {"GET", "HEAD", "PUT", "PATCH", "POST", "DELETE"};
+    char *allow = h2o_mem_alloc_pool(&req->pool, sizeof("GET, HEAD, PUT, PATCH, POST, DELETE"));
+    char *end = allow;
 
-static bool has_header(const h2o_req_t *req, const h2o_token_t *name)
-{
-    return h2o_find_header(&req->headers, name, -1) != -1;
-}
-
-/* Whether the request is PUT FOLDER/NAME. */
-static bool puts_into(const h2o_req_t *req, const char *path, size_t length, const char *folder)
-{
-    const size_t n = strlen(folder) + 1;
-    return route_method_is_in(req->method, "PUT") && length > n &&
-           is_within(path, length, folder) && memchr(path + n, '/', length - n) == NULL;
-}
-
-/* Only keys have an ETag, and only users and roles take a star besides. A client may rely on its
- * condition, so no route ignores one. False: the request was answered. */
-static bool conditions_admit(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
-{
-    if (route_method_is_in(req->method, "GET, HEAD")) {
-        if (preferences_match_holds(req, 0)) {
-            return true;
+    *end = '\0';
+    for (size_t i = 0; i < COUNT(methods); i++) {
+        const h2o_iovec_t method = h2o_iovec_init(methods[i], strlen(methods[i]));
+        if (route_takes(route_find(&native_routes, method, path.base, path.len), method)) {
+            end = stpcpy(stpcpy(end, end > allow ? ", " : ""), methods[i]);
         }
-        respond_error(req, loop, 412, "changed", "only one key has an ETag for If-Match",
-                      OUTCOME_NONE);
-        return false;
     }
-    if (is_within(path, length, "/key") || is_within(path, length, "/txn")) {
-        return true; /* They refuse with advice of their own */
-    }
-    const bool of_user = puts_into(req, path, length, "/users");
-    if (!has_header(req, H2O_TOKEN_IF_UNMODIFIED_SINCE) &&
-        (of_user || !has_header(req, H2O_TOKEN_IF_MATCH)) &&
-        (of_user || puts_into(req, path, length, "/roles") ||
-         !has_header(req, H2O_TOKEN_IF_NONE_MATCH))) {
-        return true;
-    }
-    respond_error(req, loop, 501, "not_implemented",
-                  "this request does not support the condition in its If- header",
-                  OUTCOME_NOT_APPLIED);
-    return false;
+    respond_not_allowed(req, loop, allow);
 }
 
 static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
 {
-    const bool is_one_key = route->rest_handler == key_endpoint && path.len > route->path_length;
-
-    if (!is_one_key && !conditions_admit(req, loop, path.base, path.len)) {
-        return;
-    }
     if (!route_takes(route, req->method)) {
-        respond_not_allowed(req, loop, route->methods);
+        method_refuse(req, loop, path);
+    } else if (route->write != NULL) {
+        write_dispatch(req, loop, route, path);
+    } else if (route->headers != HEADER_ETAGS && !preferences_match_holds(req, 0)) {
+        respond_error(req, loop, 412, "changed", "only one key has an ETag for If-Match",
+                      OUTCOME_NONE);
     } else if (route->report != NULL) {
         report_begin(req, loop, route);
     } else {
@@ -159,10 +191,21 @@ static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *rout
     }
 }
 
-const struct route_table native_routes = {.rows = rows,
-                                          .n = sizeof(rows) / sizeof(rows[0]),
-                                          .dispatch = dispatch,
-                                          .unknown = respond_no_such_path};
+static void unknown(h2o_req_t *req, struct loop *loop)
+{
+    if (h2o_strstr(req->path.base, req->path.len, H2O_STRLIT("/users/")) == 0 ||
+        h2o_strstr(req->path.base, req->path.len, H2O_STRLIT("/roles/")) == 0) {
+        respond_error(req, loop, 404, "no_such_path",
+                      "below a user there are roles/ROLE and tokens, and below a role grant and "
+                      "revoke; write a / in a name as %2F",
+                      OUTCOME_NONE);
+    } else {
+        respond_no_such_path(req, loop);
+    }
+}
+
+const struct route_table native_routes = {
+    .rows = rows, .n = COUNT(rows), .by_method = true, .dispatch = dispatch, .unknown = unknown};
 
 /* ---- All APIs ---- */
 

@@ -1,20 +1,13 @@
 /* See text.h. */
 #include "base/text.h"
 
-#include <stdlib.h>
-#include <string.h>
+#include "base/array.h"
 
 char *text_room(struct text *text, size_t n)
 {
-    if (text->failed || text->n + n > text->capacity) {
-        size_t capacity = text->capacity + text->capacity / 2 + n;
-        char *grown = text->failed ? NULL : realloc(text->bytes, capacity);
-        if (grown == NULL) {
-            text->failed = true;
-            return NULL;
-        }
-        text->bytes = grown;
-        text->capacity = capacity;
+    if (text->failed || !array_reserve(&text->bytes, &text->capacity, text->n + n)) {
+        text->failed = true;
+        return NULL;
     }
     return text->bytes + text->n;
 }

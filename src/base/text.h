@@ -3,7 +3,7 @@
 #define TIERKV_BASE_TEXT_H
 
 #include <stdbool.h>
-#include <stddef.h>
+#include <string.h>
 
 /* Begins as zeros; free(bytes) at the end. */
 struct text {
@@ -16,5 +16,11 @@ void text_add(struct text *text, const char *bytes, size_t n);
 void text_add_string(struct text *text, const char *more);
 /* Returns where to write `n` bytes; the caller then adds them to text->n. NULL: out of memory. */
 char *text_room(struct text *text, size_t n);
+
+/* Whether `n` bytes begin with the string. */
+static inline bool text_begins(const char *bytes, size_t n, const char *start)
+{
+    return n >= strlen(start) && memcmp(bytes, start, strlen(start)) == 0;
+}
 
 #endif

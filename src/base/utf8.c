@@ -1,6 +1,7 @@
 /* See utf8.h. */
 #include "base/utf8.h"
 
+#include "base/text.h"
 #include "base/utf8_block.h"
 
 /* Returns the length of the well-formed sequence at `at`, or 0 if there is none (RFC 3629, table in
@@ -87,4 +88,9 @@ size_t utf8_prefix(const char *bytes, size_t n)
         at += length;
     }
     return at;
+}
+
+size_t utf8_mark_bytes(const void *bytes, size_t n)
+{
+    return text_begins(bytes, n, "\xef\xbb\xbf") ? 3 : 0;
 }

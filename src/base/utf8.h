@@ -12,6 +12,9 @@ size_t utf8_length(const unsigned char *text);
 /* Returns the length of the longest well-formed part at the start of `n` bytes. */
 size_t utf8_prefix(const char *bytes, size_t n);
 
+/* Returns the length of the byte-order mark at the start of `n` bytes, or 0 if there is none. */
+size_t utf8_mark_bytes(const void *bytes, size_t n);
+
 /* Replaces each of the `n` bytes that is not part of a well-formed sequence by a question mark. */
 void utf8_repair(char *bytes, size_t n);
 

@@ -1,7 +1,7 @@
 /* See addresses.h. */
 #include "node/addresses.h"
 
-#include "base/address.h"
+#include "runtime/address.h"
 
 #include <stdbool.h>
 #include <stdio.h>

@@ -2,8 +2,8 @@
 #ifndef TIERKV_NODE_ADDRESSES_H
 #define TIERKV_NODE_ADDRESSES_H
 
-#include "base/config.h"
-#include "base/listeners.h"
+#include "runtime/listeners.h"
+#include "runtime/settings/config.h"
 
 #include <stddef.h>
 #include <stdint.h>

@@ -6,46 +6,47 @@
  * An existing state needs its own cold directory. If that is empty or missing, for example because
  * a disk is not mounted, the start fails. In the same way, a new state needs an empty cold
  * directory.
+ *
+ * Nothing is removed before the two directories are known to belong together (pairing.h).
  */
 #include "node/datadir.h"
 
 #include "base/clock.h"
-#include "base/file_exists.h"
-#include "base/file_replace.h"
+#include "base/file.h"
+#include "base/named_files.h"
+#include "cluster/replica/replica.h"
+#include "node/pairing.h"
+#include "runtime/log.h"
 
+#include <assert.h>
 #include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <ftw.h>
 #include <inttypes.h>
-#include <libgen.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define CURRENT_MAGIC "tierkv-state "
-/* In version 2 the number stands there twice. In version 3 the version follows again: see datadir_upgrade. */
-#define CURRENT_VERSION          2
-#define CURRENT_VERSION_UPGRADED 3
+/* In version 2 the number stands there twice. From version 3 on the version follows again: see datadir_upgrade. */
+#define CURRENT_VERSION     2
+#define CURRENT_VERSION_MAX 4
 
-/* A result beside 0 and -1. */
-#define COLD_HAS_FILES 1
+#define CURRENT_NAMES "CURRENT(\\.new)?"
+#define WRONG_NAMES   "node\\.wrong"
 
 /* State while opening. `datadir` is complete at the end. */
 struct opening {
     struct datadir datadir;
-    const char *directory;
-    char *cold_directory;
-    char *state_directory;
+    struct own_files own; /* Has the error text */
     char *current_path;
-    char *error_text;
-    size_t error_text_size;
+    struct pairing pairing;
 };
 
 __attribute__((format(printf, 2, 3))) static int fail(const struct opening *opening,
@@ -53,14 +54,14 @@ __attribute__((format(printf, 2, 3))) static int fail(const struct opening *open
 {
     va_list arguments;
     va_start(arguments, format);
-    vsnprintf(opening->error_text, opening->error_text_size, format, arguments);
+    vsnprintf(opening->own.error_text, opening->own.error_text_size, format, arguments);
     va_end(arguments);
     return -1;
 }
 
 static int fail_errno(const struct opening *opening, const char *action, const char *path)
 {
-    return file_explain(action, path, opening->error_text, opening->error_text_size);
+    return file_explain(action, path, opening->own.error_text, opening->own.error_text_size);
 }
 
 /* The caller must free() the path. Returns NULL if out of memory, and sets the error text. */
@@ -81,33 +82,12 @@ __attribute__((format(printf, 2, 3))) static char *path_make(const struct openin
 
 /* ---------------------------------------------------------------------------------- file system */
 
-static int directory_sync(const struct opening *opening, const char *path)
-{
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) {
-        return fail_errno(opening, "open", path);
-    }
-    int result = fsync(fd) == 0 ? 0 : fail_errno(opening, "sync", path);
-    close(fd);
-    return result;
-}
-
-static int parent_sync(const struct opening *opening, const char *path)
-{
-    char *copy = strdup(path);
-    if (copy == NULL) {
-        return fail(opening, "out of memory");
-    }
-    int result = directory_sync(opening, dirname(copy));
-    free(copy);
-    return result;
-}
-
 /* Creates the directory if it does not exist. */
 static int directory_make(const struct opening *opening, const char *path)
 {
-    if (mkdir(path, 0700) == 0) {
-        return parent_sync(opening, path);
+    if (file_folder_make(AT_FDCWD, path, 0700) == 0) {
+        return file_parent_sync(path) == 0 ? 0
+                                           : fail_errno(opening, "sync the directory above", path);
     }
     if (errno != EEXIST) {
         return fail_errno(opening, "create the directory", path);
@@ -122,7 +102,7 @@ static int directory_make(const struct opening *opening, const char *path)
 /* Returns 1, 0, or -1 after a failure. */
 static int exists(const struct opening *opening, const char *path)
 {
-    return file_exists(path, opening->error_text, opening->error_text_size);
+    return file_exists(path, opening->own.error_text, opening->own.error_text_size);
 }
 
 static int lock_take(const struct opening *opening, const char *directory, int *ret_fd)
@@ -132,7 +112,7 @@ static int lock_take(const struct opening *opening, const char *directory, int *
         return -1;
     }
     int result = 0;
-    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    int fd = file_open(AT_FDCWD, path, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
     if (fd < 0) {
         result = fail_errno(opening, "write to", path);
     } else if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
@@ -148,41 +128,6 @@ static int lock_take(const struct opening *opening, const char *directory, int *
     }
     free(path);
     return result;
-}
-
-/* Calls `visit` with the path and the name of each entry that is not hidden, until it fails. */
-static int directory_each(const struct opening *opening, const char *directory,
-                          int (*visit)(const struct opening *, const char *path, const char *name))
-{
-    DIR *stream = opendir(directory);
-    if (stream == NULL) {
-        return fail_errno(opening, "read", directory);
-    }
-    int result = 0;
-    while (result == 0) {
-        errno = 0;
-        const struct dirent *entry = readdir(stream);
-        if (entry == NULL) {
-            result = errno != 0 ? fail_errno(opening, "read", directory) : 0;
-            break;
-        }
-        if (entry->d_name[0] != '.') {
-            char *path = path_make(opening, "%s/%s", directory, entry->d_name);
-            result = path != NULL ? visit(opening, path, entry->d_name) : -1;
-            free(path);
-        }
-    }
-    closedir(stream);
-    return result;
-}
-
-/* Whether this is the name of a state's directory. */
-static bool state_name_parse(const char *name, uint64_t *ret_state)
-{
-    char *end;
-    errno = 0;
-    *ret_state = strtoull(name, &end, 10);
-    return isdigit((unsigned char)name[0]) && *end == '\0' && errno == 0;
 }
 
 /* -------------------------------------------------------------------------------------- CURRENT */
@@ -209,16 +154,17 @@ static int current_parse(struct opening *opening, const char *text)
         !number_read(&at, &version)) {
         return fail(opening, "%s is damaged", opening->current_path);
     }
-    if (version == 0 || version > CURRENT_VERSION_UPGRADED) {
+    if (version == 0 || version > CURRENT_VERSION_MAX) {
         return fail(opening, "%s has format version %" PRIu64 ", which this program does not know",
                     opening->current_path, version);
     }
     uint64_t state;
     uint64_t again;
-    opening->datadir.is_upgraded = version == CURRENT_VERSION_UPGRADED;
+    opening->datadir.version = version > CURRENT_VERSION ? (unsigned)version : CURRENT_VERSION;
     if (!number_read(&at, &state) || state == 0 ||
         (version > 1 && (!number_read(&at, &again) || again != state)) ||
-        strcmp(at, opening->datadir.is_upgraded ? "3\n" : "") != 0) {
+        (version > CURRENT_VERSION && (!number_read(&at, &again) || again != version)) ||
+        *at != '\0') {
         return fail(opening, "%s is damaged", opening->current_path);
     }
     opening->datadir.state = state;
@@ -227,289 +173,349 @@ static int current_parse(struct opening *opening, const char *text)
 
 static int current_read(struct opening *opening)
 {
-    FILE *in = fopen(opening->current_path, "re");
-    if (in == NULL) {
-        return fail_errno(opening, "read", opening->current_path);
-    }
     char text[128];
-    size_t n = fread(text, 1, sizeof(text) - 1, in);
-    text[n] = '\0';
-    int result = ferror(in) ? fail_errno(opening, "read", opening->current_path)
-                            : current_parse(opening, text);
-    fclose(in);
-    return result;
+    return file_load(AT_FDCWD, opening->current_path, text, sizeof(text)) < 0
+               ? fail_errno(opening, "read", opening->current_path)
+               : current_parse(opening, text);
 }
 
-static int bytes_write(int fd, const char *bytes, size_t n)
+static int current_write(const struct datadir *datadir, uint64_t state, char *error_text,
+                         size_t error_text_size)
 {
-    while (n > 0) {
-        ssize_t written = write(fd, bytes, n);
-        if (written < 0 && errno == EINTR) {
-            continue;
-        }
-        if (written < 0) {
-            return -1;
-        }
-        bytes += written;
-        n -= (size_t)written;
+    char path[PATH_MAX], text[128];
+    snprintf(path, sizeof(path), "%s/CURRENT", datadir->state_directory);
+    int n = snprintf(text, sizeof(text), CURRENT_MAGIC "%u\n%" PRIu64 "\n%" PRIu64 "\n",
+                     datadir->version, state, state);
+    if (datadir->version > CURRENT_VERSION) {
+        n += snprintf(text + n, sizeof(text) - (size_t)n, "%u\n", datadir->version);
     }
+    return file_replace(path, text, (size_t)n) == 0
+               ? 0
+               : file_explain("write", path, error_text, error_text_size);
+}
+
+/* ---- Owners ---- */
+
+static int owner_put(const struct own_files *own, const char *directory, const struct owner *owner)
+{
+    return owner_write(directory, owner) == 0
+               ? 0
+               : file_explain("write to", directory, own->error_text, own->error_text_size);
+}
+
+static uint64_t random_id(void)
+{
+    uint64_t id = 0;
+    while (getrandom(&id, sizeof(id), 0) != sizeof(id) || id == 0) {
+    }
+    return id;
+}
+
+/* Continues with that id, or with a new one if it is 0. */
+static void owner_choose(struct opening *opening, uint64_t id)
+{
+    opening->own.id = opening->datadir.owner_id = id != 0 ? id : random_id();
+}
+
+/* Notes a start in both directories. `forgets`: the cold one names no member any more. */
+static int owners_write(const struct datadir *datadir, const struct own_files *own, bool forgets)
+{
+    struct owner cold;
+    if (owner_read(datadir->cold_directory, &cold) != 0) {
+        return file_explain("read the owner of", datadir->cold_directory, own->error_text,
+                            own->error_text_size);
+    }
+    struct owner owner = {.id = own->id,
+                          .start = random_id(),
+                          .start_before = cold.start,
+                          .place = owner_place(datadir->directory)};
+    cold = cold.id == own->id && !forgets ? cold : (struct owner){.id = own->id};
+    cold.start = owner.start;
+    if (owner_put(own, datadir->directory, &owner) != 0 ||
+        owner_put(own, datadir->cold_directory, &cold) != 0) {
+        return -1;
+    }
+    owner.start_before = owner.start;
+    return owner_put(own, datadir->directory, &owner);
+}
+
+/* ---- States ---- */
+
+static int state_paths_make(const struct opening *opening, uint64_t state,
+                            struct datadir_next *ret_paths)
+{
+    const struct datadir *datadir = &opening->datadir;
+    struct datadir_next paths = {
+        .warm_path = path_make(opening, "%s/%" PRIu64 "/warm", datadir->state_directory, state),
+        .manifest_path =
+            path_make(opening, "%s/%" PRIu64 "/manifest", datadir->state_directory, state),
+        .cold_path = path_make(opening, "%s/%" PRIu64, datadir->cold_directory, state)};
+    if (paths.warm_path == NULL || paths.cold_path == NULL || paths.manifest_path == NULL) {
+        datadir_next_free(&paths);
+        return -1;
+    }
+    *ret_paths = paths;
     return 0;
 }
 
-static int current_write(struct opening *opening)
-{
-    char *temporary = path_make(opening, "%s.new", opening->current_path);
-    if (temporary == NULL) {
-        return -1;
-    }
-    char text[128];
-    const struct datadir *datadir = &opening->datadir;
-    int n = snprintf(text, sizeof(text), CURRENT_MAGIC "%u\n%" PRIu64 "\n%" PRIu64 "\n%s",
-                     datadir->is_upgraded ? CURRENT_VERSION_UPGRADED : CURRENT_VERSION,
-                     datadir->state, datadir->state, datadir->is_upgraded ? "3\n" : "");
-    int result = -1;
-    int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (fd < 0 || bytes_write(fd, text, (size_t)n) != 0) {
-        result = fail_errno(opening, "write", temporary);
-    } else if (fsync(fd) != 0) {
-        result = fail_errno(opening, "sync", temporary);
-    } else if (rename(temporary, opening->current_path) != 0) {
-        result = fail_errno(opening, "rename", temporary);
-    } else {
-        result = directory_sync(opening, opening->state_directory);
-    }
-    if (fd >= 0) {
-        close(fd);
-    }
-    free(temporary);
-    return result;
-}
-
-/* ---------------------------------------------------------------------------------------- opening
- */
-
-static int state_paths_make(struct opening *opening)
+static int live_paths_make(struct opening *opening)
 {
     struct datadir *datadir = &opening->datadir;
-    datadir->warm_path =
-        path_make(opening, "%s/%" PRIu64 "/warm", opening->state_directory, datadir->state);
-    datadir->manifest_path =
-        path_make(opening, "%s/%" PRIu64 "/manifest", opening->state_directory, datadir->state);
-    datadir->cold_path = path_make(opening, "%s/%" PRIu64, opening->cold_directory, datadir->state);
-    return datadir->warm_path != NULL && datadir->cold_path != NULL &&
-                   datadir->manifest_path != NULL
-               ? 0
-               : -1;
-}
-
-static int cold_file_refuse(const struct opening *opening, const char *path, const char *name)
-{
-    (void)name;
-    (void)fail(opening,
-               "%s belongs to another data directory: %s has no data. Is its disk mounted? If that "
-               "data is lost or given up, empty %s, too",
-               path, opening->directory, opening->cold_directory);
-    return COLD_HAS_FILES;
-}
-
-/* A new state would remove the cold values of any other state, and take over its history. */
-static int cold_entry_check(const struct opening *opening, const char *path, const char *name)
-{
-    uint64_t state;
-    return state_name_parse(name, &state) || strcmp(path, opening->datadir.history_path) == 0
-               ? directory_each(opening, path, cold_file_refuse)
-               : 0;
-}
-
-/* The same for its warm tier. */
-static int state_entry_check(const struct opening *opening, const char *path, const char *name)
-{
-    uint64_t state;
-    if (!state_name_parse(name, &state)) {
-        return 0;
+    struct datadir_next paths;
+    if (state_paths_make(opening, datadir->state, &paths) != 0) {
+        return -1;
     }
-    char *warm = path_make(opening, "%s/warm", path);
-    int result = warm != NULL ? exists(opening, warm) : -1;
-    if (result > 0) {
-        result = fail(opening, "%s is missing, but %s exists", opening->current_path, warm);
-    }
-    free(warm);
+    datadir->warm_path = paths.warm_path;
+    datadir->cold_path = paths.cold_path;
+    datadir->manifest_path = paths.manifest_path;
+    return 0;
+}
+
+static int state_folder_make(const struct opening *opening, const char *parent, uint64_t state)
+{
+    char *path = path_make(opening, "%s/%" PRIu64, parent, state);
+    const int result = path != NULL && directory_make(opening, path) == 0
+                           ? own_state_mark(&opening->own, parent, state)
+                           : -1;
+    free(path);
     return result;
+}
+
+/* Makes both folders of a state, with the lowest number from *state on that nobody else uses. */
+static int state_begin(const struct opening *opening, uint64_t *state)
+{
+    const struct datadir *datadir = &opening->datadir;
+    for (;; ++*state) {
+        int is_free = own_state_is_free(&opening->own, datadir->state_directory, *state);
+        is_free = is_free > 0 ? own_state_is_free(&opening->own, datadir->cold_directory, *state)
+                              : is_free;
+        if (is_free != 0) {
+            return is_free > 0 && state_folder_make(opening, datadir->cold_directory, *state) == 0
+                       ? state_folder_make(opening, datadir->state_directory, *state)
+                       : -1;
+        }
+    }
 }
 
 static int state_create(struct opening *opening, uint64_t state)
 {
     struct datadir *datadir = &opening->datadir;
-    int result = -1;
     datadir->state = state;
-    char *number = path_make(opening, "%s/%" PRIu64, opening->state_directory, datadir->state);
-    if (number != NULL && state_paths_make(opening) == 0 &&
-        directory_each(opening, opening->state_directory, state_entry_check) == 0 &&
-        directory_each(opening, opening->cold_directory, cold_entry_check) == 0 &&
-        directory_make(opening, datadir->cold_path) == 0 && directory_make(opening, number) == 0) {
-        result = current_write(opening);
-    }
-    free(number);
-    return result;
+    datadir->version = CURRENT_VERSION;
+    return owners_write(datadir, &opening->own, true) == 0 &&
+                   state_begin(opening, &datadir->state) == 0
+               ? current_write(datadir, datadir->state, opening->own.error_text,
+                               opening->own.error_text_size)
+               : -1;
 }
 
-/* ---- Directories of other states ---- */
-
-static int remove_one(const char *path, const struct stat *status, int type, struct FTW *where)
+static int others_remove(const struct opening *opening, uint64_t kept)
 {
-    (void)status;
-    (void)type;
-    (void)where;
-    return remove(path);
+    return own_states_remove(&opening->own, opening->datadir.cold_directory, kept) == 0
+               ? own_states_remove(&opening->own, opening->datadir.state_directory, kept)
+               : -1;
 }
 
-/* Removes a directory with its content. It may be absent. */
-static int tree_remove(const struct opening *opening, const char *path)
-{
-    if (nftw(path, remove_one, 8, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT) {
-        return 0;
-    }
-    return fail_errno(opening, "remove", path);
-}
+/* ---- Opening ---- */
 
-static int other_remove(const struct opening *opening, const char *path, const char *name)
+static int first_state_create(struct opening *opening)
 {
+    const struct datadir *datadir = &opening->datadir;
     uint64_t state;
-    return state_name_parse(name, &state) && state != opening->datadir.state
-               ? tree_remove(opening, path)
-               : 0;
-}
-
-/* Removes the directories of all other states. */
-static int others_remove(const struct opening *opening, const char *directory)
-{
-    return directory_each(opening, directory, other_remove);
+    int found = own_states_count(&opening->own, datadir->state_directory, &state);
+    if (found > 0) {
+        return fail(opening, "%s is missing, but %s/%" PRIu64 "/warm exists", opening->current_path,
+                    datadir->state_directory, state);
+    }
+    found = found == 0 ? pairing_cold_is_used(&opening->pairing) : found;
+    if (found > 0) {
+        char advice[2 * PATH_MAX];
+        snprintf(
+            advice, sizeof(advice),
+            "%s has no data. Is its disk mounted? If that data is lost or given up, empty %s, too",
+            datadir->directory, datadir->cold_directory);
+        return pairing_refuse(&opening->pairing, advice);
+    }
+    owner_choose(opening, 0);
+    return found == 0 && state_create(opening, 1) == 0 ? live_paths_make(opening) : -1;
 }
 
 static int state_find(struct opening *opening)
 {
-    if (current_read(opening) != 0 || state_paths_make(opening) != 0) {
+    const struct datadir *datadir = &opening->datadir;
+    if (current_read(opening) != 0 || live_paths_make(opening) != 0 ||
+        pairing_check(&opening->pairing) != 0) {
         return -1;
     }
-    const int has_cold = exists(opening, opening->datadir.cold_path);
-    if (has_cold < 0) {
-        return -1;
-    }
+    owner_choose(opening, opening->pairing.owner.id);
+    const int has_cold = exists(opening, datadir->cold_path);
     if (has_cold == 0) {
         return fail(
             opening,
             "%s is missing, but holds the cold values of %s: is its disk mounted? "
             "After a change of cold_dir, move the former one's files there. If they are lost, "
             "--rejoin gets all data from the other nodes",
-            opening->datadir.cold_path, opening->directory);
+            datadir->cold_path, datadir->directory);
     }
-    return others_remove(opening, opening->state_directory) == 0 &&
-                   others_remove(opening, opening->cold_directory) == 0
-               ? 0
-               : -1;
+    return has_cold > 0 ? others_remove(opening, datadir->state) : -1;
 }
 
-static int fixed_paths_make(struct opening *opening, const char *cold_directory)
+/* Call opening_close() in either case. */
+static int opening_begin(struct opening *opening, const char *directory, const char *cold_directory,
+                         char *error_text, size_t error_text_size)
 {
     struct datadir *datadir = &opening->datadir;
-    const char *directory = opening->directory;
     const bool cold_inside = *cold_directory == '\0';
+    *opening =
+        (struct opening){.datadir = {.lock_fd = -1, .cold_lock_fd = -1},
+                         .own = {.error_text = error_text, .error_text_size = error_text_size}};
+    opening->pairing = (struct pairing){.datadir = datadir, .own = &opening->own};
+    datadir->directory = path_make(opening, "%s", directory);
     datadir->log_path = path_make(opening, "%s/log", directory);
     datadir->former_log_path = path_make(opening, "%s/raft", directory);
     datadir->identity_path = path_make(opening, "%s/node", directory);
-    opening->state_directory = path_make(opening, "%s/state", directory);
+    datadir->state_directory = path_make(opening, "%s/state", directory);
     opening->current_path = path_make(opening, "%s/state/CURRENT", directory);
-    opening->cold_directory = path_make(opening, "%s%s", cold_inside ? directory : cold_directory,
+    datadir->cold_directory = path_make(opening, "%s%s", cold_inside ? directory : cold_directory,
                                         cold_inside ? "/cold" : "");
-    if (opening->cold_directory != NULL) {
-        datadir->history_path = path_make(opening, "%s/history", opening->cold_directory);
+    if (datadir->cold_directory != NULL) {
+        datadir->history_path = path_make(opening, "%s/history", datadir->cold_directory);
     }
-    return datadir->log_path != NULL && datadir->former_log_path != NULL &&
-                   datadir->identity_path != NULL && opening->state_directory != NULL &&
-                   opening->current_path != NULL && datadir->history_path != NULL
+    return datadir->directory != NULL && datadir->log_path != NULL &&
+                   datadir->former_log_path != NULL && datadir->identity_path != NULL &&
+                   datadir->state_directory != NULL && opening->current_path != NULL &&
+                   datadir->history_path != NULL
                ? 0
                : -1;
 }
 
-static int open_all(struct opening *opening, const char *cold_directory)
+static void opening_close(struct opening *opening)
+{
+    datadir_close(&opening->datadir);
+    free(opening->current_path);
+}
+
+static int apart_check(const struct opening *opening)
+{
+    const struct datadir *datadir = &opening->datadir;
+    struct stat data, cold;
+    return stat(datadir->directory, &data) == 0 && stat(datadir->cold_directory, &cold) == 0 &&
+                   data.st_dev == cold.st_dev && data.st_ino == cold.st_ino
+               ? fail(opening, "%s is both data_dir and cold_dir: for one disk, leave cold_dir out",
+                      datadir->directory)
+               : 0;
+}
+
+static int directories_lock(struct opening *opening)
 {
     struct datadir *datadir = &opening->datadir;
-    const char *directory = opening->directory;
-    if (fixed_paths_make(opening, cold_directory) != 0) {
-        return -1;
-    }
-    if (directory_make(opening, directory) != 0 ||
-        lock_take(opening, directory, &datadir->lock_fd) != 0) {
-        return -1;
-    }
-    const int old = exists(opening, opening->current_path);
-    if (old < 0 || directory_make(opening, opening->state_directory) != 0 ||
-        directory_make(opening, opening->cold_directory) != 0 ||
-        lock_take(opening, opening->cold_directory, &datadir->cold_lock_fd) != 0) {
-        return -1;
-    }
-    return old ? state_find(opening) : state_create(opening, 1);
+    return directory_make(opening, datadir->directory) == 0 &&
+                   lock_take(opening, datadir->directory, &datadir->lock_fd) == 0 &&
+                   directory_make(opening, datadir->cold_directory) == 0 &&
+                   apart_check(opening) == 0 &&
+                   lock_take(opening, datadir->cold_directory, &datadir->cold_lock_fd) == 0 &&
+                   pairing_read(&opening->pairing) == 0 &&
+                   pairing_roles_check(&opening->pairing) == 0
+               ? directory_make(opening, datadir->state_directory)
+               : -1;
 }
 
 int datadir_open(const char *directory, const char *cold_directory, struct datadir *ret_datadir,
                  char *error_text, size_t error_text_size)
 {
-    struct opening opening = {.datadir = {.lock_fd = -1, .cold_lock_fd = -1},
-                              .directory = directory,
-                              .error_text = error_text,
-                              .error_text_size = error_text_size};
-    int result = open_all(&opening, cold_directory);
-    opening.datadir.state_directory = opening.state_directory;
-    opening.datadir.cold_directory = opening.cold_directory;
-    if (result == 0) {
-        *ret_datadir = opening.datadir;
-    } else {
-        datadir_close(&opening.datadir);
-    }
-    free(opening.current_path);
-    return result;
-}
-
-/* Prepares `ret_opening` for the functions that replace the state, as if the directory were being
- * opened. Returns false if out of memory. */
-static bool datadir_reopen(const struct datadir *datadir, struct opening *ret_opening,
-                           char *error_text, size_t error_text_size)
-{
-    *ret_opening = (struct opening){
-        .datadir = {.state = datadir->state + 1, .is_upgraded = datadir->is_upgraded},
-        .cold_directory = datadir->cold_directory,
-        .state_directory = datadir->state_directory,
-        .error_text = error_text,
-        .error_text_size = error_text_size};
-    ret_opening->current_path = path_make(ret_opening, "%s/CURRENT", datadir->state_directory);
-    return ret_opening->current_path != NULL;
-}
-
-int datadir_next(const struct datadir *datadir, struct datadir_next *ret_next, char *error_text,
-                 size_t error_text_size)
-{
     struct opening opening;
-    if (!datadir_reopen(datadir, &opening, error_text, error_text_size)) {
+    const int old =
+        opening_begin(&opening, directory, cold_directory, error_text, error_text_size) == 0 &&
+                directories_lock(&opening) == 0
+            ? exists(&opening, opening.current_path)
+            : -1;
+    if (old < 0 || (old ? state_find(&opening) : first_state_create(&opening)) != 0) {
+        opening_close(&opening);
         return -1;
     }
-    char *number =
-        path_make(&opening, "%s/%" PRIu64, opening.state_directory, opening.datadir.state);
-    int result = -1;
-    if (number != NULL && state_paths_make(&opening) == 0 && tree_remove(&opening, number) == 0 &&
-        tree_remove(&opening, opening.datadir.cold_path) == 0) {
-        result = directory_make(&opening, number);
-    }
-    struct datadir_next next = {.warm_path = opening.datadir.warm_path,
-                                .cold_path = opening.datadir.cold_path,
-                                .manifest_path = opening.datadir.manifest_path};
-    if (result == 0) {
-        *ret_next = next;
-    } else {
-        datadir_next_free(&next);
-    }
-    free(number);
+    *ret_datadir = opening.datadir;
     free(opening.current_path);
-    return result;
+    return 0;
+}
+
+/* ---- An open directory ---- */
+
+/* Borrows the paths. */
+static struct opening opening_of(const struct datadir *datadir, char *error_text,
+                                 size_t error_text_size)
+{
+    return (struct opening){.datadir = {.directory = datadir->directory,
+                                        .state_directory = datadir->state_directory,
+                                        .cold_directory = datadir->cold_directory},
+                            .own = {.id = datadir->owner_id,
+                                    .error_text = error_text,
+                                    .error_text_size = error_text_size}};
+}
+
+/* Those releases removed other states at each start. So only the one before the live state and the one after it can
+ * be left. Nothing tells them from an operator's copy. */
+static void neighbours_tell(const struct datadir *datadir)
+{
+    for (uint64_t state = datadir->state - 1; state <= datadir->state + 1; state += 2) {
+        char warm[PATH_MAX], cold[PATH_MAX];
+        snprintf(warm, sizeof(warm), "%s/%" PRIu64, datadir->state_directory, state);
+        snprintf(cold, sizeof(cold), "%s/%" PRIu64, datadir->cold_directory, state);
+        if (access(warm, F_OK) == 0) {
+            log_warning("these folders may be left from a state transfer of an earlier version: "
+                        "remove them "
+                        "unless they are yours",
+                        LOG_TEXT("in_data_dir", warm), LOG_TEXT("in_cold_dir", cold));
+        }
+    }
+}
+
+int datadir_adopt(const struct datadir *datadir, char *error_text, size_t error_text_size)
+{
+    const struct opening opening = opening_of(datadir, error_text, error_text_size);
+    const struct own_files *own = &opening.own;
+    if (own_state_is_marked(own, datadir->state_directory, datadir->state) == 0) {
+        neighbours_tell(datadir);
+    }
+    return owners_write(datadir, own, false) == 0 &&
+                   own_state_mark(own, datadir->cold_directory, datadir->state) == 0
+               ? own_state_mark(own, datadir->state_directory, datadir->state)
+               : -1;
+}
+
+int datadir_sign(const struct datadir *datadir, char *error_text, size_t error_text_size)
+{
+    const struct opening opening = opening_of(datadir, error_text, error_text_size);
+    struct replica_stored stored;
+    struct owner owner;
+    if (replica_stored_read(datadir->identity_path, "", NULL, &stored, error_text,
+                            error_text_size) != 0) {
+        return -1;
+    }
+    if (stored.cluster_id == 0) {
+        return DATADIR_NO_CLUSTER;
+    }
+    if (owner_read(datadir->cold_directory, &owner) != 0 || owner.id != datadir->owner_id) {
+        return fail(&opening, "%s does not name its owner", datadir->cold_directory);
+    }
+    owner.cluster_id = stored.cluster_id;
+    memcpy(owner.name, stored.name, sizeof(owner.name));
+    return owner_put(&opening.own, datadir->cold_directory, &owner);
+}
+
+int datadir_next(struct datadir *datadir, struct datadir_next *ret_next, char *error_text,
+                 size_t error_text_size)
+{
+    const struct opening opening = opening_of(datadir, error_text, error_text_size);
+    datadir->next = datadir->state + 1;
+    /* A full disk may have prevented that at the start. The live state would then never be removed. */
+    if (own_state_is_marked(&opening.own, datadir->state_directory, datadir->state) == 0 &&
+        datadir_adopt(datadir, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    return others_remove(&opening, datadir->state) == 0 &&
+                   state_begin(&opening, &datadir->next) == 0
+               ? state_paths_make(&opening, datadir->next, ret_next)
+               : -1;
 }
 
 void datadir_next_free(struct datadir_next *next)
@@ -521,152 +527,137 @@ void datadir_next_free(struct datadir_next *next)
 
 int datadir_next_commit(const struct datadir *datadir, char *error_text, size_t error_text_size)
 {
-    struct opening opening;
-    if (!datadir_reopen(datadir, &opening, error_text, error_text_size)) {
-        return -1;
-    }
-    int result = current_write(&opening);
-    free(opening.current_path);
-    return result;
+    assert(datadir->next > datadir->state);
+    return current_write(datadir, datadir->next, error_text, error_text_size);
 }
 
-int datadir_upgrade(struct datadir *datadir, char *error_text, size_t error_text_size)
+int datadir_upgrade(struct datadir *datadir, unsigned cluster_version, char *error_text,
+                    size_t error_text_size)
 {
-    struct opening opening;
-    if (datadir->is_upgraded) {
+    const unsigned version =
+        cluster_version < CURRENT_VERSION_MAX ? cluster_version + 1 : CURRENT_VERSION_MAX;
+    if (version <= datadir->version) {
         return 0;
     }
-    if (!datadir_reopen(datadir, &opening, error_text, error_text_size)) {
-        return -1;
-    }
-    opening.datadir.state = datadir->state;
-    opening.datadir.is_upgraded = datadir->is_upgraded = true;
-    int result = current_write(&opening);
-    free(opening.current_path);
-    return result;
+    datadir->version = version;
+    return current_write(datadir, datadir->state, error_text, error_text_size);
 }
 
 int datadir_node_remove(const struct datadir *datadir, char *error_text, size_t error_text_size)
 {
-    const struct opening opening = {.error_text = error_text, .error_text_size = error_text_size};
-    return tree_remove(&opening, datadir->history_path) == 0 &&
-                   tree_remove(&opening, datadir->log_path) == 0 &&
-                   tree_remove(&opening, datadir->identity_path) == 0 &&
-                   directory_sync(&opening, datadir->cold_directory) == 0
-               ? parent_sync(&opening, datadir->state_directory)
+    const struct opening opening = opening_of(datadir, error_text, error_text_size);
+    return own_history_remove(&opening.own, datadir->history_path) == 0
+               ? own_identity_remove(&opening.own, datadir->directory)
                : -1;
 }
 
-static void lock_remove(const struct opening *opening, const char *directory)
+static void marks_remove(const struct opening *opening, const char *directory)
 {
-    char *path = path_make(opening, "%s/lock", directory);
-    if (path != NULL) {
-        unlink(path);
+    static const char *const names[] = {OWNER_NAME, "lock"};
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        char *path = path_make(opening, "%s/%s", directory, names[i]);
+        if (path != NULL) {
+            file_unlink(AT_FDCWD, path);
+        }
+        free(path);
     }
-    free(path);
 }
 
 void datadir_discard(struct datadir *datadir)
 {
-    char ignored[512], *directory = strdup(datadir->state_directory);
-    const struct opening opening = {.error_text = ignored, .error_text_size = sizeof(ignored)};
-    (void)others_remove(&opening, datadir->cold_directory);
-    (void)tree_remove(&opening, datadir->state_directory);
-    lock_remove(&opening, datadir->cold_directory);
-    if (directory != NULL) {
-        lock_remove(&opening, dirname(directory));
-    }
-    free(directory);
+    const struct opening opening = opening_of(datadir, NULL, 0);
+    (void)others_remove(&opening, 0);
+    (void)own_files_remove(&opening.own, datadir->state_directory, CURRENT_NAMES);
+    marks_remove(&opening, datadir->cold_directory);
+    marks_remove(&opening, datadir->directory);
     datadir_close(datadir);
 }
 
 /* ---- Data that is of no use ---- */
 
-static void opening_close(struct opening *opening)
+static const char *loss_find(struct opening *opening)
 {
-    datadir_close(&opening->datadir);
-    free(opening->state_directory);
-    free(opening->cold_directory);
-    free(opening->current_path);
-}
-
-static const char *loss_find(struct opening *opening, const char *mark_path)
-{
-    if (exists(opening, mark_path) > 0) {
+    if (named_files_count(opening->datadir.directory, WRONG_NAMES) > 0) {
         return "data_dir does not have the data that the cluster expects";
     }
     if (exists(opening, opening->current_path) == 0) {
-        return directory_each(opening, opening->cold_directory, cold_entry_check) == COLD_HAS_FILES
+        return pairing_read(&opening->pairing) == 0 && pairing_cold_is_used(&opening->pairing) > 0
                    ? "the data of data_dir is lost, or its disk is not mounted"
                    : NULL;
     }
-    return current_read(opening) == 0 && state_paths_make(opening) == 0 &&
-                   exists(opening, opening->datadir.cold_path) == 0
-               ? "the data of cold_dir is lost, or its disk is not mounted"
+    if (current_read(opening) != 0 || live_paths_make(opening) != 0) {
+        return NULL;
+    }
+    if (exists(opening, opening->datadir.cold_path) == 0) {
+        return "the data of cold_dir is lost, or its disk is not mounted";
+    }
+    struct pairing *pairing = &opening->pairing;
+    return pairing_read(pairing) == 0 && pairing->owner.id != 0 &&
+                   pairing->owner.id == pairing->cold_owner.id && pairing_check(pairing) != 0
+               ? "data_dir or cold_dir is an older copy"
                : NULL;
 }
 
 const char *datadir_loss(const char *directory, const char *cold_directory)
 {
-    struct opening opening = {.datadir = {.lock_fd = -1, .cold_lock_fd = -1},
-                              .directory = directory};
-    char *mark_path = path_make(&opening, "%s/node.wrong", directory);
-    const char *loss = mark_path != NULL && fixed_paths_make(&opening, cold_directory) == 0
-                           ? loss_find(&opening, mark_path)
+    struct opening opening;
+    const char *loss = opening_begin(&opening, directory, cold_directory, NULL, 0) == 0
+                           ? loss_find(&opening)
                            : NULL;
-    free(mark_path);
     opening_close(&opening);
     return loss;
 }
 
-static int all_remove(const struct opening *opening)
+int datadir_member_check(const char *directory, const char *cold_directory,
+                         const struct datadir_member *member, char *error_text,
+                         size_t error_text_size)
 {
-    static const char *const names[] = {"state", "log", "raft", "restore", "node"};
-    int result = others_remove(opening, opening->cold_directory) == 0 &&
-                         tree_remove(opening, opening->datadir.history_path) == 0
-                     ? directory_sync(opening, opening->cold_directory)
-                     : -1;
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]) && result == 0; i++) {
-        char *path = path_make(opening, "%s/%s", opening->directory, names[i]);
-        result = path != NULL && tree_remove(opening, path) == 0
-                     ? directory_sync(opening, opening->directory)
-                     : -1;
-        free(path);
-    }
+    struct opening opening;
+    const int result =
+        opening_begin(&opening, directory, cold_directory, error_text, error_text_size) == 0 &&
+                pairing_read(&opening.pairing) == 0 && pairing_roles_check(&opening.pairing) == 0
+            ? pairing_member_check(&opening.pairing, member)
+            : -1;
+    opening_close(&opening);
     return result;
 }
 
 /* The new state gets a number that no earlier one had. If the disk was only unmounted and returns, its files are
- * then not taken for those of this state. The mark goes last. */
-static int state_renew(struct opening *opening, const char *mark_path)
+ * then not taken for those of this state. The owner stays, so that they can be removed then. */
+static int state_renew(struct opening *opening)
 {
-    return all_remove(opening) == 0 && directory_make(opening, opening->state_directory) == 0 &&
-                   state_create(opening, clock_wall_ms()) == 0 &&
-                   tree_remove(opening, mark_path) == 0
-               ? directory_sync(opening, opening->directory)
+    const struct datadir *datadir = &opening->datadir;
+    const struct own_files *own = &opening->own;
+    const bool knows_state = current_read(opening) == 0;
+    owner_choose(opening, opening->pairing.cold_owner.id != 0 ? opening->pairing.cold_owner.id
+                                                              : opening->pairing.owner.id);
+    return others_remove(opening, 0) == 0 &&
+                   (!knows_state ||
+                    own_state_remove(own, datadir->state_directory, datadir->state) == 0) &&
+                   own_history_remove(own, datadir->history_path) == 0 &&
+                   own_files_remove(own, datadir->directory, "restore(\\.new)?") == 0 &&
+                   own_identity_remove(own, datadir->directory) == 0
+               ? state_create(opening, clock_wall_ms())
                : -1;
 }
 
-int datadir_empty(const char *directory, const char *cold_directory, char *error_text,
-                  size_t error_text_size)
+int datadir_empty(const char *directory, const char *cold_directory,
+                  const struct datadir_member *member, char *error_text, size_t error_text_size)
 {
     static const char mark[] = "it was stopped while it deleted its data. Start it with --rejoin";
-    struct opening opening = {.datadir = {.lock_fd = -1, .cold_lock_fd = -1},
-                              .directory = directory,
-                              .error_text = error_text,
-                              .error_text_size = error_text_size};
-    char *mark_path = path_make(&opening, "%s/node.wrong", directory);
+    struct opening opening;
+    char mark_path[PATH_MAX];
     int result = -1;
-    if (mark_path != NULL && fixed_paths_make(&opening, cold_directory) == 0 &&
-        directory_make(&opening, directory) == 0 &&
-        lock_take(&opening, directory, &opening.datadir.lock_fd) == 0 &&
-        directory_make(&opening, opening.cold_directory) == 0 &&
-        lock_take(&opening, opening.cold_directory, &opening.datadir.cold_lock_fd) == 0) {
+    snprintf(mark_path, sizeof(mark_path), "%s/node.wrong", directory);
+    if (opening_begin(&opening, directory, cold_directory, error_text, error_text_size) == 0 &&
+        directories_lock(&opening) == 0 && pairing_member_check(&opening.pairing, member) == 0) {
         result = file_replace(mark_path, mark, strlen(mark)) == 0
-                     ? state_renew(&opening, mark_path)
+                     ? 0
                      : fail_errno(&opening, "write", mark_path);
     }
-    free(mark_path);
+    result = result == 0 && state_renew(&opening) == 0
+                 ? own_files_remove(&opening.own, directory, WRONG_NAMES)
+                 : -1;
     opening_close(&opening);
     return result;
 }
@@ -686,6 +677,7 @@ void datadir_close(struct datadir *datadir)
     free(datadir->warm_path);
     free(datadir->cold_path);
     free(datadir->manifest_path);
+    free(datadir->directory);
     free(datadir->state_directory);
     free(datadir->cold_directory);
 }

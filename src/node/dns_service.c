@@ -3,11 +3,11 @@
  * read. The DNS server's thread. */
 #include "node/dns_service.h"
 
-#include "base/log.h"
-#include "dns/server.h"
-#include "grants/registry.h"
-#include "naming/registry.h"
+#include "front/dns/server.h"
+#include "runtime/log.h"
 #include "security/services.h"
+#include "state/grants/registry.h"
+#include "state/naming/registry.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,10 +2,10 @@
 #ifndef TIERKV_NODE_DNS_SERVICE_H
 #define TIERKV_NODE_DNS_SERVICE_H
 
-#include "dns/names.h"
-#include "grants/grants.h"
-#include "naming/catalog.h"
-#include "replica/replica.h"
+#include "cluster/replica/replica.h"
+#include "front/dns/names.h"
+#include "state/grants/grants.h"
+#include "state/naming/catalog.h"
 
 #include <stddef.h>
 

@@ -4,17 +4,15 @@
  * so on are logged, so that a cluster that is down for a day does not fill the log. */
 #include "node/joiner.h"
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "client/join.h"
+#include "base/thread.h"
+#include "client/library/join.h"
 #include "node/discovery.h"
 #include "node/membership_probe.h"
+#include "runtime/log.h"
 
-#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define REQUEST_TIMEOUT_MS 5000
 #define COPY_TIMEOUT_MS    1000
@@ -39,39 +37,15 @@ enum outcome {
 struct joiner {
     struct joiner_options options;
     struct tierkv_client *client; /* NULL if there is nobody to join */
-    pthread_t thread;
-    pthread_mutex_t mutex;
-    pthread_cond_t wake;
-    bool stopping; /* Guarded by the mutex, and so is replacing the client */
+    struct thread thread;         /* Its lock is for replacing the client */
     bool stranger_told;
-    bool is_listed;    /* The leader has listed this node */
-    bool unanswered;   /* A server took the last request, but did not answer it */
-    bool barred;       /* The last request has failed for its identity, or for TLS */
-    unsigned missed;   /* How often in a row the leader did not list this node */
-    char reason[1200]; /* Why the last try failed */
+    bool is_listed;        /* The leader has listed this node */
+    bool unanswered;       /* A server took the last request, but did not answer it */
+    bool barred;           /* The last request has failed for its identity, or for TLS */
+    unsigned missed;       /* How often in a row the leader did not list this node */
+    char reason[1200];     /* Why the last try failed */
+    char endpoints[16384]; /* Whom to ask */
 };
-
-static bool is_stopping(struct joiner *joiner)
-{
-    pthread_mutex_lock(&joiner->mutex);
-    bool stopping = joiner->stopping;
-    pthread_mutex_unlock(&joiner->mutex);
-    return stopping;
-}
-
-/* Returns false if the joiner has to stop. */
-static bool pause_for(struct joiner *joiner, uint64_t pause_ms)
-{
-    struct timespec until = clock_deadline(pause_ms);
-    pthread_mutex_lock(&joiner->mutex);
-    int error = 0;
-    while (!joiner->stopping && error == 0) {
-        error = pthread_cond_timedwait(&joiner->wake, &joiner->mutex, &until);
-    }
-    bool stopping = joiner->stopping;
-    pthread_mutex_unlock(&joiner->mutex);
-    return !stopping;
-}
 
 /* Whether the node at `address` uses this node's data directory, or a copy of it. This process
  * itself does not count, even under another address. */
@@ -87,7 +61,8 @@ static bool copy_runs(const struct joiner *joiner, const char *address)
 
 static bool discovery_stopping(void *context)
 {
-    return is_stopping(context);
+    const struct joiner *joiner = context;
+    return joiner->thread.stopping;
 }
 
 static uint64_t own_cluster(const struct joiner *joiner)
@@ -99,8 +74,7 @@ static uint64_t own_cluster(const struct joiner *joiner)
 static void discovery_met(void *context, const struct neighbour *neighbour)
 {
     struct joiner *joiner = context;
-    if (joiner->options.met != NULL &&
-        (neighbour->cluster_id == 0 || neighbour->cluster_id == own_cluster(joiner))) {
+    if (joiner->options.met != NULL && neighbour->cluster_id == own_cluster(joiner)) {
         joiner->options.met(joiner->options.context, neighbour);
     }
 }
@@ -109,7 +83,7 @@ static enum discovery_result cluster_discover(struct joiner *joiner, bool foundi
 {
     const struct joiner_options *options = &joiner->options;
     const struct discovery_options discovery_options = {.node_client = options->node_client,
-                                                        .endpoints = options->endpoints,
+                                                        .endpoints = joiner->endpoints,
                                                         .founding = founding,
                                                         .http_address = options->node.http_address,
                                                         .incarnation = options->node.incarnation,
@@ -171,11 +145,15 @@ static enum outcome joining_request(struct joiner *joiner, bool if_member)
     return OUTCOME_AGAIN;
 }
 
-static void membership_look(struct joiner *joiner, const char *endpoints,
-                            struct membership *membership)
+/* Asks at the addresses that this node knows by now: a leader may have told it of new ones. */
+static void membership_look(struct joiner *joiner, struct membership *membership)
 {
+    if (joiner->options.members != NULL) {
+        joiner->options.members(joiner->options.context, joiner->endpoints,
+                                sizeof(joiner->endpoints));
+    }
     const struct membership_probe_options options = {.node_client = joiner->options.node_client,
-                                                     .endpoints = endpoints,
+                                                     .endpoints = joiner->endpoints,
                                                      .name = joiner->options.node.name,
                                                      .cluster_id = own_cluster(joiner),
                                                      .stopping = discovery_stopping,
@@ -214,13 +192,12 @@ static bool client_point(struct joiner *joiner, const char *address)
     if (node_client_open(joiner->options.node_client, address, REQUEST_TIMEOUT_MS, &client) != 0) {
         return false;
     }
-    pthread_mutex_lock(&joiner->mutex);
+    thread_lock(&joiner->thread);
     struct tierkv_client *before = joiner->client;
     joiner->client = client;
-    const bool stopping = joiner->stopping;
-    pthread_mutex_unlock(&joiner->mutex);
+    thread_unlock(&joiner->thread);
     tierkv_client_close(before);
-    return !stopping;
+    return !joiner->thread.stopping;
 }
 
 /* Explains why no leader of the node's own cluster was found. `stranger` is a node of another
@@ -235,8 +212,8 @@ static void silence_explain(struct joiner *joiner, const char *stranger)
     const char *setting = setting_of(joiner, stranger);
     snprintf(joiner->reason, sizeof(joiner->reason),
              "no leader of this node's cluster answers, and %s belongs to another cluster: if this "
-             "node's cluster was recovered there with --force-new-cluster, empty this node's data "
-             "directory to join it%s%s",
+             "node's cluster was recovered there with --force-new-cluster, stop this node, and "
+             "keep a copy of its data before it joins there with an empty directory%s%s",
              stranger, setting != NULL ? "; if not, correct " : "", setting != NULL ? setting : "");
 }
 
@@ -272,7 +249,7 @@ static enum outcome member_try(struct joiner *joiner)
 {
     const struct joiner_options *options = &joiner->options;
     struct membership membership;
-    membership_look(joiner, options->endpoints, &membership);
+    membership_look(joiner, &membership);
     if (membership.type == MEMBERSHIP_UNKNOWN) {
         joiner->missed = 0;
         if (membership.barred) {
@@ -311,7 +288,7 @@ static enum outcome newcomer_try(struct joiner *joiner)
     }
     if (options->initial_cluster == NULL) {
         enum outcome outcome = joining_request(joiner, false);
-        if (outcome == OUTCOME_AGAIN && !joiner->barred && !is_stopping(joiner) &&
+        if (outcome == OUTCOME_AGAIN && !joiner->barred && !joiner->thread.stopping &&
             cluster_discover(joiner, false) == DISCOVERY_SILENT && joiner->unanswered) {
             const size_t used = strlen(joiner->reason);
             snprintf(joiner->reason + used, sizeof(joiner->reason) - used,
@@ -356,7 +333,7 @@ static bool attempt_conclude(struct joiner *joiner, enum outcome outcome, uint64
         }
         return true;
     default:
-        if (joiner->missed == 0 && (attempts & (attempts - 1)) == 0 && !is_stopping(joiner)) {
+        if (joiner->missed == 0 && (attempts & (attempts - 1)) == 0 && !joiner->thread.stopping) {
             log_warning("not joined yet", LOG_TEXT("through", joiner->options.endpoints),
                         LOG_TEXT("reason", joiner->reason), LOG_U64("attempts", attempts));
         }
@@ -368,26 +345,26 @@ static bool attempt_conclude(struct joiner *joiner, enum outcome outcome, uint64
  *
  * A member that no longer hears from a leader may have been removed, because nobody tells a removed
  * node. Or a copy of the node was started while the node was out of reach, and has taken its place.
- * If the copy has ended, this node takes its place back.
+ * If the copy has ended, this node takes its place back. The same holds for an address that another node had meanwhile.
  */
 static enum outcome place_check(struct joiner *joiner, bool is_outdated)
 {
     const struct joiner_options *options = &joiner->options;
-    char endpoints[8192];
-    options->members(options->context, endpoints, sizeof(endpoints));
     struct membership membership;
-    membership_look(joiner, endpoints, &membership);
+    membership_look(joiner, &membership);
     if (membership.type == MEMBERSHIP_NONE) {
         joiner->missed++;
         return joiner->missed == MISSED_MOST ? OUTCOME_OUT : OUTCOME_AGAIN;
     }
     joiner->missed = 0;
     if (membership.type == MEMBERSHIP_UNKNOWN) {
+        cluster_discover(joiner, false); /* The others may be back, at each other's addresses */
         return OUTCOME_AGAIN;
     }
     if (copy_runs(joiner, membership.address)) {
         options->copy_found(options->context, membership.address);
-    } else if ((is_outdated || strcmp(membership.address, options->node.http_address) != 0) &&
+    } else if ((is_outdated || strcmp(membership.address, options->node.http_address) != 0 ||
+                strcmp(membership.raft_address, options->node.raft_address) != 0) &&
                client_point(joiner, membership.leader)) {
         joining_request(joiner, true);
     }
@@ -398,7 +375,7 @@ static void membership_watch(struct joiner *joiner)
 {
     const struct joiner_options *options = &joiner->options;
     unsigned lonely = 0;
-    while (options->is_led != NULL && pause_for(joiner, WATCH_MS)) {
+    while (options->is_led != NULL && thread_pause(&joiner->thread, WATCH_MS)) {
         lonely = options->is_led(options->context) ? 0 : lonely + 1;
         if (lonely == 0) {
             joiner->missed = 0;
@@ -427,7 +404,7 @@ static bool cluster_join(struct joiner *joiner)
         if (attempt_conclude(joiner, outcome, attempt)) {
             return outcome == OUTCOME_JOINED;
         }
-        if (!pause_for(joiner, joiner->missed > 0 ? MISSED_PAUSE_MS : pause_ms)) {
+        if (!thread_pause(&joiner->thread, joiner->missed > 0 ? MISSED_PAUSE_MS : pause_ms)) {
             return false;
         }
         pause_ms = pause_ms * 2 < PAUSE_MS_MOST ? pause_ms * 2 : PAUSE_MS_MOST;
@@ -435,13 +412,12 @@ static bool cluster_join(struct joiner *joiner)
     return true;
 }
 
-static void *joiner_run(void *argument)
+static void joiner_run(void *argument)
 {
     struct joiner *joiner = argument;
     if (joiner->client == NULL || cluster_join(joiner)) {
         membership_watch(joiner);
     }
-    return NULL;
 }
 
 static void client_close(struct joiner *joiner)
@@ -458,6 +434,7 @@ int joiner_start(const struct joiner_options *options, struct joiner **ret_joine
         return TIERKV_NO_MEMORY;
     }
     joiner->options = *options;
+    snprintf(joiner->endpoints, sizeof(joiner->endpoints), "%s", options->endpoints);
     int error = *options->endpoints != '\0'
                     ? node_client_open(options->node_client, options->endpoints, REQUEST_TIMEOUT_MS,
                                        &joiner->client)
@@ -466,11 +443,7 @@ int joiner_start(const struct joiner_options *options, struct joiner **ret_joine
         free(joiner);
         return error;
     }
-    clock_condition_init(&joiner->wake);
-    pthread_mutex_init(&joiner->mutex, NULL);
-    if (pthread_create(&joiner->thread, NULL, joiner_run, joiner) != 0) {
-        pthread_mutex_destroy(&joiner->mutex);
-        pthread_cond_destroy(&joiner->wake);
+    if (thread_start(&joiner->thread, "joiner", joiner_run, joiner) != 0) {
         client_close(joiner);
         free(joiner);
         return TIERKV_NO_MEMORY;
@@ -484,16 +457,13 @@ void joiner_stop(struct joiner *joiner)
     if (joiner == NULL) {
         return;
     }
-    pthread_mutex_lock(&joiner->mutex);
-    joiner->stopping = true;
-    pthread_cond_signal(&joiner->wake);
+    thread_ask_to_stop(&joiner->thread);
+    thread_lock(&joiner->thread);
     if (joiner->client != NULL) {
         tierkv_client_cancel(joiner->client);
     }
-    pthread_mutex_unlock(&joiner->mutex);
-    pthread_join(joiner->thread, NULL);
-    pthread_mutex_destroy(&joiner->mutex);
-    pthread_cond_destroy(&joiner->wake);
+    thread_unlock(&joiner->thread);
+    thread_join(&joiner->thread);
     client_close(joiner);
     free(joiner);
 }

@@ -50,7 +50,7 @@ struct joiner_options {
     bool (*is_led)(void *context);
     /* Whether this member must join again, because its row is outdated. May be NULL */
     bool (*is_outdated)(void *context);
-    /* Writes the client addresses of the other members, as far as this node knows them. */
+    /* Writes `endpoints` anew, with the client addresses that this node knows by now. May be NULL. */
     void (*members)(void *context, char *ret_endpoints, size_t size);
     /* Called when the cluster no longer lists this node and the node will not join again. May be
      * NULL. */

@@ -2,11 +2,12 @@
 #include "node/joining.h"
 
 #include "base/clock.h"
-#include "base/log.h"
-#include "base/service.h"
-#include "base/signals.h"
 #include "node/joiner.h"
+#include "node/membership_probe.h"
 #include "node/neighbour.h"
+#include "runtime/log.h"
+#include "runtime/service.h"
+#include "runtime/signals.h"
 #include "security/tls/tls.h"
 #include "tierkv/client.h"
 #include "tierkv/version.h"
@@ -49,27 +50,28 @@ void joining_await_objection(const struct joining *joining, const struct replica
     }
 }
 
-bool joining_member_runs(struct joining *joining, const char *http_address,
-                         const char *raft_address, uint64_t incarnation, uint64_t cluster_id)
+bool joining_neighbour_ask(struct joining *joining, const char *http_address,
+                           struct replica_neighbour *ret_neighbour)
 {
     struct neighbour neighbour;
     const enum node_client_result result =
-        http_address != NULL
-            ? neighbour_ask(&joining->node_client, http_address, NEIGHBOUR_TIMEOUT_MS, &neighbour)
-            : NODE_CLIENT_SILENCE;
-    /* A node that refuses the question may be of this cluster, which must not be formed twice. */
-    if (result == NODE_CLIENT_BARRED) {
-        return cluster_id != UINT64_MAX;
-    }
+        neighbour_ask(&joining->node_client, http_address, NEIGHBOUR_TIMEOUT_MS, &neighbour);
     if (result != NODE_CLIENT_ANSWERED) {
-        return raft_address != NULL && neighbour_listens(raft_address);
+        *ret_neighbour = (struct replica_neighbour){0};
+        return result == NODE_CLIENT_BARRED &&
+               neighbour_ask_ids(&joining->node_client, http_address, NEIGHBOUR_TIMEOUT_MS,
+                                 &ret_neighbour->cluster_id, &ret_neighbour->raft_id);
     }
-    return (cluster_id != 0 && neighbour.cluster_id == cluster_id) ||
-           (incarnation != 0 && neighbour.incarnation == incarnation);
+    *ret_neighbour = (struct replica_neighbour){.incarnation = neighbour.incarnation,
+                                                .cluster_id = neighbour.cluster_id};
+    memcpy(ret_neighbour->raft_address, neighbour.raft_address,
+           sizeof(ret_neighbour->raft_address));
+    return true;
 }
 
-/* Collects the addresses to ask, separated by commas: the nodes in the settings, and the other
- * members as this node last knew them. The founder comes first. */
+/* Collects the addresses to ask, separated by commas: the nodes in the settings, and the members
+ * as this node last knew them. Another member may have this node's former address. The founder comes
+ * first. */
 static void endpoints_collect(void *context, char *ret_text, size_t size)
 {
     const struct joining *joining = context;
@@ -81,7 +83,10 @@ static void endpoints_collect(void *context, char *ret_text, size_t size)
     replica_status(joining->replica, &status);
     for (size_t i = 0; i < status.n_members && used < size; i++) {
         const struct replica_member *member = &status.members[i];
-        if (member->raft_id != replica_raft_id(joining->replica) && *member->http_address != '\0') {
+        const bool may_be_other =
+            member->raft_id != replica_raft_id(joining->replica) ||
+            (status.n_members > 1 && strcmp(member->http_address, joining->http_address) != 0);
+        if (may_be_other && *member->http_address != '\0') {
             used += (size_t)snprintf(ret_text + used, size - used, "%s%s", used > 0 ? "," : "",
                                      member->http_address);
         }
@@ -302,6 +307,33 @@ int joining_start(struct joining *joining, struct replica *replica, const char *
     return error != 0 ? -1 : 0;
 }
 
+static bool never_stops(void *context)
+{
+    (void)context;
+    return false;
+}
+
+/* Another cluster at a member's address would confirm that this node is no member. */
+static int leave_ask(struct joining *joining, const struct tierkv_node *node, char *ret_reason,
+                     size_t size)
+{
+    const struct membership_probe_options options = {.node_client = &joining->node_client,
+                                                     .endpoints = joining->endpoints,
+                                                     .name = node->name,
+                                                     .cluster_id = cluster_id(joining),
+                                                     .stopping = never_stops};
+    struct membership membership;
+    membership_probe(&options, &membership);
+    if (*membership.leader == '\0' && *membership.stranger != '\0') {
+        snprintf(ret_reason, size, "no leader answers, and %s belongs to another cluster",
+                 membership.stranger);
+        return -1;
+    }
+    return node_client_leave(&joining->node_client,
+                             *membership.leader != '\0' ? membership.leader : joining->endpoints,
+                             node, LEAVE_MS_MAX, ret_reason, size);
+}
+
 static void cluster_leave(struct joining *joining)
 {
     const struct tierkv_node node = {.name = replica_name(joining->replica),
@@ -316,8 +348,7 @@ static void cluster_leave(struct joining *joining)
     /* The node may have won an election since its stop began, and no longer serves this request. */
     for (int i = 0; i < LEAVE_ATTEMPTS; i++) {
         replica_hand_over(joining->replica);
-        if (node_client_leave(&joining->node_client, joining->endpoints, &node, LEAVE_MS_MAX,
-                              reason, sizeof(reason)) == 0) {
+        if (leave_ask(joining, &node, reason, sizeof(reason)) == 0) {
             log_info("left the cluster", LOG_TEXT("name", node.name));
             return;
         }

@@ -3,9 +3,9 @@
 #ifndef TIERKV_NODE_JOINING_H
 #define TIERKV_NODE_JOINING_H
 
-#include "base/config.h"
+#include "cluster/replica/replica.h"
 #include "node/node_client.h"
-#include "replica/replica.h"
+#include "runtime/settings/config.h"
 
 #include <stdbool.h>
 
@@ -32,9 +32,9 @@ bool joining_bootstraps(const struct joining *joining);
 /* Call this before clients are served. A node that founds a cluster may be a member
  * that lost its disk. It waits here for as long as a leader takes to call it, which ends the process. */
 void joining_await_objection(const struct joining *joining, const struct replica *replica);
-/* For replica_options.member_runs. */
-bool joining_member_runs(struct joining *joining, const char *http_address,
-                         const char *raft_address, uint64_t incarnation, uint64_t cluster_id);
+/* For replica_options.neighbour_ask. */
+bool joining_neighbour_ask(struct joining *joining, const char *http_address,
+                           struct replica_neighbour *ret_neighbour);
 
 /* Starts a thread that does what this node needs to be a member. Borrows the addresses. Returns 0,
  * or -1 with one line. */

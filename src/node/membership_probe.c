@@ -28,6 +28,9 @@ static void members_read(const char *text, const char *name, struct membership *
         if (strcmp(id, name) == 0) {
             membership->type = MEMBERSHIP_MEMBER;
             snprintf(membership->address, sizeof(membership->address), "%s", address);
+            const char *raft_address = json_string_value(json_object_get(member, "raftAddr"));
+            snprintf(membership->raft_address, sizeof(membership->raft_address), "%s",
+                     raft_address != NULL ? raft_address : "");
         }
         if (json_is_true(json_object_get(member, "leader"))) {
             snprintf(membership->leader, sizeof(membership->leader), "%s", address);
@@ -112,7 +115,7 @@ void membership_probe(const struct membership_probe_options *options,
         }
     }
     if (ret_membership->type != MEMBERSHIP_MEMBER) {
-        *ret_membership->address = '\0';
+        *ret_membership->address = *ret_membership->raft_address = '\0';
     }
     if (ret_membership->type == MEMBERSHIP_UNKNOWN) {
         *ret_membership->leader = '\0';

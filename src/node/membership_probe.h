@@ -16,10 +16,11 @@ enum membership_type { MEMBERSHIP_UNKNOWN, MEMBERSHIP_MEMBER, MEMBERSHIP_NONE };
 
 struct membership {
     enum membership_type type;
-    char address[256];  /* Of the node, as the leader knows it; empty unless it is a member */
-    char leader[256];   /* The leader that answered; empty if unknown. All are client addresses */
-    char stranger[256]; /* The first node of another cluster; empty if there was none */
-    bool barred;        /* A node could not be asked: see NODE_CLIENT_BARRED */
+    char address[256];      /* Of the node, as the leader knows it; empty unless it is a member */
+    char raft_address[256]; /* The same for peers */
+    char leader[256];       /* The leader that answered; empty if unknown */
+    char stranger[256];     /* The first node of another cluster; empty if there was none */
+    bool barred;            /* A node could not be asked: see NODE_CLIENT_BARRED */
 };
 
 struct membership_probe_options {

@@ -1,18 +1,13 @@
 /* See neighbour.h. Any thread. */
 #include "node/neighbour.h"
 
-#include "base/address.h"
+#include "client/library/call.h"
 #include "tierkv/client.h"
 
 #include <jansson.h>
-#include <netdb.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
-
-#define LISTENS_SECONDS 1
 
 static uint64_t status_hex_get(const json_t *status, const char *name)
 {
@@ -37,6 +32,12 @@ static bool status_parse(const char *text, struct neighbour *ret_neighbour)
                                .cluster_id = status_hex_get(status, "cluster_id"),
                                .run = status_hex_get(status, "run"),
                                .empty = json_is_true(json_object_get(status, "empty"))};
+        char reason[32];
+        status_text_get(json_object_get(status, "not_ready"), "reason", reason, sizeof(reason));
+        ret_neighbour->wrong_data = strcmp(reason, "wrong_data") == 0;
+        ret_neighbour->origin_id = status_hex_get(status, "origin_id");
+        ret_neighbour->rival_id =
+            status_hex_get(json_object_get(status, "other_cluster"), "cluster_id");
         snprintf(ret_neighbour->name, sizeof(ret_neighbour->name), "%s", name);
         status_text_get(status, "raft_address", ret_neighbour->raft_address,
                         sizeof(ret_neighbour->raft_address));
@@ -64,36 +65,36 @@ enum node_client_result neighbour_ask(struct node_client *node_client, const cha
     return result;
 }
 
-static bool connection_is_kept(const struct addrinfo *address)
+static uint64_t header_id_get(const json_t *answer, const char *name)
 {
-    const struct timeval timeout = {.tv_sec = LISTENS_SECONDS};
-    struct pollfd closed = {.fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0),
-                            .events = POLLIN};
-    if (closed.fd < 0) {
-        return false;
-    }
-    setsockopt(closed.fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
-    const bool is_kept = connect(closed.fd, address->ai_addr, address->ai_addrlen) == 0 &&
-                         poll(&closed, 1, LISTENS_SECONDS * 1000) <= 0;
-    close(closed.fd);
-    return is_kept;
+    const char *text = json_string_value(json_object_get(json_object_get(answer, "header"), name));
+    return text != NULL ? strtoull(text, NULL, 10) : 0;
 }
 
-bool neighbour_listens(const char *raft_address)
+bool neighbour_ask_ids(struct node_client *node_client, const char *address, uint32_t timeout_ms,
+                       uint64_t *ret_cluster_id, uint64_t *ret_raft_id)
 {
-    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-    struct addrinfo *found;
-    struct address address;
-    if (!address_parse(raft_address, &address) ||
-        getaddrinfo(address.host, strrchr(raft_address, ':') + 1, &hints, &found) != 0) {
+    const struct call call = {.method = "POST",
+                              .target = "/v3/cluster/member/list",
+                              .body = "{}",
+                              .body_len = 2,
+                              .content_type = "application/json",
+                              .anywhere = true};
+    struct tierkv_client *client;
+    struct exchange_answer answer;
+    if (node_client_open(node_client, address, timeout_ms, &client) != 0) {
         return false;
     }
-    bool listens = false;
-    for (const struct addrinfo *at = found; at != NULL && !listens; at = at->ai_next) {
-        listens = connection_is_kept(at);
+    const bool answers = call_run(client, &call, &answer) == 0;
+    if (answers) {
+        json_t *list = answer.body != NULL ? json_loads(answer.body, 0, NULL) : NULL;
+        *ret_cluster_id = header_id_get(list, "cluster_id");
+        *ret_raft_id = header_id_get(list, "member_id");
+        json_decref(list);
+        exchange_answer_free(&answer);
     }
-    freeaddrinfo(found);
-    return listens;
+    tierkv_client_close(client);
+    return answers;
 }
 
 bool neighbour_list_next(const char **list, char *ret_address, size_t size)

@@ -13,6 +13,9 @@ struct neighbour {
     char name[65];
     uint64_t incarnation; /* Of its data directory */
     uint64_t cluster_id;  /* 0: it is in no cluster, or does not know it yet */
+    uint64_t origin_id;   /* The cluster from which that one was recovered or restored; 0: none */
+    uint64_t rival_id;    /* Another cluster of the same origin that it knows of; 0: none */
+    bool wrong_data;      /* It serves nothing */
     uint64_t run;         /* Differs for each process */
     bool empty;           /* It has no data and waits to join a cluster */
     char raft_address[256];
@@ -23,9 +26,9 @@ struct neighbour {
 enum node_client_result neighbour_ask(struct node_client *node_client, const char *address,
                                       uint32_t timeout_ms, struct neighbour *ret_neighbour);
 
-/* Whether a process takes connections at this address for peers, and keeps them. A proxy with nobody behind it
- * closes them. Blocks for at most two seconds for each address of the host. */
-bool neighbour_listens(const char *raft_address);
+/* For a node that refuses neighbour_ask: etcd's list of members needs no rights. False: no answer either. */
+bool neighbour_ask_ids(struct node_client *node_client, const char *address, uint32_t timeout_ms,
+                       uint64_t *ret_cluster_id, uint64_t *ret_raft_id);
 
 /* Takes the next address from a list that is separated by commas. Returns false if there is none,
  * or if it is too long. */

@@ -2,9 +2,10 @@
 #include "node/node_client.h"
 
 #include "base/clock.h"
-#include "base/log.h"
-#include "client/call.h"
-#include "client/join.h"
+#include "base/file.h"
+#include "client/library/call.h"
+#include "client/library/join.h"
+#include "runtime/log.h"
 #include "security/tls/tls.h"
 
 #include <errno.h>
@@ -27,15 +28,11 @@ static bool has_token(const struct node_client *node_client)
 /* The first line. Returns NULL, or why there is no token; `ret_token` is then empty. */
 static const char *token_read(const struct node_client *node_client, char ret_token[TOKEN_BYTES])
 {
-    *ret_token = '\0';
-    FILE *file = fopen(node_client->token_file, "re");
-    if (file == NULL) {
+    if (file_load(AT_FDCWD, node_client->token_file, ret_token, TOKEN_BYTES) < 0) {
         return strerror(errno);
     }
-    const size_t n = fread(ret_token, 1, TOKEN_BYTES - 1, file);
-    fclose(file);
     size_t length = 0;
-    while (length < n && (unsigned char)ret_token[length] >= ' ' && ret_token[length] != 0x7f) {
+    while ((unsigned char)ret_token[length] >= ' ' && ret_token[length] != 0x7f) {
         length++;
     }
     ret_token[length] = '\0';

@@ -1,11 +1,10 @@
 /* See protection.h. */
 #include "node/protection.h"
 
-#include "base/address.h"
-#include "base/file_exists.h"
-#include "base/file_replace.h"
-#include "base/log.h"
-#include "base/source.h"
+#include "base/file.h"
+#include "runtime/address.h"
+#include "runtime/log.h"
+#include "runtime/source.h"
 #include "security/audit.h"
 #include "security/tls/tls.h"
 

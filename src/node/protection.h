@@ -6,7 +6,7 @@
 #ifndef TIERKV_NODE_PROTECTION_H
 #define TIERKV_NODE_PROTECTION_H
 
-#include "base/config.h"
+#include "runtime/settings/config.h"
 
 struct audit;
 struct tls;

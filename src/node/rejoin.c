@@ -1,11 +1,11 @@
 /* See rejoin.h. */
 #include "node/rejoin.h"
 
-#include "base/log.h"
+#include "cluster/replica/replica.h"
 #include "node/datadir.h"
 #include "node/membership_probe.h"
 #include "node/neighbour.h"
-#include "replica/replica.h"
+#include "runtime/log.h"
 
 #include <limits.h>
 #include <poll.h>
@@ -38,8 +38,9 @@ static uint64_t cluster_at(struct node_client *node_client, const char *endpoint
     return 0;
 }
 
-static void leader_find(const struct config *config, struct node_client *node_client,
-                        uint64_t cluster_id, struct membership *ret_membership)
+/* Returns the id of the cluster that was asked. */
+static uint64_t leader_find(const struct config *config, struct node_client *node_client,
+                            uint64_t cluster_id, struct membership *ret_membership)
 {
     char endpoints[2 * 4096 + 2];
     snprintf(endpoints, sizeof(endpoints), "%s%s%s", config->initial_cluster,
@@ -52,25 +53,29 @@ static void leader_find(const struct config *config, struct node_client *node_cl
         options.cluster_id = cluster_id != 0 ? cluster_id : cluster_at(node_client, endpoints);
         membership_probe(&options, ret_membership);
         if (ret_membership->type != MEMBERSHIP_UNKNOWN) {
-            return;
+            break;
         }
         poll(NULL, 0, (int)config->election_timeout / 2);
     }
+    return options.cluster_id;
 }
 
 static int place_give_up(const struct config *config, struct node_client *node_client,
-                         uint64_t cluster_id, char *ret_reason, size_t size)
+                         struct datadir_member *member, char *ret_reason, size_t size)
 {
     const struct tierkv_node node = {
         .name = config->node_id,
         .http_address = *config->http_address != '\0' ? config->http_address : config->http_listen,
         .raft_address = *config->raft_address != '\0' ? config->raft_address : config->raft_listen};
     struct membership membership;
-    leader_find(config, node_client, cluster_id, &membership);
+    member->cluster_id = leader_find(config, node_client, member->cluster_id, &membership);
     if (membership.type == MEMBERSHIP_UNKNOWN) {
         snprintf(ret_reason, size, "%s%s", membership.stranger,
                  *membership.stranger != '\0' ? " belongs to another cluster"
                                               : "no leader of its cluster answers");
+        return -1;
+    }
+    if (datadir_member_check(config->data_dir, config->cold_dir, member, ret_reason, size) != 0) {
         return -1;
     }
     return node_client_leave(node_client, membership.leader, &node,
@@ -82,21 +87,22 @@ int rejoin_prepare(const struct config *config, struct node_client *node_client,
 {
     const char *loss = config->rejoin ? datadir_loss(config->data_dir, config->cold_dir) : NULL;
     char path[PATH_MAX], reason[384];
-    uint64_t cluster_id;
+    struct replica_stored stored;
     if (loss == NULL) {
         return 0;
     }
     snprintf(path, sizeof(path), "%s/node", config->data_dir);
-    if (replica_stored_cluster_id(path, config->node_id, &cluster_id, error_text,
-                                  error_text_size) != 0) {
+    if (replica_stored_read(path, config->node_id, NULL, &stored, error_text, error_text_size) !=
+        0) {
         return -1;
     }
-    if (place_give_up(config, node_client, cluster_id, reason, sizeof(reason)) != 0) {
+    struct datadir_member member = {.name = config->node_id, .cluster_id = stored.cluster_id};
+    if (place_give_up(config, node_client, &member, reason, sizeof(reason)) != 0) {
         snprintf(error_text, error_text_size, "%s. The node keeps the rest, because %s", loss,
                  reason);
         return -1;
     }
     log_warning("this node deletes the rest of its data, and joins again",
                 LOG_TEXT("reason", loss));
-    return datadir_empty(config->data_dir, config->cold_dir, error_text, error_text_size);
+    return datadir_empty(config->data_dir, config->cold_dir, &member, error_text, error_text_size);
 }

@@ -2,12 +2,13 @@
  * the data to be an old copy. The node gives its place up, and deletes the rest. It then joins as an empty one.
  *
  * The order keeps acknowledged writes safe. Once the removal is committed, a quorum of the other voters has every
- * entry before it. Until then nothing is deleted. Main thread, before the data directory opens. */
+ * entry before it. Until then nothing is deleted, and neither is a cold directory that is not this member's.
+ * Main thread, before the data directory opens. */
 #ifndef TIERKV_NODE_REJOIN_H
 #define TIERKV_NODE_REJOIN_H
 
-#include "base/config.h"
 #include "node/node_client.h"
+#include "runtime/settings/config.h"
 
 /* Does nothing without the setting, or if the data is whole or absent. 0, or -1 with the reason. */
 int rejoin_prepare(const struct config *config, struct node_client *node_client, char *error_text,

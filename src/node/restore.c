@@ -2,20 +2,19 @@
  * and one rename makes it the live one. */
 #include "node/restore.h"
 
-#include "backup/reader.h"
+#include "base/array.h"
 #include "base/clock.h"
-#include "base/file_exists.h"
-#include "base/file_replace.h"
-#include "base/log.h"
-#include "base/service.h"
-#include "base/signals.h"
-#include "common/progress.h"
+#include "base/file.h"
+#include "base/progress.h"
+#include "core/storage/restore.h"
 #include "node/datadir.h"
-#include "storage/restore.h"
+#include "runtime/log.h"
+#include "runtime/service.h"
+#include "runtime/signals.h"
+#include "state/backup/reader.h"
 #include "tiers/checkpoint.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdbool.h>
@@ -109,8 +108,8 @@ static int restore_mark_write(const char *data_dir, const struct restore_mark *m
 static void restore_mark_remove(const char *data_dir)
 {
     char path[PATH_BYTES];
-    unlink(path_make(data_dir, "", path));
-    unlink(path_make(data_dir, ".new", path)); /* file_replace may have left it */
+    file_unlink(AT_FDCWD, path_make(data_dir, "", path));
+    file_unlink(AT_FDCWD, path_make(data_dir, ".new", path)); /* file_replace may have left it */
 }
 
 /* ---- The restore ---- */
@@ -233,11 +232,10 @@ static int rollback_next(void *context, struct backup_former *ret_key)
     if (ret_key->key_len > TIERS_LONG_KEY_BYTES_MAX || ret_key->value_len > TIERS_VALUE_BYTES_MAX) {
         return TIERS_CORRUPT;
     }
-    char *bytes = realloc(restore->key_and_value, n + 1);
-    if (bytes == NULL) {
+    if (!array_resize(&restore->key_and_value, n + 1)) {
         return TIERS_NO_MEMORY;
     }
-    restore->key_and_value = bytes;
+    char *bytes = restore->key_and_value;
     ret_key->key = bytes;
     ret_key->value = exists ? bytes + ret_key->key_len : NULL;
     int error = state_read(restore, bytes, n);
@@ -270,7 +268,7 @@ static int state_bump_revision(struct restore *restore, const struct datadir_nex
                : fail(restore, "%s cannot be restored: %s", restore->file, tiers_strerror(error));
 }
 
-static int state_restore(struct restore *restore, const struct datadir *datadir)
+static int state_restore(struct restore *restore, struct datadir *datadir)
 {
     struct datadir_next next;
     if (datadir_next(datadir, &next, restore->error_text, restore->error_text_size) != 0) {
@@ -313,12 +311,12 @@ static int directory_check(const struct restore *restore, const struct datadir *
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]) && found == 0; i++) {
         found = file_exists(paths[i], restore->error_text, restore->error_text_size);
     }
-    return found <= 0
-               ? found
-               : fail(restore,
-                      "%s belongs to a node already: start without --restore, or restore into "
-                      "another data-dir and cold-dir",
-                      restore->data_dir);
+    return found <= 0 ? found
+                      : fail(restore,
+                             "%s belongs to a node already, or has another file named node, log or "
+                             "raft: start without --restore, or restore into "
+                             "another data-dir and cold-dir",
+                             restore->data_dir);
 }
 
 static int directory_open(const struct restore *restore, struct datadir *ret_datadir)
@@ -327,7 +325,8 @@ static int directory_open(const struct restore *restore, struct datadir *ret_dat
                      restore->error_text_size) != 0) {
         return -1;
     }
-    if (directory_check(restore, ret_datadir) != 0) {
+    if (directory_check(restore, ret_datadir) != 0 ||
+        datadir_adopt(ret_datadir, restore->error_text, restore->error_text_size) != 0) {
         datadir_close(ret_datadir);
         return -1;
     }
@@ -356,10 +355,10 @@ static int directory_restore(struct restore *restore)
     datadir_discard(&datadir);
     restore_mark_remove(restore->data_dir);
     if (cold != NULL && makes_cold_dir) {
-        rmdir(cold);
+        file_folder_remove(cold);
     }
     if (makes_data_dir) {
-        rmdir(restore->data_dir);
+        file_folder_remove(restore->data_dir);
     }
     free(cold);
     return -1;
@@ -446,7 +445,7 @@ int restore_run(const struct config *config, bool founds, char *error_text, size
     if (!is_done && !founds && *config->initial_cluster != '\0') {
         return directory_wait(&restore);
     }
-    const int fd = is_input ? STDIN_FILENO : open(config->restore, O_RDONLY | O_CLOEXEC);
+    const int fd = is_input ? STDIN_FILENO : file_open(AT_FDCWD, config->restore, O_RDONLY, 0);
     /* The backup may have gone since it was restored. */
     if (is_done && (is_input || fd < 0)) {
         ignoring_tell(&restore);

@@ -14,7 +14,7 @@
 #ifndef TIERKV_NODE_RESTORE_H
 #define TIERKV_NODE_RESTORE_H
 
-#include "base/config.h"
+#include "runtime/settings/config.h"
 
 #include <stdbool.h>
 #include <stddef.h>

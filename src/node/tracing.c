@@ -1,8 +1,8 @@
 /* See tracing.h. */
 #include "node/tracing.h"
 
-#include "access_trace/trace.h"
-#include "base/log.h"
+#include "runtime/access_trace/trace.h"
+#include "runtime/log.h"
 
 #define PATH_BYTES 4200
 /* The trace pauses this far before a full disk would make the node refuse writes. */

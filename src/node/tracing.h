@@ -2,8 +2,8 @@
 #ifndef TIERKV_NODE_TRACING_H
 #define TIERKV_NODE_TRACING_H
 
-#include "base/config.h"
 #include "node/datadir.h"
+#include "runtime/settings/config.h"
 
 struct access_trace;
 

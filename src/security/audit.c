@@ -2,10 +2,10 @@
 #include "security/audit.h"
 
 #include "base/clock.h"
-#include "command/signature.h"
-#include "naming/catalog_txn.h"
 #include "security/audit_file.h"
 #include "security/grant_json.h"
+#include "state/command/signature.h"
+#include "state/naming/catalog_txn.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -143,6 +143,9 @@ static const char *op_tell(enum command_type type, const struct command_op *op, 
         return grant_tell(op, made, event);
     case COMMAND_LEASE_SET:
     case COMMAND_LEASE_END:
+        if (op->type == COMMAND_OP_REQUEST) {
+            return NULL;
+        }
         event->lease = command_id_decode(op->key);
         return type == COMMAND_LEASE_SET ? "lease_add" : "lease_end";
     case COMMAND_COMPACT:

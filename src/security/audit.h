@@ -9,9 +9,9 @@
 #ifndef TIERKV_SECURITY_AUDIT_H
 #define TIERKV_SECURITY_AUDIT_H
 
-#include "base/source.h"
-#include "command/codec.h"
-#include "grants/authorize.h"
+#include "runtime/source.h"
+#include "state/command/codec.h"
+#include "state/grants/authorize.h"
 
 struct audit;
 

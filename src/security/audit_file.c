@@ -2,12 +2,12 @@
 #include "security/audit_file.h"
 
 #include "base/clock.h"
-#include "base/file_thread.h"
-#include "base/log.h"
-#include "base/metrics.h"
+#include "base/file.h"
+#include "base/thread.h"
+#include "runtime/log.h"
+#include "runtime/metrics.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +20,7 @@
 #define GATHER_MS         10
 #define SYNC_MS           1000
 #define RETRY_MS          1000
+#define STOP_MS           1000 /* A disk or a pipe that hangs must not hold up the end of the process */
 
 struct waiting {
     struct waiting *next;
@@ -29,8 +30,8 @@ struct waiting {
 };
 
 struct audit_file {
-    char *path;                /* NULL: standard output */
-    struct file_thread thread; /* Its mutex is for the following */
+    char *path;           /* NULL: standard output */
+    struct thread thread; /* Its lock is for the following */
     struct waiting *first, **end;
     size_t bytes; /* With those that the thread has taken */
     uint64_t lost;
@@ -45,7 +46,7 @@ struct audit_file {
 
 static int path_open(const char *path)
 {
-    return open(path, O_RDWR | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, 0600);
+    return file_open(AT_FDCWD, path, O_RDWR | O_APPEND | O_CREAT | O_NOCTTY, 0600);
 }
 
 /* Finds the last change, and ends a line that a crash has cut off. */
@@ -57,21 +58,23 @@ static int tail_read(int fd, struct audit_change *ret_last)
     }
     const size_t wanted = status.st_size < TAIL_BYTES ? (size_t)status.st_size : TAIL_BYTES;
     char *tail = malloc(wanted);
-    const ssize_t n = tail != NULL ? pread(fd, tail, wanted, status.st_size - (off_t)wanted) : -1;
+    const ssize_t n =
+        tail != NULL ? file_read(fd, tail, wanted, (uint64_t)status.st_size - wanted) : -1;
     for (size_t end = n > 0 ? (size_t)n : 0; end > 0;) {
         const char *before = memrchr(tail, '\n', end - 1);
         const size_t begin = before != NULL ? (size_t)(before + 1 - tail) : 0;
         end = audit_line_read(tail + begin, end - begin, ret_last) ? 0 : begin;
     }
-    const bool failed = n < 0 || (n > 0 && tail[n - 1] != '\n' && write(fd, "\n", 1) != 1);
+    const bool failed =
+        n < 0 || (n > 0 && tail[n - 1] != '\n' && file_write(fd, "\n", 1, FILE_STREAM) != 0);
     free(tail);
     return failed ? -1 : 0;
 }
 
-static void file_sync(struct audit_file *file)
+static void unsynced_sync(struct audit_file *file)
 {
     if (file->unsynced_ms != 0) {
-        (void)fdatasync(file->fd); /* It may be a pipe */
+        (void)file_sync_data(file->fd); /* It may be a pipe */
     }
     file->unsynced_ms = 0;
 }
@@ -83,7 +86,7 @@ static void rotation_follow(struct audit_file *file)
     }
     const int fd = path_open(file->path);
     if (fd >= 0) {
-        file_sync(file);
+        unsynced_sync(file);
         close(file->fd);
         file->fd = fd;
     }
@@ -104,8 +107,8 @@ static void text_write(struct audit_file *file, const char *text, size_t n)
         if (written >= 0) {
             text += written;
             n -= (size_t)written;
-        } else if (!file_thread_pause(&file->thread,
-                                      error == EINTR || error == EAGAIN ? GATHER_MS : RETRY_MS)) {
+        } else if (!thread_pause(&file->thread,
+                                 error == EINTR || error == EAGAIN ? GATHER_MS : RETRY_MS)) {
             return;
         }
     }
@@ -143,10 +146,10 @@ static struct waiting *piece_write(struct audit_file *file, struct waiting *wait
     }
     free(text);
     metrics_add(METRIC_AUDIT_LOST, failed);
-    pthread_mutex_lock(&file->thread.mutex);
+    thread_lock(&file->thread);
     file->bytes -= bytes;
     file->lost += failed;
-    pthread_mutex_unlock(&file->thread.mutex);
+    thread_unlock(&file->thread);
     return waiting;
 }
 
@@ -164,9 +167,9 @@ static void file_free(void *owner)
 static bool events_take(struct audit_file *file, struct waiting **ret_events, uint64_t *ret_lost)
 {
     const struct timespec until = clock_deadline(SYNC_MS);
-    pthread_mutex_lock(&file->thread.mutex);
+    thread_lock(&file->thread);
     if (file->first == NULL && !file->thread.stopping) {
-        pthread_cond_timedwait(&file->thread.changed, &file->thread.mutex, &until);
+        thread_wait(&file->thread, &until);
     }
     *ret_events = file->first;
     *ret_lost = file->lost;
@@ -174,7 +177,7 @@ static bool events_take(struct audit_file *file, struct waiting **ret_events, ui
     file->end = &file->first;
     file->lost = 0;
     const bool goes_on = !file->thread.stopping;
-    pthread_mutex_unlock(&file->thread.mutex);
+    thread_unlock(&file->thread);
     return goes_on;
 }
 
@@ -192,9 +195,9 @@ static void file_run(void *owner)
             piece_write(file, NULL, lost);
         }
         if (!goes_on || clock_now_ms() >= file->unsynced_ms + SYNC_MS) {
-            file_sync(file);
+            unsynced_sync(file);
         }
-        file_thread_pause(&file->thread, GATHER_MS);
+        thread_pause(&file->thread, GATHER_MS);
     }
 }
 
@@ -216,11 +219,11 @@ void audit_file_put(struct audit_file *file, const struct audit_event *event)
             at += text->n;
         }
     }
-    pthread_mutex_lock(&file->thread.mutex);
+    thread_lock(&file->thread);
     const bool fits = waiting != NULL && file->bytes + bytes <= WAITING_BYTES_MAX;
     if (fits) {
         if (file->first == NULL) {
-            pthread_cond_broadcast(&file->thread.changed);
+            thread_notify(&file->thread);
         }
         *file->end = waiting;
         file->end = &waiting->next;
@@ -228,7 +231,7 @@ void audit_file_put(struct audit_file *file, const struct audit_event *event)
     } else {
         file->lost++;
     }
-    pthread_mutex_unlock(&file->thread.mutex);
+    thread_unlock(&file->thread);
     if (!fits) {
         metrics_add(METRIC_AUDIT_LOST, 1);
         free(waiting);
@@ -243,12 +246,11 @@ int audit_file_open(const char *path, struct audit_file **ret_file, struct audit
     }
     const bool is_output = strcmp(path, "-") == 0;
     file->end = &file->first;
-    file->thread =
-        (struct file_thread){.name = "audit", .run = file_run, .release = file_free, .owner = file};
+    file->thread.release = file_free;
     file->path = is_output ? NULL : strdup(path);
     file->fd = is_output ? STDOUT_FILENO : file->path != NULL ? path_open(path) : -1;
     if (file->fd < 0 || (!is_output && tail_read(file->fd, ret_last) != 0) ||
-        file_thread_start(&file->thread) != 0) {
+        thread_start(&file->thread, "audit", file_run, file) != 0) {
         const int error = errno;
         file_free(file);
         errno = error;
@@ -260,5 +262,5 @@ int audit_file_open(const char *path, struct audit_file **ret_file, struct audit
 
 void audit_file_close(struct audit_file *file)
 {
-    file_thread_stop(&file->thread);
+    thread_stop_or_leave(&file->thread, STOP_MS);
 }

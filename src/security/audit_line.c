@@ -1,8 +1,8 @@
 /* See audit_line.h. */
 #include "security/audit_line.h"
 
+#include "base/base64.h"
 #include "base/utf8.h"
-#include "common/base64.h"
 
 #include <inttypes.h>
 #include <jansson.h>

@@ -5,7 +5,7 @@
 #ifndef TIERKV_SECURITY_GRANT_JSON_H
 #define TIERKV_SECURITY_GRANT_JSON_H
 
-#include "grants/change.h"
+#include "state/grants/change.h"
 
 #include <jansson.h>
 

@@ -3,6 +3,7 @@
 #include "security/logins.h"
 
 #include "base/clock.h"
+#include "base/thread.h"
 #include "security/throttle.h"
 
 #include <openssl/crypto.h>
@@ -38,12 +39,9 @@ struct digest {
 };
 
 struct logins {
-    pthread_t thread;
     unsigned char secret[32];
 
-    pthread_mutex_t mutex; /* For the following */
-    pthread_cond_t changed;
-    bool stopping;
+    struct thread thread; /* Its lock is for the following */
     struct queue familiar, others;
     struct throttle *throttles[BUCKETS_N];
     struct digest pairs[REMEMBERED_N]; /* Addresses and names that have logged in */
@@ -110,7 +108,7 @@ static bool is_right(struct logins *logins, const struct login *login)
     return true;
 }
 
-/* ---- Token buckets: with the mutex ---- */
+/* ---- Token buckets: with the lock ---- */
 
 static const void *key_of(enum bucket bucket, const struct pair *pair, size_t *ret_len)
 {
@@ -173,7 +171,7 @@ static struct login *queue_take(struct queue *queue)
     return login;
 }
 
-/* Gives up the mutex while it hashes. */
+/* Gives up the lock while it hashes. */
 static enum login_result login_serve(struct logins *logins, struct login *login)
 {
     const struct pair pair = pair_of(login);
@@ -181,11 +179,11 @@ static enum login_result login_serve(struct logins *logins, struct login *login)
     if (login->wait_ms > 0) {
         return LOGIN_SLOWED;
     }
-    pthread_mutex_unlock(&logins->mutex);
+    thread_unlock(&logins->thread);
     const bool done = login->makes_hash
                           ? password_hash(login->password, login->password_len, login->hash)
                           : is_right(logins, login);
-    pthread_mutex_lock(&logins->mutex);
+    thread_lock(&logins->thread);
     if (login->makes_hash) {
         return done ? LOGIN_DONE : LOGIN_FAILED;
     }
@@ -198,24 +196,23 @@ static enum login_result login_serve(struct logins *logins, struct login *login)
     return LOGIN_DONE;
 }
 
-static void *logins_run(void *argument)
+static void logins_run(void *argument)
 {
     struct logins *logins = argument;
-    pthread_setname_np(pthread_self(), "passwords");
-    pthread_mutex_lock(&logins->mutex);
+    thread_lock(&logins->thread);
     for (bool familiar_first = true;; familiar_first = !familiar_first) {
         const bool familiar = familiar_first ? logins->familiar.n > 0 : logins->others.n == 0;
         struct login *login = queue_take(familiar ? &logins->familiar : &logins->others);
         if (login != NULL) {
-            login_return(login, logins->stopping ? LOGIN_FAILED : login_serve(logins, login));
-        } else if (logins->stopping) {
+            login_return(login,
+                         logins->thread.stopping ? LOGIN_FAILED : login_serve(logins, login));
+        } else if (logins->thread.stopping) {
             break;
         } else {
-            pthread_cond_wait(&logins->changed, &logins->mutex);
+            thread_wait(&logins->thread, NULL);
         }
     }
-    pthread_mutex_unlock(&logins->mutex);
-    return NULL;
+    thread_unlock(&logins->thread);
 }
 
 /* ---- Other threads ---- */
@@ -234,7 +231,7 @@ static bool has_room(const struct queue *queue, const struct source *network)
 void logins_submit(struct logins *logins, struct login *login)
 {
     const struct pair pair = pair_of(login);
-    pthread_mutex_lock(&logins->mutex);
+    thread_lock(&logins->thread);
     struct queue *queue =
         login->makes_hash || is_familiar(logins, &pair) ? &logins->familiar : &logins->others;
     const uint64_t slowed_us = login->makes_hash ? 0 : wait_us(logins, &pair);
@@ -246,19 +243,9 @@ void logins_submit(struct logins *logins, struct login *login)
         *queue->end = login;
         queue->end = (struct login **)&login->item.next;
         queue->n++;
-        pthread_cond_signal(&logins->changed);
+        thread_notify(&logins->thread);
     }
-    pthread_mutex_unlock(&logins->mutex);
-}
-
-static void logins_free(struct logins *logins)
-{
-    for (size_t i = 0; i < BUCKETS_N; i++) {
-        throttle_free(logins->throttles[i]);
-    }
-    pthread_cond_destroy(&logins->changed);
-    pthread_mutex_destroy(&logins->mutex);
-    free(logins);
+    thread_unlock(&logins->thread);
 }
 
 struct logins *logins_start(void)
@@ -269,15 +256,13 @@ struct logins *logins_start(void)
     }
     logins->familiar.end = &logins->familiar.first;
     logins->others.end = &logins->others.first;
-    pthread_mutex_init(&logins->mutex, NULL);
-    pthread_cond_init(&logins->changed, NULL);
     bool whole = RAND_bytes(logins->secret, sizeof(logins->secret)) == 1;
     for (size_t i = 0; i < BUCKETS_N && whole; i++) {
         logins->throttles[i] = throttle_new(buckets[i].burst, buckets[i].interval_us);
         whole = logins->throttles[i] != NULL;
     }
-    if (!whole || pthread_create(&logins->thread, NULL, logins_run, logins) != 0) {
-        logins_free(logins);
+    if (!whole || thread_start(&logins->thread, "passwords", logins_run, logins) != 0) {
+        logins_stop(logins);
         return NULL;
     }
     return logins;
@@ -288,10 +273,9 @@ void logins_stop(struct logins *logins)
     if (logins == NULL) {
         return;
     }
-    pthread_mutex_lock(&logins->mutex);
-    logins->stopping = true;
-    pthread_cond_signal(&logins->changed);
-    pthread_mutex_unlock(&logins->mutex);
-    pthread_join(logins->thread, NULL);
-    logins_free(logins);
+    thread_stop(&logins->thread);
+    for (size_t i = 0; i < BUCKETS_N; i++) {
+        throttle_free(logins->throttles[i]);
+    }
+    free(logins);
 }

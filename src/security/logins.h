@@ -14,8 +14,8 @@
 #ifndef TIERKV_SECURITY_LOGINS_H
 #define TIERKV_SECURITY_LOGINS_H
 
-#include "base/inbox.h"
-#include "base/source.h"
+#include "runtime/inbox.h"
+#include "runtime/source.h"
 #include "security/password.h"
 
 struct logins;

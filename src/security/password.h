@@ -2,7 +2,7 @@
 #ifndef TIERKV_SECURITY_PASSWORD_H
 #define TIERKV_SECURITY_PASSWORD_H
 
-#include "grants/grants.h"
+#include "state/grants/grants.h"
 
 #define PASSWORD_BYTES_MAX 1024
 

@@ -4,8 +4,8 @@
 #ifndef TIERKV_SECURITY_SERVICES_H
 #define TIERKV_SECURITY_SERVICES_H
 
-#include "grants/authorize.h"
-#include "naming/query.h"
+#include "state/grants/authorize.h"
+#include "state/naming/query.h"
 
 #define SERVICES_ALL  ((struct scope){.shape = SCOPE_RANGE, .space = GRANT_SERVICES})
 #define SERVICES_SOME ((struct scope){.shape = SCOPE_SOME, .space = GRANT_SERVICES})

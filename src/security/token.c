@@ -1,8 +1,8 @@
 /* See token.h. */
 #include "security/token.h"
 
-#include "command/little_endian.h"
-#include "common/base64.h"
+#include "base/base64.h"
+#include "base/bytes.h"
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>

@@ -7,7 +7,7 @@
 #ifndef TIERKV_SECURITY_TOKEN_H
 #define TIERKV_SECURITY_TOKEN_H
 
-#include "grants/authorize.h"
+#include "state/grants/authorize.h"
 
 #define TOKEN_BYTES_MIN  32 /* Of a secret that somebody brings along */
 #define TOKEN_TEXT_BYTES 256

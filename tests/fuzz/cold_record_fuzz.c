@@ -4,7 +4,7 @@
  * The first byte chooses how the rest is taken: as a record as it stands; as a record whose header
  * and checksum are made plausible, so that the decoder's other checks are reached; as an item; or
  * as an item and a change to its record, so that damaged zstd frames are reached. */
-#include "base/little_endian.h"
+#include "base/bytes.h"
 #include "cold/record.h"
 
 #include <assert.h>

@@ -1,9 +1,9 @@
 /* Any bytes either are refused or decode to commands that encode to the same bytes again; so do
  * those that are found compressed in them. */
-#include "command/codec.h"
-#include "command/compression.h"
-#include "command/member.h"
-#include "command/signature.h"
+#include "state/command/codec.h"
+#include "state/command/compression.h"
+#include "state/command/member.h"
+#include "state/command/signature.h"
 
 #include <assert.h>
 #include <stdlib.h>

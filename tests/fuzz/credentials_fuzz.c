@@ -1,11 +1,11 @@
 /* Any bytes as the field Authorization, as a token, and as a change of users and roles. The first byte
  * chooses. Nobody gets an identity without its secret, and no change leaves a cluster without an
  * administrator. */
-#include "front/credentials.h"
-#include "grants/change.h"
-#include "http/authenticate.h"
+#include "front/http/authenticate.h"
+#include "front/loop/credentials.h"
 #include "security/grant_json.h"
 #include "security/token.h"
+#include "state/grants/change.h"
 
 #include <assert.h>
 #include <stdlib.h>

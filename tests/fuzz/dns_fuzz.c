@@ -1,6 +1,6 @@
 /* Any bytes are refused, or get a response that the C library can read. The first byte chooses between UDP
  * and TCP, and the rest is the query. */
-#include "unit/dns/table.h"
+#include "unit/front/dns/table.h"
 
 #include <assert.h>
 #include <stdlib.h>

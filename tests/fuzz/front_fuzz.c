@@ -7,17 +7,18 @@
  * After a G the steps go to the port of gRPC. The path /u becomes a WebSocket. */
 #include "front_streams.h"
 
-#include "front/buffers.h"
-#include "front/caller.h"
-#include "front/loop.h"
-#include "grpc/front.h"
-#include "http/api.h"
-#include "http/h2o/framing.h"
-#include "http/h2o/guard.h"
-#include "http/h2o/repeated_field.h"
-#include "server/patrol.h"
+#include "front/grpc/front.h"
+#include "front/http/api.h"
+#include "front/http/h2o/framing.h"
+#include "front/http/h2o/guard.h"
+#include "front/http/h2o/repeated_field.h"
+#include "front/loop/buffers.h"
+#include "front/loop/caller.h"
+#include "front/loop/loop.h"
+#include "front/loop/watching_private.h"
+#include "front/server/patrol.h"
 
-#include "base/log.h"
+#include "runtime/log.h"
 
 #include <h2o/http2_internal.h>
 
@@ -170,7 +171,9 @@ static struct http_server server = {.options = {.idle_timeout_ms = IDLE_MS,
                                                 .grpc_api = &echo_api},
                                     .buffers.look = patrol_look,
                                     .n_loops = 1};
-static struct loop loop = {.server = &server};
+/* There is no replica to ask whether the node is cut off. */
+static struct watching watching = {.cut_off_look_ms = UINT64_MAX};
+static struct loop loop = {.server = &server, .watching = &watching};
 
 static void connection_closed(void *pointer)
 {

@@ -4,8 +4,8 @@
 
 #include "api/etcd/proto_read.h"
 #include "api/etcd/watches.h"
-#include "grpc/call.h"
-#include "http/websocket.h"
+#include "front/grpc/call.h"
+#include "front/http/websocket.h"
 
 #define FLOOD_MESSAGES 12
 

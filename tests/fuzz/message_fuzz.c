@@ -1,6 +1,10 @@
 /* Any bytes from a peer either are refused or decode to messages. These encode to bytes that decode
- * to the same again. The first byte chooses the size of the pieces in which the bytes arrive. */
-#include "peer/messages.h"
+ * to the same again. The first byte chooses the size of the pieces in which the bytes arrive.
+ *
+ * A fuzzer does not guess checksums. So each decoded message is also sent as a peer sends it, in slices. It must arrive, and
+ * must not after one bit is flipped. */
+#include "cluster/peer/sending.h"
+#include "cluster/peer/slices.h"
 
 #include <assert.h>
 #include <stdint.h>
@@ -39,27 +43,67 @@ static void encode_again(const struct raft_message *message)
     message_decoder_close(&decoder);
 }
 
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+/* Returns the number of messages. `each` may be NULL. */
+static size_t decode(const uint8_t *data, size_t size, size_t piece_max, bool is_sealed,
+                     void (*each)(const struct raft_message *message, size_t piece_max))
 {
-    struct message_decoder decoder = {0};
-    size_t piece_max = size > 0 ? 1 + (size_t)data[0] * data[0] : 0;
+    struct slices_decoder decoder = {.whole.is_sealed = is_sealed};
+    size_t n = 0;
     int error = 0;
 
-    for (size_t at = 1; at < size && error == 0;) {
+    for (size_t at = 0; at < size && error == 0;) {
         struct raft_message message;
         size_t piece;
-        unsigned char *room = message_decoder_room(&decoder, &piece);
+        unsigned char *room = slices_decoder_room(&decoder, &piece);
         bool complete;
         piece = piece < piece_max ? piece : piece_max;
         piece = piece < size - at ? piece : size - at;
         memcpy(room, data + at, piece);
         at += piece;
-        error = message_decoder_filled(&decoder, piece, &complete, &message);
+        error = slices_decoder_filled(&decoder, piece, &complete, &message);
+        if (complete && each != NULL) {
+            each(&message, piece_max);
+        }
         if (complete) {
-            encode_again(&message);
             message_free(&message);
+            n++;
         }
     }
-    message_decoder_close(&decoder);
+    slices_decoder_close(&decoder);
+    return n;
+}
+
+static void send_again(const struct raft_message *message, size_t piece_max)
+{
+    struct sending *whole = sending_of_message(message);
+    assert(whole != NULL);
+    size_t left = whole->bytes, size = 0;
+    unsigned char *bytes = malloc(left + (left / piece_max + 1) * MESSAGE_PREFIX_BYTES);
+
+    assert(bytes != NULL && left > 0);
+    encode_again(message);
+    while (left > 0) {
+        const size_t part = left < piece_max ? left : piece_max;
+        struct sending *slice = sending_slice(whole, part);
+        assert(slice != NULL);
+        for (size_t i = 0; i < slice->n_buffers; i++) {
+            memcpy(bytes + size, slice->buffers[i].base, slice->buffers[i].len);
+            size += slice->buffers[i].len;
+        }
+        left -= part;
+        sending_end(slice);
+    }
+    const size_t n_whole = decode(bytes, size, SIZE_MAX, true, NULL);
+    bytes[piece_max % size] ^= 1u << size % 8;
+    const size_t n_damaged = decode(bytes, size, SIZE_MAX, true, NULL);
+    assert(n_whole == 1 && n_damaged == 0);
+    free(bytes);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    if (size > 0) {
+        decode(data + 1, size - 1, 1 + (size_t)data[0] * data[0], false, send_again);
+    }
     return 0;
 }

@@ -2,7 +2,7 @@
  * registration, whose kind its first byte chooses. Whatever is registered, all answers are JSON. */
 #include "api/consul/naming/registration.h"
 #include "api/consul/naming/render.h"
-#include "front/options.h"
+#include "front/loop/options.h"
 
 #include <assert.h>
 #include <stdlib.h>

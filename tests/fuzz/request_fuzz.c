@@ -2,10 +2,10 @@
  * that can be told, or give what its contract promises; and what we write, jansson reads back.
  *
  * The first byte chooses which of them the rest is. */
+#include "base/json/text.h"
 #include "base/utf8.h"
-#include "http/body.h"
-#include "http/uri.h"
-#include "json/text.h"
+#include "front/http/body.h"
+#include "front/http/uri.h"
 
 #include <assert.h>
 #include <jansson.h>
@@ -61,7 +61,7 @@ static void fuzz_query(const char *text, size_t n)
     struct uri_query query;
     char error[URI_ERROR_BYTES] = "";
 
-    if (uri_query_parse(text, n, &query, error)) {
+    if (uri_key_query_parse(text, n, &query, error)) {
         assert(query.level == URI_LEVEL_DEFAULT || query.level == URI_LEVEL_CONSISTENT ||
                query.level == URI_LEVEL_STALE);
     } else {

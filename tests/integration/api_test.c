@@ -1,9 +1,7 @@
 /* The HTTP API of one node as clients see it: HTTP/1.1, HTTP/2 by prior knowledge and by upgrade,
  * and the very curl lines of the README. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/process.h"
-#include "lib/test.h"
 
 #include <jansson.h>
 #include <signal.h>
@@ -33,86 +31,40 @@ static int stop(void **state)
     return 0;
 }
 
-/* Runs the request and checks its status. */
-static struct http_answer expect(long status, struct http_request request)
-{
-    struct http_answer answer;
-    request.address = address;
-    http_run(&request, &answer);
-    if (answer.status != status) {
-        print_message("%s %s: %ld, failure %d: %s\n", request.method, request.path, answer.status,
-                      answer.failure, answer.body);
-    }
-    assert_int_equal(answer.status, status);
-    return answer;
-}
+/* A request must get this status, and an error with a code and a message. */
+#define expect_error(node, request, status, ...)                                                   \
+    do {                                                                                           \
+        expect(node, request, status, "", ##__VA_ARGS__);                                          \
+        assert_true(*answered_text("error.code") != '\0' &&                                        \
+                    *answered_text("error.message") != '\0');                                      \
+    } while (0)
 
-static void expect_only(long status, struct http_request request)
+static uint64_t revision_answered(void)
 {
-    struct http_answer answer = expect(status, request);
-    http_free(&answer);
-}
-
-/* Checks {"error":{"code":…,"message":…}}. */
-static void expect_error(long status, struct http_request request)
-{
-    struct http_answer answer = expect(status, request);
-    const char *code, *message;
-    json_t *root = json_loadb(answer.body, answer.body_len, 0, NULL);
-    assert_non_null(root);
-    assert_int_equal(
-        json_unpack(root, "{s:{s:s,s:s}}", "error", "code", &code, "message", &message), 0);
-    assert_true(*code != '\0' && *message != '\0');
-    json_decref(root);
-    http_free(&answer);
-}
-
-static uint64_t revision_of(const struct http_answer *answer)
-{
-    json_int_t revision = 0;
-    json_t *root = json_loadb(answer->body, answer->body_len, 0, NULL);
-    assert_int_equal(json_unpack(root, "{s:I}", "revision", &revision), 0);
-    json_decref(root);
-    assert_true(revision > 0);
-    return (uint64_t)revision;
+    assert_true(answered_number("revision") > 0);
+    return answered_number("revision");
 }
 
 static uint64_t put(const char *path, const void *value, size_t length)
 {
-    struct http_answer answer =
-        expect(200, (struct http_request){.method = "PUT",
-                                          .path = path,
-                                          .body = value,
-                                          .body_len = length,
-                                          .headers = {"Content-Type: application/octet-stream"}});
-    uint64_t revision = revision_of(&answer);
-    http_free(&answer);
-    return revision;
+    expect(AT(address, .body = value, .body_len = length),
+           "PUT %s\nContent-Type: application/octet-stream", 200, "", path);
+    return revision_answered();
 }
 
 static void a_posted_key_is_read_and_deleted_in_every_http_version(void **state)
 {
     /* Upgrades are answered by HTTP/1.1 */
     for (enum http_version version = HTTP_1_1; version <= HTTP_2_UPGRADE; version++) {
-        struct http_answer answer = expect(200, (struct http_request){.method = "POST",
-                                                                      .path = "/key",
-                                                                      .body = "{\"foo\":\"bar\"}",
-                                                                      .headers = {FORM},
-                                                                      .version = version});
+        expect(AT(address, .headers = {FORM}, .version = version), "POST /key {'foo':'bar'}", 200,
+               "");
         assert_int_equal(answer.version, version == HTTP_2 ? 2 : 1);
-        revision_of(&answer);
-        http_free(&answer);
-        answer = expect(200, (struct http_request){.path = "/key/foo", .version = version});
-        json_t *root = json_loadb(answer.body, answer.body_len, 0, NULL);
-        json_t *wanted = json_pack("{s:s}", "foo", "bar");
-        assert_true(json_equal(root, wanted));
-        json_decref(root);
-        json_decref(wanted);
+        revision_answered();
+        expect(AT(address, .version = version), "GET /key/foo", 200, "");
+        assert_true(answered("{'foo':'bar'}") && json_object_size(answered_json("")) == 1);
         assert_int_equal(answer.version, version == HTTP_2 ? 2 : 1);
-        http_free(&answer);
-        expect_only(
-            200, (struct http_request){.method = "DELETE", .path = "/key/foo", .version = version});
-        expect_error(404, (struct http_request){.path = "/key/foo", .version = version});
+        expect(AT(address, .version = version), "DELETE /key/foo", 200, "");
+        expect_error(AT(address, .version = version), "GET /key/foo", 404);
     }
 }
 
@@ -150,26 +102,20 @@ static void raw_bytes_come_back_as_they_went_in(void **state)
     }
     uint64_t revision = put("/key/raw", value, sizeof(value));
     snprintf(etag, sizeof(etag), "\"%llu\"", (unsigned long long)revision);
-    struct http_answer answer = expect(200, (struct http_request){.path = "/key/raw?raw"});
+    expect(AT(address), "GET /key/raw?raw", 200, "");
     assert_int_equal(answer.body_len, sizeof(value));
     assert_memory_equal(answer.body, value, sizeof(value));
     assert_string_equal(http_header(&answer, "ETag"), etag);
-    http_free(&answer);
-    answer = expect(200, (struct http_request){.path = "/key/raw",
-                                               .headers = {"Accept: application/octet-stream"}});
+    expect(AT(address, .headers = {"Accept: application/octet-stream"}), "GET /key/raw", 200, "");
     assert_int_equal(answer.body_len, sizeof(value));
-    http_free(&answer);
 }
 
 static void an_empty_value_is_not_an_absent_one(void **state)
 {
     put("/key/empty", "", 0);
-    struct http_answer answer = expect(200, (struct http_request){.path = "/key/empty?raw"});
+    expect(AT(address), "GET /key/empty?raw", 200, "");
     assert_int_equal(answer.body_len, 0);
-    http_free(&answer);
-    answer = expect(200, (struct http_request){.path = "/key/empty"});
-    assert_non_null(strstr(answer.body, "{\"empty\":\"\"}"));
-    http_free(&answer);
+    expect(AT(address), "GET /key/empty", 200, "~{'empty':''}");
 }
 
 /* Percent-encodes all bytes of a key. */
@@ -196,17 +142,16 @@ static void keys_may_have_any_bytes(void **state)
     for (unsigned byte = 0; byte < 256; byte++) {
         key[0] = (unsigned char)byte;
         key_path(key, 1, "?raw", path);
-        struct http_answer answer = expect(200, (struct http_request){.path = path});
+        expect(AT(address), "GET %s", 200, "", path);
         assert_int_equal(answer.body_len, 1);
         assert_int_equal((unsigned char)answer.body[0], byte);
-        http_free(&answer);
     }
     memset(key, 0xff, sizeof(key));
     key_path(key, sizeof(key), "", path);
     put(path, "long", 4);
-    expect_only(200, (struct http_request){.path = path});
+    expect(AT(address), "GET %s", 200, "", path);
     key_path(key, sizeof(key), "x", path);
-    expect_error(400, (struct http_request){.method = "PUT", .path = path, .body = "v"});
+    expect_error(AT(address), "PUT %s v", 400, path);
 }
 
 static void slashes_and_dots_are_part_of_the_key(void **state)
@@ -217,29 +162,19 @@ static void slashes_and_dots_are_part_of_the_key(void **state)
         put(paths[i], paths[i], strlen(paths[i]));
     }
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
-        char path[64];
-        snprintf(path, sizeof(path), "%s?raw", paths[i]);
-        struct http_answer answer = expect(200, (struct http_request){.path = path});
-        assert_string_equal(answer.body, paths[i]);
-        http_free(&answer);
+        expect(AT(address), "GET %s?raw", 200, textf("=%s", paths[i]), paths[i]);
     }
 }
 
 static void a_post_of_several_keys_is_one_write(void **state)
 {
-    struct http_answer answer =
-        expect(200, (struct http_request){.method = "POST",
-                                          .path = "/key",
-                                          .body = "{\"m1\":\"1\",\"m2\":\"2\",\"m3\":\"3\"}"});
-    uint64_t revision = revision_of(&answer);
-    http_free(&answer);
+    expect(AT(address), "POST /key {'m1':'1','m2':'2','m3':'3'}", 200, "");
+    uint64_t revision = revision_answered();
     for (int i = 1; i <= 3; i++) {
-        char path[32], etag[32];
-        snprintf(path, sizeof(path), "/key/m%d?raw", i);
+        char etag[32];
         snprintf(etag, sizeof(etag), "\"%llu\"", (unsigned long long)revision);
-        answer = expect(200, (struct http_request){.path = path});
+        expect(AT(address), "GET /key/m%d?raw", 200, "", i);
         assert_string_equal(http_header(&answer, "ETag"), etag);
-        http_free(&answer);
     }
 }
 
@@ -247,12 +182,10 @@ static void revisions_grow_with_every_write(void **state)
 {
     uint64_t first = put("/key/rev", "1", 1);
     uint64_t second = put("/key/rev", "1", 1);
-    struct http_answer answer =
-        expect(200, (struct http_request){.method = "DELETE", .path = "/key/rev"});
-    uint64_t third = revision_of(&answer);
-    http_free(&answer);
+    expect(AT(address), "DELETE /key/rev", 200, "");
+    uint64_t third = revision_answered();
     assert_true(first < second && second < third);
-    expect_only(200, (struct http_request){.method = "DELETE", .path = "/key/rev"});
+    expect(AT(address), "DELETE /key/rev", 200, "");
 }
 
 static void what_is_too_large_is_refused_and_the_node_lives_on(void **state)
@@ -264,72 +197,52 @@ static void what_is_too_large_is_refused_and_the_node_lives_on(void **state)
     memset(large, 'x', length);
     put("/key/just", large, 65536);
     for (enum http_version version = HTTP_1_1; version <= HTTP_2; version++) {
-        struct http_request request = {.method = "PUT",
-                                       .address = address,
-                                       .path = "/key/large",
-                                       .body = large,
-                                       .body_len = 65537,
-                                       .version = version};
-        expect_error(413, request);
-        request.method = "POST";
-        request.path = "/key";
-        request.body_len = 262145;
-        expect_error(413, request);
+        struct http_request node =
+            AT(address, .body = large, .body_len = 65537, .version = version);
+        expect_error(node, "PUT /key/large", 413);
+        node.body_len = 262145;
+        expect_error(node, "POST /key", 413);
         /* By HTTP/1 so long a body is not waited for: the answer may be lost. */
-        request.body_len = length;
-        struct http_answer answer;
-        http_run(&request, &answer);
+        node.body_len = length;
+        ask(node, "POST /key");
         assert_true(answer.status == 413 || (version == HTTP_1_1 && answer.failure != 0));
-        http_free(&answer);
     }
-    expect_error(404, (struct http_request){.path = "/key/large"});
+    expect_error(AT(address), "GET /key/large", 404);
     free(large);
 }
 
 static void wrong_requests_get_errors_that_say_why(void **state)
 {
-    expect_error(400, (struct http_request){.method = "POST", .path = "/key", .body = "{"});
-    expect_error(400, (struct http_request){.method = "POST", .path = "/key", .body = "[1]"});
-    expect_error(400,
-                 (struct http_request){.method = "POST", .path = "/key", .body = "{\"a\":null}"});
-    expect_error(400,
-                 (struct http_request){.method = "POST", .path = "/key", .body = "{\"\":\"a\"}"});
-    expect_error(400, (struct http_request){.path = "/key/a?level=wrong"});
-    expect_error(400, (struct http_request){.path = "/key/%zz"});
-    expect_error(400, (struct http_request){.path = "/key/%4"});
-    expect_error(400, (struct http_request){.path = "/key/"});
-    expect_error(404, (struct http_request){.path = "/nothing"});
-    expect_error(404, (struct http_request){.path = "/"});
-    expect_error(404, (struct http_request){.path = "/keys"});
-    struct http_answer answer =
-        expect(405, (struct http_request){.method = "POST", .path = "/key/a", .body = "x"});
+    expect_error(AT(address), "POST /key {", 400);
+    expect_error(AT(address), "POST /key [1]", 400);
+    expect_error(AT(address), "POST /key {'a':null}", 400);
+    expect_error(AT(address), "POST /key {'':'a'}", 400);
+    expect_error(AT(address), "GET /key/a?level=wrong", 400);
+    expect_error(AT(address), "GET /key/%%zz", 400);
+    expect_error(AT(address), "GET /key/%%4", 400);
+    expect_error(AT(address), "GET /key/", 400);
+    expect_error(AT(address), "GET /nothing", 404);
+    expect_error(AT(address), "GET /", 404);
+    expect_error(AT(address), "GET /keys", 404);
+    expect(AT(address), "POST /key/a x", 405, "");
     assert_non_null(http_header(&answer, "Allow"));
     assert_non_null(strstr(http_header(&answer, "Allow"), "PUT"));
-    http_free(&answer);
-    answer = expect(405, (struct http_request){.method = "DELETE", .path = "/status"});
+    expect(AT(address), "DELETE /status", 405, "");
     assert_non_null(strstr(http_header(&answer, "Allow"), "GET"));
-    http_free(&answer);
-    expect_error(400, (struct http_request){.method = "POST", .path = "/join", .body = "{}"});
+    expect_error(AT(address), "POST /join {}", 400);
 }
 
 static void a_condition_that_cannot_be_looked_at_is_refused(void **state)
 {
     static const char date[] = "If-Unmodified-Since: Mon, 01 Jan 2024 00:00:00 GMT";
     static const char *const conditions[] = {"If-Match: \"1\"", "If-None-Match: *", date};
-    expect_only(200, (struct http_request){.method = "PUT", .path = "/key/cond", .body = "old"});
+    expect(AT(address), "PUT /key/cond old", 200, "");
     for (size_t i = 0; i < sizeof(conditions) / sizeof(conditions[0]); i++) {
-        expect_error(501, (struct http_request){.method = "POST",
-                                                .path = "/key",
-                                                .body = "{\"cond\":\"new\"}",
-                                                .headers = {conditions[i]}});
+        expect_error(AT(address, .headers = {conditions[i]}), "POST /key {'cond':'new'}", 501);
     }
-    expect_error(501, (struct http_request){
-                          .method = "PUT", .path = "/key/cond", .body = "new", .headers = {date}});
-    expect_error(501,
-                 (struct http_request){.method = "DELETE", .path = "/key/cond", .headers = {date}});
-    struct http_answer answer = expect(200, (struct http_request){.path = "/key/cond?raw"});
-    assert_string_equal(answer.body, "old");
-    http_free(&answer);
+    expect_error(AT(address, .headers = {date}), "PUT /key/cond new", 501);
+    expect_error(AT(address, .headers = {date}), "DELETE /key/cond", 501);
+    expect(AT(address), "GET /key/cond?raw", 200, "=old");
 }
 
 /* How a key was, over changes and a deletion; and back. */
@@ -339,31 +252,22 @@ static void an_earlier_value_is_read_and_written_again(void **state)
     uint64_t revisions[3];
     static const char *const values[] = {"one", "two"};
     for (size_t i = 0; i < 3; i++) {
-        struct http_answer answer =
-            expect(200, (struct http_request){.method = i < 2 ? "PUT" : "DELETE",
-                                              .path = "/key/past",
-                                              .body = i < 2 ? values[i] : NULL});
-        revisions[i] = strtoull(strchr(answer.body, ':') + 1, NULL, 10);
-        http_free(&answer);
+        expect(AT(address, .body = i < 2 ? values[i] : NULL), "%s /key/past", 200, "",
+               i < 2 ? "PUT" : "DELETE");
+        revisions[i] = revision_answered();
     }
     for (size_t i = 0; i < 2; i++) {
-        snprintf(path, sizeof(path), "/key/past?raw&revision=%llu",
-                 (unsigned long long)revisions[i]);
-        struct http_answer answer = expect(200, (struct http_request){.path = path});
-        assert_string_equal(answer.body, values[i]);
-        http_free(&answer);
+        expect(AT(address), "GET /key/past?raw&revision=%llu", 200, textf("=%s", values[i]),
+               (unsigned long long)revisions[i]);
     }
-    snprintf(path, sizeof(path), "/key/past?revision=%llu", (unsigned long long)revisions[2]);
-    expect_error(404, (struct http_request){.path = path});
-    snprintf(path, sizeof(path), "/key/past?revision=%llu", (unsigned long long)revisions[0] - 1);
-    expect_error(404, (struct http_request){.path = path});
-    expect_error(400, (struct http_request){.path = "/key/past?revision=1000000000"});
+    expect_error(AT(address), "GET /key/past?revision=%llu", 404, (unsigned long long)revisions[2]);
+    expect_error(AT(address), "GET /key/past?revision=%llu", 404,
+                 (unsigned long long)revisions[0] - 1);
+    expect_error(AT(address), "GET /key/past?revision=1000000000", 400);
     snprintf(path, sizeof(path), "/key/past?from=%llu", (unsigned long long)revisions[0]);
-    expect_error(400, (struct http_request){.method = "PUT", .path = path, .body = "x"});
-    expect_only(200, (struct http_request){.method = "PUT", .path = path});
-    struct http_answer answer = expect(200, (struct http_request){.path = "/key/past?raw"});
-    assert_string_equal(answer.body, "one");
-    http_free(&answer);
+    expect_error(AT(address), "PUT %s x", 400, path);
+    expect(AT(address), "PUT %s", 200, "", path);
+    expect(AT(address), "GET /key/past?raw", 200, "=one");
 }
 
 static void every_level_reads_what_was_written(void **state)
@@ -377,26 +281,20 @@ static void every_level_reads_what_was_written(void **state)
         snprintf(value, sizeof(value), "%d", i);
         put("/key/level", value, strlen(value));
         for (size_t j = 0; j < sizeof(paths) / sizeof(paths[0]); j++) {
-            struct http_answer answer = expect(200, (struct http_request){.path = paths[j]});
-            assert_string_equal(answer.body, value);
-            http_free(&answer);
+            expect(AT(address), "GET %s", 200, textf("=%s", value), paths[j]);
         }
     }
 }
 
 static void operators_see_health_metrics_members_and_status(void **state)
 {
-    expect_only(200, (struct http_request){.path = "/livez"});
-    expect_only(200, (struct http_request){.path = "/readyz"});
+    expect(AT(address), "GET /livez", 200, "");
+    expect(AT(address), "GET /readyz", 200, "");
     put("/key/seen", "x", 1);
-    struct http_answer answer = expect(200, (struct http_request){.path = "/metrics"});
-    assert_non_null(strstr(answer.body, "# TYPE tierkv_http_requests_total counter"));
-    assert_non_null(strstr(answer.body, "tierkv_http_requests_total{method=\"PUT\"}"));
-    assert_non_null(strstr(answer.body, "tierkv_write_latency_seconds_bucket{le=\"+Inf\"}"));
-    http_free(&answer);
-    answer = expect(200, (struct http_request){.path = "/members"});
-    assert_non_null(strstr(answer.body, address));
-    http_free(&answer);
+    expect(AT(address), "GET /metrics", 200, "~# TYPE tierkv_http_requests_total counter");
+    assert_true(answered("~tierkv_http_requests_total{method='PUT'}"));
+    assert_true(answered("~tierkv_write_latency_seconds_bucket{le='+Inf'}"));
+    expect(AT(address), "GET /members", 200, textf("~%s", address));
     json_t *status = cluster_status(cluster, 0);
     assert_true(json_is_object(status));
     json_decref(status);

@@ -1,9 +1,7 @@
 /* Real processes: what the audit trail has, and what it never has. */
-#include "lib/cluster.h"
+#include "lib/expect.h"
 #include "lib/rights.h"
 #include "lib/temp_folder.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 #include "lib/whole_file.h"
 
 #include <stdio.h>
@@ -47,13 +45,9 @@ static void expect_nowhere(struct cluster *cluster, const char *secret)
 
 static long put(const char *token, const char *address, const char *path)
 {
-    return rights_status(token,
-                         (struct http_request){.method = "PUT",
-                                               .address = address,
-                                               .from = "127.0.0.9",
-                                               .path = path,
-                                               .body = "a-secret-value",
-                                               .headers = {"tierkv-by: ci", "Idempotency-Key: 1"}});
+    return ask(AT(address, .from = "127.0.0.9", .headers = {"tierkv-by: ci", "Idempotency-Key: 1"},
+                  .token = token),
+               "PUT %s a-secret-value", path);
 }
 
 static void a_follower_writes_each_change_once_and_no_secret(void **state)
@@ -77,13 +71,7 @@ static void a_follower_writes_each_change_once_and_no_secret(void **state)
     assert_int_equal(put(token, leader, "/key/a%0A%22"), 200); /* Not carried out again */
     assert_int_equal(put(token, follower, "/key/a%FF"), 200);
     assert_int_equal(put("a-secret-guess", follower, "/key/a"), 401);
-    assert_int_equal(
-        rights_status(
-            NULL, (struct http_request){.method = "POST",
-                                        .address = follower,
-                                        .path = "/login",
-                                        .body = "{\"user\":\"a-secret-slip\",\"password\":\"x\"}"}),
-        401);
+    expect(AT(follower), "POST /login {'user':'a-secret-slip','password':'x'}", 401, "");
     WAIT_UNTIL(lines_like("{'event':'wrong_password','from':'127.0.0.1'}") == 1);
     assert_int_equal(lines_like("{'event':'unauthenticated','from':'127.0.0.9'}"), 1);
     assert_int_equal(lines_like("{'event':'user_set','name':'ann','password':true,'user':'root'}"),

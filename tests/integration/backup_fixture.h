@@ -35,7 +35,7 @@ static inline int tear_down(void **state)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 /* Runs a program that must end with this status, and say this. */
-static inline void expect(int status, const char *text, const char *const arguments[])
+static inline void command_expect(int status, const char *text, const char *const arguments[])
 {
     struct process_result result;
     process_run(arguments, NULL, 0, 120000, &result);
@@ -49,15 +49,15 @@ static inline void expect(int status, const char *text, const char *const argume
 
 /* Always names the nodes to ask: by default tierkv asks some that are not the test's. */
 #define TIERKV(status, text, cluster, ...)                                                         \
-    expect((status), (text),                                                                       \
-           (const char *const[]){TIERKV_PATH, "-t", "60s", "-e", cluster_endpoints(cluster),       \
-                                 __VA_ARGS__, NULL})
+    command_expect((status), (text),                                                               \
+                   (const char *const[]){TIERKV_PATH, "-t", "60s", "-e",                           \
+                                         cluster_endpoints(cluster), __VA_ARGS__, NULL})
 /* A node that must not start. */
 #define REFUSED(text, ...)                                                                         \
-    expect(1, (text),                                                                              \
-           (const char *const[]){TIERKVD_PATH, "--data-dir", directory,                            \
-                                 "--http-listen=127.0.0.1:0", "--raft-listen=127.0.0.1:0",         \
-                                 __VA_ARGS__, NULL})
+    command_expect(1, (text),                                                                      \
+                   (const char *const[]){TIERKVD_PATH, "--data-dir", directory,                    \
+                                         "--http-listen=127.0.0.1:0", "--raft-listen=127.0.0.1:0", \
+                                         __VA_ARGS__, NULL})
 
 static inline uint64_t revision_of_backup(const struct cluster *cluster)
 {

@@ -45,9 +45,9 @@ static void what_is_no_whole_backup_is_refused_by_cause_and_leaves_nothing(void 
     static const char program[] = "--restore=" TIERKV_PATH;
     REFUSED("is not a backup of TierKV", program);
     REFUSED("No such file", "--restore=/nowhere");
-    expect(2, "give only one of them",
-           (const char *const[]){TIERKVD_PATH, "--data-dir", directory, restore, "--join",
-                                 cluster_address(cluster, 0), NULL});
+    command_expect(2, "give only one of them",
+                   (const char *const[]){TIERKVD_PATH, "--data-dir", directory, restore, "--join",
+                                         cluster_address(cluster, 0), NULL});
     expect_no_trace();
     cluster_stop(cluster);
 }
@@ -135,8 +135,8 @@ static void a_full_disk_ends_backup_and_restore_and_leaves_nothing(void **state)
     snprintf(command, sizeof(command),
              "trap '' XFSZ; ulimit -f 8000; exec " TIERKV_PATH " -e %s backup %s",
              cluster_endpoints(cluster), file);
-    expect(6, "cannot be written: File too large",
-           (const char *const[]){"/bin/sh", "-c", command, NULL});
+    command_expect(6, "cannot be written: File too large",
+                   (const char *const[]){"/bin/sh", "-c", command, NULL});
     struct dirent **names = NULL;
     assert_int_equal(scandir(temp_folder, &names, NULL, NULL), 2); /* . and .. */
     free(names[0]);
@@ -147,7 +147,7 @@ static void a_full_disk_ends_backup_and_restore_and_leaves_nothing(void **state)
              "ulimit -f 8000; exec " TIERKVD_PATH
              " --data-dir %s --http-listen 127.0.0.1:0 --raft-listen 127.0.0.1:0 --restore %s",
              directory, file);
-    expect(1, "cannot be restored", (const char *const[]){"/bin/sh", "-c", command, NULL});
+    command_expect(1, "cannot be restored", (const char *const[]){"/bin/sh", "-c", command, NULL});
     expect_no_trace();
     cluster_stop(cluster);
 }

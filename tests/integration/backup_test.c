@@ -2,8 +2,7 @@
  * founded from it. */
 #include "backup_fixture.h"
 
-#include "lib/http.h"
-#include "lib/wait.h"
+#include "lib/expect.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -182,21 +181,7 @@ static void a_backup_as_of_an_earlier_revision_has_the_keys_as_they_were(void **
 /* The key as a row must contain this text. */
 static void expect_row(const struct cluster *cluster, const char *key, const char *row)
 {
-    char path[64];
-    snprintf(path, sizeof(path), "/key/%s?meta", key);
-    if (!http_says(cluster_address(cluster, 0), path, 200, row)) {
-        struct http_answer answer;
-        http_run(&(struct http_request){.address = cluster_address(cluster, 0), .path = path},
-                 &answer);
-        fail_msg("%s: %ld %s instead of %s", key, answer.status, answer.body, row);
-    }
-}
-
-static long write_key(const struct cluster *cluster, const char *method, const char *path,
-                      const char *body)
-{
-    return http_status((struct http_request){
-        .method = method, .address = cluster_address(cluster, 0), .path = path, .body = body});
+    expect(NODE(cluster, 0), "GET /key/%s?meta", 200, textf("~%s", row), key);
 }
 
 static void former_keys_come_back_with_all_that_is_known_of_them(void **state)
@@ -205,22 +190,22 @@ static void former_keys_come_back_with_all_that_is_known_of_them(void **state)
     char text[32], row[160];
     (void)state;
     /* Until the cluster knows that all nodes have this version, it has no leases. */
-    WAIT_UNTIL(write_key(cluster, "POST", "/lease", "{\"ttl\":\"1h\",\"lease\":\"7\"}") == 200);
-    assert_int_equal(write_key(cluster, "POST", "/lease", "{\"ttl\":\"1h\",\"lease\":\"8\"}"), 200);
+    eventually(NODE(cluster, 0), "POST /lease {'ttl':'1h','lease':'7'}", 200, "");
+    expect(NODE(cluster, 0), "POST /lease {'ttl':'1h','lease':'8'}", 200, "");
     uint64_t first = cluster_status_number(cluster, 0, "revision") + 1;
-    assert_int_equal(write_key(cluster, "PUT", "/key/a?flags=1", "1"), 200);
-    assert_int_equal(write_key(cluster, "PUT", "/key/a?flags=5", "2"), 200);
-    assert_int_equal(write_key(cluster, "PUT", "/key/b?lease=7", ""), 200);
-    assert_int_equal(write_key(cluster, "PUT", "/key/c?ttl=1h", "x"), 200);
-    assert_int_equal(write_key(cluster, "POST", "/lock/held", "{\"lease\":\"7\"}"), 200);
-    assert_int_equal(write_key(cluster, "POST", "/lock/over", "{\"lease\":\"8\"}"), 200);
+    expect(NODE(cluster, 0), "PUT /key/a?flags=1 1", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/a?flags=5 2", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/b?lease=7 ", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/c?ttl=1h x", 200, "");
+    expect(NODE(cluster, 0), "POST /lock/held {'lease':'7'}", 200, "");
+    expect(NODE(cluster, 0), "POST /lock/over {'lease':'8'}", 200, "");
     snprintf(text, sizeof(text), "%" PRIu64, first + 5);
-    assert_int_equal(write_key(cluster, "DELETE", "/lock/held?lease=7", NULL), 200);
-    assert_int_equal(write_key(cluster, "DELETE", "/lease/8", NULL), 200);
-    assert_int_equal(write_key(cluster, "PUT", "/key/a", "3"), 200);
-    assert_int_equal(write_key(cluster, "DELETE", "/key/b", NULL), 200);
-    assert_int_equal(write_key(cluster, "PUT", "/key/c", "y"), 200);
-    assert_int_equal(write_key(cluster, "PUT", "/key/d", "new"), 200);
+    expect(NODE(cluster, 0), "DELETE /lock/held?lease=7", 200, "");
+    expect(NODE(cluster, 0), "DELETE /lease/8", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/a 3", 200, "");
+    expect(NODE(cluster, 0), "DELETE /key/b", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/c y", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/d new", 200, "");
     TIERKV(0, text, cluster, "backup", "--revision", text, file);
     struct cluster *restored = cluster_restore(1);
     snprintf(row, sizeof(row),
@@ -234,14 +219,14 @@ static void former_keys_come_back_with_all_that_is_known_of_them(void **state)
              first + 2, first + 2);
     expect_row(restored, "b", row);
     expect_row(restored, "c", "\"expires_ms\":");
-    assert_int_equal(http_get_status(cluster_address(restored, 0), "/key/d"), 404);
+    expect(NODE(restored, 0), "GET /key/d", 404, "");
     snprintf(row, sizeof(row), "\"lock\":{\"lease\":\"7\",\"token\":%" PRIu64 "}", first + 4);
     expect_row(restored, "held", row);
-    assert_int_equal(write_key(restored, "POST", "/lock/held", "{}"), 409);
-    assert_int_equal(write_key(restored, "POST", "/lock/over", "{}"), 200);
-    assert_int_equal(write_key(restored, "DELETE", "/lease/7", NULL), 200);
-    assert_int_equal(http_get_status(cluster_address(restored, 0), "/key/b"), 404);
-    assert_int_equal(write_key(restored, "POST", "/lock/held", "{}"), 200);
+    expect(NODE(restored, 0), "POST /lock/held {}", 409, "");
+    expect(NODE(restored, 0), "POST /lock/over {}", 200, "");
+    expect(NODE(restored, 0), "DELETE /lease/7", 200, "");
+    expect(NODE(restored, 0), "GET /key/b", 404, "");
+    expect(NODE(restored, 0), "POST /lock/held {}", 200, "");
     /* The store's own revision does not go back. */
     assert_true(cluster_status_number(restored, 0, "revision") > first + 11);
     cluster_stop(restored);
@@ -253,18 +238,18 @@ static void a_restored_cluster_gives_no_revision_that_the_old_one_gave(void **st
     struct cluster *cluster = cluster_start(1, NULL);
     char path[64];
     (void)state;
-    assert_int_equal(write_key(cluster, "PUT", "/key/a", "1"), 200);
+    expect(NODE(cluster, 0), "PUT /key/a 1", 200, "");
     TIERKV(0, "revision ", cluster, "backup", file);
     uint64_t backup = cluster_status_number(cluster, 0, "revision");
-    assert_int_equal(write_key(cluster, "PUT", "/key/a", "2"), 200);
-    assert_int_equal(write_key(cluster, "PUT", "/key/b", "2"), 200);
+    expect(NODE(cluster, 0), "PUT /key/a 2", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/b 2", 200, "");
     uint64_t last = cluster_status_number(cluster, 0, "revision");
     cluster_stop(cluster);
     struct cluster *restored = cluster_restore(1);
     snprintf(path, sizeof(path), "/watch?prefix=&after=%" PRIu64 "&wait=100ms", last);
-    assert_true(http_says(cluster_address(restored, 0), path, 410, "\"oldest\":"));
-    assert_int_equal(write_key(restored, "PUT", "/key/c", "3"), 200);
-    assert_true(http_says(cluster_address(restored, 0), path, 410, "\"oldest\":"));
+    expect(NODE(restored, 0), "GET %s", 410, "~'oldest':", path);
+    expect(NODE(restored, 0), "PUT /key/c 3", 200, "");
+    expect(NODE(restored, 0), "GET %s", 410, "~'oldest':", path);
     assert_true(cluster_status_number(restored, 0, "revision") > last);
     snprintf(path, sizeof(path), "\"revision\":%" PRIu64 ",", backup);
     expect_row(restored, "a", path);

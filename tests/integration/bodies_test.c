@@ -1,9 +1,7 @@
 /* Bodies whose parsing would take much memory are refused, in every API. */
-#include "lib/cluster.h"
+#include "lib/expect.h"
 #include "lib/grpc.h"
-#include "lib/http.h"
 #include "lib/port.h"
-#include "lib/test.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,30 +23,17 @@ static char *list_write(char *end, const char *before, const char *part, size_t 
     return stpcpy(end, after);
 }
 
-static void expect(const char *method, const char *path, long status, const char *text)
-{
-    struct http_answer answer;
-    http_run(&(struct http_request){.method = method,
-                                    .address = cluster_address(cluster, 0),
-                                    .path = path,
-                                    .body = body,
-                                    .headers = {"Expect:"}},
-             &answer);
-    if (answer.status != status || strstr(answer.body, text) == NULL) {
-        fail_msg("%s: %ld %.200s", path, answer.status, answer.body);
-    }
-    http_free(&answer);
-}
+#define WITH_BODY NODE(cluster, 0, .body = body, .headers = {"Expect:"})
 
 static void a_body_with_very_many_values_is_refused(void **state)
 {
     list_write(body, "{\"unknown\":[", "{}", 40000, "]}");
-    expect("POST", "/v3/kv/range", 400, "too large");
-    expect("POST", "/v3/maintenance/hashkv", 400, "too large");
-    expect("PUT", "/v1/session/create", 413, "32768 objects");
-    expect("PUT", "/v1/agent/service/register", 413, "32768 objects");
-    expect("PUT", "/roles/one", 413, "32768 objects");
-    expect("POST", "/v3/watch", 400, "too large");
+    expect(WITH_BODY, "POST /v3/kv/range", 400, "~too large");
+    expect(WITH_BODY, "POST /v3/maintenance/hashkv", 400, "~too large");
+    expect(WITH_BODY, "PUT /v1/session/create", 413, "~32768 objects");
+    expect(WITH_BODY, "PUT /v1/agent/service/register", 413, "~32768 objects");
+    expect(WITH_BODY, "PUT /roles/one", 413, "~32768 objects");
+    expect(WITH_BODY, "POST /v3/watch", 400, "~too large");
 }
 
 static void the_largest_transaction_of_etcd_is_taken(void **state)
@@ -58,7 +43,7 @@ static void the_largest_transaction_of_etcd_is_taken(void **state)
     char *end = list_write(body, "{\"compare\":[", compare, REPEATS_MAX, "]");
     end = list_write(end, ",\"success\":[", get, REPEATS_MAX, "]");
     list_write(end, ",\"failure\":[", get, REPEATS_MAX, "]}");
-    expect("POST", "/v3/kv/txn", 200, "succeeded");
+    expect(WITH_BODY, "POST /v3/kv/txn", 200, "~succeeded");
 }
 
 static void routes_without_an_identity_take_small_bodies(void **state)
@@ -67,9 +52,9 @@ static void routes_without_an_identity_take_small_bodies(void **state)
         "/etcdserverpb.Auth/Authenticate", "/etcdserverpb.Cluster/MemberList",
         "/grpc.health.v1.Health/Check", "/grpc.health.v1.Health/Watch"};
     list_write(body, "{\"password\":\"", "a", 5000, "\"}");
-    expect("POST", "/login", 413, "8 KiB");
-    expect("POST", "/v3/auth/authenticate", 400, "8 KiB");
-    expect("POST", "/v3/cluster/member/list", 400, "8 KiB");
+    expect(WITH_BODY, "POST /login", 413, "~8 KiB");
+    expect(WITH_BODY, "POST /v3/auth/authenticate", 400, "~8 KiB");
+    expect(WITH_BODY, "POST /v3/cluster/member/list", 400, "~8 KiB");
     struct grpc_client *client = grpc_client_open(grpc_address);
     for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++) {
         struct grpc_result result = grpc_client_unary(client, methods[i], body, strlen(body));

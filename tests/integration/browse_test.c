@@ -1,9 +1,7 @@
 /* Looking around on a real node with data in all tiers: details, searches, usage, leases and locks. */
-#include "lib/cluster.h"
+#include "lib/expect.h"
 #include "lib/process.h"
 #include "lib/rights.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -24,21 +22,16 @@ static json_t *last;
 /* The answer is valid until the next call. */
 __attribute__((format(printf, 2, 3))) static const json_t *get(long status, const char *format, ...)
 {
-    struct http_answer answer;
     char path[512];
     va_list arguments;
 
     va_start(arguments, format);
     vsnprintf(path, sizeof(path), format, arguments);
     va_end(arguments);
-    rights_http(token, (struct http_request){.address = rights.address, .path = path}, &answer);
-    if (answer.status != status) {
-        fail_msg("%s: %ld %s", path, answer.status, answer.body);
-    }
+    expect(AT(rights.address, .token = token), "GET %s", status, "", path);
     json_decref(last);
     last = json_loads(answer.body, 0, NULL);
     assert_non_null(last);
-    http_free(&answer);
     return last;
 }
 
@@ -236,10 +229,10 @@ static void scans_end_early_and_go_on(void **state)
 
 static void *search_run(void *refused)
 {
-    const struct http_request request = {.address = rights.address,
-                                         .path = "/key?prefix=&contains=nowhere"};
+    const struct http_request request = {
+        .token = token, .address = rights.address, .path = "/key?prefix=&contains=nowhere"};
 
-    atomic_fetch_add((atomic_int *)refused, rights_status(token, request) == 503);
+    atomic_fetch_add((atomic_int *)refused, http_status(request) == 503);
     return NULL;
 }
 
@@ -309,13 +302,8 @@ static void wrong_queries_name_their_cause(void **state)
 
 static void the_command_line_shows_tiers_top_and_notes(void **state)
 {
-    assert_int_equal(
-        rights_status(token, (struct http_request){.method = "PUT",
-                                                   .address = rights.address,
-                                                   .path = "/key/noted",
-                                                   .body = "1",
-                                                   .headers = {"tierkv-note: ticket%2042"}}),
-        200);
+    expect(AT(rights.address, .headers = {"tierkv-note: ticket%2042"}, .token = token),
+           "PUT /key/noted 1", 200, "");
     printed_expect("ticket 42  1\n", "history", "noted", NULL);
     printed_expect("4.0 MiB", "tiers", NULL, NULL);
     WAIT_UNTIL(get(200, "/key/app/motd") != NULL && get(200, "/tiers/top?by=key") != NULL &&

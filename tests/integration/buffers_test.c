@@ -1,14 +1,10 @@
 /* Clients that make the server hold memory for them: answers that are not taken, bodies that do not
  * come to an end. It is bounded, others are served, and such connections are cut. */
-#include "lib/cluster.h"
-#include "lib/http.h"
-#include "lib/test.h"
-#include "lib/wait.h"
+#include "lib/expect.h"
 #include "lib/wire.h"
 
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -24,12 +20,7 @@ static char value[VALUE_BYTES];
 static void put_value(const struct cluster *cluster)
 {
     memset(value, 'v', sizeof(value));
-    assert_int_equal(http_status((struct http_request){.method = "PUT",
-                                                       .address = cluster_address(cluster, 0),
-                                                       .path = "/key/large",
-                                                       .body = value,
-                                                       .body_len = sizeof(value)}),
-                     200);
+    expect(NODE(cluster, 0, .body = value, .body_len = sizeof(value)), "PUT /key/large", 200, "");
 }
 
 static uint64_t connections_cut(const struct cluster *cluster)
@@ -89,20 +80,15 @@ static void a_body_that_comes_too_slowly_is_cut_and_a_slow_one_is_not(void **sta
     static const char *const flags[] = {"--idle-timeout=3s", NULL};
     struct cluster *cluster = cluster_start(1, flags);
     int fd = wire_connect(cluster_address(cluster, 0));
-    struct http_answer answer;
 
     assert_false(dribble(fd, 1, WAIT_MS_MAX / 100, 100));
     assert_int_equal(connections_cut(cluster), 1);
     close(fd);
     fd = wire_connect(cluster_address(cluster, 0));
     assert_true(dribble(fd, 1000, 40, 100));
-    WAIT_UNTIL(http_get_status(cluster_address(cluster, 0), "/key/slow?raw") == 200);
-    http_run(
-        &(struct http_request){.address = cluster_address(cluster, 0), .path = "/key/slow?raw"},
-        &answer);
-    assert_int_equal(answer.status, 200);
+    eventually(NODE(cluster, 0), "GET /key/slow?raw", 200, "");
+    expect(NODE(cluster, 0), "GET /key/slow?raw", 200, "");
     assert_int_equal(answer.body_len, 40000);
-    http_free(&answer);
     assert_int_equal(connections_cut(cluster), 1);
     close(fd);
     cluster_stop(cluster);
@@ -117,7 +103,7 @@ static void bodies_over_the_budget_cost_the_connection_that_holds_the_most(void 
     unsigned char frame[WIRE_FRAME_HEAD_BYTES + PIECE_BYTES];
     struct cluster *cluster = cluster_start(1, flags);
     int modest = wire_connect(cluster_address(cluster, 0)), greedy;
-    char answer[512] = "";
+    char reply[512] = "";
 
     assert_true(wire_write(modest, head, sizeof(head) - 1));
     assert_true(wire_write(modest, value, 50000));
@@ -136,8 +122,8 @@ static void bodies_over_the_budget_cost_the_connection_that_holds_the_most(void 
     assert_true(wire_wait_closed(greedy, WAIT_MS_MAX));
     assert_int_equal(connections_cut(cluster), 1);
     assert_true(wire_write(modest, value + 50000, 10000));
-    assert_true(recv(modest, answer, sizeof(answer) - 1, 0) > 0);
-    assert_non_null(strstr(answer, "HTTP/1.1 200 "));
+    assert_true(recv(modest, reply, sizeof(reply) - 1, 0) > 0);
+    assert_non_null(strstr(reply, "HTTP/1.1 200 "));
     close(greedy);
     close(modest);
     cluster_stop(cluster);
@@ -156,11 +142,11 @@ static void whoever_takes_nothing_makes_room_for_those_who_do(void **state)
     int fd = ask_and_take_nothing(cluster, STREAMS);
     /* Some were refused; what was admitted holds the budget until it is cut. */
     while (status != 200 && clock_now_ms() < end) {
-        status = http_get_status(cluster_address(cluster, 0), "/key/large?raw");
+        status = ask(NODE(cluster, 0), "GET /key/large?raw");
         assert_true(status == 200 || status == 503);
         refused = refused || status == 503;
         if (status == 503) {
-            assert_int_equal(http_get_status(cluster_address(cluster, 0), "/livez"), 200);
+            expect(NODE(cluster, 0), "GET /livez", 200, "");
         }
     }
     assert_int_equal(status, 200);
@@ -178,18 +164,18 @@ static void sigterm_waits_for_a_body_that_is_under_way(void **state)
     struct cluster *cluster = cluster_start(1, flags);
     int fd = wire_connect(cluster_address(cluster, 0));
     struct pollfd polled = {.fd = fd, .events = POLLIN};
-    char answer[512] = "";
+    char reply[512] = "";
 
     assert_true(wire_write(fd, head, sizeof(head) - 1));
     assert_true(wire_write(fd, "12345", 5));
     /* Another request is answered only after these bytes have been read. */
-    assert_int_equal(http_get_status(cluster_address(cluster, 0), "/livez"), 200);
+    expect(NODE(cluster, 0), "GET /livez", 200, "");
     cluster_node_signal(cluster, 0, SIGTERM);
     /* Idle connections are kept for a tenth of a second; this one is not idle. */
     assert_int_equal(poll(&polled, 1, 500), 0);
     assert_true(wire_write(fd, "67890", 5));
-    assert_true(recv(fd, answer, sizeof(answer) - 1, 0) > 0);
-    assert_non_null(strstr(answer, "HTTP/1.1 200 "));
+    assert_true(recv(fd, reply, sizeof(reply) - 1, 0) > 0);
+    assert_non_null(strstr(reply, "HTTP/1.1 200 "));
     close(fd);
     assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 0);
     cluster_stop(cluster);
@@ -212,22 +198,13 @@ static void an_etcd_write_whose_answer_has_no_room_changes_nothing(void **state)
     /* The node counts the answers that wait only from time to time. */
     for (unsigned round = 0; round < 200 && status == 200; round++) {
         for (unsigned i = 0; i < 20; i++) {
-            char path[32];
-            snprintf(path, sizeof(path), "/key/a%u", i);
-            assert_int_equal(http_status((struct http_request){.method = "PUT",
-                                                               .address = address,
-                                                               .path = path,
-                                                               .body = value,
-                                                               .body_len = sizeof(value)}),
-                             200);
+            expect(AT(address, .body = value, .body_len = sizeof(value)), "PUT /key/a%u", 200, "",
+                   i);
         }
-        status = http_status((struct http_request){
-            .method = "POST",
-            .address = address,
-            .path = "/v3/kv/deleterange",
-            .body = "{\"key\":\"YQ==\",\"range_end\":\"Yg==\",\"prev_kv\":true}"});
+        status = ask(AT(address),
+                     "POST /v3/kv/deleterange {'key':'YQ==','range_end':'Yg==','prev_kv':true}");
     }
-    assert_int_equal(http_get_status(address, "/key/a0"), 200);
+    expect(AT(address), "GET /key/a0", 200, "");
     assert_int_equal(status, 429);
     close(fd);
     cluster_stop(cluster);

@@ -19,6 +19,7 @@
 #define CHECK    "/v1/agent/check/"
 #define SERVICE  "/v1/agent/service/register"
 #define PASSES   "tierkv_check_runs_total{result=\"passing\"}"
+#define FAILS    "tierkv_check_runs_total{result=\"critical\"}"
 #define EVERY    "'Interval':'1s','Timeout':'2m'"
 #define RUNS_MAX 64 /* At a time, if a node may open 1024 files */
 
@@ -47,6 +48,24 @@ static int listener_open(const char *host, unsigned number)
     return fd;
 }
 
+/* /move/STATUS/LOCATION redirects. /short and /stalls have less body than they announce. False: another path. */
+static bool odd_request_answer(BIO *connection, const char *request)
+{
+    const char *move = strstr(request, " /move/");
+    if (move != NULL) {
+        BIO_printf(connection, "HTTP/1.1 %.3s X\r\nContent-Length: 9\r\nLocation: %.*s\r\n\r\n",
+                   move + 7, (int)strcspn(move + 11, " "), move + 11);
+    } else if (strstr(request, " /short") != NULL || strstr(request, " /stalls") != NULL) {
+        BIO_puts(connection, "HTTP/1.1 200 X\r\nContent-Length: 9\r\n\r\nhalf");
+        if (strstr(request, " /stalls") != NULL) {
+            BIO_read(connection, &(char){0}, 1);
+        }
+    } else {
+        return false;
+    }
+    return true;
+}
+
 /* /echo sends the request back, /to/N redirects to 127.0.0.N, and /large has a long body that is no UTF-8. */
 static void request_answer(BIO *connection)
 {
@@ -57,6 +76,9 @@ static void request_answer(BIO *connection)
         if ((more = BIO_read(connection, request + n, (int)sizeof(request) - 1 - n)) <= 0) {
             return;
         }
+    }
+    if (odd_request_answer(connection, request)) {
+        return;
     }
     const char *to = strstr(request, " /to/");
     BIO_printf(connection, "HTTP/1.0 %d X\r\nLocation: http://127.0.0.%c:%u/\r\n\r\n%s",
@@ -211,6 +233,65 @@ static void a_request_has_what_was_registered(void **state)
     expect("head", "passing", "HTTP HEAD");
     expect("large", "passing", "Output: ?");
     assert_string_equal(strstr(shown("large", "Output"), "Output: "), "Output: ???");
+}
+
+static void the_first_result_counts_at_once_and_later_ones_by_their_thresholds(void **state)
+{
+    health = 500;
+    ADD("up", "'HTTP':'http://127.0.0.1:%u/','SuccessBeforePassing':999", port);
+    ADD("down",
+        "'HTTP':'http://127.0.0.1:%u/health','FailuresBeforeCritical':999,'Status':'passing'",
+        port);
+    expect("up", "passing", ": 200");
+    expect("down", "critical", ": 500");
+    health = 200;
+    expect("down", "passing", ": 200");
+    ADD("old",
+        "'HTTP':'http://127.0.0.1:%u/health','FailuresBeforeCritical':999,'Status':'passing'",
+        port);
+    expect("old", "passing", ": 200");
+
+    /* A new leader knows that these checks have had results. */
+    cluster_node_stop(consul_cluster, 0);
+    health = 500;
+    cluster_node_run(consul_cluster, 0);
+    WAIT_UNTIL(metric(FAILS) >= 4);
+    consul_wait_open();
+    EXPECT_PICK("/v1/agent/checks", "*.Status", "passing passing passing");
+}
+
+static void a_broken_or_slow_body_fails_no_check(void **state)
+{
+    ADD("short", "'HTTP':'http://127.0.0.1:%u/short'", port);
+    ADD("stalls", "'HTTP':'http://127.0.0.1:%u/stalls'", port);
+    expect("short", "passing", ": 200 Output: half");
+    expect("stalls", "passing", ": 200 Output: half");
+}
+
+#define PUT_TO(name, path, ...)                                                                    \
+    ADD(name,                                                                                      \
+        "'Method':'PUT','Body':'well!','Header':{'Host':['web'],'Cookie':['c'],'X':['1']},"        \
+        "'HTTP':'http://127.0.0.1:%u" path "'",                                                    \
+        __VA_ARGS__)
+
+static void redirects_are_followed_as_by_consul(void **state)
+{
+    PUT_TO("301", "/move/301//echo", port);
+    PUT_TO("303", "/move/303//move/307//echo", port);
+    PUT_TO("308", "/move/308//echo", port);
+    PUT_TO("300", "/move/300//echo", port);
+    PUT_TO("away", "/move/307/http://127.0.0.3:%u/echo", port, port);
+    ADD("loop", "'HTTP':'http://127.0.0.1:%u/move/302/?again'", port);
+    expect("301", "passing", "GET /echo HTTP/1.1\r\nHost: web\r\n");
+    expect("303", "passing", "GET /echo");
+    expect("303", "passing", "Cookie: c\r\nX: 1\r\nAccept: text/plain, text/*, */*\r\n");
+    assert_null(strstr(shown("303", "Output"), "well!"));
+    expect("308", "passing", "PUT /echo");
+    expect("308", "passing", "well!");
+    expect("300", "critical", ": 300");
+    expect("away", "passing", "PUT /echo HTTP/1.1\r\nHost: 127.0.0.3:");
+    assert_null(strstr(shown("away", "Output"), "Cookie"));
+    expect("loop", "critical", ": 302");
 }
 
 static void tcp_and_grpc_are_checked(void **state)
@@ -378,6 +459,9 @@ int main(void)
     static const struct CMUnitTest tests[] = {
         CLEARED(the_status_of_http_decides_and_only_changes_are_written),
         CLEARED(a_request_has_what_was_registered),
+        CLEARED(the_first_result_counts_at_once_and_later_ones_by_their_thresholds),
+        CLEARED(a_broken_or_slow_body_fails_no_check),
+        CLEARED(redirects_are_followed_as_by_consul),
         CLEARED(tcp_and_grpc_are_checked),
         CLEARED(certificates_are_verified_unless_that_is_turned_off),
         CLEARED(a_silent_target_holds_up_nobody_and_loses_its_service),

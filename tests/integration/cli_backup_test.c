@@ -22,6 +22,11 @@ static size_t backups_count(void)
     return n;
 }
 
+static void backup_as(struct cluster *cluster, const char *name)
+{
+    TIERKV(0, "revision", cluster, "backup", name);
+}
+
 static void a_folder_keeps_the_newest_backups_and_all_other_files(void **state)
 {
     struct cluster *cluster = cluster_start(1, NULL);
@@ -29,8 +34,8 @@ static void a_folder_keeps_the_newest_backups_and_all_other_files(void **state)
     TIERKV(2, "with a slash", cluster, "backup", "b", "--keep", "1");
     TIERKV(2, "from 1 on", cluster, "backup", "b/", "--keep", "0");
     TIERKV(0, " in b/tierkv-2", cluster, "backup", "b/");
-    whole_file_write_text(OLD, "x");
-    whole_file_write_text(OLDER, "x");
+    backup_as(cluster, OLD);
+    backup_as(cluster, OLDER);
     whole_file_write_text("b/tierkv-mine.backup", "x");
     TIERKV(0, "\"name\":\"tierkv-2", cluster, "backup", "b/", "--keep", "3", "--json");
     assert_int_equal(backups_count(), 3);
@@ -39,7 +44,7 @@ static void a_folder_keeps_the_newest_backups_and_all_other_files(void **state)
     /* Neither a killed run nor a wrong clock costs the newest state. */
     const uint64_t revision = revision_of_backup(cluster);
     assert_int_equal(rename(file, "b/.partial"), 0);
-    whole_file_write_text(FUTURE, "x");
+    backup_as(cluster, FUTURE);
     TIERKV(0, "revision", cluster, "put", "a", "1");
     TIERKV(0, "revision", cluster, "backup", "b/", "--keep", "1");
     assert_int_equal(backups_count(), 1);
@@ -47,11 +52,32 @@ static void a_folder_keeps_the_newest_backups_and_all_other_files(void **state)
     assert_int_equal(size_of("b/tierkv-mine.backup"), 1);
 
     /* A failed run removes nothing. */
-    whole_file_write_text(OLD, "x");
+    backup_as(cluster, OLD);
     cluster_node_stop(cluster, 0);
     TIERKV(3, "no endpoint answered", cluster, "backup", "b/", "--keep", "1");
     assert_int_equal(backups_count(), 2);
     cluster_stop(cluster);
+}
+
+static void files_of_others_are_neither_pruned_nor_overwritten(void **state)
+{
+    struct cluster *other = cluster_start(1, NULL), *cluster = cluster_start(1, NULL);
+    assert_int_equal(chdir(temp_folder), 0);
+    assert_int_equal(mkdir("b", 0700), 0);
+    backup_as(other, OLD);
+    whole_file_write_text(OLDER, "x");
+    TIERKV(0, "no backups of this cluster: 2", cluster, "backup", "b/", "--keep", "1");
+    assert_int_equal(backups_count(), 3);
+
+    whole_file_write_text("a.partial", "mine");
+    TIERKV(6, "no interrupted backup", cluster, "backup", "a");
+    assert_int_equal(size_of("a.partial"), 4);
+    const size_t size = size_of(OLD);
+    assert_int_equal(symlink("../" OLD, "b/.partial"), 0);
+    TIERKV(6, "b/.partial", cluster, "backup", "b/");
+    assert_int_equal(size_of(OLD), size);
+    cluster_stop(cluster);
+    cluster_stop(other);
 }
 
 /* The command shows the text on a terminal, and erases it. Elsewhere its standard error stays empty. */
@@ -104,6 +130,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_folder_keeps_the_newest_backups_and_all_other_files),
+        TEST(files_of_others_are_neither_pruned_nor_overwritten),
         TEST(only_a_terminal_shows_progress),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

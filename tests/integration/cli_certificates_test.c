@@ -163,6 +163,8 @@ static void only_renew_replaces_files_and_never_the_authority(void **state)
     free(new);
     free(authority);
     free(still);
+    MAKE(0, "Wrote", "client", "a_b");
+    MAKE(1, "another name", "client", "a b", "--renew");
 }
 
 #define VERIFY(status, words, path)                                                                \

@@ -221,8 +221,8 @@ static void a_rollback_takes_a_large_value_of_control_characters(void **state)
     EXPECT(value, 0, "", "get", "control/a");
 }
 
-/* Two values fill a transaction. The connection stalls in the third. */
-static void a_rollback_reads_all_keys_before_it_writes(void **state)
+/* The connection stalls in the third value. */
+static void a_rollback_reads_all_keys_and_then_takes_one_revision(void **state)
 {
     static char value[400000];
     char revision[24];
@@ -245,7 +245,9 @@ static void a_rollback_reads_all_keys_before_it_writes(void **state)
     free(result.output);
     free(result.errors);
     tap_close(tap);
+    const uint64_t last = put("mark", "");
     EXPECT("3 keys, revision ", 0, "", "rollback", "--prefix", "first/", revision);
+    assert_int_equal(put("mark", ""), last + 2);
 }
 
 /* ---- Leases and locks ---- */
@@ -494,7 +496,7 @@ int main(void)
         cmocka_unit_test(a_transaction_changes_all_or_nothing),
         cmocka_unit_test(keys_go_back_to_what_they_were),
         cmocka_unit_test(a_rollback_takes_a_large_value_of_control_characters),
-        cmocka_unit_test(a_rollback_reads_all_keys_before_it_writes),
+        cmocka_unit_test(a_rollback_reads_all_keys_and_then_takes_one_revision),
         cmocka_unit_test(a_key_ends_with_its_lease),
         cmocka_unit_test(keys_and_leases_may_last_for_more_than_a_day),
         cmocka_unit_test(a_command_runs_under_a_lock_and_its_status_returns),

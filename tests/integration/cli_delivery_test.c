@@ -101,6 +101,28 @@ static void sync_switches_only_if_the_result_differs(void **state)
     run(0, "", TIERKV "sync s s --allow-empty; test ! -e s/db");
 }
 
+static void sync_and_the_cache_remove_only_their_own_files(void **state)
+{
+    run(0, "are kept in",
+        "t() { " TIERKV
+        "\"$@\"; }; t put o/db/a 0; t sync o o; mkdir outside .tierkv-trees.o/mine\n"
+        "touch o/db/notes outside/a .tierkv-trees.o/mine/a; ln -s ../outside "
+        ".tierkv-trees.o/1.abcdef\n"
+        "for i in 1 2 3; do t put o/db/a $i; t sync o o --check 'touch $TIERKV_CANDIDATE/made'; "
+        "done\n"
+        "test -e outside/a; cd .tierkv-trees.o; test -e mine/a; test -e kept.*/db/notes\n"
+        "test $(find kept.* -type f | wc -l) = 1; test $(find . -name made | wc -l) = 2");
+    /* Release 0.3 lists no files. A tree that fails its check is still removed. */
+    run(0, "are kept in",
+        "t() { " TIERKV
+        "\"$@\"; }; t sync o o3; rm .tierkv-trees.o3/.tierkv-files.*; touch o3/own\n"
+        "t put o/db/a 4; t sync o o3; t put o/db/a 5; t sync o o3 --check false || true\n"
+        "test -e .tierkv-trees.o3/kept.*/own && test $(ls -A .tierkv-trees.o3 | wc -l) = 3");
+    run(0, "is no cache",
+        "echo '{\"cluster_id\":\"1\",\"mine\":1}' >ids; " TIERKV
+        "exec o --cache ids -- grep mine ids");
+}
+
 static void round_put(unsigned round)
 {
     char keys[FILES_N][16], value[16];
@@ -174,6 +196,7 @@ static void render_fills_templates_and_writes_formats(void **state)
     run(0, "DB_HOST=", TIERKV "render r --to r --format env; cat r");
     run(0, "\"host\"", TIERKV "render r --to r.json; cat r.json");
     run(2, "either --template", TIERKV "render r --to r");
+    run(2, "overwrite the template", "echo a >in; " TIERKV "render r --to in --template ./in");
     run(2, "regular file", "ln -s r link.env; " TIERKV "render r --to link.env");
 }
 
@@ -213,6 +236,8 @@ static void exec_sets_variables_and_refuses_unfit_ones(void **state)
     run(1, "no key below \"typo/\"", TIERKV "exec base typo --follow -- true");
     run(1, "collide", TIERKV "put top/db.host x; " TIERKV "exec top -- true");
     run(1, "NUL", "printf 'a\\0b' | " TIERKV "put nul/a; " TIERKV "exec nul -- true");
+    put("shell/bash.env", "$(touch marker)");
+    run(1, "BASH_ENV: it decides which code runs", TIERKV "exec shell -- bash -c :");
     put("code/ld/x", "1");
     put("code/path", "/bin");
     run(1, "LD_X", TIERKV "exec code --allow PATH -- true");
@@ -377,6 +402,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(sync_switches_only_if_the_result_differs),
+        cmocka_unit_test(sync_and_the_cache_remove_only_their_own_files),
         cmocka_unit_test(readers_see_whole_revisions_under_steady_writes_and_kills),
         cmocka_unit_test(render_fills_templates_and_writes_formats),
         cmocka_unit_test(a_follower_outlasts_bad_states_and_hooks),

@@ -1,5 +1,6 @@
-/* tierkv import, diff and export with ordinary files. Each case is a shell script in a common folder. */
+/* tierkv import, diff and export with ordinary files, and rollback. Each case is a shell script in a common folder. */
 #include "lib/cluster.h"
+#include "lib/http.h"
 #include "lib/process.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
@@ -50,6 +51,9 @@ static void each_format_and_a_directory_round_trip(void **state)
            0, "5 keys, ");
     expect("t export r/ >r.dump; t diff r.dump --into s", 0, "");
     expect("t export r --to r", 6, "is not empty");
+    expect("echo '{\"error\":{\"code\":\"busy\",\"message\":\"\"}}' >e.json; t import e.json "
+           "--into s --delete",
+           6, "looks like an error");
     expect("t put s/../x 1; t export s --to s", 6, "\"../x\" cannot be a file");
     expect("t put r/sub 1; t export r --to s", 6, "\"sub/raw\" cannot be a file");
 }
@@ -116,6 +120,145 @@ static void imports_that_race_write_once(void **state)
            0, "once:3");
 }
 
+/* ---- Keys with a lease, a lock or a TTL ---- */
+
+static void post(const char *method, const char *path, const char *body)
+{
+    assert_int_equal(
+        http_status((struct http_request){
+            .method = method, .address = cluster_address(cluster, 0), .path = path, .body = body}),
+        200);
+}
+
+static void a_rollback_neither_revives_nor_ends_transient_keys(void **state)
+{
+    expect("t lease grant 1h >old; t lease grant 1h >new; t put b/dead 1 --lease $(<old);"
+           "t put b/week 1 --ttl 7d; t put b/timed 1 --ttl 7d;"
+           "t put b/over 1 --ttl 1h; t put b/limit good | cut -d' ' -f2 >good;"
+           "t lease end $(<old); t put b/live 2 --lease $(<new); t del b/week;"
+           "t put b/timed 2 --ttl 7d; t put b/over 2 --ttl 1ms | cut -d' ' -f2 >over;"
+           "t put b/limit bad; t put b/young 2 --ttl 1h; while t get b/over; do :; done",
+           0, "");
+    post("POST", "/lock/b/lock", "{\"ttl\":\"1h\"}");
+    expect("t rollback --prefix b/ $(<over); t get b/over", 1, "left out: b/over had a TTL");
+    expect("t rollback b/over $(<over)", 1, "--force");
+    expect("t rollback --prefix b/ $(<good) --json", 0, "\"left_out\":4}");
+    expect("t list b/ --keys | xargs; t get b/limit; t get b/timed", 0,
+           "b/limit b/live b/lock b/over b/timed b/week b/young\ngood1");
+    expect("t export b/ | grep expires_ms | cut -d'\"' -f4 | xargs", 0,
+           "b/over b/timed b/week b/young\n");
+    expect("t lock --wait 0 b/lock true", 1, "");
+
+    expect("t rollback b/dead $(<good)", 1, "had a lease");
+    expect("t rollback b/dead $(<good) --force; t put b/dead 2 --lease $(<new);"
+           "t rollback b/dead $(<good); t export b/dead | grep 'value.:.1.*lease'",
+           0, "b/dead");
+    expect("t del b/week; t rollback b/week $(<good); t export b/week", 0, "expires_ms");
+}
+
+static void an_import_neither_revives_nor_ends_transient_keys(void **state)
+{
+    expect("t lease grant 1h >lease; t put i/a 1; t put i/timed 1; t put i/taken 1;"
+           "t put i/dead 1 --lease $(<lease); t export i/ >i.dump; t del i/dead;"
+           "t put i/taken 2 --lease $(<lease); t put i/live 2 --lease $(<lease);"
+           "t put i/young 2 --ttl 1h; t put i/extra 2",
+           0, "");
+    post("POST", "/lock/i/lock", "{\"ttl\":\"1h\"}");
+    expect("for options in '' --delete; do t put i/timed 2 --ttl 1h; t import i.dump $options;"
+           "t export i/timed | grep 'value.:.1.*expires_ms'; t export i/taken | grep "
+           "'value.:.2.*lease'; done",
+           0, "left out: i/dead had a lease");
+    expect("t list i/ --keys | xargs", 0, "i/a i/live i/lock i/taken i/timed i/young\n");
+    expect("echo a=1 | t import - --format env --into i --delete --dry-run", 0, "left out 5 keys");
+    expect(
+        "echo "
+        "'{\"header\":{\"revision\":2},\"kvs\":[{\"key\":\"bA==\",\"value\":\"\",\"lease\":-7}]}'"
+        "| t import -; t get l",
+        1, "l had a lease");
+    expect("echo '[{\"Key\":\"l\",\"Flags\":0,\"Value\":null,\"Session\":\"5f\"}]' | t import -; t "
+           "get l",
+           1, "l had a lock");
+}
+
+static void a_permanent_key_gets_no_earlier_ttl(void **state)
+{
+    expect(
+        "t put p/k trial --ttl 1h | cut -d' ' -f2 >trial; t export p/ >p.dump;"
+        "for line in \"rollback --prefix p/ $(<trial)\" 'import p.dump' 'import p.dump --delete';"
+        "do t put p/k forever; t $line; test $(t get p/k) = trial;"
+        "t export p/ | grep expires_ms && exit 9; done; t del p/k; t import p.dump --dry-run",
+        0, "+ p/k\ttrial\n~ p/k\texpires in ");
+    expect("t import p.dump; t export p/", 0, "expires_ms");
+}
+
+/* ---- Mistakes ---- */
+
+static void dumps_and_settings_are_told_apart(void **state)
+{
+    expect("t put d/a 1; t export d/ >d.dump; for format in json yaml properties; do "
+           "t import d.dump --format $format --into d --delete; done; t list d/ | xargs",
+           0, "\nd/a 1\n");
+    expect("echo '{\"keys\":[{\"key\":\"k\",\"value\":\"v\"}]}' >bare.json;"
+           "t import bare.json --into d --delete",
+           6, "may be settings");
+    expect("t import bare.json --into d; t import bare.json --into d --format json; t list d/ "
+           "--keys | xargs",
+           0, "d/a d/k d/keys\n");
+    expect("sed 's/^{/{\"d-port\":80,/' bare.json | t import -; t get d-port", 0, "\n80");
+    expect("echo '{\"header\":{\"revision\":3}}' | t import - --into d; t get d/header/revision", 0,
+           "\n3");
+    expect("t list d/ --delimiter / --json | t import - --delete", 6, "only a part");
+}
+
+static void a_dry_run_changes_nothing_or_is_refused(void **state)
+{
+    expect("t put dry/a 1 | cut -d' ' -f2 >first; t put dry/a 2; t export >before;"
+           "printf 'A=%02000d' 0 >dry.env; t --dry-run import dry.env --into dry --delete;"
+           "for line in 'del dry/a' 'put dry/a 3' \"rollback dry/a $(<first)\" 'lease end 1' "
+           "'import --from-etcd 127.0.0.1:1'; do "
+           "for all in \"--dry-run $line\" \"$line --dry-run\" \"--dry-run -- $line\"; do "
+           "t $all && exit 9 || test $? = 2; done; done; t export | diff - before",
+           0, "del takes no --dry-run");
+    expect("t --if-revision 1 del dry/a", 2, "del takes no --if-revision");
+}
+
+static void a_list_of_the_api_deletes_no_key_that_it_may_have(void **state)
+{
+    expect("t put nl/a 1; t put nl/b 1; t export nl/ | sed 's/\"prefix\":{[^}]*},//' >list.json;"
+           "t import list.json --into nl/ --delete; t list nl/ --keys | xargs",
+           0, "0 keys\nnl/a nl/b\n");
+    expect("t export nl/a | t import - --into nl/ --dry-run | wc -l", 0, "0\n");
+    expect("grep -v nl/a list.json >page.json; t import page.json --into nl/ --delete", 6,
+           "lacks the earlier key nl/a");
+    expect("t put nl/c 1; t import list.json --into nl/ --delete; t import page.json --into nl/ "
+           "--delete --force; t list nl/ --keys | xargs",
+           0, "\nnl/b\n");
+}
+
+static void no_write_ignores_an_option(void **state)
+{
+    expect("t put o/a 1 | cut -d' ' -f2 >first; t put o/a 2; t export >before; echo A=1 >o.env;"
+           "for line in '--delimiter / del --prefix o/' '--limit 1 del --prefix o/' "
+           "'del --prefix o/ --limit 1' '--revision 3 del o/a' '--ttl 5s import o.env' "
+           "'--prefix import o.env' \"--ttl 5s rollback o/a $(<first)\" "
+           "'--revision 3 render o/ --to o.json' \"rollback --prefix '' $(<first)\"; do "
+           "eval t $line && exit 9 || test $? = 2; done; t export | diff - before",
+           0, "del takes no --revision");
+    expect("t --ttl 1h --level stale put o/b 1; t --into o/ import o.env; t --ttl 1h get o/A;"
+           "t --prefix del o/",
+           0, "");
+}
+
+static void settings_are_exported_without_transient_keys(void **state)
+{
+    post("POST", "/lock/x/held", "{\"ttl\":\"1h\"}");
+    expect(
+        "t put x/port 80; t put x/timed 1 --ttl 1h; t put x/leased 1 --lease $(t lease grant 1h);"
+        "t export x --to x; t export x --format properties >x.out; t sync x x.all;"
+        "test \"$(ls x) $(<x.out) $(ls x.all/ | wc -l)\" = 'port port=80 4'",
+        0, "left out: x/held has a lock");
+}
+
 static int start(void **state)
 {
     cluster = cluster_start(
@@ -140,6 +283,14 @@ int main(void)
         cmocka_unit_test(dumps_of_other_stores_are_decoded),
         cmocka_unit_test(a_refused_import_writes_nothing),
         cmocka_unit_test(imports_that_race_write_once),
+        cmocka_unit_test(a_rollback_neither_revives_nor_ends_transient_keys),
+        cmocka_unit_test(an_import_neither_revives_nor_ends_transient_keys),
+        cmocka_unit_test(a_permanent_key_gets_no_earlier_ttl),
+        cmocka_unit_test(dumps_and_settings_are_told_apart),
+        cmocka_unit_test(a_dry_run_changes_nothing_or_is_refused),
+        cmocka_unit_test(a_list_of_the_api_deletes_no_key_that_it_may_have),
+        cmocka_unit_test(no_write_ignores_an_option),
+        cmocka_unit_test(settings_are_exported_without_transient_keys),
     };
     return cmocka_run_group_tests(tests, start, stop);
 }

@@ -1,10 +1,8 @@
 /* tierkv lock: its job never runs beside the next holder's, and its wait outlasts failures. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/leader.h"
 #include "lib/process.h"
 #include "lib/terminal.h"
-#include "lib/wait.h"
 #include "lib/whole_file.h"
 
 #include <signal.h>
@@ -170,15 +168,6 @@ static void a_shell_controls_the_job_like_any_other(void **state)
 
 /* ---- The wait ---- */
 
-static long ask(size_t node, const char *method, const char *path, const char *body)
-{
-    return http_status((struct http_request){.method = method,
-                                             .address = cluster_address(cluster, node),
-                                             .path = path,
-                                             .body = body,
-                                             .follow = true});
-}
-
 /* Each request for the lock makes a lease. */
 static uint64_t applied(size_t node)
 {
@@ -188,7 +177,7 @@ static uint64_t applied(size_t node)
 static void a_waiter_outlasts_an_outage_and_a_hung_leader(void **state)
 {
     size_t leader = cluster_wait_leader(cluster);
-    assert_int_equal(ask(leader, "POST", "/lock/standby", "{\"ttl\":\"1h\"}"), 200);
+    expect(NODE(cluster, leader, .follow = true), "POST /lock/standby {'ttl':'1h'}", 200, "");
     uint64_t before = applied(leader);
     const pid_t waiter = LOCK("--timeout", "1s", "standby", "true");
     WAIT_UNTIL(applied(leader) > before);
@@ -199,7 +188,7 @@ static void a_waiter_outlasts_an_outage_and_a_hung_leader(void **state)
     leader = cluster_wait_leader(cluster);
     cluster_node_signal(cluster, leader, SIGSTOP);
     const size_t next = leader_wait_successor(cluster, leader, 3);
-    WAIT_UNTIL(ask(next, "DELETE", "/key/standby", NULL) == 200);
+    eventually(NODE(cluster, next, .follow = true), "DELETE /key/standby", 200, "");
     assert_int_equal(process_wait(waiter, WAIT_MS_MAX), 0);
     cluster_node_signal(cluster, leader, SIGCONT);
 }
@@ -207,7 +196,7 @@ static void a_waiter_outlasts_an_outage_and_a_hung_leader(void **state)
 static void a_wait_that_ends_in_an_outage_reports_the_outage(void **state)
 {
     const size_t leader = cluster_wait_leader(cluster);
-    WAIT_UNTIL(ask(leader, "POST", "/lock/late", "{\"ttl\":\"1h\"}") == 200);
+    eventually(NODE(cluster, leader, .follow = true), "POST /lock/late {'ttl':'1h'}", 200, "");
     const uint64_t before = applied(leader);
     const pid_t waiter = LOCK("--timeout", "2s", "--wait", "1s", "late", "true");
     WAIT_UNTIL(applied(leader) > before);

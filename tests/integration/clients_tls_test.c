@@ -1,10 +1,8 @@
 /* Clients of real nodes that require TLS on all ports. */
 #include "lib/certificates.h"
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/port.h"
 #include "lib/tls_client.h"
-#include "lib/wait.h"
 #include "lib/websocket.h"
 #include "lib/wire.h"
 
@@ -36,30 +34,16 @@ static int set_up(void **state)
     return 0;
 }
 
-static void assert_answer(struct http_request request, long status, const char *text)
-{
-    struct http_answer answer;
-    http_run(&request, &answer);
-    if (answer.status != status || strstr(answer.body, text) == NULL) {
-        fail_msg("%s: %d %ld %s", request.path, answer.failure, answer.status, answer.body);
-    }
-    http_free(&answer);
-}
-
-#define ANSWERS(status, text, ...) assert_answer((struct http_request){__VA_ARGS__}, status, text)
-
 static void all_ports_serve_and_a_follower_redirects(void **state)
 {
     const char *follower = cluster_address(cluster, 1 - cluster_wait_leader(cluster));
-    ANSWERS(307, "not_leader", .method = "PUT", .address = follower, .path = "/key/a", .body = "x");
-    ANSWERS(200, "", .method = "PUT", .address = follower, .path = "/key/a", .body = "one",
-            .follow = true, .version = HTTP_2);
-    ANSWERS(200, "one", .address = consul, .path = "/v1/kv/a?raw&consistent", .version = HTTP_2,
-            .follow = true);
+    expect(AT(follower), "PUT /key/a x", 307, "~not_leader");
+    expect(AT(follower, .follow = true, .version = HTTP_2), "PUT /key/a one", 200, "");
+    expect(AT(consul, .version = HTTP_2, .follow = true), "GET /v1/kv/a?raw&consistent", 200,
+           "~one");
     /* curl offers both versions of HTTP, and gets the gateway. */
-    ANSWERS(200, "b25l", .address = etcd, .path = "/v3/kv/range", .body = "{\"key\":\"YQ==\"}",
-            .version = HTTP_2);
-    ANSWERS(400, "tls_required", .address = consul, .path = "/v1/kv/a", .plain = true);
+    expect(AT(etcd, .version = HTTP_2), "POST /v3/kv/range {'key':'YQ=='}", 200, "~b25l");
+    expect(AT(consul, .plain = true), "GET /v1/kv/a", 400, "~tls_required");
 }
 
 static void a_websocket_carries_events(void **state)
@@ -69,8 +53,7 @@ static void a_websocket_carries_events(void **state)
     const int fd = websocket_client_open(tls_tunnel_address(tunnel), "/v3/watch", "");
     websocket_client_send(fd, FRAME_TEXT, "{\"create_request\":{\"key\":\"Yg==\"}}");
     free(websocket_client_next(fd, FRAME_TEXT));
-    ANSWERS(200, "", .method = "PUT", .address = consul, .path = "/key/b", .body = "two",
-            .follow = true);
+    expect(AT(consul, .follow = true), "PUT /key/b two", 200, "");
     char *event = websocket_client_next(fd, FRAME_TEXT);
     assert_non_null(strstr(event, "dHdv"));
     free(event);
@@ -83,10 +66,9 @@ static void a_websocket_carries_events(void **state)
 static void a_certificate_is_an_identity(void **state)
 {
     const char *address = cluster_address(cluster, 0);
-    ANSWERS(200, "\"user\":\"ann\"", .address = address, .path = "/whoami", .as = "ann");
-    ANSWERS(200, "\"user\":\"ann\"", .address = address, .path = "/whoami", .as = "ann",
-            .version = HTTP_2);
-    ANSWERS(200, "\"by\":\"node\"", .address = address, .path = "/whoami", .as = "n1");
+    expect(AT(address, .as = "ann"), "GET /whoami", 200, "~'user':'ann'");
+    expect(AT(address, .as = "ann", .version = HTTP_2), "GET /whoami", 200, "~'user':'ann'");
+    expect(AT(address, .as = "n1"), "GET /whoami", 200, "~'by':'node'");
 }
 
 static void tokens_take_turns_on_one_connection(void **state)
@@ -94,13 +76,10 @@ static void tokens_take_turns_on_one_connection(void **state)
     static const char *const users[] = {"ann", "ann", "bob", "bob", "ann"};
     const char *address = cluster_address(cluster, 0);
     for (size_t i = 1; i < 3; i++) {
-        char path[64], body[128];
-        snprintf(path, sizeof(path), "/users/%s", users[i]);
-        ANSWERS(200, "", .method = "PUT", .address = address, .path = path, .body = "{}",
-                .as = "root");
-        snprintf(path, sizeof(path), "/users/%s/tokens", users[i]);
+        char body[128];
+        expect(AT(address, .as = "root"), "PUT /users/%s {}", 200, "", users[i]);
         snprintf(body, sizeof(body), "{\"secret\":\"%s" SECRET "\"}", users[i]);
-        ANSWERS(200, "", .address = address, .path = path, .body = body, .as = "root");
+        expect(AT(address, .as = "root", .body = body), "POST /users/%s/tokens", 200, "", users[i]);
     }
     SSL *client =
         tls_client_open((struct tls_client_options){.address = address, .protocols = "\2h2"});

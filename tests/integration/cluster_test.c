@@ -1,11 +1,8 @@
 /* Three nodes: redirects, levels of reads, failover and return. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/load.h"
 #include "lib/process.h"
 #include "lib/random.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 #include "tierkv/client.h"
 
 #include <signal.h>
@@ -24,29 +21,16 @@ static size_t follower_of(size_t leader)
 static void writes_through_every_node_reach_all_when_redirects_are_followed(void **state)
 {
     struct cluster *cluster = cluster_start(3, flags);
-    char path[64], body[64];
+    char path[64];
 
     for (size_t i = 0; i < 3; i++) {
         for (enum http_version version = HTTP_1_1; version <= HTTP_2; version++) {
-            snprintf(body, sizeof(body), "{\"k%zu%d\":\"v%zu\"}", i, version, i);
-            assert_int_equal(
-                http_status((struct http_request){.method = "POST",
-                                                  .address = cluster_address(cluster, i),
-                                                  .path = "/key",
-                                                  .body = body,
-                                                  .follow = true,
-                                                  .version = version}),
-                200);
+            expect(NODE(cluster, i, .follow = true, .version = version),
+                   "POST /key {'k%zu%d':'v%zu'}", 200, "", i, version, i);
             snprintf(path, sizeof(path), "/key/k%zu%d?level=consistent&raw", i, version);
             for (size_t j = 0; j < 3; j++) {
-                struct http_answer answer;
-                http_run(&(struct http_request){.address = cluster_address(cluster, j),
-                                                .path = path,
-                                                .follow = true},
-                         &answer);
-                assert_int_equal(answer.status, 200);
+                expect(NODE(cluster, j, .follow = true), "GET %s", 200, "", path);
                 assert_int_equal(answer.body[1], (int)('0' + i));
-                http_free(&answer);
             }
         }
     }
@@ -87,19 +71,12 @@ static void a_follower_redirects_to_the_leader_and_keeps_path_and_query(void **s
 
     for (size_t i = 0; i < 3; i++) {
         for (size_t j = 0; j < 3; j++) {
-            struct http_answer answer;
             char wanted[256];
-            http_run(
-                &(struct http_request){.method = methods[i],
-                                       .address = cluster_address(cluster, follower_of(leader)),
-                                       .path = paths[j],
-                                       .body = i == 1 ? "v" : NULL},
-                &answer);
-            assert_int_equal(answer.status, 307);
+            expect(NODE(cluster, follower_of(leader), .body = i == 1 ? "v" : NULL), "%s %s", 307,
+                   "", methods[i], paths[j]);
             snprintf(wanted, sizeof(wanted), "http://%s%s", cluster_address(cluster, leader),
                      paths[j]);
             assert_string_equal(http_header(&answer, "Location"), wanted);
-            http_free(&answer);
         }
     }
     cluster_stop(cluster);
@@ -108,15 +85,12 @@ static void a_follower_redirects_to_the_leader_and_keeps_path_and_query(void **s
 /* Whether /members of a node names both addresses of every node. */
 static bool lists_all(struct cluster *cluster, size_t node)
 {
-    struct http_answer answer;
     bool all = true;
-    http_run(&(struct http_request){.address = cluster_address(cluster, node), .path = "/members"},
-             &answer);
+    ask(NODE(cluster, node), "GET /members");
     for (size_t i = 0; i < 3; i++) {
         all = all && strstr(answer.body, cluster_address(cluster, i)) != NULL &&
               strstr(answer.body, cluster_raft_address(cluster, i)) != NULL;
     }
-    http_free(&answer);
     return all;
 }
 
@@ -213,12 +187,7 @@ static void one_node_of_three_alone_takes_no_writes_but_answers_stale_reads(void
 {
     struct cluster *cluster = cluster_start(3, flags);
 
-    assert_int_equal(http_status((struct http_request){.method = "PUT",
-                                                       .address = cluster_address(cluster, 0),
-                                                       .path = "/key/k",
-                                                       .body = "v",
-                                                       .follow = true}),
-                     200);
+    expect(NODE(cluster, 0, .follow = true), "PUT /key/k v", 200, "");
     cluster_expect_agreement(cluster);
     size_t leader = cluster_wait_leader(cluster);
     for (size_t i = 0; i < 3; i++) {
@@ -231,24 +200,19 @@ static void one_node_of_three_alone_takes_no_writes_but_answers_stale_reads(void
     uint64_t deadline = clock_now_ms() + WAIT_MS_MAX;
     long status = 0;
     while (status != 503 && clock_now_ms() < deadline) {
-        struct http_answer answer;
-        http_run(
-            &(struct http_request){
-                .method = "PUT", .address = survivor, .path = "/key/k", .body = "w"},
-            &answer);
+        ask(AT(survivor), "PUT /key/k w");
         status = answer.status;
         assert_true(status == 503 || status == 307);
         if (status == 503) {
             assert_non_null(http_header(&answer, "Retry-After"));
         }
-        http_free(&answer);
         test_sleep_ms(20);
     }
     assert_int_equal(status, 503);
-    assert_true(http_says(survivor, "/key/k?raw&level=stale", 200, "v"));
-    assert_int_not_equal(http_get_status(survivor, "/key/k?level=consistent"), 200);
-    assert_int_equal(http_get_status(survivor, "/livez"), 200);
-    assert_int_not_equal(http_get_status(survivor, "/readyz"), 200);
+    expect(AT(survivor), "GET /key/k?raw&level=stale", 200, "~v");
+    assert_int_not_equal(ask(AT(survivor), "GET /key/k?level=consistent"), 200);
+    expect(AT(survivor), "GET /livez", 200, "");
+    assert_int_not_equal(ask(AT(survivor), "GET /readyz"), 200);
     cluster_restart(cluster);
     cluster_expect_agreement(cluster);
     cluster_stop(cluster);
@@ -260,12 +224,7 @@ static void a_leader_that_was_cut_off_does_not_answer_with_old_values(void **sta
     struct tierkv_client *client = NULL;
     char others[128] = "";
 
-    assert_int_equal(http_status((struct http_request){.method = "PUT",
-                                                       .address = cluster_address(cluster, 0),
-                                                       .path = "/key/k",
-                                                       .body = "old",
-                                                       .follow = true}),
-                     200);
+    expect(NODE(cluster, 0, .follow = true), "PUT /key/k old", 200, "");
     size_t leader = cluster_wait_leader(cluster);
     for (size_t i = 0; i < 3; i++) {
         if (i != leader) {
@@ -280,15 +239,10 @@ static void a_leader_that_was_cut_off_does_not_answer_with_old_values(void **sta
     tierkv_client_close(client);
     cluster_node_signal(cluster, leader, SIGCONT);
     for (int i = 0; i < 50; i++) {
-        struct http_answer answer;
-        http_run(&(struct http_request){.address = cluster_address(cluster, leader),
-                                        .path = "/key/k?raw&level=consistent",
-                                        .follow = true},
-                 &answer);
+        ask(NODE(cluster, leader, .follow = true), "GET /key/k?raw&level=consistent");
         if (answer.status == 200) {
             assert_string_equal(answer.body, "new");
         }
-        http_free(&answer);
     }
     cluster_node_wait_ready(cluster, leader);
     cluster_expect_agreement(cluster);

@@ -1,14 +1,11 @@
 /* Nodes whose cold disk hangs, fails or is gone.
  *
  * Most cases need the rights to mount a small file system of the test's own. */
-#include "lib/cluster.h"
+#include "lib/expect.h"
 #include "lib/frozen_disk.h"
 #include "lib/hosts.h"
-#include "lib/http.h"
 #include "lib/process.h"
 #include "lib/random.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 
 #include <fcntl.h>
 #include <sched.h>
@@ -82,33 +79,15 @@ static int teardown(void **state)
     return cluster_teardown(state);
 }
 
-static bool says(const char *path, long status, const char *text)
-{
-    return http_says(cluster_address(cluster, 0), path, status, text);
-}
-
 static bool etcd_names_the_disk(const char *path, const char *body)
 {
-    struct http_answer answer;
-
-    http_run(&(struct http_request){.method = "POST",
-                                    .address = cluster_address(cluster, 0),
-                                    .path = path,
-                                    .body = body,
-                                    .timeout_ms = 5000},
-             &answer);
-    bool names = answer.body != NULL && strstr(answer.body, "cold disk") != NULL;
-    http_free(&answer);
-    return names;
+    ask(NODE(cluster, 0, .timeout_ms = 5000, .body = body), "POST %s", path);
+    return answered("~cold disk");
 }
 
 static long transfer_to_first(void)
 {
-    return http_status(
-        (struct http_request){.method = "POST",
-                              .address = cluster_address(cluster, cluster_wait_leader(cluster)),
-                              .path = "/transfer",
-                              .body = "{\"id\":\"n0\"}"});
+    return ask(NODE(cluster, cluster_wait_leader(cluster)), "POST /transfer {'id':'n0'}");
 }
 
 /* Values that cannot be compressed, for the keys PREFIX0 and so on. */
@@ -116,17 +95,11 @@ static void values_put(const char *prefix, unsigned n)
 {
     static char value[VALUE_BYTES];
     struct random random = random_new();
-    char path[32];
 
     for (unsigned i = 0; i < n; i++) {
         random_fill(&random, value, sizeof(value));
-        snprintf(path, sizeof(path), "/key/%s%u", prefix, i);
-        assert_int_equal(http_status((struct http_request){.method = "PUT",
-                                                           .address = cluster_address(cluster, 0),
-                                                           .path = path,
-                                                           .body = value,
-                                                           .body_len = sizeof(value)}),
-                         200);
+        expect(NODE(cluster, 0, .body = value, .body_len = sizeof(value)), "PUT /key/%s%u", 200, "",
+               prefix, i);
     }
 }
 
@@ -138,15 +111,15 @@ static void an_idle_leader_whose_cold_disk_hangs_hands_over_until_it_is_back(voi
     WAIT_UNTIL(cluster_wait_leader(cluster) == 0 || transfer_to_first() == 200);
     values_put("a", 1);
     disk_freeze(cold);
-    WAIT_UNTIL(says("/readyz", 503, "cold_disk: the cold disk hangs"));
+    eventually(NODE(cluster, 0), "GET /readyz", 503, "~cold_disk: the cold disk hangs");
     WAIT_UNTIL(http_metric(cluster_address(cluster, 0), METRIC) == 1);
     cluster_wait_logged(cluster, 0, "the cold disk hangs", 1);
     WAIT_UNTIL(cluster_wait_leader(cluster) != 0);
     WAIT_UNTIL(transfer_to_first() == 409);
-    WAIT_UNTIL(says("/history/a0?level=stale", 503, "the cold disk hangs"));
+    eventually(NODE(cluster, 0), "GET /history/a0?level=stale", 503, "~the cold disk hangs");
     WAIT_UNTIL(etcd_names_the_disk("/v3/watch",
                                    "{\"create_request\":{\"key\":\"YTA=\",\"start_revision\":1}}"));
-    assert_int_equal(http_get_status(cluster_address(cluster, 0), "/status"), 200);
+    expect(NODE(cluster, 0), "GET /status", 200, "");
     disk_thaw();
     cluster_node_wait_ready(cluster, 0);
     WAIT_UNTIL(cluster_wait_leader(cluster) == 0 || transfer_to_first() == 200);
@@ -158,13 +131,13 @@ static void a_lone_node_whose_cold_disk_hangs_takes_writes_and_stops_when_told(v
     nodes_start(1, true);
     disk_freeze(cold);
     values_put("a", 80); /* Far more than the engine and the log keep in memory */
-    WAIT_UNTIL(says("/readyz", 503, "the cold disk hangs"));
+    eventually(NODE(cluster, 0), "GET /readyz", 503, "~the cold disk hangs");
     cluster_node_signal(cluster, 0, SIGTERM);
     cluster_wait_logged(cluster, 0, "part=stop", 1);
     disk_thaw(); /* The kernel keeps a process until its last thread has come back */
     assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), EXIT_FAILURE);
     cluster_node_run(cluster, 0);
-    assert_int_equal(http_get_status(cluster_address(cluster, 0), "/key/a79"), 200);
+    expect(NODE(cluster, 0), "GET /key/a79", 200, "");
     nodes_stop();
 }
 
@@ -179,9 +152,9 @@ static void a_lone_node_whose_cold_disk_fails_names_it_in_every_api(void **state
     assert_int_equal(ioctl(fd, SHUT_DOWN, &how), 0);
     close(fd);
     values_put("b", 20); /* The mover meets the failure, too */
-    WAIT_UNTIL(says("/readyz", 503, "cold_disk: the cold disk fails"));
-    WAIT_UNTIL(says("/key?prefix=a", 503, "the cold disk fails"));
-    WAIT_UNTIL(says("/v1/kv/a?recurse", 500, "the cold disk fails"));
+    eventually(NODE(cluster, 0), "GET /readyz", 503, "~cold_disk: the cold disk fails");
+    eventually(NODE(cluster, 0), "GET /key?prefix=a", 503, "~the cold disk fails");
+    eventually(NODE(cluster, 0), "GET /v1/kv/a?recurse", 500, "~the cold disk fails");
     WAIT_UNTIL(etcd_names_the_disk("/v3/kv/range", "{\"key\":\"YQ==\",\"range_end\":\"Yg==\"}"));
     struct process_result result = process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-t", "1s", "-e",
                                                     cluster_address(cluster, 0), "export", NULL);
@@ -190,7 +163,7 @@ static void a_lone_node_whose_cold_disk_fails_names_it_in_every_api(void **state
     assert_true(strstr(result.errors, "the cold disk ") != NULL ||
                 strstr(result.errors, "answered") == NULL);
     process_result_free(&result);
-    assert_int_equal(http_get_status(cluster_address(cluster, 0), "/key/b19"), 200);
+    expect(NODE(cluster, 0), "GET /key/b19", 200, "");
     nodes_stop();
 }
 
@@ -201,7 +174,7 @@ static void a_node_is_not_ready_while_its_cold_directory_is_gone(void **state)
     nodes_start(1, false);
     snprintf(away, sizeof(away), "%s.away", cold);
     assert_int_equal(rename(cold, away), 0);
-    WAIT_UNTIL(says("/readyz", 503, "cold_disk: the cold disk is gone"));
+    eventually(NODE(cluster, 0), "GET /readyz", 503, "~cold_disk: the cold disk is gone");
     assert_int_equal(rename(away, cold), 0);
     cluster_node_wait_ready(cluster, 0);
     cluster_wait_logged(cluster, 0, "the cold disk works again", 1);

@@ -1,5 +1,6 @@
 /* What users of Consul's API see and change of keys, sessions and services that are not all theirs. The node
  * that is asked never leads. */
+#include "lib/expect.h"
 #include "lib/naming.h"
 #include "lib/rights.h"
 
@@ -33,10 +34,8 @@ static void root_put(const char *path, const char *body)
 
 static bool says_filtered(const char *path)
 {
-    struct http_answer answer = consul_ask("GET", path, NULL);
-    const bool says = http_header(&answer, "X-Consul-Results-Filtered-By-ACLs") != NULL;
-    http_free(&answer);
-    return says;
+    ask(AT_CONSUL, "GET %s", path);
+    return http_header(&answer, "X-Consul-Results-Filtered-By-ACLs") != NULL;
 }
 
 /* A blocking query with that index must end by its time, although its answer has a later index. */
@@ -78,9 +77,9 @@ static void lists_show_only_readable_keys_and_their_folders(void **state)
 
 static void *hidden_write(void *done)
 {
-    const struct http_request request = {
-        .method = "PUT", .address = consul_address(), .path = "/v1/kv/t/b/1", .body = "v"};
-    for (int i = 0; i < 300 && rights_status(writer_token, request) == 200; i++) {
+    const struct http_request writer = AT(consul_address(), .token = writer_token);
+
+    for (int i = 0; i < 300 && ask(writer, "PUT /v1/kv/t/b/1 v") == 200; i++) {
     }
     atomic_store((atomic_bool *)done, true);
     return NULL;
@@ -151,17 +150,14 @@ static void a_transaction_has_no_results_of_hidden_keys(void **state)
 {
     tree_put();
     as_user("ann", TWO_PARTS ",{'prefix':'t/','allow':['write']}");
-    char *body =
-        rights_quoted("[{'KV':{'Verb':'set','Key':'t/d'}},{'KV':{'Verb':'set','Key':'t/a/2'}},"
-                      "{'KV':{'Verb':'get-tree','Key':'t/'}}]");
-    struct http_answer answer = consul_ask("PUT", "/v1/txn", body);
-    assert_int_equal(answer.status, 200);
+    expect(AT_CONSUL,
+           "PUT /v1/txn [{'KV':{'Verb':'set','Key':'t/d'}},"
+           "{'KV':{'Verb':'set','Key':'t/a/2'}},{'KV':{'Verb':'get-tree','Key':'t/'}}]",
+           200, "");
     assert_true(strstr(answer.body, "t/a/1") && strstr(answer.body, "t/a/2") &&
                 strstr(answer.body, "t/c/x"));
     assert_false(strstr(answer.body, "t/d") || strstr(answer.body, "t/b") ||
                  strstr(answer.body, "hidden"));
-    http_free(&answer);
-    free(body);
     naming_put_gets("/v1/txn",
                     "[{'KV':{'Verb':'get-tree','Key':'x'}},{'KV':{'Verb':'get-tree','Key':'y'}}]",
                     200, "\"Results\":[]");
@@ -200,7 +196,7 @@ static void the_right_lock_alone_overwrites_no_data(void **state)
 static void a_stranger_neither_lists_nor_ends_a_session(void **state)
 {
     as_user("ann", "{'prefix':'s/ann/','allow':['lock']}");
-    char *session = consul_session_new("{\"Name\":\"of ann\"}"), path[96];
+    char *session = consul_session_new("{'Name':'of ann'}"), path[96];
     const char *ann = consul_token;
     snprintf(path, sizeof(path), "/v1/session/destroy/%s", session);
     EXPECT_PICK("/v1/session/list", "Name", "of ann");
@@ -315,7 +311,7 @@ static void a_hidden_check_binds_no_session(void **state)
     as_user("ann", WEB ",{'prefix':'l/','allow':['lock']}");
     naming_put_gets("/v1/session/create", "{'Checks':['v']}", 500, "Missing check 'v'");
     as_user("ann", "{'service':'vault','allow':['read']},{'prefix':'l/','allow':['lock']}");
-    consul_session_end(consul_session_new("{\"Checks\":[\"v\"]}"));
+    consul_session_end(consul_session_new("{'Checks':['v']}"));
 }
 
 static void a_query_of_services_wakes_for_readable_ones_and_for_its_rights(void **state)

@@ -1,5 +1,6 @@
 /* Each route of Consul's API needs its right, and tokens are taken and refused as by Consul. */
 #include "api/consul/consul.h"
+#include "lib/expect.h"
 #include "lib/naming.h"
 #include "lib/rights.h"
 
@@ -13,16 +14,16 @@ static struct rights rights;
 
 static void key_put(struct rights *own, struct rights_probe *probe)
 {
-    consul_expect("PUT", "/v1/kv/app/k", "secret", 200, "true");
+    expect(AT_CONSUL, "PUT /v1/kv/app/k secret", 200, "=true");
 }
 
 /* A session of the administrator holds the key "lock". `own` is the probe's path or body, with %s for its id. */
 static void session_make(struct rights *own, struct rights_probe *probe)
 {
     static char *session, text[256];
-    consul_expect("DELETE", "/v1/kv/lock", NULL, 200, "true");
+    expect(AT_CONSUL, "DELETE /v1/kv/lock", 200, "=true");
     free(session);
-    session = consul_session_new("{\"Name\":\"held\",\"LockDelay\":0}");
+    session = consul_session_new("{'Name':'held','LockDelay':0}");
     consul_expect_lock("lock", "acquire", session, "", "true");
     const char *pattern = probe->own, *mark = strstr(pattern, "%s");
     snprintf(text, sizeof(text), "%.*s%s%s", (int)(mark - pattern), pattern, session, mark + 2);
@@ -168,21 +169,18 @@ static void refusals_are_in_the_words_of_consul(void **state)
     consul_token = NULL;
     naming_put_gets("/v1/kv/a", "", 403, "Permission denied: anonymous token");
     consul_token = "unknown";
-    consul_expect("PUT", "/v1/kv/a", "", 403, "ACL not found");
+    expect(AT_CONSUL, "PUT /v1/kv/a ", 403, "=ACL not found");
     consul_token = rights_user(&rights, "ann", "{'grants':[{'key':'b','allow':['write']}]}");
-    consul_expect("PUT", "/v1/kv/a", "", 403,
-                  "Permission denied: ann lacks the right write for this");
+    expect(AT_CONSUL, "PUT /v1/kv/a ", 403,
+           "=Permission denied: ann lacks the right write for this");
 }
 
 static void wrong_passwords_end_in_429(void **state)
 {
-    const struct http_request request = {.address = consul_address(),
-                                         .from = "127.0.0.9",
-                                         .path = "/v1/kv/a",
-                                         .headers = {"Authorization: Basic YW5uOnd5"}};
     long status = 403;
     for (int i = 0; i < 200 && status == 403; i++) {
-        status = http_status(request);
+        status = ask(AT(consul_address(), .from = "127.0.0.9"),
+                     "GET /v1/kv/a\nAuthorization: Basic YW5uOnd5");
     }
     assert_int_equal(status, 429);
 }
@@ -193,13 +191,12 @@ static void a_token_may_stand_in_the_query_and_never_comes_back(void **state)
         rights_user(&rights, "ann", "{'grants':[{'key':'b','allow':['read','write']}]}");
     char path[256];
     consul_token = "the query counts first";
-    snprintf(path, sizeof(path), "/v1/kv/b?token=%s", token);
-    consul_expect("PUT", path, "", 200, "true");
+    expect(AT_CONSUL, "PUT /v1/kv/b?token=%s ", 200, "=true", token);
     snprintf(path, sizeof(path), "/v1/kv/b?token=%s&recurse&cas=1", token);
-    consul_expect("DELETE", path, NULL, 403,
-                  "Permission denied: ann lacks the right write for this");
+    expect(AT_CONSUL, "DELETE %s", 403, "=Permission denied: ann lacks the right write for this",
+           path);
     rights_user(&rights, "ann", "{'grants':[{'prefix':'b','allow':['read','write']}]}");
-    consul_expect("DELETE", path, NULL, 400, "Conflicting flags: cas=1&recurse");
+    expect(AT_CONSUL, "DELETE %s", 400, "=Conflicting flags: cas=1&recurse", path);
 
     consul_token = token;
     EXPECT_PICK("/v1/acl/token/self?token=", "Roles.Name", "ann");
@@ -210,8 +207,8 @@ static void a_token_may_stand_in_the_query_and_never_comes_back(void **state)
 static void other_paths_answer_everybody_alike(void **state)
 {
     consul_token = NULL;
-    consul_expect("GET", "/v1/event/list", NULL, 404, "");
-    consul_expect("GET", "/v1/session/other", NULL, 404, "");
+    expect(AT_CONSUL, "GET /v1/event/list", 404, "=");
+    expect(AT_CONSUL, "GET /v1/session/other", 404, "=");
     naming_put_gets("/v1/acl/token", "{}", 400, "/users and /roles");
 }
 
@@ -219,7 +216,7 @@ static int start(void **state)
 {
     consul_cluster = cluster_start(1, NULL);
     consul_wait_open();
-    consul_expect("GET", "/v1/acl/token/self?token=x", NULL, 401, "ACL support disabled");
+    expect(AT_CONSUL, "GET /v1/acl/token/self?token=x", 401, "=ACL support disabled");
     rights_open(&rights, consul_address());
     return 0;
 }

@@ -1,5 +1,6 @@
 /* Consul's sessions and locks. */
 #include "lib/consul.h"
+#include "lib/expect.h"
 #include "lib/wait.h"
 
 #include <stdio.h>
@@ -10,8 +11,7 @@
 
 static void one_session_at_a_time_holds_a_key(void **state)
 {
-    char *first = consul_session_new("{\"Name\":\"first\"}"),
-         *second = consul_session_new(NO_DELAY);
+    char *first = consul_session_new("{'Name':'first'}"), *second = consul_session_new(NO_DELAY);
 
     consul_expect_lock("lock", "acquire", first, "1", "true");
     assert_true(consul_is_held_by("lock", first));
@@ -21,7 +21,7 @@ static void one_session_at_a_time_holds_a_key(void **state)
     consul_expect_lock("lock", "acquire", first, "3", "true");
     assert_int_equal(consul_number("lock", "ModifyIndex"), index);
     assert_int_equal(consul_number("lock", "LockIndex"), 1);
-    consul_expect("PUT", "/v1/kv/lock", "4", 200, "true"); /* Locks are advisory */
+    expect(AT_CONSUL, "PUT /v1/kv/lock 4", 200, "=true"); /* Locks are advisory */
     assert_true(consul_is_held_by("lock", first));
     consul_expect_lock("lock", "release", second, "5", "false");
     consul_expect_stored("lock", "4");
@@ -33,20 +33,17 @@ static void one_session_at_a_time_holds_a_key(void **state)
     consul_session_end(first);
     assert_true(consul_is_held_by("lock", second));
     consul_session_end(second);
-    consul_expect("DELETE", "/v1/kv/lock", NULL, 200, "true");
+    expect(AT_CONSUL, "DELETE /v1/kv/lock", 200, "=true");
 }
 
 static void a_native_lock_leaves_the_data_of_sessions_alone(void **state)
 {
-    const char *leader = cluster_address(consul_cluster, 0);
-    const struct http_request lock = {
-        .method = "POST", .address = leader, .path = "/lock/data", .body = "{}"};
     char *session = consul_session_new("{}");
 
     consul_expect_lock("data", "acquire", session, "1", "true");
-    assert_int_equal(http_status(lock), 409);
+    expect(NODE(consul_cluster, 0), "POST /lock/data {}", 409, "");
     consul_expect_lock("data", "release", session, "2", "true");
-    assert_int_equal(http_status(lock), 409);
+    expect(NODE(consul_cluster, 0), "POST /lock/data {}", 409, "");
     consul_expect_stored("data", "2");
     consul_session_end(session);
 }
@@ -55,39 +52,32 @@ static void a_session_is_shown_as_it_was_made(void **state)
 {
     char path[128], text[512];
     /* Debian's python3-consul and Patroni send such bodies. */
-    char *session =
-        consul_session_new("{\"name\":\"a \\\"b\",\"lockdelay\":\"0.001s\",\"ttl\":\"15.0s\","
-                           "\"behavior\":\"delete\",\"checks\":[]}");
+    char *session = consul_session_new(
+        "{'name':'a \\'b','lockdelay':'0.001s','ttl':'15.0s','behavior':'delete',"
+        "'checks':[]}");
 
-    snprintf(path, sizeof(path), "/v1/session/info/%s", session);
-    json_t *root = consul_get(path), *entry = json_array_get(root, 0);
-    assert_int_equal(json_array_size(root), 1);
-    assert_string_equal(json_string_value(json_object_get(entry, "ID")), session);
-    assert_string_equal(json_string_value(json_object_get(entry, "Name")), "a \"b");
-    assert_string_equal(json_string_value(json_object_get(entry, "TTL")), "15.0s");
-    assert_string_equal(json_string_value(json_object_get(entry, "Behavior")), "delete");
-    assert_int_equal(json_integer_value(json_object_get(entry, "LockDelay")), 1000000);
-    const char *node_name = json_string_value(json_object_get(entry, "Node"));
-    snprintf(path, sizeof(path), "/v1/session/renew/%s", session);
-    struct http_answer answer = consul_ask("PUT", path, NULL);
-    json_t *renewed = json_loads(answer.body, 0, NULL);
-    assert_true(json_equal(renewed, root));
-    http_free(&answer);
-    json_decref(renewed);
-    snprintf(path, sizeof(path), "/v1/session/node/%s", node_name);
-    json_t *list = consul_get("/v1/session/list"), *of_node = consul_get(path);
-    assert_true(json_equal(list, root) && json_equal(of_node, root));
-    json_decref(list);
-    json_decref(of_node);
-    json_decref(root);
-    consul_expect("GET", "/v1/session/node/other", NULL, 200, "[]");
+    expect(
+        AT_CONSUL, "GET /v1/session/info/%s", 200,
+        textf(
+            "[{'ID':'%s','Name':'a \\\"b','TTL':'15.0s','Behavior':'delete','LockDelay':1000000}]",
+            session),
+        session);
+    json_t *info = json_incref(answered_json(""));
+    expect(AT_CONSUL, "GET /v1/session/node/%s", 200, "", answered_text("0.Node"));
+    assert_true(json_equal(answered_json(""), info));
+    expect(AT_CONSUL, "PUT /v1/session/renew/%s", 200, "", session);
+    assert_true(json_equal(answered_json(""), info));
+    expect(AT_CONSUL, "GET /v1/session/list", 200, "");
+    assert_true(json_equal(answered_json(""), info));
+    json_decref(info);
+    expect(AT_CONSUL, "GET /v1/session/node/other", 200, "=[]");
     snprintf(path, sizeof(path), "/v1/session/info/%s", session);
     snprintf(text, sizeof(text), "Session id '%s' not found", session);
     char renew[128];
     snprintf(renew, sizeof(renew), "/v1/session/renew/%s", session);
     consul_session_end(session);
-    assert_true(consul_expect("GET", path, NULL, 200, "[]") > 0);
-    consul_expect("PUT", renew, NULL, 404, text);
+    assert_true(consul_index("GET %s", 200, "=[]", path) > 0);
+    expect(AT_CONSUL, "PUT %s", 404, textf("=%s", text), renew);
 }
 
 static void an_ended_session_acquires_nothing(void **state)
@@ -98,33 +88,31 @@ static void an_ended_session_acquires_nothing(void **state)
     snprintf(path, sizeof(path), "/v1/kv/held?acquire=%s", ended);
     snprintf(text, sizeof(text), "invalid session \"%s\"", ended);
     consul_session_end(ended);
-    consul_expect("PUT", path, "1", 500, text);
+    expect(AT_CONSUL, "PUT %s 1", 500, textf("=%s", text), path);
     consul_expect_lock("held", "acquire", holder, "1", "true");
-    consul_expect("PUT", path, "1", 500, text); /* Patroni then makes a new one */
+    expect(AT_CONSUL, "PUT %s 1", 500, textf("=%s", text), path); /* Patroni then makes a new one */
     consul_session_end(holder);
-    consul_expect("PUT", "/v1/session/create", "{\"TTL\":\"10ms\"}", 500,
-                  "Invalid Session TTL '10ms', must be between [1s=24h0m0s]");
-    consul_expect("PUT", "/v1/session/create", "{\"Behavior\":\"x\"}", 500,
-                  "Invalid Behavior setting 'x'");
-    consul_expect("PUT", "/v1/session/create", "{\"Node\":\"x\"}", 500,
-                  "Missing node registration");
-    consul_expect("PUT", "/v1/session/create", "{\"Checks\":[\"x\"]}", 500,
-                  "Missing check 'x' registration");
-    consul_expect("GET", "/v1/session/create", NULL, 405, "method GET not allowed");
+    expect(AT_CONSUL, "PUT /v1/session/create {'TTL':'10ms'}", 500,
+           "=Invalid Session TTL `10ms`, must be between [1s=24h0m0s]");
+    expect(AT_CONSUL, "PUT /v1/session/create {'Behavior':'x'}", 500,
+           "=Invalid Behavior setting `x`");
+    expect(AT_CONSUL, "PUT /v1/session/create {'Node':'x'}", 500, "=Missing node registration");
+    expect(AT_CONSUL, "PUT /v1/session/create {'Checks':['x']}", 500,
+           "=Missing check `x` registration");
+    expect(AT_CONSUL, "GET /v1/session/create", 405, "=method GET not allowed");
 }
 
 static void who_waits_for_sessions_sees_them_begin_and_end(void **state)
 {
     struct consul_poll list, info;
     char path[96];
-    uint64_t index = consul_expect("GET", "/v1/session/list", NULL, 200, "[]");
+    uint64_t index = consul_index("GET /v1/session/list", 200, "=[]");
 
     snprintf(path, sizeof(path), "/v1/session/list?wait=10ms&index=%llu",
              (unsigned long long)index);
-    consul_expect("PUT", "/v1/kv/elsewhere", "1", 200, "true");
-    assert_int_equal(consul_expect("GET", path, NULL, 200, "[]"), index);
-    assert_true(consul_expect("GET", "/v1/session/list?stale&index=999999", NULL, 200, "[]") <
-                999999);
+    expect(AT_CONSUL, "PUT /v1/kv/elsewhere 1", 200, "=true");
+    assert_int_equal(consul_index("GET %s", 200, "=[]", path), index);
+    assert_true(consul_index("GET /v1/session/list?stale&index=999999", 200, "=[]") < 999999);
     consul_poll_start(&list, "/v1/session/list", index);
     char *session = consul_session_new("");
     uint64_t made = consul_poll_end(&list, 200, session);
@@ -138,13 +126,8 @@ static void who_waits_for_sessions_sees_them_begin_and_end(void **state)
 
 static bool acquires(const char *key, const char *session)
 {
-    char path[128];
-
-    snprintf(path, sizeof(path), "/v1/kv/%s?acquire=%s", key, session);
-    struct http_answer answer = consul_ask("PUT", path, "2");
-    bool holds = strcmp(answer.body, "true") == 0;
-    http_free(&answer);
-    return holds;
+    ask(AT_CONSUL, "PUT /v1/kv/%s?acquire=%s 2", key, session);
+    return answered("=true");
 }
 
 static void a_key_is_free_after_the_lock_delay(void **state)
@@ -169,9 +152,9 @@ static void a_key_is_free_after_the_lock_delay(void **state)
 static void a_session_ends_after_twice_its_ttl_and_wakes_who_waits_for_a_tree(void **state)
 {
     uint64_t began_ms = clock_now_ms();
-    char *deletes = consul_session_new("{\"TTL\":\"1s\",\"Behavior\":\"delete\",\"LockDelay\":0}");
+    char *deletes = consul_session_new("{'TTL':'1s','Behavior':'delete','LockDelay':0}");
     consul_expect_lock("ttl/a", "acquire", deletes, "1", "true");
-    char *releases = consul_session_new("{\"TTL\":\"1s\",\"LockDelay\":0}");
+    char *releases = consul_session_new("{'TTL':'1s','LockDelay':0}");
     consul_expect_lock("ttl/b/1", "flags=7&acquire", releases, "1", "true");
     struct consul_poll released;
 
@@ -180,8 +163,8 @@ static void a_session_ends_after_twice_its_ttl_and_wakes_who_waits_for_a_tree(vo
         &released, 200,
         "\"LockIndex\":1,\"Key\":\"ttl/b/1\",\"Flags\":7,\"Value\":\"MQ==\",\"CreateIndex\"");
     assert_true(clock_now_ms() - began_ms >= 1900);
-    consul_expect("GET", "/v1/kv/ttl/a", NULL, 404, "");
-    consul_expect("GET", "/v1/session/list", NULL, 200, "[]");
+    expect(AT_CONSUL, "GET /v1/kv/ttl/a", 404, "=");
+    expect(AT_CONSUL, "GET /v1/session/list", 200, "=[]");
     free(deletes);
     free(releases);
 }
@@ -197,37 +180,27 @@ static void many_acquire(const char *session, unsigned n)
                        i == 0 ? '[' : ',', i, session);
     }
     strcpy(end, "]");
-    assert_int_equal(
-        http_status((struct http_request){
-            .method = "PUT", .address = consul_address(), .path = "/v1/txn", .body = body}),
-        200);
+    expect(AT(consul_address(), .body = body), "PUT /v1/txn", 200, "");
     free(body);
 }
 
 static bool many_are_free(void)
 {
-    struct http_answer answer = consul_ask("GET", "/v1/kv/many/?recurse", NULL);
-    bool are_free = answer.status == 200 && strstr(answer.body, "Session") == NULL;
-
-    http_free(&answer);
-    return are_free;
+    return ask(AT_CONSUL, "GET /v1/kv/many/?recurse") == 200 && !answered("~Session");
 }
 
 /* The session ends as a lease: that answer does not wait for its keys. */
 static void the_next_leader_frees_the_other_keys_and_keeps_their_delay(void **state)
 {
-    char path[64], digits[17];
+    char digits[17];
 
     consul_cluster = cluster_start(3, NULL);
     size_t leader = consul_node = cluster_wait_leader(consul_cluster);
     consul_wait_open();
-    char *holder = consul_session_new("{\"LockDelay\":\"60s\"}"), *next = consul_session_new("");
+    char *holder = consul_session_new("{'LockDelay':'60s'}"), *next = consul_session_new("");
     many_acquire(holder, 3000);
     snprintf(digits, sizeof(digits), "%.8s%.4s%.4s", holder, holder + 9, holder + 14);
-    snprintf(path, sizeof(path), "/lease/%llu", strtoull(digits, NULL, 16));
-    assert_int_equal(http_status((struct http_request){
-                         .method = "DELETE", .address = consul_address(), .path = path}),
-                     200);
+    expect(AT(consul_address()), "DELETE /lease/%llu", 200, "", strtoull(digits, NULL, 16));
     cluster_node_kill(consul_cluster, leader);
     consul_node = cluster_wait_leader(consul_cluster);
     WAIT_UNTIL(many_are_free());

@@ -1,5 +1,6 @@
 /* Consul's transactions. */
 #include "lib/consul.h"
+#include "lib/expect.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,58 +8,49 @@
 
 static void a_transaction_changes_all_or_nothing(void **state)
 {
-    char body[512], text[1024];
-
-    consul_expect(
-        "PUT", "/v1/txn",
-        "[{\"KV\":{\"Verb\":\"check-not-exists\",\"Key\":\"txn/a\"}},"
-        "{\"kv\":{\"verb\":\"set\",\"key\":\"txn/b\",\"value\":null}},"
-        "{\"KV\":{\"Verb\":\"get\",\"Key\":\"txn/c\"}},"
-        "{\"KV\":{\"Verb\":\"cas\",\"Key\":\"txn/a\",\"Index\":7}}]",
-        409,
-        "{\"Results\":null,\"Errors\":[{\"OpIndex\":2,\"What\":\"key \\\"txn/c\\\" doesn't "
-        "exist\"},"
-        "{\"OpIndex\":3,\"What\":\"failed to set key \\\"txn/a\\\", index is stale\"}]}");
-    consul_expect("GET", "/v1/kv/txn/b", NULL, 404, "");
+    expect(AT_CONSUL,
+           "PUT /v1/txn [{'KV':{'Verb':'check-not-exists','Key':'txn/a'}},"
+           "{'kv':{'verb':'set','key':'txn/b','value':null}},"
+           "{'KV':{'Verb':'get','Key':'txn/c'}},"
+           "{'KV':{'Verb':'cas','Key':'txn/a','Index':7}}]",
+           409,
+           "={'Results':null,'Errors':[{'OpIndex':2,'What':'key \\'txn/c\\' doesn`t "
+           "exist'},{'OpIndex':3,'What':'failed to set key \\'txn/a\\', index is stale'}]}");
+    expect(AT_CONSUL, "GET /v1/kv/txn/b", 404, "=");
     /* Later operations see earlier ones. */
-    struct http_answer answer =
-        consul_ask("PUT", "/v1/txn",
-                   "[{\"KV\":{\"Verb\":\"cas\",\"Key\":\"txn/a\",\"Index\":0,\"Value\":\"MQ==\","
-                   "\"Flags\":18446744073709551615}},{\"KV\":{\"Verb\":\"get\",\"Key\":\"txn/a\"}},"
-                   "{\"KV\":{\"Verb\":\"delete\",\"Key\":\"txn/a\"}},"
-                   "{\"KV\":{\"Verb\":\"get-or-empty\",\"Key\":\"txn/a\"}},"
-                   "{\"KV\":{\"Verb\":\"set\",\"Key\":\"txn/a\",\"Value\":\"Mg==\"}}]");
+    ask(AT_CONSUL, "PUT /v1/txn [{'KV':{'Verb':'cas','Key':'txn/a','Index':0,'Value':'MQ==',"
+                   "'Flags':18446744073709551615}},{'KV':{'Verb':'get','Key':'txn/a'}},"
+                   "{'KV':{'Verb':'delete','Key':'txn/a'}},"
+                   "{'KV':{'Verb':'get-or-empty','Key':'txn/a'}},"
+                   "{'KV':{'Verb':'set','Key':'txn/a','Value':'Mg=='}}]");
+    char *results = strdup(answer.body);
     unsigned long long index = consul_number("txn/a", "ModifyIndex");
-    snprintf(
-        text, sizeof(text),
-        "{\"Results\":[{\"KV\":{\"LockIndex\":0,\"Key\":\"txn/a\",\"Flags\":18446744073709551615,"
-        "\"Value\":null,\"CreateIndex\":%1$llu,\"ModifyIndex\":%1$llu}},"
-        "{\"KV\":{\"LockIndex\":0,\"Key\":\"txn/a\",\"Flags\":18446744073709551615,"
-        "\"Value\":\"MQ==\",\"CreateIndex\":%1$llu,\"ModifyIndex\":%1$llu}},"
-        "{\"KV\":{\"LockIndex\":0,\"Key\":\"txn/a\",\"Flags\":0,\"Value\":null,"
-        "\"CreateIndex\":0,\"ModifyIndex\":0}},"
-        "{\"KV\":{\"LockIndex\":0,\"Key\":\"txn/a\",\"Flags\":0,\"Value\":null,"
-        "\"CreateIndex\":%1$llu,\"ModifyIndex\":%1$llu}}],\"Errors\":null}",
-        index);
-    assert_string_equal(answer.body, text);
-    http_free(&answer);
+    assert_string_equal(
+        results,
+        textf("{'Results':[{'KV':{'LockIndex':0,'Key':'txn/a','Flags':18446744073709551615,"
+              "'Value':null,'CreateIndex':%1$llu,'ModifyIndex':%1$llu}},"
+              "{'KV':{'LockIndex':0,'Key':'txn/a','Flags':18446744073709551615,"
+              "'Value':'MQ==','CreateIndex':%1$llu,'ModifyIndex':%1$llu}},"
+              "{'KV':{'LockIndex':0,'Key':'txn/a','Flags':0,'Value':null,"
+              "'CreateIndex':0,'ModifyIndex':0}},"
+              "{'KV':{'LockIndex':0,'Key':'txn/a','Flags':0,'Value':null,"
+              "'CreateIndex':%1$llu,'ModifyIndex':%1$llu}}],'Errors':null}",
+              index));
+    free(results);
     /* Terraform takes the index from such an answer. */
-    snprintf(body, sizeof(body),
-             "[{\"KV\":{\"Verb\":\"cas\",\"Key\":\"txn/a\",\"Index\":%llu,\"Value\":\"Mw==\"}}]",
-             index);
-    answer = consul_ask("PUT", "/v1/txn", body);
-    assert_int_equal(answer.status, 200);
-    http_free(&answer);
+    expect(AT_CONSUL,
+           "PUT /v1/txn [{'KV':{'Verb':'cas','Key':'txn/a','Index':%llu,'Value':'Mw=='}}]", 200, "",
+           index);
     consul_expect_stored("txn/a", "3");
-    consul_expect("PUT", "/v1/txn", "[{\"KV\":{\"Verb\":\"delete-tree\",\"Key\":\"txn/\"}}]", 200,
-                  "{\"Results\":[],\"Errors\":null}");
-    consul_expect("GET", "/v1/kv/txn?recurse", NULL, 404, "");
+    expect(AT_CONSUL, "PUT /v1/txn [{'KV':{'Verb':'delete-tree','Key':'txn/'}}]", 200,
+           "={'Results':[],'Errors':null}");
+    expect(AT_CONSUL, "GET /v1/kv/txn?recurse", 404, "=");
 }
 
 static void a_transaction_takes_and_releases_locks(void **state)
 {
-    char *session = consul_session_new("{\"LockDelay\":\"0s\"}"),
-         *other = consul_session_new("{\"LockDelay\":0}");
+    char *session = consul_session_new("{'LockDelay':'0s'}"),
+         *other = consul_session_new("{'LockDelay':0}");
     char body[512];
     static const char format[] =
         "[{\"KV\":{\"Verb\":\"%s\",\"Key\":\"txn/lock\",\"Value\":\"MQ==\",\"Session\":\"%s\"}}]";
@@ -72,33 +64,23 @@ static void a_transaction_takes_and_releases_locks(void **state)
 
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
         snprintf(body, sizeof(body), format, steps[i].verb, steps[i].session);
-        struct http_answer answer = consul_ask("PUT", "/v1/txn", body);
-        if (answer.status != steps[i].status) {
-            fail_msg("%s: %ld %s", body, answer.status, answer.body);
-        }
-        http_free(&answer);
+        expect(AT_CONSUL, "PUT /v1/txn %s", steps[i].status, "", body);
     }
     assert_true(consul_is_held_by("txn/lock", other));
     snprintf(body, sizeof(body), format, "lock", session);
     consul_session_end(session);
     consul_session_end(other);
-    consul_expect("DELETE", "/v1/kv/txn/lock", NULL, 200, "true");
-    struct http_answer answer = consul_ask("PUT", "/v1/txn", body);
-    assert_int_equal(answer.status, 409);
-    assert_non_null(strstr(answer.body, "{\"OpIndex\":0,\"What\":\"invalid session"));
-    http_free(&answer);
+    expect(AT_CONSUL, "DELETE /v1/kv/txn/lock", 200, "=true");
+    expect(AT_CONSUL, "PUT /v1/txn %s", 409, "~{'OpIndex':0,'What':'invalid session", body);
 }
 
 static void a_malformed_transaction_is_refused(void **state)
 {
-    consul_expect("PUT", "/v1/txn", "{}", 400, "Failed to parse body: it is no array");
-    consul_expect("PUT", "/v1/txn", "[{\"KV\":{\"Verb\":\"x\",\"Key\":\"a\"}}]", 400,
-                  "unknown KV verb \"x\"");
-    consul_expect("PUT", "/v1/txn", "[{\"Node\":{}}]", 400, "Only operations on KV are supported");
-    struct http_answer answer = consul_ask("PUT", "/v1/txn", "[");
-    assert_int_equal(answer.status, 400);
-    http_free(&answer);
-    consul_expect("PUT", "/v1/txn", "[]", 200, "{\"Results\":[],\"Errors\":null}");
+    expect(AT_CONSUL, "PUT /v1/txn {}", 400, "=Failed to parse body: it is no array");
+    expect(AT_CONSUL, "PUT /v1/txn [{'KV':{'Verb':'x','Key':'a'}}]", 400, "=unknown KV verb 'x'");
+    expect(AT_CONSUL, "PUT /v1/txn [{'Node':{}}]", 400, "=Only operations on KV are supported");
+    expect(AT_CONSUL, "PUT /v1/txn [", 400, "");
+    expect(AT_CONSUL, "PUT /v1/txn []", 200, "={'Results':[],'Errors':null}");
 }
 
 #define OP(verb, key, more) "{\"KV\":{\"Verb\":\"" verb "\",\"Key\":\"" key "\"" more "}}"
@@ -107,8 +89,8 @@ static void a_malformed_transaction_is_refused(void **state)
 /* The keys of the results, each followed by its value and a blank. */
 static void expect_results(const char *body, const char *expected)
 {
-    struct http_answer answer = consul_ask("PUT", "/v1/txn", body);
-    json_t *root = json_loads(answer.body, 0, NULL), *results = json_object_get(root, "Results");
+    ask(AT_CONSUL, "PUT /v1/txn %s", body);
+    const json_t *results = answered_json("Results");
     char text[256] = "";
 
     assert_int_equal(answer.status, 200);
@@ -119,15 +101,13 @@ static void expect_results(const char *body, const char *expected)
                  json_string_value(json_object_get(entry, "Key")), value != NULL ? value : "");
     }
     assert_string_equal(text, expected);
-    json_decref(root);
-    http_free(&answer);
 }
 
 static void a_tree_is_read_as_earlier_operations_have_left_it(void **state)
 {
-    consul_expect("PUT", "/v1/kv/t/a", "1", 200, "true");
-    consul_expect("PUT", "/v1/kv/t/b/1", "2", 200, "true");
-    consul_expect("PUT", "/v1/kv/t/c", "3", 200, "true");
+    expect(AT_CONSUL, "PUT /v1/kv/t/a 1", 200, "=true");
+    expect(AT_CONSUL, "PUT /v1/kv/t/b/1 2", 200, "=true");
+    expect(AT_CONSUL, "PUT /v1/kv/t/c 3", 200, "=true");
     expect_results("[" OP("get-tree", "t/", "") "]", "t/a:MQ== t/b/1:Mg== t/c:Mw== ");
     expect_results("[" OP("get-tree", "none", "") "," OP("get-tree", "t/b", "") "]", "t/b/1:Mg== ");
     /* clang-format off */
@@ -143,7 +123,7 @@ static void a_tree_is_read_as_earlier_operations_have_left_it(void **state)
 
 static void a_lock_is_handed_over_but_not_taken_during_its_delay(void **state)
 {
-    char *first = consul_session_new(""), *second = consul_session_new("{\"LockDelay\":\"60s\"}");
+    char *first = consul_session_new(""), *second = consul_session_new("{'LockDelay':'60s'}");
     const char *key = consul_node == 0 ? "hand/0" : "hand/1";
     char body[512], text[160];
 
@@ -157,11 +137,11 @@ static void a_lock_is_handed_over_but_not_taken_during_its_delay(void **state)
     consul_session_end(second);
     snprintf(body, sizeof(body), "[" OP("get", "%s", "") "," OP("lock", "%s", WITH_SESSION) "]",
              key, key, first);
-    snprintf(text, sizeof(text),
-             "{\"Results\":null,\"Errors\":[{\"OpIndex\":1,\"What\":\"failed to lock key "
-             "\\\"%s\\\" due to lock delay\"}]}",
-             key);
-    consul_expect("PUT", "/v1/txn", body, 409, text);
+    expect(AT_CONSUL, "PUT /v1/txn %s", 409,
+           textf("={'Results':null,'Errors':[{'OpIndex':1,'What':'failed to lock key \\'%s\\' "
+                 "due to lock delay'}]}",
+                 key),
+           body);
     consul_session_end(first);
 }
 
@@ -173,10 +153,7 @@ static void *rival_run(void *context)
 
     for (unsigned i = 0; i < 20; i++) {
         snprintf(body, sizeof(body), "[" OP("set", "rivals", ",\"Flags\":%u") "]", ++flags);
-        *failed +=
-            http_status((struct http_request){
-                .method = "PUT", .address = consul_address(), .path = "/v1/txn", .body = body}) !=
-            200;
+        *failed += ask(AT(consul_address(), .body = body), "PUT /v1/txn") != 200;
     }
     return NULL;
 }

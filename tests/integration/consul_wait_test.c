@@ -1,5 +1,6 @@
 /* Consul's blocking queries. */
 #include "lib/consul.h"
+#include "lib/expect.h"
 #include "lib/wait.h"
 
 #include <stdio.h>
@@ -10,57 +11,54 @@ static void who_waits_is_woken_by_a_change_of_its_keys_alone(void **state)
 {
     struct consul_poll key, tree, absent;
 
-    consul_expect("PUT", "/v1/kv/wait/a", "1", 200, "true");
-    consul_expect("PUT", "/v1/kv/elsewhere", "0", 200, "true");
+    expect(AT_CONSUL, "PUT /v1/kv/wait/a 1", 200, "=true");
+    expect(AT_CONSUL, "PUT /v1/kv/elsewhere 0", 200, "=true");
     uint64_t index = consul_number("wait/a", "ModifyIndex");
-    uint64_t store = consul_expect("GET", "/v1/kv/wait/b", NULL, 404, "");
+    uint64_t store = consul_index("GET /v1/kv/wait/b", 404, "=");
     consul_poll_start(&key, "/v1/kv/wait/a", index);
     consul_poll_start(&tree, "/v1/kv/wait/?keys", store);
     consul_poll_start(&absent, "/v1/kv/wait/b", store);
-    consul_expect("PUT", "/v1/kv/elsewhere", "1", 200, "true");
-    consul_expect("PUT", "/v1/kv/wait/a", "1", 200, "true"); /* Changes nothing */
-    consul_expect("PUT", "/v1/kv/wait/b", "2", 200, "true");
+    expect(AT_CONSUL, "PUT /v1/kv/elsewhere 1", 200, "=true");
+    expect(AT_CONSUL, "PUT /v1/kv/wait/a 1", 200, "=true"); /* Changes nothing */
+    expect(AT_CONSUL, "PUT /v1/kv/wait/b 2", 200, "=true");
     uint64_t made = consul_number("wait/b", "ModifyIndex");
     assert_int_equal(consul_poll_end(&absent, 200, "\"Mg==\""), made);
     assert_true(consul_poll_end(&tree, 200, "[\"wait/a\",\"wait/b\"]") >= made);
-    consul_expect("DELETE", "/v1/kv/wait?recurse", NULL, 200, "true");
+    expect(AT_CONSUL, "DELETE /v1/kv/wait?recurse", 200, "=true");
     assert_true(consul_poll_end(&key, 404, "") > made);
 }
 
 static void an_index_that_is_passed_is_answered_at_once(void **state)
 {
-    char path[128];
-
-    consul_expect("PUT", "/v1/kv/past/a", "1", 200, "true");
+    expect(AT_CONSUL, "PUT /v1/kv/past/a 1", 200, "=true");
     uint64_t index = consul_number("past/a", "ModifyIndex");
-    consul_expect("PUT", "/v1/kv/past/a", "2", 200, "true");
-    consul_expect("PUT", "/v1/kv/past/b", "2", 200, "true");
-    snprintf(path, sizeof(path), "/v1/kv/past/a?raw&index=%llu", (unsigned long long)index);
-    assert_int_equal(consul_expect("GET", path, NULL, 200, "2"),
-                     consul_number("past/a", "ModifyIndex"));
-    snprintf(path, sizeof(path), "/v1/kv/past/?keys&index=%llu", (unsigned long long)index);
-    assert_true(consul_expect("GET", path, NULL, 200, "[\"past/a\",\"past/b\"]") > index);
+    expect(AT_CONSUL, "PUT /v1/kv/past/a 2", 200, "=true");
+    expect(AT_CONSUL, "PUT /v1/kv/past/b 2", 200, "=true");
+    assert_int_equal(
+        consul_index("GET /v1/kv/past/a?raw&index=%llu", 200, "=2", (unsigned long long)index),
+        consul_number("past/a", "ModifyIndex"));
+    assert_true(consul_index("GET /v1/kv/past/?keys&index=%llu", 200, "=['past/a','past/b']",
+                             (unsigned long long)index) > index);
     /* Of another cluster: the client begins anew, as its index falls. */
-    assert_true(consul_expect("GET", "/v1/kv/past/a?raw&index=1000000", NULL, 200, "2") < 1000000);
-    assert_true(consul_expect("GET", "/v1/kv/past/c?index=1000000", NULL, 404, "") < 1000000);
-    consul_expect("GET", "/v1/kv/past/a?raw&index=-1", NULL, 200, "2"); /* Some begin so */
+    assert_true(consul_index("GET /v1/kv/past/a?raw&index=1000000", 200, "=2") < 1000000);
+    assert_true(consul_index("GET /v1/kv/past/c?index=1000000", 404, "=") < 1000000);
+    expect(AT_CONSUL, "GET /v1/kv/past/a?raw&index=-1", 200, "=2"); /* Some begin so */
 }
 
 static void when_the_time_is_over_the_index_stays(void **state)
 {
-    char path[128];
-
-    consul_expect("PUT", "/v1/kv/quiet/a", "1", 200, "true");
-    uint64_t index = consul_expect("GET", "/v1/kv/quiet/b", NULL, 404, "");
-    consul_expect("PUT", "/v1/kv/loud", "1", 200, "true");
-    snprintf(path, sizeof(path), "/v1/kv/quiet/a?raw&wait=0.05s&index=%llu",
-             (unsigned long long)index);
-    assert_int_equal(consul_expect("GET", path, NULL, 200, "1"), index);
-    snprintf(path, sizeof(path), "/v1/kv/quiet/b?wait=50ms&index=%llu", (unsigned long long)index);
-    assert_int_equal(consul_expect("GET", path, NULL, 404, ""), index);
-    snprintf(path, sizeof(path), "/v1/kv/quiet/?keys&stale&wait=50ms&index=%llu",
-             (unsigned long long)index);
-    assert_int_equal(consul_expect("GET", path, NULL, 200, "[\"quiet/a\"]"), index);
+    expect(AT_CONSUL, "PUT /v1/kv/quiet/a 1", 200, "=true");
+    uint64_t index = consul_index("GET /v1/kv/quiet/b", 404, "=");
+    expect(AT_CONSUL, "PUT /v1/kv/loud 1", 200, "=true");
+    assert_int_equal(consul_index("GET /v1/kv/quiet/a?raw&wait=0.05s&index=%llu", 200, "=1",
+                                  (unsigned long long)index),
+                     index);
+    assert_int_equal(consul_index("GET /v1/kv/quiet/b?wait=50ms&index=%llu", 404, "=",
+                                  (unsigned long long)index),
+                     index);
+    assert_int_equal(consul_index("GET /v1/kv/quiet/?keys&stale&wait=50ms&index=%llu", 200,
+                                  "=['quiet/a']", (unsigned long long)index),
+                     index);
 }
 
 static void an_empty_list_does_not_wait_with_an_outdated_index(void **state)
@@ -68,18 +66,18 @@ static void an_empty_list_does_not_wait_with_an_outdated_index(void **state)
     struct consul_poll empty, full;
     char path[128];
 
-    consul_expect("PUT", "/v1/kv/config/web/a", "1", 200, "true");
-    const uint64_t first = consul_expect("GET", "/v1/kv/config/all/?recurse", NULL, 404, "");
-    consul_expect("PUT", "/v1/kv/other", "1", 200, "true");
+    expect(AT_CONSUL, "PUT /v1/kv/config/web/a 1", 200, "=true");
+    const uint64_t first = consul_index("GET /v1/kv/config/all/?recurse", 404, "=");
+    expect(AT_CONSUL, "PUT /v1/kv/other 1", 200, "=true");
     snprintf(path, sizeof(path), "/v1/kv/config/all/?recurse&wait=50ms&index=%llu",
              (unsigned long long)first);
     uint64_t index = 0;
-    WAIT_UNTIL((index = consul_expect("GET", path, NULL, 404, "")) > first);
+    WAIT_UNTIL((index = consul_index("GET %s", 404, "=", path)) > first);
     consul_poll_start(&empty, "/v1/kv/config/all?keys", index);
     consul_poll_start(&full, "/v1/kv/config/web/?keys", first);
-    consul_expect("PUT", "/v1/kv/config/web/b", "1", 200, "true");
+    expect(AT_CONSUL, "PUT /v1/kv/config/web/b 1", 200, "=true");
     consul_poll_end(&full, 200, "config/web/b");
-    consul_expect("PUT", "/v1/kv/config/all/c", "1", 200, "true");
+    expect(AT_CONSUL, "PUT /v1/kv/config/all/c 1", 200, "=true");
     consul_poll_end(&empty, 200, "config/all/c");
 }
 
@@ -87,16 +85,16 @@ static void an_empty_folder_also_wakes_for_its_neighbours(void **state)
 {
     struct consul_poll empty, full, far;
 
-    consul_expect("PUT", "/v1/kv/near/full/a", "1", 200, "true");
+    expect(AT_CONSUL, "PUT /v1/kv/near/full/a 1", 200, "=true");
     const uint64_t index = consul_number("near/full/a", "ModifyIndex");
     consul_poll_start(&full, "/v1/kv/near/full/?keys", index);
     consul_poll_start(&far, "/v1/kv/far/empty/?keys", index);
     consul_poll_start(&empty, "/v1/kv/near/empty/?keys", index);
-    consul_expect("PUT", "/v1/kv/near/other/a", "1", 200, "true");
+    expect(AT_CONSUL, "PUT /v1/kv/near/other/a 1", 200, "=true");
     assert_true(consul_poll_end(&empty, 404, "") > index);
-    consul_expect("PUT", "/v1/kv/near/full/b", "1", 200, "true");
+    expect(AT_CONSUL, "PUT /v1/kv/near/full/b 1", 200, "=true");
     consul_poll_end(&full, 200, "near/full/b");
-    consul_expect("PUT", "/v1/kv/far/empty/c", "1", 200, "true");
+    expect(AT_CONSUL, "PUT /v1/kv/far/empty/c 1", 200, "=true");
     consul_poll_end(&far, 200, "far/empty/c");
 }
 
@@ -104,8 +102,8 @@ static void a_node_that_stops_answers_who_waits(void **state)
 {
     struct consul_poll key, tree;
 
-    consul_expect("PUT", "/v1/kv/stop/a", "1", 200, "true");
-    uint64_t index = consul_expect("GET", "/v1/kv/stop/b", NULL, 404, "");
+    expect(AT_CONSUL, "PUT /v1/kv/stop/a 1", 200, "=true");
+    uint64_t index = consul_index("GET /v1/kv/stop/b", 404, "=");
     consul_poll_start(&key, "/v1/kv/stop/a?raw", index);
     consul_poll_start(&tree, "/v1/kv/stop?keys", index);
     cluster_node_stop(consul_cluster, consul_node);
@@ -118,7 +116,7 @@ static void a_node_that_stops_answers_for_no_index_that_it_lacks(void **state)
 {
     struct consul_poll key;
 
-    consul_expect("PUT", "/v1/kv/stop/a", "1", 200, "true");
+    expect(AT_CONSUL, "PUT /v1/kv/stop/a 1", 200, "=true");
     consul_poll_start(&key, "/v1/kv/stop/a?raw&stale", 1000000);
     cluster_node_stop(consul_cluster, consul_node);
     pthread_join(key.thread, NULL);
@@ -136,9 +134,9 @@ static void a_node_that_cannot_catch_up_says_why(void **state)
     }
     cluster_kill(consul_cluster);
     cluster_node_start(consul_cluster, consul_node);
-    WAIT_UNTIL(http_says(consul_address(), "/v1/status/leader", 200, ""));
-    consul_expect("GET", "/v1/kv/stop/a?stale", NULL, 500, "No cluster leader");
-    consul_expect("GET", "/v1/health/service/a?stale", NULL, 500, "No cluster leader");
+    eventually(AT(consul_address()), "GET /v1/status/leader", 200, "");
+    expect(AT_CONSUL, "GET /v1/kv/stop/a?stale", 500, "=No cluster leader");
+    expect(AT_CONSUL, "GET /v1/health/service/a?stale", 500, "=No cluster leader");
 }
 
 int main(void)

@@ -1,12 +1,8 @@
 /* A member's data directory is copied, as by the clone of a machine, and both are started. */
-#include "lib/cluster.h"
+#include "lib/expect.h"
 #include "lib/folder_copy.h"
-#include "lib/http.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 
 #include <signal.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,13 +32,8 @@ static struct cluster *cluster_with_clone(void)
 /* The clone has all that the leader has: the original knows nothing that it lacks. */
 static void wait_until_level(const struct cluster *cluster, size_t node)
 {
-    assert_int_equal(http_status((struct http_request){.method = "PUT",
-                                                       .address = cluster_address(cluster, 0),
-                                                       .path = "/key/level",
-                                                       .body = "1",
-                                                       .follow = true}),
-                     200);
-    WAIT_UNTIL(http_get_status(cluster_address(cluster, node), "/key/level?level=stale") == 200);
+    expect(NODE(cluster, 0, .follow = true), "PUT /key/level 1", 200, "");
+    eventually(NODE(cluster, node), "GET /key/level?level=stale", 200, "");
 }
 
 static void a_clone_does_not_start_while_the_original_answers(void **state)
@@ -62,8 +53,8 @@ static void an_original_whose_place_was_taken_stops(void **state)
 
     cluster_node_signal(cluster, ORIGINAL, SIGSTOP);
     cluster_node_start(cluster, CLONE);
-    WAIT_UNTIL(
-        http_says(cluster_address(cluster, 0), "/members", 200, cluster_address(cluster, CLONE)));
+    eventually(NODE(cluster, 0), "GET /members", 200,
+               textf("~%s", cluster_address(cluster, CLONE)));
     cluster_node_wait_ready(cluster, CLONE);
     wait_until_level(cluster, CLONE);
     cluster_node_signal(cluster, ORIGINAL, SIGCONT);

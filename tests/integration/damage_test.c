@@ -1,9 +1,6 @@
 /* A node whose files were damaged while it was down refuses to start and names the file; once the
  * file is what it was, the node has all its keys. */
-#include "lib/test.h"
-
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -20,25 +17,14 @@
 static void keys_put(const struct cluster *cluster)
 {
     for (int i = 0; i < KEYS; i++) {
-        char path[64];
-        snprintf(path, sizeof(path), "/key/k%d", i);
-        struct http_request request = {
-            .method = "PUT", .address = cluster_address(cluster, 0), .path = path, .body = path};
-        assert_int_equal(http_status(request), 200);
+        expect(NODE(cluster, 0), "PUT /key/k%d /key/k%d", 200, "", i, i);
     }
 }
 
 static void keys_expect(const struct cluster *cluster)
 {
     for (int i = 0; i < KEYS; i++) {
-        char path[64];
-        struct http_answer answer;
-        snprintf(path, sizeof(path), "/key/k%d?raw", i);
-        struct http_request request = {.address = cluster_address(cluster, 0), .path = path};
-        http_run(&request, &answer);
-        assert_int_equal(answer.status, 200);
-        assert_memory_equal(answer.body, path, strlen(path) - strlen("?raw"));
-        http_free(&answer);
+        expect(NODE(cluster, 0), "GET /key/k%d?raw", 200, textf("=/key/k%d", i), i);
     }
 }
 

@@ -1,13 +1,10 @@
 /* What applications of etcd and Consul expect of a node with default settings. The tests share three
  * nodes. These have the least memory, and the second one reports another version and serves DNS. */
-#include "lib/test.h"
+#include "lib/expect.h"
 
-#include "lib/cluster.h"
 #include "lib/etcd_ask.h"
-#include "lib/http.h"
 #include "lib/port.h"
 #include "lib/random.h"
-#include "lib/wait.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,23 +35,14 @@ static int put_by_grpc(size_t node, size_t n)
 
 static long send_to(size_t node, const char *method, const char *path, const char *bytes, size_t n)
 {
-    return http_status((struct http_request){.method = method,
-                                             .address = cluster_address(cluster, node),
-                                             .path = path,
-                                             .body = bytes,
-                                             .body_len = n,
-                                             .follow = true});
+    return ask(NODE(cluster, node, .body = bytes, .body_len = n, .follow = true), "%s %s", method,
+               path);
 }
 
 static bool is_stored(size_t node, const char *path)
 {
-    struct http_answer answer;
-
-    http_run(&(struct http_request){.address = cluster_address(cluster, node), .path = path},
-             &answer);
-    const bool is = answer.body_len == VALUE_BYTES && memcmp(answer.body, value, VALUE_BYTES) == 0;
-    http_free(&answer);
-    return is;
+    ask(NODE(cluster, node), "GET %s", path);
+    return answer.body_len == VALUE_BYTES && memcmp(answer.body, value, VALUE_BYTES) == 0;
 }
 
 static void each_api_takes_a_value_as_large_as_etcd_does(void **state)
@@ -100,24 +88,16 @@ static void the_version_of_etcd_is_recent_and_a_setting(void **state)
     expect_version(1, "3.10.1", "3.10.0");
 }
 
-static void expect_self(size_t node, const char *text)
-{
-    if (!http_says(cluster_address(cluster, node), "/v1/agent/self", 200, text)) {
-        fail_msg("agent/self lacks %s", text);
-    }
-}
-
 static void the_agent_describes_itself_as_nomad_reads_it(void **state)
 {
-    char text[160];
-
-    expect_self(0, "\"build\":\"1.21.0:tierkv\"");
-    expect_self(0, "\"segment\":\"\"");
-    expect_self(0, "\"DebugConfig\":{\"ConnectEnabled\":false,\"GRPCPort\":-1,\"GRPCTLSPort\":-1,"
-                   "\"DNSPort\":-1,\"DNSAddrs\":[]}");
-    snprintf(text, sizeof(text), "\"DNSPort\":%s,\"DNSAddrs\":[\"tcp://%s\",\"udp://%s\"]",
-             strchr(dns_address, ':') + 1, dns_address, dns_address);
-    expect_self(1, text);
+    expect(NODE(cluster, 0), "GET /v1/agent/self", 200, "~'build':'1.21.0:tierkv'");
+    expect(NODE(cluster, 0), "GET /v1/agent/self", 200, "~'segment':''");
+    expect(NODE(cluster, 0), "GET /v1/agent/self", 200,
+           "~'DebugConfig':{'ConnectEnabled':false,'GRPCPort':-1,'GRPCTLSPort':-1,"
+           "'DNSPort':-1,'DNSAddrs':[]}");
+    expect(NODE(cluster, 1), "GET /v1/agent/self", 200,
+           textf("~'DNSPort':%s,'DNSAddrs':['tcp://%s','udp://%s']", strchr(dns_address, ':') + 1,
+                 dns_address, dns_address));
 }
 
 /* A number of pages would be less, and the size of the address space more. */

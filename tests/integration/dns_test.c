@@ -1,7 +1,7 @@
 /* A real node that answers DNS queries over real sockets. */
 #include "lib/naming.h"
 #include "lib/rights.h"
-#include "unit/dns/ask.h"
+#include "unit/front/dns/ask.h"
 
 #include <netinet/in.h>
 #include <stdbool.h>

@@ -1,10 +1,9 @@
 /* What one request cannot show of rights in etcd's API: streams that outlast a right, the places of tokens, leases
  * and locks of others, logins, and the audit trail. The tests share one node. */
-#include "lib/cluster.h"
 #include "lib/etcd_ask.h"
+#include "lib/expect.h"
 #include "lib/port.h"
 #include "lib/rights.h"
-#include "lib/wait.h"
 #include "lib/watch_stream.h"
 #include "lib/websocket.h"
 
@@ -23,7 +22,7 @@ static struct cluster *cluster;
 static char address[32];
 static struct rights rights;
 
-static void expect(int code, const char *token, const char *path, const char *body)
+static void code_expect(int code, const char *token, const char *path, const char *body)
 {
     const struct etcd_reply reply = etcd_ask(address, token, path, body);
 
@@ -34,7 +33,7 @@ static void expect(int code, const char *token, const char *path, const char *bo
 
 static void root_do(const char *path, const char *body)
 {
-    expect(0, rights.root, path, body);
+    code_expect(0, rights.root, path, body);
 }
 
 static bool shows(const char *token, const char *path, const char *body, const char *text)
@@ -89,10 +88,10 @@ static struct watch_stream stream_open(struct grpc_client *client, const char *t
     return (struct watch_stream){.fd = fd};
 }
 
-static void expect_watch(struct watch_stream *stream, struct watch_wish wish, const char *answer)
+static void expect_watch(struct watch_stream *stream, struct watch_wish wish, const char *reply)
 {
     watch_stream_create(stream, wish);
-    assert_string_equal(watch_stream_next(stream), answer);
+    assert_string_equal(watch_stream_next(stream), reply);
 }
 
 static void expect_new_login(struct watch_stream *stream)
@@ -152,7 +151,7 @@ static void a_stream_ends_with_its_user(void **state)
     root_do("/v3/kv/put", "{'key': <a/1>}");
     expect_new_login(&streams[0]);
     expect_new_login(&streams[1]);
-    expect(16, token, WATCH_PATH, "{}");
+    code_expect(16, token, WATCH_PATH, "{}");
     grpc_client_close(client);
 }
 
@@ -168,7 +167,7 @@ static void anonymous_is_refused_watch_by_watch(void **state)
                  "-1: created canceled (rpc error: code = InvalidArgument desc = etcdserver: user "
                  "name is empty)");
     expect_watch(&stream, (struct watch_wish){.key = "a/1"}, "0: created");
-    expect(0, NULL, RPC "Maintenance/Status", "{}");
+    code_expect(0, NULL, RPC "Maintenance/Status", "{}");
     rights_do(&rights, "DELETE", "/users/anonymous", NULL);
     root_do("/v3/kv/put", "{'key': <a/1>}");
     expect_end(stream.call, 14, "user name is empty");
@@ -235,16 +234,16 @@ static void the_right_lock_changes_only_keys_of_candidates(void **state)
 
     root_do("/v3/kv/put", "{'key': <a/plain>}");
     root_do("/v3/kv/put", "{'key': <a/2>}");
-    expect(7, token, "/v3/lock/unlock", "{'key': <a/plain>}");
-    expect(7, token, "/v3/election/proclaim", "{'leader': {'key': <a/new>}}");
-    expect(7, token, "/v3/election/proclaim", "{'leader': {'key': <a/5>}}");
-    expect(7, token, "/v3/election/campaign", "{'name': <a>, 'lease': 2, 'value': <x>}");
-    expect(0, token, "/v3/lock/unlock", "{'key': <a/2>}");
+    code_expect(7, token, "/v3/lock/unlock", "{'key': <a/plain>}");
+    code_expect(7, token, "/v3/election/proclaim", "{'leader': {'key': <a/new>}}");
+    code_expect(7, token, "/v3/election/proclaim", "{'leader': {'key': <a/5>}}");
+    code_expect(7, token, "/v3/election/campaign", "{'name': <a>, 'lease': 2, 'value': <x>}");
+    code_expect(0, token, "/v3/lock/unlock", "{'key': <a/2>}");
     assert_true(exists("a/plain") && exists("a/2"));
-    expect(0, token, "/v3/election/campaign", "{'name': <a/e>, 'lease': 2, 'value': <x>}");
-    expect(0, token, "/v3/election/campaign", "{'name': <a/e>, 'lease': 2, 'value': <y>}");
+    code_expect(0, token, "/v3/election/campaign", "{'name': <a/e>, 'lease': 2, 'value': <x>}");
+    code_expect(0, token, "/v3/election/campaign", "{'name': <a/e>, 'lease': 2, 'value': <y>}");
     assert_true(shows(rights.root, "/v3/election/leader", "{'name': <a/e>}", "\"eQ==\""));
-    expect(0, token, "/v3/lock/unlock", "{'key': <a/e/2>}");
+    code_expect(0, token, "/v3/lock/unlock", "{'key': <a/e/2>}");
     assert_false(exists("a/e/2"));
 }
 
@@ -256,23 +255,23 @@ static void leases_of_others_are_neither_listed_nor_used(void **state)
     root_do("/v3/kv/put", "{'key': <a/1>, 'lease': 2}");
     assert_true(shows(rights.root, "/v3/lease/leases", "{}", "[{\"ID\":\"1\"},{\"ID\":\"2\"}]"));
     const char *bob = rights_user(&rights, "bob", ALL);
-    expect(0, bob, "/v3/lease/grant", "{'TTL': 999, 'ID': 3}"); /* It has no key yet */
-    expect(0, token, "/v3/lease/grant", "{'TTL': 999, 'ID': 4}");
+    code_expect(0, bob, "/v3/lease/grant", "{'TTL': 999, 'ID': 3}"); /* It has no key yet */
+    code_expect(0, token, "/v3/lease/grant", "{'TTL': 999, 'ID': 4}");
     assert_true(shows(token, "/v3/lease/leases", "{}", "[{\"ID\":\"4\"}]"));
-    expect(7, token, "/v3/kv/put", "{'key': <a/3>, 'lease': 3}");
-    expect(7, token, "/v3/lease/revoke", "{'ID': 3}");
-    expect(7, token, RPC "Lease/LeaseKeepAlive", "{'ID#1': 3}");
-    expect(0, token, "/v3/kv/put", "{'key': <a/4>, 'lease': 4}");
-    expect(0, bob, "/v3/lease/revoke", "{'ID': 4}"); /* Now its key decides */
-    expect(0, bob, "/v3/lease/revoke", "{'ID': 3}");
-    expect(7, token, RPC "Lease/LeaseKeepAlive", "{'ID#1': 1}");
-    expect(7, token, "/v3/lock/lock", "{'name': <a/door>, 'lease': 1}");
-    expect(7, token, "/v3/kv/txn",
-           "{'success': [{'request_put': {'key': <a/1>, 'lease': 2}},"
-           "{'request_put': {'key': <a/2>, 'lease': 1}}]}");
-    expect(7, token, "/v3/lease/revoke", "{'ID': " TIMER "}");
-    expect(7, token, "/v3/lease/keepalive", "{'ID': " TIMER "}");
-    expect(7, token, "/v3/lease/grant", "{'ID': " TIMER "}");
+    code_expect(7, token, "/v3/kv/put", "{'key': <a/3>, 'lease': 3}");
+    code_expect(7, token, "/v3/lease/revoke", "{'ID': 3}");
+    code_expect(7, token, RPC "Lease/LeaseKeepAlive", "{'ID#1': 3}");
+    code_expect(0, token, "/v3/kv/put", "{'key': <a/4>, 'lease': 4}");
+    code_expect(0, bob, "/v3/lease/revoke", "{'ID': 4}"); /* Now its key decides */
+    code_expect(0, bob, "/v3/lease/revoke", "{'ID': 3}");
+    code_expect(7, token, RPC "Lease/LeaseKeepAlive", "{'ID#1': 1}");
+    code_expect(7, token, "/v3/lock/lock", "{'name': <a/door>, 'lease': 1}");
+    code_expect(7, token, "/v3/kv/txn",
+                "{'success': [{'request_put': {'key': <a/1>, 'lease': 2}},"
+                "{'request_put': {'key': <a/2>, 'lease': 1}}]}");
+    code_expect(7, token, "/v3/lease/revoke", "{'ID': " TIMER "}");
+    code_expect(7, token, "/v3/lease/keepalive", "{'ID': " TIMER "}");
+    code_expect(7, token, "/v3/lease/grant", "{'ID': " TIMER "}");
 }
 
 /* ---- Tokens and logins ---- */
@@ -304,12 +303,8 @@ static void a_token_may_stand_in_each_place_of_etcd(void **state)
                      16);
     for (size_t i = 0; i < 3; i++) {
         snprintf(text, sizeof(text), "%s%s", fields[i], token);
-        assert_int_equal(http_status((struct http_request){.method = "POST",
-                                                           .address = address,
-                                                           .path = "/v3/maintenance/status",
-                                                           .body = "{}",
-                                                           .headers = {text}}),
-                         i < 2 ? 200 : 401);
+        expect(AT(address, .headers = {text}), "POST /v3/maintenance/status {}", i < 2 ? 200 : 401,
+               "");
         snprintf(text, sizeof(text), "%s%s\r\n", fields[i], token);
         const int fd = websocket_client_open(address, "/v3/watch", text);
         assert_true(fd >= 0);
@@ -336,7 +331,7 @@ static void after_its_login_a_watch_goes_on_but_no_new_one_begins(void **state)
          i++) {
         test_sleep_ms(100);
     }
-    expect(16, login, RPC "Maintenance/Status", "{}");
+    code_expect(16, login, RPC "Maintenance/Status", "{}");
     root_do("/v3/kv/put", "{'key': <a/1>, 'value': <late>}");
     for (size_t i = 0; i < 2; i++) {
         assert_string_equal(watch_stream_next(&streams[i]), "0: a/1=late");
@@ -354,8 +349,8 @@ static void mistakes_with_passwords_are_named_but_not_quoted(void **state)
     assert_false(shows(NULL, "/v3/auth/authenticate", "{'password': 'hunter2\\x'}", "hunter2"));
     snprintf(body, sizeof(body), "{'name': 'long', 'password': '%01025d'}", 0);
     assert_true(shows(rights.root, "/v3/auth/user/add", body, "at most 1024 bytes"));
-    expect(3, rights.root, RPC "Auth/UserAdd", "{'name#1': 'a\\u0000b'}");
-    expect(9, rights.root, RPC "Auth/UserDelete", "{'name#1': 'ann\\u0000b'}");
+    code_expect(3, rights.root, RPC "Auth/UserAdd", "{'name#1': 'a\\u0000b'}");
+    code_expect(9, rights.root, RPC "Auth/UserDelete", "{'name#1': 'ann\\u0000b'}");
     root_do("/v3/auth/user/add", "{'name': 'empty', 'password': ''}");
     struct etcd_reply reply = {.code = 3};
     for (int i = 0; i < 100 && reply.code == 3; i++) {
@@ -369,8 +364,6 @@ static void mistakes_with_passwords_are_named_but_not_quoted(void **state)
 
 static void permissions_are_grants_of_roles(void **state)
 {
-    struct http_answer answer;
-
     rights_do(&rights, "PUT", "/roles/r",
               "{'grants':[{'prefix':'','allow':['watch']},{'service':'s','allow':['read']}]}");
     assert_true(shows(rights.root, "/v3/auth/role/get", "{'role': 'r'}",
@@ -379,18 +372,16 @@ static void permissions_are_grants_of_roles(void **state)
     root_do("/v3/auth/role/grant", "{'name': 'r', 'perm': {'key': <k>}}");
     root_do("/v3/auth/role/grant",
             "{'name': 'r', 'perm': {'permType': 'WRITE', 'key': <p/>, 'range_end': <p0>}}");
-    expect(3, rights.root, "/v3/auth/role/grant",
-           "{'name': 'r', 'perm': {'key': <b>, 'range_end': <a>}}");
+    code_expect(3, rights.root, "/v3/auth/role/grant",
+                "{'name': 'r', 'perm': {'key': <b>, 'range_end': <a>}}");
     assert_true(shows(rights.root, "/v3/auth/role/grant", "{'name': 'r'}", "permission not given"));
-    rights_http(rights.root, (struct http_request){.address = address, .path = "/roles/r"},
-                &answer);
+    ask(AT(address, .token = rights.root), "GET /roles/r");
     char *grants = rights_quoted("[{'key':'k','allow':['read','watch']},{'prefix':'p/"
                                  "','allow':['write','lock']},{'service'");
     if (strstr(answer.body, grants) == NULL) {
         fail_msg("%s", answer.body);
     }
     free(grants);
-    http_free(&answer);
     assert_true(
         shows(rights.root, "/v3/auth/status", "{}", "\"enabled\":true,\"authRevision\":\""));
 }
@@ -411,7 +402,7 @@ static bool trail_has(const char *first, const char *second)
 static void the_trail_names_callers_of_grpc_and_no_password(void **state)
 {
     root_do(RPC "Maintenance/Defragment", "{}");
-    expect(0, rights_user(&rights, "ann", ALL), RPC "KV/Put", "{'key#1': <a/signed>}");
+    code_expect(0, rights_user(&rights, "ann", ALL), RPC "KV/Put", "{'key#1': <a/signed>}");
     WAIT_UNTIL(trail_has("a/signed", "\"ann\""));
     WAIT_UNTIL(trail_has("Maintenance/Defragment", "\"root\""));
     assert_int_equal(cluster_logged(cluster, 0, "hunter2"), 0);

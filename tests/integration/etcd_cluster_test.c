@@ -6,6 +6,7 @@
 #include "lib/random.h"
 #include "lib/wait.h"
 #include "lib/watch_stream.h"
+#include "lib/websocket.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -13,6 +14,11 @@
 #include <string.h>
 
 #define NODES 3
+
+#define KEEP_ALIVE_PATH "/etcdserverpb.Lease/LeaseKeepAlive"
+#define RENEWAL         "\x08\x05" /* Of lease 5 */
+
+static const char *const needs_leader[] = {"hasleader", "true", NULL};
 
 static struct cluster *cluster;
 static char addresses[NODES][32];
@@ -142,12 +148,48 @@ static void a_watch_outlasts_a_move_of_the_leader(void **state)
         protobuf_field(ask((leader + 1) % NODES, "Maintenance/Status", 0), 1, 0);
     const uint64_t id = protobuf_field(header, 2, 0).number;
     struct grpc_client *client = grpc_client_open(addresses[leader]);
-    struct watch_stream stream = watch_open(client, NULL);
+    struct watch_stream stream = watch_open(client, needs_leader);
 
     WAIT_UNTIL(leader_is_moved_to(id));
     put(leader, "moved", 5);
     assert_non_null(strstr(watch_stream_next(&stream), "0: a=moved"));
     grpc_client_close(client);
+}
+
+static uint64_t id_of(size_t node)
+{
+    return protobuf_field(protobuf_field(ask(node, "Maintenance/Status", 0), 1, 0), 2, 0).number;
+}
+
+static bool is_an_observer_listed(struct field list)
+{
+    for (size_t i = 0; i < NODES; i++) {
+        if (protobuf_field(protobuf_field(list, 2, i), 5, 0).number != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void a_follower_passes_changes_of_members_on(void **state)
+{
+    const size_t follower = (cluster_wait_leader(cluster) + 1) % NODES;
+    const size_t other = (follower + 1) % NODES;
+    const uint64_t id = id_of(other);
+    char path[64];
+
+    ask(follower, "Cluster/MemberRemove", 5);
+    assert_string_equal(last.message, "etcdserver: member not found");
+    snprintf(path, sizeof(path), "/members/n%zu/demote", other);
+    WAIT_UNTIL(http_status((struct http_request){.method = "POST",
+                                                 .address = cluster_address(cluster, follower),
+                                                 .path = path,
+                                                 .follow = true}) == 200);
+    assert_true(is_an_observer_listed(ask(follower, "Cluster/MemberList", 1)));
+    WAIT_UNTIL((ask(follower, "Cluster/MemberPromote", id), last.code == 0));
+    assert_false(is_an_observer_listed((struct field){.bytes = last.bytes, .n = last.n}));
+    WAIT_UNTIL((ask(follower, "Maintenance/MoveLeader", id), last.code == 0));
+    WAIT_UNTIL(cluster_wait_leader(cluster) == other);
 }
 
 /* The node starts anew in the same process. Its clients must hear of that, and find it again. */
@@ -215,10 +257,67 @@ static void a_watch_of_health_tells_each_change(void **state)
     put(leader, "healthy", 7);
 }
 
+static struct grpc_client_call *keep_alive_open(struct grpc_client *client,
+                                                const char *const *fields)
+{
+    struct grpc_client_call *call = grpc_client_begin(client, KEEP_ALIVE_PATH, fields);
+    const char *bytes;
+    size_t n;
+
+    grpc_client_send(call, RENEWAL, 2, false);
+    assert_true(grpc_client_next(call, &bytes, &n));
+    return call;
+}
+
+static void expect_no_leader(struct grpc_client_call *call)
+{
+    const struct grpc_result result = grpc_client_wait(call);
+
+    assert_int_equal(result.code, 14);
+    assert_string_equal(result.message, "etcdserver: no leader");
+}
+
+/* A renewal that is left to wait for a leader fails only after eight election timeouts. */
+static void a_node_that_is_cut_off_sends_its_leases_elsewhere(void **state)
+{
+    const size_t leader = cluster_wait_leader(cluster), node = (leader + 1) % NODES;
+    const struct http_request grant = {.method = "POST",
+                                       .address = cluster_address(cluster, node),
+                                       .path = "/v3/lease/grant",
+                                       .body = "{\"ID\":5,\"TTL\":100}"};
+    struct http_request renewal = {.method = "POST",
+                                   .address = grant.address,
+                                   .path = "/lease/5",
+                                   .headers = {"tierkv-forward: true"},
+                                   .timeout_ms = 7000};
+    assert_int_equal(http_status(grant), 200);
+    struct grpc_client *client = grpc_client_open(addresses[node]);
+    struct grpc_client_call *unused = grpc_client_begin(client, WATCH_PATH, needs_leader);
+    struct grpc_client_call *idle = keep_alive_open(client, needs_leader);
+    struct grpc_client_call *busy = keep_alive_open(client, NULL);
+    const int fd = websocket_client_open(grant.address, "/v3/lease/keepalive", "");
+
+    cluster_node_signal(cluster, leader, SIGSTOP);
+    cluster_node_signal(cluster, (leader + 2) % NODES, SIGSTOP);
+    expect_no_leader(idle);
+    expect_no_leader(unused);
+    char *text = websocket_client_next(fd, FRAME_TEXT);
+    assert_non_null(strstr(text, "etcdserver: no leader"));
+    free(text);
+    assert_int_equal(http_status(renewal), 503);
+    grpc_client_send(busy, RENEWAL, 2, false);
+    expect_no_leader(busy);
+
+    cluster_node_signal(cluster, leader, SIGCONT);
+    cluster_node_signal(cluster, (leader + 2) % NODES, SIGCONT);
+    WAIT_UNTIL(http_status(renewal) == 200);
+    assert_int_equal(close(fd), 0);
+    grpc_client_close(client);
+}
+
 /* The Go client gives up a watch after "no leader", and tries again after any other text. */
 static void without_a_leader_only_those_who_ask_are_told_to_give_up(void **state)
 {
-    static const char *const needs_leader[] = {"hasleader", "true", NULL};
     const size_t leader = cluster_wait_leader(cluster);
     struct grpc_client *client = grpc_client_open(addresses[leader]);
     const struct watch_stream strict = watch_open(client, needs_leader);
@@ -259,8 +358,10 @@ int main(void)
         cmocka_unit_test(equal_states_have_equal_hashes),
         cmocka_unit_test(refusals_name_the_remedy),
         cmocka_unit_test(a_watch_outlasts_a_move_of_the_leader),
+        cmocka_unit_test(a_follower_passes_changes_of_members_on),
         cmocka_unit_test(a_state_transfer_ends_streams_so_that_clients_try_again),
         cmocka_unit_test(a_watch_of_health_tells_each_change),
+        cmocka_unit_test(a_node_that_is_cut_off_sends_its_leases_elsewhere),
         cmocka_unit_test(without_a_leader_only_those_who_ask_are_told_to_give_up),
     };
     return cmocka_run_group_tests(tests, nodes_start, cluster_teardown);

@@ -1,34 +1,11 @@
 /* A client of etcd on another machine meets a cluster that has no users yet. */
 #include "lib/certificates.h"
-#include "lib/cluster.h"
+#include "lib/expect.h"
 #include "lib/hosts.h"
-#include "lib/http.h"
-#include "lib/test.h"
 
-#include <stdio.h>
 #include <string.h>
 
 static struct cluster *cluster;
-
-/* `as` names a certificate; "": none. */
-static void expect(const char *as, const char *call, const char *body, long status,
-                   const char *text)
-{
-    struct http_answer answer;
-    char path[64];
-
-    snprintf(path, sizeof(path), "/v3/auth/%s", call);
-    http_run(&(struct http_request){.method = "POST",
-                                    .address = cluster_address(cluster, 0),
-                                    .path = path,
-                                    .body = body,
-                                    .as = as},
-             &answer);
-    if (answer.status != status || strstr(answer.body, text) == NULL) {
-        fail_msg("%s: %ld %s", call, answer.status, answer.body);
-    }
-    http_free(&answer);
-}
 
 static void cluster_begin(void)
 {
@@ -47,24 +24,30 @@ static void only_the_certificate_of_root_adds_the_first_user(void **state)
 
     cluster_begin();
     certificates_client(cluster_folder(cluster), "web");
-    expect("", "user/add", root, 401, "no administrator yet");
-    expect("web", "user/add", root, 403, "permission denied");
-    expect("", "authenticate", root, 400, "authentication failed");
-    expect("root", "user/add", root, 200, "header");
-    expect("root", "user/get", root, 200, "\"roles\":[\"root\"]");
-    expect("", "user/get", root, 401, "user name is empty");
-    expect("", "authenticate", root, 200, "\"token\":");
+    expect(NODE(cluster, 0, .as = ""), "POST /v3/auth/user/add %s", 401, "~no administrator yet",
+           root);
+    expect(NODE(cluster, 0, .as = "web"), "POST /v3/auth/user/add %s", 403, "~permission denied",
+           root);
+    expect(NODE(cluster, 0, .as = ""), "POST /v3/auth/authenticate %s", 400,
+           "~authentication failed", root);
+    expect(NODE(cluster, 0, .as = "root"), "POST /v3/auth/user/add %s", 200, "~header", root);
+    expect(NODE(cluster, 0, .as = "root"), "POST /v3/auth/user/get %s", 200, "~'roles':['root']",
+           root);
+    expect(NODE(cluster, 0, .as = ""), "POST /v3/auth/user/get %s", 401, "~user name is empty",
+           root);
+    expect(NODE(cluster, 0, .as = ""), "POST /v3/auth/authenticate %s", 200, "~'token':", root);
     cluster_stop(cluster);
 }
 
 static void any_first_change_of_root_adds_its_user(void **state)
 {
     cluster_begin();
-    expect("root", "role/add", "{\"name\":\"app\"}", 200, "header");
-    expect("root", "user/list", "{}", 200, "\"users\":[\"root\"]");
-    expect("root", "status", "{}", 200, "},\"authRevision\":\"1\"}");
-    expect("root", "enable", "{}", 200, "header");
-    expect("root", "status", "{}", 200, "\"enabled\":true");
+    expect(NODE(cluster, 0, .as = "root"), "POST /v3/auth/role/add {'name':'app'}", 200, "~header");
+    expect(NODE(cluster, 0, .as = "root"), "POST /v3/auth/user/list {}", 200, "~'users':['root']");
+    expect(NODE(cluster, 0, .as = "root"), "POST /v3/auth/status {}", 200,
+           "~},'authRevision':'1'}");
+    expect(NODE(cluster, 0, .as = "root"), "POST /v3/auth/enable {}", 200, "~header");
+    expect(NODE(cluster, 0, .as = "root"), "POST /v3/auth/status {}", 200, "~'enabled':true");
     cluster_stop(cluster);
 }
 

@@ -1,9 +1,7 @@
 /* etcd's watches and renewals on streams. The tests share one node, and most run by gRPC and by WebSocket. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/port.h"
 #include "lib/protobuf.h"
-#include "lib/wait.h"
 #include "lib/watch_stream.h"
 #include "lib/websocket.h"
 #include "lib/wire.h"
@@ -27,9 +25,7 @@ static struct watch_stream stream;
 /* Returns the revision after it. */
 static uint64_t change(const char *method, const char *path, const char *body)
 {
-    assert_int_equal(http_status((struct http_request){
-                         .method = method, .address = address, .path = path, .body = body}),
-                     200);
+    expect(AT(address, .body = body), "%s %s", 200, "", method, path);
     return cluster_status_number(cluster, 0, "revision");
 }
 
@@ -250,7 +246,7 @@ static void thousands_of_renewals_are_answered_in_order(void **state)
     static char all[RENEWALS / 2][sizeof(two)];
     struct grpc_client_call *call =
         grpc_client_begin(client, "/etcdserverpb.Lease/LeaseKeepAlive", NULL);
-    struct field answer;
+    struct field reply;
     int n = 0;
 
     change("POST", "/v3/lease/grant", "{\"ID\":41,\"TTL\":600}");
@@ -258,10 +254,10 @@ static void thousands_of_renewals_are_answered_in_order(void **state)
         memcpy(all[i], two, sizeof(two));
     }
     grpc_client_send_raw(call, all, sizeof(all), true);
-    for (; grpc_client_next(call, &answer.bytes, &answer.n); n++) {
-        assert_int_equal(protobuf_field(answer, 2, 0).number, 41 + n % 2);
-        assert_int_equal(protobuf_field(answer, 3, 0).number,
-                         protobuf_field(answer, 2, 0).number == 41 ? 600 : 0);
+    for (; grpc_client_next(call, &reply.bytes, &reply.n); n++) {
+        assert_int_equal(protobuf_field(reply, 2, 0).number, 41 + n % 2);
+        assert_int_equal(protobuf_field(reply, 3, 0).number,
+                         protobuf_field(reply, 2, 0).number == 41 ? 600 : 0);
     }
     assert_int_equal(n, RENEWALS);
     assert_int_equal(grpc_client_wait(call).code, 0);
@@ -269,18 +265,10 @@ static void thousands_of_renewals_are_answered_in_order(void **state)
 
 static void a_lease_outlasts_an_election(void **state)
 {
-    struct http_answer answer;
-
-    http_run(&(struct http_request){.method = "POST",
-                                    .address = address,
-                                    .path = "/v3/lease/grant",
-                                    .body = "{\"ID\":61,\"TTL\":1}"},
-             &answer);
-    assert_non_null(strstr(answer.body, "\"TTL\":\"5\""));
-    http_free(&answer);
+    ask(AT(address), "POST /v3/lease/grant {'ID':61,'TTL':1}");
+    assert_true(answered("~'TTL':'5'"));
     /* Its end would take a revision during another test. */
-    (void)http_status(
-        (struct http_request){.method = "DELETE", .address = address, .path = "/lease/61"});
+    ask(AT(address), "DELETE /lease/61");
 }
 
 /* ---- Locks ---- */
@@ -298,9 +286,9 @@ static void a_client_of_http_2_that_leaves_gives_up_its_place_at_a_lock(void **s
     change("POST", "/v3/lock/lock", "{\"name\":\"bA==\",\"lease\":113}");
     n += wire_frame(frames + n, WIRE_DATA, WIRE_END_STREAM, 1, body, strlen(body));
     assert_true(wire_http2_begin(fd, 65535) && wire_write(fd, frames, n));
-    WAIT_UNTIL(http_get_status(address, "/key/l/72") == 200);
+    eventually(AT(address), "GET /key/l/72", 200, "");
     close(fd);
-    WAIT_UNTIL(http_get_status(address, "/key/l/72") == 404);
+    eventually(AT(address), "GET /key/l/72", 404, "");
     change("DELETE", "/lease/113", NULL);
 }
 

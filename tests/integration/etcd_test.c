@@ -1,9 +1,6 @@
 /* What etcd's API promises over time, restarts and concurrent clients, by JSON. */
-#include "lib/cluster.h"
+#include "lib/expect.h"
 #include "lib/gateway.h"
-#include "lib/http.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -37,11 +34,11 @@ static void a_lease_ends_with_its_keys(void **state)
 /* A serializable read asks the node alone. */
 static bool is_compacted(const char *node, uint64_t began)
 {
-    json_t *answer = gateway_answer(node, "/v3/kv/range",
-                                    "{'key': <a>, 'revision': @2, 'serializable': true}", began);
-    const char *error = json_string_value(json_object_get(json_array_get(answer, 1), "error"));
+    json_t *reply = gateway_answer(node, "/v3/kv/range",
+                                   "{'key': <a>, 'revision': @2, 'serializable': true}", began);
+    const char *error = json_string_value(json_object_get(json_array_get(reply, 1), "error"));
     bool compacted = error != NULL && strstr(error, "has been compacted") != NULL;
-    json_decref(answer);
+    json_decref(reply);
     return compacted;
 }
 
@@ -60,10 +57,10 @@ static void a_compaction_holds_on_all_nodes_and_after_a_restart(void **state)
         for (size_t i = 0; i < NODES; i++) {
             const char *node = cluster_address(cluster, i);
             WAIT_UNTIL(is_compacted(node, began));
-            json_t *answer =
+            json_t *reply =
                 gateway_answer(node, "/v3/kv/range", "{'key': <a>, 'revision': @3}", began);
-            assert_int_equal(json_integer_value(json_array_get(answer, 0)), 200);
-            json_decref(answer);
+            assert_int_equal(json_integer_value(json_array_get(reply, 0)), 200);
+            json_decref(reply);
         }
         cluster_kill(cluster);
         cluster_restart(cluster);
@@ -101,25 +98,16 @@ static void *count(void *argument)
 {
     const struct counter *counter = argument;
     for (int done = 0; done < STEPS;) {
-        struct http_answer answer;
         char body[200];
-        http_run(&(struct http_request){.address = counter->address,
-                                        .path = "/key/n?raw",
-                                        .follow = true},
-                 &answer);
+        ask(AT(counter->address, .follow = true), "GET /key/n?raw");
         int number = answer.status == 200 ? atoi(answer.body) : 0;
-        http_free(&answer);
         snprintf(body, sizeof(body),
                  "{'compare': [{'key': <n>, 'target': 'VALUE', 'value': <%d>}], 'success': "
                  "[{'request_put': {'key': <n>, 'value': <%d>}}]}",
                  number, number + 1);
         char *made = gateway_body(body, 0);
-        http_run(
-            &(struct http_request){
-                .method = "POST", .address = counter->address, .path = "/v3/kv/txn", .body = made},
-            &answer);
-        done += answer.status == 200 && strstr(answer.body, "\"succeeded\":true") != NULL;
-        http_free(&answer);
+        ask(AT(counter->address, .body = made), "POST /v3/kv/txn");
+        done += answer.status == 200 && answered("~'succeeded':true");
         free(made);
     }
     return NULL;
@@ -145,8 +133,8 @@ static void many_keys_come_as_of_one_revision(void **state)
         assert_true(gateway_says(node, "/v3/kv/txn", body, 200));
         free(body);
     }
-    json_t *answer = gateway_answer(node, "/v3/kv/range", "{'key': <m>, 'range_end': <n>}", 0);
-    const json_t *range = json_array_get(answer, 1), *kv;
+    json_t *reply = gateway_answer(node, "/v3/kv/range", "{'key': <m>, 'range_end': <n>}", 0);
+    const json_t *range = json_array_get(reply, 1), *kv;
     const char *before = "";
     size_t i;
     assert_string_equal(json_string_value(json_object_get(range, "count")), "12288");
@@ -157,7 +145,7 @@ static void many_keys_come_as_of_one_revision(void **state)
         assert_true(strlen(key) == 12 && strcmp(key, before) != 0);
         before = key;
     }
-    json_decref(answer);
+    json_decref(reply);
     char *count = gateway_text(node, "/v3/kv/range", "{'key': <m>, 'range_end': <n>, 'limit': 5}",
                                "count", NULL);
     assert_string_equal(count, "12288");
@@ -176,14 +164,9 @@ static void members_and_status_name_the_nodes(void **state)
     char *name = gateway_text(node, "/v3/cluster/member/list", "{}", "members", "name");
     assert_string_equal(id, leader);
     assert_string_equal(name, "n0");
-    struct http_answer answer;
-    http_run(&(struct http_request){.method = "POST",
-                                    .address = node,
-                                    .path = "/v3/cluster/member/list"},
-             &answer);
+    ask(AT(node), "POST /v3/cluster/member/list");
     snprintf(url, sizeof(url), "\"clientURLs\":[\"http://%s\"]", node);
     assert_non_null(strstr(answer.body, url));
-    http_free(&answer);
     free(id);
     free(leader);
     free(name);
@@ -197,7 +180,7 @@ static void transactions_of_all_nodes_lose_nothing(void **state)
     assert_true(
         gateway_says(cluster_address(cluster, 1), "/v3/kv/put", "{'key': <n>, 'value': <0>}", 200));
     (void)counters_run(cluster, NODES, count);
-    assert_true(http_says(cluster_address(cluster, 0), "/key/n", 200, "\"120\""));
+    expect(NODE(cluster, 0), "GET /key/n", 200, "~'120'");
     cluster_stop(cluster);
 }
 

@@ -1,14 +1,10 @@
 /* A node on unusual file systems and disks. Needs the rights to mount them. */
-#include "lib/cluster.h"
+#include "lib/expect.h"
 #include "lib/hosts.h"
-#include "lib/http.h"
 #include "lib/process.h"
 #include "lib/random.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 
 #include <sched.h>
-#include <stdio.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 
@@ -36,7 +32,6 @@ static void all_files_are_written_and_read(const char *mount_script)
     struct cluster *cluster = cluster_new(1, flags);
     const char *directory = cluster_directory(cluster, 0), *address = cluster_address(cluster, 0);
     struct process_result result = {.status = 1};
-    char path[32];
 
     assert_int_equal(mkdir(directory, 0700), 0);
     if (apart) {
@@ -51,22 +46,15 @@ static void all_files_are_written_and_read(const char *mount_script)
     cluster_node_run(cluster, 0);
     for (int i = 0; i < VALUES; i++) {
         random_fill(&random, value, sizeof(value));
-        snprintf(path, sizeof(path), "/key/%d", i);
-        assert_int_equal(http_status((struct http_request){.method = "PUT",
-                                                           .address = address,
-                                                           .path = path,
-                                                           .body = value,
-                                                           .body_len = sizeof(value)}),
-                         200);
+        expect(AT(address, .body = value, .body_len = sizeof(value)), "PUT /key/%d", 200, "", i);
     }
     WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.cold_keys") > 0);
     cluster_node_stop(cluster, 0);
     cluster_node_run(cluster, 0);
     for (int i = 0; i < VALUES; i++) {
-        snprintf(path, sizeof(path), "/key/%d", i);
-        assert_int_equal(http_get_status(address, path), 200);
+        expect(AT(address), "GET /key/%d", 200, "", i);
     }
-    assert_true(http_says(address, "/history/0", 200, "\"revision\""));
+    expect(AT(address), "GET /history/0", 200, "~'revision'");
     cluster_node_stop(cluster, 0);
     assert_int_equal(cluster_logged(cluster, 0, "history not written"), 0);
     hosts_unmount(directory);

@@ -1,8 +1,5 @@
 /* Clients that follow no redirects use any node, while leaders are killed. */
-#include "lib/cluster.h"
-#include "lib/http.h"
-#include "lib/test.h"
-#include "lib/wait.h"
+#include "lib/expect.h"
 
 #include <jansson.h>
 #include <pthread.h>
@@ -18,6 +15,8 @@
 
 static const char *const flags[] = {"--election-timeout=500ms", "--heartbeat=50ms", NULL};
 
+static struct http_request observer; /* Of cluster_that_forwards() */
+
 static struct cluster *cluster_observed(void)
 {
     struct cluster *cluster = cluster_new(VOTERS + 1, flags);
@@ -29,30 +28,8 @@ static struct cluster *cluster_observed(void)
     return cluster;
 }
 
-/* Sends a request that the node itself has to answer. */
-static struct http_answer ask(struct cluster *cluster, size_t node, const char *method,
-                              const char *path, const char *body)
-{
-    struct http_answer answer;
-
-    http_run(&(struct http_request){.method = method,
-                                    .address = cluster_address(cluster, node),
-                                    .path = path,
-                                    .body = body,
-                                    .headers = {"tierkv-forward: true"}},
-             &answer);
-    return answer;
-}
-
-static long status_of(struct cluster *cluster, size_t node, const char *method, const char *path,
-                      const char *body)
-{
-    struct http_answer answer = ask(cluster, node, method, path, body);
-    long status = answer.status;
-
-    http_free(&answer);
-    return status;
-}
+/* The node itself has to answer. */
+#define FORWARDER(cluster, node) NODE(cluster, node, .headers = {"tierkv-forward: true"})
 
 static void any_node_answers_without_a_redirect(void **state)
 {
@@ -60,128 +37,88 @@ static void any_node_answers_without_a_redirect(void **state)
 
     /* Until the cluster knows that all nodes have this version, they redirect. */
     for (size_t i = 0; i <= VOTERS; i++) {
-        WAIT_UNTIL(status_of(cluster, i, "PUT", "/key/a", "0") == 200);
+        eventually(FORWARDER(cluster, i), "PUT /key/a 0", 200, "");
     }
     for (size_t i = 0; i <= VOTERS; i++) {
         char value[8];
         snprintf(value, sizeof(value), "%zu", i);
-        assert_int_equal(status_of(cluster, i, "PUT", "/key/a", value), 200);
-        assert_true(http_says(cluster_address(cluster, i), "/key/a?raw&level=stale", 200, value));
+        expect(FORWARDER(cluster, i), "PUT /key/a %s", 200, "", value);
+        expect(NODE(cluster, i), "GET /key/a?raw&level=stale", 200, textf("~%s", value));
         for (size_t k = 0; k <= VOTERS; k++) {
-            struct http_answer answer = ask(cluster, k, "GET", "/key/a?raw", NULL);
-            assert_int_equal(answer.status, 200);
-            assert_string_equal(answer.body, value);
-            http_free(&answer);
+            expect(FORWARDER(cluster, k), "GET /key/a?raw", 200, textf("=%s", value));
         }
     }
-    assert_int_equal(status_of(cluster, OBSERVER, "DELETE", "/key/a", NULL), 200);
-    assert_int_equal(status_of(cluster, 1, "GET", "/key/a", NULL), 404);
+    expect(FORWARDER(cluster, OBSERVER), "DELETE /key/a", 200, "");
+    expect(FORWARDER(cluster, 1), "GET /key/a", 404, "");
     cluster_stop(cluster);
 }
 
 /* ---- Every route that needs the leader ---- */
-
-/* The answer must have this status and contain this text. */
-static void expect(struct cluster *cluster, const char *method, const char *path, const char *body,
-                   long status, const char *text)
-{
-    struct http_answer answer = ask(cluster, OBSERVER, method, path, body);
-
-    if (answer.status != status || strstr(answer.body, text) == NULL) {
-        fail_msg("%s %s: %ld %s instead of %ld %s", method, path, answer.status, answer.body,
-                 status, text);
-    }
-    http_free(&answer);
-}
 
 /* Through an observer, since that never leads. */
 static struct cluster *cluster_that_forwards(void)
 {
     struct cluster *cluster = cluster_observed();
 
-    WAIT_UNTIL(status_of(cluster, OBSERVER, "PUT", "/key/a", "0") == 200);
+    observer = FORWARDER(cluster, OBSERVER);
+    eventually(observer, "PUT /key/a 0", 200, "");
     return cluster;
 }
 
-static double seconds_left(struct cluster *cluster, const char *path)
+static double seconds_left(void)
 {
-    struct http_answer answer = ask(cluster, OBSERVER, "GET", path, NULL);
-    json_t *lease = json_loads(answer.body, 0, NULL);
-    double left = json_number_value(json_object_get(lease, "left"));
-
-    assert_int_equal(answer.status, 200);
-    json_decref(lease);
-    http_free(&answer);
-    return left;
+    expect(observer, "GET /lease/7", 200, "");
+    return json_number_value(answered_json("left"));
 }
 
 static void leases_are_made_renewed_read_and_ended_through_any_node(void **state)
 {
     struct cluster *cluster = cluster_that_forwards();
 
-    (void)state;
-    expect(cluster, "POST", "/lease", "{\"ttl\":\"10m\",\"lease\":\"7\"}", 200, "\"lease\":\"7\"");
-    expect(cluster, "POST", "/lease", "{\"ttl\":\"10m\",\"lease\":\"7\"}", 409, "lease_exists");
-    expect(cluster, "PUT", "/key/b%FF?lease=7", "x", 200, "revision");
-    expect(cluster, "PUT", "/key/c?lease=7", "x", 200, "revision");
-    expect(cluster, "GET", "/lease/7", NULL, 200, "{\"key_base64\":\"Yv8=\"}");
-    expect(cluster, "GET", "/lease/7", NULL, 200, "{\"key\":\"c\"}");
-    WAIT_UNTIL(seconds_left(cluster, "/lease/7") < 599);
-    expect(cluster, "POST", "/lease/7", NULL, 200, "{\"lease\":\"7\",\"ttl\":600}");
-    assert_true(seconds_left(cluster, "/lease/7") > 599);
-    expect(cluster, "DELETE", "/lease/7", NULL, 200, "revision");
-    expect(cluster, "GET", "/key/c", NULL, 404, "not_found");
-    expect(cluster, "POST", "/lease/7", NULL, 404, "no_such_lease");
-    expect(cluster, "GET", "/lease/7", NULL, 404, "no_such_lease");
+    expect(observer, "POST /lease {'ttl':'10m','lease':'7'}", 200, "~'lease':'7'");
+    expect(observer, "POST /lease {'ttl':'10m','lease':'7'}", 409, "~lease_exists");
+    expect(observer, "PUT /key/b%%FF?lease=7 x", 200, "~revision");
+    expect(observer, "PUT /key/c?lease=7 x", 200, "~revision");
+    expect(observer, "GET /lease/7", 200, "~{'key_base64':'Yv8='}");
+    expect(observer, "GET /lease/7", 200, "~{'key':'c'}");
+    WAIT_UNTIL(seconds_left() < 599);
+    expect(observer, "POST /lease/7", 200, "~{'lease':'7','ttl':600}");
+    assert_true(seconds_left() > 599);
+    expect(observer, "DELETE /lease/7", 200, "~revision");
+    expect(observer, "GET /key/c", 404, "~not_found");
+    expect(observer, "POST /lease/7", 404, "~no_such_lease");
+    expect(observer, "GET /lease/7", 404, "~no_such_lease");
     cluster_stop(cluster);
 }
 
 static void locks_are_taken_and_released_through_any_node(void **state)
 {
     struct cluster *cluster = cluster_that_forwards();
-    struct http_answer answer;
-    char path[64];
 
-    (void)state;
-    answer = ask(cluster, OBSERVER, "POST", "/lock/job", "{\"ttl\":\"10m\",\"value\":\"me\"}");
-    assert_int_equal(answer.status, 200);
-    json_t *lock = json_loads(answer.body, 0, NULL);
-    const char *lease = json_string_value(json_object_get(lock, "lease"));
-    expect(cluster, "POST", "/lock/job", "{\"wait\":\"100ms\"}", 409, "\"value\":\"me\"");
-    expect(cluster, "POST", "/lock/a", "{}", 409, "no_lock");
-    snprintf(path, sizeof(path), "/lock/job?lease=%s", lease);
-    expect(cluster, "DELETE", path, NULL, 200, "revision");
-    expect(cluster, "DELETE", path, NULL, 409, "lock_lost");
-    snprintf(path, sizeof(path), "/lease/%s", lease);
-    WAIT_UNTIL(status_of(cluster, OBSERVER, "GET", path, NULL) ==
-               404); /* Made for the lock alone */
-    expect(cluster, "POST", "/lock/job", "{}", 200, "token");
-    json_decref(lock);
-    http_free(&answer);
+    expect(observer, "POST /lock/job {'ttl':'10m','value':'me'}", 200, "");
+    char lease[32];
+    snprintf(lease, sizeof(lease), "%s", answered_text("lease"));
+    expect(observer, "POST /lock/job {'wait':'100ms'}", 409, "~'value':'me'");
+    expect(observer, "POST /lock/a {}", 409, "~no_lock");
+    expect(observer, "DELETE /lock/job?lease=%s", 200, "~revision", lease);
+    expect(observer, "DELETE /lock/job?lease=%s", 409, "~lock_lost", lease);
+    eventually(observer, "GET /lease/%s", 404, "", lease); /* Made for the lock alone */
+    expect(observer, "POST /lock/job {}", 200, "~token");
     cluster_stop(cluster);
 }
 
 static void who_leaves_any_node_does_not_get_the_lock(void **state)
 {
     struct cluster *cluster = cluster_that_forwards();
-    struct http_answer answer;
 
-    (void)state;
-    expect(cluster, "POST", "/lease", "{\"ttl\":\"10m\",\"lease\":\"7\"}", 200, "lease");
-    expect(cluster, "POST", "/lock/job", "{\"lease\":\"7\"}", 200, "token");
-    http_run(&(struct http_request){.method = "POST",
-                                    .address = cluster_address(cluster, OBSERVER),
-                                    .path = "/lock/job",
-                                    .body = "{\"ttl\":\"1h\",\"wait\":\"10m\"}",
-                                    .headers = {"tierkv-forward: true"},
-                                    .timeout_ms = 500},
-             &answer);
-    assert_int_equal(answer.status, 0);
-    http_free(&answer);
+    expect(observer, "POST /lease {'ttl':'10m','lease':'7'}", 200, "~lease");
+    expect(observer, "POST /lock/job {'lease':'7'}", 200, "~token");
+    expect(NODE(cluster, OBSERVER, .headers = {"tierkv-forward: true"}, .timeout_ms = 500),
+           "POST /lock/job {'ttl':'1h','wait':'10m'}", 0, "");
     WAIT_UNTIL(http_metric(cluster_address(cluster, OBSERVER),
                            "tierkv_http_requests_vanished_total") == 1);
-    expect(cluster, "DELETE", "/lock/job?lease=7", NULL, 200, "revision");
-    expect(cluster, "POST", "/lock/job", "{\"wait\":\"1m\"}", 200, "token");
+    expect(observer, "DELETE /lock/job?lease=7", 200, "~revision");
+    expect(observer, "POST /lock/job {'wait':'1m'}", 200, "~token");
     cluster_stop(cluster);
 }
 
@@ -189,21 +126,19 @@ static void transactions_go_through_any_node(void **state)
 {
     struct cluster *cluster = cluster_that_forwards();
 
-    (void)state;
-    expect(cluster, "POST", "/txn",
-           "{\"if\":[{\"key\":\"b\",\"exists\":false}],\"then\":[{\"put\":\"b\",\"value\":\"1\"}]}",
-           200, "\"succeeded\":true");
+    expect(observer,
+           "POST /txn {'if':[{'key':'b','exists':false}],'then':[{'put':'b','value':'1'}]}", 200,
+           "~'succeeded':true");
     /* These are worked out by the node that is asked. */
-    expect(cluster, "POST", "/txn",
-           "{\"if\":[{\"key\":\"b\",\"value\":\"1\"}],\"then\":[{\"put\":\"b\",\"value\":\"2\"},{"
-           "\"get\":\"a\"}]}",
-           200, "\"value\":\"0\"");
-    expect(cluster, "POST", "/txn",
-           "{\"if\":[{\"key\":\"b\",\"value\":\"1\"}],\"then\":[{\"delete\":\"b\"}],\"else\":[{"
-           "\"get\":\"b\"}]}",
-           200, "\"succeeded\":false,\"results\":[{\"key\":\"b\",\"value\":\"2\"");
-    expect(cluster, "POST", "/txn", "{\"then\":[{\"delete\":\"b\",\"prefix\":true}]}", 200,
-           "\"deleted\":1");
+    expect(observer,
+           "POST /txn {'if':[{'key':'b','value':'1'}],'then':[{'put':'b','value':'2'},"
+           "{'get':'a'}]}",
+           200, "~'value':'0'");
+    expect(observer,
+           "POST /txn {'if':[{'key':'b','value':'1'}],'then':[{'delete':'b'}],"
+           "'else':[{'get':'b'}]}",
+           200, "~'succeeded':false,'results':[{'key':'b','value':'2'");
+    expect(observer, "POST /txn {'then':[{'delete':'b','prefix':true}]}", 200, "~'deleted':1");
     cluster_stop(cluster);
 }
 
@@ -211,16 +146,14 @@ static void lists_and_earlier_versions_come_from_any_node(void **state)
 {
     struct cluster *cluster = cluster_that_forwards();
 
-    (void)state;
-    expect(cluster, "POST", "/key", "{\"l/1\":\"x\",\"l/2\":\"y\"}", 200, "revision");
-    expect(cluster, "POST", "/key?rows", "{\"keys\":[{\"key\":\"l/3\",\"value\":\"z\"}]}", 200,
-           "revision");
-    expect(cluster, "GET", "/key?prefix=l/", NULL, 200, "\"value\":\"z\"");
-    expect(cluster, "GET", "/key?prefix=l/&level=consistent", NULL, 200, "\"value\":\"z\"");
-    expect(cluster, "DELETE", "/key?prefix=l/", NULL, 200, "\"deleted\":3");
-    expect(cluster, "GET", "/key?prefix=l/", NULL, 200, "\"keys\":[]");
-    expect(cluster, "GET", "/history/l/3", NULL, 200, "\"deleted\":true");
-    expect(cluster, "PUT", "/key/a", "1", 200, "revision");
+    expect(observer, "POST /key {'l/1':'x','l/2':'y'}", 200, "~revision");
+    expect(observer, "POST /key?rows {'keys':[{'key':'l/3','value':'z'}]}", 200, "~revision");
+    expect(observer, "GET /key?prefix=l/", 200, "~'value':'z'");
+    expect(observer, "GET /key?prefix=l/&level=consistent", 200, "~'value':'z'");
+    expect(observer, "DELETE /key?prefix=l/", 200, "~'deleted':3");
+    expect(observer, "GET /key?prefix=l/", 200, "~'keys':[]");
+    expect(observer, "GET /history/l/3", 200, "~'deleted':true");
+    expect(observer, "PUT /key/a 1", 200, "~revision");
     cluster_stop(cluster);
 }
 
@@ -234,23 +167,21 @@ static void *change_wait(void *argument)
 {
     struct waiting *waiting = argument;
 
-    expect(waiting->cluster, "GET", waiting->path, NULL, 200, "new");
+    expect(observer, "GET %s", 200, "~new", waiting->path);
     return NULL;
 }
 
 static void who_waits_for_a_key_at_any_node_gets_the_change(void **state)
 {
     struct waiting waiting = {.cluster = cluster_that_forwards()};
-    struct http_answer answer = ask(waiting.cluster, OBSERVER, "GET", "/key/a", NULL);
+    ask(observer, "GET /key/a");
     const char *etag = http_header(&answer, "ETag");
 
-    (void)state;
     snprintf(waiting.path, sizeof(waiting.path), "/key/a?wait=60s&after=%ld",
              strtol(etag + 1, NULL, 10));
-    http_free(&answer);
     assert_int_equal(pthread_create(&waiting.thread, NULL, change_wait, &waiting), 0);
     test_sleep_ms(200); /* It comes while the request waits, or else it tests less */
-    expect(waiting.cluster, "PUT", "/key/a", "new", 200, "revision");
+    expect(observer, "PUT /key/a new", 200, "~revision");
     pthread_join(waiting.thread, NULL);
     cluster_stop(waiting.cluster);
 }
@@ -258,19 +189,15 @@ static void who_waits_for_a_key_at_any_node_gets_the_change(void **state)
 static void who_waits_in_vain_at_any_node_hears_that_nothing_is_new(void **state)
 {
     struct cluster *cluster = cluster_that_forwards();
-    struct http_answer answer = ask(cluster, OBSERVER, "GET", "/key/a", NULL);
-    char path[64];
+    ask(observer, "GET /key/a");
 
-    (void)state;
-    snprintf(path, sizeof(path), "/key/a?wait=200ms&after=%ld",
-             strtol(http_header(&answer, "ETag") + 1, NULL, 10));
-    expect(cluster, "GET", path, NULL, 304, "");
-    expect(cluster, "GET", "/key/none?wait=200ms", NULL, 304, "");
-    expect(cluster, "GET", "/key/a?wait=10s&after=0&meta", NULL, 200, "\"version\":");
+    expect(observer, "GET /key/a?wait=200ms&after=%ld", 304, "",
+           strtol(http_header(&answer, "ETag") + 1, NULL, 10));
+    expect(observer, "GET /key/none?wait=200ms", 304, "");
+    expect(observer, "GET /key/a?wait=10s&after=0&meta", 200, "~'version':");
     /* No node has that revision. */
-    expect(cluster, "GET", "/watch?key=a&after=99999", NULL, 410, "compacted");
-    expect(cluster, "GET", "/key/a?wait=10s&after=99999", NULL, 200, "\"a\":\"0\"");
-    http_free(&answer);
+    expect(observer, "GET /watch?key=a&after=99999", 410, "~compacted");
+    expect(observer, "GET /key/a?wait=10s&after=99999", 200, "~'a':'0'");
     cluster_stop(cluster);
 }
 
@@ -281,11 +208,10 @@ static void any_node_refuses_a_revision_that_the_store_has_not_reached(void **st
         "/key?prefix=a&revision=99999", "/key?prefix=a&revision=99999&level=stale"};
     struct cluster *cluster = cluster_that_forwards();
 
-    (void)state;
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
-        expect(cluster, "GET", paths[i], NULL, 400, "future_revision");
+        expect(observer, "GET %s", 400, "~future_revision", paths[i]);
     }
-    expect(cluster, "PUT", "/key/a?from=99999", NULL, 400, "future_revision");
+    expect(observer, "PUT /key/a?from=99999", 400, "~future_revision");
     cluster_stop(cluster);
 }
 
@@ -306,11 +232,11 @@ static void *values_write(void *argument)
     while (!writer->stopping && writer->n < WRITES_MAX) {
         char value[16];
         snprintf(value, sizeof(value), "%zu", writer->n);
-        long status = status_of(writer->cluster, OBSERVER, "PUT", "/key/count", value);
+        long status = ask(observer, "PUT /key/count %s", value);
         writer->acknowledged[writer->n] = status == 200;
         if (status == 200) {
-            assert_true(http_says(cluster_address(writer->cluster, OBSERVER),
-                                  "/key/count?raw&level=stale", 200, value));
+            expect(NODE(writer->cluster, OBSERVER), "GET /key/count?raw&level=stale", 200,
+                   textf("~%s", value));
         }
         writer->n++;
         test_sleep_ms(5);
@@ -321,10 +247,8 @@ static void *values_write(void *argument)
 static void expect_each_once(struct cluster *cluster, const struct writer *writer)
 {
     unsigned written[WRITES_MAX] = {0};
-    struct http_answer answer =
-        ask(cluster, cluster_wait_leader(cluster), "GET", "/history/count?limit=1000", NULL);
-    json_t *history = json_loads(answer.body, 0, NULL);
-    const json_t *versions = json_object_get(history, "versions"), *version;
+    ask(FORWARDER(cluster, cluster_wait_leader(cluster)), "GET /history/count?limit=1000");
+    const json_t *versions = answered_json("versions"), *version;
     size_t i, n = 0;
 
     json_array_foreach(versions, i, version)
@@ -337,17 +261,14 @@ static void expect_each_once(struct cluster *cluster, const struct writer *write
     }
     print_message("%zu of %zu writes acknowledged\n", n, (size_t)writer->n);
     assert_true(n > 0);
-    json_decref(history);
-    http_free(&answer);
 }
 
 static void a_write_is_done_once_although_the_leader_is_killed(void **state)
 {
-    struct cluster *cluster = cluster_observed();
+    struct cluster *cluster = cluster_that_forwards();
     struct writer writer = {.cluster = cluster};
     pthread_t thread;
 
-    WAIT_UNTIL(status_of(cluster, OBSERVER, "PUT", "/key/a", "0") == 200);
     assert_int_equal(pthread_create(&thread, NULL, values_write, &writer), 0);
     for (int i = 0; i < KILLS; i++) {
         size_t leader = cluster_wait_leader(cluster), n = writer.n;

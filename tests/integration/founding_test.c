@@ -1,11 +1,8 @@
 /* Nodes with the same command line form one cluster, or say why not; and members that all have new
  * addresses find each other. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/port.h"
 #include "lib/temp_folder.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 
 #include <pthread.h>
 #include <signal.h>
@@ -122,16 +119,6 @@ static void members_with_new_addresses_find_each_other_by_join(void **state)
     cluster_stop(cluster);
 }
 
-static bool leader_lists(struct cluster *cluster, const char *text)
-{
-    struct http_answer answer;
-    http_run(&(struct http_request){.address = cluster_address(cluster, 0), .path = "/members"},
-             &answer);
-    const bool lists = answer.status == 200 && strstr(answer.body, text) != NULL;
-    http_free(&answer);
-    return lists;
-}
-
 /* It has stored no members yet, and has no setting that names any. */
 static void a_node_that_has_just_joined_tells_its_new_address(void **state)
 {
@@ -148,41 +135,30 @@ static void a_node_that_has_just_joined_tells_its_new_address(void **state)
     snprintf(flag, sizeof(flag), "--raft-listen=%s", address);
     cluster_node_flag(late, 0, flag);
     cluster_node_start(late, 0);
-    WAIT_UNTIL(leader_lists(cluster, address));
+    eventually(NODE(cluster, 0), "GET /members", 200, textf("~%s", address));
     cluster_stop(late);
     cluster_stop(cluster);
 }
 
 static void a_node_that_has_never_joined_answers_no_stale_read(void **state)
 {
-    static const struct http_request requests[] = {
-        {.path = "/key/a?level=stale"},
-        {.path = "/key/a?level=stale&wait=1s"},
-        {.path = "/key?prefix=&level=stale"},
-        {.path = "/history/a?level=stale"},
-        {.path = "/members"},
-        {.method = "POST",
-         .path = "/v3/kv/range",
-         .body = "{\"key\":\"YQ==\",\"serializable\":true}"},
-        {.method = "POST",
-         .path = "/v3/kv/txn",
-         .body = "{\"success\":[{\"request_range\":{\"key\":\"YQ==\",\"serializable\":true}}]}"},
-        {.method = "POST", .path = "/v3/cluster/member/list", .body = "{}"}};
+    static const char *const requests[] = {
+        "GET /key/a?level=stale",
+        "GET /key/a?level=stale&wait=1s",
+        "GET /key?prefix=&level=stale",
+        "GET /history/a?level=stale",
+        "GET /members",
+        "POST /v3/kv/range {\"key\":\"YQ==\",\"serializable\":true}",
+        ("POST /v3/kv/txn "
+         "{\"success\":[{\"request_range\":{\"key\":\"YQ==\",\"serializable\":true}}]}"),
+        "POST /v3/cluster/member/list {}"};
     struct cluster *cluster = cluster_new(2, flags);
-    size_t n_answered = 0;
 
     cluster_node_start(cluster, 1);
-    WAIT_UNTIL(http_get_status(cluster_address(cluster, 1), "/livez") == 200);
+    eventually(NODE(cluster, 1), "GET /livez", 200, "");
     for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++) {
-        struct http_request request = requests[i];
-        request.address = cluster_address(cluster, 1);
-        const long status = http_status(request);
-        if (status != 503) {
-            print_message("%s: status %ld\n", request.path, status);
-            n_answered++;
-        }
+        expect(NODE(cluster, 1), "%s", 503, "", requests[i]);
     }
-    assert_int_equal(n_answered, 0);
     cluster_stop(cluster);
 }
 
@@ -227,7 +203,7 @@ static void a_corrected_replacement_ends_the_wrong_one(void **state)
     WAIT_UNTIL((status = cluster_status(cluster, 2)) != NULL);
     wrong = (struct replacement){.cluster = cluster, .incarnation = "0123456789abcdef"};
     assert_int_equal(pthread_create(&thread, NULL, replacement_run, &wrong), 0);
-    WAIT_UNTIL(leader_lists(cluster, "\"spare\""));
+    eventually(NODE(cluster, 0), "GET /members", 200, "~'spare'");
 
     struct replacement right = {.cluster = cluster,
                                 .incarnation =

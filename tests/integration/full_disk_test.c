@@ -7,6 +7,7 @@
 #include "lib/random.h"
 #include "lib/test.h"
 #include "lib/wait.h"
+#include "lib/wire.h"
 
 #include <pthread.h>
 #include <sched.h>
@@ -16,6 +17,7 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define DISK        ((size_t)200 << 20)
 #define VALUE_BYTES 200000
@@ -146,6 +148,19 @@ static void delete_all(size_t keys)
     }
 }
 
+/* The history may begin anew between the two writes. */
+static bool history_keeps_a_version(void)
+{
+    struct http_request put = {
+        .method = "PUT", .address = cluster_address(cluster, 0), .path = "/key/k", .follow = true};
+
+    for (size_t i = 0; i < 2; i++) {
+        put.body = i == 0 ? "good" : "bad";
+        (void)http_status(put);
+    }
+    return http_says(put.address, "/history/k?level=stale", 200, "good");
+}
+
 static void deletes_make_room(size_t nodes, const char *least, const char *warm)
 {
     const char *const flags[] = {least, warm, "--election-timeout=1500ms", "--heartbeat=50ms",
@@ -159,6 +174,7 @@ static void deletes_make_room(size_t nodes, const char *least, const char *warm)
     random_text(0, value, VALUE_BYTES);
     WAIT_UNTIL((status = ask("PUT", 0, value)) != 507);
     assert_int_equal(status, 200);
+    WAIT_UNTIL(history_keeps_a_version());
     nodes_stop(nodes);
 }
 
@@ -178,12 +194,53 @@ static void deletes_make_room_in_a_cluster_that_has_filled_its_disks(void **stat
     deletes_make_room(3, "--disk-free-bytes-min=24MiB", "--warm-bytes=4GiB");
 }
 
+/* Its snapshot would keep the deleted values for minutes. */
+static void deletes_make_room_after_an_interrupted_backup(void **state)
+{
+    static const char *const flags[] = {"--disk-free-bytes-min=64MiB", "--backup-keep=24h", NULL};
+    static const char request[] = "GET /backup HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n";
+    static char value[VALUE_BYTES];
+    char first;
+
+    nodes_start(1, 0, flags);
+    assert_true(put_all(KEYS_MAX) > 0);
+    const int fd = wire_connect(cluster_address(cluster, 0));
+    assert_int_equal(write(fd, request, sizeof(request) - 1), sizeof(request) - 1);
+    assert_int_equal(read(fd, &first, 1), 1);
+    assert_int_equal(close(fd), 0);
+    delete_all(KEYS_MAX);
+    random_text(0, value, VALUE_BYTES);
+    for (size_t key = 0; key < 100; key++) {
+        WAIT_UNTIL(ask("PUT", key, value) == 200);
+    }
+    nodes_stop(1);
+}
+
+/* The second node only lends its disk. */
+static void a_cold_disk_of_its_own_needs_no_room_for_writes_to_keep_the_history(void **state)
+{
+    static const char *const flags[] = {"--disk-free-bytes-min=256MiB", NULL};
+    char flag[1024];
+
+    cluster = cluster_new(2, flags);
+    if (!disks_mount(1, 2)) {
+        disks_unmount();
+        cluster_stop(cluster);
+        skip();
+    }
+    snprintf(flag, sizeof(flag), "--cold-dir=%s/cold", cluster_directory(cluster, 1));
+    cluster_node_flag(cluster, 0, flag);
+    cluster_node_run(cluster, 0);
+    WAIT_UNTIL(history_keeps_a_version());
+    nodes_stop(1);
+}
+
 /* The puts that it lacks would come first, and have no room. */
 static void a_follower_with_a_smaller_disk_is_back_once_keys_were_deleted(void **state)
 {
     static const char *const flags[] = {"--disk-free-bytes-min=64MiB", "--election-timeout=1500ms",
                                         "--heartbeat=50ms", NULL};
-    const size_t keys = 700;
+    const size_t keys = 900;
 
     nodes_start(3, 2, flags);
     assert_int_equal(put_all(keys), 0);
@@ -203,7 +260,7 @@ static void deletes_are_committed_by_a_full_follower_while_the_other_is_down(voi
                                         "--transfer-bytes-per-second-max=1MiB",
                                         "--heartbeat=50ms",
                                         NULL};
-    const size_t keys = 700;
+    const size_t keys = 900;
 
     nodes_start(3, 2, flags);
     cluster_node_wait_ready(cluster, 2);
@@ -227,6 +284,9 @@ int main(void)
         cmocka_unit_test_teardown(deletes_make_room_where_values_move_to_the_cold_tier, teardown),
         cmocka_unit_test_teardown(deletes_make_room_in_a_cluster_that_has_filled_its_disks,
                                   teardown),
+        cmocka_unit_test_teardown(deletes_make_room_after_an_interrupted_backup, teardown),
+        cmocka_unit_test_teardown(
+            a_cold_disk_of_its_own_needs_no_room_for_writes_to_keep_the_history, teardown),
         cmocka_unit_test_teardown(a_follower_with_a_smaller_disk_is_back_once_keys_were_deleted,
                                   teardown),
         cmocka_unit_test_teardown(deletes_are_committed_by_a_full_follower_while_the_other_is_down,

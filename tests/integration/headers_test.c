@@ -1,6 +1,7 @@
 /* What a real node does with the headers of browsers, caches and proxies, and what it tells them. The tests share
  * one node. */
 #include "lib/consul.h"
+#include "lib/expect.h"
 #include "lib/rights.h"
 #include "lib/wire.h"
 
@@ -11,74 +12,43 @@
 
 static char etag[32]; /* Of the key k */
 
-/* In `header`, which may be NULL, @ stands for the ETag of k. */
-static void expect(const char *method, const char *path, const char *header, long status,
-                   const char *body_start)
-{
-    const char *mark = header != NULL ? strchr(header, '@') : NULL;
-    char filled[160];
-    struct http_answer answer;
-
-    if (mark != NULL) {
-        snprintf(filled, sizeof(filled), "%.*s%s%s", (int)(mark - header), header, etag, mark + 1);
-    }
-    http_run(&(struct http_request){.method = method,
-                                    .address = consul_address(),
-                                    .path = path,
-                                    .headers = {mark != NULL ? filled : header}},
-             &answer);
-    if (answer.status != status ||
-        (*body_start != '\0' && strncmp(answer.body, body_start, strlen(body_start)) != 0)) {
-        fail_msg("%s %s, %s: %ld %s", method, path, header, answer.status, answer.body);
-    }
-    http_free(&answer);
-}
-
 static void a_read_keeps_to_if_match(void **state)
 {
     static const char *const paths[] = {"/key/k", "/key/k?raw", "/key/k?meta&level=consistent",
                                         "/key/k?after=0"};
 
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
-        expect("GET", paths[i], "If-Match: \"999\"", 412, "{\"error\":{\"code\":\"changed\"");
-        expect("GET", paths[i], "If-Match: W/@", 412, "");
-        expect("GET", paths[i], "If-Match: \"a,b\", @", 200, "");
-        expect("GET", paths[i], "If-Match: *", 200, "");
+        expect(AT_CONSUL, "GET %s\nIf-Match: '999'", 412, "^{'error':{'code':'changed'", paths[i]);
+        expect(AT_CONSUL, "GET %s\nIf-Match: W/%s", 412, "", paths[i], etag);
+        expect(AT_CONSUL, "GET %s\nIf-Match: 'a,b', %s", 200, "", paths[i], etag);
+        expect(AT_CONSUL, "GET %s\nIf-Match: *", 200, "", paths[i]);
     }
-    expect("GET", "/key/absent", "If-Match: @", 404, "");
-    expect("GET", "/key?prefix=", "If-Match: @", 412, "");
-    expect("GET", "/history/k", "If-Match: *", 200, "");
+    expect(AT_CONSUL, "GET /key/absent\nIf-Match: %s", 404, "", etag);
+    expect(AT_CONSUL, "GET /key?prefix=\nIf-Match: %s", 412, "", etag);
+    expect(AT_CONSUL, "GET /history/k\nIf-Match: *", 200, "");
 }
 
 /* A proxy that compresses makes ETags weak. */
 static void a_wait_begins_after_any_form_of_an_etag(void **state)
 {
-    static const char *const forms[] = {"If-None-Match: W/@", "If-None-Match: \"0\", @"};
+    static const char *const forms[] = {"W/", "\"0\", "};
 
     for (size_t i = 0; i < 2; i++) {
-        expect("GET", "/key/k", forms[i], 304, "");
-        struct http_answer answer;
-        char header[96];
-        snprintf(header, sizeof(header), "%.*s%s", (int)strlen(forms[i]) - 1, forms[i], etag);
+        expect(AT_CONSUL, "GET /key/k\nIf-None-Match: %s%s", 304, "", forms[i], etag);
         const uint64_t began_ms = clock_now_ms();
-        http_run(&(struct http_request){.address = consul_address(),
-                                        .path = "/key/k?wait=100ms",
-                                        .headers = {header}},
-                 &answer);
-        assert_int_equal(answer.status, 304);
+        expect(AT_CONSUL, "GET /key/k?wait=100ms\nIf-None-Match: %s%s", 304, "", forms[i], etag);
         assert_true(clock_now_ms() - began_ms >= 90);
-        http_free(&answer);
     }
 }
 
 static void no_write_ignores_a_condition(void **state)
 {
-    expect("POST", "/lock/l", "If-Match: \"1\"", 501, "");
-    expect("DELETE", "/lease/1", "If-None-Match: *", 501, "");
-    expect("PUT", "/roles/r", "If-Match: *", 501, "");
-    expect("PUT", "/users/u", "If-Unmodified-Since: Sat, 29 Oct 1994 19:43:31 GMT", 501, "");
-    expect("PUT", "/users/u/roles/root", "If-None-Match: *", 501, "");
-    expect("PUT", "/users/u", "If-Match: *", 404, "");
+    expect(AT_CONSUL, "POST /lock/l\nIf-Match: '1'", 501, "");
+    expect(AT_CONSUL, "DELETE /lease/1\nIf-None-Match: *", 501, "");
+    expect(AT_CONSUL, "PUT /roles/r\nIf-Match: *", 501, "");
+    expect(AT_CONSUL, "PUT /users/u\nIf-Unmodified-Since: Sat, 29 Oct 1994 19:43:31 GMT", 501, "");
+    expect(AT_CONSUL, "PUT /users/u/roles/root\nIf-None-Match: *", 501, "");
+    expect(AT_CONSUL, "PUT /users/u\nIf-Match: *", 404, "");
 }
 
 static void the_weights_in_accept_choose_the_form(void **state)
@@ -95,20 +65,20 @@ static void the_weights_in_accept_choose_the_form(void **state)
 
     for (size_t i = 0; i < 8; i++) {
         const char *path = i % 2 ? "/key/k" : "/key/k?after=0";
-        expect("GET", path, raw[i / 2], 200, "value");
-        expect("GET", path, json[i / 2], 200, "{\"k\":");
+        expect(AT_CONSUL, "GET %s\n%s", 200, "^value", path, raw[i / 2]);
+        expect(AT_CONSUL, "GET %s\n%s", 200, "^{'k':", path, json[i / 2]);
     }
-    expect("GET", "/watch?key=k&wait=1ms", "Accept: text/event-stream;q=0", 200, "{");
+    expect(AT_CONSUL, "GET /watch?key=k&wait=1ms\nAccept: text/event-stream;q=0", 200, "^{");
 }
 
 static void the_api_of_consul_refuses_native_parameters(void **state)
 {
-    expect("PUT", "/v1/kv/new?ttl=1s", NULL, 400, "Consul's API has no parameter ttl");
-    expect("PUT", "/v1/kv/new?lease=1", NULL, 400, "");
-    expect("DELETE", "/v1/kv/k?dry_run", NULL, 400, "");
-    expect("GET", "/v1/kv/k?revision=1", NULL, 400, "");
-    expect("GET", "/v1/kv/k?raw&unknown=1", NULL, 200, "value");
-    expect("GET", "/key/new", NULL, 404, "");
+    expect(AT_CONSUL, "PUT /v1/kv/new?ttl=1s", 400, "^Consul`s API has no parameter ttl");
+    expect(AT_CONSUL, "PUT /v1/kv/new?lease=1", 400, "");
+    expect(AT_CONSUL, "DELETE /v1/kv/k?dry_run", 400, "");
+    expect(AT_CONSUL, "GET /v1/kv/k?revision=1", 400, "");
+    expect(AT_CONSUL, "GET /v1/kv/k?raw&unknown=1", 200, "^value");
+    expect(AT_CONSUL, "GET /key/new", 404, "");
 }
 
 /* By HTTP/1.0, as nginx asks. */
@@ -142,9 +112,8 @@ static void streams_tell_proxies_not_to_buffer_them(void **state)
 
 static long browser_status(const struct cluster *cluster, const char *token, const char *host)
 {
-    return rights_status(token, (struct http_request){.address = cluster_address(cluster, 0),
-                                                      .path = "/whoami",
-                                                      .headers = {host, "Accept-Language: de"}});
+    return ask(NODE(cluster, 0, .headers = {host, "Accept-Language: de"}, .token = token),
+               "GET /whoami");
 }
 
 /* The last test: it adds users. */
@@ -168,10 +137,9 @@ static int start(void **state)
 {
     consul_cluster = cluster_start(1, NULL);
     consul_wait_open();
-    consul_expect("PUT", "/v1/kv/k", "value", 200, "true");
-    struct http_answer answer = consul_ask("GET", "/key/k", NULL);
+    expect(AT_CONSUL, "PUT /v1/kv/k value", 200, "=true");
+    ask(AT_CONSUL, "GET /key/k");
     snprintf(etag, sizeof(etag), "%s", http_header(&answer, "ETag"));
-    http_free(&answer);
     return 0;
 }
 

@@ -2,8 +2,7 @@
  * keep-warm. The keys are "part N/I", and most of their values are cold. */
 #include "backup_fixture.h"
 
-#include "lib/http.h"
-#include "lib/wait.h"
+#include "lib/expect.h"
 
 #include <glob.h>
 #include <stdlib.h>
@@ -39,17 +38,13 @@ static struct cluster *cluster_filled(size_t nodes)
             end += sprintf(end, "%c\"part %02u/%02u\":\"%s\"", i == 0 ? '{' : ',', part, i, value);
         }
         memcpy(end, "}", 2);
-        WAIT_UNTIL(http_status((struct http_request){.method = "POST",
-                                                     .address = cluster_address(cluster, 0),
-                                                     .path = "/key",
-                                                     .body = body,
-                                                     .follow = true}) == 200);
+        eventually(NODE(cluster, 0, .follow = true, .body = body), "POST /key", 200, "");
     }
     cluster_expect_agreement(cluster);
     for (size_t node = 0; node < nodes; node++) {
         WAIT_UNTIL(figure(cluster, node, "dirty_bytes") == 0 &&
                    figure(cluster, node, "cold_keys") >= 15 * PART_KEYS &&
-                   http_says(cluster_address(cluster, node), "/tiers", 200, "\"demoting\": false"));
+                   says(NODE(cluster, node), "GET /tiers", 200, "~'demoting': false"));
         cluster_node_drop_flags(cluster, node, "--keep-warm");
     }
     cluster_kill(cluster);
@@ -62,9 +57,7 @@ static uint64_t part_read(const struct cluster *cluster, size_t node, unsigned p
 {
     const uint64_t before = figure(cluster, node, "hits_cold");
     for (unsigned i = 0; i < PART_KEYS; i++) {
-        char path[64];
-        snprintf(path, sizeof(path), "/key/part%%20%02u/%02u?level=stale", part, i);
-        assert_int_equal(http_get_status(cluster_address(cluster, node), path), 200);
+        expect(NODE(cluster, node), "GET /key/part%%20%02u/%02u?level=stale", 200, "", part, i);
     }
     return figure(cluster, node, "hits_cold") - before;
 }
@@ -150,14 +143,14 @@ static void keep_warm_holds_after_a_restore_and_a_state_transfer(void **state)
     cluster_node_run(cluster, 0);
     kept_await(cluster, 0, 2 * PART_KEYS);
     assert_int_equal(part_read(cluster, 0, 30) + part_read(cluster, 0, 31), 0);
-    assert_true(http_says(cluster_address(cluster, 0), "/tiers", 200, "\"over_budget\": false"));
+    expect(NODE(cluster, 0), "GET /tiers", 200, "~'over_budget': false");
 
     cluster_node_flag(cluster, 1, "--keep-warm=part 0,part 1,part 2,part 4");
     cluster_node_run(cluster, 1);
     kept_await(cluster, 1, 40 * PART_KEYS);
     assert_int_equal(part_read(cluster, 1, 15), 0);
     cluster_wait_logged(cluster, 1, "keep_warm_over_budget", 1);
-    assert_true(http_says(cluster_address(cluster, 1), "/tiers", 200, "alone exceed warm-bytes"));
+    expect(NODE(cluster, 1), "GET /tiers", 200, "~alone exceed warm-bytes");
     assert_int_equal(http_metric(cluster_address(cluster, 1), "tierkv_tiers_keep_warm_over_budget"),
                      1);
     cluster_kill(cluster);

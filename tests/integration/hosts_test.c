@@ -4,13 +4,11 @@
  *
  * TIERKV_ROUNDS sets the number of disturbances of each test, TIERKV_SEED repeats their choice.
  * Skipped where namespaces are not to be had. */
-#include "lib/clients.h"
+#include "chaos/trial.h"
+#include "lib/expect.h"
 #include "lib/hosts.h"
-#include "lib/http.h"
 #include "lib/leader.h"
 #include "lib/random.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 
 #include <fcntl.h>
 #include <jansson.h>
@@ -32,9 +30,8 @@
 static const char *const flags[] = {"--election-timeout=500ms", "--heartbeat=50ms",
                                     "--request-timeout=2s", NULL};
 
-struct trial {
+struct story {
     struct cluster *cluster;
-    struct clients *clients;
     struct random random;
     uint64_t rounds;
 };
@@ -46,33 +43,25 @@ static void require_hosts(void)
     }
 }
 
-static void trial_begin(struct trial *trial, struct cluster *cluster, size_t n_nodes,
+static void story_begin(struct story *story, struct cluster *cluster, size_t n_nodes,
                         uint64_t rounds)
 {
     uint64_t seed = random_seed();
 
-    random_init(&trial->random, seed);
-    trial->cluster = cluster;
-    trial->rounds = environment_number("TIERKV_ROUNDS", rounds);
-    trial->rounds = trial->rounds < ROUNDS_MAX ? trial->rounds : ROUNDS_MAX;
-    trial->clients = clients_start(cluster, n_nodes, seed);
-    clients_wait(trial->clients, 100);
+    random_init(&story->random, seed);
+    story->cluster = cluster;
+    story->rounds = environment_number("TIERKV_ROUNDS", rounds);
+    story->rounds = story->rounds < ROUNDS_MAX ? story->rounds : ROUNDS_MAX;
+    trial_begin(cluster, n_nodes, seed, false);
+    trial_wait(50);
 }
 
 /* All is whole again: the cluster serves, and what was seen is judged. */
-static void trial_end(struct trial *trial)
+static void story_end(struct story *story)
 {
-    clients_wait(trial->clients, 200);
-    clients_stop(trial->clients);
-    assert_true(clients_judge(trial->clients));
-    clients_free(trial->clients);
-    cluster_expect_agreement(trial->cluster);
-}
-
-static void kill_node(struct trial *trial, size_t node)
-{
-    cluster_node_kill(trial->cluster, node);
-    clients_node_ended(trial->clients, node);
+    trial_wait(100);
+    assert_int_equal(trial_end(), 0);
+    cluster_expect_agreement(story->cluster);
 }
 
 /* ---- Partitions ---- */
@@ -96,9 +85,9 @@ static void part_to_ring(void)
 }
 
 /* A majority that sees each other is left, unless it is a ring. */
-static void cut_network(struct trial *trial, uint64_t kind)
+static void cut_network(struct story *story, uint64_t kind)
 {
-    size_t leader = cluster_wait_leader(trial->cluster);
+    size_t leader = cluster_wait_leader(story->cluster);
 
     switch (kind % 6) {
     case 0: /* The leader alone */
@@ -120,80 +109,80 @@ static void cut_network(struct trial *trial, uint64_t kind)
         hosts_isolate(leader, HOSTS_HEARS);
     }
     if (kind % 6 != 2 && kind % 6 != 3) {
-        leader_wait_successor(trial->cluster, leader, NODES);
+        leader_wait_successor(story->cluster, leader, NODES);
     }
 }
 
 static void cuts_of_the_network_show_nobody_anything_wrong(void **state)
 {
-    struct trial trial;
+    struct story story;
 
     require_hosts();
-    trial_begin(&trial, cluster_start(NODES, flags), NODES, 6);
-    uint64_t first = random_below(&trial.random, 6);
-    for (uint64_t round = 0; round < trial.rounds; round++) {
+    story_begin(&story, cluster_start(NODES, flags), NODES, 6);
+    uint64_t first = random_below(&story.random, 6);
+    for (uint64_t round = 0; round < story.rounds; round++) {
         uint64_t kind = first + round;
-        cut_network(&trial, kind);
-        test_sleep_ms(random_below(&trial.random, 1000)); /* How long it lasts at least */
+        cut_network(&story, kind);
+        test_sleep_ms(random_below(&story.random, 1000)); /* How long it lasts at least */
         if (kind % 6 != 3) {
-            clients_wait(trial.clients, 50);
+            trial_wait(25);
         }
         hosts_heal();
-        clients_wait(trial.clients, 50);
+        trial_wait(25);
     }
-    trial_end(&trial);
-    cluster_stop(trial.cluster);
+    story_end(&story);
+    cluster_stop(story.cluster);
 }
 
 /* ---- Nodes that end ---- */
 
 static void nodes_that_are_killed_and_stopped_lose_nothing(void **state)
 {
-    struct trial trial;
+    struct story story;
 
     require_hosts();
-    trial_begin(&trial, cluster_start(FEW, flags), FEW, 4);
-    for (uint64_t round = 0; round < trial.rounds; round++) {
-        size_t leader = cluster_wait_leader(trial.cluster);
+    story_begin(&story, cluster_start(FEW, flags), FEW, 4);
+    for (uint64_t round = 0; round < story.rounds; round++) {
+        size_t leader = cluster_wait_leader(story.cluster);
         size_t node =
-            random_below(&trial.random, 3) == 0 ? random_below(&trial.random, FEW) : leader;
+            random_below(&story.random, 3) == 0 ? random_below(&story.random, FEW) : leader;
         if (round % 2 == 0) {
-            kill_node(&trial, node);
-            clients_wait(trial.clients, 50);
-            cluster_node_start(trial.cluster, node);
+            trial_kill(node);
+            trial_wait(25);
+            cluster_node_start(story.cluster, node);
         } else {
-            cluster_node_signal(trial.cluster, node, SIGSTOP);
-            test_sleep_ms(300 + random_below(&trial.random, 1200)); /* The length of the pause */
-            cluster_node_signal(trial.cluster, node, SIGCONT);
+            cluster_node_signal(story.cluster, node, SIGSTOP);
+            test_sleep_ms(300 + random_below(&story.random, 1200)); /* The length of the pause */
+            cluster_node_signal(story.cluster, node, SIGCONT);
         }
-        cluster_node_wait_ready(trial.cluster, node);
-        clients_wait(trial.clients, 50);
+        cluster_node_wait_ready(story.cluster, node);
+        trial_wait(25);
     }
-    trial_end(&trial);
-    cluster_stop(trial.cluster);
+    story_end(&story);
+    cluster_stop(story.cluster);
 }
 
 /* Killed again before they are up, all or some, as by a supervisor of a machine in trouble. */
 static void a_storm_of_restarts_loses_nothing(void **state)
 {
-    struct trial trial;
+    struct story story;
 
     require_hosts();
-    trial_begin(&trial, cluster_start(FEW, flags), FEW, 3);
-    for (uint64_t round = 0; round < trial.rounds; round++) {
+    story_begin(&story, cluster_start(FEW, flags), FEW, 3);
+    for (uint64_t round = 0; round < story.rounds; round++) {
         for (int restart = 0; restart < 8; restart++) {
-            size_t node = random_below(&trial.random, FEW);
-            kill_node(&trial, node);
-            cluster_node_start(trial.cluster, node);
-            test_sleep_ms(random_below(&trial.random, 150)); /* As far as it comes */
+            size_t node = random_below(&story.random, FEW);
+            trial_kill(node);
+            cluster_node_start(story.cluster, node);
+            test_sleep_ms(random_below(&story.random, 150)); /* As far as it comes */
         }
         for (size_t node = 0; node < FEW; node++) {
-            cluster_node_wait_ready(trial.cluster, node);
+            cluster_node_wait_ready(story.cluster, node);
         }
-        clients_wait(trial.clients, 100);
+        trial_wait(50);
     }
-    trial_end(&trial);
-    cluster_stop(trial.cluster);
+    story_end(&story);
+    cluster_stop(story.cluster);
 }
 
 /* ---- A disk that is full ---- */
@@ -214,7 +203,7 @@ static void fill_disk(const char *filler)
 
 static void a_full_disk_of_one_node_shows_nobody_anything_wrong(void **state)
 {
-    struct trial trial;
+    struct story story;
     char image[600], filler[600];
 
     require_hosts();
@@ -231,21 +220,21 @@ static void a_full_disk_of_one_node_shows_nobody_anything_wrong(void **state)
         cluster_node_start(cluster, node);
         cluster_node_wait_ready(cluster, node);
     }
-    trial_begin(&trial, cluster, FEW, 2);
-    for (uint64_t round = 0; round < trial.rounds; round++) {
+    story_begin(&story, cluster, FEW, 2);
+    for (uint64_t round = 0; round < story.rounds; round++) {
         bool leads = cluster_wait_leader(cluster) == FEW - 1;
         fill_disk(filler);
         cluster_wait_logged(cluster, FEW - 1, "disk of the raft log is full", round + 1);
         if (!leads) {
-            clients_wait(trial.clients, 100); /* The others go on */
+            trial_wait(50); /* The others go on */
         }
-        kill_node(&trial, FEW - 1);
+        trial_kill(FEW - 1);
         assert_int_equal(unlink(filler), 0);
         cluster_node_start(cluster, FEW - 1);
         cluster_node_wait_ready(cluster, FEW - 1);
-        clients_wait(trial.clients, 100);
+        trial_wait(50);
     }
-    trial_end(&trial);
+    story_end(&story);
     hosts_unmount(cluster_directory(cluster, FEW - 1));
     cluster_stop(cluster);
 }
@@ -254,22 +243,17 @@ static void a_full_disk_of_one_node_shows_nobody_anything_wrong(void **state)
 
 static void replace(struct cluster *cluster, const char *leaver, size_t node)
 {
-    char path[64], body[256];
+    char body[256];
 
-    snprintf(path, sizeof(path), "/members/%s/replace", leaver);
     snprintf(body, sizeof(body), "{\"id\":\"n%zu\",\"httpAddr\":\"%s\",\"raftAddr\":\"%s\"}", node,
              cluster_address(cluster, node), cluster_raft_address(cluster, node));
-    WAIT_UNTIL(http_status((struct http_request){
-                   .method = "POST",
-                   .address = cluster_address(cluster, cluster_wait_leader(cluster)),
-                   .path = path,
-                   .body = body,
-                   .follow = true}) == 200);
+    eventually(NODE(cluster, cluster_wait_leader(cluster), .follow = true, .body = body),
+               "POST /members/%s/replace", 200, "", leaver);
 }
 
 static void a_dead_node_is_replaced_under_load(void **state)
 {
-    struct trial trial;
+    struct story story;
 
     require_hosts();
     struct cluster *cluster = cluster_new(FEW + 1, flags);
@@ -277,19 +261,19 @@ static void a_dead_node_is_replaced_under_load(void **state)
         cluster_node_start(cluster, node);
         cluster_node_wait_ready(cluster, node);
     }
-    trial_begin(&trial, cluster, FEW, 1);
-    kill_node(&trial, FEW - 1);
-    clients_wait(trial.clients, 50);
+    story_begin(&story, cluster, FEW, 1);
+    trial_kill(FEW - 1);
+    trial_wait(25);
     cluster_node_start(cluster, FEW);
     replace(cluster, "n2", FEW);
     cluster_node_wait_ready(cluster, FEW);
     /* It is a voter: with another one dead, it makes the majority. */
-    kill_node(&trial, 1);
-    clients_wait(trial.clients, 50);
+    trial_kill(1);
+    trial_wait(25);
     cluster_node_start(cluster, 1);
     cluster_node_wait_ready(cluster, 1);
-    trial_end(&trial);
-    cluster_stop(trial.cluster);
+    story_end(&story);
+    cluster_stop(story.cluster);
 }
 
 /* ---- That breaches are found ---- */
@@ -299,7 +283,7 @@ static void a_dead_node_is_replaced_under_load(void **state)
  * one. */
 static bool is_found(const char *defect)
 {
-    struct trial trial;
+    struct story story;
 
     assert_int_equal(setenv("BROKEN", defect, 1), 0);
     cluster_use_program(BROKEN_PATH);
@@ -309,21 +293,19 @@ static bool is_found(const char *defect)
         cluster_node_start(cluster, node);
         cluster_node_wait_ready(cluster, node);
     }
-    trial_begin(&trial, cluster, FEW, 2);
-    for (uint64_t round = 0; round < trial.rounds; round++) {
+    story_begin(&story, cluster, FEW, 2);
+    for (uint64_t round = 0; round < story.rounds; round++) {
         leader_make(cluster, 0);
         hosts_isolate(0, HOSTS_SENDS | HOSTS_HEARS);
         leader_wait_successor(cluster, 0, FEW);
-        clients_wait(trial.clients, 100);
+        trial_wait(50);
         hosts_heal();
-        clients_wait(trial.clients, 30);
+        trial_wait(15);
     }
-    clients_stop(trial.clients);
-    bool found = clients_verdict(trial.clients) == HISTORY_NOT_LINEARIZABLE;
-    clients_free(trial.clients);
+    trial_end();
     cluster_stop(cluster);
     cluster_use_program(NULL);
-    return found;
+    return report_total(SECTION_FINDINGS, "not linearizable") > 0;
 }
 
 /* On a machine that is busy with other work the clients may all come too late to see it. */
@@ -353,29 +335,21 @@ static void without_a_defect_nothing_is_found(void **state)
 {
     require_hosts();
     assert_false(is_found("no"));
-}
-
-static int teardown(void **state)
-{
-    clients_teardown();
-    cluster_use_program(NULL);
-    if (hosts_count() > 0) {
-        hosts_heal();
-    }
-    return cluster_teardown(state);
+    assert_int_equal(report_total(SECTION_FINDINGS, NULL), 0);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(cuts_of_the_network_show_nobody_anything_wrong, teardown),
-        cmocka_unit_test_teardown(nodes_that_are_killed_and_stopped_lose_nothing, teardown),
-        cmocka_unit_test_teardown(a_storm_of_restarts_loses_nothing, teardown),
-        cmocka_unit_test_teardown(a_full_disk_of_one_node_shows_nobody_anything_wrong, teardown),
-        cmocka_unit_test_teardown(a_dead_node_is_replaced_under_load, teardown),
-        cmocka_unit_test_teardown(a_read_without_a_quorum_is_found, teardown),
-        cmocka_unit_test_teardown(an_answer_before_the_commit_is_found, teardown),
-        cmocka_unit_test_teardown(without_a_defect_nothing_is_found, teardown),
+        cmocka_unit_test_teardown(cuts_of_the_network_show_nobody_anything_wrong, trial_teardown),
+        cmocka_unit_test_teardown(nodes_that_are_killed_and_stopped_lose_nothing, trial_teardown),
+        cmocka_unit_test_teardown(a_storm_of_restarts_loses_nothing, trial_teardown),
+        cmocka_unit_test_teardown(a_full_disk_of_one_node_shows_nobody_anything_wrong,
+                                  trial_teardown),
+        cmocka_unit_test_teardown(a_dead_node_is_replaced_under_load, trial_teardown),
+        cmocka_unit_test_teardown(a_read_without_a_quorum_is_found, trial_teardown),
+        cmocka_unit_test_teardown(an_answer_before_the_commit_is_found, trial_teardown),
+        cmocka_unit_test_teardown(without_a_defect_nothing_is_found, trial_teardown),
     };
 
     hosts_open(NODES);

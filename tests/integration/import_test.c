@@ -1,14 +1,11 @@
 /* tierkv import from other stores: from a real etcd under writes, while everything breaks that may, and from
  * Consul's API, which another cluster of TierKV speaks. */
-#include "cli/cli.h"
-#include "lib/cluster.h"
+#include "client/cli/cli.h"
 #include "lib/etcd.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/port.h"
 #include "lib/process.h"
 #include "lib/random.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 #include "lib/whole_file.h"
 
 #include <inttypes.h>
@@ -45,11 +42,11 @@ static int tear_down(void **state)
                   output)
 /* Runs it to its end, and looks for a text in its output or its errors. */
 #define IMPORT(status, text, ...)                                                                  \
-    expect((status), (text),                                                                       \
-           process_run_list(60000, TIERKV_PATH, "-e", cluster_endpoints(cluster), "import",        \
-                            __VA_ARGS__, NULL))
+    result_expect((status), (text),                                                                \
+                  process_run_list(60000, TIERKV_PATH, "-e", cluster_endpoints(cluster), "import", \
+                                   __VA_ARGS__, NULL))
 
-static void expect(int status, const char *text, struct process_result result)
+static void result_expect(int status, const char *text, struct process_result result)
 {
     if (result.status != status ||
         (strstr(result.output, text) == NULL && strstr(result.errors, text) == NULL)) {
@@ -61,7 +58,7 @@ static void expect(int status, const char *text, struct process_result result)
 
 static void expect_wrong_target(const char *target, const char *source)
 {
-    expect(
+    result_expect(
         CLI_REFUSED, "-e must name the cluster's http-listen",
         process_run_list(60000, TIERKV_PATH, "-e", target, "import", "--from-etcd", source, NULL));
 }
@@ -74,24 +71,13 @@ static bool is_told(const char *text)
     return found;
 }
 
-static long post(const char *address, const char *path, const char *body)
-{
-    return http_status(
-        (struct http_request){.method = "POST", .address = address, .path = path, .body = body});
-}
-
 /* ---- Equality ---- */
 
 /* All keys with their values and leases, as both stores answer. */
 static json_t *keys_of(const char *address)
 {
-    struct http_answer answer;
-    http_run(&(struct http_request){.method = "POST",
-                                    .address = address,
-                                    .path = "/v3/kv/range",
-                                    .body = "{\"key\":\"AA==\",\"range_end\":\"AA==\"}"},
-             &answer);
-    json_t *root = json_loads(answer.body != NULL ? answer.body : "", 0, NULL), *one;
+    ask(AT(address), "POST /v3/kv/range {'key':'AA==','range_end':'AA=='}");
+    json_t *root = json_incref(answered_json("")), *one;
     json_t *keys = json_array();
     size_t i;
     json_array_foreach(json_object_get(root, "kvs"), i, one)
@@ -105,7 +91,6 @@ static json_t *keys_of(const char *address)
         json_array_append_new(keys, json_string(address)); /* Equal to nothing */
     }
     json_decref(root);
-    http_free(&answer);
     return keys;
 }
 
@@ -145,7 +130,8 @@ static bool write_any(struct writer *writer)
         snprintf(body, sizeof(body), "{\"key\":\"w%c%c/\",\"range_end\":\"w%c%c/\"}", first, second,
                  first, digits[(key % 64 + 2) % 64]);
     }
-    return post(writer->address, is_put ? "/v3/kv/put" : "/v3/kv/deleterange", body) == 200;
+    return ask(AT(writer->address), "POST %s %s", is_put ? "/v3/kv/put" : "/v3/kv/deleterange",
+               body) == 200;
 }
 
 static void *write_always(void *context)
@@ -170,27 +156,17 @@ static void writes_wait(struct writer *writer, unsigned n)
 /* Forgets the earlier versions of all keys. */
 static void compact(const char *address)
 {
-    struct http_answer answer;
-    char body[64];
-    http_run(&(struct http_request){.method = "POST",
-                                    .address = address,
-                                    .path = "/v3/kv/range",
-                                    .body = "{\"key\":\"AA==\"}"},
-             &answer);
-    json_t *root = json_loads(answer.body, 0, NULL);
-    snprintf(body, sizeof(body), "{\"revision\":\"%s\"}",
-             json_string_value(json_object_get(json_object_get(root, "header"), "revision")));
-    json_decref(root);
-    http_free(&answer);
-    assert_int_equal(post(address, "/v3/kv/compaction", body), 200);
+    ask(AT(address), "POST /v3/kv/range {'key':'AA=='}");
+    expect(AT(address), "POST /v3/kv/compaction {'revision':'%s'}", 200, "",
+           answered_text("header.revision"));
 }
 
 /* The import learns of its end before it learns of these writes. */
 static void end_after_a_last_write(pid_t import, const char *source)
 {
     kill(import, SIGSTOP);
-    assert_int_equal(post(source, "/v3/kv/put", "{\"key\":\"bGFzdA==\"}"), 200);
-    assert_int_equal(post(source, "/v3/kv/put", "{\"key\":\"bGFzdA==\",\"value\":\"MQ==\"}"), 200);
+    expect(AT(source), "POST /v3/kv/put {'key':'bGFzdA=='}", 200, "");
+    expect(AT(source), "POST /v3/kv/put {'key':'bGFzdA==','value':'MQ=='}", 200, "");
     kill(import, SIGTERM);
     kill(import, SIGCONT);
     assert_int_equal(process_wait(import, WAIT_MS_MAX), 0);
@@ -244,16 +220,8 @@ static void the_cluster_equals_an_etcd_that_is_written_whatever_breaks(void **st
 
 static long seconds_left(void)
 {
-    struct http_answer answer;
-    http_run(&(struct http_request){.method = "POST",
-                                    .address = cluster_address(cluster, 0),
-                                    .path = "/v3/lease/timetolive",
-                                    .body = "{\"ID\":77}"},
-             &answer);
-    const char *at = strstr(answer.body, "\"TTL\":\"");
-    long seconds = at != NULL ? strtol(at + strlen("\"TTL\":\""), NULL, 10) : 0;
-    http_free(&answer);
-    return seconds;
+    ask(NODE(cluster, 0), "POST /v3/lease/timetolive {'ID':77}");
+    return strtol(answered_text("TTL"), NULL, 10);
 }
 
 /* The cluster raises the TTL of this lease to 90 s. */
@@ -265,11 +233,11 @@ static void a_lease_is_reused_only_with_its_own_ttl(void **state)
     struct cluster *etcd = cluster;
     cluster = cluster_start(1, (const char *const[]){"--election-timeout=60s", listen, NULL});
     const char *source = cluster_address(etcd, 0), *own = cluster_address(cluster, 0);
-    assert_int_equal(post(source, "/v3/lease/grant", "{\"ID\":-5,\"TTL\":80}"), 200);
-    assert_int_equal(post(source, "/v3/kv/put", "{\"key\":\"YQ==\",\"lease\":-5}"), 200);
-    assert_int_equal(post(own, "/v3/lease/grant", "{\"ID\":-5,\"TTL\":600}"), 200);
+    expect(AT(source), "POST /v3/lease/grant {'ID':-5,'TTL':80}", 200, "");
+    expect(AT(source), "POST /v3/kv/put {'key':'YQ==','lease':-5}", 200, "");
+    expect(AT(own), "POST /v3/lease/grant {'ID':-5,'TTL':600}", 200, "");
     IMPORT(CLI_REFUSED, "with that id and 600 s", "--from-etcd", source);
-    assert_int_equal(post(own, "/v3/lease/revoke", "{\"ID\":-5}"), 200);
+    expect(AT(own), "POST /v3/lease/revoke {'ID':-5}", 200, "");
     IMPORT(0, "1 key set", "--from-etcd", source);
     IMPORT(0, "0 keys set", "--from-etcd", source);
     assert_true(is_equal(source));
@@ -285,11 +253,11 @@ static void leases_are_kept_and_keys_that_are_too_long_are_named(void **state)
         cluster_stop(cluster);
         return;
     }
-    assert_int_equal(post(etcd.address, "/v3/lease/grant", "{\"ID\":77,\"TTL\":500}"), 200);
-    assert_int_equal(post(etcd.address, "/v3/kv/put", "{\"key\":\"bGVhc2U=\",\"lease\":77}"), 200);
+    expect(AT(etcd.address), "POST /v3/lease/grant {'ID':77,'TTL':500}", 200, "");
+    expect(AT(etcd.address), "POST /v3/kv/put {'key':'bGVhc2U=','lease':77}", 200, "");
     IMPORT(0, "1 key set", "--from-etcd", etcd.address);
     assert_true(is_equal(etcd.address));
-    assert_true(http_says(cluster_address(cluster, 0), "/lease/77", 200, "\"ttl\":500"));
+    expect(NODE(cluster, 0), "GET /lease/77", 200, "~'ttl':500");
     /* A later import finds the key equal, and renews its lease all the same. */
     WAIT_UNTIL(seconds_left() < 499);
     uint64_t began_ms = clock_now_ms();
@@ -297,12 +265,9 @@ static void leases_are_kept_and_keys_that_are_too_long_are_named(void **state)
     long left = seconds_left();
     assert_true(left + (long)(clock_now_ms() - began_ms) / 1000 >= 499);
 
-    char body[2800];
-    snprintf(body, sizeof(body), "{\"key\":\"%0700d\"}", 0);
-    assert_int_equal(post(etcd.address, "/v3/kv/put", body), 200);
+    expect(AT(etcd.address), "POST /v3/kv/put {'key':'%0700d'}", 200, "", 0);
     IMPORT(0, "1 key set", "--from-etcd", etcd.address);
-    snprintf(body, sizeof(body), "{\"key\":\"%02732d\"}", 0);
-    assert_int_equal(post(etcd.address, "/v3/kv/put", body), 200);
+    expect(AT(etcd.address), "POST /v3/kv/put {'key':'%02732d'}", 200, "", 0);
     IMPORT(CLI_REFUSED, "has 2049 bytes", "--from-etcd", etcd.address);
     IMPORT(0, "1 skipped", "--from-etcd", etcd.address, "--skip");
     IMPORT(CLI_REFUSED, "does not answer as Consul does", "--from-consul", etcd.address);
@@ -315,8 +280,7 @@ static void leases_are_kept_and_keys_that_are_too_long_are_named(void **state)
 
 static void change(const char *method, const char *address, const char *path)
 {
-    WAIT_UNTIL(http_status((struct http_request){
-                   .method = method, .address = address, .path = path, .body = "\xff{\""}) == 200);
+    eventually(AT(address), "%s %s \xff{'", 200, "", method, path);
 }
 
 static void the_cluster_follows_a_consul_but_not_into_emptiness(void **state)
@@ -328,7 +292,7 @@ static void the_cluster_follows_a_consul_but_not_into_emptiness(void **state)
     change("PUT", source, "/v1/kv/c");
     IMPORT(0, "1 key set", "--from-consul", source, "--prefix", "a ç/");
     IMPORT(0, "1 was equal", "--from-consul", source, "--prefix", "/a ç/");
-    assert_true(http_says(own, "/v1/kv/a?recurse", 200, "\"Flags\":18446744073709551615,"));
+    expect(AT(own), "GET /v1/kv/a?recurse", 200, "~'Flags':18446744073709551615,");
     IMPORT(CLI_REFUSED, "is not UTF-8", "--from-consul", source);
     IMPORT(0, "1 key set, 0 deleted, 1 was equal, 1 skipped", "--from-consul", source, "--skip");
     change("DELETE", source, "/v1/kv/b%FF");
@@ -352,10 +316,154 @@ static void the_cluster_follows_a_consul_but_not_into_emptiness(void **state)
 
     IMPORT(CLI_USAGE, "are for --from-etcd", "--from-consul", source, "--etcd-user", "a");
     IMPORT(CLI_USAGE, "are not for a file", output, "--prefix", "a");
-    expect(
+    result_expect(
         0, "--from-consul",
         process_run_list(60000, TIERKV_PATH, "complete", "2", "tierkv", "import", "--from", NULL));
     cluster_stop(consul);
+    cluster_stop(cluster);
+}
+
+/* ---- Keys of others ---- */
+
+/* Ends the import when it has caught up. */
+static void follow_briefly(const char *option, const char *source)
+{
+    unlink(output);
+    const pid_t import = BEGIN(option, source, "--follow");
+    WAIT_UNTIL(is_told("caught up"));
+    kill(import, SIGTERM);
+    assert_int_equal(process_wait(import, WAIT_MS_MAX), 0);
+}
+
+static bool has(const char *path)
+{
+    return says(NODE(cluster, 0), "GET %s", 200, "", path);
+}
+
+static void following_deletes_only_keys_that_came_from_its_source(void **state)
+{
+    struct cluster *first = cluster_start(1, NULL), *second = cluster_start(1, NULL);
+    const char *one = cluster_address(first, 0), *two = cluster_address(second, 0);
+    const char *own = cluster_address(cluster, 0);
+    expect(AT(one), "POST /key {'a':1,'b':1,'c':1,'gone':1}", 200, "");
+    expect(AT(two), "POST /key {'a':1,'b':1,'new':1}", 200, "");
+    change("PUT", own, "/key/mine");
+    IMPORT(CLI_REFUSED, "such as mine", "--from-etcd", one, "--follow");
+    assert_false(has("/key/a"));
+    change("DELETE", own, "/key/mine");
+
+    /* As an import that names no author leaves them */
+    expect(AT(own), "POST /key {'a':1,'old':1}", 200, "");
+    IMPORT(CLI_REFUSED, "such as old", "--from-etcd", one, "--follow");
+    change("DELETE", own, "/key/old");
+    follow_briefly("--from-etcd", one);
+    assert_true(is_equal(one));
+    IMPORT(CLI_REFUSED, "such as c", "--from-etcd", two, "--follow");
+    IMPORT(CLI_REFUSED, "such as c", "--from-consul", two, "--follow");
+
+    /* The same source goes on, although no key is common. */
+    expect(AT(one),
+           "POST /txn {'then':[{'put':'a','value':'2'},{'delete':'b'},{'delete':'c'},"
+           "{'delete':'gone'}]}",
+           200, "");
+    follow_briefly("--from-etcd", one);
+    assert_true(is_equal(one));
+
+    const pid_t import = BEGIN("--from-consul", two, "--follow");
+    WAIT_UNTIL(has("/key/new"));
+    change("PUT", own, "/key/mine");
+    change("DELETE", two, "/key/new");
+    WAIT_UNTIL(!has("/key/new"));
+    kill(import, SIGTERM);
+    assert_int_equal(process_wait(import, WAIT_MS_MAX), 0);
+    assert_true(has("/key/mine"));
+    IMPORT(CLI_REFUSED, "such as mine", "--from-consul", two, "--follow");
+    IMPORT(0, "1 deleted", "--from-consul", two, "--delete");
+    cluster_stop(second);
+    cluster_stop(first);
+    cluster_stop(cluster);
+}
+
+static void session_acquire(const char *address, const char *key, const char *body)
+{
+    char path[128];
+    ask(AT(address, .body = body), "PUT /v1/session/create");
+    assert_non_null(answered_json("ID"));
+    snprintf(path, sizeof(path), "/v1/kv/%s?acquire=%s", key, answered_text("ID"));
+    change("PUT", address, path);
+}
+
+static void a_copy_neither_revives_nor_ends_transient_keys(void **state)
+{
+    struct cluster *other = cluster_start(1, NULL);
+    const char *source = cluster_address(other, 0), *own = cluster_address(cluster, 0);
+    session_acquire(source, "c/ends", "{\"Behavior\":\"delete\"}");
+    session_acquire(source, "c/stays", "{}");
+    expect(AT(own), "POST /lock/c/held {'ttl':'1h'}", 200, "");
+    change("PUT", own, "/key/c/timed?ttl=1h");
+    IMPORT(0, "1 key set, 0 deleted, 0 were equal, 3 skipped", "--from-consul", source, "--delete");
+    assert_true(has("/key/c/stays") && has("/key/c/held") && has("/key/c/timed") &&
+                !has("/key/c/ends"));
+    change("PUT", source, "/key/c/timed");
+    IMPORT(0, "c/timed has the same value", "--from-consul", source);
+    expect(AT(own), "GET /key/c/timed?meta", 200, "~expires_ms");
+    expect(AT(source), "POST /key {'c/timed':2}", 200, "");
+    IMPORT(CLI_REFUSED, "c/timed has a lease, a lock or a TTL", "--from-consul", source);
+
+    /* A key with a copied lease goes when the source lacks it. */
+    expect(AT(source), "POST /lease {'ttl':'1h','lease':'7'}", 200, "");
+    expect(AT(own), "POST /lease {'ttl':'1h','lease':'8'}", 200, "");
+    change("PUT", source, "/key/e/a");
+    change("PUT", source, "/key/e/copied?lease=7");
+    change("PUT", own, "/key/e/mine?lease=8");
+    IMPORT(0, "2 keys set", "--from-etcd", source, "--prefix", "e/");
+    change("DELETE", source, "/lease/7");
+    IMPORT(0, "1 deleted, 1 was equal, 1 skipped", "--from-etcd", source, "--prefix", "e/",
+           "--delete");
+    assert_true(has("/key/e/mine"));
+    cluster_stop(other);
+    cluster_stop(cluster);
+}
+
+static void changes_of_a_watch_spare_the_keys_of_others(void **state)
+{
+    struct cluster *etcd = cluster;
+    cluster = cluster_start(1, (const char *const[]){"--history-bytes=0", NULL});
+    const char *source = cluster_address(etcd, 0), *own = cluster_address(cluster, 0);
+    expect(AT(source), "POST /key {'stays':1,'w/copy':1,'w/mine':1,'w/timed':1}", 200, "");
+    const pid_t import = BEGIN("--from-etcd", source, "--follow", "--skip");
+    WAIT_UNTIL(is_told("caught up"));
+    expect(AT(own), "POST /lock/w/held {'ttl':'1h'}", 200, "");
+    change("PUT", own, "/key/w/timed?ttl=1h");
+    change("PUT", own, "/key/w/mine");
+    expect(AT(source), "POST /key {'w/held':2,'w/timed':2,'w/new':2}", 200, "");
+    WAIT_UNTIL(has("/key/w/new"));
+    change("DELETE", source, "/key?prefix=w/");
+    WAIT_UNTIL(!has("/key/w/new"));
+    kill(import, SIGTERM);
+    assert_int_equal(process_wait(import, WAIT_MS_MAX), 0);
+    assert_true(has("/key/w/held") && has("/key/w/timed") && has("/key/w/mine"));
+    assert_false(has("/key/w/copy"));
+    assert_true(is_told("3 skipped"));
+    IMPORT(CLI_REFUSED, "such as w/mine", "--from-etcd", source, "--follow");
+    cluster_stop(etcd);
+    cluster_stop(cluster);
+}
+
+static void following_does_not_switch_to_another_cluster(void **state)
+{
+    struct cluster *first = cluster_start(1, NULL), *second = cluster_start(1, NULL);
+    char both[128];
+    snprintf(both, sizeof(both), "%s,%s", cluster_address(first, 0), cluster_address(second, 0));
+    change("PUT", cluster_address(first, 0), "/key/a");
+    change("PUT", cluster_address(second, 0), "/key/b");
+    const pid_t import = BEGIN("--from-etcd", both, "--follow");
+    WAIT_UNTIL(is_told("caught up"));
+    cluster_stop(first);
+    WAIT_UNTIL(is_told("another cluster of etcd"));
+    assert_int_equal(process_wait(import, WAIT_MS_MAX), CLI_REFUSED);
+    assert_true(has("/key/a") && !has("/key/b"));
+    cluster_stop(second);
     cluster_stop(cluster);
 }
 
@@ -368,6 +476,14 @@ int main(void)
         cmocka_unit_test_setup_teardown(leases_are_kept_and_keys_that_are_too_long_are_named,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(the_cluster_follows_a_consul_but_not_into_emptiness, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(following_deletes_only_keys_that_came_from_its_source,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_copy_neither_revives_nor_ends_transient_keys, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(changes_of_a_watch_spare_the_keys_of_others, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(following_does_not_switch_to_another_cluster, set_up,
                                         tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,11 +1,8 @@
 /* A node that the kernel refuses io_uring, as in a container: it starts, every tier serves, it
  * comes back after a restart, and it says what it had to do without. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/random.h"
 #include "lib/system_calls.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 
 #include <jansson.h>
 #include <signal.h>
@@ -64,31 +61,18 @@ static void keys_post(unsigned begin)
         assert_int_equal(json_object_set_new(root, key, json_string(value)), 0);
     }
     char *body = json_dumps(root, JSON_COMPACT);
-    assert_int_equal(http_status((struct http_request){.method = "POST",
-                                                       .address = cluster_address(cluster, 0),
-                                                       .path = "/key",
-                                                       .body = body}),
-                     200);
+    expect(NODE(cluster, 0, .body = body), "POST /key", 200, "");
     free(body);
     json_decref(root);
 }
 
 static void keys_compare(void)
 {
-    char path[48];
     char value[VALUE_BYTES + 1];
     for (unsigned i = 0; i < N_KEYS; i++) {
-        struct http_answer answer;
-        snprintf(path, sizeof(path), "/key/key%u?raw", i);
-        http_run(&(struct http_request){.method = "GET",
-                                        .address = cluster_address(cluster, 0),
-                                        .path = path,
-                                        .timeout_ms = 60000},
-                 &answer);
-        assert_int_equal(answer.status, 200);
+        expect(NODE(cluster, 0, .timeout_ms = 60000), "GET /key/key%u?raw", 200, "", i);
         value_make(i, value);
         assert_string_equal(answer.body, value);
-        http_free(&answer);
     }
 }
 

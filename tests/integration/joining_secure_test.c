@@ -38,7 +38,8 @@ static void refusal_expect(struct cluster *cluster, size_t node, const char *wor
 
 static void a_token_lets_a_node_join_a_cluster_with_users(void **state)
 {
-    struct cluster *cluster = cluster_new(2, NULL);
+    /* Without a history, a stop always leaves the whole member table in the state. */
+    struct cluster *cluster = cluster_new(2, (const char *const[]){"--history-bytes=0", NULL});
     struct rights rights;
     char path[CERTIFICATES_PATH_BYTES];
     snprintf(path, sizeof(path), "%s/token", cluster_folder(cluster));

@@ -1,8 +1,6 @@
 /* What a node answers while messages to it are late: a leader that has handed over, and a node that lags. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/tap.h"
-#include "lib/wait.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,32 +28,14 @@ static int teardown(void **state)
     return cluster_teardown(state);
 }
 
-static struct http_request request_to(size_t node, const char *method, const char *path,
-                                      const char *body)
-{
-    return (struct http_request){.method = method,
-                                 .address = cluster_address(cluster, node),
-                                 .path = path,
-                                 .body = body,
-                                 .headers = {"Content-Type: application/json"}};
-}
-
-static long ask(size_t node, const char *method, const char *path, const char *body)
-{
-    return http_status(request_to(node, method, path, body));
-}
-
-static long ask_briefly(size_t node, const char *method, const char *path, const char *body)
-{
-    struct http_request request = request_to(node, method, path, body);
-
-    request.timeout_ms = PATIENCE_MS;
-    return http_status(request);
-}
+#define TO(node) NODE(cluster, node, .headers = {"Content-Type: application/json"})
+#define BRIEFLY(node, content)                                                                     \
+    NODE(cluster, node, .headers = {"Content-Type: application/json"}, .timeout_ms = PATIENCE_MS,  \
+         .body = (content))
 
 static bool leads(size_t node)
 {
-    return ask(node, "GET", "/leader", NULL) == 200;
+    return ask(TO(node), "GET /leader") == 200;
 }
 
 /* ---- A handover ---- */
@@ -63,14 +43,14 @@ static bool leads(size_t node)
 static bool first_takes_over(void)
 {
     for (size_t node = 1; node < 3 && !leads(0); node++) {
-        (void)ask(node, "POST", "/transfer", "{\"id\":\"n0\"}");
+        ask(TO(node), "POST /transfer {'id':'n0'}");
     }
     return leads(0);
 }
 
 static bool first_hands_over(void)
 {
-    (void)ask_briefly(0, "POST", "/transfer", "{\"id\":\"n1\"}");
+    ask(BRIEFLY(0, NULL), "POST /transfer {'id':'n1'}");
     return leads(1) || leads(2);
 }
 
@@ -100,15 +80,16 @@ static void a_leader_that_has_handed_over_answers_nothing_by_its_own_state(void 
 
     tapped_start(3, 0, flags);
     cluster_restart(cluster);
-    WAIT_UNTIL(ask(0, "PUT", "/v1/agent/check/register",
-                   "{\"Name\":\"pulse\",\"TTL\":\"1h\",\"Status\":\"passing\"}") == 200);
-    WAIT_UNTIL(ask(0, "PUT", "/v1/kv/color", "red") == 200);
+    eventually(TO(0), "PUT /v1/agent/check/register {'Name':'pulse','TTL':'1h','Status':'passing'}",
+               200, "");
+    eventually(TO(0), "PUT /v1/kv/color red", 200, "");
     WAIT_UNTIL(first_takes_over());
     cluster_expect_agreement(cluster);
     tap_allow(tap, 0);
     WAIT_UNTIL(first_hands_over());
     for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++) {
-        const long status = ask_briefly(0, requests[i].method, requests[i].path, requests[i].body);
+        const long status =
+            ask(BRIEFLY(0, requests[i].body), "%s %s", requests[i].method, requests[i].path);
         if (status != 0 && status < 500) {
             print_error("%s %s: %ld\n", requests[i].method, requests[i].path, status);
             n_answered++;
@@ -117,8 +98,8 @@ static void a_leader_that_has_handed_over_answers_nothing_by_its_own_state(void 
     assert_int_equal(n_answered, 0);
 
     tap_allow(tap, SIZE_MAX);
-    WAIT_UNTIL(ask(0, "PUT", "/v1/kv/color", "blue") == 200);
-    assert_int_equal(ask(0, "POST", "/v3/lease/grant", "{\"ID\":77,\"TTL\":600}"), 200);
+    eventually(TO(0), "PUT /v1/kv/color blue", 200, "");
+    expect(TO(0), "POST /v3/lease/grant {'ID':77,'TTL':600}", 200, "");
     cluster_kill(cluster);
     cluster_stop(cluster);
 }
@@ -132,9 +113,8 @@ static void observer_start(void)
     tapped_start(2, 1, flags);
     cluster_node_flag(cluster, 1, "--observer=true");
     cluster_restart(cluster);
-    WAIT_UNTIL(ask(0, "PUT", "/v1/kv/color", "red") == 200);
-    WAIT_UNTIL(http_says(cluster_address(cluster, 1), "/key/color?level=stale&max_stale=300ms", 200,
-                         "red"));
+    eventually(TO(0), "PUT /v1/kv/color red", 200, "");
+    eventually(NODE(cluster, 1), "GET /key/color?level=stale&max_stale=300ms", 200, "~red");
 }
 
 static uint64_t silence_ms(void)
@@ -144,13 +124,8 @@ static uint64_t silence_ms(void)
 
 static void expect_age(const char *path, const char *header, uint64_t ms_least)
 {
-    const struct http_request request = request_to(1, "GET", path, NULL);
-    struct http_answer answer;
-
-    http_run(&request, &answer);
-    assert_int_equal(answer.status, 200);
+    expect(TO(1), "GET %s", 200, "", path);
     assert_true(strtoull(http_header(&answer, header), NULL, 10) >= ms_least);
-    http_free(&answer);
 }
 
 static void late_heartbeats_make_no_state_younger(void **state)
@@ -159,7 +134,7 @@ static void late_heartbeats_make_no_state_younger(void **state)
     tap_allow(tap, 0);
     WAIT_UNTIL(silence_ms() > 400);
     const uint64_t silent_ms = silence_ms();
-    assert_int_equal(ask(0, "PUT", "/v1/kv/color", "blue"), 200);
+    expect(TO(0), "PUT /v1/kv/color blue", 200, "");
     const uint64_t written_ms = clock_now_ms();
     WAIT_UNTIL(clock_now_ms() - written_ms > 300);
     for (int i = 0; i < 100 && silence_ms() > silent_ms; i++) { /* Up to the first heartbeat */
@@ -168,34 +143,30 @@ static void late_heartbeats_make_no_state_younger(void **state)
     }
     tap_allow(tap, 0);
 
-    assert_int_not_equal(ask(1, "GET", "/key/color?level=stale&max_stale=300ms", NULL), 200);
-    assert_int_not_equal(ask_briefly(1, "GET", "/v1/kv/color?stale&max_stale=300ms", NULL), 200);
+    assert_int_not_equal(ask(TO(1), "GET /key/color?level=stale&max_stale=300ms"), 200);
+    assert_int_not_equal(ask(BRIEFLY(1, NULL), "GET /v1/kv/color?stale&max_stale=300ms"), 200);
     expect_age("/key/color?level=stale", "tierkv-last-contact-ms", 300);
     expect_age("/v1/kv/color?stale", "X-Consul-LastContact", 300);
 
     tap_allow(tap, SIZE_MAX);
-    WAIT_UNTIL(http_says(cluster_address(cluster, 1), "/key/color?level=stale&max_stale=300ms", 200,
-                         "blue"));
+    eventually(NODE(cluster, 1), "GET /key/color?level=stale&max_stale=300ms", 200, "~blue");
     cluster_stop(cluster);
 }
 
 static void a_node_without_a_leader_loads_and_watches_nothing(void **state)
 {
-    struct http_request stream;
-
     observer_start();
     cluster_kill(cluster);
     cluster_node_start(cluster, 1);
-    WAIT_UNTIL(ask(1, "GET", "/readyz", NULL) != 0);
-    assert_int_equal(ask(1, "GET", "/watch?prefix=&initial=true", NULL), 503);
-    stream = request_to(1, "GET", "/watch?prefix=&initial=true&wait=1ms", NULL);
-    stream.headers[0] = "Accept: text/event-stream";
-    assert_int_equal(http_status(stream), 503);
-    WAIT_UNTIL(ask(1, "GET", "/watch?prefix=&wait=0ms", NULL) == 503);
-    assert_int_equal(ask(1, "GET", "/watch?prefix=&wait=0ms", NULL), 503);
+    WAIT_UNTIL(ask(TO(1), "GET /readyz") != 0);
+    expect(TO(1), "GET /watch?prefix=&initial=true", 503, "");
+    expect(NODE(cluster, 1), "GET /watch?prefix=&initial=true&wait=1ms\nAccept: text/event-stream",
+           503, "");
+    eventually(TO(1), "GET /watch?prefix=&wait=0ms", 503, "");
+    expect(TO(1), "GET /watch?prefix=&wait=0ms", 503, "");
 
     cluster_restart(cluster);
-    WAIT_UNTIL(http_says(cluster_address(cluster, 1), "/watch?prefix=&initial=true", 200, "red"));
+    eventually(NODE(cluster, 1), "GET /watch?prefix=&initial=true", 200, "~red");
     cluster_stop(cluster);
 }
 

@@ -2,6 +2,7 @@
  * that is asked never leads. */
 #include "lib/consul.h"
 #include "lib/etcd_ask.h"
+#include "lib/expect.h"
 #include "lib/rights.h"
 
 #include <inttypes.h>
@@ -55,8 +56,8 @@ static void fill(const char *pattern, const struct lease *lease, const char *fol
 }
 
 /* Tries each use with this effect. After an end that is allowed the lease may be gone. */
-static void expect(const char *token, enum effect effect, const struct lease *lease,
-                   const char *folder, long wanted)
+static void uses_expect(const char *token, enum effect effect, const struct lease *lease,
+                        const char *folder, long wanted)
 {
     for (size_t i = 0; i < sizeof(uses) / sizeof(uses[0]); i++) {
         if (uses[i].effect != effect) {
@@ -65,13 +66,10 @@ static void expect(const char *token, enum effect effect, const struct lease *le
         char path[512], body[512];
         fill(uses[i].path, lease, folder, path);
         fill(uses[i].body, lease, folder, body);
-        const long status =
-            strncmp(path, "/v3/", 4) == 0
-                ? etcd_ask(consul_address(), token, path, body).status
-                : rights_status(token, (struct http_request){.method = uses[i].method,
-                                                             .address = consul_address(),
-                                                             .path = path,
-                                                             .body = body});
+        const long status = strncmp(path, "/v3/", 4) == 0
+                                ? etcd_ask(consul_address(), token, path, body).status
+                                : ask(AT(consul_address(), .token = token, .body = body), "%s %s",
+                                      uses[i].method, path);
         if (status != wanted && !(effect == ENDS && wanted == 200 && status == 404)) {
             fail_msg("%s %s %s: %ld", uses[i].method, path, body, status);
         }
@@ -82,19 +80,14 @@ static void expect_all(const char *token, const struct lease *lease, const char 
                        long wanted)
 {
     for (enum effect effect = BINDS; effect <= ENDS; effect++) {
-        expect(token, effect, lease, folder, wanted);
+        uses_expect(token, effect, lease, folder, wanted);
     }
 }
 
 static void key_bind(const char *token, const struct lease *lease, const char *key)
 {
-    char path[128];
-    snprintf(path, sizeof(path), "/key/%s?lease=%s", key, lease->id);
-    assert_int_equal(rights_status(token, (struct http_request){.method = "PUT",
-                                                                .address = consul_address(),
-                                                                .path = path,
-                                                                .body = ""}),
-                     200);
+    expect(AT(consul_address(), .body = "", .token = token), "PUT /key/%s?lease=%s", 200, "", key,
+           lease->id);
 }
 
 static struct lease session_new(const char *token)
@@ -103,7 +96,7 @@ static struct lease session_new(const char *token)
     char digits[17];
 
     consul_token = token;
-    char *uuid = consul_session_new("{\"LockDelay\":0}");
+    char *uuid = consul_session_new("{'LockDelay':0}");
     snprintf(lease.uuid, sizeof(lease.uuid), "%s", uuid);
     snprintf(digits, sizeof(digits), "%.8s%.4s%.4s", uuid, uuid + 9, uuid + 14);
     snprintf(lease.id, sizeof(lease.id), "%" PRIu64, (uint64_t)strtoull(digits, NULL, 16));
@@ -140,11 +133,11 @@ static void who_shares_its_keys_uses_it_but_cannot_lock_the_maker_out(void **sta
     for (int is_session = 0; is_session < 2; is_session++) {
         const struct lease lease = is_session ? session_new(ann) : lease_new(ann);
         key_bind(ann, &lease, "both/first");
-        expect(bob, BINDS, &lease, "bob", 403);
-        expect(bob, BINDS, &lease, "both", 200);
-        expect(ann, RENEWS, &lease, "", 200);
-        expect(bob, RENEWS, &lease, "", 200);
-        expect(bob, ENDS, &lease, "", 200);
+        uses_expect(bob, BINDS, &lease, "bob", 403);
+        uses_expect(bob, BINDS, &lease, "both", 200);
+        uses_expect(ann, RENEWS, &lease, "", 200);
+        uses_expect(bob, RENEWS, &lease, "", 200);
+        uses_expect(bob, ENDS, &lease, "", 200);
     }
 }
 
@@ -153,7 +146,7 @@ static void an_administrator_hands_out_leases_but_no_sessions(void **state)
     const struct lease lease = lease_new(rights.root), session = session_new(rights.root);
 
     expect_all(bob, &session, "bob", 403);
-    expect(bob, BINDS, &lease, "bob", 200);
+    uses_expect(bob, BINDS, &lease, "bob", 200);
     expect_all(ann, &lease, "ann", 403);
 }
 

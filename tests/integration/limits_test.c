@@ -1,12 +1,9 @@
 /* Full disks, directories that cannot be used, and identities that do not fit: clear errors, and
  * nothing acknowledged is lost. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/process.h"
 #include "lib/random.h"
 #include "lib/temp_folder.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -39,22 +36,14 @@ static void value_make(size_t i, char *ret_value)
 static long put_next(void)
 {
     static char value[VALUE_BYTES];
-    char path[64];
-    struct http_answer answer;
 
     value_make(n_acknowledged, value);
-    snprintf(path, sizeof(path), "/key/full/%zu", n_acknowledged);
-    http_run(&(struct http_request){.method = "PUT",
-                                    .address = cluster_address(cluster, 0),
-                                    .path = path,
-                                    .body = value,
-                                    .body_len = sizeof(value)},
-             &answer);
+    ask(NODE(cluster, 0, .body = value, .body_len = sizeof(value)), "PUT /key/full/%zu",
+        n_acknowledged);
     n_acknowledged += answer.status == 200;
     if (answer.status != 200 && answer.status != 0) {
-        assert_non_null(strstr(answer.body, "\"error\""));
+        assert_true(answered("~'error'"));
     }
-    http_free(&answer);
     return answer.status;
 }
 
@@ -63,18 +52,10 @@ static void compare_acknowledged(void)
     static char wanted[VALUE_BYTES];
 
     for (size_t i = 0; i < n_acknowledged; i++) {
-        char path[64];
-        struct http_answer answer;
-        snprintf(path, sizeof(path), "/key/full/%zu?raw", i);
-        http_run(&(struct http_request){.address = cluster_address(cluster, 0), .path = path},
-                 &answer);
-        if (answer.status != 200) {
-            fail_msg("GET %s: %ld %s", path, answer.status, answer.body);
-        }
+        expect(NODE(cluster, 0), "GET /key/full/%zu?raw", 200, "", i);
         value_make(i, wanted);
         assert_int_equal(answer.body_len, VALUE_BYTES);
         assert_memory_equal(answer.body, wanted, VALUE_BYTES);
-        http_free(&answer);
     }
 }
 
@@ -155,7 +136,7 @@ static void writes_are_refused_before_the_disk_is_full_and_taken_again_when_it_i
     }
     assert_int_equal(status, 507);
     compare_acknowledged();
-    assert_int_equal(http_get_status(cluster_address(cluster, 0), "/livez"), 200);
+    expect(NODE(cluster, 0), "GET /livez", 200, "");
     assert_int_equal(unlink(ballast), 0);
     WAIT_UNTIL(put_next() == 200);
     compare_acknowledged();
@@ -163,23 +144,6 @@ static void writes_are_refused_before_the_disk_is_full_and_taken_again_when_it_i
     cluster_node_run(cluster, 0);
     compare_acknowledged();
     discard_cluster();
-}
-
-/* `text`: what the answer has to say; NULL: anything. */
-static long ask_leader(const char *method, const char *path, const char *body, const char *text)
-{
-    const char *address = cluster_address(cluster, cluster_wait_leader(cluster));
-    struct http_answer answer;
-
-    http_run(
-        &(struct http_request){.method = method, .address = address, .path = path, .body = body},
-        &answer);
-    long status = answer.status;
-    if (text != NULL && strstr(answer.body, text) == NULL) {
-        fail_msg("%s %s: %ld %s", method, path, status, answer.body);
-    }
-    http_free(&answer);
-    return status;
 }
 
 /* Each of them may be the one without whom a new leader's first entry is not committed. */
@@ -197,7 +161,7 @@ static void nodes_whose_disks_are_nearly_full_elect_a_leader_and_are_read(void *
         cluster_stop(cluster);
         skip();
     }
-    assert_int_equal(ask_leader("PUT", "/key/a", "1", NULL), 200);
+    expect(NODE(cluster, cluster_wait_leader(cluster)), "PUT /key/a 1", 200, "");
     snprintf(flag, sizeof(flag), "--disk-free-bytes-min=%llu",
              (unsigned long long)more_than_there_is);
     for (size_t i = 0; i < 3; i++) {
@@ -208,11 +172,12 @@ static void nodes_whose_disks_are_nearly_full_elect_a_leader_and_are_read(void *
         cluster_node_start(cluster, i);
     }
     for (size_t i = 0; i < 3; i++) {
-        WAIT_UNTIL(http_get_status(cluster_address(cluster, i), "/readyz?exclude=no_space") == 200);
+        eventually(NODE(cluster, i), "GET /readyz?exclude=no_space", 200, "");
     }
-    assert_int_equal(http_get_status(cluster_address(cluster, 0), "/readyz"), 503);
-    assert_int_equal(ask_leader("GET", "/key/a?level=consistent", NULL, NULL), 200);
-    assert_int_equal(ask_leader("PUT", "/key/a", "2", "(disk_free_bytes_min)"), 507);
+    expect(NODE(cluster, 0), "GET /readyz", 503, "");
+    expect(NODE(cluster, cluster_wait_leader(cluster)), "GET /key/a?level=consistent", 200, "");
+    expect(NODE(cluster, cluster_wait_leader(cluster)), "PUT /key/a 2", 507,
+           "~(disk_free_bytes_min)");
     cluster_stop(cluster);
 }
 
@@ -237,7 +202,7 @@ static void a_disk_that_is_really_full_loses_no_acknowledged_write(void **state)
     assert_true(n_acknowledged < KEYS_MAX);
     assert_true(n_acknowledged > 100);
     assert_true(status == 507 || status == 503 || status == 0);
-    if (http_get_status(cluster_address(cluster, 0), "/livez") == 200) {
+    if (ask(NODE(cluster, 0), "GET /livez") == 200) {
         compare_acknowledged();
     }
     WAIT_UNTIL(cluster_logged(cluster, 0, "no space left") + cluster_logged(cluster, 0, "is full") >
@@ -245,7 +210,7 @@ static void a_disk_that_is_really_full_loses_no_acknowledged_write(void **state)
     assert_int_equal(unlink(ballast), 0);
     for (uint64_t deadline = clock_now_ms() + WAIT_MS_MAX;
          status != 200 && clock_now_ms() < deadline;) {
-        if (http_get_status(cluster_address(cluster, 0), "/livez") != 200) {
+        if (ask(NODE(cluster, 0), "GET /livez") != 200) {
             assert_int_not_equal(cluster_node_wait_exit(cluster, 0, 120000), 0);
             cluster_node_run(cluster, 0);
         }
@@ -313,7 +278,7 @@ static void a_second_process_and_another_identity_are_refused(void **state)
 {
     cluster = cluster_start(1, NULL);
     expect_refusal(cluster_directory(cluster, 0), cluster_directory(cluster, 0), NULL);
-    assert_int_equal(http_get_status(cluster_address(cluster, 0), "/readyz"), 200);
+    expect(NODE(cluster, 0), "GET /readyz", 200, "");
     cluster_node_stop(cluster, 0);
     expect_refusal("n0", cluster_directory(cluster, 0), "--node-id=other");
     cluster_node_run(cluster, 0);

@@ -1,8 +1,6 @@
 /* Lists of a real node while others write: all pages show the revision of the first one. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/random.h"
-#include "lib/test.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,24 +10,6 @@
 
 static struct cluster *cluster;
 
-/* Sends a request, and returns the JSON of the answer. */
-static json_t *ask(const char *method, const char *path, const char *body, long status)
-{
-    struct http_answer answer;
-
-    http_run(
-        &(struct http_request){
-            .method = method, .address = cluster_address(cluster, 0), .path = path, .body = body},
-        &answer);
-    if (answer.status != status) {
-        fail_msg("%s %s: %ld %s", method, path, answer.status, answer.body);
-    }
-    json_t *object = json_loads(answer.body, 0, NULL);
-    assert_non_null(object);
-    http_free(&answer);
-    return object;
-}
-
 static uint64_t number_of(const json_t *object, const char *name)
 {
     return (uint64_t)json_integer_value(json_object_get(object, name));
@@ -37,13 +17,8 @@ static uint64_t number_of(const json_t *object, const char *name)
 
 static uint64_t change(const char *method, size_t number, const char *value)
 {
-    char path[64];
-
-    snprintf(path, sizeof(path), "/key/list%%2F%04zu", number);
-    json_t *object = ask(method, path, value, 200);
-    uint64_t revision = number_of(object, "revision");
-    json_decref(object);
-    return revision;
+    expect(NODE(cluster, 0, .body = value), "%s /key/list%%2F%04zu", 200, "{}", method, number);
+    return answered_number("revision");
 }
 
 /* What each key was at the list's revision. 0: absent. */
@@ -98,7 +73,8 @@ static void list_expect(const char *query, struct state *now, struct random *ran
 
     snprintf(path, sizeof(path), "/key?prefix=list/&limit=40%s", query);
     while (path[0] != '\0') {
-        json_t *page = ask("GET", path, NULL, 200);
+        expect(NODE(cluster, 0), "GET %s", 200, "{}", path);
+        const json_t *page = answered_json("");
         const char *next = json_string_value(json_object_get(page, "next"));
         revision = revision == 0 ? number_of(page, "revision") : revision;
         assert_int_equal(number_of(page, "revision"), revision);
@@ -107,7 +83,6 @@ static void list_expect(const char *query, struct state *now, struct random *ran
         if (next != NULL) {
             snprintf(path, sizeof(path), "/key?next=%s", next);
         }
-        json_decref(page);
         random_changes(now, random, 20);
     }
     while (number < KEYS) {
@@ -145,15 +120,11 @@ static void a_list_whose_revision_is_gone_ends(void **state)
     for (size_t i = 0; i < 10; i++) {
         change("PUT", i, "1");
     }
-    json_t *page = ask("GET", "/key?prefix=list/&limit=4", NULL, 200);
-    snprintf(path, sizeof(path), "/key?next=%s", json_string_value(json_object_get(page, "next")));
-    json_decref(page);
-    json_decref(ask("GET", path, NULL, 200));
+    expect(NODE(cluster, 0), "GET /key?prefix=list/&limit=4", 200, "{}");
+    snprintf(path, sizeof(path), "/key?next=%s", answered_text("next"));
+    expect(NODE(cluster, 0), "GET %s", 200, "{}", path);
     change("PUT", 8, "2");
-    json_t *error = ask("GET", path, NULL, 410);
-    assert_string_equal(json_string_value(json_object_get(json_object_get(error, "error"), "code")),
-                        "compacted");
-    json_decref(error);
+    expect(NODE(cluster, 0), "GET %s", 410, "{'error':{'code':'compacted'}}", path);
     cluster_stop(cluster);
 }
 
@@ -164,36 +135,20 @@ static void a_prefix_is_deleted_at_once(void **state)
         change("PUT", i, "1");
     }
     uint64_t revision = change("PUT", 11, "1");
-    json_t *answer = ask("DELETE", "/key?prefix=list/000", NULL, 200);
-    assert_int_equal(number_of(answer, "deleted"), 10);
-    assert_int_equal(number_of(answer, "revision"), revision + 1);
-    json_decref(answer);
-    answer = ask("DELETE", "/key?prefix=&all=true", NULL, 200);
-    assert_int_equal(number_of(answer, "deleted"), 1);
-    json_decref(answer);
-    answer = ask("GET", "/key?prefix=", NULL, 200);
-    assert_int_equal(json_array_size(json_object_get(answer, "keys")), 0);
-    json_decref(answer);
+    expect(NODE(cluster, 0), "DELETE /key?prefix=list/000", 200, "{'deleted':10}");
+    assert_int_equal(answered_number("revision"), revision + 1);
+    expect(NODE(cluster, 0), "DELETE /key?prefix=&all=true", 200, "{'deleted':1}");
+    expect(NODE(cluster, 0), "GET /key?prefix=", 200, "{'keys':[]}");
     cluster_stop(cluster);
 }
 
 /* The client relies on the condition, which cannot hold for a range. */
 static void a_conditional_delete_of_a_prefix_is_refused(void **state)
 {
-    struct http_answer answer;
-
     cluster = cluster_start(1, NULL);
     change("PUT", 1, "1");
-    http_run(&(struct http_request){.method = "DELETE",
-                                    .address = cluster_address(cluster, 0),
-                                    .path = "/key?prefix=list/",
-                                    .headers = {"If-Match: \"1\""}},
-             &answer);
-    assert_int_equal(answer.status, 501);
-    http_free(&answer);
-    json_t *list = ask("GET", "/key?prefix=list/", NULL, 200);
-    assert_int_equal(json_array_size(json_object_get(list, "keys")), 1);
-    json_decref(list);
+    expect(NODE(cluster, 0, .headers = {"If-Match: \"1\""}), "DELETE /key?prefix=list/", 501, "");
+    expect(NODE(cluster, 0), "GET /key?prefix=list/", 200, "{'keys':[{}]}");
     cluster_stop(cluster);
 }
 

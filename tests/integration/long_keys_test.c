@@ -1,9 +1,8 @@
 /* Keys of up to 2048 bytes, through all APIs of real nodes. */
 #include "backup_fixture.h"
 
+#include "lib/expect.h"
 #include "lib/gateway.h"
-#include "lib/http.h"
-#include "lib/wait.h"
 
 #include <stdlib.h>
 
@@ -37,29 +36,12 @@ static struct tierkv_client *long_client_of(const struct cluster *cluster)
     return client;
 }
 
-static void answer_expect(struct http_request request, long status, const char *text)
-{
-    struct http_answer answer;
-    request.follow = true;
-    http_run(&request, &answer);
-    if (answer.status != status || strstr(answer.body, text) == NULL) {
-        fail_msg("%.30s: status %ld: %.300s", request.path, answer.status, answer.body);
-    }
-    http_free(&answer);
-}
-
-#define EXPECT(verb, target, content, status, text)                                                \
-    answer_expect((struct http_request){.method = (verb),                                          \
-                                        .address = cluster_address(cluster, 0),                    \
-                                        .path = (target),                                          \
-                                        .body = (content)},                                        \
-                  (status), (text))
-
 static void etcd_expect(const struct cluster *cluster, const char *path, const char *text,
                         long status, const char *wanted)
 {
     char *body = gateway_body(text, 0);
-    EXPECT("POST", path, body, status, wanted);
+    expect(NODE(cluster, 0, .follow = true), "POST %s %s", status, textf("~%s", wanted), path,
+           body);
     free(body);
 }
 
@@ -89,25 +71,28 @@ static void each_api_takes_long_keys_and_names_the_limit(void **state)
     struct tierkv_client *client = long_client_of(cluster);
     const char *beyond = key_of(LONGEST + 1, 1), *longest = key_of(LONGEST, 1);
 
-    EXPECT("PUT", text_of("/key/%s", key_of(511, 1)), "native", 200, "");
-    EXPECT("PUT", text_of("/v1/kv/%s", key_of(527, 1)), "consul", 200, "true");
+    expect(NODE(cluster, 0, .follow = true), "PUT /key/%s native", 200, "", key_of(511, 1));
+    expect(NODE(cluster, 0, .follow = true), "PUT /v1/kv/%s consul", 200, "~true", key_of(527, 1));
     etcd_expect(cluster, "/v3/kv/put", text_of("{'key':<%s>,'value':<etcd>}", longest), 200, "");
-    EXPECT("POST", "/txn", text_of("{\"then\":[{\"put\":\"%s\",\"value\":\"\"}]}", key_of(512, 1)),
-           200, "");
+    expect(NODE(cluster, 0, .follow = true), "POST /txn {'then':[{'put':'%s','value':''}]}", 200,
+           "", key_of(512, 1));
     TIERKV(0, "revision", cluster, "put", key_of(1005, 1), "cli");
     assert_string_equal(lengths_of(client, 0), "2048 1005 527 512 511 ");
-    EXPECT("GET", text_of("/v1/kv/%s?raw", longest), NULL, 200, "etcd");
-    EXPECT("GET", text_of("/v1/kv/%s?keys", key_of(600, 0)), NULL, 200, longest);
-    EXPECT("GET", text_of("/key?prefix=%s", longest), NULL, 200, "etcd");
+    expect(NODE(cluster, 0, .follow = true), "GET /v1/kv/%s?raw", 200, "~etcd", longest);
+    expect(NODE(cluster, 0, .follow = true), "GET /v1/kv/%s?keys", 200, textf("~%s", longest),
+           key_of(600, 0));
+    expect(NODE(cluster, 0, .follow = true), "GET /key?prefix=%s", 200, "~etcd", longest);
     etcd_expect(cluster, "/v3/kv/range",
                 text_of("{'key':<%s>,'range_end':<%s>,'limit':1}", beyond, key_of(511, 1)), 200,
                 "\"count\":\"4\"");
     TIERKV(0, "consul", cluster, "get", key_of(527, 1));
     TIERKV(0, longest, cluster, "list", key_of(2000, 0));
 
-    EXPECT("PUT", text_of("/key/%s", beyond), "", 400, "longer than 2048 bytes");
-    EXPECT("GET", text_of("/key?prefix=%s", beyond), NULL, 400, "2048 bytes");
-    EXPECT("PUT", text_of("/v1/kv/%s", beyond), "", 400, "longer than 2048 bytes");
+    expect(NODE(cluster, 0, .follow = true), "PUT /key/%s ", 400, "~longer than 2048 bytes",
+           beyond);
+    expect(NODE(cluster, 0, .follow = true), "GET /key?prefix=%s", 400, "~2048 bytes", beyond);
+    expect(NODE(cluster, 0, .follow = true), "PUT /v1/kv/%s ", 400, "~longer than 2048 bytes",
+           beyond);
     etcd_expect(cluster, "/v3/kv/put", text_of("{'key':<%s>}", beyond), 400,
                 "key is longer than 2048 bytes");
     etcd_expect(cluster, "/v3/lock/lock", text_of("{'name':<%s>}", longest), 400,
@@ -115,7 +100,8 @@ static void each_api_takes_long_keys_and_names_the_limit(void **state)
     assert_int_equal(tierkv_put(client, beyond, LONGEST + 1, "", 0, NULL), TIERKV_INVALID);
     assert_non_null(strstr(tierkv_client_error_text(client), "2048 bytes"));
 
-    EXPECT("DELETE", text_of("/v1/kv/%s?recurse", key_of(526, 0)), NULL, 200, "true");
+    expect(NODE(cluster, 0, .follow = true), "DELETE /v1/kv/%s?recurse", 200, "~true",
+           key_of(526, 0));
     assert_string_equal(lengths_of(client, 0), "512 511 ");
     tierkv_client_close(client);
     cluster_stop(cluster);
@@ -132,20 +118,11 @@ static void the_longest_path_passes_both_versions_of_http(void **state)
         memcpy(escaped + 3 * i, "%FE", 4);
     }
     for (enum http_version version = HTTP_1_1; version <= HTTP_2; version++) {
-        const char *value = text_of("value %d", (int)version);
-        struct http_request request = {.method = "PUT",
-                                       .address = follower,
-                                       .path = text_of("/key/%s", escaped),
-                                       .body = value,
-                                       .version = version,
-                                       .follow = true};
-        WAIT_UNTIL(http_status(request) == 200);
-        request.method = "GET";
-        request.body = NULL;
-        request.path = text_of("/key?prefix=%s&level=consistent", escaped);
-        answer_expect(request, 200, value);
-        request.path = text_of("/watch?key=%s&after=0", escaped);
-        answer_expect(request, 200, "\"value ");
+        const struct http_request node = AT(follower, .version = version, .follow = true);
+        eventually(node, "PUT /key/%s value %d", 200, "", escaped, (int)version);
+        expect(node, "GET /key?prefix=%s&level=consistent", 200, textf("~value %d", (int)version),
+               escaped);
+        expect(node, "GET /watch?key=%s&after=0", 200, "~'value ", escaped);
     }
     cluster_stop(cluster);
 }
@@ -213,9 +190,10 @@ static void long_keys_end_with_their_time_and_with_their_lease(void **state)
             assert_int_equal(tierkv_txn(client, NULL, 0, puts, AT_ONCE, NULL), 0);
         }
     }
-    EXPECT("GET", text_of("/lease/%" PRIu64, lease), NULL, 200, key_of(LONGEST, 0));
+    expect(NODE(cluster, 0, .follow = true), "GET /lease/%" PRIu64, 200,
+           textf("~%s", key_of(LONGEST, 0)), lease);
     assert_int_equal(tierkv_lease_end(client, lease), 0);
-    WAIT_UNTIL(http_says(cluster_address(cluster, 0), "/key?prefix=&limit=1", 200, "\"keys\":[]"));
+    eventually(NODE(cluster, 0), "GET /key?prefix=&limit=1", 200, "~'keys':[]");
     tierkv_client_close(client);
     cluster_stop(cluster);
 }

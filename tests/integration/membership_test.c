@@ -1,12 +1,9 @@
 /* Members come, go and move while real processes run: by the command line, by signals. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/port.h"
 #include "lib/process.h"
 #include "lib/random.h"
 #include "lib/temp_folder.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -42,16 +39,12 @@ static const char *leader_address(struct cluster *cluster)
 /* Whether the leader lists a member with that text. */
 static bool leader_lists(struct cluster *cluster, const char *text)
 {
-    return http_says(leader_address(cluster), "/members", 200, text);
+    return says(AT(leader_address(cluster)), "GET /members", 200, textf("~%s", text));
 }
 
 static void write_key(struct cluster *cluster, const char *path, const char *value)
 {
-    WAIT_UNTIL(http_status((struct http_request){.method = "PUT",
-                                                 .address = leader_address(cluster),
-                                                 .path = path,
-                                                 .body = value,
-                                                 .follow = true}) == 200);
+    eventually(AT(leader_address(cluster), .follow = true, .body = value), "PUT %s", 200, "", path);
 }
 
 static void write_through_leader(struct cluster *cluster, const char *value)
@@ -127,15 +120,7 @@ static void a_node_that_comes_back_elsewhere_tells_the_cluster(void **state)
 /* It is refused for now, and the answer says with what outcome. */
 static void assert_removal_unavailable(const char *address, const char *path, const char *outcome)
 {
-    struct http_answer answer;
-
-    http_run(
-        &(struct http_request){
-            .method = "DELETE", .address = address, .path = path, .timeout_ms = WAIT_MS_MAX},
-        &answer);
-    assert_int_equal(answer.status, 503);
-    assert_non_null(strstr(answer.body, outcome));
-    http_free(&answer);
+    expect(AT(address, .timeout_ms = WAIT_MS_MAX), "DELETE %s", 503, textf("~%s", outcome), path);
 }
 
 /* The leader cannot commit the removal that it has begun, and steps down: it does not know whether
@@ -333,7 +318,7 @@ static void a_removed_member_stays_out_when_it_starts_as_before(void **state)
     cluster_stop(cluster);
 }
 
-/* It comes to a dead member's addresses, so that it cannot join by itself, is let in by hand, and
+/* It names a living member's client address, so that it cannot join by itself, is let in by hand, and
  * removed before it knows. */
 static void a_member_that_is_removed_while_it_still_asks_to_join_stays_out(void **state)
 {
@@ -344,14 +329,12 @@ static void a_member_that_is_removed_while_it_still_asks_to_join_stays_out(void 
         cluster_node_run(cluster, i);
     }
     cluster_node_kill(cluster, 2);
-    snprintf(flag, sizeof(flag), "--http-listen=%s", cluster_address(cluster, 2));
-    cluster_node_flag(cluster, 3, flag);
-    snprintf(flag, sizeof(flag), "--raft-listen=%s", cluster_raft_address(cluster, 2));
+    snprintf(flag, sizeof(flag), "--http-address=%s", cluster_address(cluster, 1));
     cluster_node_flag(cluster, 3, flag);
     cluster_node_start(cluster, 3);
-    cluster_wait_logged(cluster, 3, "one of the addresses belongs to the member n2", 1);
-    MEMBERS(cluster, 0, "replace", "n2", "n3", cluster_address(cluster, 2),
-            cluster_raft_address(cluster, 2));
+    cluster_wait_logged(cluster, 3, "one of the addresses belongs to the member n1", 1);
+    MEMBERS(cluster, 0, "replace", "n2", "n3", cluster_address(cluster, 3),
+            cluster_raft_address(cluster, 3));
     MEMBERS(cluster, 0, "remove", "n3");
     cluster_wait_logged(cluster, 3, "this node is no longer a member", 1);
     assert_false(leader_lists(cluster, "\"n3\""));
@@ -371,10 +354,7 @@ static void a_member_corrects_the_version_in_its_row(void **state)
     snprintf(body, sizeof(body),
              "{\"id\":\"n1\",\"httpAddr\":\"%s\",\"raftAddr\":\"%s\",\"version\":\"99.0.0\"}",
              cluster_address(cluster, 1), cluster_raft_address(cluster, 1));
-    WAIT_UNTIL(
-        http_status((struct http_request){
-            .method = "POST", .address = leader_address(cluster), .path = "/join", .body = body}) ==
-        200);
+    eventually(AT(leader_address(cluster), .body = body), "POST /join", 200, "");
     write_through_leader(cluster, "1");
     WAIT_UNTIL(!leader_lists(cluster, "99.0.0"));
     cluster_stop(cluster);
@@ -408,14 +388,12 @@ static void expect_no_service(const char *address)
         {"GET", "/v1/catalog/services?stale"},
         {"POST", "/v3/kv/range", "{\"key\":\"YQ==\",\"serializable\":true}"},
         {"POST", "/v3/cluster/member/list", "{}"}};
-    WAIT_UNTIL(http_says(address, "/readyz", 503, "wrong_data"));
-    assert_int_equal(http_get_status(address, "/livez"), 200);
+    eventually(AT(address), "GET /readyz", 503, "~wrong_data");
+    expect(AT(address), "GET /livez", 200, "");
     for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++) {
-        assert_in_range(http_status((struct http_request){.method = requests[i][0],
-                                                          .address = address,
-                                                          .path = requests[i][1],
-                                                          .body = requests[i][2]}),
-                        500, 503);
+        assert_in_range(
+            ask(AT(address, .body = requests[i][2]), "%s %s", requests[i][0], requests[i][1]), 500,
+            503);
     }
 }
 

@@ -1,10 +1,7 @@
 /* What a cluster of two tells of its load and its past: /tiers/top, /status/series, /status/events, and the
  * measured parts of /tiers and /status. The cases build on each other. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/rights.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 
 #include <curl/curl.h>
 #include <stdio.h>
@@ -23,13 +20,9 @@ static json_t *page;
 /* Valid until the next call. */
 static json_t *get(const char *path)
 {
-    struct http_answer answer;
-
-    rights_http(token, (struct http_request){.address = address, .path = path}, &answer);
-    assert_int_equal(answer.status, 200);
+    expect(AT(address, .token = token), "GET %s", 200, "", path);
     json_decref(page);
     page = json_loads(answer.body, 0, NULL);
-    http_free(&answer);
     return page;
 }
 
@@ -93,14 +86,12 @@ static double top_reads(const char *path, const char *field, const char *name)
 
 static void change(const char *method, const char *path, const char *body)
 {
-    assert_int_equal(http_status((struct http_request){
-                         .method = method, .address = address, .path = path, .body = body}),
-                     200);
+    expect(AT(address, .body = body), "%s %s", 200, "", method, path);
 }
 
 static bool has_event(const char *message)
 {
-    return http_says(address, "/status/events", 200, message);
+    return says(AT(address), "GET /status/events", 200, textf("~%s", message));
 }
 
 /* The second node is an observer, so that the first one always leads. */
@@ -174,18 +165,18 @@ static void a_shared_list_counts_for_each_key(void **state)
 
 static void the_cost_of_another_split_is_predicted(void **state)
 {
-    WAIT_UNTIL(http_get_status(address, "/key?prefix=folder/") == 200 &&
-               http_get_status(address, "/tiers/cost") == 200);
+    WAIT_UNTIL(ask(AT(address), "GET /key?prefix=folder/") == 200 &&
+               ask(AT(address), "GET /tiers/cost") == 200);
     assert_null(at(get("/tiers/cost"), "asked"));
     get("/tiers/cost?policy=lru");
     assert_true(number(page, "asked.cost") == number(page, "now.cost"));
     get("/tiers/cost?hot_bytes=0&warm_bytes=0&policy=arc");
     assert_true(number(page, "asked.share_cold") == 1);
     assert_true(number(page, "asked.cost") < number(page, "now.cost"));
-    assert_true(http_says(address, "/tiers/cost?policy=best", 400, "policy"));
-    assert_true(http_says(address, "/tiers/cost?hot_bytes=99999999999999999999", 400, "hot_bytes"));
-    assert_true(http_says(address, "/tiers/top?by=user", 400, "key or prefix"));
-    assert_true(http_says(address, "/status/series?after=noon", 400, "after"));
+    expect(AT(address), "GET /tiers/cost?policy=best", 400, "~policy");
+    expect(AT(address), "GET /tiers/cost?hot_bytes=99999999999999999999", 400, "~hot_bytes");
+    expect(AT(address), "GET /tiers/top?by=user", 400, "~key or prefix");
+    expect(AT(address), "GET /status/series?after=noon", 400, "~after");
 }
 
 /* Keeps reading and writing, and asks only for new steps. */

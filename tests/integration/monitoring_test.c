@@ -1,9 +1,6 @@
 /* Real processes: what an operator sees on the port of metrics_listen, and in the leader's log. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/port.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 #include "lib/wire.h"
 #include "tierkv/version.h"
 
@@ -46,7 +43,7 @@ static const char *response_to(const char *request)
     return response;
 }
 
-static void expect(const char *request, const char *text)
+static void response_expect(const char *request, const char *text)
 {
     const char *response = response_to(request);
 
@@ -57,12 +54,7 @@ static void expect(const char *request, const char *text)
 
 static void put(struct cluster *cluster, size_t node, const char *path, const char *body)
 {
-    assert_in_range(http_status((struct http_request){.method = "PUT",
-                                                      .address = cluster_address(cluster, node),
-                                                      .path = path,
-                                                      .body = body,
-                                                      .as = "root"}),
-                    200, 201);
+    assert_in_range(ask(NODE(cluster, node, .as = "root", .body = body), "PUT %s", path), 200, 201);
 }
 
 static void the_port_is_open_to_all_and_gives_nothing_else_away(void **state)
@@ -74,8 +66,7 @@ static void the_port_is_open_to_all_and_gives_nothing_else_away(void **state)
 
     cluster_use_tls(cluster);
     cluster_node_run(cluster, 0);
-    WAIT_UNTIL(http_status((struct http_request){
-                   .address = ports[0], .path = "/livez", .plain = true}) == 200);
+    eventually(AT(ports[0], .plain = true), "GET /livez", 200, "");
     for (size_t i = 0; i < CROWD; i++) {
         crowd[i] = wire_connect(ports[0]);
     }
@@ -84,23 +75,23 @@ static void the_port_is_open_to_all_and_gives_nothing_else_away(void **state)
     put(cluster, 0, "/users/hidden-user", "{}");
     put(cluster, 0, "/auth", "{\"enabled\":true}");
     put(cluster, 0, "/key/hidden-key", "hidden-value");
-    assert_int_equal(http_status((struct http_request){
-                         .address = cluster_address(cluster, 0), .path = "/metrics", .as = ""}),
-                     401);
+    expect(NODE(cluster, 0, .as = ""), "GET /metrics", 401, "");
 
-    expect("GET /metrics HTTP/1.1\r\n\r\n", "tierkv_http_refused_total{reason=\"connections\"} 0");
+    response_expect("GET /metrics HTTP/1.1\r\n\r\n",
+                    "tierkv_http_refused_total{reason=\"connections\"} 0");
     assert_null(strstr(response_to("GET /metrics HTTP/1.1\r\n\r\n"), "hidden"));
     assert_string_equal(strstr(response_to("HEAD /metrics HTTP/1.1\r\n\r\n"), "\r\n\r\n"),
                         "\r\n\r\n");
-    expect("GET /livez HTTP/1.0\n\n", "\r\n\r\nok\n");
-    expect("GET /readyz?exclude=no_space HTTP/1.1\r\n\r\n", " 200 ");
-    expect("GET /readyz?exclude=typo HTTP/1.1\r\n\r\n", " 400 ");
-    expect("GET /key/hidden-key HTTP/1.1\r\n\r\n", " 404 ");
-    expect("GET /status HTTP/1.1\r\n\r\n", " 404 ");
-    expect("PUT /metrics HTTP/1.1\r\nContent-Length: 999999999\r\n\r\n", " 405 ");
-    expect("GET\r\n\r\n", " 400 ");
-    expect("\x16\x03\x01", "without TLS");
-    expect(memset(endless, 'G', sizeof(endless) - 1), " 431 ");
+    response_expect("GET /livez HTTP/1.0\n\n", "\r\n\r\nok\n");
+    response_expect("GET /readyz?exclude=no_space HTTP/1.1\r\n\r\n", " 200 ");
+    response_expect("GET /readyz?verbose HTTP/1.1\r\n\r\n", " ok\nreadyz check passed\n");
+    response_expect("GET /readyz?exclude=typo HTTP/1.1\r\n\r\n", " 400 ");
+    response_expect("GET /key/hidden-key HTTP/1.1\r\n\r\n", " 404 ");
+    response_expect("GET /status HTTP/1.1\r\n\r\n", " 404 ");
+    response_expect("PUT /metrics HTTP/1.1\r\nContent-Length: 999999999\r\n\r\n", " 405 ");
+    response_expect("GET\r\n\r\n", " 400 ");
+    response_expect("\x16\x03\x01", "without TLS");
+    response_expect(memset(endless, 'G', sizeof(endless) - 1), " 431 ");
     cluster_stop(cluster);
     for (size_t i = 0; i < CROWD; i++) {
         close(crowd[i]);
@@ -128,7 +119,7 @@ static void a_node_reports_its_version_process_and_disks(void **state)
     struct statvfs fs;
 
     cluster_node_run(cluster, 0);
-    WAIT_UNTIL(http_get_status(port, "/readyz") == 200);
+    eventually(AT(port), "GET /readyz", 200, "");
     assert_int_equal(http_metric(port, "tierkv_build_info{version=\"" TIERKV_VERSION "\"}"), 1);
     assert_in_range(http_metric(port, "process_start_time_seconds"), before_s,
                     clock_wall_ms() / 1000);
@@ -165,7 +156,7 @@ static void the_leader_reports_a_lost_peer_and_its_return(void **state)
     snprintf(up, sizeof(up), "tierkv_peer_up{member=\"n%zu\",role=\"voter\"}", peer);
     snprintf(lag, sizeof(lag), "tierkv_peer_lag_entries{member=\"n%zu\",role=\"voter\"}", peer);
     WAIT_UNTIL(http_metric(port, "tierkv_raft_voters_answering") == NODES);
-    assert_false(http_says(ports[peer], "/metrics", 200, "tierkv_peer_up"));
+    assert_false(says(AT(ports[peer]), "GET /metrics", 200, "~tierkv_peer_up"));
 
     cluster_node_kill(cluster, peer);
     put(cluster, leader, "/key/k", "1");
@@ -181,8 +172,8 @@ static void the_leader_reports_a_lost_peer_and_its_return(void **state)
 
     cluster_node_kill(cluster, peer);
     cluster_node_kill(cluster, (peer + 1) % NODES);
-    WAIT_UNTIL(http_says(port, "/readyz", 503, "no_leader"));
-    assert_int_equal(http_get_status(port, "/livez"), 200);
+    eventually(AT(port), "GET /readyz", 503, "~no_leader");
+    expect(AT(port), "GET /livez", 200, "");
     cluster_kill(cluster);
     cluster_stop(cluster);
 }

@@ -1,4 +1,5 @@
 /* Consul's agent, catalog and health as clients use them: on the leader, and on a node that never leads. */
+#include "lib/expect.h"
 #include "lib/naming.h"
 #include "lib/wait.h"
 
@@ -108,9 +109,9 @@ static void an_agent_tells_whether_it_leads(void **state)
 
 static void empty_lists_are_not_null_and_have_an_index(void **state)
 {
-    assert_true(consul_expect("GET", HEALTH "?index=-1", NULL, 200, "[]") > 0);
-    consul_expect("GET", "/v1/agent/checks", NULL, 200, "{}");
-    consul_expect("GET", "/v1/catalog/datacenters", NULL, 200, "[\"dc1\"]");
+    assert_true(consul_index("GET %s", 200, "=[]", HEALTH "?index=-1") > 0);
+    expect(AT_CONSUL, "GET /v1/agent/checks", 200, "={}");
+    expect(AT_CONSUL, "GET /v1/catalog/datacenters", 200, "=['dc1']");
     EXPECT_PICK("/v1/agent/members", "Addr", "127.0.0.1 127.0.0.1");
 }
 
@@ -124,10 +125,21 @@ static void registering_again_keeps_status_index_and_maintenance(void **state)
     assert_int_equal(naming_index_of(HEALTH), index);
     EXPECT_PICK("/v1/health/checks/web", "Status", "critical warning");
     naming_put(SERVICE "maintenance/web?enable=true&reason=a%FF", "");
-    naming_put(SERVICE "register?replace-existing-checks", "{'Name':'web'," PASSING "}");
-    EXPECT_PICK(HEALTH, "Checks.CheckID", "_service_maintenance:web service:web");
-    EXPECT_PICK("/v1/health/state/critical", "Notes", "a?");
+    naming_register(body);
+    EXPECT_PICK(HEALTH, "Checks.CheckID", "_service_maintenance:web service:web:1 service:web:2");
+    EXPECT_PICK("/v1/health/state/critical", "Notes", "a? ");
     naming_put(SERVICE "maintenance/web?enable=false", "");
+    EXPECT_PICK(HEALTH, "Checks.CheckID", "service:web:1 service:web:2");
+}
+
+static void replacing_the_checks_ends_the_maintenance_of_the_service(void **state)
+{
+    naming_register("{'Name':'web','Checks':[{'TTL':'2m'},{'TTL':'2m'}]}");
+    naming_put(SERVICE "maintenance/web?enable=true", "");
+    naming_put("/v1/agent/maintenance?enable=true", "");
+    naming_put(SERVICE "register?replace-existing-checks", "{'Name':'web'," PASSING "}");
+    EXPECT_PICK(HEALTH, "Checks.CheckID", "_node_maintenance service:web");
+    naming_put("/v1/agent/maintenance?enable=false", "");
     EXPECT_PICK(HEALTH "?passing=1", "Service.ID", "web");
 }
 
@@ -158,14 +170,13 @@ static void refusals_name_their_cause_and_change_nothing(void **state)
 
 static void services_are_neither_keys_nor_leases(void **state)
 {
-    consul_expect("DELETE", "/v1/kv/?recurse", NULL, 200, "true");
+    expect(AT_CONSUL, "DELETE /v1/kv/?recurse", 200, "=true");
     naming_register("{'Name':'web'," PASSING "}");
-    consul_expect("GET", "/v1/kv/?recurse", NULL, 404, "");
-    consul_expect("GET", "/v1/session/list", NULL, 200, "[]");
-    struct http_answer answer = consul_ask("POST", "/v3/lease/leases", "{}");
+    expect(AT_CONSUL, "GET /v1/kv/?recurse", 404, "=");
+    expect(AT_CONSUL, "GET /v1/session/list", 200, "=[]");
+    ask(AT_CONSUL, "POST /v3/lease/leases {}");
     assert_true(answer.status == 200 && strstr(answer.body, "\"ID\"") == NULL);
-    http_free(&answer);
-    consul_expect("DELETE", "/v1/kv/?recurse", NULL, 200, "true");
+    expect(AT_CONSUL, "DELETE /v1/kv/?recurse", 200, "=true");
     EXPECT_PICK(HEALTH, "Checks.Status", "passing");
 }
 
@@ -174,11 +185,8 @@ static void services_are_neither_keys_nor_leases(void **state)
 static void heartbeats_come_by_get_too_but_not_from_web_pages(void **state)
 {
     naming_register("{'Name':'web'," PASSING "}");
-    consul_expect("GET", CHECK "warn/service:web?note=a+b", NULL, 200, "");
-    const struct http_request by_browser = {.address = consul_address(),
-                                            .path = CHECK "fail/service:web",
-                                            .headers = {"User-Agent: Mozilla/5.0"}};
-    assert_int_equal(http_status(by_browser), 405);
+    expect(AT_CONSUL, "GET %s", 200, "=", CHECK "warn/service:web?note=a+b");
+    expect(AT(consul_address()), "GET " CHECK "fail/service:web\nUser-Agent: Mozilla/5.0", 405, "");
     EXPECT_PICK("/v1/agent/checks", "service:web.Output", "a b");
 }
 
@@ -240,7 +248,7 @@ static void a_query_wakes_only_for_what_it_asked(void **state)
     naming_put(CHECK "pass/service:web", "");
     naming_put("/v1/kv/web", "");
     EXPECT_PICK("/v1/kv?keys", "", "web");
-    consul_expect("DELETE", "/v1/kv/web", NULL, 200, "true");
+    expect(AT_CONSUL, "DELETE /v1/kv/web", 200, "=true");
     naming_register("{'Name':'db'}");
     consul_poll_end(&names, 200, "\"db\"");
     naming_register("{'Name':'web','ID':'untagged'}");
@@ -254,7 +262,7 @@ static uint64_t index_after(uint64_t index, const char *wait)
 {
     char path[128];
     snprintf(path, sizeof(path), HEALTH "?stale&index=%" PRIu64 "&wait=%s", index, wait);
-    return consul_expect("GET", path, NULL, 200, "[]");
+    return consul_index("GET %s", 200, "=[]", path);
 }
 
 static void the_index_stays_unless_something_has_happened(void **state)
@@ -304,7 +312,7 @@ static void a_lock_ends_when_its_check_fails_or_goes(void **state)
         static struct consul_poll poll;
         naming_register("{'Name':'web'," PASSING "}");
         char *session =
-            consul_session_new("{\"LockDelay\":0,\"ServiceChecks\":[{\"ID\":\"service:web\"}]}");
+            consul_session_new("{'LockDelay':0,'ServiceChecks':[{'ID':'service:web'}]}");
         consul_expect_lock("lock", "acquire", session, "", "true");
         naming_put(CHECK "warn/service:web", "");
         assert_true(consul_is_held_by("lock", session));
@@ -329,6 +337,7 @@ int main(void)
         CLEARED(an_agent_tells_whether_it_leads),
         CLEARED(empty_lists_are_not_null_and_have_an_index),
         CLEARED(registering_again_keeps_status_index_and_maintenance),
+        CLEARED(replacing_the_checks_ends_the_maintenance_of_the_service),
         CLEARED(refusals_name_their_cause_and_change_nothing),
         CLEARED(services_are_neither_keys_nor_leases),
         CLEARED(heartbeats_come_by_get_too_but_not_from_web_pages),

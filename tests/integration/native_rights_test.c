@@ -1,9 +1,8 @@
 /* Each native route needs its right, on both ports that serve it. */
 #include "api/routes.h"
-#include "lib/cluster.h"
+#include "lib/expect.h"
 #include "lib/port.h"
 #include "lib/rights.h"
-#include "lib/test.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,35 +28,23 @@ static void document_set(struct rights *root, struct rights_probe *probe)
 static void revision_append(struct rights *root, struct rights_probe *probe)
 {
     static char path[128];
-    struct http_answer answer;
-    rights_http(
-        root->root,
-        (struct http_request){
-            .address = root->address, .method = "PUT", .path = "/key/a/k", .body = "secret"},
-        &answer);
-    assert_int_equal(answer.status, 200);
+    expect(AT(root->address, .token = root->root), "PUT /key/a/k secret", 200, "");
     snprintf(path, sizeof(path), "%s%lu", probe->path,
              strtoul(strchr(answer.body, ':') + 1, NULL, 10));
-    http_free(&answer);
     probe->path = path;
 }
 
 /* The lease 7 has the key a/leased. */
 static void lease_set(struct rights *root, struct rights_probe *probe)
 {
-    (void)rights_status(root->root, (struct http_request){.address = root->address,
-                                                          .method = "POST",
-                                                          .path = "/lease",
-                                                          .body = "{\"ttl\":100,\"lease\":7}"});
+    ask(AT(root->address, .token = root->root), "POST /lease {'ttl':100,'lease':7}");
     rights_do(root, "POST", "/lease/7", NULL);
     rights_do(root, "PUT", "/key/a/leased?lease=7", "1");
 }
 
 static void lease_end(struct rights *root)
 {
-    (void)rights_status(
-        root->root,
-        (struct http_request){.address = root->address, .method = "DELETE", .path = "/lease/7"});
+    ask(AT(root->address, .token = root->root), "DELETE /lease/7");
 }
 
 static void lock_set(struct rights *root, struct rights_probe *probe)
@@ -146,6 +133,7 @@ static const struct rights_probe routes[] = {
     {ASK("POST", "/members/nobody/promote"), ADMIN, .status = 404},
     {ASK("POST", "/transfer"), .body = "{'id':'n0'}", ADMIN},
     {.path = "/backup", ADMIN},
+    {ASK("POST", "/defragment"), ADMIN},
     {ASK("POST", "/login"), .body = "[]", .status = 400},
     {.path = "/whoami", .needs = {{.rights = RIGHT_SELF}}, .shows = "\"probe\""},
     /* It passes the gate, but has come without a password. */
@@ -156,6 +144,31 @@ static const struct rights_probe routes[] = {
     {ASK("POST", "/users/root/tokens"), ADMIN},
     {.path = "/roles", ADMIN, .shows = "\"probe\""},
     {ASK("PUT", "/roles/more"), .body = "{'allow':['admin']}", ADMIN},
+    {ASK("DELETE", "/key/a/k"), .needs = {WRITE}, .prepare = key_set},
+    {ASK("PATCH", "/key/a/k"), .body = "{'b':1}", .needs = {WRITE, READ}, .prepare = document_set},
+    {ASK("POST", "/key"), .body = "{'a/k':1,'b':2}", .needs = {WRITE, KEY(RIGHT_WRITE, "b")}},
+    {ASK("DELETE", "/lock/a/lock?lease=7"), .needs = {KEY(RIGHT_LOCK, "a/lock")},
+     .prepare = lock_set, .undo = lease_end},
+    {ASK("POST", "/lease/7"), .needs = {LEASED}, LEASE},
+    {.path = "/lease/7",
+     .needs = {{.rights = RIGHT_WRITE | RIGHT_LOCK}, KEY(RIGHT_READ, "a/leased")},
+     .filters = true,
+     .shows = "a/leased",
+     LEASE},
+    {ASK("DELETE", "/members/n0"), ADMIN, .status = 409},
+    {ASK("DELETE", "/users/nobody"), ADMIN, .status = 404},
+    {.path = "/auth", ADMIN},
+    {ASK("POST", "/members/nobody/demote"), ADMIN, .status = 404},
+    {ASK("POST", "/members/nobody/replace"), .body = "[]", ADMIN, .status = 400},
+    {.path = "/users/root", ADMIN, .shows = "\"root\""},
+    {ASK("PUT", "/users/more"), ADMIN},
+    {ASK("PUT", "/users/nobody/roles/root"), ADMIN, .status = 404},
+    {ASK("DELETE", "/users/nobody/roles/root"), ADMIN, .status = 404},
+    {ASK("DELETE", "/users/root/tokens/0000000000000000"), ADMIN, .status = 404},
+    {.path = "/roles/root", ADMIN, .shows = "\"admin\""},
+    {ASK("DELETE", "/roles/nobody"), ADMIN, .status = 404},
+    {ASK("POST", "/roles/nobody/grant"), .body = "{'allow':['monitor']}", ADMIN, .status = 404},
+    {ASK("POST", "/roles/nobody/revoke"), .body = "{'allow':['monitor']}", ADMIN, .status = 404},
 };
 
 /* The other forms of the routes. */
@@ -164,9 +177,7 @@ static const struct rights_probe forms[] = {
     {.path = "/key/a%2Fk?level=consistent", .needs = {READ}, SHOWS},
     {.path = "/key/a/k?revision=", .needs = {READ}, .shows = "secret", .prepare = revision_append},
     {.path = "/key/a/k?after=0&wait=1s", .needs = {READ, KEY(RIGHT_WATCH, "a/k")}, SHOWS},
-    {ASK("DELETE", "/key/a/k"), .needs = {WRITE}, .prepare = key_set},
     {ASK("PUT", "/key/a/k?from="), .needs = {WRITE, READ}, .prepare = revision_append},
-    {ASK("PATCH", "/key/a/k"), .body = "{'b':1}", .needs = {WRITE, READ}, .prepare = document_set},
     {ASK("GET", "/key/a/k?pointer=/a"), .needs = {READ}, .prepare = document_set},
     {ASK("PUT", "/key/a/k?dry_run"), .needs = {WRITE}},
     {ASK("PUT", "/key/a/k"), .field = "If-Match: \"1\"", .needs = {WRITE}, .status = 412},
@@ -174,7 +185,6 @@ static const struct rights_probe forms[] = {
      .needs = {WRITE, KEY(RIGHT_READ | RIGHT_LOCK, "a/lock")}, .status = 412},
     {ASK("PUT", "/key/a/k?lease=7"), .needs = {WRITE, LEASED}, LEASE},
     {.path = "/key?prefix=a/&contains=SEC&in=values", .needs = {READ}, .filters = true, SHOWS},
-    {ASK("POST", "/key"), .body = "{'a/k':1,'b':2}", .needs = {WRITE, KEY(RIGHT_WRITE, "b")}},
     {ASK("POST", "/key?rows"), .body = "{'keys':[{'key':'a/k','value':'1'}]}", .needs = {WRITE}},
     {ASK("DELETE", "/key?prefix=&all=true"), .needs = {PREFIX(RIGHT_WRITE, "")},
      .prepare = key_set},
@@ -197,17 +207,6 @@ static const struct rights_probe forms[] = {
      SHOWS},
     {ASK("POST", "/lock/a/lock"), .body = "{'lease':7}",
      .needs = {KEY(RIGHT_LOCK, "a/lock"), LEASED}, LEASE},
-    {ASK("DELETE", "/lock/a/lock?lease=7"), .needs = {KEY(RIGHT_LOCK, "a/lock")},
-     .prepare = lock_set, .undo = lease_end},
-    {ASK("POST", "/lease/7"), .needs = {LEASED}, LEASE},
-    {.path = "/lease/7",
-     .needs = {{.rights = RIGHT_WRITE | RIGHT_LOCK}, KEY(RIGHT_READ, "a/leased")},
-     .filters = true,
-     .shows = "a/leased",
-     LEASE},
-    {ASK("DELETE", "/members/n0"), ADMIN, .status = 409},
-    {ASK("DELETE", "/users/nobody"), ADMIN, .status = 404},
-    {.path = "/auth", ADMIN},
 };
 
 #define ROUTES_N (sizeof(routes) / sizeof(routes[0]))
@@ -243,21 +242,13 @@ static void the_port_for_consul_is_no_way_around(void **state)
 static char *answer_of(const char *token, const struct rights_probe *probe)
 {
     char *body = rights_quoted(probe->body), *text;
-    struct http_answer answer;
-    rights_http(token,
-                (struct http_request){.address = rights.address,
-                                      .method = probe->method,
-                                      .path = probe->path,
-                                      .body = body,
-                                      .headers = {probe->field}},
-                &answer);
-    assert_int_equal(answer.status, 403);
+    expect(AT(rights.address, .headers = {probe->field}, .token = token, .body = body), "%s %s",
+           403, "", probe->method != NULL ? probe->method : "GET", probe->path);
     char *date = strcasestr(answer.headers, "\ndate:");
     if (date != NULL) {
         memset(date + 1, '-', strcspn(date + 1, "\n"));
     }
     assert_true(asprintf(&text, "%s%s", answer.headers, answer.body) > 0);
-    http_free(&answer);
     free(body);
     return text;
 }
@@ -314,14 +305,8 @@ static void the_node_stops_cleanly(void **state)
 
 static long join_as(const struct cluster *secure, const char *as, const char *path, const char *id)
 {
-    char body[256];
-    snprintf(body, sizeof(body), "{\"id\":\"%s\",\"httpAddr\":\"%s\",\"raftAddr\":\"%s\"}", id,
-             cluster_address(secure, 0), cluster_raft_address(secure, 0));
-    return http_status((struct http_request){.address = cluster_address(secure, 0),
-                                             .method = "POST",
-                                             .path = path,
-                                             .body = body,
-                                             .as = as});
+    return ask(NODE(secure, 0, .as = as), "POST %s {'id':'%s','httpAddr':'%s','raftAddr':'%s'}",
+               path, id, cluster_address(secure, 0), cluster_raft_address(secure, 0));
 }
 
 static void the_certificate_of_a_node_joins_only_under_its_own_name(void **state)

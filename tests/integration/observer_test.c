@@ -1,12 +1,8 @@
 /* Real processes: observers hold the data and answer readers, and nobody waits for them. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/process.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 
 #include <signal.h>
-#include <stdio.h>
 #include <string.h>
 
 #define VOTERS 3
@@ -27,20 +23,13 @@ static struct cluster *voters_start(void)
 
 static void write_key(struct cluster *cluster, const char *value)
 {
-    WAIT_UNTIL(http_status((struct http_request){
-                   .method = "PUT",
-                   .address = cluster_address(cluster, cluster_wait_leader(cluster)),
-                   .path = "/key/k",
-                   .body = value,
-                   .follow = true}) == 200);
+    eventually(NODE(cluster, cluster_wait_leader(cluster), .follow = true, .body = value),
+               "PUT /key/k", 200, "");
 }
 
 static bool has_role(struct cluster *cluster, size_t node, const char *role)
 {
-    char text[64];
-
-    snprintf(text, sizeof(text), "\"role\": \"%s\"", role);
-    return http_says(cluster_address(cluster, node), "/status", 200, text);
+    return says(NODE(cluster, node), "GET /status", 200, textf("~'role': '%s'", role));
 }
 
 static void members_run(struct cluster *cluster, const char *verb, const char *name)
@@ -62,13 +51,11 @@ static void an_observer_answers_stale_reads_and_redirects_the_rest(void **state)
     write_key(cluster, "1");
     cluster_node_run(cluster, VOTERS);
     assert_true(has_role(cluster, VOTERS, "observer"));
-    assert_true(http_says(address, "/metrics", 200, "tierkv_raft_observer 1"));
-    assert_true(http_says(address, "/members", 200, "\"role\":\"observer\""));
-    WAIT_UNTIL(http_says(address, "/key/k?level=stale", 200, "1"));
-    assert_int_equal(http_status((struct http_request){.address = address, .path = "/key/k"}), 307);
-    assert_int_equal(http_status((struct http_request){
-                         .address = address, .path = "/key/k", .headers = {"tierkv-forward: yes"}}),
-                     200);
+    expect(AT(address), "GET /metrics", 200, "~tierkv_raft_observer 1");
+    expect(AT(address), "GET /members", 200, "~'role':'observer'");
+    eventually(AT(address), "GET /key/k?level=stale", 200, "~1");
+    expect(AT(address), "GET /key/k", 307, "");
+    expect(AT(address, .headers = {"tierkv-forward: yes"}), "GET /key/k", 200, "");
     cluster_expect_agreement(cluster);
     cluster_stop(cluster);
 }
@@ -115,25 +102,16 @@ static void an_observer_without_a_leader_says_so(void **state)
     static const char *const usual[] = {"--election-timeout=1s", "--heartbeat=100ms", NULL};
     struct cluster *cluster = cluster_new(2, usual);
     const char *address = cluster_address(cluster, 1);
-    struct http_answer answer;
 
     cluster_node_run(cluster, 0);
     cluster_node_flag(cluster, 1, "--observer=true");
     cluster_node_run(cluster, 1);
     write_key(cluster, "1");
     cluster_node_kill(cluster, 0);
-    WAIT_UNTIL(http_says(address, "/readyz", 503, "no_leader: "));
-    assert_true(http_says(address, "/key/k", 503, "no_leader"));
-    http_run(&(struct http_request){.method = "PUT",
-                                    .address = address,
-                                    .path = "/key/k",
-                                    .body = "2",
-                                    .headers = {"tierkv-forward: true"},
-                                    .timeout_ms = WAIT_MS_MAX},
-             &answer);
-    assert_int_equal(answer.status, 503);
-    assert_non_null(strstr(answer.body, "\"not applied\""));
-    http_free(&answer);
+    eventually(AT(address), "GET /readyz", 503, "~no_leader: ");
+    expect(AT(address), "GET /key/k", 503, "~no_leader");
+    expect(AT(address, .headers = {"tierkv-forward: true"}, .timeout_ms = WAIT_MS_MAX),
+           "PUT /key/k 2", 503, "~'not applied'");
     cluster_stop(cluster);
 }
 

@@ -1,13 +1,11 @@
 /* Versions that were written before the history begins: a change of the history has replaced them, or their key is
  * quiet. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/random.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 #include "lib/watch_stream.h"
 #include "lib/websocket.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,51 +24,37 @@ static const char *value_of(uint64_t seed, size_t bytes)
     return value;
 }
 
-/* The caller frees the body. */
-static char *ask(struct cluster *cluster, const char *method, const char *path, const char *body)
+/* In the last answer. */
+static uint64_t number_after(const char *name)
 {
-    struct http_answer answer;
-    http_run(
-        &(struct http_request){
-            .method = method, .address = cluster_address(cluster, 0), .path = path, .body = body},
-        &answer);
-    if (answer.status != 200) {
-        fail_msg("%s %s: %ld %s", method, path, answer.status, answer.body);
-    }
-    char *copy = strdup(answer.body);
-    http_free(&answer);
-    return copy;
+    const char *at = strstr(answer.body, name);
+
+    assert_non_null(at);
+    return strtoull(at + strlen(name), NULL, 10);
 }
 
-static uint64_t number_after(char *text, const char *name)
+static uint64_t number_at(struct cluster *cluster, const char *path, const char *name)
 {
-    const char *at = strstr(text, name);
-    assert_non_null(at);
-    const uint64_t number = strtoull(at + strlen(name), NULL, 10);
-    free(text);
-    return number;
+    expect(NODE(cluster, 0), "GET %s", 200, "", path);
+    return number_after(name);
 }
 
 static uint64_t put(struct cluster *cluster, const char *prefix, size_t key, const char *value)
 {
-    char path[64];
-    snprintf(path, sizeof(path), "/key/%s%zu", prefix, key);
-    return number_after(ask(cluster, "PUT", path, value), "\"revision\":");
+    expect(NODE(cluster, 0, .body = value), "PUT /key/%s%zu", 200, "~'revision':", prefix, key);
+    return answered_number("revision");
 }
 
 static void expect_at(struct cluster *cluster, const char *prefix, size_t key, uint64_t revision,
                       const char *value)
 {
-    char path[96];
-    snprintf(path, sizeof(path), "/key/%s%zu?raw&revision=%" PRIu64, prefix, key, revision);
-    char *found = ask(cluster, "GET", path, NULL);
-    assert_string_equal(found, value);
-    free(found);
+    expect(NODE(cluster, 0), "GET /key/%s%zu?raw&revision=%" PRIu64, 200, textf("=%s", value),
+           prefix, key, revision);
 }
 
 static uint64_t oldest_of(struct cluster *cluster)
 {
-    return number_after(ask(cluster, "GET", "/metrics", NULL), "\ntierkv_history_oldest_revision ");
+    return number_at(cluster, "/metrics", "\ntierkv_history_oldest_revision ");
 }
 
 /* Writes more than the history holds, to that many keys in turn. */
@@ -87,17 +71,15 @@ static void cold_values_that_are_deleted_can_be_read_also_after_a_crash(void **s
 {
     enum { KEYS = 300, DELETED = 100 };
     struct cluster *cluster = cluster_start(1, flags);
-    char path[96];
     for (size_t i = 0; i < KEYS; i++) {
         put(cluster, i < DELETED ? "gone/" : "stays/", i, value_of(i, VALUE_BYTES));
     }
-    WAIT_UNTIL(number_after(ask(cluster, "GET", "/metrics", NULL),
-                            "\ntierkv_tiers_demoted_keys_total ") > DELETED);
+    WAIT_UNTIL(number_at(cluster, "/metrics", "\ntierkv_tiers_demoted_keys_total ") > DELETED);
     history_flood(cluster, 1);
     cluster_node_stop(cluster, 0); /* Nothing is in memory */
     cluster_node_run(cluster, 0);
     const uint64_t before = cluster_status_number(cluster, 0, "revision");
-    free(ask(cluster, "DELETE", "/key?prefix=gone/", NULL));
+    expect(NODE(cluster, 0), "DELETE /key?prefix=gone/", 200, "");
     for (int round = 0; round < 2; round++) {
         cluster_node_kill(cluster, 0);
         cluster_node_run(cluster, 0);
@@ -105,10 +87,7 @@ static void cold_values_that_are_deleted_can_be_read_also_after_a_crash(void **s
             expect_at(cluster, "gone/", i, before, value_of(i, VALUE_BYTES));
         }
     }
-    snprintf(path, sizeof(path), "/key?prefix=gone/&revision=%" PRIu64, before);
-    char *list = ask(cluster, "GET", path, NULL);
-    assert_non_null(strstr(list, "\"gone/99\""));
-    free(list);
+    expect(NODE(cluster, 0), "GET /key?prefix=gone/&revision=%" PRIu64, 200, "~'gone/99'", before);
     cluster_stop(cluster);
 }
 
@@ -122,7 +101,7 @@ static void a_delete_of_most_that_the_history_holds_can_be_undone(void **state)
     }
     history_flood(cluster, SIZE_MAX);
     const uint64_t before = put(cluster, "mark/", 0, ""), oldest = oldest_of(cluster);
-    free(ask(cluster, "DELETE", "/key?prefix=gone/", NULL));
+    expect(NODE(cluster, 0), "DELETE /key?prefix=gone/", 200, "");
     WAIT_UNTIL(oldest_of(cluster) > oldest);
     cluster_node_stop(cluster, 0); /* A start removes all that is too much */
     cluster_node_run(cluster, 0);
@@ -146,15 +125,14 @@ static void a_revision_that_lacks_versions_counts_as_compacted(void **state)
 {
     struct cluster *cluster = cluster_start(1, flags);
     const uint64_t before = too_much_put(cluster);
-    free(ask(cluster, "DELETE", "/key?prefix=gone/", NULL));
-    char text[160];
-    snprintf(text, sizeof(text),
-             "{\"create_request\":{\"key\":\"Zw==\",\"range_end\":\"aA==\",\"prev_kv\":true,"
-             "\"start_revision\":%" PRIu64 "}}",
-             before + 1);
-    char *events = ask(cluster, "POST", "/v3/watch", text);
-    assert_null(strstr(events, "DELETE"));
-    assert_int_equal(number_after(events, "\"compact_revision\":\""), before + 2);
+    expect(NODE(cluster, 0), "DELETE /key?prefix=gone/", 200, "");
+    expect(NODE(cluster, 0),
+           "POST /v3/watch "
+           "{'create_request':{'key':'Zw==','range_end':'aA==','prev_kv':true,'start_revision':"
+           "%" PRIu64 "}}",
+           200, "", before + 1);
+    assert_false(answered("~DELETE"));
+    assert_int_equal(number_after("\"compact_revision\":\""), before + 2);
     WAIT_UNTIL(oldest_of(cluster) == before + 2);
     cluster_stop(cluster);
 }
@@ -170,7 +148,7 @@ static void a_watch_needs_nothing_from_before_its_start(void **state)
         &stream, (struct watch_wish){.key = "g", .end = "h", .start = before + 2, .prev_kv = true});
     assert_string_equal(watch_stream_next(&stream), "0: created");
     assert_int_equal(stream.revision, before);
-    free(ask(cluster, "DELETE", "/key?prefix=gone/", NULL));
+    expect(NODE(cluster, 0), "DELETE /key?prefix=gone/", 200, "");
     WAIT_UNTIL(oldest_of(cluster) == before + 2);
     put(cluster, "gone/", 0, "again");
     assert_string_equal(watch_stream_next(&stream), "0: gone/0=again");
@@ -192,7 +170,7 @@ static void many_files_that_go_at_once_leave_only_the_versions_that_are_needed(v
             last = put(cluster, "busy/", i, value_of(round * KEYS + i, VALUE_BYTES));
         }
     }
-    free(ask(cluster, "DELETE", "/key?prefix=lasts/", NULL));
+    expect(NODE(cluster, 0), "DELETE /key?prefix=lasts/", 200, "");
     expect_at(cluster, "lasts/", 0, last, "");
     cluster_node_stop(cluster, 0);
     cluster_node_flag(cluster, 0, "--history-bytes=5MiB");
@@ -232,7 +210,6 @@ static void quiet_keys_keep_their_last_versions_beside_busy_ones(void **state)
     enum { VERSIONS = 12, KEPT = 10, BUSY = 8 };
     struct cluster *cluster = cluster_start(1, flags);
     uint64_t revisions[VERSIONS], twice[2];
-    char path[96];
     for (size_t i = 0; i < VERSIONS; i++) {
         revisions[i] = put(cluster, "often/", 0, value_of(i, 20));
         twice[i > 0] = i < 2 ? put(cluster, "twice/", 0, value_of(i, 20)) : twice[1];
@@ -244,14 +221,12 @@ static void quiet_keys_keep_their_last_versions_beside_busy_ones(void **state)
     for (size_t i = VERSIONS - KEPT; i < VERSIONS; i++) {
         expect_at(cluster, "often/", 0, revisions[i], value_of(i, 20));
     }
-    snprintf(path, sizeof(path), "/key/often/0?revision=%" PRIu64, revisions[0]);
-    assert_int_equal(http_get_status(cluster_address(cluster, 0), path), 410);
+    expect(NODE(cluster, 0), "GET /key/often/0?revision=%" PRIu64, 410, "", revisions[0]);
 
     /* The list begins with the present version, which only the engine has. */
-    assert_int_equal(
-        number_after(ask(cluster, "GET", "/history/often/0?limit=3", NULL), "\"next\":"),
-        revisions[VERSIONS - 3]);
-    assert_int_equal(number_after(ask(cluster, "GET", "/history/often/0", NULL), "\"revision\":"),
+    assert_int_equal(number_at(cluster, "/history/often/0?limit=3", "\"next\":"),
+                     revisions[VERSIONS - 3]);
+    assert_int_equal(number_at(cluster, "/history/often/0", "\"revision\":"),
                      revisions[VERSIONS - 1]);
 
     /* These keys want the room, too, but are written more often. */
@@ -259,8 +234,7 @@ static void quiet_keys_keep_their_last_versions_beside_busy_ones(void **state)
         history_flood(cluster, BUSY);
     }
     expect_at(cluster, "twice/", 0, twice[0], value_of(0, 20));
-    WAIT_UNTIL(number_after(ask(cluster, "GET", "/metrics", NULL), "\ntierkv_history_bytes ") <=
-               2 << 20);
+    WAIT_UNTIL(number_at(cluster, "/metrics", "\ntierkv_history_bytes ") <= 2 << 20);
     cluster_stop(cluster);
 }
 
@@ -271,7 +245,7 @@ static void short_lived_keys_are_not_quiet(void **state)
     put(cluster, "twice/", 0, "2");
     for (size_t i = 0; i < 60; i++) {
         put(cluster, "lock/", i, value_of(i, VALUE_BYTES));
-        free(ask(cluster, "DELETE", "/key?prefix=lock/", NULL));
+        expect(NODE(cluster, 0), "DELETE /key?prefix=lock/", 200, "");
     }
     const uint64_t last = put(cluster, "twice/", 1, value_of(1, 4 * VALUE_BYTES));
     put(cluster, "twice/", 1, "2");
@@ -292,7 +266,7 @@ static void keys_that_become_busy_leave_the_room_to_quiet_ones(void **state)
         put(cluster, "new/", (i + 1) / 2, value_of(i, VALUE_BYTES));
     }
     history_flood(cluster, 1);
-    free(ask(cluster, "GET", path, NULL));
+    expect(NODE(cluster, 0), "GET %s", 200, "", path);
     for (size_t i = 0; i < (size_t)10 * KEYS; i++) {
         put(cluster, "new/", i % KEYS, "");
     }
@@ -300,10 +274,67 @@ static void keys_that_become_busy_leave_the_room_to_quiet_ones(void **state)
     for (size_t i = 0; i < 20; i++) {
         revision = put(cluster, "quiet/", 0, value_of(i, 2 * VALUE_BYTES));
     }
-    WAIT_UNTIL(put(cluster, "busy/", 0, "") > 0 &&
-               http_get_status(cluster_address(cluster, 0), path) == 410);
+    WAIT_UNTIL(put(cluster, "busy/", 0, "") > 0 && ask(NODE(cluster, 0), "GET %s", path) == 410);
     history_flood(cluster, 1);
     expect_at(cluster, "quiet/", 0, revision - 9, value_of(10, 2 * VALUE_BYTES));
+    cluster_stop(cluster);
+}
+
+static void a_key_that_one_transaction_makes_and_deletes_has_never_existed(void **state)
+{
+    struct cluster *cluster = cluster_start(1, flags);
+    history_flood(cluster, 1);
+    const uint64_t before = put(cluster, "app/", 0, "good");
+    expect(
+        NODE(cluster, 0),
+        "POST /txn {'then':[{'put':'app/new/a','value':'1'},{'delete':'app/new/','prefix':true}]}",
+        200, "");
+    expect(NODE(cluster, 0), "GET /key?prefix=app/&revision=%" PRIu64, 200,
+           "{'keys':[{'key':'app/0'}]}", before);
+    expect(NODE(cluster, 0), "GET /key/app/new/a?revision=%" PRIu64, 404, "", before);
+    cluster_stop(cluster);
+}
+
+/* A file is in the place of the history's folder. The key is on a disk alone, and older than the history. */
+static void a_short_outage_loses_no_replaced_version_without_saying_so(void **state)
+{
+    struct cluster *cluster = cluster_start(1, flags);
+    char folder[512], away[520];
+    snprintf(folder, sizeof(folder), "%s/cold/history", cluster_directory(cluster, 0));
+    snprintf(away, sizeof(away), "%s.away", folder);
+    put(cluster, "app/", 0, "good");
+    history_flood(cluster, 1);
+    cluster_node_stop(cluster, 0);
+    assert_true(rename(folder, away) == 0 && symlink("/dev/null", folder) == 0);
+    const uint64_t began_ms = clock_now_ms();
+    cluster_node_run(cluster, 0);
+    eventually(NODE(cluster, 0), "GET /metrics", 200, "~\ntierkv_history_failing 1");
+    const uint64_t bad = put(cluster, "app/", 0, "bad");
+    assert_int_equal(renameat2(AT_FDCWD, away, AT_FDCWD, folder, RENAME_EXCHANGE), 0);
+    eventually(NODE(cluster, 0), "GET /history/app/0", 200, "");
+    if (clock_now_ms() - began_ms < 10000 || answered_number("oldest") <= bad) {
+        expect_at(cluster, "app/", 0, bad - 1, "good");
+    }
+    cluster_stop(cluster);
+}
+
+/* Each change that stays needs a copy of the version before it. */
+static void a_much_lower_limit_keeps_the_last_overwrites_of_many_keys(void **state)
+{
+    enum { KEYS = 150, KEPT = 20 };
+    struct cluster *cluster = cluster_start(1, NULL);
+    uint64_t last = 0;
+    for (size_t i = 0; i < (size_t)2 * KEYS; i++) {
+        last = put(cluster, "k/", i % KEYS, value_of(i, 4 * VALUE_BYTES));
+    }
+    expect(NODE(cluster, 0), "GET /history/k/0", 200, "");
+    cluster_node_stop(cluster, 0);
+    cluster_node_flag(cluster, 0, "--history-bytes=4MiB");
+    cluster_node_run(cluster, 0);
+    put(cluster, "mark/", 0, "");
+    WAIT_UNTIL(oldest_of(cluster) > 1);
+    assert_in_range(oldest_of(cluster), KEYS, last - KEPT);
+    expect_at(cluster, "k/", KEYS - 1, last - KEPT, value_of(KEYS - 1, 4 * VALUE_BYTES));
     cluster_stop(cluster);
 }
 
@@ -315,10 +346,8 @@ static void a_burst_takes_little_more_than_the_limit(void **state)
     random_text(1, value, sizeof(value));
     for (size_t i = 0; i < 100; i++) {
         put(cluster, "burst/", i, value);
-        free(ask(cluster, "GET", "/history?prefix=burst/&limit=1", NULL));
-        assert_in_range(
-            number_after(ask(cluster, "GET", "/metrics", NULL), "\ntierkv_history_bytes "), 0,
-            20 << 20);
+        expect(NODE(cluster, 0), "GET /history?prefix=burst/&limit=1", 200, "");
+        assert_in_range(number_at(cluster, "/metrics", "\ntierkv_history_bytes "), 0, 20 << 20);
     }
     cluster_stop(cluster);
 }
@@ -336,6 +365,12 @@ int main(void)
         cmocka_unit_test_teardown(a_revision_that_lacks_versions_counts_as_compacted,
                                   cluster_teardown),
         cmocka_unit_test_teardown(keys_that_become_busy_leave_the_room_to_quiet_ones,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(a_key_that_one_transaction_makes_and_deletes_has_never_existed,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(a_short_outage_loses_no_replaced_version_without_saying_so,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(a_much_lower_limit_keeps_the_last_overwrites_of_many_keys,
                                   cluster_teardown),
         cmocka_unit_test_teardown(short_lived_keys_are_not_quiet, cluster_teardown),
         cmocka_unit_test_teardown(a_watch_needs_nothing_from_before_its_start, cluster_teardown),

@@ -1,8 +1,7 @@
 /* What web pages need of a node: the console's files, and answers that browsers can use. The tests share a leader,
  * and a follower without a console. */
-#include "lib/cluster.h"
+#include "lib/expect.h"
 #include "lib/rights.h"
-#include "lib/test.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -10,17 +9,6 @@
 #define PAGE "http://page.example"
 
 static struct cluster *cluster;
-static struct http_answer answer; /* The last one */
-
-#define ASK(node, ...) ask(node, (struct http_request){__VA_ARGS__})
-
-static long ask(size_t node, struct http_request request)
-{
-    http_free(&answer);
-    request.address = cluster_address(cluster, node);
-    http_run(&request, &answer);
-    return answer.status;
-}
 
 static void header_expect(const char *name, const char *part)
 {
@@ -32,18 +20,18 @@ static void header_expect(const char *name, const char *part)
 
 static void only_browsers_are_sent_on_to_the_console(void **state)
 {
-    assert_int_equal(ASK(0, .path = "/", .headers = {"Accept: text/html,*/*;q=0.8"}), 307);
+    expect(NODE(cluster, 0, .headers = {"Accept: text/html,*/*;q=0.8"}), "GET /", 307, "");
     assert_string_equal(http_header(&answer, "location"), "ui/");
-    assert_int_equal(ASK(0, .path = "/"), 404);
-    assert_int_equal(ASK(1, .path = "/", .headers = {"Accept: text/html"}), 404);
-    assert_int_equal(ASK(1, .path = "/ui/"), 404);
+    expect(NODE(cluster, 0), "GET /", 404, "");
+    expect(NODE(cluster, 1, .headers = {"Accept: text/html"}), "GET /", 404, "");
+    expect(NODE(cluster, 1), "GET /ui/", 404, "");
 }
 
 static void the_page_names_files_that_never_change(void **state)
 {
     for (enum http_version version = HTTP_1_1; version <= HTTP_2; version++) {
         char path[64];
-        assert_int_equal(ASK(0, .path = "/ui/", .version = version), 200);
+        expect(NODE(cluster, 0, .version = version), "GET /ui/", 200, "");
         header_expect("cache-control", "no-cache");
         header_expect("content-security-policy", "trusted-types 'none'");
         assert_null(strstr(answer.headers, "sandbox"));
@@ -51,25 +39,24 @@ static void the_page_names_files_that_never_change(void **state)
         assert_non_null(script);
         snprintf(path, sizeof(path), "/ui/%.12s/lib/codemirror.js", script - 12);
 
-        assert_int_equal(ASK(0, .path = path, .version = version), 200);
+        expect(NODE(cluster, 0, .version = version), "GET %s", 200, "", path);
         header_expect("cache-control", "immutable");
         header_expect("content-type", "text/javascript");
         const size_t plain_bytes = strlen(answer.body);
         assert_int_equal(plain_bytes, answer.body_len);
-        ASK(0, .path = path, .version = version, .headers = {"Accept-Encoding: br, gzip"});
+        ask(NODE(cluster, 0, .version = version, .headers = {"Accept-Encoding: br, gzip"}),
+            "GET %s", path);
         header_expect("content-encoding", "gzip");
         assert_in_range(answer.body_len, 1, plain_bytes / 2);
-        assert_int_equal(ASK(0, .path = "/ui/000000000000/main.js"), 404);
+        expect(NODE(cluster, 0), "GET /ui/000000000000/main.js", 404, "");
     }
 }
 
 static void an_allowed_page_writes_through_a_follower(void **state)
 {
     const size_t follower = 1 - cluster_wait_leader(cluster);
-    assert_int_equal(ASK(follower, .method = "PUT", .path = "/key/a", .body = "1"), 307);
-    assert_int_equal(
-        ASK(follower, .method = "PUT", .path = "/key/a", .body = "1", .headers = {"Origin: " PAGE}),
-        200);
+    expect(NODE(cluster, follower), "PUT /key/a 1", 307, "");
+    expect(NODE(cluster, follower, .headers = {"Origin: " PAGE}), "PUT /key/a 1", 200, "");
 }
 
 static void a_page_renews_its_login_and_learns_its_rights(void **state)
@@ -81,23 +68,20 @@ static void a_page_renews_its_login_and_learns_its_rights(void **state)
                 "{'allow':['monitor'],'grants':[{'prefix':'app/','allow':['read']}]}");
     rights_do(&rights, "PUT", "/users/app", "{'password':'a password','roles':['app']}");
     char *token = header + strlen(header);
-    ASK(0, .method = "POST", .path = "/login",
-        .body = "{\"user\":\"app\",\"password\":\"a password\"}");
+    ask(NODE(cluster, 0), "POST /login {'user':'app','password':'a password'}");
     assert_int_equal(sscanf(answer.body, "{\"token\":\"%255[^\"]", token), 1);
-    assert_int_equal(ASK(0, .method = "POST", .path = "/login", .body = "", .headers = {header}),
-                     200);
+    expect(NODE(cluster, 0, .headers = {header}, .body = ""), "POST /login", 200, "");
     assert_int_equal(sscanf(answer.body, "{\"token\":\"%255[^\"]", token), 1);
-    assert_int_equal(ASK(1, .path = "/whoami", .headers = {header}), 200);
+    expect(NODE(cluster, 1, .headers = {header}), "GET /whoami", 200, "");
     assert_non_null(
         strstr(answer.body, "\"allow\":[\"monitor\"],\"grants\":[{\"prefix\":\"app/\""));
 
     token[20] = '\0';
-    assert_int_equal(ASK(0, .method = "POST", .path = "/login", .body = "", .headers = {header}),
-                     401);
+    expect(NODE(cluster, 0, .headers = {header}, .body = ""), "POST /login", 401, "");
     header_expect("www-authenticate", "Bearer");
-    ASK(0, .path = "/key/a", .headers = {"tierkv-client: page"});
+    ask(NODE(cluster, 0, .headers = {"tierkv-client: page"}), "GET /key/a");
     header_expect("www-authenticate", "Bearer");
-    ASK(0, .path = "/key/a");
+    ask(NODE(cluster, 0), "GET /key/a");
     header_expect("www-authenticate", "Basic");
 }
 
@@ -105,12 +89,13 @@ static void an_event_source_is_refused_so_that_it_comes_again(void **state)
 {
     const char *path = "/watch?prefix=&wait=1s", *accept = "Accept: text/event-stream";
     cluster_node_kill(cluster, 1);
-    for (int tries = 0; ASK(0, .path = path, .headers = {accept}) != 503; tries++) {
+    for (int tries = 0; ask(NODE(cluster, 0, .headers = {accept}), "GET %s", path) != 503;
+         tries++) {
         assert_true(tries < 60);
     }
-    assert_int_equal(ASK(0, .path = path, .headers = {accept, "Accept-Language: en"}), 200);
+    expect(NODE(cluster, 0, .headers = {accept, "Accept-Language: en"}), "GET %s", 200, "", path);
     header_expect("content-type", "text/event-stream");
-    assert_non_null(strstr(answer.body, "event: error\ndata: {\"error\":{\"code\":\"no_leader\""));
+    assert_true(answered("~event: error\ndata: {'error':{'code':'no_leader'"));
     cluster_node_run(cluster, 1);
 }
 
@@ -125,7 +110,6 @@ static int start(void **state)
 
 static int stop(void **state)
 {
-    http_free(&answer);
     cluster_stop(cluster);
     return 0;
 }

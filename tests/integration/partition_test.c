@@ -1,20 +1,19 @@
 /* Conditions, locks and watches while the network between the hosts is cut. Each host has a node, and
  * clients that reach only what the host reaches. So some of them have only the node that was cut off.
  *
- * lib/rivals.h says what the clients do, and what is checked. Watchers follow all of it, by long polls
+ * chaos/trial.h says what the clients do, and what is checked. Watchers follow all of it, by long polls
  * and by streams: one on each host, and others that come when a cut is over and ask for everything since
  * its beginning. Each must see every change once and in order.
  *
  * TIERKV_ROUNDS sets the number of cuts, TIERKV_SEED repeats their choice. Skipped where namespaces are
  * not to be had. */
-#include "lib/follower.h"
+#include "chaos/store.h"
+#include "chaos/trial.h"
+#include "lib/expect.h"
 #include "lib/hosts.h"
-#include "lib/http.h"
 #include "lib/leader.h"
 #include "lib/random.h"
-#include "lib/rivals.h"
-#include "lib/test.h"
-#include "lib/wait.h"
+#include "lib/temp_folder.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -23,8 +22,7 @@
 
 #define NODES          3
 #define ROUNDS_MAX     60
-#define CHANGES        5    /* Of each form, during a cut and after it */
-#define WATCH_WRONG    256u /* Beside enum rivals_fault */
+#define WRITES         25 /* During a cut, and after it */
 #define FINDING_TRIALS 4
 
 /* More than the log keeps */
@@ -47,198 +45,108 @@ enum cut {
     CUTS
 };
 
-struct watching {
-    struct follower *follower;
-    uint64_t after;
-};
-
-struct trial {
-    struct cluster *cluster;
-    struct rivals *rivals;
-    struct watching watching[NODES + ROUNDS_MAX];
-    size_t n_watching;
-    unsigned faults;
-};
-
-static void watch(struct trial *trial, size_t node, uint64_t after)
-{
-    enum follower_form form = trial->n_watching % 2 == 0 ? FOLLOWER_STREAM : FOLLOWER_POLL;
-
-    trial->watching[trial->n_watching++] = (struct watching){
-        follower_start(trial->cluster, NODES, node, RIVALS_PREFIX, form, after), after};
-}
-
-static void trial_begin(struct trial *trial, uint64_t seed)
-{
-    *trial = (struct trial){.cluster = cluster_start(NODES, flags)};
-    uint64_t begin = cluster_status_number(trial->cluster, 0, "revision");
-    for (size_t host = 0; host < NODES; host++) {
-        hosts_enter(host);
-        watch(trial, host, begin);
-        hosts_leave();
-    }
-    trial->rivals = rivals_start(trial->cluster, NODES, seed);
-    rivals_wait(trial->rivals, CHANGES);
-}
-
 /* So much that a node without it cannot go on from the log. */
 static void write_bulk(struct cluster *cluster, struct random *random)
 {
     static char value[BULK_VALUE_BYTES];
-    char path[32];
 
     for (unsigned i = 0; i < BULK_VALUES; i++) {
         random_text(random_next(random), value, sizeof(value));
-        snprintf(path, sizeof(path), "/key/bulk/%u", i);
-        WAIT_UNTIL(http_status((struct http_request){
-                       .method = "PUT",
-                       .address = cluster_address(cluster, cluster_wait_leader(cluster)),
-                       .path = path,
-                       .body = value,
-                       .follow = true}) == 200);
+        eventually(NODE(cluster, cluster_wait_leader(cluster), .follow = true, .body = value),
+                   "PUT /key/bulk/%u", 200, "", i);
     }
 }
 
 /* Returns the token, or 0. The lock ends by itself. */
-static uint64_t lock_take(const struct cluster *cluster, size_t node, const char *lock,
+static uint64_t lock_take(const struct cluster *cluster, size_t node, uint64_t lock,
                           const char *ttl)
 {
-    struct http_answer answer;
-    char path[32], body[64];
-
-    snprintf(path, sizeof(path), "/lock/%s", lock);
-    snprintf(body, sizeof(body), "{\"ttl\":\"%s\",\"wait\":\"30s\"}", ttl);
-    http_run(&(struct http_request){.method = "POST",
-                                    .address = cluster_address(cluster, node),
-                                    .path = path,
-                                    .body = body,
-                                    .follow = true},
-             &answer);
-    const char *token = answer.status == 200 ? strstr(answer.body, "\"token\":") : NULL;
-    uint64_t number = token != NULL ? strtoull(token + strlen("\"token\":"), NULL, 10) : 0;
-    http_free(&answer);
-    return number;
+    return ask(NODE(cluster, node, .follow = true),
+               "POST /lock/cut%" PRIu64 " {'ttl':'%s','wait':'30s'}", lock, ttl) == 200
+               ? answered_number("token")
+               : 0;
 }
 
 /* Returns the status. */
-static long write_with(const struct cluster *cluster, size_t node, const char *lock, uint64_t token)
+static long write_with(const struct cluster *cluster, size_t node, uint64_t lock, uint64_t token)
 {
-    char path[64];
-
-    snprintf(path, sizeof(path), "/key/guarded?locked=%s&token=%" PRIu64, lock, token);
-    return http_status((struct http_request){.method = "PUT",
-                                             .address = cluster_address(cluster, node),
-                                             .path = path,
-                                             .body = "1",
-                                             .follow = true,
-                                             .timeout_ms = 1000});
+    return ask(NODE(cluster, node, .follow = true, .timeout_ms = 1000),
+               "PUT /key/guarded?locked=cut%" PRIu64 "&token=%" PRIu64 " 1", lock, token);
 }
 
 /* A client on the leader's host has a lock when the cut begins. Then another one gets it. */
-static void cut_leader_with_lock(struct trial *trial, size_t leader)
+static void cut_leader_with_lock(struct cluster *cluster, size_t leader)
 {
-    const struct cluster *cluster = trial->cluster;
+    const uint64_t lock = store_acknowledged(); /* Another one in each round */
     uint64_t first, second;
-    long status;
-    char lock[16];
+    long late;
 
-    snprintf(lock, sizeof(lock), "cut%zu", trial->n_watching);
     WAIT_UNTIL((first = lock_take(cluster, leader, lock, "1s")) != 0);
     hosts_isolate(leader, HOSTS_HEARS | HOSTS_SENDS);
-    size_t successor = leader_wait_successor(trial->cluster, leader, NODES);
+    size_t successor = leader_wait_successor(cluster, leader, NODES);
     WAIT_UNTIL((second = lock_take(cluster, successor, lock, "10s")) != 0);
     hosts_enter(leader);
-    status = write_with(cluster, leader, lock, first); /* This node may believe that it leads */
+    const long cut_off =
+        write_with(cluster, leader, lock, first); /* It may believe that it leads */
     hosts_leave();
-    trial->faults |= second <= first || status == 200 ? RIVALS_NOT_FENCED : 0;
-    rivals_wait(trial->rivals, CHANGES);
+    trial_wait(WRITES);
     hosts_heal();
-    WAIT_UNTIL((status = write_with(cluster, successor, lock, first)) == 412 || status == 200);
-    trial->faults |= status == 200 ? RIVALS_NOT_FENCED : 0;
-}
-
-static void cut_leader(struct trial *trial, size_t leader, unsigned directions)
-{
-    hosts_isolate(leader, directions);
-    leader_wait_successor(trial->cluster, leader, NODES);
-    rivals_wait(trial->rivals, CHANGES);
-    hosts_heal();
-}
-
-static void cut_follower(struct trial *trial, size_t node, struct random *random)
-{
-    hosts_isolate(node, HOSTS_HEARS | HOSTS_SENDS);
-    write_bulk(trial->cluster, random);
-    rivals_wait(trial->rivals, CHANGES);
-    hosts_heal();
-}
-
-static void cut_and_heal(struct trial *trial, enum cut cut, struct random *random)
-{
-    size_t leader = cluster_wait_leader(trial->cluster);
-    size_t node = cut == CUT_FOLLOWER ? (leader + 1) % NODES : leader;
-    uint64_t before = rivals_revision(trial->rivals);
-
-    switch (cut) {
-    case CUT_LEADER:
-        cut_leader_with_lock(trial, leader);
-        break;
-    case CUT_FOLLOWER:
-        cut_follower(trial, node, random);
-        break;
-    default:
-        cut_leader(trial, leader, cut == CUT_LEADER_HEARS ? HOSTS_HEARS : HOSTS_SENDS);
+    WAIT_UNTIL((late = write_with(cluster, successor, lock, first)) == 412 || late == 200);
+    if (second <= first || cut_off == 200 || late == 200) {
+        report_finding("a lock has two holders",
+                       "token %" PRIu64 " got %ld and %ld after token %" PRIu64, first, cut_off,
+                       late, second);
     }
-    watch(trial, node, before);
-    rivals_wait(trial->rivals, CHANGES);
 }
 
-static bool is_right(const struct trial *trial, const struct watching *watching)
+static void cut_and_heal(struct cluster *cluster, enum cut cut, struct random *random)
 {
-    size_t n, n_written, n_unknown;
-    struct follower_change *written =
-        rivals_changes(trial->rivals, watching->after, &n_written, &n_unknown);
+    const size_t leader = cluster_wait_leader(cluster);
+    const size_t node = cut == CUT_FOLLOWER ? (leader + 1) % NODES : leader;
+    const uint64_t before = store_acknowledged();
 
-    const struct follower_change *seen = follower_stop(watching->follower, &n);
-    bool right = follower_is_right(seen, n, written, n_written, n_unknown);
-    follower_free(watching->follower);
-    free(written);
-    return right;
+    if (cut == CUT_LEADER) {
+        cut_leader_with_lock(cluster, leader);
+    } else {
+        if (cut == CUT_FOLLOWER) {
+            hosts_isolate(node, HOSTS_HEARS | HOSTS_SENDS);
+            write_bulk(cluster, random);
+        } else {
+            hosts_isolate(leader, cut == CUT_LEADER_HEARS ? HOSTS_HEARS : HOSTS_SENDS);
+            leader_wait_successor(cluster, leader, NODES);
+        }
+        trial_wait(WRITES);
+        hosts_heal();
+    }
+    trial_watch(node, before);
+    trial_wait(WRITES);
 }
 
-/* Returns the faults that were found. */
-static unsigned trial_end(struct trial *trial)
+static struct cluster *cluster_on_trial(uint64_t seed)
 {
-    rivals_stop(trial->rivals);
-    unsigned faults = trial->faults | rivals_judge(trial->rivals);
-    for (size_t i = 0; i < trial->n_watching; i++) {
-        follower_wait(trial->watching[i].follower, rivals_revision(trial->rivals));
-        follower_dismiss(trial->watching[i].follower);
-    }
-    for (size_t i = 0; i < trial->n_watching; i++) {
-        faults |= is_right(trial, &trial->watching[i]) ? 0 : WATCH_WRONG;
-    }
-    rivals_free(trial->rivals);
-    return faults;
+    struct cluster *cluster = cluster_start(NODES, flags);
+
+    trial_begin(cluster, NODES, seed, true);
+    trial_wait(WRITES);
+    return cluster;
 }
 
 static void conditions_locks_and_watches_hold_while_the_network_is_cut(void **state)
 {
     uint64_t rounds = environment_number("TIERKV_ROUNDS", CUTS), seed = random_seed();
     struct random random;
-    struct trial trial;
 
     if (hosts_count() == 0) {
         skip();
     }
     random_init(&random, seed);
-    trial_begin(&trial, seed);
+    struct cluster *cluster = cluster_on_trial(seed);
     for (uint64_t round = 0; round < rounds && round < ROUNDS_MAX; round++) {
-        cut_and_heal(&trial, (enum cut)((seed + round) % CUTS), &random);
+        cut_and_heal(cluster, (enum cut)((seed + round) % CUTS), &random);
     }
-    assert_int_equal(trial_end(&trial), 0);
-    cluster_expect_agreement(trial.cluster);
-    cluster_stop(trial.cluster);
+    assert_int_equal(trial_end(), 0);
+    cluster_expect_agreement(cluster);
+    cluster_stop(cluster);
 }
 
 /* The next leader may need it for a majority, and has the state, too. */
@@ -269,62 +177,87 @@ static void a_node_that_gets_the_state_leaves_a_leader_that_is_cut_off(void **st
 /* ---- That breaches are found ---- */
 
 /* On a machine that is busy with other work the clients may all come too late to see it. */
-static void expect_found(const char *defect, enum cut cut, unsigned fault)
+static void expect_found(const char *defect, enum cut cut, const char *finding)
 {
-    unsigned faults = 0;
+    bool found = false;
 
     if (hosts_count() == 0) {
         skip();
     }
     assert_int_equal(setenv("BROKEN", defect, 1), 0);
     cluster_use_program(BROKEN_PATH);
-    for (int trials = 0; trials < FINDING_TRIALS && (faults & fault) == 0; trials++) {
+    for (int trials = 0; trials < FINDING_TRIALS && !found; trials++) {
         struct random random = random_new();
-        struct trial trial;
-        trial_begin(&trial, random_next(&random));
-        cut_and_heal(&trial, cut, &random);
-        faults = trial_end(&trial);
-        cluster_stop(trial.cluster);
+        struct cluster *cluster = cluster_on_trial(random_next(&random));
+        cut_and_heal(cluster, cut, &random);
+        trial_end();
+        found = report_total(SECTION_FINDINGS, finding) > 0;
+        cluster_stop(cluster);
     }
-    assert_int_equal(faults & fault, fault);
+    assert_true(found);
 }
 
 static void a_change_that_is_carried_out_again_is_found(void **state)
 {
-    expect_found("request forgotten", CUT_LEADER_HEARS,
-                 RIVALS_COUNT_WRONG | RIVALS_NOT_LINEARIZABLE);
+    expect_found("request forgotten", CUT_LEADER_HEARS, "not linearizable");
+    assert_true(report_total(SECTION_FINDINGS, "a repeated write is carried out again") > 0);
 }
 
 static void a_token_that_is_not_checked_is_found(void **state)
 {
-    expect_found("token ignored", CUT_LEADER, RIVALS_NOT_FENCED);
+    expect_found("token ignored", CUT_LEADER, "a lock has two holders");
 }
 
 static void a_watch_that_goes_on_too_late_is_found(void **state)
 {
-    expect_found("watch goes on too late", CUT_LEADER_SENDS, WATCH_WRONG);
+    expect_found("watch goes on too late", CUT_LEADER_SENDS, "nodes tell different histories");
 }
 
-static int teardown(void **state)
+#define WRITTEN "ax3 bx3 ay7 "
+
+/* Each event is a key, a value and a revision, one character each. Those of WRITTEN were acknowledged. */
+static uint64_t findings_after(const char *events)
 {
-    if (hosts_count() > 0) {
-        hosts_heal();
+    const struct client client = {.api = &api_native};
+    struct trail trail =
+        trail_begin(&client, &(struct watch){.key = "", .is_prefix = true, .after = 1});
+
+    report_open();
+    report_begin_round(temp_folder);
+    store_forget();
+    for (const char *at = WRITTEN; *at != '\0'; at += 4) {
+        chronicle_change(trail.witness, (char[]){at[0], '\0'}, (uint64_t)(at[2] - '0'), at + 1, 1);
     }
-    rivals_teardown();
-    cluster_use_program(NULL);
-    return cluster_teardown(state);
+    for (const char *at = events; *at != '\0'; at += 4) {
+        trail_event(&trail, (char[]){at[0], '\0'}, (uint64_t)(at[2] - '0'), at + 1, 1);
+    }
+    trail_reach(&trail, 7);
+    chronicle_judge();
+    return report_total(SECTION_FINDINGS, NULL);
+}
+
+static void a_watcher_that_misses_or_repeats_or_mixes_up_changes_is_found(void **state)
+{
+    static const char *const wrong[] = {"ax3 ay7 ", "ax3 bx3 ", "ax3 bx3 bx3 ay7 ", "ax3 ay7 bx3 ",
+                                        "ax3 bx3 az7 "};
+
+    assert_int_equal(findings_after(WRITTEN), 0);
+    for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+        assert_true(findings_after(wrong[i]) > 0);
+    }
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(conditions_locks_and_watches_hold_while_the_network_is_cut,
-                                  teardown),
+                                  trial_teardown),
         cmocka_unit_test_teardown(a_node_that_gets_the_state_leaves_a_leader_that_is_cut_off,
-                                  teardown),
-        cmocka_unit_test_teardown(a_change_that_is_carried_out_again_is_found, teardown),
-        cmocka_unit_test_teardown(a_token_that_is_not_checked_is_found, teardown),
-        cmocka_unit_test_teardown(a_watch_that_goes_on_too_late_is_found, teardown),
+                                  trial_teardown),
+        cmocka_unit_test_teardown(a_change_that_is_carried_out_again_is_found, trial_teardown),
+        cmocka_unit_test_teardown(a_token_that_is_not_checked_is_found, trial_teardown),
+        cmocka_unit_test_teardown(a_watch_that_goes_on_too_late_is_found, trial_teardown),
+        IN_FOLDER(a_watcher_that_misses_or_repeats_or_mixes_up_changes_is_found),
     };
 
     hosts_open(NODES);

@@ -1,11 +1,8 @@
 /* What nodes tell of earlier versions: as much as the engine told when they were the present ones. That
  * holds after crashes and after a state transfer, on each node. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/process.h"
 #include "lib/random.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -25,46 +22,16 @@ struct noted {
 static struct noted noted[ROWS_MAX];
 static size_t n_noted;
 
-static void send_to(struct cluster *cluster, const char *method, const char *path, const char *body)
-{
-    struct http_answer answer;
-    http_run(&(struct http_request){.method = method,
-                                    .address = cluster_address(cluster, 0),
-                                    .path = path,
-                                    .body = body,
-                                    .follow = true},
-             &answer);
-    if (answer.status != 200) {
-        fail_msg("%s %s: %ld %s", method, path, answer.status, answer.body);
-    }
-    http_free(&answer);
-}
-
-static char *get(struct cluster *cluster, size_t node, const char *path)
-{
-    struct http_answer answer;
-    http_run(&(struct http_request){.address = cluster_address(cluster, node),
-                                    .path = path,
-                                    .follow = true},
-             &answer);
-    if (answer.status != 200) {
-        fail_msg("%s on node %zu: %ld %s", path, node, answer.status, answer.body);
-    }
-    return answer.body;
-}
-
 static void note(struct cluster *cluster, const char *key)
 {
     struct noted *row = &noted[n_noted++];
-    char path[64];
     assert_true(n_noted < ROWS_MAX);
     row->key = key;
-    snprintf(path, sizeof(path), "/key/%s?meta", key);
-    row->row = get(cluster, 0, path);
+    expect(NODE(cluster, 0, .follow = true), "GET /key/%s?meta", 200, "", key);
+    row->row = strdup(answer.body);
     row->row[strcspn(row->row, "\n")] = '\0';
-    const char *revision = strstr(row->row, "\"revision\":");
-    assert_non_null(revision);
-    row->revision = strtoull(revision + strlen("\"revision\":"), NULL, 10);
+    row->revision = answered_number("revision");
+    assert_true(row->revision > 0);
 }
 
 static void notes_free(void)
@@ -76,9 +43,7 @@ static void notes_free(void)
 
 static void put(struct cluster *cluster, const char *key, const char *query)
 {
-    char path[64];
-    snprintf(path, sizeof(path), "/key/%s%s", key, query);
-    send_to(cluster, "PUT", path, "value");
+    expect(NODE(cluster, 0, .follow = true), "PUT /key/%s%s value", 200, "", key, query);
     note(cluster, key);
 }
 
@@ -87,57 +52,49 @@ static void write_all_kinds(struct cluster *cluster)
 {
     put(cluster, "t/a", "");
     put(cluster, "t/a", "?flags=7");
-    send_to(cluster, "POST", "/key", "{\"t/a\":\"1\",\"t/b\":\"2\",\"t/c\":\"3\"}");
+    expect(NODE(cluster, 0, .follow = true), "POST /key {'t/a':'1','t/b':'2','t/c':'3'}", 200, "");
     note(cluster, "t/a");
     note(cluster, "t/b");
-    send_to(cluster, "POST", "/txn",
-            "{\"then\":[{\"put\":\"t/b\",\"value\":\"4\"},{\"put\":\"t/d\",\"value\":\"5\"}]}");
+    expect(NODE(cluster, 0, .follow = true),
+           "POST /txn {'then':[{'put':'t/b','value':'4'},{'put':'t/d','value':'5'}]}", 200, "");
     note(cluster, "t/b");
     note(cluster, "t/d");
-    send_to(cluster, "DELETE", "/key/t/a", NULL);
+    expect(NODE(cluster, 0, .follow = true), "DELETE /key/t/a", 200, "");
     put(cluster, "t/a", "");
     put(cluster, "t/a", "?ttl=1h");
-    send_to(cluster, "DELETE", "/key?prefix=t/b", NULL);
+    expect(NODE(cluster, 0, .follow = true), "DELETE /key?prefix=t/b", 200, "");
     put(cluster, "t/b", "");
-    send_to(cluster, "POST", "/lease", "{\"ttl\":\"1h\",\"lease\":\"1000\"}");
+    expect(NODE(cluster, 0, .follow = true), "POST /lease {'ttl':'1h','lease':'1000'}", 200, "");
     put(cluster, "t/e", "?lease=1000");
-    send_to(cluster, "POST", "/lock/t/lock", "{\"lease\":\"1000\",\"value\":\"me\"}");
+    expect(NODE(cluster, 0, .follow = true), "POST /lock/t/lock {'lease':'1000','value':'me'}", 200,
+           "");
     note(cluster, "t/lock");
     put(cluster, "t/lock", "");
-    send_to(cluster, "DELETE", "/lease/1000", NULL);
+    expect(NODE(cluster, 0, .follow = true), "DELETE /lease/1000", 200, "");
     put(cluster, "t/e", "");
 }
 
 /* The watch, the list, the key and its history at each of the noted revisions. */
 static void expect_noted(struct cluster *cluster, size_t node, uint64_t after)
 {
-    char path[100], wanted[400];
-    snprintf(path, sizeof(path), "/watch?prefix=t/&after=%" PRIu64, after);
-    char *events = get(cluster, node, path);
+    const struct http_request at = NODE(cluster, node, .follow = true);
+    char wanted[400];
+    expect(at, "GET /watch?prefix=t/&after=%" PRIu64, 200, "", after);
+    char *events = strdup(answer.body);
     for (size_t i = 0; i < n_noted; i++) {
         const struct noted *row = &noted[i];
         snprintf(wanted, sizeof(wanted), "{\"type\":\"put\",%s", row->row + 1);
         if (row->revision > after && strstr(events, wanted) == NULL) {
             fail_msg("node %zu: %s\nis not among %s", node, wanted, events);
         }
-        snprintf(path, sizeof(path), "/key?prefix=t/&level=stale&revision=%" PRIu64, row->revision);
-        char *list = get(cluster, node, path);
-        if (strstr(list, row->row) == NULL) {
-            fail_msg("node %zu: %s\nis not among %s", node, row->row, list);
-        }
-        free(list);
-        snprintf(path, sizeof(path), "/key/%s?meta&level=stale&revision=%" PRIu64, row->key,
-                 row->revision);
-        char *key = get(cluster, node, path);
-        assert_int_equal(strncmp(key, row->row, strlen(row->row)), 0);
-        free(key);
-        snprintf(path, sizeof(path), "/history/%s?level=stale&before=%" PRIu64 "&limit=1", row->key,
-                 row->revision + 1);
-        char *versions = get(cluster, node, path);
+        expect(at, "GET /key?prefix=t/&level=stale&revision=%" PRIu64, 200, textf("~%s", row->row),
+               row->revision);
+        expect(at, "GET /key/%s?meta&level=stale&revision=%" PRIu64, 200, textf("^%s", row->row),
+               row->key, row->revision);
         snprintf(wanted, sizeof(wanted), "%s", strstr(row->row, ",\"created\":"));
         wanted[strlen(wanted) - 1] = '\0'; /* The value follows there */
-        assert_non_null(strstr(versions, wanted));
-        free(versions);
+        expect(at, "GET /history/%s?level=stale&before=%" PRIu64 "&limit=1", 200,
+               textf("~%s", wanted), row->key, row->revision + 1);
     }
     free(events);
 }
@@ -186,7 +143,7 @@ static void a_comparison_has_the_latest_changes(void **state)
         put(cluster, "t/a", "");
         snprintf(revision, sizeof(revision), "%" PRIu64, noted[0].revision);
         notes_free();
-        send_to(cluster, "DELETE", "/key/t/a", NULL);
+        expect(NODE(cluster, 0, .follow = true), "DELETE /key/t/a", 200, "");
         struct process_result result =
             process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-t", "60s", "-e", endpoints, "diff", "t/",
                              "--revision", revision, NULL);
@@ -197,15 +154,6 @@ static void a_comparison_has_the_latest_changes(void **state)
     cluster_stop(cluster);
 }
 
-/* The answer of node 2. */
-static void expect_status_at(struct cluster *cluster, const char *key, uint64_t revision,
-                             long status)
-{
-    char path[100];
-    snprintf(path, sizeof(path), "/key/%s?level=stale&revision=%" PRIu64, key, revision);
-    assert_int_equal(http_get_status(cluster_address(cluster, 2), path), status);
-}
-
 /* The history of that node begins later than its keys. */
 static void keys_are_older_than_the_history_after_a_state_transfer(void **state)
 {
@@ -214,13 +162,13 @@ static void keys_are_older_than_the_history_after_a_state_transfer(void **state)
     static char value[16384];
     struct cluster *cluster = cluster_start(NODES, flags);
     random_text(1, value, sizeof(value)); /* Otherwise it would be compressed */
+    cluster_node_kill(cluster, 2);
     put(cluster, "t/a", "");
     put(cluster, "again", "");
     uint64_t existed = noted[1].revision;
-    cluster_node_kill(cluster, 2);
-    send_to(cluster, "DELETE", "/key/again", NULL);
+    expect(NODE(cluster, 0, .follow = true), "DELETE /key/again", 200, "");
     for (unsigned i = 0; i < 1000; i++) {
-        send_to(cluster, "PUT", "/key/away", value);
+        expect(NODE(cluster, 0, .follow = true), "PUT /key/away %s", 200, "", value);
     }
     cluster_node_start(cluster, 2);
     cluster_wait_logged(cluster, 2,
@@ -241,8 +189,9 @@ static void keys_are_older_than_the_history_after_a_state_transfer(void **state)
     notes_free();
     put(cluster, "again", "");
     cluster_expect_agreement(cluster);
-    expect_status_at(cluster, "again", after, 404);
-    expect_status_at(cluster, "again", existed, 410); /* Node 2 cannot know that it existed */
+    expect(NODE(cluster, 2), "GET /key/again?level=stale&revision=%" PRIu64, 404, "", after);
+    expect(NODE(cluster, 2), "GET /key/again?level=stale&revision=%" PRIu64, 410, "",
+           existed); /* Node 2 cannot know that it existed */
     notes_free();
     cluster_stop(cluster);
 }

@@ -1,9 +1,7 @@
 /* PATCH, ?pointer, and the commands for documents, on one cluster. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/process.h"
 #include "lib/random.h"
-#include "lib/wait.h"
 #include "lib/whole_file.h"
 
 #include <pthread.h>
@@ -17,102 +15,84 @@
 #define PATCHES  8
 
 static struct cluster *cluster;
-static struct http_answer last;
 static struct process_result ran;
 
 /* Tries the nodes in turn, until one can serve. */
-static void send_until_served(struct http_request request, size_t node, struct http_answer *answer)
+static void ask_until_served(size_t node, const char *request)
 {
     const uint64_t end_ms = clock_now_ms() + WAIT_MS_MAX;
 
-    request.follow = true;
-    for (;; test_sleep_ms(50)) {
-        request.address = cluster_address(cluster, node++ % NODES);
-        http_free(answer);
-        http_run(&request, answer);
-        if ((answer->failure == 0 && answer->status != 503) || clock_now_ms() > end_ms) {
-            return;
-        }
+    while ((ask(NODE(cluster, node++ % NODES, .follow = true), "%s", request) == 0 ||
+            answer.status == 503) &&
+           clock_now_ms() <= end_ms) {
+        test_sleep_ms(50);
     }
 }
 
-static void ask(const char *method, const char *path, const char *header, const char *body,
-                long status, const char *words)
-{
-    send_until_served(
-        (struct http_request){.method = method, .path = path, .body = body, .headers = {header}}, 0,
-        &last);
-    if (last.status != status || (*words != '\0' && strstr(last.body, words) == NULL)) {
-        fail_msg("%s %s: %ld %s", method, path, last.status, last.body);
-    }
-}
-
-static uint64_t number(const struct http_answer *answer, const char *name)
-{
-    json_t *root = json_loads(answer->body, 0, NULL);
-    const uint64_t value = (uint64_t)json_integer_value(json_object_get(root, name));
-
-    json_decref(root);
-    return value;
-}
+/* As expect(), at any node. */
+#define expect_served(request, code, wanted, ...)                                                  \
+    do {                                                                                           \
+        ask_until_served(0, textf(request, ##__VA_ARGS__));                                        \
+        if (answer.status != (code) || !answered(wanted)) {                                        \
+            fail_msg("%s: %ld %s", request, answer.status, answer.body);                           \
+        }                                                                                          \
+    } while (0)
 
 static void a_patch_keeps_all_that_it_does_not_name(void **state)
 {
     char text[64];
 
-    ask("PUT", "/key/a?flags=7&ttl=1h", NULL, "{\"v\": 1.10, \"n\": 1}", 200, "");
-    ask("GET", "/key/a?meta", NULL, NULL, 200, "expires_ms");
-    const uint64_t expires_ms = number(&last, "expires_ms");
-    const size_t revision = number(&last, "revision");
-    ask("PATCH", "/key/a?dry_run", NULL, "{\"v\":2}", 200, "revision");
-    snprintf(text, sizeof(text), "If-None-Match: \"%zu\"", revision);
-    ask("GET", "/key/a?pointer=/n", text, NULL, 304, "");
+    expect_served("PUT /key/a?flags=7&ttl=1h {'v': 1.10, 'n': 1}", 200, "");
+    expect_served("GET /key/a?meta", 200, "~expires_ms");
+    const uint64_t expires_ms = answered_number("expires_ms");
+    const size_t revision = answered_number("revision");
+    expect_served("PATCH /key/a?dry_run {'v':2}", 200, "~revision");
+    expect_served("GET /key/a?pointer=/n\nIf-None-Match: '%zu'", 304, "", revision);
     snprintf(text, sizeof(text), "If-Match: \"%zu\"", revision);
-    ask("PATCH", "/key/a", text, "{\"n\":2}", 200, "revision");
-    ask("PATCH", "/key/a", text, "{\"n\":3}", 412, "changed");
-    ask("GET", "/key/a?pointer=/n", text, NULL, 412, "changed");
-    ask("GET", "/key/a?pointer=", NULL, NULL, 200, "{\"v\": 1.10, \"n\": 2}");
-    assert_string_equal(http_header(&last, "content-type"), "application/json");
-    snprintf(text, sizeof(text), "/key/a?revision=%zu&pointer=%%2Fn", revision);
-    ask("GET", text, NULL, NULL, 200, "");
-    assert_string_equal(last.body, "1");
-    ask("GET", "/key/a?meta", NULL, NULL, 200, "\"flags\":7");
-    assert_int_equal(number(&last, "expires_ms"), expires_ms);
+    expect_served("PATCH /key/a\n%s\n\n{'n':2}", 200, "~revision", text);
+    expect_served("PATCH /key/a\n%s\n\n{'n':3}", 412, "~changed", text);
+    expect_served("GET /key/a?pointer=/n\n%s", 412, "~changed", text);
+    expect_served("GET /key/a?pointer=", 200, "~{'v': 1.10, 'n': 2}");
+    assert_string_equal(http_header(&answer, "content-type"), "application/json");
+    expect_served("GET /key/a?revision=%zu&pointer=%%2Fn", 200, "=1", revision);
+    expect_served("GET /key/a?meta", 200, "~'flags':7");
+    assert_int_equal(answered_number("expires_ms"), expires_ms);
 
-    ask("POST", "/lease", NULL, "{\"lease\":5,\"ttl\":\"1h\"}", 200, "");
-    ask("PUT", "/key/a?lease=5", NULL, "{}", 200, "");
-    ask("PATCH", "/key/a", NULL, "{\"n\":2}", 200, "");
-    ask("GET", "/key/a?meta", NULL, NULL, 200, "\"lease\"");
+    expect_served("POST /lease {'lease':5,'ttl':'1h'}", 200, "");
+    expect_served("PUT /key/a?lease=5 {}", 200, "");
+    expect_served("PATCH /key/a {'n':2}", 200, "");
+    expect_served("GET /key/a?meta", 200, "~'lease'");
 }
 
 static void bad_requests_change_nothing(void **state)
 {
-    ask("PUT", "/key/b", NULL, "{ }", 200, "");
-    ask("PATCH", "/key/b", NULL, "{a:1}", 400, "double quotes");
-    ask("PATCH", "/key/b", NULL, NULL, 400, "empty");
-    ask("PATCH", "/key/b?ttl=1s", NULL, "1", 400, "invalid_query");
-    ask("PATCH", "/key/b?locked=l&token=1", NULL, "1", 412, "lock_lost");
-    ask("PATCH", "/key/b", "Content-Type: application/json-patch+json", "[]", 415, "merge-patch");
-    ask("GET", "/key/b?pointer=a", NULL, NULL, 400, "slash");
-    ask("GET", "/key/b?pointer=/a", NULL, NULL, 404, "no_such_pointer");
-    ask("GET", "/key/absent?pointer=/a", NULL, NULL, 404, "not_found");
-    ask("GET", "/key/b?raw", NULL, NULL, 200, "{ }");
+    expect_served("PUT /key/b { }", 200, "");
+    expect_served("PATCH /key/b {a:1}", 400, "~double quotes");
+    expect_served("PATCH /key/b", 400, "~empty");
+    expect_served("PATCH /key/b?ttl=1s 1", 400, "~invalid_query");
+    expect_served("PATCH /key/b?locked=l&token=1 1", 412, "~lock_lost");
+    expect_served("PATCH /key/b\nContent-Type: application/json-patch+json\n\n[]", 415,
+                  "~merge-patch");
+    expect_served("GET /key/b?pointer=a", 400, "~slash");
+    expect_served("GET /key/b?pointer=/a", 404, "~no_such_pointer");
+    expect_served("GET /key/absent?pointer=/a", 404, "~not_found");
+    expect_served("GET /key/b?raw", 200, "~{ }");
 }
 
 static void a_repetition_gets_the_first_answer_whatever_became_of_the_key(void **state)
 {
-    ask("PATCH", "/key/c", "Idempotency-Key: 1", "{}", 404, "not_found");
-    ask("PUT", "/key/c", NULL, "", 200, "");
-    ask("GET", "/key/c?pointer=", NULL, NULL, 409, "not_json");
-    ask("PATCH", "/key/c", "Idempotency-Key: 2", "{}", 409, "not_json");
-    ask("PUT", "/key/c", NULL, "{}", 200, "");
-    ask("PATCH", "/key/c", "Idempotency-Key: 1", "{}", 404, "not_found");
-    ask("PATCH", "/key/c", "Idempotency-Key: 2", "{}", 409, "not_json");
-    ask("PATCH", "/key/c", "Idempotency-Key: 3", "{}", 200, "");
-    const uint64_t revision = number(&last, "revision");
-    ask("DELETE", "/key/c", NULL, NULL, 200, "");
-    ask("PATCH", "/key/c", "Idempotency-Key: 3", "{}", 200, "");
-    assert_int_equal(number(&last, "revision"), revision);
+    expect_served("PATCH /key/c\nIdempotency-Key: 1\n\n{}", 404, "~not_found");
+    expect_served("PUT /key/c ", 200, "");
+    expect_served("GET /key/c?pointer=", 409, "~not_json");
+    expect_served("PATCH /key/c\nIdempotency-Key: 2\n\n{}", 409, "~not_json");
+    expect_served("PUT /key/c {}", 200, "");
+    expect_served("PATCH /key/c\nIdempotency-Key: 1\n\n{}", 404, "~not_found");
+    expect_served("PATCH /key/c\nIdempotency-Key: 2\n\n{}", 409, "~not_json");
+    expect_served("PATCH /key/c\nIdempotency-Key: 3\n\n{}", 200, "");
+    const uint64_t revision = answered_number("revision");
+    expect_served("DELETE /key/c", 200, "");
+    expect_served("PATCH /key/c\nIdempotency-Key: 3\n\n{}", 200, "");
+    assert_int_equal(answered_number("revision"), revision);
 }
 
 /* Writes the path of a key that only the leader's cold tier has. */
@@ -121,17 +101,15 @@ static bool cold_find(char *path, size_t size, const char *query)
     const json_t *row;
     size_t i;
 
-    ask("GET", "/key?prefix=big/&details&values=false", NULL, NULL, 200, "");
-    json_t *root = json_loads(last.body, 0, NULL);
+    expect_served("GET /key?prefix=big/&details&values=false", 200, "");
     *path = '\0';
-    json_array_foreach(json_object_get(root, "keys"), i, row)
+    json_array_foreach(answered_json("keys"), i, row)
     {
         if (strcmp(json_string_value(json_object_get(row, "tier")), "cold") == 0) {
             snprintf(path, size, "/key/%s%s", json_string_value(json_object_get(row, "key")),
                      query);
         }
     }
-    json_decref(root);
     return *path != '\0';
 }
 
@@ -144,16 +122,16 @@ static void a_cold_value_is_patched_up_to_the_largest_size(void **state)
     snprintf(document, sizeof(document), "{\"a\":\"%s\"}", letters);
     for (int i = 0; i < 40; i++) {
         snprintf(path, sizeof(path), "/key/big/%d", i);
-        ask("PUT", path, NULL, document, 200, "");
+        expect_served("PUT %s %s", 200, "", path, document);
     }
     WAIT_UNTIL(cold_find(path, sizeof(path), "?pointer=/a"));
-    ask("GET", path, NULL, NULL, 200, letters);
+    expect_served("GET %s", 200, textf("~%s", letters), path);
     WAIT_UNTIL(cold_find(path, sizeof(path), ""));
-    ask("PATCH", path, NULL, "{\"b\":1}", 200, "");
+    expect_served("PATCH %s {'b':1}", 200, "", path);
     document[2] = 'b';
-    ask("PATCH", path, NULL, document, 413, "value_too_large");
-    ask("GET", path, "Accept: application/octet-stream", NULL, 200, "\",\"b\":1}");
-    assert_non_null(strstr(last.body, letters));
+    expect_served("PATCH %s %s", 413, "~value_too_large", path, document);
+    expect_served("GET %s\nAccept: application/octet-stream", 200, "~','b':1}", path);
+    assert_non_null(strstr(answer.body, letters));
 }
 
 #define RUN(...)                                                                                   \
@@ -171,7 +149,7 @@ static void commands_write_with_a_condition_and_read_a_part(void **state)
     assert_int_equal(RUN("get", "--pointer", "/x", "d"), 1);
     assert_int_equal(RUN("get", "--pointer", "/a &b", "d"), 0);
     assert_string_equal(ran.output, "1.10");
-    ask("GET", "/key/d?meta", NULL, NULL, 200, "expires_ms");
+    expect_served("GET /key/d?meta", 200, "~expires_ms");
 }
 
 /* The script finds the file in $0. */
@@ -209,7 +187,7 @@ static void edit_never_loses_a_text(void **state)
     expect_kept("[5]");
     assert_int_equal(edit("echo [6, >$0"), 6);
     expect_kept("[6,");
-    ask("GET", "/key/it's/$e.json?raw", NULL, NULL, 200, "[4]");
+    expect_served("GET /key/it`s/$e.json?raw", 200, "~[4]");
     assert_int_equal(edit("echo \ufeff[7] >$0"), 0);
     assert_int_equal(RUN("get", "it's/$e.json"), 0);
     assert_string_equal(ran.output, "[7]");
@@ -229,34 +207,21 @@ static void *patcher_run(void *own)
 {
     struct patcher *patcher = own;
     const size_t index = (size_t)(patcher - patchers);
-    struct http_answer answer = {0};
-    char body[64];
 
     for (int i = 0; i < 2 * PATCHES; i++) {
-        snprintf(body, sizeof(body), "{\"%zu-%d\":1}", index, i % PATCHES);
-        send_until_served(
-            (struct http_request){
-                .method = "PATCH",
-                .path = "/key/shared",
-                .body = body,
-                .headers = {"Idempotency-Key: 1", index % 2 ? "tierkv-forward: true" : NULL}},
-            index, &answer);
-        patcher->revisions[i / PATCHES][i % PATCHES] = number(&answer, "revision");
+        ask_until_served(index,
+                         textf("PATCH /key/shared\nIdempotency-Key: 1\n%s\n{'%zu-%d':1}",
+                               index % 2 ? "tierkv-forward: true\n" : "", index, i % PATCHES));
+        patcher->revisions[i / PATCHES][i % PATCHES] = answered_number("revision");
         n_patched++;
     }
-    http_free(&answer);
     return NULL;
 }
 
 static void *crowd_patch(void *address)
 {
     for (int i = 0; i < PATCHES; i++) {
-        struct http_answer answer = {0};
-        http_run(
-            &(struct http_request){
-                .address = address, .method = "PATCH", .path = "/key/crowded", .body = "{}"},
-            &answer);
-        http_free(&answer);
+        ask(AT(address), "PATCH /key/crowded {}");
     }
     return NULL;
 }
@@ -274,14 +239,11 @@ static void the_loops_of_a_node_do_not_compete_for_a_key(void **state)
     for (size_t i = 0; i < PATCHERS; i++) {
         pthread_join(threads[i], NULL);
     }
-    http_free(&last);
-    http_run(
-        &(struct http_request){.address = address, .method = "GET", .path = "/key/crowded?meta"},
-        &last);
+    ask(AT(address), "GET /key/crowded?meta");
     const uint64_t attempts = http_metric(address, "tierkv_write_latency_seconds_count");
     cluster_stop(lone);
     free(address);
-    assert_int_equal(number(&last, "version"), 1 + PATCHERS * PATCHES);
+    assert_int_equal(answered_number("version"), 1 + PATCHERS * PATCHES);
     assert_in_range(attempts, PATCHERS * PATCHES, PATCHERS * (PATCHES + 2));
 }
 
@@ -289,7 +251,7 @@ static void rivals_and_a_killed_leader_neither_lose_nor_repeat_a_patch(void **st
 {
     const size_t leader = cluster_wait_leader(cluster);
 
-    ask("PUT", "/key/shared", "Idempotency-Key: 1", "{ \"v\": 1.10 }", 200, "");
+    expect_served("PUT /key/shared\nIdempotency-Key: 1\n\n{ 'v': 1.10 }", 200, "");
     for (size_t i = 0; i < PATCHERS; i++) {
         assert_int_equal(pthread_create(&patchers[i].thread, NULL, patcher_run, &patchers[i]), 0);
     }
@@ -302,12 +264,10 @@ static void rivals_and_a_killed_leader_neither_lose_nor_repeat_a_patch(void **st
         assert_memory_equal(patchers[i].revisions[0], patchers[i].revisions[1],
                             sizeof(patchers[i].revisions[0]));
     }
-    ask("GET", "/key/shared?meta", NULL, NULL, 200, "");
-    assert_int_equal(number(&last, "version"), 1 + PATCHERS * PATCHES);
-    ask("GET", "/key/shared?raw", NULL, NULL, 200, "{ \"v\": 1.10, ");
-    json_t *root = json_loads(last.body, 0, NULL);
-    assert_int_equal(json_object_size(root), 1 + PATCHERS * PATCHES);
-    json_decref(root);
+    expect_served("GET /key/shared?meta", 200, "");
+    assert_int_equal(answered_number("version"), 1 + PATCHERS * PATCHES);
+    expect_served("GET /key/shared?raw", 200, "~{ 'v': 1.10, ");
+    assert_int_equal(json_object_size(answered_json("")), 1 + PATCHERS * PATCHES);
 }
 
 static int set_up(void **state)

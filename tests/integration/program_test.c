@@ -1,17 +1,15 @@
 /* tierkvd as a program: its output, its exit statuses, its signals. */
-#include "lib/test.h"
+#include "lib/expect.h"
 
-#include "lib/cluster.h"
-#include "lib/http.h"
 #include "lib/process.h"
 #include "lib/temp_folder.h"
-#include "lib/wait.h"
 #include "lib/whole_file.h"
 
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 static struct process_result run(const char *first, const char *second)
@@ -81,6 +79,26 @@ static void a_wrong_list_of_figures_is_told_like_any_other_setting(void **state)
     process_result_free(&result);
 }
 
+/* Helm reads "tls-clients: off" as a boolean. */
+static void false_is_taken_for_the_choice_off(void **state)
+{
+    struct process_result result = run("--print-config", "--tls-clients=false");
+    assert_int_equal(result.status, 0);
+    assert_non_null(strstr(result.output, "tls_clients: \"off\""));
+    process_result_free(&result);
+}
+
+static void a_crash_is_logged(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    assert_int_equal(prlimit(cluster_node_pid(cluster, 0), RLIMIT_CORE, &(struct rlimit){0}, NULL),
+                     0);
+    cluster_node_signal(cluster, 0, SIGABRT);
+    assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 128 + SIGABRT);
+    assert_int_equal(cluster_logged(cluster, 0, "event=crashed signal=SIGABRT version="), 1);
+    cluster_stop(cluster);
+}
+
 /* With settings whose sum is just accepted. */
 static void the_largest_writes_that_the_settings_allow_are_taken(void **state)
 {
@@ -94,24 +112,14 @@ static void the_largest_writes_that_the_settings_allow_are_taken(void **state)
     assert_non_null(body);
     memset(path + 5, 'k', KEY_BYTES);
     const char *address = cluster_address(cluster, 0);
-    assert_int_equal(http_status((struct http_request){.method = "PUT",
-                                                       .address = address,
-                                                       .path = path,
-                                                       .body = value,
-                                                       .body_len = VALUE_BYTES}),
-                     200);
+    expect(AT(address, .body = value, .body_len = VALUE_BYTES), "PUT %s", 200, "", path);
     for (int i = 0; i < KEYS - 1; i++) {
         at += sprintf(at, "%c\"%04d\":\"\"", i == 0 ? '{' : ',', i);
     }
     at += sprintf(at, ",\"last\":\"");
     memset(at, 'v', (size_t)(body + BODY_BYTES - at));
     memcpy(body + BODY_BYTES - 2, "\"}", 3);
-    assert_int_equal(http_status((struct http_request){.method = "POST",
-                                                       .address = address,
-                                                       .path = "/key",
-                                                       .body = body,
-                                                       .body_len = BODY_BYTES}),
-                     200);
+    expect(AT(address, .body = body, .body_len = BODY_BYTES), "POST /key", 200, "");
     free(body);
     free(value);
     cluster_stop(cluster);
@@ -136,7 +144,7 @@ static void the_ready_line_names_the_port_that_was_chosen(void **state)
         }
         free(text);
     }
-    assert_int_equal(http_get_status(address, "/livez"), 200);
+    expect(AT(address), "GET /livez", 200, "");
     assert_int_equal(kill(pid, SIGINT), 0);
     assert_int_equal(process_wait(pid, WAIT_MS_MAX), 0);
     char *text = whole_file_read(log, NULL);
@@ -157,7 +165,7 @@ static void a_node_started_again_needs_neither_its_name_nor_whom_it_joined(void 
     temp_folder_make(folder);
     snprintf(log, sizeof(log), "%s/log", folder);
     pid_t pid = process_start((const char *const[]){TIERKVD_PATH, flag, http, raft, NULL}, log);
-    WAIT_UNTIL(http_get_status(cluster_address(cluster, 1), "/readyz") == 200);
+    eventually(NODE(cluster, 1), "GET /readyz", 200, "");
     assert_int_equal(kill(pid, SIGTERM), 0);
     assert_int_equal(process_wait(pid, WAIT_MS_MAX), 0);
     char *text = whole_file_read(log, NULL);
@@ -173,6 +181,8 @@ int main(void)
         cmocka_unit_test(help_and_version_end_with_status_0),
         cmocka_unit_test(a_printed_configuration_starts_nothing),
         cmocka_unit_test(a_wrong_setting_ends_with_status_2_before_anything_is_made),
+        cmocka_unit_test(false_is_taken_for_the_choice_off),
+        cmocka_unit_test_teardown(a_crash_is_logged, cluster_teardown),
         cmocka_unit_test(a_wrong_list_of_figures_is_told_like_any_other_setting),
         cmocka_unit_test_teardown(the_largest_writes_that_the_settings_allow_are_taken,
                                   cluster_teardown),

@@ -25,7 +25,8 @@ static long send_request(struct http_request request)
     request.address = cluster_address(cluster, entry);
     request.body = body;
     http_free(&answer);
-    rights_http(token, request, &answer);
+    request.token = token;
+    http_run(&request, &answer);
     free(body);
     for (size_t i = 0; i < answer.body_len; i++) {
         answer.body[i] = (char)(answer.body[i] == '"' ? '\'' : answer.body[i]);

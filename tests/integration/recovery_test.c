@@ -1,8 +1,10 @@
 /* --force-new-cluster with real processes: the setting stays where an operator has put it. */
 #include "lib/cluster.h"
 #include "lib/consul.h"
+#include "lib/expect.h"
 #include "lib/http.h"
 #include "lib/process.h"
+#include "lib/rights.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
 #include "lib/wait.h"
@@ -76,14 +78,100 @@ static void a_member_that_only_the_log_names_is_asked_too(void **state)
     cluster_stop(cluster);
 }
 
+static void stranger_run(struct cluster *stranger, const char *http_address,
+                         const char *raft_address)
+{
+    char flag[64];
+    snprintf(flag, sizeof(flag), "--http-listen=%s", http_address);
+    cluster_node_flag(stranger, 0, flag);
+    snprintf(flag, sizeof(flag), "--raft-listen=%s", raft_address);
+    cluster_node_flag(stranger, 0, flag);
+    cluster_node_flag(stranger, 0, "--node-id=stranger");
+    cluster_node_start(stranger, 0);
+    eventually(AT(http_address), "GET /readyz", 200, "");
+}
+
+/* Starts node 0 again if it has given up: on a busy machine, a stranger may look like a member that hangs. */
+static bool has_recovered(struct cluster *cluster, unsigned *starts)
+{
+    int status;
+    if (cluster_node_ended(cluster, 0, &status)) {
+        assert_in_range(++*starts, 2, 5);
+        cluster_node_start(cluster, 0);
+    }
+    return ask(NODE(cluster, 0), "GET /readyz") == 200;
+}
+
+static void only_a_member_blocks_a_recovery_wherever_it_is(void **state)
+{
+    const char *const unflushed[] = {flags[0], flags[1], "--flush-interval=60s", NULL};
+    struct cluster *cluster = cluster_start(4, unflushed);
+    struct cluster *known = cluster_new(1, flags), *unknown = cluster_new(1, flags);
+    char flag[64];
+    cluster_expect_agreement(cluster);
+    cluster_kill(cluster);
+    cluster_node_flag(cluster, 0, "--force-new-cluster");
+
+    /* A member at another's peer address, and at a client address that nobody knows. */
+    snprintf(flag, sizeof(flag), "--http-listen=%s", cluster_address(known, 0));
+    cluster_node_flag(cluster, 1, flag);
+    snprintf(flag, sizeof(flag), "--raft-listen=%s", cluster_raft_address(cluster, 2));
+    cluster_node_flag(cluster, 1, flag);
+    cluster_node_start(cluster, 1);
+    eventually(NODE(known, 0), "GET /livez", 200, "");
+    cluster_node_start(cluster, 0);
+    assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 1);
+    assert_true(cluster_logged(cluster, 0, "still answers at") > 0);
+    cluster_node_kill(cluster, 1);
+
+    /* A node that says who it is; a server of HTTP at a peer address; a node that cannot be asked. */
+    stranger_run(known, cluster_address(cluster, 1), cluster_raft_address(cluster, 1));
+    stranger_run(unknown, cluster_raft_address(cluster, 2), cluster_raft_address(cluster, 3));
+    cluster_node_start(cluster, 0);
+    unsigned starts = 1;
+    WAIT_UNTIL(has_recovered(cluster, &starts));
+    cluster_stop(unknown);
+    cluster_stop(known);
+    cluster_stop(cluster);
+}
+
+/* The second survivor has no token, and so cannot ask for the first one's status. */
+static void only_one_survivor_forms_a_new_cluster(void **state)
+{
+    struct cluster *cluster = cluster_start(2, flags);
+    struct rights rights;
+    cluster_expect_agreement(cluster);
+    rights_open(&rights, cluster_address(cluster, cluster_wait_leader(cluster)));
+    for (size_t i = 0; i < 2; i++) {
+        cluster_node_stop(cluster, i);
+        cluster_node_flag(cluster, i, "--force-new-cluster");
+    }
+    cluster_node_run(cluster, 0);
+    cluster_node_start(cluster, 1);
+    assert_int_equal(cluster_node_wait_exit(cluster, 1, WAIT_MS_MAX), 1);
+    assert_true(cluster_logged(cluster, 1, "a member still answers at") > 0);
+    cluster_stop(cluster);
+}
+
+/* The survivor is started by hand, without its certificate. */
+static void a_member_that_requires_tls_blocks_a_recovery(void **state)
+{
+    struct cluster *cluster = cluster_new(2, flags);
+    cluster_use_tls(cluster);
+    cluster_restart(cluster);
+    cluster_node_stop(cluster, 0);
+    cluster_node_drop_flags(cluster, 0, "--tls");
+    cluster_node_flag(cluster, 0, "--force-new-cluster");
+    cluster_node_start(cluster, 0);
+    assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 1);
+    assert_true(cluster_logged(cluster, 0, "still answers at") > 0);
+    cluster_stop(cluster);
+}
+
 static uint64_t key_put(struct cluster *cluster, const char *path)
 {
     size_t leader = cluster_wait_leader(cluster);
-    assert_int_equal(http_status((struct http_request){.method = "PUT",
-                                                       .address = cluster_address(cluster, leader),
-                                                       .path = path,
-                                                       .body = "x"}),
-                     200);
+    expect(NODE(cluster, leader), "PUT %s x", 200, "", path);
     return cluster_status_number(cluster, leader, "revision");
 }
 
@@ -106,20 +194,18 @@ static void who_knows_a_revision_that_is_lost_learns_it(void **state)
     json_decref(cluster_id_other_than(cluster, 1, lost));
     json_decref(lost);
     assert_true(key_put(cluster, "/key/c") > last + 1);
-    snprintf(path, sizeof(path), "/watch?prefix=&after=%" PRIu64 "&wait=1s", last);
-    assert_true(http_says(cluster_address(cluster, 1), path, 410, "\"compacted\""));
-    snprintf(path, sizeof(path), "/watch?prefix=&after=%" PRIu64 "&wait=10s", kept);
-    assert_true(http_says(cluster_address(cluster, 1), path, 200, "\"key\":\"c\""));
+    expect(NODE(cluster, 1), "GET /watch?prefix=&after=%" PRIu64 "&wait=1s", 410, "~'compacted'",
+           last);
+    expect(NODE(cluster, 1), "GET /watch?prefix=&after=%" PRIu64 "&wait=10s", 200, "~'key':'c'",
+           kept);
 
-    snprintf(path, sizeof(path), "/key/a?after=%" PRIu64 "&wait=5m", last);
-    assert_true(http_says(cluster_address(cluster, 1), path, 200, "x"));
+    expect(NODE(cluster, 1), "GET /key/a?after=%" PRIu64 "&wait=5m", 200, "~x", last);
     snprintf(path, sizeof(path), "/v1/kv/a?raw&index=%" PRIu64 "&wait=5m", last);
     consul_cluster = cluster;
     consul_node = 1;
-    uint64_t own = consul_expect("GET", path, NULL, 200, "x");
+    uint64_t own = consul_index("GET %s", 200, "=x", path);
     assert_int_equal(own, consul_number("a", "ModifyIndex"));
-    snprintf(path, sizeof(path), "/key/a?after=%" PRIu64 "&wait=50ms", own);
-    consul_expect("GET", path, NULL, 304, "");
+    expect(AT_CONSUL, "GET /key/a?after=%" PRIu64 "&wait=50ms", 304, "=", own);
     cluster_stop(cluster);
 }
 
@@ -129,6 +215,9 @@ int main(void)
         cmocka_unit_test_teardown(a_node_splits_off_once_and_never_while_another_member_answers,
                                   cluster_teardown),
         cmocka_unit_test_teardown(a_member_that_only_the_log_names_is_asked_too, cluster_teardown),
+        cmocka_unit_test_teardown(only_a_member_blocks_a_recovery_wherever_it_is, cluster_teardown),
+        cmocka_unit_test_teardown(only_one_survivor_forms_a_new_cluster, cluster_teardown),
+        cmocka_unit_test_teardown(a_member_that_requires_tls_blocks_a_recovery, cluster_teardown),
         cmocka_unit_test_teardown(who_knows_a_revision_that_is_lost_learns_it, cluster_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,10 +1,7 @@
 /* Nodes that leave by themselves, and nodes that take their place again after they have lost data. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/port.h"
 #include "lib/temp_folder.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 #include "lib/whole_file.h"
 #include "lib/wire.h"
 
@@ -29,20 +26,12 @@ static void setting_add(size_t node, const char *name, const char *value)
     cluster_node_flag(cluster, node, flag);
 }
 
-static long leader_ask(const char *method, const char *path, const char *body)
-{
-    return http_status(
-        (struct http_request){.method = method,
-                              .address = cluster_address(cluster, cluster_wait_leader(cluster)),
-                              .path = path,
-                              .body = body});
-}
+#define LEADER NODE(cluster, cluster_wait_leader(cluster))
 
 static bool has_role(size_t node, const char *role)
 {
-    char text[128];
-    snprintf(text, sizeof(text), "\"%s\",\"role\":\"%s", cluster_raft_address(cluster, node), role);
-    return http_says(cluster_address(cluster, cluster_wait_leader(cluster)), "/members", 200, text);
+    return says(NODE(cluster, cluster_wait_leader(cluster)), "GET /members", 200,
+                textf("~'%s','role':'%s", cluster_raft_address(cluster, node), role));
 }
 
 /* As in a StatefulSet: all have the same settings, and the first three found the cluster. */
@@ -60,7 +49,7 @@ static void start(size_t n, const char *flag)
         setting_add(i, "cold-dir", path_of(i, ".cold"));
     }
     cluster_restart(cluster);
-    WAIT_UNTIL(leader_ask("PUT", "/key/a", "acknowledged") == 200);
+    eventually(LEADER, "PUT /key/a acknowledged", 200, "");
     cluster_expect_agreement(cluster);
 }
 
@@ -71,15 +60,14 @@ static bool serves(size_t node)
     if (!cluster_node_running(cluster, node) || cluster_node_ended(cluster, node, &status)) {
         cluster_node_start(cluster, node);
     }
-    return http_get_status(cluster_address(cluster, node), "/readyz") == 200;
+    return ask(NODE(cluster, node), "GET /readyz") == 200;
 }
 
 static void expect_return(size_t node)
 {
     WAIT_UNTIL(serves(node) && has_role(node, "voter"));
     cluster_expect_agreement(cluster);
-    assert_true(
-        http_says(cluster_address(cluster, node), "/key/a?level=stale", 200, "acknowledged"));
+    expect(NODE(cluster, node), "GET /key/a?level=stale", 200, "~acknowledged");
 }
 
 static void a_founder_that_loses_either_disk_or_both_takes_its_place_again(void **state)
@@ -137,7 +125,7 @@ static void empty_founders_form_no_second_cluster_beside_a_survivor(void **state
         temp_folder_remove(path_of(i, ".cold"));
         temp_folder_remove(path_of(i, ""));
     }
-    WAIT_UNTIL(http_says(cluster_address(cluster, 3), "/readyz", 503, "no_leader"));
+    eventually(NODE(cluster, 3), "GET /readyz", 503, "~no_leader");
     const size_t waits = cluster_logged(cluster, 0, "attempts=8");
     for (size_t i = 0; i < 3; i++) {
         cluster_node_start(cluster, i);
@@ -153,7 +141,7 @@ static void an_outdated_volume_joins_again(void **state)
 {
     start(3, "--rejoin");
     cluster_node_kill(cluster, 2);
-    WAIT_UNTIL(leader_ask("DELETE", "/members/n2", NULL) != 0 && !has_role(2, ""));
+    WAIT_UNTIL(ask(LEADER, "DELETE /members/n2") != 0 && !has_role(2, ""));
     expect_return(2);
 
     /* The cluster gets to know the node with other volumes, and then the first ones return. */
@@ -172,14 +160,14 @@ static void another_node_with_the_same_name_takes_no_place_and_says_why(void **s
     start(3, "--rejoin");
     snprintf(body, sizeof(body), "{\"id\":\"n2\",\"httpAddr\":\"%s\",\"raftAddr\":\"%s\"}",
              cluster_address(cluster, 2), cluster_raft_address(cluster, 2));
-    WAIT_UNTIL(leader_ask("POST", "/leave", body) == 409); /* It is alive */
+    eventually(LEADER, "POST /leave %s", 409, "", body); /* It is alive */
     cluster_node_kill(cluster, 2);
     snprintf(address, sizeof(address), "127.0.0.1:%u", port_free());
     setting_add(2, "raft-listen", address);
     setting_add(2, "data-dir", path_of(2, ".second"));
     setting_add(2, "cold-dir", path_of(2, ".second.cold"));
     cluster_node_start(cluster, 2);
-    WAIT_UNTIL(http_says(cluster_address(cluster, 2), "/readyz", 503, "n2 has other addresses"));
+    eventually(NODE(cluster, 2), "GET /readyz", 503, "~n2 has other addresses");
     assert_true(has_role(2, "voter"));
     cluster_stop(cluster);
 }
@@ -190,7 +178,7 @@ static void scaling_down_shrinks_the_quorum_and_scaling_up_reuses_the_data(void 
     cluster_node_stop(cluster, 1);
     assert_true(has_role(1, "voter")); /* A founder stays */
     expect_return(1);
-    WAIT_UNTIL(leader_ask("POST", "/transfer", "{\"id\":\"n4\"}") == 200);
+    eventually(LEADER, "POST /transfer {'id':'n4'}", 200, "");
     cluster_node_stop(cluster, 4);
     cluster_node_stop(cluster, 3);
     assert_false(has_role(3, "") || has_role(4, ""));
@@ -202,7 +190,7 @@ static void scaling_down_shrinks_the_quorum_and_scaling_up_reuses_the_data(void 
     memset(value, 'v', sizeof(value) - 1);
     cluster_node_kill(cluster, (leader + 1) % 3);
     for (int i = 0; i < 40; i++) {
-        WAIT_UNTIL(leader_ask("PUT", "/key/b", value) == 200);
+        eventually(LEADER, "PUT /key/b %s", 200, "", value);
         if (i == 0) {
             expect_return((leader + 1) % 3);
         }
@@ -214,7 +202,7 @@ static void scaling_down_shrinks_the_quorum_and_scaling_up_reuses_the_data(void 
     }
 
     cluster_node_kill(cluster, 2);
-    WAIT_UNTIL(leader_ask("DELETE", "/members/n2", NULL) != 0 && !has_role(2, ""));
+    WAIT_UNTIL(ask(LEADER, "DELETE /members/n2") != 0 && !has_role(2, ""));
     cluster_node_stop(cluster, 3);
     cluster_wait_logged(cluster, 3, "the last 3 voters stay", 1);
     cluster_stop(cluster);
@@ -224,21 +212,17 @@ static void a_node_that_is_elected_while_it_stops_still_leaves(void **state)
 {
     static const char head[] = "PUT /key/b HTTP/1.1\r\nhost: localhost\r\ncontent-length: 1\r\n"
                                "tierkv-forward: true\r\nexpect: 100-continue\r\n\r\n";
-    char answer[sizeof("HTTP/1.1 100")] = "";
+    char line[sizeof("HTTP/1.1 100")] = "";
     start(4, "--leave-on-stop");
     WAIT_UNTIL(has_role(3, "voter"));
     const int unfinished = wire_connect(cluster_address(cluster, 3)); /* It prolongs the stop */
     assert_true(wire_write(unfinished, head, sizeof(head) - 1));
-    assert_true(read(unfinished, answer, sizeof(answer) - 1) > 0);
-    assert_string_equal(answer, "HTTP/1.1 100");
+    assert_true(read(unfinished, line, sizeof(line) - 1) > 0);
+    assert_string_equal(line, "HTTP/1.1 100");
     cluster_node_signal(cluster, 3, SIGTERM);
     cluster_wait_logged(cluster, 3, "event=stopping", 1);
-    const struct http_request transfer = {.method = "POST",
-                                          .address = cluster_address(cluster, 0),
-                                          .path = "/transfer",
-                                          .body = "{\"id\":\"n3\"}",
-                                          .follow = true};
-    WAIT_UNTIL(cluster_logged(cluster, 3, "state=leader") > 0 || http_status(transfer) == 200);
+    WAIT_UNTIL(cluster_logged(cluster, 3, "state=leader") > 0 ||
+               ask(NODE(cluster, 0, .follow = true), "POST /transfer {'id':'n3'}") == 200);
     close(unfinished);
     assert_int_equal(cluster_node_wait_exit(cluster, 3, WAIT_MS_MAX), 0);
     WAIT_UNTIL(cluster_logged(cluster, 3, "cluster not left") > 0 || !has_role(3, ""));

@@ -1,9 +1,6 @@
 /* Nodes that were removed: while they were away, or while they run. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/temp_folder.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 #include "node/joiner.h"
 
 #include <stdatomic.h>
@@ -13,43 +10,19 @@
 
 static bool has_member(const struct cluster *cluster, size_t asked, const char *id)
 {
-    char wanted[64];
-
-    snprintf(wanted, sizeof(wanted), "\"id\":\"%s\"", id);
-    return http_says(cluster_address(cluster, asked), "/members", 200, wanted);
+    return says(NODE(cluster, asked), "GET /members", 200, textf("~'id':'%s'", id));
 }
 
 static bool is_removed(const struct cluster *cluster, size_t node)
 {
-    return http_says(cluster_address(cluster, node), "/readyz", 503, "it was removed or replaced");
-}
-
-/* Sends it to that node and follows redirects; the answer must be 200. */
-static void change(const struct cluster *cluster, size_t asked, const char *method,
-                   const char *path, const char *body)
-{
-    assert_int_equal(http_status((struct http_request){.method = method,
-                                                       .address = cluster_address(cluster, asked),
-                                                       .path = path,
-                                                       .body = body,
-                                                       .follow = true,
-                                                       .timeout_ms = WAIT_MS_MAX}),
-                     200);
+    return says(NODE(cluster, node), "GET /readyz", 503, "~it was removed or replaced");
 }
 
 /* Whether a write that the node passes on is answered so. */
 static bool write_says(const struct cluster *cluster, size_t node, const char *text)
 {
-    const struct http_request request = {.method = "PUT",
-                                         .address = cluster_address(cluster, node),
-                                         .path = "/key/a",
-                                         .body = "1",
-                                         .headers = {"tierkv-forward: true"}};
-    struct http_answer answer;
-    http_run(&request, &answer);
-    bool says = answer.body != NULL && strstr(answer.body, text) != NULL;
-    http_free(&answer);
-    return says;
+    ask(NODE(cluster, node), "PUT /key/a\ntierkv-forward: true\n\n1");
+    return strstr(answer.body, text) != NULL;
 }
 
 static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms",
@@ -64,7 +37,8 @@ static void a_removed_node_stays_out_until_it_begins_anew(void **state)
     cluster_expect_agreement(cluster);
     cluster_node_kill(cluster, 0);
     size_t leader = cluster_wait_leader(cluster);
-    change(cluster, leader, "DELETE", "/members/n0", NULL);
+    expect(NODE(cluster, leader, .follow = true, .timeout_ms = WAIT_MS_MAX), "DELETE /members/n0",
+           200, "");
     cluster_node_start(cluster, 0);
     cluster_wait_logged(cluster, 0, "no longer a member", 1);
     WAIT_UNTIL(is_removed(cluster, 0));
@@ -81,18 +55,18 @@ static void a_removed_node_stays_out_until_it_begins_anew(void **state)
 static void a_node_that_is_removed_while_it_runs_says_so_until_it_is_added_again(void **state)
 {
     struct cluster *cluster = cluster_start(3, flags);
-    char body[256];
 
     cluster_expect_agreement(cluster);
-    change(cluster, 0, "DELETE", "/members/n2", NULL);
+    expect(NODE(cluster, 0, .follow = true, .timeout_ms = WAIT_MS_MAX), "DELETE /members/n2", 200,
+           "");
     cluster_wait_logged(cluster, 2, "no longer a member", 1);
     WAIT_UNTIL(is_removed(cluster, 2));
     assert_false(has_member(cluster, cluster_wait_leader(cluster), "n2"));
     /* It does not look for a leader in the client's place. */
     WAIT_UNTIL(write_says(cluster, 2, "\"no_leader\""));
-    snprintf(body, sizeof(body), "{\"id\":\"n2\",\"httpAddr\":\"%s\",\"raftAddr\":\"%s\"}",
-             cluster_address(cluster, 2), cluster_raft_address(cluster, 2));
-    change(cluster, 0, "POST", "/join", body);
+    expect(NODE(cluster, 0, .follow = true, .timeout_ms = WAIT_MS_MAX),
+           "POST /join {'id':'n2','httpAddr':'%s','raftAddr':'%s'}", 200, "",
+           cluster_address(cluster, 2), cluster_raft_address(cluster, 2));
     cluster_node_wait_ready(cluster, 2);
     WAIT_UNTIL(write_says(cluster, 2, "\"revision\""));
     cluster_expect_agreement(cluster);
@@ -141,7 +115,8 @@ static void a_removal_that_overtakes_the_report_of_a_new_address_stands(void **s
                                            .removal_found = moved_is_out};
     assert_int_equal(joiner_start(&options, &joiner), 0);
     WAIT_UNTIL(n_asked == 2);
-    change(cluster, 0, "DELETE", "/members/n2", NULL);
+    expect(NODE(cluster, 0, .follow = true, .timeout_ms = WAIT_MS_MAX), "DELETE /members/n2", 200,
+           "");
     goes_on = true;
     cluster_node_kill(cluster, 2);
     const size_t leader = cluster_wait_leader(cluster);
@@ -152,12 +127,8 @@ static void a_removal_that_overtakes_the_report_of_a_new_address_stands(void **s
     snprintf(body, sizeof(body),
              "{\"id\":\"n2\",\"httpAddr\":\"%s\",\"raftAddr\":\"%s\",\"ifMember\":true}",
              cluster_address(cluster, 2), cluster_raft_address(cluster, 2));
-    const struct http_request forwarded = {.method = "POST",
-                                           .address = cluster_address(cluster, 1 - leader),
-                                           .path = "/observers",
-                                           .body = body,
-                                           .headers = {"tierkv-forward: true"}};
-    WAIT_UNTIL(http_status(forwarded) == 404);
+    eventually(NODE(cluster, 1 - leader), "POST /observers\ntierkv-forward: true\n\n%s", 404, "",
+               body);
     cluster_stop(cluster);
 }
 

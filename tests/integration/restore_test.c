@@ -2,9 +2,8 @@
  * twice. */
 #include "backup_fixture.h"
 
+#include "lib/expect.h"
 #include "lib/folder_copy.h"
-#include "lib/http.h"
-#include "lib/wait.h"
 #include "lib/whole_file.h"
 
 #define NODES 3
@@ -101,8 +100,8 @@ static void a_first_node_that_lost_its_disk_does_not_serve_the_backup_again(void
     assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 1);
     assert_true(cluster_logged(cluster, 0, "--join instead of --restore") > 0);
     cluster_node_start(cluster, 0);
-    WAIT_UNTIL(http_says(cluster_address(cluster, 0), "/readyz", 503, "wrong_data"));
-    assert_int_equal(http_get_status(cluster_address(cluster, 0), "/key/kept?level=stale"), 503);
+    eventually(NODE(cluster, 0), "GET /readyz", 503, "~wrong_data");
+    expect(NODE(cluster, 0), "GET /key/kept?level=stale", 503, "");
     cluster_stop(cluster);
 }
 
@@ -117,7 +116,7 @@ static void a_node_that_is_left_of_the_old_cluster_does_not_stop_the_restored_on
     flag_add(cluster, 0, "restore", file);
     cluster_node_run(cluster, 0);
     cluster_wait_logged(cluster, 0, "it expects another incarnation", 1);
-    assert_int_equal(http_get_status(cluster_address(cluster, 0), "/readyz"), 200);
+    expect(NODE(cluster, 0), "GET /readyz", 200, "");
     cluster_stop(cluster);
 }
 
@@ -128,12 +127,11 @@ static uint64_t expect_later(const struct cluster *cluster, uint64_t last)
 {
     struct tierkv_client *client = client_of(cluster);
     uint64_t revision = 0;
-    char path[64];
     assert_int_equal(tierkv_put(client, "a", 1, "x", 1, &revision), 0);
     tierkv_client_close(client);
     assert_in_range(revision, last + 1, (UINT64_C(1) << 53) - 1);
-    snprintf(path, sizeof(path), "/watch?prefix=&after=%" PRIu64 "&wait=10s", last);
-    assert_true(http_says(cluster_address(cluster, 0), path, 410, "\"oldest\":"));
+    expect(NODE(cluster, 0), "GET /watch?prefix=&after=%" PRIu64 "&wait=10s", 410,
+           "~'oldest':", last);
     return revision;
 }
 
@@ -178,29 +176,21 @@ static void revisions_rise_if_a_copy_of_a_directory_is_used_twice(void **state)
 static void consul_put(const struct cluster *cluster, const char *path, const char *body,
                        char ret_id[37])
 {
-    struct http_answer answer;
-    http_run(
-        &(struct http_request){
-            .method = "PUT", .address = cluster_address(cluster, 0), .path = path, .body = body},
-        &answer);
-    assert_int_equal(answer.status, 200);
+    expect(NODE(cluster, 0, .body = body), "PUT %s", 200, "", path);
     assert_true(ret_id == NULL || sscanf(answer.body, "{\"ID\":\"%36s", ret_id) == 1);
-    http_free(&answer);
 }
 
 /* A query that blocks is answered with the index that it has named. */
 static uint64_t index_after(const struct cluster *cluster, const char *query, uint64_t index)
 {
-    struct http_answer answer;
     char path[160];
     snprintf(path, sizeof(path), "%s&index=%" PRIu64 "&wait=2s", query, index);
-    http_run(&(struct http_request){.address = cluster_address(cluster, 0), .path = path}, &answer);
+    ask(NODE(cluster, 0), "GET %s", path);
     const char *text = http_header(&answer, "X-Consul-Index");
     uint64_t later = 0;
     if (text == NULL || sscanf(text, "%" SCNu64, &later) != 1 || later <= index) {
         fail_msg("%s: status %ld, index %" PRIu64, path, answer.status, later);
     }
-    http_free(&answer);
     return later;
 }
 

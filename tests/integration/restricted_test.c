@@ -1,8 +1,6 @@
 /* What users see and do who have rights on some keys only: lists, leases, repeated requests, the history. */
-#include "lib/cluster.h"
+#include "lib/expect.h"
 #include "lib/rights.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,39 +13,17 @@
 static struct cluster *cluster;
 static struct rights rights;
 static const char *ann, *bob; /* All rights on ann/ and on bob/ */
-static struct http_answer last;
 
-/* Returns the status. `last` has the answer. In the body ' stands for ". */
-static long ask_with(const char *token, const char *method, const char *path, const char *body,
-                     const char *field)
-{
-    char *text = rights_quoted(body);
-    http_free(&last);
-    rights_http(token,
-                (struct http_request){.address = rights.address,
-                                      .from = "127.0.0.9",
-                                      .method = method,
-                                      .path = path,
-                                      .body = text,
-                                      .headers = {field}},
-                &last);
-    free(text);
-    return last.status;
-}
-
-static long ask(const char *token, const char *method, const char *path, const char *body)
-{
-    return ask_with(token, method, path, body, NULL);
-}
+#define AS(bearer) AT(rights.address, .from = "127.0.0.9", .token = (bearer))
 
 static bool exists(const char *path)
 {
-    return ask(rights.root, "GET", path, NULL) == 200;
+    return ask(AS(rights.root), "GET %s", path) == 200;
 }
 
 static unsigned long revision_of_last(void)
 {
-    return strtoul(strchr(last.body, ':') + 1, NULL, 10);
+    return strtoul(strchr(answer.body, ':') + 1, NULL, 10);
 }
 
 /* ---- Lists ---- */
@@ -58,8 +34,8 @@ static char next[1024]; /* The path of the next page; empty: there is none */
 static const char *page_of(const char *token, const char *path)
 {
     static char text[4096];
-    assert_int_equal(ask(token, "GET", path, NULL), 200);
-    json_t *page = json_loads(last.body, 0, NULL), *item;
+    expect(AS(token), "GET %s", 200, "", path);
+    json_t *page = answered_json(""), *item;
     size_t i, n = 0;
     text[0] = next[0] = '\0';
     json_array_foreach(json_object_get(page, "keys"), i, item)
@@ -74,7 +50,6 @@ static const char *page_of(const char *token, const char *path)
         snprintf(next, sizeof(next), "/key?next=%s",
                  json_string_value(json_object_get(page, "next")));
     }
-    json_decref(page);
     return text;
 }
 
@@ -115,14 +90,14 @@ static void lists_are_the_same_with_and_without_hidden_keys(void **state)
                   "{'k':1,'l/a/1':1,'l/b':1,'l/b0':1,'l/c/1':1,'l/d/2':1,'l/d/30':1,'l/e/2':1,"
                   "'l/f/1':1,'l/g':1,'m/1':1}");
     }
-    assert_int_equal(ask(token, "GET", "/key?prefix=l/c/", NULL), 403);
+    expect(AS(token), "GET /key?prefix=l/c/", 403, "");
 }
 
 static void a_list_at_a_revision_shows_no_hidden_key_that_is_gone(void **state)
 {
     const char *token =
         rights_user(&rights, "lister", ROLE(READ("key", "p/1") "," READ("key", "p/3")));
-    assert_int_equal(ask(rights.root, "POST", "/key", "{'p/1':1,'p/2':1,'p/3':1,'p/4':1}"), 200);
+    expect(AS(rights.root), "POST /key {'p/1':1,'p/2':1,'p/3':1,'p/4':1}", 200, "");
     char path[64];
     snprintf(path, sizeof(path), "/key?prefix=p/&revision=%lu", revision_of_last());
     rights_do(&rights, "DELETE", "/key?prefix=p/", NULL);
@@ -137,7 +112,7 @@ static void a_cursor_gives_no_right(void **state)
     char cursor[sizeof(next)];
     memcpy(cursor, next, sizeof(cursor));
 
-    assert_int_equal(ask(ann, "GET", cursor, NULL), 403);
+    expect(AS(ann), "GET %s", 403, "", cursor);
     rights_user(&rights, "lister", ROLE(READ("key", "c/3")));
     assert_string_equal(list_of(token, cursor), "c/3 ");
     rights_user(&rights, "lister", ROLE(READ("key", "c/1")));
@@ -158,57 +133,55 @@ static void a_right_on_a_longest_key_holds_for_lists_and_watches(void **state)
 
     snprintf(text, sizeof(text), "%s ", key);
     assert_string_equal(list_of(token, "/key?prefix="), text);
-    snprintf(text, sizeof(text), "/watch?key=%s&after=0", key);
-    assert_int_equal(ask(token, "GET", text, NULL), 200);
+    expect(AS(token), "GET /watch?key=%s&after=0", 200, "", key);
 }
 
 /* ---- Leases ---- */
 
 static void nobody_gets_power_over_keys_through_their_lease(void **state)
 {
-    assert_int_equal(ask(ann, "POST", "/lease", "{'ttl':3600,'lease':1}"), 200);
-    assert_int_equal(ask(bob, "PUT", "/key/bob/1?lease=1", "1"), 403); /* It has no key yet */
-    assert_int_equal(ask(bob, "DELETE", "/lease/1", NULL), 403);
-    assert_int_equal(ask(ann, "PUT", "/key/ann/1?lease=1", "1"), 200);
+    expect(AS(ann), "POST /lease {'ttl':3600,'lease':1}", 200, "");
+    expect(AS(bob), "PUT /key/bob/1?lease=1 1", 403, ""); /* It has no key yet */
+    expect(AS(bob), "DELETE /lease/1", 403, "");
+    expect(AS(ann), "PUT /key/ann/1?lease=1 1", 200, "");
 
-    assert_int_equal(ask(bob, "PUT", "/key/bob/1?lease=1", "1"), 403);
-    assert_int_equal(ask(bob, "POST", "/lease", "{'ttl':3600,'lease':2}"), 200);
-    assert_int_equal(ask(bob, "POST", "/txn",
-                         "{'then':[{'put':'bob/1','value':'1','lease':'2'}],"
-                         "'else':[{'put':'bob/1','value':'1','lease':'1'}]}"),
-                     403);
-    assert_int_equal(ask(bob, "POST", "/lease/1", NULL), 403);
-    assert_int_equal(ask(bob, "DELETE", "/lease/1", NULL), 403);
-    assert_null(strstr(last.body, "ann/"));
-    assert_int_equal(ask(bob, "GET", "/lease/1", NULL), 200);
-    assert_non_null(strstr(last.body, "\"keys\":[]}"));
-    assert_int_equal(ask(bob, "PUT", "/key/bob/1?lease=99", "1"), 404);
+    expect(AS(bob), "PUT /key/bob/1?lease=1 1", 403, "");
+    expect(AS(bob), "POST /lease {'ttl':3600,'lease':2}", 200, "");
+    expect(AS(bob),
+           "POST /txn {'then':[{'put':'bob/1','value':'1','lease':'2'}],"
+           "'else':[{'put':'bob/1','value':'1','lease':'1'}]}",
+           403, "");
+    expect(AS(bob), "POST /lease/1", 403, "");
+    expect(AS(bob), "DELETE /lease/1", 403, "");
+    assert_null(strstr(answer.body, "ann/"));
+    expect(AS(bob), "GET /lease/1", 200, "~'keys':[]}");
+    expect(AS(bob), "PUT /key/bob/1?lease=99 1", 404, "");
 
-    assert_int_equal(ask(ann, "POST", "/lease/1", NULL), 200);
-    assert_int_equal(ask(ann, "DELETE", "/lease/1", NULL), 200);
+    expect(AS(ann), "POST /lease/1", 200, "");
+    expect(AS(ann), "DELETE /lease/1", 200, "");
     assert_false(exists("/key/ann/1"));
 }
 
 static void a_large_lease_needs_the_right_on_each_of_its_keys(void **state)
 {
     static char body[64 * 1000];
-    char *end = stpcpy(body, "{'then':[");
+    char *end = stpcpy(body, "{\"then\":[");
     for (int i = 0; i < 1000; i++) {
-        end += sprintf(end, "{'put':'ann/many/%d','value':'','lease':'3'},", i);
+        end += sprintf(end, "%s", textf("{'put':'ann/many/%d','value':'','lease':'3'},", i));
     }
     stpcpy(end - 1, "]}");
-    assert_int_equal(ask(ann, "POST", "/lease", "{'ttl':3600,'lease':3}"), 200);
-    assert_int_equal(ask(ann, "POST", "/txn", body), 200);
-    assert_int_equal(ask(ann, "PUT", "/key/ann/many/5?lease=3", "again"), 200);
-    assert_int_equal(ask(ann, "PUT", "/key/ann/many/more?lease=3", "1"), 200);
-    assert_int_equal(ask(ann, "POST", "/lease/3", NULL), 200);
+    expect(AS(ann), "POST /lease {'ttl':3600,'lease':3}", 200, "");
+    expect(AS(ann), "POST /txn %s", 200, "", body);
+    expect(AS(ann), "PUT /key/ann/many/5?lease=3 again", 200, "");
+    expect(AS(ann), "PUT /key/ann/many/more?lease=3 1", 200, "");
+    expect(AS(ann), "POST /lease/3", 200, "");
 
     rights_do(&rights, "PUT", "/key/other/more?lease=3", "1");
-    assert_int_equal(ask(ann, "DELETE", "/lease/3", NULL), 403);
-    assert_int_equal(ask(bob, "GET", "/lease/3", NULL), 200);
-    assert_null(strstr(last.body, "more"));
+    expect(AS(ann), "DELETE /lease/3", 403, "");
+    expect(AS(bob), "GET /lease/3", 200, "");
+    assert_null(strstr(answer.body, "more"));
     const char *writer = rights_user(&rights, "writer", ROLE("{'prefix':'','allow':['write']}"));
-    assert_int_equal(ask(writer, "DELETE", "/lease/3", NULL), 200);
+    expect(AS(writer), "DELETE /lease/3", 200, "");
 }
 
 static void a_stranger_cannot_end_a_session_of_consul_as_a_lease(void **state)
@@ -216,20 +189,20 @@ static void a_stranger_cannot_end_a_session_of_consul_as_a_lease(void **state)
     char path[64];
     const char *writer = rights_user(&rights, "writer", ROLE(ALL_ON("")));
 
-    assert_int_equal(ask(ann, "PUT", "/v1/session/create", NULL), 200);
-    assert_int_equal(ask(rights.root, "POST", "/v3/lease/leases", "{}"), 200);
-    const char *id = strstr(last.body, "\"ID\":\"");
+    expect(AS(ann), "PUT /v1/session/create", 200, "");
+    expect(AS(rights.root), "POST /v3/lease/leases {}", 200, "");
+    const char *id = strstr(answer.body, "\"ID\":\"");
     assert_non_null(id);
     snprintf(path, sizeof(path), "/lease/%llu", strtoull(id + strlen("\"ID\":\""), NULL, 10));
-    assert_int_equal(ask(bob, "DELETE", path, NULL), 403);
-    assert_int_equal(ask(writer, "DELETE", path, NULL), 200);
+    expect(AS(bob), "DELETE %s", 403, "", path);
+    expect(AS(writer), "DELETE %s", 200, "", path);
 }
 
 /* Returns the id of the lock's own lease. */
 static unsigned long long lock_take(const char *token, const char *path)
 {
-    assert_int_equal(ask(token, "POST", path, "{'ttl':3600}"), 200);
-    return strtoull(strstr(last.body, "\"lease\":\"") + strlen("\"lease\":\""), NULL, 10);
+    expect(AS(token), "POST %s {'ttl':3600}", 200, "", path);
+    return strtoull(strstr(answer.body, "\"lease\":\"") + strlen("\"lease\":\""), NULL, 10);
 }
 
 static void releasing_a_lock_ends_its_lease_only_with_the_right_on_its_keys(void **state)
@@ -238,12 +211,10 @@ static void releasing_a_lock_ends_its_lease_only_with_the_right_on_its_keys(void
     const unsigned long long kept = lock_take(ann, "/lock/ann/lock");
     snprintf(path, sizeof(path), "/key/bob/bound?lease=%llu", kept);
     rights_do(&rights, "PUT", path, "1");
-    snprintf(path, sizeof(path), "/lock/ann/lock?lease=%llu", kept);
-    assert_int_equal(ask(ann, "DELETE", path, NULL), 200);
+    expect(AS(ann), "DELETE /lock/ann/lock?lease=%llu", 200, "", kept);
 
     const unsigned long long ended = lock_take(ann, "/lock/ann/lock");
-    snprintf(path, sizeof(path), "/lock/ann/lock?lease=%llu", ended);
-    assert_int_equal(ask(ann, "DELETE", path, NULL), 200);
+    expect(AS(ann), "DELETE /lock/ann/lock?lease=%llu", 200, "", ended);
     snprintf(path, sizeof(path), "/lease/%llu", ended);
     WAIT_UNTIL(!exists(path));
     assert_true(exists("/key/bob/bound"));
@@ -255,57 +226,51 @@ static void a_writer_without_read_learns_a_revision_but_no_value(void **state)
 {
     const char *writer = rights_user(&rights, "writer", ROLE("{'prefix':'w/','allow':['write']}"));
     rights_do(&rights, "PUT", "/key/w/1", "secret");
-    assert_int_equal(ask_with(writer, "PUT", "/key/w/1", "2", "If-None-Match: *"), 412);
-    assert_non_null(http_header(&last, "etag"));
-    assert_null(strstr(last.body, "secret"));
+    expect(AS(writer), "PUT /key/w/1\nIf-None-Match: *\n\n2", 412, "");
+    assert_non_null(http_header(&answer, "etag"));
+    assert_null(strstr(answer.body, "secret"));
 }
 
 static void each_user_has_idempotency_keys_of_its_own(void **state)
 {
     const char *same = "Idempotency-Key: same";
     const char *writer = rights_user(&rights, "writer", ROLE(ALL_ON("ann/")));
-    assert_int_equal(ask_with(ann, "PUT", "/key/ann/once", "1", same), 200);
+    expect(AS(ann), "PUT /key/ann/once\n%s\n\n1", 200, "", same);
     const unsigned long first = revision_of_last();
-    assert_int_equal(ask_with(writer, "PUT", "/key/ann/once", "1", same), 200);
+    expect(AS(writer), "PUT /key/ann/once\n%s\n\n1", 200, "", same);
     assert_int_equal(revision_of_last(), first + 1);
-    assert_int_equal(ask_with(ann, "PUT", "/key/ann/once", "1", same), 200);
+    expect(AS(ann), "PUT /key/ann/once\n%s\n\n1", 200, "", same);
     assert_int_equal(revision_of_last(), first);
-    assert_int_equal(ask_with(bob, "PUT", "/key/ann/once", "1", same), 403);
+    expect(AS(bob), "PUT /key/ann/once\n%s\n\n1", 403, "", same);
 }
 
 /* ---- The history ---- */
 
-static void newest_expect(const char *text, bool deleted)
+static void newest_expect(const char *wanted, bool deleted)
 {
-    assert_int_equal(ask(ann, "GET", "/history/ann/h?limit=1", NULL), 200);
-    char *wanted = rights_quoted(text);
-    const bool fits =
-        strstr(last.body, wanted) != NULL && (strstr(last.body, "deleted") != NULL) == deleted;
-    free(wanted);
-    if (!fits) {
-        fail_msg("%s lacks %s", last.body, text);
-    }
+    expect(AS(ann), "GET /history/ann/h?limit=1", 200, wanted);
+    assert_int_equal(answered("~deleted"), deleted);
 }
 
 static void the_history_names_who_has_changed_a_key_and_from_where(void **state)
 {
-    static const char by_ann[] = "'user':'ann','from':'127.0.0.9'";
-    assert_int_equal(ask(ann, "PUT", "/key/ann/h", "1"), 200);
+    static const char by_ann[] = "~'user':'ann','from':'127.0.0.9'";
+    expect(AS(ann), "PUT /key/ann/h 1", 200, "");
     newest_expect(by_ann, false);
-    assert_int_equal(ask_with(ann, "PUT", "/key/ann/h", "2", "tierkv-by: root"), 200);
-    newest_expect("'by':'root','user':'ann','from':'127.0.0.9'", false);
-    assert_int_equal(ask(ann, "DELETE", "/key?prefix=ann/h", NULL), 200);
+    expect(AS(ann), "PUT /key/ann/h\ntierkv-by: root\n\n2", 200, "");
+    newest_expect("~'by':'root','user':'ann','from':'127.0.0.9'", false);
+    expect(AS(ann), "DELETE /key?prefix=ann/h", 200, "");
     newest_expect(by_ann, true);
 
     rights_do(&rights, "POST", "/lease", "{'ttl':3600,'lease':4}");
     rights_do(&rights, "PUT", "/key/ann/h?lease=4", "3");
-    newest_expect("'user':'root','from':'127.0.0.1'", false);
-    assert_int_equal(ask(ann, "DELETE", "/lease/4", NULL), 200);
+    newest_expect("~'user':'root','from':'127.0.0.1'", false);
+    expect(AS(ann), "DELETE /lease/4", 200, "");
     newest_expect(by_ann, true);
 
-    assert_int_equal(ask(ann, "PUT", "/key/ann/h?ttl=1ms", "4"), 200);
+    expect(AS(ann), "PUT /key/ann/h?ttl=1ms 4", 200, "");
     WAIT_UNTIL(!exists("/key/ann/h"));
-    newest_expect("Z','deleted':true", true); /* Nobody has asked for that */
+    newest_expect("~Z','deleted':true", true); /* Nobody has asked for that */
 }
 
 static int start(void **state)
@@ -319,7 +284,6 @@ static int start(void **state)
 
 static void the_node_stops_cleanly(void **state)
 {
-    http_free(&last);
     cluster_stop(cluster);
 }
 

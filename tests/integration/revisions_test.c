@@ -1,10 +1,8 @@
 /* Every revision reaches the history and the watchers: across a kill, and if it has changed no key. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/load.h"
 #include "lib/process.h"
 #include "lib/random.h"
-#include "lib/wait.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,15 +11,6 @@
 #define VALUE_BYTES 30000
 
 static struct cluster *cluster;
-
-static long send_json(const char *method, const char *path, const char *body)
-{
-    return http_status((struct http_request){.method = method,
-                                             .address = cluster_address(cluster, 0),
-                                             .path = path,
-                                             .body = body,
-                                             .headers = {"Content-Type: application/json"}});
-}
 
 /* The history cannot tell what a transaction has done by its entry alone. */
 static long transaction_send(int number)
@@ -32,13 +21,12 @@ static long transaction_send(int number)
              "{\"if\":[{\"key\":\"no\",\"exists\":false}],\"then\":[{\"put\":\"k%d\",\"value\":\"%"
              "0*d\"}]}",
              number, VALUE_BYTES, number);
-    return send_json("POST", "/txn", body);
+    return ask(NODE(cluster, 0), "POST /txn\nContent-Type: application/json\n\n%s", body);
 }
 
 static void the_history_outlasts_a_kill_while_the_engine_is_full(void **state)
 {
     static const char *const flags[] = {"--hot-bytes=1MiB", "--dirty-bytes-max=16KiB", NULL};
-    char path[64];
 
     cluster = cluster_start(1, flags);
     WAIT_UNTIL(transaction_send(0) == 200);
@@ -49,8 +37,7 @@ static void the_history_outlasts_a_kill_while_the_engine_is_full(void **state)
         cluster_kill(cluster);
         cluster_restart(cluster);
         for (int i = 0; i <= 10 * round + 10; i++) {
-            snprintf(path, sizeof(path), "/history/k%d", i);
-            assert_true(http_says(cluster_address(cluster, 0), path, 200, "\"oldest\":1,"));
+            expect(NODE(cluster, 0), "GET /history/k%d", 200, "~'oldest':1,", i);
         }
     }
     cluster_stop(cluster);
@@ -59,20 +46,21 @@ static void the_history_outlasts_a_kill_while_the_engine_is_full(void **state)
 static void a_revision_without_a_key_moves_watches_on(void **state)
 {
     static const char *const flags[] = {"--http-loops=1", NULL};
-    char path[64], text[64];
+    char text[64];
 
     cluster = cluster_start(1, flags);
     const char *address = cluster_address(cluster, 0);
     WAIT_UNTIL(transaction_send(0) == 200);
-    assert_int_equal(http_get_status(address, "/watch?key=k0&wait=100ms"), 200); /* The feed runs */
+    expect(AT(address), "GET /watch?key=k0&wait=100ms", 200, ""); /* The feed runs */
     const uint64_t before = cluster_status_number(cluster, 0, "revision");
-    assert_int_equal(send_json("PUT", "/v1/agent/service/register", "{\"Name\":\"web\"}"), 200);
+    expect(NODE(cluster, 0),
+           "PUT /v1/agent/service/register\nContent-Type: application/json\n\n{'Name':'web'}", 200,
+           "");
     const uint64_t revision = cluster_status_number(cluster, 0, "revision");
     assert_true(revision > before);
 
-    snprintf(path, sizeof(path), "/watch?key=k0&wait=100ms&after=%" PRIu64, before);
-    snprintf(text, sizeof(text), "{\"revision\":%" PRIu64 ",\"events\":[]}", revision);
-    assert_true(http_says(address, path, 200, text));
+    expect(AT(address), "GET /watch?key=k0&wait=100ms&after=%" PRIu64, 200,
+           textf("~{'revision':%" PRIu64 ",'events':[]}", revision), before);
     snprintf(text, sizeof(text), "%" PRIu64, before);
     struct process_result diff =
         process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-e", address, "--timeout=1m", "diff", "k",
@@ -93,8 +81,7 @@ static void without_a_history_a_watch_from_now_begins_among_writes(void **state)
                                                           .timeout_ms = 60000,
                                                           .seed = random_seed()});
     load_wait(load, 100, 60000);
-    const bool was_told =
-        http_says(cluster_address(cluster, 0), "/watch?prefix=&wait=60s", 200, "\"key\"");
+    const bool was_told = says(NODE(cluster, 0), "GET /watch?prefix=&wait=60s", 200, "~'key'");
     load_free(load);
     assert_true(was_told);
     cluster_stop(cluster);

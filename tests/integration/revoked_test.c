@@ -1,9 +1,7 @@
 /* Requests that wait on a follower while their right or identity ends; and what a follower does for clients
  * that would lose their credentials at a redirect. */
-#include "lib/cluster.h"
+#include "lib/expect.h"
 #include "lib/rights.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 #include "lib/wire.h"
 
 #include <poll.h>
@@ -75,22 +73,8 @@ static void pending_end(struct pending *pending, const char *text)
 /* Whether the administrator gets an answer with that text from the follower. */
 static bool follower_says(const char *path, const char *text)
 {
-    struct http_answer answer;
-    rights_http(rights.root,
-                (struct http_request){.address = cluster_address(cluster, follower), .path = path},
-                &answer);
-    const bool says = strstr(answer.body, text) != NULL;
-    http_free(&answer);
-    return says;
-}
-
-static long follower_status(const char *token, const char *method, const char *path,
-                            const char *body)
-{
-    return rights_status(token, (struct http_request){.address = cluster_address(cluster, follower),
-                                                      .method = method,
-                                                      .path = path,
-                                                      .body = body});
+    ask(NODE(cluster, follower, .token = rights.root), "GET %s", path);
+    return strstr(answer.body, text) != NULL;
 }
 
 static void waiting_expect(int n)
@@ -109,7 +93,7 @@ struct watches {
 static void watches_begin(struct watches *watches, const char *token)
 {
     /* The follower answers once it has applied this and all writes before. */
-    assert_int_equal(follower_status(rights.root, "DELETE", "/key/a/k", NULL), 200);
+    expect(NODE(cluster, follower, .token = rights.root), "DELETE /key/a/k", 200, "");
     pending_begin(&watches->poll, token, "GET /watch?key=a/k&wait=10m", "", "");
     pending_begin(&watches->stream, token, "GET /watch?prefix=a/", STREAM, "");
     pending_begin(&watches->key, token, "GET /key/a/k?after=0&wait=10m", "", "");
@@ -187,21 +171,13 @@ static void watches_end_with_their_login(void **state)
 {
     rights_user(&rights, "ann", ROLE("'read','watch'"));
     rights_do(&rights, "PUT", "/users/ann", "{'password':'a long password'}");
-    struct http_answer answer;
-    http_run(&(struct http_request){.address = rights.address,
-                                    .method = "POST",
-                                    .path = "/login",
-                                    .body = "{\"user\":\"ann\",\"password\":\"a long password\"}"},
-             &answer);
-    json_t *json = json_loads(answer.body, 0, NULL);
-    const char *login = json_string_value(json_object_get(json, "token"));
-    assert_non_null(login);
+    ask(AT(rights.address), "POST /login {'user':'ann','password':'a long password'}");
+    const char *login = answered_text("token");
+    assert_true(*login != '\0');
     struct watches watches;
     pending_begin(&watches.poll, login, "GET /watch?key=a/quiet&wait=10m", "", "");
     pending_begin(&watches.stream, login, "GET /watch?key=a/quiet", STREAM, "");
     pending_begin(&watches.key, login, "GET /key/a/quiet?after=0&wait=10m", "", "");
-    json_decref(json);
-    http_free(&answer);
     pending_end(&watches.poll, "unauthenticated");
     pending_end(&watches.stream, "unauthenticated");
     pending_end(&watches.key, "unauthenticated");
@@ -220,15 +196,15 @@ static void a_waiter_whose_right_ends_gives_the_lock_back(void **state)
         struct pending waiter;
         pending_begin(&waiter, token, "POST /lock/a/lock", "", bodies[i]);
         /* This one comes later, and takes the same steps. */
-        assert_int_equal(follower_status(token, "POST", "/lock/a/lock", "{\"wait\":\"200ms\"}"),
-                         409);
+        expect(NODE(cluster, follower, .token = token), "POST /lock/a/lock {'wait':'200ms'}", 409,
+               "");
 
         rights_user(&rights, "ann", ROLE("'read'"));
         rights_do(&rights, "DELETE", "/key/a/lock", NULL);
         pending_end(&waiter, "HTTP/1.1 403");
-        WAIT_UNTIL(follower_status(rights.root, "GET", "/key/a/lock", NULL) == 404);
+        eventually(NODE(cluster, follower, .token = rights.root), "GET /key/a/lock", 404, "");
     }
-    assert_int_equal(follower_status(rights.root, "GET", "/lease/5", NULL), 200);
+    expect(NODE(cluster, follower, .token = rights.root), "GET /lease/5", 200, "");
 }
 
 /* Only over HTTP/2 does the server learn at once that a client has left. */
@@ -237,20 +213,14 @@ static void a_waiter_that_has_left_gives_the_lock_back_too(void **state)
     const char *token = rights_user(&rights, "ann", ROLE("'lock'"));
     rights_do(&rights, "POST", "/lock/a/left", "{'ttl':3600}");
     rights_do(&rights, "POST", "/lease", "{'ttl':3600,'lease':8}");
-    assert_int_equal(
-        rights_status(token, (struct http_request){.address = cluster_address(cluster, follower),
-                                                   .method = "POST",
-                                                   .path = "/lock/a/left",
-                                                   .body = "{\"wait\":\"10m\",\"lease\":8}",
-                                                   .version = HTTP_2,
-                                                   .timeout_ms = 500}),
-        0);
-    assert_int_equal(follower_status(token, "POST", "/lock/a/left", "{\"wait\":\"200ms\"}"), 409);
+    expect(NODE(cluster, follower, .version = HTTP_2, .timeout_ms = 500, .token = token),
+           "POST /lock/a/left {'wait':'10m','lease':8}", 0, "");
+    expect(NODE(cluster, follower, .token = token), "POST /lock/a/left {'wait':'200ms'}", 409, "");
 
     rights_user(&rights, "ann", ROLE("'read'"));
     rights_do(&rights, "DELETE", "/key/a/left", NULL);
-    assert_int_equal(follower_status(rights.root, "POST", "/lock/a/left", "{\"wait\":\"30s\"}"),
-                     200);
+    expect(NODE(cluster, follower, .token = rights.root), "POST /lock/a/left {'wait':'30s'}", 200,
+           "");
 }
 
 /* ---- Forwarding ---- */
@@ -277,7 +247,8 @@ static void a_follower_redirects_no_request_about_keys_that_has_credentials(void
     };
     const char *token = rights_user(&rights, "ann", ROLE("'read','write','watch','lock'"));
     for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++) {
-        const long status = follower_status(token, requests[i][0], requests[i][1], requests[i][2]);
+        const long status = ask(NODE(cluster, follower, .token = token, .body = requests[i][2]),
+                                "%s %s", requests[i][0], requests[i][1]);
         if (status != 200) {
             fail_msg("%s %s: %ld", requests[i][0], requests[i][1], status);
         }
@@ -286,23 +257,13 @@ static void a_follower_redirects_no_request_about_keys_that_has_credentials(void
 
 static void a_follower_makes_a_backup_with_all_acknowledged_writes(void **state)
 {
-    struct http_answer put, backup;
-    rights_http(
-        rights.root,
-        (struct http_request){.address = rights.address, .method = "PUT", .path = "/key/last"},
-        &put);
-    struct http_request request = {.address = cluster_address(cluster, follower),
-                                   .path = "/backup"};
-    rights_http(rights.root, request, &backup);
-    assert_int_equal(backup.status, 200);
-    char name[64];
-    snprintf(name, sizeof(name), "revision-%lu.", strtoul(strchr(put.body, ':') + 1, NULL, 10));
-    assert_non_null(strstr(backup.headers, name));
-    http_free(&put);
-    http_free(&backup);
+    const struct http_request node = NODE(cluster, follower, .token = rights.root);
 
-    request.headers[0] = "tierkv-forward: false";
-    assert_int_equal(rights_status(rights.root, request), 307);
+    expect(AT(rights.address, .token = rights.root), "PUT /key/last", 200, "");
+    const size_t revision = answered_number("revision");
+    expect(node, "GET /backup", 200, "");
+    assert_non_null(strstr(answer.headers, textf("revision-%zu.", revision)));
+    expect(node, "GET /backup\ntierkv-forward: false", 307, "");
 }
 
 /* The long timeout keeps the leader on a busy machine. */

@@ -1,10 +1,8 @@
 /* A cluster founded from a backup of an earlier revision: all nodes have the same state, and keys and
  * their history go on from there. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/process.h"
 #include "lib/temp_folder.h"
-#include "lib/test.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,18 +13,9 @@
 
 static uint64_t put(struct cluster *cluster, const char *value)
 {
-    struct http_answer answer;
-    uint64_t revision = 0;
-    http_run(
-        &(struct http_request){.method = "PUT",
-                               .address = cluster_address(cluster, cluster_wait_leader(cluster)),
-                               .path = "/key/a",
-                               .body = value},
-        &answer);
-    assert_int_equal(answer.status, 200);
-    assert_int_equal(sscanf(answer.body, "{\"revision\":%" SCNu64, &revision), 1);
-    http_free(&answer);
-    return revision;
+    expect(NODE(cluster, cluster_wait_leader(cluster), .body = value), "PUT /key/a", 200, "");
+    assert_true(answered("^{'revision':"));
+    return answered_number("revision");
 }
 
 /* Writes the backup of that revision, and founds a cluster from it. */
@@ -53,14 +42,7 @@ static void expect_everywhere(struct cluster *cluster, const char *path, const c
 {
     cluster_expect_agreement(cluster);
     for (size_t i = 0; i < NODES; i++) {
-        struct http_answer answer;
-        http_run(&(struct http_request){.address = cluster_address(cluster, i), .path = path},
-                 &answer);
-        if (answer.status != 200 || strstr(answer.body, text) == NULL) {
-            fail_msg("node %zu, %s: %ld %s instead of %s", i, path, answer.status, answer.body,
-                     text);
-        }
-        http_free(&answer);
+        expect(NODE(cluster, i), "GET %s", 200, textf("~%s", text), path);
     }
 }
 

@@ -1,10 +1,8 @@
 /* tierkvd as a service: what it tells its manager, and signals that are not to end it. */
-#include "lib/test.h"
+#include "lib/expect.h"
 
-#include "lib/http.h"
 #include "lib/process.h"
 #include "lib/temp_folder.h"
-#include "lib/wait.h"
 
 #include <poll.h>
 #include <signal.h>
@@ -94,14 +92,14 @@ static void a_node_is_ready_when_it_serves_and_outlives_signals(void **state)
     char address[64], word[64];
     assert_told("READY=1\nSTATUS=Serving");
     WAIT_UNTIL(log_has("event=ready http=", address, sizeof(address)));
-    assert_int_equal(http_get_status(address, "/readyz"), 200);
+    expect(AT(address), "GET /readyz", 200, "");
     for (size_t i = 0; i < sizeof(ignored) / sizeof(ignored[0]); i++) {
         assert_int_equal(kill(node.pid, ignored[i]), 0);
     }
     assert_int_equal(kill(node.pid, SIGHUP), 0);
     assert_told("RELOADING=1");
     assert_told("READY=1");
-    assert_int_equal(http_get_status(address, "/readyz"), 200);
+    expect(AT(address), "GET /readyz", 200, "");
     assert_int_equal(kill(node.pid, SIGTERM), 0);
     assert_told("STOPPING=1");
     assert_int_equal(process_wait(node.pid, WAIT_MS_MAX), 0);

@@ -1,8 +1,5 @@
 /* /tiers, /tiers/curve and /tiers/cost of a node under a small load. */
-#include "lib/cluster.h"
-#include "lib/http.h"
-#include "lib/test.h"
-#include "lib/wait.h"
+#include "lib/expect.h"
 #include "tierkv/client.h"
 
 #include <jansson.h>
@@ -70,17 +67,8 @@ static int close_cluster(void **state)
 
 static json_t *get_json(long status, const char *path)
 {
-    struct http_answer answer;
-
-    http_run(&(struct http_request){.address = cluster_address(cluster, 0), .path = path}, &answer);
-    if (answer.status != status) {
-        print_message("%s: %ld %s\n", path, answer.status, answer.body);
-    }
-    assert_int_equal(answer.status, status);
-    json_t *object = json_loads(answer.body, 0, NULL);
-    assert_non_null(object);
-    http_free(&answer);
-    return object;
+    expect(NODE(cluster, 0), "GET %s", status, "{}", path);
+    return json_incref(answered_json(""));
 }
 
 /* A number by its path, as "reads.total.hot". */
@@ -205,13 +193,8 @@ static void the_cost_names_the_cheapest_split_beside_all_in_memory(void **state)
 
 static void metrics_count_samples_and_switches(void **state)
 {
-    struct http_answer answer;
-
     json_decref(wait_for_curve());
-    http_run(&(struct http_request){.address = cluster_address(cluster, 0), .path = "/metrics"},
-             &answer);
-    assert_int_equal(answer.status, 200);
-    assert_non_null(strstr(answer.body, "\ntierkv_tiers_policy_switches_total 0\n"));
+    expect(NODE(cluster, 0), "GET /metrics", 200, "~\ntierkv_tiers_policy_switches_total 0\n");
     const char *samples = strstr(answer.body, "\ntierkv_tiers_samples_total ");
     assert_non_null(samples);
     assert_true(strtod(strchr(samples, ' '), NULL) > N_KEYS);
@@ -225,10 +208,9 @@ static void metrics_count_samples_and_switches(void **state)
         assert_in_range(strtod(latencies + strlen(name), NULL), N_READS / 20, n_reads);
     }
     /* The controller's decisions, by their reasons. */
-    assert_non_null(strstr(answer.body, "\ntierkv_tiers_windows_cold_share_high_total "));
-    assert_non_null(strstr(answer.body, "\ntierkv_tiers_admission_tightened_total "));
-    assert_non_null(strstr(answer.body, "\ntierkv_tiers_promotion_eased_total "));
-    http_free(&answer);
+    assert_true(answered("~\ntierkv_tiers_windows_cold_share_high_total "));
+    assert_true(answered("~\ntierkv_tiers_admission_tightened_total "));
+    assert_true(answered("~\ntierkv_tiers_promotion_eased_total "));
 }
 
 static void a_query_that_is_not_understood_is_refused(void **state)
@@ -240,9 +222,9 @@ static void a_query_that_is_not_understood_is_refused(void **state)
 
     json_decref(wait_for_curve());
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        json_t *answer = get_json(400, bad[i]);
-        assert_non_null(json_object_get(answer, "error"));
-        json_decref(answer);
+        json_t *reply = get_json(400, bad[i]);
+        assert_non_null(json_object_get(reply, "error"));
+        json_decref(reply);
     }
 }
 

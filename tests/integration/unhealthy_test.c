@@ -1,16 +1,13 @@
 /* Nodes whose disks hang or are short of space: who leads then, and who says that it is ready.
  *
  * Needs the rights to mount a small file system of the test's own. */
-#include "lib/cluster.h"
+#include "lib/expect.h"
 #include "lib/frozen_disk.h"
 #include "lib/hosts.h"
-#include "lib/http.h"
 #include "lib/port.h"
 #include "lib/process.h"
 #include "lib/random.h"
 #include "lib/temp_folder.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 #include "lib/whole_file.h"
 
 #include <fcntl.h>
@@ -79,30 +76,12 @@ static int teardown(void **state)
     return cluster_teardown(state);
 }
 
-static long ask(size_t node, const char *method, const char *path, const char *body,
-                char ret_body[256])
-{
-    struct http_answer answer;
-
-    http_run(&(struct http_request){.method = method,
-                                    .address = cluster_address(cluster, node),
-                                    .path = path,
-                                    .body = body},
-             &answer);
-    long status = answer.status;
-    if (ret_body != NULL) {
-        snprintf(ret_body, 256, "%s", answer.body);
-    }
-    http_free(&answer);
-    return status;
-}
-
 /* Hands leadership to the node with the disk of its own. */
 static void lead_there(void)
 {
     for (uint64_t end = clock_now_ms() + WAIT_MS_MAX; cluster_wait_leader(cluster) != MOUNTED;) {
         assert_true(clock_now_ms() < end);
-        ask(cluster_wait_leader(cluster), "POST", "/transfer", "{\"id\":\"n0\"}", NULL);
+        ask(NODE(cluster, cluster_wait_leader(cluster)), "POST /transfer {'id':'n0'}");
     }
 }
 
@@ -117,25 +96,24 @@ static void a_leader_whose_disk_hangs_gives_no_old_values(void **state)
 
     disk_cluster_start(NODES, flags);
     lead_there();
-    assert_int_equal(ask(MOUNTED, "PUT", "/key/a", "old", NULL), 200);
+    expect(NODE(cluster, MOUNTED), "PUT /key/a old", 200, "");
     disk_freeze(cluster_directory(cluster, MOUNTED));
     /* Its outcome is unknown: the thread that would store it hangs now. */
-    assert_int_equal(ask(MOUNTED, "PUT", "/key/b", "1", NULL), 503);
+    expect(NODE(cluster, MOUNTED), "PUT /key/b 1", 503, "");
     for (uint64_t end = clock_now_ms() + WAIT_MS_MAX; status != 200 && clock_now_ms() < end;) {
         leader = 1 + leader % (NODES - 1);
-        status = ask(leader, "PUT", "/key/a", "new", NULL);
+        status = ask(NODE(cluster, leader), "PUT /key/a new");
     }
     assert_int_equal(status, 200);
-    assert_int_equal(ask(MOUNTED, "GET", "/key/a", NULL, NULL), 503);
-    assert_int_equal(ask(MOUNTED, "GET", "/key/a?level=stale&max_stale=100ms", NULL, NULL), 503);
-    assert_int_equal(ask(MOUNTED, "PUT", "/key/a", "2", NULL), 503);
-    assert_int_equal(ask(MOUNTED, "GET", "/readyz", NULL, NULL), 503);
-    WAIT_UNTIL(http_says(cluster_address(cluster, MOUNTED), "/readyz", 503,
-                         "the disk of data_dir may hang"));
-    assert_int_equal(ask(MOUNTED, "GET", "/livez", NULL, NULL), 200);
+    expect(NODE(cluster, MOUNTED), "GET /key/a", 503, "");
+    expect(NODE(cluster, MOUNTED), "GET /key/a?level=stale&max_stale=100ms", 503, "");
+    expect(NODE(cluster, MOUNTED), "PUT /key/a 2", 503, "");
+    expect(NODE(cluster, MOUNTED), "GET /readyz", 503, "");
+    eventually(NODE(cluster, MOUNTED), "GET /readyz", 503, "~the disk of data_dir may hang");
+    expect(NODE(cluster, MOUNTED), "GET /livez", 200, "");
     disk_thaw();
     cluster_node_wait_ready(cluster, MOUNTED);
-    WAIT_UNTIL(http_says(cluster_address(cluster, MOUNTED), "/key/a?level=stale", 200, "new"));
+    eventually(NODE(cluster, MOUNTED), "GET /key/a?level=stale", 200, "~new");
     cluster_expect_agreement(cluster);
     disk_cluster_stop();
 }
@@ -166,33 +144,24 @@ static void a_leader_that_runs_short_of_disk_hands_over_without_refusing_a_write
 {
     static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms",
                                         "--disk-free-bytes-min=64MiB", NULL};
-    char body[256] = "";
     unsigned written = 0;
 
     disk_cluster_start(NODES, flags);
     lead_there();
     disk_fill(40 << 20);
     for (uint64_t end = clock_now_ms() + WAIT_MS_MAX;
-         written < 10 || ask(MOUNTED, "GET", "/readyz", NULL, body) == 200;) {
-        struct http_answer answer;
-        http_run(&(struct http_request){.method = "PUT",
-                                        .address = cluster_address(cluster, MOUNTED),
-                                        .path = "/key/a",
-                                        .body = "1",
-                                        .follow = true},
-                 &answer);
+         written < 10 || ask(NODE(cluster, MOUNTED), "GET /readyz") == 200;) {
+        ask(NODE(cluster, MOUNTED, .follow = true), "PUT /key/a 1");
         if (answer.status != 200 && answer.status != 503) {
             fail_msg("%ld %s", answer.status, answer.body);
         }
         written += answer.status == 200;
-        http_free(&answer);
         assert_true(clock_now_ms() < end);
     }
-    WAIT_UNTIL(http_says(cluster_address(cluster, MOUNTED), "/readyz", 503, "node n0 has "));
+    eventually(NODE(cluster, MOUNTED), "GET /readyz", 503, "~node n0 has ");
     assert_int_not_equal(cluster_wait_leader(cluster), MOUNTED);
-    assert_int_equal(
-        ask(cluster_wait_leader(cluster), "POST", "/transfer", "{\"id\":\"n0\"}", body), 409);
-    assert_non_null(strstr(body, "n0 cannot take writes"));
+    expect(NODE(cluster, cluster_wait_leader(cluster)), "POST /transfer {'id':'n0'}", 409,
+           "~n0 cannot take writes");
     assert_int_equal(unlink(ballast), 0);
     cluster_node_wait_ready(cluster, MOUNTED);
     lead_there();
@@ -205,7 +174,6 @@ static void what_was_deleted_makes_room_on_a_disk_that_is_short(void **state)
     static const char *const flags[] = {"--disk-free-bytes-min=64MiB", "--flush-interval=100ms",
                                         "--hot-bytes=8MiB", NULL};
     static char value[900000];
-    char path[64];
     struct random random = random_new();
 
     disk_cluster_start(1, flags);
@@ -213,15 +181,15 @@ static void what_was_deleted_makes_room_on_a_disk_that_is_short(void **state)
         value[i] = (char)(1 + random_below(&random, 255));
     }
     for (int i = 0; i < 120; i++) {
-        snprintf(path, sizeof(path), "/key/%d", i % 60);
-        assert_int_equal(ask(0, i < 60 ? "PUT" : "DELETE", path, i < 60 ? value : NULL, NULL), 200);
+        expect(NODE(cluster, 0, .body = i < 60 ? value : NULL), "%s /key/%d", 200, "",
+               i < 60 ? "PUT" : "DELETE", i % 60);
     }
     disk_fill(12 << 20);
-    WAIT_UNTIL(http_says(cluster_address(cluster, 0), "/readyz", 503, "node n0 "));
+    eventually(NODE(cluster, 0), "GET /readyz", 503, "~node n0 ");
     /* Less than the 64 MiB, and more than the log needs. */
     disk_release(33 << 20);
     cluster_node_wait_ready(cluster, 0);
-    assert_int_equal(ask(0, "PUT", "/key/a", "1", NULL), 200);
+    expect(NODE(cluster, 0), "PUT /key/a 1", 200, "");
     disk_cluster_stop();
 }
 
@@ -232,17 +200,16 @@ static void a_disk_with_a_little_room_is_short_for_a_while_only(void **state)
 
     disk_cluster_start(1, flags);
     disk_fill(60 << 20);
-    WAIT_UNTIL(http_says(cluster_address(cluster, 0), "/readyz", 503, "node n0 has "));
+    eventually(NODE(cluster, 0), "GET /readyz", 503, "~node n0 has ");
     disk_release(12 << 20);
     cluster_node_wait_ready(cluster, 0);
-    assert_int_equal(ask(0, "PUT", "/key/a", "1", NULL), 200);
+    expect(NODE(cluster, 0), "PUT /key/a 1", 200, "");
     disk_cluster_stop();
 }
 
 /* As a container's log may be. Each join that changes nothing is a line of the log. */
 static void a_log_that_nobody_reads_holds_up_no_write(void **state)
 {
-    struct http_answer answer;
     char pipe_path[1024], node[512];
 
     cluster = cluster_new(1, NULL);
@@ -255,18 +222,13 @@ static void a_log_that_nobody_reads_holds_up_no_write(void **state)
     snprintf(node, sizeof(node), "{\"id\":\"n0\",\"httpAddr\":\"%s\",\"raftAddr\":\"%s\"}",
              cluster_address(cluster, 0), cluster_raft_address(cluster, 0));
     for (int i = 0; i < 100; i++) {
-        http_run(&(struct http_request){.method = "POST",
-                                        .address = cluster_address(cluster, 0),
-                                        .path = "/join",
-                                        .body = node},
-                 &answer);
+        ask(NODE(cluster, 0, .body = node), "POST /join");
         if (answer.status != 200) {
             unlink(pipe_path); /* Else the harness would read it, too */
             fail_msg("join %d: %ld %s", i, answer.status, answer.body);
         }
-        http_free(&answer);
     }
-    assert_int_equal(ask(0, "PUT", "/key/a", "1", NULL), 200);
+    expect(NODE(cluster, 0), "PUT /key/a 1", 200, "");
     cluster_node_stop(cluster, 0);
     close(reader);
     unlink(pipe_path);
@@ -292,14 +254,10 @@ static void a_node_whose_log_cannot_be_written_ends_and_names_the_file(void **st
                                                     "--flush-interval=60s", NO_LIMIT,
                                                     "--log-compression=false", NULL},
                               log_path);
-    WAIT_UNTIL(http_get_status(http, "/readyz") == 200);
+    eventually(AT(http), "GET /readyz", 200, "");
     assert_int_equal(prlimit(pid, RLIMIT_FSIZE, &limit, NULL), 0);
     for (int i = 0; i < 20 && status == 200; i++) {
-        status = http_status((struct http_request){.method = "PUT",
-                                                   .address = http,
-                                                   .path = "/key/a",
-                                                   .body = value,
-                                                   .body_len = sizeof(value)});
+        status = ask(AT(http, .body = value, .body_len = sizeof(value)), "PUT /key/a");
     }
     assert_int_not_equal(status, 200);
     assert_int_equal(process_wait(pid, WAIT_MS_MAX), EXIT_FAILURE);

@@ -151,7 +151,8 @@ static bool node_says(size_t node, struct http_request request, const char *text
     nodes_expect_running();
     request.address = cluster_address(cluster, node);
     request.headers[0] = "tierkv-forward: true";
-    rights_http(ROOT_TOKEN, request, &answer);
+    request.token = ROOT_TOKEN;
+    http_run(&request, &answer);
     const bool says = answer.status != 0 && strstr(answer.body, text) != NULL;
     http_free(&answer);
     return says;

@@ -2,13 +2,11 @@
  *
  * The log in memory and on disk is short, and other writes push the versions out of it. So only the
  * nodes' histories have them. */
-#include "lib/cluster.h"
-#include "lib/http.h"
+#include "lib/expect.h"
 #include "lib/process.h"
 #include "lib/random.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 
+#include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,31 +18,12 @@ static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50
                                     "--log-cache-bytes=1MiB",    "--flush-interval=50ms",
                                     "--history-bytes=256MiB",    NULL};
 
-static struct http_answer ask(struct cluster *cluster, size_t node, const char *method,
-                              const char *path, const char *body)
-{
-    struct http_answer answer;
-
-    http_run(&(struct http_request){.method = method,
-                                    .address = cluster_address(cluster, node),
-                                    .path = path,
-                                    .body = body,
-                                    .follow = true},
-             &answer);
-    return answer;
-}
-
 /* The revision of the write, or 0 if it was not acknowledged. */
 static uint64_t write_once(struct cluster *cluster, const char *path, const char *value)
 {
-    struct http_answer answer =
-        ask(cluster, cluster_wait_leader(cluster), value != NULL ? "PUT" : "DELETE", path, value);
-    json_t *object = answer.status == 200 ? json_loads(answer.body, 0, NULL) : NULL;
-    json_int_t revision = json_integer_value(json_object_get(object, "revision"));
-
-    json_decref(object);
-    http_free(&answer);
-    return (uint64_t)revision;
+    ask(NODE(cluster, cluster_wait_leader(cluster), .follow = true, .body = value), "%s %s",
+        value != NULL ? "PUT" : "DELETE", path);
+    return answer.status == 200 ? answered_number("revision") : 0;
 }
 
 /* Writes until it is acknowledged. Returns the revision. Without a value it deletes the key. */
@@ -72,11 +51,8 @@ static void push_out(struct cluster *cluster)
 /* The answer of a node, or NULL. Call json_decref() on it. */
 static json_t *history_of(struct cluster *cluster, size_t node, const char *path)
 {
-    struct http_answer answer = ask(cluster, node, "GET", path, NULL);
-    json_t *object = answer.status == 200 ? json_loads(answer.body, 0, NULL) : NULL;
-
-    http_free(&answer);
-    return object;
+    ask(NODE(cluster, node, .follow = true), "GET %s", path);
+    return answer.status == 200 ? json_incref(answered_json("")) : NULL;
 }
 
 /* ---- A key, and all its versions so far ---- */
@@ -199,22 +175,6 @@ static void versions_outlast_kills_restarts_and_leaders(void **state)
 
 /* ---- Nodes that got the state ---- */
 
-/* The node's history has nothing of the key, and began after its last change. */
-static void expect_present_only(struct cluster *cluster, size_t node, uint64_t revision,
-                                const char *value)
-{
-    json_t *object = history_of(cluster, node, "/history/a?level=stale");
-    const json_t *versions = json_object_get(object, "versions");
-    const json_t *only = json_array_get(versions, 0);
-
-    assert_int_equal(json_array_size(versions), 1);
-    assert_int_equal(json_integer_value(json_object_get(only, "revision")), revision);
-    assert_string_equal(json_string_value(json_object_get(only, "value")), value);
-    assert_null(json_object_get(only, "time"));
-    assert_true(json_integer_value(json_object_get(object, "oldest")) > (json_int_t)revision);
-    json_decref(object);
-}
-
 static bool shows(struct cluster *cluster, size_t node, const char *path, uint64_t revision)
 {
     json_t *object = history_of(cluster, node, path);
@@ -226,7 +186,7 @@ static bool shows(struct cluster *cluster, size_t node, const char *path, uint64
     return found;
 }
 
-static void a_node_that_got_the_state_begins_there(void **state)
+static void a_node_that_got_the_state_lacks_only_what_it_has_missed(void **state)
 {
     enum { AWAY = 1, NEW = 2 };
     struct cluster *cluster = cluster_new(NODES, flags);
@@ -241,13 +201,23 @@ static void a_node_that_got_the_state_begins_there(void **state)
     uint64_t revision = write_key(cluster, "/key/a", "2");
     WAIT_UNTIL(shows(cluster, AWAY, "/history/a?level=stale", revision));
     cluster_node_run(cluster, NEW); /* For a majority without the other */
-    cluster_node_kill(cluster, AWAY);
+    cluster_node_stop(cluster, AWAY);
+    const uint64_t missed = write_key(cluster, "/key/a", "missed");
+    const uint64_t present = write_key(cluster, "/key/a", "present");
     push_out(cluster);
     push_out(cluster);
     cluster_node_run(cluster, AWAY);
     cluster_wait_logged(cluster, AWAY,
                         "event=\"log replaced: it continues the state that was received\"", 1);
-    expect_present_only(cluster, AWAY, revision, "2");
+    eventually(NODE(cluster, AWAY), "GET /history/a?level=stale&limit=2", 200,
+               "{'versions':[{'value':'present'},{'value':'2'}]}");
+    assert_true(answered_number("oldest") > present);
+    cluster_wait_logged(cluster, AWAY, "the history has a gap", 1);
+    expect(NODE(cluster, AWAY), "GET /key/a?level=stale&raw&revision=%" PRIu64, 200, "=2",
+           revision);
+    expect(NODE(cluster, AWAY), "GET /key/a?level=stale&revision=%" PRIu64, 410, "", missed);
+    expect(NODE(cluster, AWAY), "GET /history?prefix=a&level=stale&limit=1", 200, "");
+    assert_int_equal(answered_number("revisions.0.revision"), revision);
     revision = write_key(cluster, "/key/a", "3");
     WAIT_UNTIL(shows(cluster, AWAY, "/history/a?level=stale", revision));
     cluster_stop(cluster);
@@ -257,11 +227,8 @@ static void a_node_that_got_the_state_begins_there(void **state)
 
 static bool measures(struct cluster *cluster, const char *line)
 {
-    struct http_answer answer = ask(cluster, 0, "GET", "/metrics", NULL);
-    bool found = strstr(answer.body, line) != NULL;
-
-    http_free(&answer);
-    return found;
+    ask(NODE(cluster, 0, .follow = true), "GET /metrics");
+    return strstr(answer.body, line) != NULL;
 }
 
 /* Something else is in the place of its folder. */
@@ -284,9 +251,7 @@ static void a_history_that_cannot_be_written_says_so_until_it_can(void **state)
     cluster_node_run(cluster, 0);
     write_key(cluster, "/key/a", "1");
     WAIT_UNTIL(measures(cluster, "\ntierkv_history_failing 1\n"));
-    struct http_answer answer = ask(cluster, 0, "GET", "/history/a", NULL);
-    assert_int_equal(answer.status, 503);
-    http_free(&answer);
+    expect(NODE(cluster, 0, .follow = true), "GET /history/a", 503, "");
     assert_int_equal(remove(path), 0);
     assert_int_equal(rename(cold, path), 0);
     WAIT_UNTIL(measures(cluster, "\ntierkv_history_failing 0\n"));
@@ -312,18 +277,18 @@ static void fast_writes_do_not_outrun_the_history(void **state)
 
 static void without_history_bytes_there_is_no_history(void **state)
 {
-    static const char *const none[] = {"--history-bytes=0", NULL};
-    struct cluster *cluster = cluster_start(1, none);
+    struct cluster *cluster = cluster_start(1, NULL);
 
     (void)state;
-    write_key(cluster, "/key/a", "1");
-    struct http_answer answer = ask(cluster, 0, "GET", "/history/a", NULL);
-    assert_int_equal(answer.status, 501);
-    assert_non_null(strstr(answer.body, "history_bytes"));
-    http_free(&answer);
-    answer = ask(cluster, 0, "PUT", "/key/a?from=1", NULL);
-    assert_non_null(strstr(answer.body, "\"not applied\""));
-    http_free(&answer);
+    assert_true(shows(cluster, 0, "/history/a", write_key(cluster, "/key/a", "1")));
+    assert_int_equal(access(textf("%s/cold/history", cluster_directory(cluster, 0)), F_OK), 0);
+    cluster_node_stop(cluster, 0);
+    cluster_node_flag(cluster, 0, "--history-bytes=0");
+    cluster_node_run(cluster, 0);
+    assert_int_equal(access(textf("%s/cold/history", cluster_directory(cluster, 0)), F_OK), -1);
+    expect(NODE(cluster, 0, .follow = true), "GET /history/a", 501, "~history_bytes");
+    ask(NODE(cluster, 0, .follow = true), "PUT /key/a?from=1");
+    assert_true(answered("~'not applied'"));
     cluster_stop(cluster);
 }
 
@@ -387,7 +352,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(versions_outlast_kills_restarts_and_leaders, cluster_teardown),
-        cmocka_unit_test_teardown(a_node_that_got_the_state_begins_there, cluster_teardown),
+        cmocka_unit_test_teardown(a_node_that_got_the_state_lacks_only_what_it_has_missed,
+                                  cluster_teardown),
         cmocka_unit_test_teardown(a_history_that_cannot_be_written_says_so_until_it_can,
                                   cluster_teardown),
         cmocka_unit_test_teardown(fast_writes_do_not_outrun_the_history, cluster_teardown),

@@ -2,13 +2,10 @@
  * and in order, whatever happens to the nodes; and those that leave are gone.
  *
  * TIERKV_ROUNDS sets the number of disturbances, TIERKV_SEED repeats their choice. */
-#include "lib/cluster.h"
+#include "lib/expect.h"
 #include "lib/follower.h"
-#include "lib/http.h"
 #include "lib/load.h"
 #include "lib/random.h"
-#include "lib/test.h"
-#include "lib/wait.h"
 #include "lib/wire.h"
 
 #include <inttypes.h>
@@ -30,17 +27,9 @@ static uint64_t revision_of(struct cluster *cluster, size_t node)
 
 static uint64_t put(struct cluster *cluster, const char *path, const char *value)
 {
-    struct http_answer answer;
-    http_run(&(struct http_request){.method = path[4] == '\0' ? "POST" : "PUT",
-                                    .address = cluster_address(cluster, 0),
-                                    .path = path,
-                                    .body = value,
-                                    .follow = true},
-             &answer);
-    assert_int_equal(answer.status, 200);
-    uint64_t revision = strtoull(answer.body + strlen("{\"revision\":"), NULL, 10);
-    http_free(&answer);
-    return revision;
+    expect(NODE(cluster, 0, .follow = true, .body = value), "%s %s", 200, "",
+           path[4] == '\0' ? "POST" : "PUT", path);
+    return answered_number("revision");
 }
 
 static uint64_t waiting(const char *address)
@@ -92,10 +81,7 @@ static void disturb(struct cluster *cluster, struct random *random)
         cluster_node_signal(cluster, node, SIGCONT);
         break;
     case 2:
-        http_status((struct http_request){.method = "POST",
-                                          .address = cluster_address(cluster, leader),
-                                          .path = "/transfer",
-                                          .follow = true});
+        ask(NODE(cluster, leader, .follow = true), "POST /transfer");
         break;
     case 3:
         cluster_node_stop(cluster, node);
@@ -302,7 +288,7 @@ struct asker {
     uint64_t took_ms;
 };
 
-static void *ask(void *argument)
+static void *asker_run(void *argument)
 {
     struct asker *asker = argument;
     uint64_t began = clock_now_ms();
@@ -311,64 +297,45 @@ static void *ask(void *argument)
     return NULL;
 }
 
-static void expect(const char *address, const char *path, const char *accept, long status,
-                   const char *body)
-{
-    struct http_answer answer;
-    http_run(&(struct http_request){.address = address, .path = path, .headers = {accept}},
-             &answer);
-    if (answer.status != status || strcmp(answer.body, body) != 0) {
-        fail_msg("%s: %ld %s", path, answer.status, answer.body);
-    }
-    http_free(&answer);
-}
-
 static void answers_have_their_form(void **state)
 {
     struct cluster *cluster = cluster_start(1, NULL);
     const char *address = cluster_address(cluster, 0);
     const char *json = "Accept: application/json", *stream = "Accept: text/event-stream";
-    char path[100], text[400];
+    char text[400];
     uint64_t r = put(cluster, "/key/t/%FF", "\xfe\n\ndata: x") - 1;
 
     /* Users' text cannot look like a part of the stream. */
     put(cluster, "/key/t/text", "a\n\nevent: put\ndata: \"x\"");
-    snprintf(path, sizeof(path), "/watch?prefix=t/&after=%" PRIu64 "&wait=1s", r);
-    snprintf(text, sizeof(text),
-             "event: progress\nid: %" PRIu64 "\ndata: {\"revision\":%" PRIu64 "}\n\n"
-             "event: put\nid: %" PRIu64 "\ndata: {\"key_base64\":\"dC//\",\"value_base64\":"
-             "\"/goKZGF0YTogeA==\",\"revision\":%" PRIu64 ",\"created\":%" PRIu64
-             ",\"version\":1}\n\n"
-             "event: put\nid: %" PRIu64 "\ndata: {\"key\":\"t/text\",\"value\":"
-             "\"a\\n\\nevent: put\\ndata: \\\"x\\\"\",\"revision\":%" PRIu64 ",\"created\":%" PRIu64
-             ",\"version\":1}\n\n",
-             r, r, r + 1, r + 1, r + 1, r + 2, r + 2, r + 2);
-    expect(address, path, stream, 200, text);
-    struct http_answer answer;
-    http_run(&(struct http_request){.address = address, .path = "/watch?prefix=t/&initial"},
-             &answer);
+    expect(
+        AT(address), "GET /watch?prefix=t/&after=%" PRIu64 "&wait=1s\n%s", 200,
+        textf("=event: progress\nid: %" PRIu64 "\ndata: {'revision':%" PRIu64
+              "}\n\nevent: put\nid: %" PRIu64
+              "\ndata: {'key_base64':'dC//','value_base64':'/goKZGF0YTogeA==','revision':%" PRIu64
+              ",'created':%" PRIu64 ",'version':1}\n\nevent: put\nid: %" PRIu64
+              "\ndata: {'key':'t/text','value':'a\\n\\nevent: put\\ndata: "
+              "\\'x\\'','revision':%" PRIu64 ",'created':%" PRIu64 ",'version':1}\n\n",
+              r, r, r + 1, r + 1, r + 1, r + 2, r + 2, r + 2),
+        r, stream);
+    ask(AT(address), "GET /watch?prefix=t/&initial");
     snprintf(text, sizeof(text),
              "{\"revision\":%" PRIu64 ",\"events\":[{\"type\":\"put\",\"key\":\"t/text\",", r + 2);
     assert_int_equal(strncmp(answer.body, text, strlen(text)), 0);
-    http_free(&answer);
-    snprintf(path, sizeof(path), "/watch?key=t/none&after=%" PRIu64 "&wait=0s", r);
-    snprintf(text, sizeof(text), "{\"revision\":%" PRIu64 ",\"events\":[]}\n", r + 2);
-    expect(address, path, json, 200, text);
+    expect(AT(address), "GET /watch?key=t/none&after=%" PRIu64 "&wait=0s\n%s", 200,
+           textf("={'revision':%" PRIu64 ",'events':[]}\n", r + 2), r, json);
 
     static const char *const refused[] = {
         "/watch",           "/watch?key=",       "/watch?key=a&prefix=b", "/watch?key=a&after=x",
         "/watch?key=a&w=1", "/watch?key=a&wait", "/watch?key=%zz",        "/watch?key=a&wait=11m"};
     for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++) {
-        assert_true(http_says(address, refused[i], 400, "\"invalid_query\""));
+        expect(AT(address), "GET %s", 400, "~'invalid_query'", refused[i]);
     }
-    assert_int_equal(http_status((struct http_request){
-                         .method = "POST", .address = address, .path = "/watch?key=a"}),
-                     405);
+    expect(AT(address), "POST /watch?key=a", 405, "");
     /* The revision of another cluster */
     put(cluster, "/key/a", "1");
-    expect(address, "/key/a?after=1000000", json, 200, "{\"a\":\"1\"}\n");
-    assert_true(http_says(address, "/watch?key=a&after=1000000", 410, "\"compacted\""));
-    assert_true(http_says(address, "/watch?key=a&after=1000000&wait=1s", 410, "\"compacted\""));
+    expect(AT(address), "GET /key/a?after=1000000\n%s", 200, "={'a':'1'}\n", json);
+    expect(AT(address), "GET /watch?key=a&after=1000000", 410, "~'compacted'");
+    expect(AT(address), "GET /watch?key=a&after=1000000&wait=1s", 410, "~'compacted'");
     cluster_stop(cluster);
 }
 
@@ -378,15 +345,13 @@ static void expect_read(struct cluster *cluster, const char *path, const char *w
 {
     const char *address = cluster_address(cluster, 0);
     struct asker asker = {.request = {.address = address, .path = path}};
-    assert_int_equal(pthread_create(&asker.thread, NULL, ask, &asker), 0);
+    assert_int_equal(pthread_create(&asker.thread, NULL, asker_run, &asker), 0);
     WAIT_UNTIL(waiting(address) == 1);
     put(cluster, "/key/other", "1");
     if (write != NULL) {
         put(cluster, "/key/k", write);
     } else {
-        assert_int_equal(http_status((struct http_request){
-                             .method = "DELETE", .address = address, .path = "/key/k"}),
-                         200);
+        expect(AT(address), "DELETE /key/k", 200, "");
     }
     pthread_join(asker.thread, NULL);
     if (asker.answer.status != status || strcmp(asker.answer.body, body) != 0) {
@@ -402,20 +367,19 @@ static void a_read_waits_until_the_key_is_newer(void **state)
     char path[100];
 
     expect_read(cluster, "/key/k?after=0&wait=5m", "1", 200, "{\"k\":\"1\"}\n");
-    expect(address, "/key/k?after=0", "Accept: */*", 200, "{\"k\":\"1\"}\n");
+    expect(AT(address), "GET /key/k?after=0\nAccept: */*", 200, "={'k':'1'}\n");
     uint64_t r = put(cluster, "/key/k", "2");
-    snprintf(path, sizeof(path), "/key/k?after=%" PRIu64 "&wait=5m", r - 1);
-    expect(address, path, "Accept: */*", 200, "{\"k\":\"2\"}\n");
-    snprintf(path, sizeof(path), "/key/k?after=%" PRIu64 "&wait=10ms", r);
-    expect(address, path, "Accept: */*", 304, "");
+    expect(AT(address), "GET /key/k?after=%" PRIu64 "&wait=5m\nAccept: */*", 200, "={'k':'2'}\n",
+           r - 1);
+    expect(AT(address), "GET /key/k?after=%" PRIu64 "&wait=10ms\nAccept: */*", 304, "=", r);
     snprintf(path, sizeof(path), "/key/k?after=%" PRIu64 "&wait=5m&raw&level=consistent", r);
     expect_read(cluster, path, "3", 200, "3");
     r = revision_of(cluster, 0);
     snprintf(path, sizeof(path), "/key/k?after=%" PRIu64 "&wait=5m&level=stale", r);
     expect_read(cluster, path, NULL, 404,
                 "{\"error\":{\"code\":\"not_found\",\"message\":\"no such key\"}}\n");
-    expect(address, path, "Accept: */*", 404,
-           "{\"error\":{\"code\":\"not_found\",\"message\":\"no such key\"}}\n");
+    expect(AT(address), "GET %s\nAccept: */*", 404,
+           "={'error':{'code':'not_found','message':'no such key'}}\n", path);
     snprintf(path, sizeof(path), "/key/k?after=%" PRIu64 "&wait=5m", r + 2);
     expect_read(cluster, path, "4", 200, "{\"k\":\"4\"}\n");
     cluster_stop(cluster);
@@ -433,7 +397,7 @@ static void askers_start(struct asker askers[4], const char *address, const char
                                                .headers = {i < 2 ? "Accept: application/json"
                                                                  : "Accept: text/event-stream"},
                                                .version = i % 2 == 0 ? HTTP_1_1 : HTTP_2}};
-        assert_int_equal(pthread_create(&askers[i].thread, NULL, ask, &askers[i]), 0);
+        assert_int_equal(pthread_create(&askers[i].thread, NULL, asker_run, &askers[i]), 0);
     }
     WAIT_UNTIL(waiting(address) == 4);
 }
@@ -443,10 +407,10 @@ static void askers_join(struct asker askers[4], long poll_status, const char *po
 {
     for (size_t i = 0; i < 4; i++) {
         pthread_join(askers[i].thread, NULL);
-        const struct http_answer *answer = &askers[i].answer;
-        if (answer->failure != 0 || answer->status != (i < 2 ? poll_status : 200) ||
-            strstr(answer->body, i < 2 ? poll_text : stream_text) == NULL) {
-            fail_msg("%zu: %d %ld %s", i, answer->failure, answer->status, answer->body);
+        const struct http_answer *own = &askers[i].answer;
+        if (own->failure != 0 || own->status != (i < 2 ? poll_status : 200) ||
+            strstr(own->body, i < 2 ? poll_text : stream_text) == NULL) {
+            fail_msg("%zu: %d %ld %s", i, own->failure, own->status, own->body);
         }
         http_free(&askers[i].answer);
     }
@@ -528,9 +492,9 @@ static void more_than_the_limit_are_refused(void **state)
     const char *address = cluster_address(cluster, 0);
     struct asker askers[4];
     askers_start(askers, address, "/watch?key=a&wait=3s", "/watch?key=a&wait=3s");
-    assert_true(http_says(address, "/watch?key=a", 429, "\"too_many_watches\""));
+    expect(AT(address), "GET /watch?key=a", 429, "~'too_many_watches'");
     askers_join(askers, 200, "\"events\":[]", "event: progress");
-    assert_true(http_says(address, "/watch?key=a&wait=0s", 200, "\"events\":[]"));
+    expect(AT(address), "GET /watch?key=a&wait=0s", 200, "~'events':[]");
     cluster_stop(cluster);
 }
 

@@ -110,8 +110,11 @@ static struct signer unsigned_make(const struct certificate_options *options)
     assert_int_equal(RAND_bytes((unsigned char *)&serial, sizeof(serial)), 1);
     X509_set_version(made.certificate, X509_VERSION_3);
     ASN1_INTEGER_set_uint64(X509_get_serialNumber(made.certificate), serial | 1);
-    X509_gmtime_adj(X509_getm_notBefore(made.certificate),
-                    options->from_s != 0 ? options->from_s : -HOUR_S);
+    /* The usual one is also valid on a node whose clock is weeks behind. */
+    X509_gmtime_adj(X509_getm_notBefore(made.certificate), options->from_s != 0 ? options->from_s
+                                                           : options->until_s != 0
+                                                               ? -HOUR_S
+                                                               : -HOUR_S * 24 * 30);
     X509_gmtime_adj(X509_getm_notAfter(made.certificate),
                     options->until_s != 0 ? options->until_s : YEAR_S);
     assert_true(X509_NAME_add_entry_by_txt(X509_get_subject_name(made.certificate), "CN",

@@ -25,7 +25,7 @@ struct certificate_options {
     const char *usages;   /* A node has "serverAuth,clientAuth", a client "clientAuth" */
     const char *key_type; /* "EC" by default, "RSA", "RSA1024" or "ED25519" */
     long from_s,
-        until_s; /* From now. By default an hour ago, and in a year. Expired: until_s = -60 */
+        until_s; /* From now. By default a month ago (with until_s: an hour), and in a year. Expired: until_s = -60 */
 };
 
 struct certificate_files certificates_make(const char *folder, struct certificate_options options);

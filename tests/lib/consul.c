@@ -1,7 +1,7 @@
 /* See consul.h. */
 #include "lib/consul.h"
+#include "lib/expect.h"
 #include "lib/rights.h"
-#include "lib/wait.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,71 +16,30 @@ const char *consul_address(void)
     return cluster_address(consul_cluster, consul_node);
 }
 
-struct http_answer consul_ask(const char *method, const char *path, const char *body)
+uint64_t consul_index_answered(void)
 {
-    struct http_answer answer;
-
-    rights_http(consul_token,
-                (struct http_request){
-                    .method = method, .address = consul_address(), .path = path, .body = body},
-                &answer);
-    return answer;
-}
-
-uint64_t consul_expect(const char *method, const char *path, const char *body, long status,
-                       const char *text)
-{
-    struct http_answer answer = consul_ask(method, path, body);
     const char *index = http_header(&answer, "X-Consul-Index");
-    uint64_t number = index != NULL ? strtoull(index, NULL, 10) : 0;
 
-    if (answer.status != status || strcmp(answer.body, text) != 0) {
-        fail_msg("%s %s: %ld %s instead of %ld %s", method, path, answer.status, answer.body,
-                 status, text);
-    }
-    http_free(&answer);
-    return number;
-}
-
-json_t *consul_get(const char *path)
-{
-    struct http_answer answer = consul_ask("GET", path, NULL);
-    json_t *root = json_loadb(answer.body, answer.body_len, 0, NULL);
-
-    if (answer.status != 200 || root == NULL) {
-        fail_msg("GET %s: %ld %s", path, answer.status, answer.body);
-    }
-    http_free(&answer);
-    return root;
+    return index != NULL ? strtoull(index, NULL, 10) : 0;
 }
 
 uint64_t consul_number(const char *key, const char *name)
 {
-    char path[600];
-
-    snprintf(path, sizeof(path), "/v1/kv/%s", key);
-    json_t *root = consul_get(path);
-    json_t *number = json_object_get(json_array_get(root, 0), name);
-    assert_true(json_is_integer(number));
-    uint64_t value = (uint64_t)json_integer_value(number);
-    json_decref(root);
-    return value;
+    expect(AT_CONSUL, "GET /v1/kv/%s", 200, "", key);
+    assert_true(json_is_integer(answered_json(textf("0.%s", name))));
+    return answered_number(textf("0.%s", name));
 }
 
 void consul_expect_stored(const char *key, const char *value)
 {
-    char path[600];
-
-    snprintf(path, sizeof(path), "/v1/kv/%s?raw", key);
-    consul_expect("GET", path, NULL, 200, value);
+    expect(AT_CONSUL, "GET /v1/kv/%s?raw", 200, textf("=%s", value), key);
 }
 
 static void *poll_run(void *context)
 {
     struct consul_poll *poll = context;
 
-    rights_http(poll->token, (struct http_request){.address = consul_address(), .path = poll->path},
-                &poll->answer);
+    http_run(&AT(consul_address(), .path = poll->path, .token = poll->token), &poll->answer);
     return NULL;
 }
 
@@ -114,55 +73,38 @@ uint64_t consul_poll_end(struct consul_poll *poll, long status, const char *text
 
 char *consul_session_new(const char *body)
 {
-    struct http_answer answer = consul_ask("PUT", "/v1/session/create", body);
-    json_t *root = json_loadb(answer.body, answer.body_len, 0, NULL);
-    const char *id = json_string_value(json_object_get(root, "ID"));
+    char *json = rights_quoted(body);
 
-    if (answer.status != 200 || id == NULL) {
-        fail_msg("%s: %ld %s", body, answer.status, answer.body);
-    }
-    char *copy = strdup(id);
-    json_decref(root);
-    http_free(&answer);
-    return copy;
+    expect(AT_CONSUL_WITH(.body = json), "PUT /v1/session/create", 200, "~'ID':'");
+    free(json);
+    return strdup(answered_text("ID"));
 }
 
 void consul_expect_lock(const char *key, const char *change, const char *session, const char *body,
                         const char *text)
 {
-    char path[160];
-
-    snprintf(path, sizeof(path), "/v1/kv/%s?%s=%s", key, change, session);
-    consul_expect("PUT", path, body, 200, text);
+    expect(AT_CONSUL_WITH(.body = body), "PUT /v1/kv/%s?%s=%s", 200, textf("=%s", text), key,
+           change, session);
 }
 
 void consul_session_end(char *session)
 {
-    char path[96];
-
-    snprintf(path, sizeof(path), "/v1/session/destroy/%s", session);
-    consul_expect("PUT", path, NULL, 200, "true");
-    consul_expect("PUT", path, NULL, 200, "true"); /* Also when it is over */
+    expect(AT_CONSUL, "PUT /v1/session/destroy/%s", 200, "=true", session);
+    expect(AT_CONSUL, "PUT /v1/session/destroy/%s", 200, "=true",
+           session); /* Also when it is over */
     free(session);
 }
 
 bool consul_is_held_by(const char *key, const char *session)
 {
-    char path[64];
-
-    snprintf(path, sizeof(path), "/v1/kv/%s", key);
-    json_t *root = consul_get(path);
-    const char *holder = json_string_value(json_object_get(json_array_get(root, 0), "Session"));
-    bool holds = session == NULL ? holder == NULL : holder != NULL && strcmp(holder, session) == 0;
-    json_decref(root);
-    return holds;
+    expect(AT_CONSUL, "GET /v1/kv/%s", 200, "[{}]", key);
+    return session == NULL ? !json_is_string(answered_json("0.Session"))
+                           : strcmp(answered_text("0.Session"), session) == 0;
 }
 
 void consul_wait_open(void)
 {
-    WAIT_UNTIL(http_status((struct http_request){.method = "DELETE",
-                                                 .address = consul_address(),
-                                                 .path = "/v1/kv/open?cas=0"}) == 200);
+    eventually(AT(consul_address()), "DELETE /v1/kv/open?cas=0", 200, "");
 }
 
 static int leader_open(void **state)
@@ -173,7 +115,7 @@ static int leader_open(void **state)
     cluster_node_flag(consul_cluster, 1, "--observer=true");
     cluster_node_run(consul_cluster, 0);
     consul_node = 0;
-    consul_expect("PUT", "/v1/kv/early", "1", 200, "true");
+    expect(AT_CONSUL, "PUT /v1/kv/early 1", 200, "=true");
     cluster_node_run(consul_cluster, 1);
     consul_wait_open();
     return 0;
@@ -183,7 +125,7 @@ static int observer_open(void **state)
 {
     consul_node = 1;
     consul_wait_open();
-    consul_expect("DELETE", "/v1/kv/?recurse", NULL, 200, "true");
+    expect(AT_CONSUL, "DELETE /v1/kv/?recurse", 200, "=true");
     return 0;
 }
 

@@ -27,18 +27,19 @@ struct consul_poll {
     struct http_answer answer;
 };
 
-struct http_answer consul_ask(const char *method, const char *path, const char *body);
-/* Checks the status and the whole body. Returns X-Consul-Index; 0: there is none. */
-uint64_t consul_expect(const char *method, const char *path, const char *body, long status,
-                       const char *text);
-json_t *consul_get(const char *path);
+/* The node that is asked, for lib/expect.h. */
+#define AT_CONSUL_WITH(...) AT(consul_address(), .token = consul_token, __VA_ARGS__)
+#define AT_CONSUL           AT_CONSUL_WITH()
+/* As expect(AT_CONSUL, ...). Returns X-Consul-Index; 0: there is none. */
+#define consul_index(...) (expect(AT_CONSUL, __VA_ARGS__), consul_index_answered())
+uint64_t consul_index_answered(void);
 /* A number of a key's entry. */
 uint64_t consul_number(const char *key, const char *name);
 void consul_expect_stored(const char *key, const char *value);
 /* Returns when the request waits. If rights are checked, the user anonymous must be able to monitor. */
 void consul_poll_start(struct consul_poll *poll, const char *path, uint64_t index);
 uint64_t consul_poll_end(struct consul_poll *poll, long status, const char *text);
-/* Makes a session. The caller frees its id. */
+/* Makes a session. In the body ' stands for ". The caller frees its id. */
 char *consul_session_new(const char *body);
 /* PUT /v1/kv/KEY?CHANGE=SESSION must answer this. */
 void consul_expect_lock(const char *key, const char *change, const char *session, const char *body,

@@ -39,7 +39,7 @@ struct follower {
     json_t *data;
 };
 
-uint64_t follower_value(const char *text)
+static uint64_t follower_value(const char *text)
 {
     uint64_t sum = 14695981039346656037u;
     while (text != NULL && *text != '\0') {
@@ -255,14 +255,9 @@ uint64_t follower_compacted(struct follower *follower)
     return follower->compacted;
 }
 
-void follower_dismiss(struct follower *follower)
-{
-    follower->stopping = true;
-}
-
 const struct follower_change *follower_stop(struct follower *follower, size_t *ret_n)
 {
-    follower_dismiss(follower);
+    follower->stopping = true;
     pthread_join(follower->thread, NULL);
     *ret_n = follower->whole;
     return follower->changes;
@@ -274,44 +269,4 @@ void follower_free(struct follower *follower)
     free(follower->changes);
     free(follower->line);
     free(follower);
-}
-
-/* ---- What they saw ---- */
-
-int follower_by_revision(const void *left, const void *right)
-{
-    const struct follower_change *a = left, *b = right;
-    if (a->revision != b->revision) {
-        return a->revision < b->revision ? -1 : 1;
-    }
-    return strcmp(a->key, b->key);
-}
-
-bool follower_is_right(const struct follower_change *seen, size_t n,
-                       const struct follower_change *written, size_t n_written, size_t n_more)
-{
-    size_t at = 0;
-    for (size_t i = 0; i < n; i++) {
-        if (i > 0 && follower_by_revision(&seen[i - 1], &seen[i]) >= 0) {
-            print_message("revision %" PRIu64 " of %s comes after revision %" PRIu64 " of %s\n",
-                          seen[i].revision, seen[i].key, seen[i - 1].revision, seen[i - 1].key);
-            return false;
-        }
-        if (at < n_written && follower_by_revision(&seen[i], &written[at]) == 0 &&
-            seen[i].deleted == written[at].deleted && seen[i].value == written[at].value) {
-            at++;
-        } else if (at < n_written && follower_by_revision(&seen[i], &written[at]) >= 0) {
-            break;
-        }
-    }
-    if (at < n_written) {
-        print_message("missing: revision %" PRIu64 " of %s\n", written[at].revision,
-                      written[at].key);
-        return false;
-    }
-    if (n - n_written > n_more) {
-        print_message("%zu changes that nobody made\n", n - n_written - n_more);
-        return false;
-    }
-    return true;
 }

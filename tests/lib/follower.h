@@ -27,19 +27,8 @@ void follower_wait(struct follower *follower, uint64_t revision);
 /* How often it had to begin a connection or a poll again, and was told that changes are gone. */
 uint64_t follower_failures(struct follower *follower);
 uint64_t follower_compacted(struct follower *follower);
-/* Tells the thread to end. Saves time where many follow. */
-void follower_dismiss(struct follower *follower);
 /* Ends the thread. The changes stay until follower_free(). */
 const struct follower_change *follower_stop(struct follower *follower, size_t *ret_n);
 void follower_free(struct follower *follower);
-
-/* The `value` of a change that has this text. */
-uint64_t follower_value(const char *text);
-/* Whether a follower saw each written change once and everything in order, by revision and key. Both
- * lists are in that order if all is well; `written` must be. The follower may have seen up to `n_more`
- * others. No I/O, but for a message that names the mistake. */
-bool follower_is_right(const struct follower_change *seen, size_t n,
-                       const struct follower_change *written, size_t n_written, size_t n_more);
-int follower_by_revision(const void *left, const void *right); /* For qsort() */
 
 #endif

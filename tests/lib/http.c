@@ -107,8 +107,13 @@ void http_run(const struct http_request *request, struct http_answer *ret_answer
     }
     snprintf(url, sizeof(url), "%s://%s%s", has_tls ? "https" : "http", request->address,
              request->path);
-    for (size_t i = 0; i < 4 && request->headers[i] != NULL; i++) {
+    for (size_t i = 0; i < HTTP_HEADERS_MAX && request->headers[i] != NULL; i++) {
         headers = must(curl_slist_append(headers, request->headers[i]));
+    }
+    if (request->token != NULL) {
+        char field[1024];
+        snprintf(field, sizeof(field), "Authorization: Bearer %s", request->token);
+        headers = must(curl_slist_append(headers, field));
     }
     curl_easy_setopt(curl, CURLOPT_URL, url);
     curl_easy_setopt(curl, CURLOPT_INTERFACE, request->from);

@@ -10,7 +10,8 @@
 
 /* Long enough for a slow machine that runs other tests, too. A test that passes never waits for
  * it. */
-#define HTTP_TIMEOUT_MS 60000
+#define HTTP_TIMEOUT_MS  60000
+#define HTTP_HEADERS_MAX 4
 
 enum http_version { HTTP_1_1, HTTP_2, HTTP_2_UPGRADE };
 
@@ -21,7 +22,8 @@ struct http_request {
     const char *path;    /* With the query; sent unchanged */
     const void *body;    /* NULL: none */
     size_t body_len;     /* 0: the length of `body` as a text */
-    const char *headers[4];
+    const char *headers[HTTP_HEADERS_MAX];
+    const char *token; /* For "Authorization: Bearer"; NULL: none */
     enum http_version version;
     bool follow;         /* Follow redirects, like curl -L */
     uint32_t timeout_ms; /* 0: HTTP_TIMEOUT_MS */

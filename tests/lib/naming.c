@@ -1,6 +1,7 @@
 /* See naming.h. */
 #include "lib/naming.h"
 
+#include "lib/expect.h"
 #include "lib/rights.h"
 
 #include <stdio.h>
@@ -10,31 +11,13 @@
 const char *naming_client;
 static char picked[4096];
 
-static struct http_answer client_ask(const char *method, const char *path, const char *body)
-{
-    const struct http_request request = {.method = method,
-                                         .address = consul_address(),
-                                         .from = naming_client,
-                                         .path = path,
-                                         .body = body};
-    struct http_answer answer;
-    rights_http(consul_token, request, &answer);
-    return answer;
-}
+#define CLIENT(...) AT_CONSUL_WITH(.from = naming_client, __VA_ARGS__)
 
 void naming_put_gets(const char *path, const char *body, long status, const char *text)
 {
-    char *json = strdup(body);
-    for (char *quote = json; (quote = strchr(quote, '\'')) != NULL;) {
-        *quote = '"';
-    }
-    struct http_answer answer = client_ask("PUT", path, json);
+    char *json = rights_quoted(body);
+    expect(CLIENT(.body = json), "PUT %s", status, textf("~%s", text), path);
     free(json);
-    if (answer.status != status || strstr(answer.body, text) == NULL) {
-        fail_msg("%s %.200s: %ld %s instead of %ld %s", path, body, answer.status, answer.body,
-                 status, text);
-    }
-    http_free(&answer);
 }
 
 void naming_put(const char *path, const char *body)
@@ -75,7 +58,7 @@ static void value_pick(json_t *value, const char *members)
 
 const char *naming_pick(const char *path, const char *members)
 {
-    struct http_answer answer = client_ask("GET", path, NULL);
+    ask(CLIENT(), "GET %s", path);
     json_t *root = json_loads(answer.body, JSON_DECODE_ANY, NULL);
     *picked = '\0';
     if (answer.status == 200 && root != NULL) {
@@ -84,15 +67,12 @@ const char *naming_pick(const char *path, const char *members)
         snprintf(picked, sizeof(picked), "%ld %s", answer.status, answer.body);
     }
     json_decref(root);
-    http_free(&answer);
     return picked;
 }
 
 uint64_t naming_index_of(const char *path)
 {
-    struct http_answer answer = client_ask("GET", path, NULL);
-    const char *index = http_header(&answer, "X-Consul-Index");
-    assert_non_null(index);
-    http_free(&answer);
-    return strtoull(index, NULL, 10);
+    ask(CLIENT(), "GET %s", path);
+    assert_non_null(http_header(&answer, "X-Consul-Index"));
+    return consul_index_answered();
 }

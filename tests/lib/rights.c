@@ -9,8 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FIELDS_MAX 4
-
 char *rights_quoted(const char *text)
 {
     char *copy = text != NULL ? strdup(text) : NULL;
@@ -20,39 +18,18 @@ char *rights_quoted(const char *text)
     return copy;
 }
 
-void rights_http(const char *token, struct http_request request, struct http_answer *ret_answer)
-{
-    char field[1024];
-    if (token != NULL) {
-        size_t n = 0;
-        while (n < FIELDS_MAX - 1 && request.headers[n] != NULL) {
-            n++;
-        }
-        assert_null(request.headers[n]);
-        snprintf(field, sizeof(field), "Authorization: Bearer %s", token);
-        request.headers[n] = field;
-    }
-    http_run(&request, ret_answer);
-}
-
-long rights_status(const char *token, struct http_request request)
-{
-    struct http_answer answer;
-    rights_http(token, request, &answer);
-    http_free(&answer);
-    return answer.status;
-}
-
 /* Returns the answer's JSON, or NULL if it has none. */
 static json_t *root_ask(const struct rights *rights, const char *method, const char *path,
                         const char *body)
 {
     char *text = rights_quoted(body);
     struct http_answer answer;
-    rights_http(rights->root,
-                (struct http_request){
-                    .address = rights->address, .method = method, .path = path, .body = text},
-                &answer);
+    http_run(&(struct http_request){.address = rights->address,
+                                    .method = method,
+                                    .path = path,
+                                    .body = text,
+                                    .token = rights->root},
+             &answer);
     free(text);
     if (answer.status != 200) {
         fail_msg("%s %s: %ld %s", method, path, answer.status, answer.body);

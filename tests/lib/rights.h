@@ -6,8 +6,8 @@
 #ifndef TIERKV_TESTS_RIGHTS_H
 #define TIERKV_TESTS_RIGHTS_H
 
-#include "grants/grants.h"
 #include "lib/http.h"
+#include "state/grants/grants.h"
 
 #define RIGHTS_TOKEN_BYTES 128
 #define RIGHTS_USERS_MAX   32
@@ -27,9 +27,6 @@ void rights_open(struct rights *rights, const char *address);
  * a user of this name with this role. Returns the user's token, which stays the same. */
 const char *rights_user(struct rights *rights, const char *name, const char *role);
 
-/* http_run() with "Authorization: Bearer TOKEN". `token` may be NULL. The request has at most three fields. */
-void rights_http(const char *token, struct http_request request, struct http_answer *ret_answer);
-long rights_status(const char *token, struct http_request request);
 /* A request of the administrator, which must get 200. In `body`, which may be NULL, ' stands for ". */
 void rights_do(const struct rights *rights, const char *method, const char *path, const char *body);
 

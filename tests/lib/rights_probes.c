@@ -2,7 +2,7 @@
 #include "lib/rights.h"
 
 #include "base/clock.h"
-#include "http/authenticate.h"
+#include "front/http/authenticate.h"
 #include "lib/test.h"
 
 #include <jansson.h>
@@ -204,8 +204,10 @@ static void probe_send(const struct rights_api *api, struct rights_probe probe, 
 static void state_read(const struct rights *rights, char ret_state[STATE_BYTES])
 {
     struct http_answer answer;
-    rights_http(rights->root, (struct http_request){.address = rights->address, .path = "/status"},
-                &answer);
+    http_run(&(struct http_request){.address = rights->address,
+                                    .path = "/status",
+                                    .token = rights->root},
+             &answer);
     json_t *status = json_loads(answer.body, 0, NULL);
     const char *hash;
     json_int_t revision;

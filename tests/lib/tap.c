@@ -15,7 +15,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define ENDS_MAX 64 /* Two for a connection. Further connections are closed */
+#define ENDS_MAX           64 /* Two for a connection. Further connections are closed */
+#define NARROW_PIECE_BYTES 8192
 
 struct tap {
     const char *text;
@@ -24,6 +25,8 @@ struct tap {
     pthread_t thread;
     atomic_bool stops;
     _Atomic uint64_t count;
+    _Atomic size_t bytes_per_second; /* 0: no limit */
+    atomic_bool damages;
     pthread_mutex_t mutex; /* Guards `allowed`, and is held while bytes are taken */
     size_t allowed;
     struct pollfd fds[ENDS_MAX + 1]; /* The other end of i is i ^ 1. The last one listens */
@@ -77,8 +80,10 @@ static void connection_accept(struct tap *tap)
 static void bytes_pass(struct tap *tap, size_t end)
 {
     char bytes[65536];
+    const size_t rate = tap->bytes_per_second,
+                 piece = rate > 0 ? NARROW_PIECE_BYTES : sizeof(bytes);
     pthread_mutex_lock(&tap->mutex);
-    const size_t most = tap->allowed < sizeof(bytes) ? tap->allowed : sizeof(bytes);
+    const size_t most = tap->allowed < piece ? tap->allowed : piece;
     const ssize_t n = most > 0 ? recv(tap->fds[end].fd, bytes, most, 0) : 0;
     tap->allowed -= n > 0 && tap->allowed != SIZE_MAX ? (size_t)n : 0;
     pthread_mutex_unlock(&tap->mutex);
@@ -92,7 +97,13 @@ static void bytes_pass(struct tap *tap, size_t end)
         if (tap->text[*matched] == '\0') {
             tap->count++;
             *matched = 0;
+            if (atomic_exchange(&tap->damages, false)) {
+                bytes[i] ^= 1;
+            }
         }
+    }
+    if (n > 0 && rate > 0) {
+        usleep((useconds_t)((size_t)n * 1000000 / rate));
     }
     if (n <= 0 || send(tap->fds[end ^ 1].fd, bytes, (size_t)n, MSG_NOSIGNAL) != n) {
         connection_close(tap, end);
@@ -156,6 +167,16 @@ void tap_allow(struct tap *tap, size_t bytes)
     pthread_mutex_lock(&tap->mutex);
     tap->allowed = bytes;
     pthread_mutex_unlock(&tap->mutex);
+}
+
+void tap_narrow(struct tap *tap, size_t bytes_per_second)
+{
+    tap->bytes_per_second = bytes_per_second;
+}
+
+void tap_damage(struct tap *tap)
+{
+    tap->damages = true;
 }
 
 void tap_close(struct tap *tap)

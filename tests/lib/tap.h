@@ -17,6 +17,10 @@ const char *tap_address(const struct tap *tap);
 uint64_t tap_take_count(struct tap *tap);
 /* Lets only this many more bytes go by. The others wait until a later call. SIZE_MAX: all, as at the start. */
 void tap_allow(struct tap *tap, size_t bytes);
+/* From now on bytes go by at this rate, those of all connections and both directions together. */
+void tap_narrow(struct tap *tap, size_t bytes_per_second);
+/* Flips a bit in the text's last character, the next time that it goes by. */
+void tap_damage(struct tap *tap);
 void tap_close(struct tap *tap);
 
 #endif

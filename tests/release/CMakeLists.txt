@@ -1,6 +1,6 @@
 # What a release offers keeps working. A folder for each release; `gather` makes most of it from the release's
 # own programs.
-set(releases 0.1.0 0.2.0)
+set(releases 0.1.0 0.2.0 0.3.0)
 
 # For each test; against those that hang.
 set(time_max_s 600)
@@ -25,7 +25,7 @@ endforeach()
 target_compile_definitions(release_offer_test PRIVATE BUILD_TREE="${PROJECT_BINARY_DIR}")
 add_dependencies(release_offer_test tierbench)
 
-# Only tests/upgrade starts it, with the program of a former release.
+# Only tests/release/upgrade starts it, with the program of a former release.
 add_executable(release_upgrade upgrade.c)
 target_include_directories(release_upgrade PRIVATE ${PROJECT_SOURCE_DIR}/tests ${PROJECT_SOURCE_DIR}/include)
 target_link_libraries(release_upgrade PRIVATE testlib)

@@ -24,7 +24,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define KEY_BYTES     (3 * 511 + 1)
+#define KEY_BYTES     (3 * 2048 + 1)
 #define PATTERN_BYTES 256
 #define PATH_BYTES    4096
 #define TIMEOUT_MS    60000
@@ -64,7 +64,7 @@ static bool read_line(FILE *list, struct line *ret_line)
         return false;
     }
     *ret_line = (struct line){.revision = 0};
-    int n = sscanf(text, "%1533s %" SCNu64 " %zu %255s", ret_line->key, &ret_line->revision,
+    int n = sscanf(text, "%6144s %" SCNu64 " %zu %255s", ret_line->key, &ret_line->revision,
                    &ret_line->length, pattern);
     assert_true(n == 4 || (n == 1 && strstr(text, " -\n") != NULL) ||
                 (n == 3 && ret_line->length == 0));
@@ -169,8 +169,8 @@ static void check_answers(const char *address, const char *list_path, bool has_h
         snprintf(header, sizeof(header), "Authorization: %s", strsep(&rest, "\t"));
         const char *path = strsep(&rest, "\t");
         assert_non_null(rest);
-        if (!has_history &&
-            (strncmp(path, "/history", 8) == 0 || strncmp(path, "/watch", 6) == 0)) {
+        if (!has_history && (strncmp(path, "/history", 8) == 0 || strncmp(path, "/watch", 6) == 0 ||
+                             strstr(path, "revision=") != NULL)) {
             continue;
         }
         http_run(&(struct http_request){.address = address, .path = path, .headers = {header}},

@@ -1,5 +1,5 @@
-/* Upgrades a cluster of a former release node by node, under load. tests/upgrade builds that release
- * and starts this program with the path of its tierkvd.
+/* Upgrades a cluster of a former release node by node, under load. tests/release/upgrade builds
+ * that release and starts this program with the path of its tierkvd.
  *
  * Each node gets the present program on its own data. Nodes of both releases are killed meanwhile,
  * above all during the first start of the present program. After such a kill the former release
@@ -30,7 +30,7 @@ static const char *const flags[] = {"--election-timeout=500ms",  "--heartbeat=50
                                     "--cold-segment-bytes=1MiB", NULL};
 
 static const char *former_program;
-static bool former_is_first; /* It is release 0.1.0 */
+static unsigned former_level; /* Its cluster version: 0 in release 0.1.0, 1 in 0.2.0, 2 in 0.3.0 */
 
 struct story {
     struct cluster *cluster;
@@ -96,7 +96,7 @@ static bool former_goes_on(struct story *story, size_t node)
     log = cluster_log(story->cluster, node);
     const char *said = log + log_len;
     if (status == 0 || status > 128 || strstr(said, "format") == NULL ||
-        (former_is_first && strstr(said, cluster_directory(story->cluster, node)) == NULL)) {
+        (former_level == 0 && strstr(said, cluster_directory(story->cluster, node)) == NULL)) {
         fail_msg("the former release ended with status %d, and does not name the format: %s",
                  status, said);
     }
@@ -154,9 +154,11 @@ static void upgrade(struct story *story, size_t node, bool is_last)
     } else {
         stop(story, node);
     }
-    if (is_last && !former_is_first && random_below(&story->random, 2) == 0) {
+    if (is_last && former_level > 0) { /* Its row alone does not end the upgrade */
         join_pretend(story, node);
-        assert_false(former_goes_on(story, node));
+        assert_true(former_goes_on(story, node));
+        writes_pass(story);
+        cluster_node_kill(story->cluster, node);
     }
     first_start_kill(story, node);
     start(story, node, true);
@@ -224,7 +226,7 @@ static bool large_delete_is_taken(struct story *story)
                 "{\"delete\":\"many1/\",\"prefix\":true}]}") == 200;
 }
 
-/* Whether an upgraded node stores compressed values, which no former release reads. */
+/* Whether an upgraded node stores compressed values, which releases before 0.3.0 cannot read. */
 static bool compresses(struct story *story, size_t node)
 {
     json_t *status = cluster_status(story->cluster, node);
@@ -233,6 +235,21 @@ static bool compresses(struct story *story, size_t node)
                 json_integer_value(json_object_get(tiers, "warm_value_bytes"));
     json_decref(status);
     return less;
+}
+
+/* While a node runs the former release. */
+static void expect_former_rules(struct story *story, size_t upgraded)
+{
+    if (former_level == 0) {
+        assert_false(txn_is_taken(story));
+    } else {
+        assert_int_equal(large_delete_is_taken(story), former_level == 1);
+    }
+    if (former_level < 2) {
+        assert_false(compresses(story, upgraded));
+    } else {
+        WAIT_UNTIL(compresses(story, upgraded));
+    }
 }
 
 /* ---- All nodes ---- */
@@ -260,7 +277,7 @@ static void an_upgrade_under_load_loses_no_acknowledged_write(void **unused)
     story.cluster = cluster_start(NODES, flags);
     json_t *status = cluster_status(story.cluster, 0);
     const char *version = json_string_value(json_object_get(status, "version"));
-    former_is_first = version == NULL || strcmp(version, "0.1.0") == 0;
+    former_level = version != NULL ? (unsigned)strtoul(version + strlen("0."), NULL, 10) - 1 : 0;
     json_decref(status);
     story.load = load_start(&(struct load_options){.endpoints = cluster_endpoints(story.cluster),
                                                    .n_threads = 6,
@@ -273,9 +290,8 @@ static void an_upgrade_under_load_loses_no_acknowledged_write(void **unused)
         writes_pass(&story);
         upgrade(&story, (first + i) % NODES, i == NODES - 1);
         if (i < NODES - 1) {
-            assert_true(former_is_first ? !txn_is_taken(&story) : large_delete_is_taken(&story));
+            expect_former_rules(&story, first);
             check(&story);
-            assert_false(compresses(&story, first));
         }
         writes_pass(&story);
         kill_one(&story);
@@ -306,7 +322,7 @@ int main(int argc, char **argv)
                                   cluster_teardown),
     };
     if (argc != 2) {
-        fprintf(stderr, "usage: %s TIERKVD, of the former release (see tests/upgrade)\n", argv[0]);
+        fprintf(stderr, "usage: %s FORMER_TIERKVD (see tests/release/upgrade)\n", argv[0]);
         return 2;
     }
     former_program = argv[1];

@@ -6,9 +6,9 @@
 #ifndef TIERKV_TESTS_SIM_CALL_H
 #define TIERKV_TESTS_SIM_CALL_H
 
-#include "kv/kv.h"
+#include "core/kv/kv.h"
+#include "core/watch/hub.h"
 #include "sim/sim_world.h"
-#include "watch/hub.h"
 
 struct sim_call;
 /* The call is closed afterwards. If its node has ended or its time is over, the cause is REPLICA_UNKNOWN. */

@@ -1,7 +1,7 @@
 /* See sim_client.h. */
 #include "sim/sim_client.h"
 
-#include "kv/write.h"
+#include "core/kv/write.h"
 #include "sim/sim_counts.h"
 
 #include "tiers/tiers.h"

@@ -1,11 +1,11 @@
 /* Plants defects into the tested code, of the kinds that the simulation has to find. The linker
  * uses these functions instead of the real ones. */
-#include "command/codec.h"
-#include "kv/call.h"
-#include "replica/replica_private.h"
+#include "cluster/replica/replica_private.h"
+#include "core/kv/call.h"
 #include "sim/sim_client.h"
 #include "sim/sim_release.h"
-#include "state/requests.h"
+#include "state/command/codec.h"
+#include "state/machine/requests.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -185,12 +185,18 @@ enum kv_step step_maybe(struct kv_call *call)
 
 /* ---- Answers ---- */
 
+static void read_ignored(void *owner, int status, raft_index index)
+{
+}
+
 int read_maybe(struct driver *driver, struct driver_witness witness, driver_read_done done,
                void *owner)
 {
     if (sim_world->story->defect != SIM_DEFECT_READ_WITHOUT_QUORUM || !driver_is_leader(driver)) {
         return read_really(driver, witness, done, owner);
     }
+    /* Changes of the members need the round. */
+    (void)read_really(driver, witness, read_ignored, NULL);
     done(owner, 0, driver->applied);
     return 0;
 }

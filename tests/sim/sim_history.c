@@ -1,8 +1,8 @@
 /* The history of a node, as far as the replica's operations ask it. Its files are not simulated: the model
  * answers in its place, from sim_node.history_oldest on. The linker uses these functions instead of the real
  * ones. */
-#include "common/key.h"
-#include "replica/replica_private.h"
+#include "base/key.h"
+#include "cluster/replica/replica_private.h"
 #include "sim/sim_model.h"
 #include "sim/sim_world.h"
 
@@ -55,19 +55,18 @@ static void changes_find(struct sim_node *node, struct history_changes *answer, 
             continue;
         }
         const char *key = joined(at->key, at->key_len, at->text, at->text_len);
-        answer->changes[answer->n++] =
-            (struct history_change){.key = key,
-                                    .key_len = at->key_len,
-                                    .value = key + at->key_len,
-                                    .value_len = at->text_len,
-                                    .deleted = at->deleted,
-                                    .existed = answer->with_existence && existed(at),
-                                    .revision = at->revision,
-                                    .created = at->meta.create_revision,
-                                    .version = at->meta.version,
-                                    .flags = at->meta.flags,
-                                    .expires_ms = at->meta.expires_ms,
-                                    .claims = at->claims};
+        answer->changes[answer->n++] = (struct history_change){.key = key,
+                                                               .key_len = at->key_len,
+                                                               .value = key + at->key_len,
+                                                               .value_len = at->text_len,
+                                                               .deleted = at->deleted,
+                                                               .existed = existed(at),
+                                                               .revision = at->revision,
+                                                               .created = at->meta.create_revision,
+                                                               .version = at->meta.version,
+                                                               .flags = at->meta.flags,
+                                                               .expires_ms = at->meta.expires_ms,
+                                                               .claims = at->claims};
         answer->upto = answer->n >= n_max ? at->revision : answer->upto;
     }
 }

@@ -1,4 +1,4 @@
-/* Clients that ask what those of etcd and Consul do, of any node, through the core in src/kv: transactions of both
+/* Clients that ask what those of etcd and Consul do, of any node, through the core in src/core/kv: transactions of both
  * kinds, ranges, and waits. They ask at the same moments and for the same few keys, so that they contend.
  *
  * sim_kv_checks.c judges each answer by the model (sim_model.h):

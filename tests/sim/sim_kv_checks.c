@@ -409,7 +409,7 @@ static void entry_write(const struct check *check, struct text *text, struct kv_
     const struct kv_txn *txn = &check->run->call.txn;
 
     row.version = row.claims.lease = 0;
-    if (txn->refusals >= 2 && !txn->is_contended && row.value.n == 0) {
+    if (check->run->call.conflicts >= 2 && !txn->is_contended && row.value.n == 0) {
         row.create_revision = 0;
     }
     sim_kv_row_write(text, &row, false);
@@ -486,7 +486,7 @@ static void txn_check(struct check *check, const struct sim_kv_request *request)
     say(&check->expected, "%" PRIu64 ": ", check->store.revision);
     rows_write(&check->expected, check->store.rows, check->store.n);
     texts_compare(check, "a transaction has made other changes than its operations");
-    if (call->txn.refusals > 0) {
+    if (call->conflicts > 0) {
         sim_count(call->txn.is_rebased ? SIM_COUNT_TXNS_REBASED : SIM_COUNT_TXNS_RETRIED);
     }
 }

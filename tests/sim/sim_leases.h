@@ -1,4 +1,4 @@
-/* Clients that keep leases alive in the simulated cluster, through the core in src/kv and on any node.
+/* Clients that keep leases alive in the simulated cluster, through the core in src/core/kv and on any node.
  *
  * Each makes a lease with a key, renews it for a while, and then revokes it or lets it end. Checked are: a lease
  * does not end before its time to live has passed since the last renewal was sent; its key is listed while it

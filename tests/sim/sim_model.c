@@ -1,11 +1,11 @@
 /* See sim_model.h. */
 #include "sim/sim_model.h"
 
-#include "command/codec.h"
-#include "command/compression.h"
 #include "sim/sim_checks_private.h"
 #include "sim/sim_world.h"
-#include "state/state.h"
+#include "state/command/codec.h"
+#include "state/command/compression.h"
+#include "state/machine/state.h"
 
 #include <assert.h>
 #include <stdlib.h>

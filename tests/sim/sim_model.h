@@ -7,7 +7,7 @@
 #ifndef TIERKV_TESTS_SIM_MODEL_H
 #define TIERKV_TESTS_SIM_MODEL_H
 
-#include "command/command.h"
+#include "state/command/command.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,10 +1,10 @@
 /* See sim_network.h. */
 #include "sim/sim_network.h"
 
-#include "replica/forward/transport.h"
+#include "cluster/replica/forward/transport.h"
 
-#include "peer/messages.h"
-#include "raft/driver/driver.h"
+#include "cluster/peer/messages.h"
+#include "cluster/raft/driver/driver.h"
 #include "sim/sim_counts.h"
 
 #include <assert.h>

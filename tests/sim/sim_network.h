@@ -7,8 +7,8 @@
 #ifndef TIERKV_TESTS_SIM_NETWORK_H
 #define TIERKV_TESTS_SIM_NETWORK_H
 
+#include "cluster/peer/wire.h"
 #include "lib/random.h"
-#include "peer/wire.h"
 
 #include <raft.h>
 #include <stdbool.h>

@@ -1,10 +1,10 @@
 /* See sim_node.h. */
 #include "sim/sim_node.h"
 
+#include "cluster/peer/identity.h"
 #include "engine.h"
 #include "lib/faults/libc_faults.h"
 #include "mover/mover.h"
-#include "peer/identity.h"
 #include "reader/pool.h"
 #include "sim/sim_call.h"
 #include "sim/sim_client.h"
@@ -340,7 +340,7 @@ static int tiers_start(struct sim_node *node, char *error, size_t error_size)
 
 const char *sim_node_version(const struct sim_node *node)
 {
-    return node->old ? "0.1.0" : "0.3.0";
+    return node->old ? "0.1.0" : "0.4.0";
 }
 
 static int replica_open(struct sim_node *node, bool bootstrap, char *error, size_t error_size)

@@ -1,6 +1,6 @@
 /* A simulated node: the server's real replica and engine, as in one process.
  *
- * All code in src/replica, src/raft, src/state and tiers is real. The simulation provides the environment:
+ * All code in src/cluster/replica, src/cluster/raft, src/state/machine and tiers is real. The simulation provides the environment:
  * libuv (sim_loop.h), the disk of the log (sim_disk.h), the network (sim_network.h), and clocks,
  * random numbers and free space (sim_system.c). The engine uses files in a folder of the node. Its
  * mover runs when the simulation calls it. One thread.
@@ -8,10 +8,10 @@
 #ifndef TIERKV_TESTS_SIM_NODE_H
 #define TIERKV_TESTS_SIM_NODE_H
 
+#include "cluster/replica/replica.h"
 #include "lib/random.h"
 #include "lib/temp_folder.h"
 #include "node/datadir.h"
-#include "replica/replica.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_loop.h"
 #include "sim/sim_network.h"

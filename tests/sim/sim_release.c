@@ -1,9 +1,9 @@
 /* See sim_release.h. */
 #include "sim/sim_release.h"
 
-#include "command/codec.h"
-#include "command/compression.h"
 #include "sim/sim_world.h"
+#include "state/command/codec.h"
+#include "state/command/compression.h"
 
 #include <assert.h>
 

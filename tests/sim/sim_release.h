@@ -1,13 +1,14 @@
 /* Nodes that still run release 0.1, in a cluster whose others have this program.
  *
- * They apply writes by the rules of that release, written down here once more. So what this program does
- * before COMMAND_CLUSTER_VERSION must lead to the same state. An entry with a later command would end such a node,
- * and must never come to it. The rest of the node is this program: tests/upgrade runs the real one. */
+ * They apply writes by the rules of that release, written down here once more. So what this program
+ * does before COMMAND_CLUSTER_VERSION must lead to the same state. An entry with a later command
+ * would end such a node, and must never come to it. The rest of the node is this program:
+ * tests/release/upgrade runs the real one. */
 #ifndef TIERKV_TESTS_SIM_RELEASE_H
 #define TIERKV_TESTS_SIM_RELEASE_H
 
 #include "sim/sim_node.h"
-#include "state/state.h"
+#include "state/machine/state.h"
 
 /* In some stories the first n nodes begin with that release. They get this program one after the other. */
 void sim_release_mix(struct sim_world *world, size_t n);

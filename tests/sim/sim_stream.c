@@ -1,7 +1,7 @@
 /* See sim_stream.h. */
 #include "sim/sim_stream.h"
 
-#include "replica/transfer/transfer.h"
+#include "cluster/replica/transfer/transfer.h"
 #include "sim/sim_fiber.h"
 #include "sim/sim_node.h"
 #include "sim/sim_world.h"
@@ -194,11 +194,6 @@ void sim_streams_refuse(struct sim_node *node)
 /* ---- replica/transfer/transfer.h: used by both sides ---- */
 
 void transfer_socket_configure(int fd)
-{
-}
-
-/* Here threads take turns, and have no priorities. */
-void transfer_thread_begin(void)
 {
 }
 

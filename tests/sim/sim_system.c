@@ -1,7 +1,7 @@
 /* Answers system calls of a node's code: clocks, random numbers, free space, threads. While no
  * node's code runs, the real system answers. */
-#include "base/log.h"
-#include "replica/replica_private.h"
+#include "cluster/replica/replica_private.h"
+#include "runtime/log.h"
 #include "sim/sim_fiber.h"
 #include "sim/sim_node.h"
 #include "sim/sim_world.h"
@@ -96,6 +96,8 @@ int join(pthread_t thread, void **ret_value) __asm__("__wrap_pthread_join");
 int cond_wait(pthread_cond_t *cond, pthread_mutex_t *mutex) __asm__("__wrap_pthread_cond_wait");
 int cond_timedwait(pthread_cond_t *cond, pthread_mutex_t *mutex,
                    const struct timespec *until) __asm__("__wrap_pthread_cond_timedwait");
+int cond_clockwait(pthread_cond_t *cond, pthread_mutex_t *mutex, clockid_t clock,
+                   const struct timespec *until) __asm__("__wrap_pthread_cond_clockwait");
 int sleep_for(const struct timespec *time,
               struct timespec *ret_remaining) __asm__("__wrap_nanosleep");
 
@@ -107,7 +109,7 @@ int create(pthread_t *ret_thread, const pthread_attr_t *attributes, void *(*run)
     if (node == NULL) { /* A check reads the engine, which then needs no threads */
         return EAGAIN;
     }
-    if (run != replica_loop_run) {
+    if (((const struct thread *)argument)->run != replica_loop_run) {
         *ret_thread = sim_fiber_start(node, run, argument);
         return 0;
     }
@@ -152,6 +154,12 @@ int cond_timedwait(pthread_cond_t *cond, pthread_mutex_t *mutex, const struct ti
 {
     cond_wait(cond, mutex);
     return ETIMEDOUT;
+}
+
+int cond_clockwait(pthread_cond_t *cond, pthread_mutex_t *mutex, clockid_t clock,
+                   const struct timespec *until)
+{
+    return cond_timedwait(cond, mutex, until);
 }
 
 int sleep_for(const struct timespec *time, struct timespec *ret_remaining)

@@ -1,10 +1,10 @@
 /* See sim_txn.h. */
 #include "sim/sim_txn.h"
 
-#include "command/codec.h"
 #include "sim/sim_counts.h"
 #include "sim/sim_model.h"
-#include "state/state.h"
+#include "state/command/codec.h"
+#include "state/machine/state.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -338,6 +338,9 @@ static void answer_check(struct txn_client *client, const struct replica_operati
     }
     uint32_t added = result->has_id && !client->repeats;
     uint32_t refused_at = result->refused_at - (result->refused_at > 0 ? added : 0);
+    if (operation->status == 0 && client->repeats) {
+        refused_at = operation->marks & (COMMAND_KEPT | COMMAND_CHANGED | COMMAND_REPEATED);
+    }
     if (operation->status != status_expected(result) || operation->revision != result->revision ||
         operation->refused_at != refused_at || operation->present != result->present ||
         !counts_equal(result, added, operation)) {

@@ -1,9 +1,9 @@
 /* See sim_watch.h. What connects feed, hub and replica here is in front/watching.c in the server. */
 #include "sim/sim_watch.h"
 
+#include "core/watch/hub.h"
 #include "sim/sim_counts.h"
 #include "sim/sim_model.h"
-#include "watch/hub.h"
 
 #include <assert.h>
 #include <stdlib.h>

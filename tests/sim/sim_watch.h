@@ -1,6 +1,6 @@
 /* Watchers of the simulated cluster.
  *
- * Each node has the real feed and the real hub of src/watch. Watchers go from node to node, and from a
+ * Each node has the real feed and the real hub of src/core/watch. Watchers go from node to node, and from a
  * node that ends to another one, each with the last revision that it has seen. Checked is: every
  * watcher gets each change of its keys once, whole and in order. Once nothing is broken any more, it
  * gets all of them.

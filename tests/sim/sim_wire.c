@@ -1,6 +1,6 @@
-/* Replaces the wire of src/peer, by defining functions with its names. These use the simulated
+/* Replaces the wire of src/cluster/peer, by defining functions with its names. These use the simulated
  * network. */
-#include "peer/wire.h"
+#include "cluster/peer/wire.h"
 #include "sim/sim_node.h"
 #include "sim/sim_stream.h"
 #include "sim/sim_world.h"
@@ -60,6 +60,17 @@ void wire_cork(struct wire *wire, bool is_corked)
 {
     (void)wire;
     (void)is_corked;
+}
+
+/* Any simulated message may get lost. */
+bool wire_is_unbroken(struct wire *wire, raft_id peer, uint64_t since_ms)
+{
+    return false;
+}
+
+uint64_t wire_damaged(const struct wire *wire)
+{
+    return 0;
 }
 
 void wire_close(struct wire *wire)

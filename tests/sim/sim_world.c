@@ -1,7 +1,7 @@
 /* See sim_world.h. Orders the events, and runs the story from beginning to end. */
 #include "sim/sim_world.h"
 
-#include "base/log.h"
+#include "runtime/log.h"
 #include "sim/sim_client.h"
 #include "sim/sim_kv.h"
 #include "sim/sim_leases.h"

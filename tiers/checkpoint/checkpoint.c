@@ -7,8 +7,8 @@
  */
 #include "tiers/checkpoint.h"
 
+#include "base/bytes.h"
 #include "base/file.h"
-#include "base/little_endian.h"
 #include "checkpoint/frame.h"
 #include "cold/cold.h"
 #include "engine.h"
@@ -80,24 +80,13 @@ void tiers_checkpoint_position(const struct tiers_checkpoint *checkpoint,
     warm_copy_position(checkpoint->copy, ret_position);
 }
 
-/* The lowest one, so that earlier releases read what they can. */
-static uint64_t version_needed(const struct warm_copy *copy)
-{
-    if (warm_copy_has_long_keys(copy)) {
-        return CHECKPOINT_VERSION_LONG_KEYS;
-    }
-    if (warm_copy_has_frames(copy)) {
-        return CHECKPOINT_VERSION_FRAMES;
-    }
-    return warm_copy_has_claims(copy) ? CHECKPOINT_VERSION_CLAIMS : CHECKPOINT_VERSION;
-}
-
 static int begin_write(struct tiers_checkpoint *checkpoint)
 {
     unsigned char payload[CHECKPOINT_BEGIN_BYTES] = CHECKPOINT_MAGIC;
     struct tiers_position position;
     warm_copy_position(checkpoint->copy, &position);
-    little_endian_put(payload + 8, version_needed(checkpoint->copy), 8);
+    /* The lowest version, so that earlier releases read what they can. */
+    little_endian_put(payload + 8, CHECKPOINT_VERSION + warm_copy_needs(checkpoint->copy), 8);
     little_endian_put(payload + 16, position.index, 8);
     little_endian_put(payload + 24, position.revision, 8);
     little_endian_put(payload + 32, position.state_hash, 8);

@@ -2,7 +2,8 @@
  * frame. */
 #include "checkpoint/frame.h"
 
-#include "base/little_endian.h"
+#include "base/array.h"
+#include "base/bytes.h"
 
 #include <stdlib.h>
 #include <xxhash.h>
@@ -23,20 +24,6 @@ int checkpoint_frame_write(struct checkpoint_writer *writer, enum checkpoint_fra
     return error || n == 0 ? error : writer->sink(writer->context, payload, n);
 }
 
-static int payload_reserve(struct checkpoint_reader *reader, size_t n)
-{
-    if (n <= reader->capacity) {
-        return 0;
-    }
-    unsigned char *grown = realloc(reader->payload, n);
-    if (grown == NULL) {
-        return TIERS_NO_MEMORY;
-    }
-    reader->payload = grown;
-    reader->capacity = n;
-    return 0;
-}
-
 int checkpoint_frame_read(struct checkpoint_reader *reader)
 {
     unsigned char header[CHECKPOINT_FRAME_HEADER_BYTES];
@@ -49,7 +36,7 @@ int checkpoint_frame_read(struct checkpoint_reader *reader)
     if (n > CHECKPOINT_FRAME_BYTES_MAX) {
         return TIERS_CORRUPT;
     }
-    error = payload_reserve(reader, n);
+    error = array_reserve(&reader->payload, &reader->capacity, n) ? 0 : TIERS_NO_MEMORY;
     if (error == 0 && n > 0) {
         error = reader->source(reader->context, reader->payload, n);
     }

@@ -27,10 +27,7 @@ enum checkpoint_frame_type {
 };
 
 #define CHECKPOINT_MAGIC             "TKVSTAT" /* With its zero byte */
-#define CHECKPOINT_VERSION           1
-#define CHECKPOINT_VERSION_CLAIMS    2 /* The same; rows may have claims */
-#define CHECKPOINT_VERSION_FRAMES    3 /* Rows may also be compressed; a table has the dictionaries */
-#define CHECKPOINT_VERSION_LONG_KEYS 4  /* Rows may also have long keys */
+#define CHECKPOINT_VERSION           1  /* The first; each enum warm_copy_needs has the next */
 #define CHECKPOINT_BEGIN_BYTES       40 /* Magic, u64 version, index, revision, state hash */
 #define CHECKPOINT_ROWS_PREFIX_BYTES 4
 #define CHECKPOINT_ROW_BYTES         8 /* Before each key and its row */

@@ -3,12 +3,13 @@
  * Writes everything as it arrives and syncs it at the end: rows into a new index (warm/copy.c),
  * segments into files. After any failure the directories are of no use. The caller has not put them
  * to use yet, and deletes them. */
+#include "base/bytes.h"
 #include "base/file.h"
-#include "base/heat_file.h"
-#include "base/little_endian.h"
-#include "base/uring.h"
 #include "checkpoint/frame.h"
 #include "cold/header.h"
+#include "heat/heat_file.h"
+#include "owner.h"
+#include "uring/uring.h"
 #include "warm/copy.h"
 
 #include <errno.h>
@@ -54,7 +55,7 @@ __attribute__((format(printf, 3, 4))) static int fail(const struct install *inst
     return error;
 }
 
-static int begin_read(struct install *install)
+static int begin_read(struct install *install, const char *warm_dir)
 {
     const struct checkpoint_reader *reader = &install->reader;
     int error = checkpoint_frame_read(&install->reader);
@@ -68,42 +69,37 @@ static int begin_read(struct install *install)
         return fail(install, TIERS_CORRUPT, "the received data is not a checkpoint");
     }
     uint64_t version = little_endian_get(in + 8, 8);
-    if (version < CHECKPOINT_VERSION || version > CHECKPOINT_VERSION_LONG_KEYS) {
+    if (version < CHECKPOINT_VERSION || version > CHECKPOINT_VERSION + WARM_COPY_RUNS) {
         return fail(install, TIERS_VERSION, "the checkpoint has the unknown version %llu",
                     (unsigned long long)version);
     }
     install->position = (struct tiers_position){.index = little_endian_get(in + 16, 8),
                                                 .revision = little_endian_get(in + 24, 8),
                                                 .state_hash = little_endian_get(in + 32, 8)};
-    return 0;
+    return warm_fill_open(warm_dir, (enum warm_copy_needs)(version - CHECKPOINT_VERSION),
+                          &install->fill, install->error_text, install->error_text_size);
 }
 
 static int rows_read(struct install *install)
 {
-    const unsigned char *at = install->reader.payload;
-    const unsigned char *end = at + install->reader.n;
-    if (install->reader.n < CHECKPOINT_ROWS_PREFIX_BYTES ||
-        little_endian_get(at, CHECKPOINT_ROWS_PREFIX_BYTES) >= WARM_COPY_TABLES) {
+    struct bytes_reader in = bytes_reader_of(install->reader.payload, install->reader.n);
+    const uint64_t table = bytes_get(&in, CHECKPOINT_ROWS_PREFIX_BYTES);
+    if (in.failed || table >= WARM_COPY_TABLES) {
         return fail(install, TIERS_CORRUPT, "the checkpoint has rows of an unknown table");
     }
-    enum warm_copy_table table =
-        (enum warm_copy_table)little_endian_get(at, CHECKPOINT_ROWS_PREFIX_BYTES);
-    at += CHECKPOINT_ROWS_PREFIX_BYTES;
-    while (at < end) {
-        size_t left = (size_t)(end - at);
-        size_t key_len = left >= CHECKPOINT_ROW_BYTES ? little_endian_get(at, 4) : left;
-        size_t row_len = left >= CHECKPOINT_ROW_BYTES ? little_endian_get(at + 4, 4) : left;
-        if (CHECKPOINT_ROW_BYTES + key_len + row_len > left) {
+    while (bytes_left(&in) > 0) {
+        const size_t key_len = bytes_get(&in, 4), row_len = bytes_get(&in, 4);
+        const void *key = bytes_take(&in, key_len), *row = bytes_take(&in, row_len);
+        if (in.failed) {
             return fail(install, TIERS_CORRUPT, "the checkpoint has an incomplete row");
         }
-        const unsigned char *key = at + CHECKPOINT_ROW_BYTES;
-        int error = warm_fill_row(install->fill, table, key, key_len, key + key_len, row_len);
+        int error =
+            warm_fill_row(install->fill, (enum warm_copy_table)table, key, key_len, row, row_len);
         if (error) {
             return fail(install, error, "cannot store a row of the checkpoint: %s",
                         tiers_strerror(error));
         }
         install->rows++;
-        at = key + key_len + row_len;
     }
     return 0;
 }
@@ -280,7 +276,8 @@ static int frames_read(struct install *install)
 /* Makes the directory if it does not exist, and syncs its name. */
 static int directory_make(const struct install *install, const char *path)
 {
-    if ((file_folder_make(path, 0700) != 0 && errno != EEXIST) || file_parent_sync(path) != 0) {
+    if ((file_folder_make(AT_FDCWD, path, 0700) != 0 && errno != EEXIST) ||
+        file_parent_sync(path) != 0) {
         int cause = errno;
         return fail(install, uring_status(cause), "cannot create the directory %s: %s", path,
                     strerror(cause));
@@ -307,7 +304,7 @@ static int directories_open(struct install *install, const char *warm_dir, const
         int cause = errno;
         return fail(install, uring_status(cause), "cannot open %s: %s", warm_dir, strerror(cause));
     }
-    return warm_fill_open(warm_dir, &install->fill, install->error_text, install->error_text_size);
+    return 0;
 }
 
 int tiers_checkpoint_install(const char *warm_dir, const char *cold_dir,
@@ -325,7 +322,7 @@ int tiers_checkpoint_install(const char *warm_dir, const char *cold_dir,
     (void)fail(&install, TIERS_NO_MEMORY, "out of memory");
     int error = directories_open(&install, warm_dir, cold_dir);
     if (error == 0) {
-        error = begin_read(&install);
+        error = begin_read(&install, warm_dir);
     }
     if (error == 0) {
         error = frames_read(&install);
@@ -348,6 +345,7 @@ int tiers_checkpoint_install(const char *warm_dir, const char *cold_dir,
     XXH3_freeState(install.heat_hash);
     checkpoint_reader_free(&install.reader);
     if (error == 0) {
+        owner_mark(warm_dir, cold_dir);
         *ret_position = install.position;
     }
     return error;

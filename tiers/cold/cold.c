@@ -189,8 +189,8 @@ int cold_open(const struct cold_options *options, const struct cold_known *known
     cold_dictionaries_open(&cold->dictionaries);
     int status = cold_write_open(cold, error_text, error_text_size);
     if (status == 0) {
-        status = cold_files_open(&cold->files, options->directory, options->direct_io, known,
-                                 n_known, error_text, error_text_size);
+        status =
+            cold_files_open(&cold->files, options, known, n_known, error_text, error_text_size);
     }
     if (status != 0) {
         cold_write_close(cold);
@@ -203,6 +203,11 @@ int cold_open(const struct cold_options *options, const struct cold_known *known
     dictionary_find(cold);
     *ret_cold = cold;
     return 0;
+}
+
+void cold_read_bytes_set(struct cold *cold, uint64_t bytes)
+{
+    cold->read_bytes_max = bytes;
 }
 
 void cold_close(struct cold *cold)
@@ -489,6 +494,19 @@ void cold_abandon(struct cold *cold)
 }
 
 /* ------------------------------------------------------------------------------------- segments */
+
+void cold_seal(struct cold *cold)
+{
+    if (cold->active != NULL && !active_touched(cold)) {
+        active_close(cold, cold->active->bytes);
+    }
+}
+
+void cold_segment_shorten(struct cold *cold, uint64_t id, uint64_t bytes)
+{
+    assert(!cold_segment_active(cold, id) && bytes > 0 && bytes % COLD_BLOCK_BYTES == 0);
+    cold_files_shorten(&cold->files, id, bytes);
+}
 
 bool cold_segment_active(const struct cold *cold, uint64_t id)
 {

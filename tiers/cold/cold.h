@@ -4,7 +4,7 @@
  * segment id in 16 hex digits, and ".seg". Appended records gather in large aligned buffers.
  * io_uring writes them, or threads do where io_uring is refused (uring.h). cold_sync makes all
  * appended records durable: first the data, then the directory if a file is new. Only after that
- * may anybody store their locations. A sealed segment never changes.
+ * may anybody store their locations. A sealed segment never changes, but it may lose its tail.
  *
  * The mover thread appends, syncs, scans and deletes. A producer thread may append, sync and scan
  * in its place while it prepares the mover's next batch (demote_batch.h, compact_batch.h). Each
@@ -36,6 +36,7 @@ struct cold_options {
     uint32_t read_depth;    /* Reads under way at the disk, per cold_reader */
     uint32_t read_queue;    /* Further reads that may wait */
     uint64_t read_bytes;    /* Of the records under way, for all readers together. 0: no limit */
+    bool as_found; /* Only to scan: takes all segment files for known ones, and changes none */
 };
 
 /* A segment that the index knows. cold_open deletes other segment files: a crash left them behind.
@@ -55,6 +56,8 @@ int cold_open(const struct cold_options *options, const struct cold_known *known
               uint64_t next_id, struct cold **ret_cold, char *error_text, size_t error_text_size);
 /* Abandons all records since the last cold_sync. Close all readers first. */
 void cold_close(struct cold *cold);
+/* Any thread. Replaces cold_options.read_bytes by a limit above 0. */
+void cold_read_bytes_set(struct cold *cold, uint64_t bytes);
 
 /* ---- Mover ---- */
 
@@ -120,6 +123,18 @@ void cold_rest(struct cold *cold);
  * unless an fsync has failed. */
 void cold_abandon(struct cold *cold);
 
+/* Seals the active segment, if there is one. All its records must be synced. */
+void cold_seal(struct cold *cold);
+
+/* Whether the disk has little free space. `kept_bytes`: see tiers_room_keep. */
+bool cold_room_is_short(const struct cold *cold, uint64_t kept_bytes);
+/* Sets room aside for copies that will free more than they take. Returns how much of `bytes` fits. Appends
+ * use that room while `uses` is set; other appends leave it free, beside the reserve. There is one claim at a
+ * time. */
+uint64_t cold_room_claim(struct cold *cold, uint64_t bytes);
+void cold_room_claim_use(struct cold *cold, bool uses);
+void cold_room_claim_end(struct cold *cold);
+
 /* The sealed segment with the lowest id above `id`; 0: none. */
 uint64_t cold_segment_after(struct cold *cold, uint64_t id);
 /* Whether cold_append writes to this segment. */
@@ -128,6 +143,11 @@ bool cold_segment_active(const struct cold *cold, uint64_t id);
  * complete; later ones get TIERS_STALE. Frees the space in pieces, so that the disk does not block
  * other work for long. Ignores an unknown id. */
 void cold_segment_delete(struct cold *cold, uint64_t id);
+/* Drops the records of a sealed segment from `bytes` on, where a block and a record begin. The index must
+ * have the new size. Reads under way complete; later ones of those records, and open scans, get
+ * TIERS_STALE. Do not shorten or delete the segment again before cold_dropped_bytes is 0. After a
+ * failure the next cold_open frees the space. */
+void cold_segment_shorten(struct cold *cold, uint64_t id, uint64_t bytes);
 
 /* One sentence that names file and cause of the last failure of a function of this section. Valid
  * until the next failure; "" before the first one. */
@@ -185,7 +205,7 @@ uint64_t cold_appended_bytes(const struct cold *cold);
 uint64_t cold_bytes(const struct cold *cold);    /* Any thread */
 uint64_t cold_segments(const struct cold *cold); /* Any thread */
 
-/* Any thread. Bytes of deleted segments whose space is not free yet. */
+/* Any thread. Bytes of deleted segments and tails whose space is not free yet. */
 uint64_t cold_dropped_bytes(const struct cold *cold);
 
 /* Any thread. Why threads do the work of io_uring, or some of it: one sentence, valid until
@@ -212,7 +232,7 @@ void cold_reader_close(struct cold_reader *reader);
  *
  * TIERS_BUSY: read_depth and read_queue are exhausted, or read_bytes; the latter never stops a
  * reader that has nothing under way.
- * TIERS_STALE: compaction has deleted the segment; look the key up again. TIERS_CORRUPT: the
+ * TIERS_STALE: compaction has dropped the record; look the key up again. TIERS_CORRUPT: the
  * location is impossible. TIERS_STOPPED: the reader is being closed. TIERS_NO_MEMORY (memory or
  * descriptors), TIERS_ACCESS, TIERS_IO. */
 int cold_reader_submit(struct cold_reader *reader, const struct cold_location *location,

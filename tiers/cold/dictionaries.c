@@ -2,8 +2,8 @@
 #include "cold/dictionaries.h"
 
 #include "base/file.h"
-#include "base/uring.h"
 #include "cold/header.h"
+#include "uring/uring.h"
 
 #include <assert.h>
 #include <errno.h>

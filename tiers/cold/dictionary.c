@@ -15,7 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
-#define ZDICT_STATIC_LINKING_ONLY
 #include <zdict.h>
 #include <zstd.h>
 
@@ -188,12 +187,8 @@ static int dictionary_train(const struct cold_samples *samples,
     if (bytes == NULL) {
         return TIERS_NO_MEMORY;
     }
-    /* ZDICT_trainFromBuffer tries five values of k on fewer samples: slower, and no better. */
-    const ZDICT_fastCover_params_t cover = {
-        .k = 512, .d = 8, .f = 18, .zParams.compressionLevel = COMPRESSION};
-    size_t n_bytes =
-        ZDICT_trainFromBuffer_fastCover(bytes, COLD_DICTIONARY_BYTES_MAX, samples->bytes,
-                                        samples->sizes, (unsigned)n_training, cover);
+    size_t n_bytes = ZDICT_trainFromBuffer(bytes, COLD_DICTIONARY_BYTES_MAX, samples->bytes,
+                                           samples->sizes, (unsigned)n_training);
     struct cold_dictionary *dictionary = NULL;
     int status =
         ZDICT_isError(n_bytes) ? TIERS_NOT_FOUND : cold_dictionary_new(bytes, n_bytes, &dictionary);

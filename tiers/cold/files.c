@@ -10,8 +10,9 @@
  */
 #include "cold/files.h"
 
+#include "base/array.h"
 #include "base/file.h"
-#include "base/uring.h"
+#include "uring/uring.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -45,14 +46,8 @@ static size_t items_find(const struct cold_files *files, uint64_t id)
 static int items_append(struct cold_files *files, struct cold_file *file)
 {
     assert(files->n == 0 || files->items[files->n - 1]->id < file->id);
-    if (files->n == files->capacity) {
-        size_t capacity = files->capacity == 0 ? 64 : 2 * files->capacity;
-        struct cold_file **items = realloc(files->items, capacity * sizeof(struct cold_file *));
-        if (items == NULL) {
-            return TIERS_NO_MEMORY;
-        }
-        files->items = items;
-        files->capacity = capacity;
+    if (!array_reserve(&files->items, &files->capacity, files->n + 1)) {
+        return TIERS_NO_MEMORY;
     }
     files->items[files->n++] = file;
     atomic_store(&files->count, files->n);
@@ -84,16 +79,19 @@ static void file_free(struct cold_file *file)
     free(file);
 }
 
-/* Frees the space of an unlinked file. */
+/* Frees the space of an unlinked file, or of a tail. */
 static void file_remove(struct cold_file *file)
 {
     uint64_t bytes = file->bytes;
-    while (file->cut_fd != -1 && bytes > CUT_BYTES) {
+    while (file->cut_fd != -1 && bytes > file->kept_bytes + CUT_BYTES) {
         bytes -= CUT_BYTES;
-        /* If a cut fails, file_free releases all the rest at once. */
+        /* If a cut fails, all the rest goes at once. */
         if (file_truncate(file->cut_fd, bytes) != 0) {
             break;
         }
+    }
+    if (file->cut_fd != -1 && file->kept_bytes > 0) {
+        (void)file_truncate(file->cut_fd, file->kept_bytes);
     }
     file_free(file);
 }
@@ -166,25 +164,12 @@ void cold_files_close(struct cold_files *files)
 
 /* ------------------------------------------------------------------------- for the mover thread */
 
-/* Whether direct I/O on this file works with our blocks and buffers. If the kernel cannot tell, the
- * answer is yes, until an operation returns EINVAL. */
-static bool direct_fits(int fd)
-{
-    struct statx status;
-    if (statx(fd, "", AT_EMPTY_PATH, STATX_DIOALIGN, &status) != 0 ||
-        (status.stx_mask & STATX_DIOALIGN) == 0) {
-        return true;
-    }
-    return status.stx_dio_offset_align != 0 && status.stx_dio_offset_align <= COLD_BLOCK_BYTES &&
-           status.stx_dio_mem_align <= COLD_BLOCK_BYTES;
-}
-
 /* Opens a segment file, without O_DIRECT if the file system refuses it. -1: see errno. */
 static int open_maybe_direct(struct cold_files *files, const char *name, int flags)
 {
     if (atomic_load(&files->direct)) {
         int fd = file_open(files->directory_fd, name, flags | O_DIRECT, 0640);
-        if (fd != -1 && !direct_fits(fd)) {
+        if (fd != -1 && !file_direct_fits(fd, COLD_BLOCK_BYTES)) {
             cold_files_refuse_direct(files, fd);
         }
         if (fd != -1 || errno != EINVAL) {
@@ -235,6 +220,42 @@ void cold_files_publish(struct cold_files *files, struct cold_file *file, uint64
     pthread_mutex_unlock(&files->lock);
 }
 
+/* Needs the lock. The file has left the registry. */
+static void file_drop(struct cold_files *files, struct cold_file *file, uint64_t kept_bytes)
+{
+    atomic_fetch_sub(&files->bytes, file->bytes - kept_bytes);
+    atomic_fetch_add(&files->dropped_bytes, file->bytes - kept_bytes);
+    file->deleted = true;
+    file->kept_bytes = kept_bytes;
+    if (file->users == 0) {
+        if (file->fd != -1) {
+            idle_file_remove(files, file);
+        }
+        removable_add(files, file);
+    }
+}
+
+void cold_files_shorten(struct cold_files *files, uint64_t id, uint64_t bytes)
+{
+    struct cold_file *shorter = file_new(id, bytes);
+    if (shorter == NULL) {
+        return;
+    }
+    shorter->shortened = true;
+    pthread_mutex_lock(&files->lock);
+    size_t i = items_find(files, id);
+    assert(i < files->n && files->items[i]->id == id && files->items[i]->bytes > bytes);
+    struct cold_file *file = files->items[i];
+    files->items[i] = shorter;
+    file_drop(files, file, bytes);
+    pthread_mutex_unlock(&files->lock);
+
+    char name[COLD_NAME_BYTES];
+    cold_name_print(id, name);
+    file->cut_fd = file_open(files->directory_fd, name, O_WRONLY, 0);
+    cold_files_sweep(files);
+}
+
 bool cold_files_delete(struct cold_files *files, uint64_t id)
 {
     pthread_mutex_lock(&files->lock);
@@ -246,15 +267,7 @@ bool cold_files_delete(struct cold_files *files, uint64_t id)
         memmove(files->items + i, files->items + i + 1,
                 (files->n - i) * sizeof(struct cold_file *));
         atomic_store(&files->count, files->n);
-        atomic_fetch_sub(&files->bytes, file->bytes);
-        atomic_fetch_add(&files->dropped_bytes, file->bytes);
-        file->deleted = true;
-        if (file->users == 0) {
-            if (file->fd != -1) {
-                idle_file_remove(files, file);
-            }
-            removable_add(files, file);
-        }
+        file_drop(files, file, 0);
     }
     pthread_mutex_unlock(&files->lock);
     if (file == NULL) {
@@ -280,7 +293,7 @@ void cold_files_sweep(struct cold_files *files)
     pthread_mutex_unlock(&files->lock);
     while (file != NULL) {
         struct cold_file *next = file->idle_next;
-        uint64_t bytes = file->bytes;
+        uint64_t bytes = file->bytes - file->kept_bytes;
         file_remove(file);
         atomic_fetch_sub(&files->dropped_bytes, bytes);
         file = next;

@@ -22,6 +22,8 @@ struct cold_file {
     unsigned users; /* Number of acquires without a release yet */
     int fd;         /* For reading; -1: not open */
     bool deleted;   /* Not in the registry; the mover removes it after its last user */
+    bool shortened; /* It has lost a tail, to which a reader may still have a location. Constant */
+    uint64_t kept_bytes; /* If deleted: these belong to the shorter segment in its place */
     bool dictionary_known;
     uint32_t dictionary; /* Its id, if known; 0: the segment has none */
     int cut_fd;          /* For cutting a large deleted file; -1: not open. The mover's */
@@ -52,7 +54,7 @@ struct cold_files {
 
 /* Creates the directory if it is absent. Checks the known segments, and cuts them to their sizes.
  * Deletes unknown segment files. `known` and the errors are those of cold_open. */
-int cold_files_open(struct cold_files *files, const char *directory, bool direct,
+int cold_files_open(struct cold_files *files, const struct cold_options *options,
                     const struct cold_known *known, size_t n_known, char *error_text,
                     size_t error_text_size);
 /* For cold_files_open. Adds a known segment, whose id must be above all others. */
@@ -72,6 +74,9 @@ void cold_files_publish(struct cold_files *files, struct cold_file *file, uint64
  * the file still has readers, the first cold_files_sweep after them does. False: no such
  * segment. */
 bool cold_files_delete(struct cold_files *files, uint64_t id);
+/* Mover. Puts a segment of `bytes` in the place of this one, which counts as deleted. Both have the same
+ * file. Its tail goes when the last user of the old one has left. */
+void cold_files_shorten(struct cold_files *files, uint64_t id, uint64_t bytes);
 /* Mover. Frees the space of deleted segments that have no reader any more. */
 void cold_files_sweep(struct cold_files *files);
 /* Mover. Whether the segment of an acquired file has been deleted. */

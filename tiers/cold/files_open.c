@@ -1,16 +1,16 @@
 /* Opening the directory of segment files: see cold_files_open in cold/files.h.
  *
  * The happy path: list the segments that the index knows. Check that each file exists and is long
- * enough, and cut off the rest of a crash beyond its end. Check the newest headers. Last, delete
- * the files that the index does not know.
+ * enough. Check the newest headers. Last, cut off the rest of a crash beyond their ends, and delete
+ * the files that the index does not know. The caller has proved that they are its own (owner.h).
  *
- * A failure deletes no segment. Its message is one sentence that names the file. Runs before any
+ * A refusal changes no segment. Its message is one sentence that names the file. Runs before any
  * other thread starts.
  */
 #include "cold/files.h"
 
 #include "base/file.h"
-#include "base/uring.h"
+#include "uring/uring.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -41,7 +41,7 @@ static int open_fail(char *error_text, size_t error_text_size, int error, const 
 /* Opens the directory. Creates it durably if it is absent. */
 static int directory_open(struct cold_files *files, char *error_text, size_t error_text_size)
 {
-    bool made = file_folder_make(files->directory, 0750) == 0;
+    bool made = file_folder_make(AT_FDCWD, files->directory, 0750) == 0;
     if (!made && errno != EEXIST) {
         return open_fail(error_text, error_text_size, errno, "create", files->directory, "");
     }
@@ -59,56 +59,63 @@ static int directory_open(struct cold_files *files, char *error_text, size_t err
     return 0;
 }
 
-static int leftovers_delete(struct cold_files *files, char *error_text, size_t error_text_size)
+static int is_segment(const struct dirent *entry)
 {
-    int fd = file_open(files->directory_fd, ".", O_RDONLY | O_DIRECTORY, 0);
-    DIR *directory = fd == -1 ? NULL : fdopendir(fd);
-    if (directory == NULL) {
-        int error = errno;
-        if (fd != -1) {
-            (void)close(fd);
-        }
-        return open_fail(error_text, error_text_size, error, "list", files->directory, "");
-    }
-    int error = 0;
-    bool deleted = false;
-    const char *name = "";
-    for (;;) {
-        errno = 0;
-        const struct dirent *entry = readdir(directory);
-        if (entry == NULL) {
-            error = errno;
-            break;
-        }
-        uint64_t id;
-        if (!cold_name_parse(entry->d_name, &id)) {
-            continue;
-        }
-        if (cold_files_has(files, id)) {
-            continue;
-        }
-        if (file_unlink(files->directory_fd, entry->d_name) != 0) {
-            error = errno;
-            name = entry->d_name;
-            break;
-        }
-        deleted = true;
-    }
-    if (error == 0 && deleted && file_sync(files->directory_fd) != 0) {
-        error = errno;
-    }
-    int status = 0;
-    if (error != 0) {
-        status = open_fail(error_text, error_text_size, error,
-                           name[0] == '\0' ? "delete unused segments in" : "delete",
-                           files->directory, name);
-    }
-    (void)closedir(directory);
-    return status;
+    uint64_t id;
+    return cold_name_parse(entry->d_name, &id);
 }
 
-/* Checks the size of a known segment, and cuts off bytes that a crash left beyond it. */
-static int known_check_size(struct cold_files *files, const struct cold_file *file,
+static int by_name(const struct dirent **a, const struct dirent **b)
+{
+    return strcmp((*a)->d_name, (*b)->d_name);
+}
+
+/* Returns 0 or an errno value. */
+static int leftover_take(struct cold_files *files, uint64_t id, const char *name)
+{
+    struct stat status;
+    if (fstatat(files->directory_fd, name, &status, 0) != 0) {
+        return errno;
+    }
+    const uint64_t bytes = cold_align_down((uint64_t)status.st_size);
+    return bytes == 0 || !S_ISREG(status.st_mode) || cold_files_add(files, id, bytes) == 0 ? 0
+                                                                                           : ENOMEM;
+}
+
+/* Deletes the segment files that are not known, or takes them as they are. */
+static int leftovers_settle(struct cold_files *files, bool takes, char *error_text,
+                            size_t error_text_size)
+{
+    struct dirent **entries;
+    const int n = scandirat(files->directory_fd, ".", &entries, is_segment, by_name);
+    if (n < 0) {
+        return open_fail(error_text, error_text_size, errno, "list", files->directory, "");
+    }
+    int status = 0;
+    bool deleted = false;
+    for (int i = 0; i < n; i++) {
+        const char *name = entries[i]->d_name;
+        uint64_t id;
+        if (status == 0 && cold_name_parse(name, &id) && !cold_files_has(files, id)) {
+            const int error = takes ? leftover_take(files, id, name)
+                              : file_unlink(files->directory_fd, name) != 0 ? errno
+                                                                            : 0;
+            status = error == 0 ? 0
+                                : open_fail(error_text, error_text_size, error,
+                                            takes ? "read" : "delete", files->directory, name);
+            deleted = !takes;
+        }
+        free(entries[i]);
+    }
+    free(entries);
+    return status == 0 && deleted && file_sync(files->directory_fd) != 0
+               ? open_fail(error_text, error_text_size, errno, "delete unused segments in",
+                           files->directory, "")
+               : status;
+}
+
+/* Checks the size of a known segment. `cuts`: also cuts off bytes that a crash left beyond it. */
+static int known_check_size(struct cold_files *files, const struct cold_file *file, bool cuts,
                             char *error_text, size_t error_text_size)
 {
     char name[COLD_NAME_BYTES];
@@ -134,7 +141,7 @@ static int known_check_size(struct cold_files *files, const struct cold_file *fi
     }
     /* Blocks allocated before a crash may lie beyond the end. */
     uint64_t allocated = (uint64_t)status.st_blocks * 512;
-    if (size == file->bytes && allocated <= file->bytes + ALLOCATED_SLACK) {
+    if (!cuts || (size == file->bytes && allocated <= file->bytes + ALLOCATED_SLACK)) {
         return 0;
     }
     int fd = file_open(files->directory_fd, name, O_WRONLY, 0);
@@ -213,13 +220,14 @@ static int known_add(struct cold_files *files, const struct cold_known *known, s
     return status;
 }
 
-int cold_files_open(struct cold_files *files, const char *directory, bool direct,
+int cold_files_open(struct cold_files *files, const struct cold_options *options,
                     const struct cold_known *known, size_t n_known, char *error_text,
                     size_t error_text_size)
 {
+    const char *directory = options->directory;
     memset(files, 0, sizeof(*files));
     files->directory_fd = -1;
-    atomic_init(&files->direct, direct);
+    atomic_init(&files->direct, options->direct_io);
     pthread_mutex_init(&files->lock, NULL);
 
     files->directory = strdup(directory);
@@ -233,17 +241,20 @@ int cold_files_open(struct cold_files *files, const char *directory, bool direct
     if (status != 0) {
         goto fail;
     }
-    for (size_t i = 0; i < files->n; i++) {
-        status = known_check_size(files, files->items[i], error_text, error_text_size);
+    for (size_t i = 0; i < files->n && status == 0; i++) {
+        status = known_check_size(files, files->items[i], false, error_text, error_text_size);
         if (status == 0 && files->n - i <= HEADERS_CHECKED_MAX) {
             status = known_check_header(files, files->items[i], error_text, error_text_size);
         }
-        if (status != 0) {
-            goto fail;
-        }
     }
-    /* Last, so that a refused open has deleted nothing. */
-    status = leftovers_delete(files, error_text, error_text_size);
+    /* Last, so that a refused open has changed nothing. */
+    for (size_t i = 0; i < files->n && status == 0; i++) {
+        status = known_check_size(files, files->items[i], true, error_text, error_text_size);
+    }
+    if (status != 0) {
+        goto fail;
+    }
+    status = leftovers_settle(files, options->as_found, error_text, error_text_size);
     if (status != 0) {
         goto fail;
     }

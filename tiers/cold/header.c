@@ -1,7 +1,7 @@
 /* Name and header block of a cold segment file: see cold/header.h. */
 #include "cold/header.h"
 
-#include "base/little_endian.h"
+#include "base/bytes.h"
 #include "cold/dictionary.h"
 #include "tiers/tiers.h"
 

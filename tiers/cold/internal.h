@@ -2,12 +2,12 @@
 #ifndef TIERS_COLD_INTERNAL_H
 #define TIERS_COLD_INTERNAL_H
 
-#include "base/uring.h"
 #include "cold/cold.h"
 #include "cold/dictionaries.h"
 #include "cold/files.h"
 #include "cold/header.h"
 #include "cold/record.h"
+#include "uring/uring.h"
 
 #define COLD_BUFFER_BYTES (1u << 20) /* Size of one write */
 /* All but the filling buffer may be under way: the disk has work while the mover looks records
@@ -48,13 +48,20 @@ struct cold_touched {
     uint64_t bytes; /* Set when it is sealed or synced */
 };
 
+/* See cold_room_claim. Zeros: there is none. */
+struct cold_claim {
+    uint64_t bytes;
+    uint64_t leaves_bytes; /* Its appends leave this much free */
+    bool is_used;
+};
+
 struct cold {
     struct cold_files files;   /* Any thread. All fields without such a note are the mover's */
     struct cold_health health; /* Any thread */
     uint64_t segment_bytes;
     uint32_t read_depth;
     uint32_t read_queue;
-    uint64_t read_bytes_max;
+    _Atomic uint64_t read_bytes_max;
     _Atomic uint64_t read_bytes; /* Any thread */
 
     struct cold_dictionaries dictionaries; /* Any thread */
@@ -79,6 +86,7 @@ struct cold {
     unsigned char *scratch; /* For one encoded record that does not fit into the filling buffer */
     size_t scratch_size;
     uint64_t appended_bytes; /* Of all records ever */
+    struct cold_claim claim;
 
     struct cold_touched touched[COLD_TOUCHED_MAX];
     size_t n_touched;
@@ -108,6 +116,12 @@ int cold_write_flush(struct cold *cold);
 int cold_write_drain(struct cold *cold);
 /* Frees the memory of the extra buffers, if no bytes are buffered. */
 void cold_write_rest(struct cold *cold);
+
+/* ---- cold/room.c ---- */
+
+/* Whether the present appends may take `bytes` more of the disk. *ret_spare_bytes: what any append may
+ * take. */
+bool cold_room_has(const struct cold *cold, uint64_t bytes, uint64_t *ret_spare_bytes);
 
 /* ---- All of them ---- */
 

@@ -449,7 +449,7 @@ int cold_reader_submit(struct cold_reader *reader, const struct cold_location *l
     }
     struct cold_request *request = reader->requests_free;
     assert(request != NULL && request->bytes == NULL);
-    status = TIERS_CORRUPT;
+    status = file->shortened && location->offset >= file_bytes ? TIERS_STALE : TIERS_CORRUPT;
     if (location_possible(location, file_bytes)) {
         request->offset = cold_align_down(location->offset);
         request->length =

@@ -6,7 +6,7 @@
  */
 #include "cold/record.h"
 
-#include "base/little_endian.h"
+#include "base/bytes.h"
 
 #include <assert.h>
 #include <stdlib.h>

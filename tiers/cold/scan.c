@@ -11,7 +11,7 @@
  */
 #include "cold/scan_window.h"
 
-#include "base/little_endian.h"
+#include "base/bytes.h"
 
 #include <assert.h>
 #include <inttypes.h>

@@ -21,7 +21,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/statvfs.h>
 
 /* The buffers, one read or fsync, and the reads ahead of the scans. */
 #define RING_DEPTH (COLD_BUFFERS + 1 + COLD_SCANS_AHEAD_MAX * COLD_SCAN_READS_AHEAD)
@@ -30,13 +29,10 @@ _Static_assert(COLD_BUFFERS *COLD_BUFFER_BYTES % COLD_HUGE_PAGE_BYTES == 0, "for
 _Static_assert(COLD_BUFFERS_KEPT *COLD_BUFFER_BYTES % COLD_HUGE_PAGE_BYTES == 0,
                "what is given back is whole pages");
 
-/* Blocks are allocated in pieces of this size. Segments then lie in few pieces on the disk, and
+/* Blocks are allocated in pieces of these sizes. Segments then lie in few pieces on the disk, and
  * urgent writes seldom wait for the file system's journal. */
-#define PREALLOCATE_BYTES ((uint64_t)64 << 20)
-
-/* The cold tier leaves this much free. If both tiers share a disk, moving values to the cold tier
- * frees no space. Only deletes do, and they need some. */
-#define DISK_KEEPS_BYTES ((uint64_t)32 << 20)
+#define PREALLOCATE_BYTES_MIN ((uint64_t)8 << 20)
+#define PREALLOCATE_BYTES_MAX ((uint64_t)64 << 20)
 
 int cold_write_open(struct cold *cold, char *error_text, size_t error_text_size)
 {
@@ -212,19 +208,6 @@ void cold_write_rest(struct cold *cold)
     cold->in_hurry = false;
 }
 
-/* Free bytes of the disk, less those that must stay free. If the file system cannot tell, the disk
- * does not count as full. */
-static uint64_t disk_gives(const struct cold *cold)
-{
-    struct statvfs disk;
-
-    if (fstatvfs(cold->active_fd, &disk) != 0 || disk.f_blocks == 0) {
-        return UINT64_MAX;
-    }
-    uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
-    return free_bytes > DISK_KEEPS_BYTES ? free_bytes - DISK_KEEPS_BYTES : 0;
-}
-
 /* Allocates blocks up to `end` and beyond. False: the disk is too full for `end`.
  *
  * If the allocation itself fails, writing continues without it. Preallocation also extends the
@@ -235,12 +218,14 @@ static bool blocks_preallocate(struct cold *cold, uint64_t end)
     if (end <= cold->preallocated) {
         return true;
     }
-    uint64_t gives = disk_gives(cold);
-    if (end - cold->preallocated > gives) {
+    uint64_t spare = 0;
+    if (!cold_room_has(cold, end - cold->preallocated, &spare)) {
         return false;
     }
-    /* On a small disk, do not take most of the free space at once. */
-    uint64_t ahead = gives / 8 < PREALLOCATE_BYTES ? gives / 8 : PREALLOCATE_BYTES;
+    /* A segment that stops growing must not hold much, nor may one take most of a small disk. */
+    uint64_t ahead = end / 4 > PREALLOCATE_BYTES_MIN ? end / 4 : PREALLOCATE_BYTES_MIN;
+    ahead = ahead < PREALLOCATE_BYTES_MAX ? ahead : PREALLOCATE_BYTES_MAX;
+    ahead = ahead < spare / 8 ? ahead : spare / 8;
     uint64_t target = cold_align_up(cold->preallocated + ahead);
     if (target > cold_align_up(cold->segment_bytes)) {
         target = cold_align_up(cold->segment_bytes);

@@ -1,6 +1,7 @@
 /* See fetch_list.h. */
 #include "fetcher/fetch_list.h"
 
+#include "base/array.h"
 #include "cold/read_queue.h"
 
 #include <stdlib.h>
@@ -28,14 +29,8 @@ bool fetch_list_add(struct fetch_list *list, const void *key, size_t key_len,
     if (fetch_list_is_full(list)) {
         return false;
     }
-    if (list->n == list->capacity) {
-        const size_t capacity = list->capacity > 0 ? 2 * list->capacity : FETCH_BATCH_KEYS_MAX;
-        struct fetch_key **keys = reallocarray(list->keys, capacity, sizeof(struct fetch_key *));
-        if (keys == NULL) {
-            return false;
-        }
-        list->keys = keys;
-        list->capacity = capacity;
+    if (!array_reserve(&list->keys, &list->capacity, list->n + 1)) {
+        return false;
     }
     struct fetch_key *added = malloc(sizeof(*added) + key_len);
     if (added == NULL) {

@@ -3,17 +3,19 @@
  * A hint is a read by the fetcher's own reader, so the rules of placement see it like any other. If
  * the value is cold, that read waits in a list that is sorted by place. The fetcher reads the list in
  * small batches, and pauses after each. It takes half of the cold disk's time, and a tenth while readers
- * use that disk.
+ * use that disk. Filling (fill.h) gets this time while the lists are empty.
  *
  * Failures: a read that fails is not repeated. The heat is saved again after the usual time. */
 #include "fetcher/fetcher.h"
 
-#include "base/clock.h"
-#include "base/heat_file.h"
+#include "base/thread.h"
+#include "fetcher/fill.h"
 #include "fetcher/hints.h"
 #include "fetcher/keep_warm.h"
+#include "heat/heat_file.h"
 #include "mover/mover.h"
 #include "reader/private.h"
+#include "tiers/room.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -34,6 +36,8 @@
 /* The disk counts as shared for this long after a reader has used it. */
 #define SHARED_MS    2000
 #define PAUSE_MS_MAX 10000
+/* After a piece of filling on a shared disk. The page cache may have made it quick, and reads ahead. */
+#define SHARED_PIECE_PAUSE_MS 100
 /* However fast the disk is, the mover must keep up. */
 #define KEYS_PER_MS 8
 
@@ -64,11 +68,7 @@ struct fetcher {
     uint64_t heat_saved_ms, heat_saved_bytes;
     uint64_t accesses_saved;
 
-    pthread_t thread;
-    bool threaded;
-    pthread_mutex_t mutex; /* Guards the rest. A leaf */
-    pthread_cond_t cond;
-    bool woken, stop;
+    struct thread thread;
 };
 
 /* ---- The reader ---- */
@@ -205,29 +205,61 @@ static size_t batch_fetch(struct fetcher *fetcher, bool kept, unsigned seeks_max
     return n;
 }
 
-/* Whether the SSD has room for this many bytes more, which no client has written. */
-static bool disk_has_room(const struct fetcher *fetcher, uint64_t bytes)
+/* Whether the SSD has room for this many bytes more, which no client has written. `kept_bytes`: see
+ * tiers_room_keep. */
+static bool disk_has_room(const struct fetcher *fetcher, uint64_t bytes, uint64_t kept_bytes)
 {
     struct statvfs disk;
     if (statvfs(fetcher->warm_dir, &disk) != 0) {
         return true;
     }
     const uint64_t quarter = (uint64_t)disk.f_blocks * disk.f_frsize / 4;
-    return (uint64_t)disk.f_bavail * disk.f_frsize >=
-           bytes + (quarter < DISK_FREE_BYTES_MIN ? quarter : DISK_FREE_BYTES_MIN);
+    const uint64_t least = quarter < DISK_FREE_BYTES_MIN ? quarter : DISK_FREE_BYTES_MIN;
+    const uint64_t free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+    return free_bytes >= bytes + least && free_bytes - least / 2 >= kept_bytes;
+}
+
+void tiers_room_keep(struct tiers *tiers, uint64_t bytes)
+{
+    atomic_store(&tiers->kept_free_bytes, bytes);
+}
+
+bool tiers_room_is_short(const struct tiers *tiers)
+{
+    return warm_disk_free_bytes(tiers->warm) / 2 < atomic_load(&tiers->kept_free_bytes);
+}
+
+/* Whether the warm tier's file and its disk have room for cold values. */
+static bool values_fit(const struct fetcher *fetcher)
+{
+    struct warm_usage usage;
+    warm_usage(fetcher->tiers->warm, &usage);
+    const uint64_t kept_bytes = atomic_load(&fetcher->tiers->kept_free_bytes);
+    const uint64_t reusable_bytes = warm_free_bytes(fetcher->tiers->warm);
+    return usage.used_bytes < usage.map_bytes / 4 * 3 && !tiers_no_space(fetcher->tiers) &&
+           ((reusable_bytes > DISK_FREE_BYTES_MIN &&
+             reusable_bytes - DISK_FREE_BYTES_MIN / 2 > kept_bytes) ||
+            disk_has_room(fetcher, 0, kept_bytes));
 }
 
 static bool kept_may_come(struct fetcher *fetcher)
 {
-    struct warm_usage usage;
-    if (fetcher->kept.n == 0) {
+    return fetcher->kept.n > 0 && keep_warm_takes(fetcher->tiers->keep_warm, values_fit(fetcher));
+}
+
+/* False: there was nothing to read. */
+static bool piece_fetch(struct fetcher *fetcher)
+{
+    struct fill *fill = fetcher->tiers->fill;
+    if (!fill_is_due(fill)) {
         return false;
     }
-    warm_usage(fetcher->tiers->warm, &usage);
-    const bool fits =
-        usage.used_bytes < usage.map_bytes / 4 * 3 &&
-        (warm_free_bytes(fetcher->tiers->warm) > DISK_FREE_BYTES_MIN || disk_has_room(fetcher, 0));
-    return keep_warm_takes(fetcher->tiers->keep_warm, fits);
+    if (!values_fit(fetcher)) {
+        fill_rest(fill);
+        return false;
+    }
+    fill_step(fill, fetcher->read);
+    return true;
 }
 
 /* Returns the milliseconds until the next batch. */
@@ -244,19 +276,23 @@ static uint64_t fetch_step(struct fetcher *fetcher)
         return fetcher->fetch_ms - now_ms;
     }
     const bool kept = (fetcher->kept_turn || fetcher->hinted.n == 0) && kept_may_come(fetcher);
-    if ((!kept && fetcher->hinted.n == 0) || atomic_load(&disk->suspended) ||
-        reader_of(fetcher) == NULL) {
+    const bool listed = kept || fetcher->hinted.n > 0;
+    if (atomic_load(&disk->suspended) ||
+        (listed ? reader_of(fetcher) == NULL : !piece_fetch(fetcher))) {
         return FETCHER_IDLE_MS;
     }
-    fetcher->kept_turn = !kept;
     const bool shared = now_ms < fetcher->shared_until_ms;
-    const size_t n = batch_fetch(fetcher, kept, shared ? SHARED_SEEKS : IDLE_SEEKS);
-    fetcher->disk_reads_seen = atomic_load(&disk->reads);
+    uint64_t least_ms = shared ? SHARED_PIECE_PAUSE_MS : 0;
+    if (listed) {
+        fetcher->kept_turn = !kept;
+        least_ms = batch_fetch(fetcher, kept, shared ? SHARED_SEEKS : IDLE_SEEKS) / KEYS_PER_MS;
+        fetcher->disk_reads_seen = atomic_load(&disk->reads);
+    }
     mover_wake(tiers->mover);
 
     const uint64_t end_ms = engine_now_ms(tiers);
     uint64_t pause_ms = (end_ms - now_ms) * (shared ? SHARED_PAUSE : IDLE_PAUSE);
-    pause_ms = (pause_ms < PAUSE_MS_MAX ? pause_ms : PAUSE_MS_MAX) + 1 + n / KEYS_PER_MS;
+    pause_ms = (pause_ms < PAUSE_MS_MAX ? pause_ms : PAUSE_MS_MAX) + 1 + least_ms;
     fetcher->fetch_ms = end_ms + pause_ms;
     return pause_ms;
 }
@@ -301,7 +337,7 @@ static void heat_keep(struct fetcher *fetcher)
     const uint64_t accesses = stats.hits_hot + stats.hits_warm + stats.hits_cold +
                               stats.flushed_keys + atomic_load(&tiers->hints->received);
     if (accesses != fetcher->accesses_saved && engine_heat_is_worth_copying(tiers) &&
-        disk_has_room(fetcher, heat_bytes(tiers->heat))) {
+        disk_has_room(fetcher, heat_bytes(tiers->heat), 0)) {
         struct in_memory found = {.hot = tiers->hot};
         fetcher->heat_saved_bytes =
             heat_file_save(fetcher->warm_dir, tiers->heat, in_memory_next, &found);
@@ -318,12 +354,21 @@ static uint64_t sooner(uint64_t a_ms, uint64_t b_ms)
     return a_ms < b_ms ? a_ms : b_ms;
 }
 
+static void lists_fit(struct fetcher *fetcher)
+{
+    uint64_t list_bytes = fetcher->tiers->budgets.hot_bytes / LIST_SHARE;
+    list_bytes = list_bytes < LIST_BYTES_MAX ? list_bytes : LIST_BYTES_MAX;
+    list_bytes = list_bytes > LIST_BYTES_MIN ? list_bytes : LIST_BYTES_MIN;
+    fetcher->hinted.bytes_max = fetcher->kept.bytes_max = (size_t)list_bytes;
+}
+
 uint64_t fetcher_step(struct fetcher *fetcher)
 {
     struct tiers *tiers = fetcher->tiers;
     if (atomic_load(&tiers->stopped) != 0) {
         return FETCHER_IDLE_MS;
     }
+    lists_fit(fetcher);
     uint64_t wait_ms = hints_use(fetcher) ? 0 : FETCHER_IDLE_MS;
     wait_ms = sooner(wait_ms, hints_gather_step(tiers));
     wait_ms = sooner(wait_ms, keep_warm_walk_step(tiers, fetcher->read, &fetcher->kept));
@@ -342,36 +387,17 @@ uint64_t fetcher_step(struct fetcher *fetcher)
     return wait_ms;
 }
 
-/* False: the thread shall end. */
-static bool fetcher_sleep(struct fetcher *fetcher, uint64_t ms)
-{
-    const struct timespec until = clock_deadline(ms);
-    pthread_mutex_lock(&fetcher->mutex);
-    while (ms > 0 && !fetcher->woken && !fetcher->stop &&
-           pthread_cond_timedwait(&fetcher->cond, &fetcher->mutex, &until) == 0) {
-    }
-    fetcher->woken = false;
-    const bool stop = fetcher->stop;
-    pthread_mutex_unlock(&fetcher->mutex);
-    return !stop;
-}
-
-static void *fetcher_run(void *argument)
+static void fetcher_run(void *argument)
 {
     struct fetcher *fetcher = argument;
-    pthread_setname_np(pthread_self(), "tiers fetcher");
-    while (fetcher_sleep(fetcher, fetcher_step(fetcher))) {
+    while (thread_pause(&fetcher->thread, fetcher_step(fetcher))) {
     }
     reader_drop(fetcher);
-    return NULL;
 }
 
 void fetcher_wake(struct fetcher *fetcher)
 {
-    pthread_mutex_lock(&fetcher->mutex);
-    fetcher->woken = true;
-    pthread_cond_signal(&fetcher->cond);
-    pthread_mutex_unlock(&fetcher->mutex);
+    thread_wake(&fetcher->thread);
 }
 
 int fetcher_open(struct tiers *tiers, const char *warm_dir, struct fetcher **ret_fetcher)
@@ -381,40 +407,34 @@ int fetcher_open(struct tiers *tiers, const char *warm_dir, struct fetcher **ret
         return TIERS_NO_MEMORY;
     }
     fetcher->warm_dir = strdup(warm_dir);
-    int error =
-        fetcher->warm_dir == NULL ? TIERS_NO_MEMORY : warm_read_open(tiers->warm, &fetcher->read);
+    struct fill *fill = fill_new(tiers);
+    int error = fetcher->warm_dir == NULL || fill == NULL
+                    ? TIERS_NO_MEMORY
+                    : warm_read_open(tiers->warm, &fetcher->read);
     if (error) {
+        fill_free(fill);
         free(fetcher->warm_dir);
         free(fetcher);
         return error;
     }
-    uint64_t list_bytes = tiers->options.hot_bytes / LIST_SHARE;
-    list_bytes = list_bytes < LIST_BYTES_MAX ? list_bytes : LIST_BYTES_MAX;
-    list_bytes = list_bytes > LIST_BYTES_MIN ? list_bytes : LIST_BYTES_MIN;
-    fetcher->hinted.bytes_max = fetcher->kept.bytes_max = (size_t)list_bytes;
     fetcher->tiers = tiers;
+    tiers->fill = fill;
+    lists_fit(fetcher);
     fetcher->heat_saved_ms = engine_now_ms(tiers);
-    pthread_mutex_init(&fetcher->mutex, NULL);
-    clock_condition_init(&fetcher->cond);
     *ret_fetcher = fetcher;
     return 0;
 }
 
 int fetcher_start(struct fetcher *fetcher)
 {
-    fetcher->threaded = pthread_create(&fetcher->thread, NULL, fetcher_run, fetcher) == 0;
-    return fetcher->threaded ? 0 : TIERS_NO_MEMORY;
+    return thread_start(&fetcher->thread, "tiers fetcher", fetcher_run, fetcher) == 0
+               ? 0
+               : TIERS_NO_MEMORY;
 }
 
 void fetcher_stop(struct fetcher *fetcher)
 {
-    if (fetcher->threaded) {
-        pthread_mutex_lock(&fetcher->mutex);
-        fetcher->stop = true;
-        pthread_cond_signal(&fetcher->cond);
-        pthread_mutex_unlock(&fetcher->mutex);
-        pthread_join(fetcher->thread, NULL);
-    }
+    thread_stop(&fetcher->thread);
     reader_drop(fetcher);
     if (atomic_load(&fetcher->tiers->stopped) == 0) {
         heat_keep(fetcher);
@@ -425,9 +445,8 @@ void fetcher_close(struct fetcher *fetcher)
 {
     fetch_list_clear(&fetcher->hinted);
     fetch_list_clear(&fetcher->kept);
+    fill_free(fetcher->tiers->fill);
     warm_read_close(fetcher->read);
-    pthread_cond_destroy(&fetcher->cond);
-    pthread_mutex_destroy(&fetcher->mutex);
     free(fetcher->warm_dir);
     free(fetcher);
 }

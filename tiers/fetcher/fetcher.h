@@ -1,6 +1,7 @@
 /* The fetcher: a thread that brings values up before a reader asks for them, and saves the heat.
  *
- * It reads the keys of received hints (hints.h), and the cold values that must stay warm (keep_warm.h).
+ * It reads the keys of received hints (hints.h), the cold values that must stay warm (keep_warm.h), and
+ * any cold values while the warm tier has much room (fill.h).
  * It is a reader, and leaves all writes to the tiers to the mover. So its waits for the cold disk delay
  * no flush. */
 #ifndef TIERS_FETCHER_FETCHER_H

@@ -6,7 +6,7 @@
  * Failures: a full queue drops the new hint. A batch is checked whole before any of it is used. */
 #include "fetcher/hints.h"
 
-#include "base/little_endian.h"
+#include "base/bytes.h"
 #include "engine.h"
 #include "fetcher/fetcher.h"
 

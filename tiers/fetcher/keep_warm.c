@@ -1,13 +1,15 @@
 /* See keep_warm.h.
  *
- * The first walk begins at opening. So it makes no difference how a value became cold: under other
+ * The first walk begins at opening, or with new prefixes. So it makes no difference how a value became cold: under other
  * prefixes, or in the engine that a checkpoint came from. Later walks follow flushes, to keep the figures
  * true, and take a small part of the time.
  *
  * Failures: a value that cannot be read or written stays cold, and a later walk finds it again. */
 #include "fetcher/keep_warm.h"
 
+#include "base/key.h"
 #include "fetcher/fetcher.h"
+#include "fetcher/lifts.h"
 #include "mover/private.h"
 
 #include <assert.h>
@@ -23,12 +25,9 @@
 /* The pause if none of the cold values could be brought up. */
 #define RETRY_MS 30000
 
-/* The fetcher reads no further batch while this much waits for the mover. */
-#define OFFERS_MAX      1024
-#define OFFER_BYTES_MAX (2u << 20)
-
 /* Of a prefix in an event. */
-#define SHOWN_BYTES 100
+#define SHOWN_BYTES      100
+#define SHOWN_ROOM_BYTES (SHOWN_BYTES + sizeof("%00"))
 
 struct prefix {
     size_t len;
@@ -36,6 +35,11 @@ struct prefix {
     /* No key has this prefix, but some would if it were written otherwise: a constant advice */
     const char *_Atomic advice;
     bool advice_told; /* Mover */
+};
+
+struct prefixes {
+    size_t n;
+    struct prefix at[]; /* In key order. None begins with another */
 };
 
 struct figures {
@@ -49,20 +53,19 @@ struct keep_warm {
     bool over_budget_told, no_room_told; /* Mover */
 
     /* The walk. Only for the fetcher. */
+    struct prefixes *walked; /* Becomes `prefixes` at the next step. Written under the mutex */
     bool walking;
     size_t at; /* The prefix */
     unsigned char key[TIERS_LONG_KEY_BYTES_MAX];
     size_t key_len; /* Of the last key under it; 0: none yet */
     struct figures counted;
     uint64_t spent_ms, ended_ms;
-    uint64_t flushes_seen, promoted_seen; /* At its beginning */
+    uint64_t changes_seen, promoted_seen; /* At its beginning */
 
-    pthread_mutex_t mutex; /* Guards the offers. A leaf */
-    const struct tiers_record *offers[OFFERS_MAX];
-    size_t n_offers, offers_bytes;
+    struct lifts lifts;
 
-    size_t n;
-    struct prefix prefixes[]; /* In key order. None begins with another */
+    pthread_mutex_t mutex; /* Guards the rest. A leaf */
+    struct prefixes *prefixes;
 };
 
 /* ---- Prefixes ---- */
@@ -75,50 +78,14 @@ static bool begins_with(const void *key, size_t key_len, const void *prefix, siz
 static int prefixes_compare(const void *a, const void *b)
 {
     const struct prefix *x = a, *y = b;
-    const int order = memcmp(x->bytes, y->bytes, x->len < y->len ? x->len : y->len);
-    return order != 0 ? order : (x->len > y->len) - (x->len < y->len);
+    return key_compare(x->bytes, x->len, y->bytes, y->len);
 }
 
-struct keep_warm *keep_warm_new(const struct tiers_key *prefixes, size_t n)
+static bool prefixes_cover(const struct prefixes *prefixes, const void *key, size_t key_len)
 {
-    struct keep_warm *keep = calloc(1, sizeof(*keep) + n * sizeof(struct prefix));
-    if (keep == NULL) {
-        return NULL;
-    }
-    for (size_t i = 0; i < n; i++) {
-        assert(prefixes[i].len > 0 && prefixes[i].len <= TIERS_LONG_KEY_BYTES_MAX);
-        keep->prefixes[i].len = prefixes[i].len;
-        memcpy(keep->prefixes[i].bytes, prefixes[i].bytes, prefixes[i].len);
-    }
-    qsort(keep->prefixes, n, sizeof(struct prefix), prefixes_compare);
-    for (size_t i = 0; i < n; i++) {
-        const struct prefix *prefix = &keep->prefixes[i];
-        if (!keep_warm_covers(keep, prefix->bytes, prefix->len)) {
-            memmove(&keep->prefixes[keep->n++], prefix, sizeof(*prefix));
-        }
-    }
-    keep->walking = n > 0;
-    pthread_mutex_init(&keep->mutex, NULL);
-    return keep;
-}
-
-void keep_warm_free(struct keep_warm *keep_warm)
-{
-    if (keep_warm == NULL) {
-        return;
-    }
-    for (size_t i = 0; i < keep_warm->n_offers; i++) {
-        tiers_record_release(keep_warm->offers[i]);
-    }
-    pthread_mutex_destroy(&keep_warm->mutex);
-    free(keep_warm);
-}
-
-bool keep_warm_covers(const struct keep_warm *keep_warm, const void *key, size_t key_len)
-{
-    for (size_t low = 0, high = keep_warm->n; low < high;) {
+    for (size_t low = 0, high = prefixes->n; low < high;) {
         const size_t middle = low + (high - low) / 2;
-        const struct prefix *prefix = &keep_warm->prefixes[middle];
+        const struct prefix *prefix = &prefixes->at[middle];
         const int order = memcmp(key, prefix->bytes, key_len < prefix->len ? key_len : prefix->len);
         if (order == 0 && key_len >= prefix->len) {
             return true;
@@ -130,6 +97,97 @@ bool keep_warm_covers(const struct keep_warm *keep_warm, const void *key, size_t
         }
     }
     return false;
+}
+
+/* NULL: out of memory. */
+static struct prefixes *prefixes_new(const struct tiers_key *keys, size_t n)
+{
+    struct prefixes *prefixes = calloc(1, sizeof(*prefixes) + n * sizeof(struct prefix));
+    if (prefixes == NULL) {
+        return NULL;
+    }
+    for (size_t i = 0; i < n; i++) {
+        assert(keys[i].len > 0 && keys[i].len <= TIERS_LONG_KEY_BYTES_MAX);
+        prefixes->at[i].len = keys[i].len;
+        memcpy(prefixes->at[i].bytes, keys[i].bytes, keys[i].len);
+    }
+    qsort(prefixes->at, n, sizeof(struct prefix), prefixes_compare);
+    for (size_t i = 0; i < n; i++) {
+        const struct prefix *prefix = &prefixes->at[i];
+        if (!prefixes_cover(prefixes, prefix->bytes, prefix->len)) {
+            memmove(&prefixes->at[prefixes->n++], prefix, sizeof(*prefix));
+        }
+    }
+    return prefixes;
+}
+
+static bool prefixes_are_equal(const struct prefixes *a, const struct prefixes *b)
+{
+    bool equal = a->n == b->n;
+    for (size_t i = 0; equal && i < a->n; i++) {
+        equal = prefixes_compare(&a->at[i], &b->at[i]) == 0;
+    }
+    return equal;
+}
+
+struct keep_warm *keep_warm_new(const struct tiers_key *prefixes, size_t n)
+{
+    struct keep_warm *keep = calloc(1, sizeof(*keep));
+    if (keep == NULL || (keep->prefixes = prefixes_new(prefixes, n)) == NULL) {
+        free(keep);
+        return NULL;
+    }
+    keep->walked = keep->prefixes;
+    keep->walking = n > 0;
+    lifts_open(&keep->lifts);
+    pthread_mutex_init(&keep->mutex, NULL);
+    return keep;
+}
+
+bool keep_warm_replace(struct keep_warm *keep_warm, const struct tiers_key *prefixes, size_t n)
+{
+    struct prefixes *fresh = prefixes_new(prefixes, n), *unused = fresh;
+    if (fresh == NULL) {
+        return false;
+    }
+    pthread_mutex_lock(&keep_warm->mutex);
+    if (!prefixes_are_equal(fresh, keep_warm->prefixes)) {
+        unused = keep_warm->prefixes != keep_warm->walked ? keep_warm->prefixes : NULL;
+        keep_warm->prefixes = fresh;
+    }
+    pthread_mutex_unlock(&keep_warm->mutex);
+    free(unused);
+    return true;
+}
+
+void keep_warm_free(struct keep_warm *keep_warm)
+{
+    if (keep_warm == NULL) {
+        return;
+    }
+    lifts_close(&keep_warm->lifts);
+    if (keep_warm->walked != keep_warm->prefixes) {
+        free(keep_warm->walked);
+    }
+    free(keep_warm->prefixes);
+    pthread_mutex_destroy(&keep_warm->mutex);
+    free(keep_warm);
+}
+
+bool keep_warm_covers(struct keep_warm *keep_warm, const void *key, size_t key_len)
+{
+    pthread_mutex_lock(&keep_warm->mutex);
+    const bool covers = prefixes_cover(keep_warm->prefixes, key, key_len);
+    pthread_mutex_unlock(&keep_warm->mutex);
+    return covers;
+}
+
+bool keep_warm_has_prefixes(struct keep_warm *keep_warm)
+{
+    pthread_mutex_lock(&keep_warm->mutex);
+    const bool has_prefixes = keep_warm->prefixes->n > 0;
+    pthread_mutex_unlock(&keep_warm->mutex);
+    return has_prefixes;
 }
 
 /* ---- The walk ---- */
@@ -184,7 +242,7 @@ static int items_count(struct tiers *tiers, struct warm_read *read, struct fetch
                        unsigned *n_left)
 {
     struct keep_warm *keep = tiers->keep_warm;
-    struct prefix *prefix = &keep->prefixes[keep->at];
+    struct prefix *prefix = &keep->walked->at[keep->at];
     struct tiers_key key = {keep->key, keep->key_len};
     for (; *n_left > 0 && !fetch_list_is_full(cold); --*n_left) {
         struct warm_item item;
@@ -195,6 +253,7 @@ static int items_count(struct tiers *tiers, struct warm_read *read, struct fetch
         }
         memcpy(keep->key, key.bytes, key.len);
         keep->key_len = key.len;
+        key.bytes = keep->key; /* The next call ends the life of the other copy */
         engine_count(&keep->counted.keys, 1);
         if (item.cold) {
             engine_count(&keep->counted.cold_keys, 1);
@@ -219,14 +278,14 @@ static void walk_continue(struct tiers *tiers, struct warm_read *read, struct fe
     const uint64_t begin_ms = engine_now_ms(tiers);
     unsigned n_left = STEP_ITEMS;
     /* Readers and the scrubber report a damaged item. Here it only ends the walk through its prefix. */
-    while (keep->at < keep->n && items_count(tiers, read, cold, &n_left) != 0) {
-        struct prefix *prefix = &keep->prefixes[keep->at++];
+    while (keep->at < keep->walked->n && items_count(tiers, read, cold, &n_left) != 0) {
+        struct prefix *prefix = &keep->walked->at[keep->at++];
         if (keep->key_len == 0) {
             atomic_store(&prefix->advice, advice_find(read, prefix));
         }
         keep->key_len = 0;
     }
-    keep->walking = keep->at < keep->n;
+    keep->walking = keep->at < keep->walked->n;
     keep->ended_ms = engine_now_ms(tiers);
     keep->spent_ms += keep->ended_ms - begin_ms;
     figure_publish(&keep->figures.keys, keep->counted.keys, !keep->walking);
@@ -234,31 +293,54 @@ static void walk_continue(struct tiers *tiers, struct warm_read *read, struct fe
     figure_publish(&keep->figures.cold_keys, keep->counted.cold_keys, !keep->walking);
 }
 
+/* A demotion that had begun before a prefix came may take values under it. */
+static uint64_t changes_count(const struct tiers *tiers)
+{
+    return atomic_load(&tiers->counters.flushes) + atomic_load(&tiers->counters.demoted_keys);
+}
+
+/* True: there are new prefixes, and what the walk has found so far is dropped. */
+static bool walk_follow(struct keep_warm *keep, struct fetch_list *cold)
+{
+    pthread_mutex_lock(&keep->mutex);
+    struct prefixes *former = keep->walked;
+    keep->walked = keep->prefixes;
+    pthread_mutex_unlock(&keep->mutex);
+    if (former == keep->walked) {
+        return false;
+    }
+    free(former);
+    fetch_list_clear(cold);
+    keep->key_len = 0;
+    keep->figures.keys = keep->figures.bytes = keep->figures.cold_keys = 0;
+    atomic_store(&keep->no_room, false);
+    return true;
+}
+
 static bool walk_is_due(struct tiers *tiers, const struct fetch_list *cold)
 {
     struct keep_warm *keep = tiers->keep_warm;
     const uint64_t rested_ms = engine_now_ms(tiers) - keep->ended_ms;
-    if (keep->n == 0 || cold->n > 0 || rested_ms < REST_MS_MIN) {
+    if (keep->walked->n == 0 || cold->n > 0 || rested_ms < REST_MS_MIN) {
         return false;
     }
     if (atomic_load(&keep->promoted) != keep->promoted_seen) {
         return true;
     }
     return rested_ms >= keep->spent_ms * REST_FACTOR &&
-           (keep->counted.cold_keys > 0
-                ? rested_ms >= RETRY_MS
-                : atomic_load(&tiers->counters.flushes) != keep->flushes_seen);
+           (keep->counted.cold_keys > 0 ? rested_ms >= RETRY_MS
+                                        : changes_count(tiers) != keep->changes_seen);
 }
 
 uint64_t keep_warm_walk_step(struct tiers *tiers, struct warm_read *read, struct fetch_list *cold)
 {
     struct keep_warm *keep = tiers->keep_warm;
-    if (!keep->walking && walk_is_due(tiers, cold)) {
+    if (walk_follow(keep, cold) || (!keep->walking && walk_is_due(tiers, cold))) {
         keep->walking = true;
         keep->at = 0;
         keep->spent_ms = 0;
         keep->counted.keys = keep->counted.bytes = keep->counted.cold_keys = 0;
-        keep->flushes_seen = atomic_load(&tiers->counters.flushes);
+        keep->changes_seen = changes_count(tiers);
         keep->promoted_seen = atomic_load(&keep->promoted);
     }
     /* A list that is filled in large parts is seldom sorted. */
@@ -272,7 +354,7 @@ uint64_t keep_warm_walk_step(struct tiers *tiers, struct warm_read *read, struct
 
 static bool is_over_budget(const struct tiers *tiers)
 {
-    return atomic_load(&tiers->keep_warm->figures.bytes) > tiers->options.warm_bytes;
+    return atomic_load(&tiers->keep_warm->figures.bytes) > tiers->budgets.warm_bytes;
 }
 
 void keep_warm_stats(const struct tiers *tiers, struct tiers_stats *stats)
@@ -289,111 +371,58 @@ void keep_warm_stats(const struct tiers *tiers, struct tiers_stats *stats)
 bool keep_warm_takes(struct keep_warm *keep_warm, bool fits)
 {
     atomic_store(&keep_warm->no_room, !fits);
-    pthread_mutex_lock(&keep_warm->mutex);
-    const bool takes = fits && keep_warm->n_offers + FETCH_BATCH_KEYS_MAX <= OFFERS_MAX &&
-                       keep_warm->offers_bytes < OFFER_BYTES_MAX;
-    pthread_mutex_unlock(&keep_warm->mutex);
-    return takes;
+    return fits && lifts_have_room(&keep_warm->lifts, FETCH_BATCH_KEYS_MAX);
 }
 
 void keep_warm_offer(struct keep_warm *keep_warm, const struct tiers_record *record)
 {
-    tiers_record_retain(record);
-    pthread_mutex_lock(&keep_warm->mutex);
-    assert(keep_warm->n_offers < OFFERS_MAX);
-    keep_warm->offers[keep_warm->n_offers++] = record;
-    keep_warm->offers_bytes += record->charge;
-    pthread_mutex_unlock(&keep_warm->mutex);
-}
-
-/* Writes the records whose items are cold and unchanged. Where the cold copy lies by now does not
- * matter: the digest covers the value and all metadata. */
-static int offers_promote(struct tiers *tiers, const struct tiers_record *const *records, size_t n)
-{
-    struct warm_write *write = NULL;
-    uint64_t keys = 0, bytes = 0;
-    int error = warm_write_begin(tiers->warm, &write);
-    if (error) {
-        return error;
-    }
-    for (size_t i = 0; i < n && error == 0; i++) {
-        const struct tiers_record *record = records[i];
-        struct warm_item item;
-        error = warm_write_get(write, TIERS_SPACE_USER, tiers_record_key(record), record->key_len,
-                               &item);
-        if (error == 0 && item.cold && item.digest == tiers_record_digest(record) &&
-            item.meta.mod_revision == tiers_record_meta(record)->mod_revision) {
-            error = warm_put_record(write, record);
-            keys++;
-            bytes += record->value_len;
-        }
-        error = error == TIERS_NOT_FOUND ? 0 : error;
-    }
-    if (error || keys == 0) {
-        warm_write_abort(write);
-        return error;
-    }
-    error = warm_write_commit(write);
-    if (error == 0) {
-        engine_count(&tiers->counters.promoted_warm_keys, keys);
-        engine_count(&tiers->counters.promoted_warm_bytes, bytes);
-    }
-    return error;
+    lifts_add(&keep_warm->lifts, record);
+    lifts_hand_over(&keep_warm->lifts);
 }
 
 bool keep_warm_promote(struct mover *mover)
 {
-    struct tiers *tiers = mover->tiers;
-    struct keep_warm *keep = tiers->keep_warm;
-    const struct tiers_record *records[OFFERS_MAX];
-    if (keep->n == 0 || mover_copies_paused(mover, engine_now_ms(tiers))) {
-        return false;
-    }
-    pthread_mutex_lock(&keep->mutex);
-    const size_t n = keep->n_offers;
-    memcpy(records, keep->offers, n * sizeof(const struct tiers_record *));
-    keep->n_offers = keep->offers_bytes = 0;
-    pthread_mutex_unlock(&keep->mutex);
-    if (n == 0) {
-        return false;
-    }
-    int error = offers_promote(tiers, records, n);
-    if (error) {
-        mover_index_failed(mover, error, "values that must stay warm could not be promoted");
-    } else {
-        engine_count(&keep->promoted, n);
-    }
-    for (size_t i = 0; i < n; i++) {
-        tiers_record_release(records[i]);
-    }
-    fetcher_wake(tiers->fetcher);
-    return true;
+    struct keep_warm *keep = mover->tiers->keep_warm;
+    const size_t n = lifts_promote(&keep->lifts, mover);
+    engine_count(&keep->promoted, n);
+    return n > 0;
 }
 
 /* ---- Events ---- */
 
-static void advice_tell(const struct tiers *tiers, struct prefix *prefix)
+static void prefix_show(const struct prefix *prefix, char ret_shown[static SHOWN_ROOM_BYTES])
 {
-    const char *advice = atomic_load(&prefix->advice);
-    if (advice == NULL || prefix->advice_told) {
-        return;
-    }
-    char shown[SHOWN_BYTES + sizeof("%00")] = "";
     for (size_t i = 0, length = 0; i < prefix->len && length < SHOWN_BYTES; i++) {
         const unsigned char byte = prefix->bytes[i];
-        length += (size_t)snprintf(shown + length, sizeof(shown) - length,
+        length += (size_t)snprintf(ret_shown + length, SHOWN_ROOM_BYTES - length,
                                    byte < 0x80 && isprint(byte) ? "%c" : "%%%02X", byte);
     }
-    prefix->advice_told = true;
-    engine_event(tiers, TIERS_EVENT_WARNING, "keep_warm_unmatched",
-                 "no key begins with the keep_warm prefix \"%s\"; %s", shown, advice);
+}
+
+/* The next advice that was not told yet, and its prefix. NULL: there is none. */
+static const char *advice_take(struct keep_warm *keep, char ret_shown[static SHOWN_ROOM_BYTES])
+{
+    const char *advice = NULL;
+    pthread_mutex_lock(&keep->mutex);
+    for (size_t i = 0; i < keep->prefixes->n && advice == NULL; i++) {
+        struct prefix *prefix = &keep->prefixes->at[i];
+        advice = prefix->advice_told ? NULL : atomic_load(&prefix->advice);
+        if (advice != NULL) {
+            prefix->advice_told = true;
+            prefix_show(prefix, ret_shown);
+        }
+    }
+    pthread_mutex_unlock(&keep->mutex);
+    return advice;
 }
 
 void keep_warm_tell(struct tiers *tiers)
 {
     struct keep_warm *keep = tiers->keep_warm;
-    for (size_t i = 0; i < keep->n; i++) {
-        advice_tell(tiers, &keep->prefixes[i]);
+    char shown[SHOWN_ROOM_BYTES];
+    for (const char *advice; (advice = advice_take(keep, shown)) != NULL;) {
+        engine_event(tiers, TIERS_EVENT_WARNING, "keep_warm_unmatched",
+                     "no key begins with the keep_warm prefix \"%s\"; %s", shown, advice);
     }
     const bool over_budget = is_over_budget(tiers);
     if (over_budget && !keep->over_budget_told) {
@@ -402,7 +431,7 @@ void keep_warm_tell(struct tiers *tiers)
             "the values under keep_warm alone take %llu bytes, and warm_bytes is %llu. They "
             "stay on the SSD, and all other values go to the cold tier",
             (unsigned long long)atomic_load(&keep->figures.bytes),
-            (unsigned long long)tiers->options.warm_bytes);
+            (unsigned long long)tiers->budgets.warm_bytes);
     }
     keep->over_budget_told = over_budget;
     if (atomic_load(&keep->no_room) && !keep->no_room_told) {

@@ -17,7 +17,11 @@ struct keep_warm *keep_warm_new(const struct tiers_key *prefixes, size_t n);
 void keep_warm_free(struct keep_warm *keep_warm);
 
 /* Any thread. Whether the value of this user key must stay warm. */
-bool keep_warm_covers(const struct keep_warm *keep_warm, const void *key, size_t key_len);
+bool keep_warm_covers(struct keep_warm *keep_warm, const void *key, size_t key_len);
+/* Any thread. */
+bool keep_warm_has_prefixes(struct keep_warm *keep_warm);
+/* Any thread. Copies the prefixes, which take the place of all others. False: out of memory. */
+bool keep_warm_replace(struct keep_warm *keep_warm, const struct tiers_key *prefixes, size_t n);
 /* Any thread. Fills in the figures that begin with keep_warm. */
 void keep_warm_stats(const struct tiers *tiers, struct tiers_stats *stats);
 

@@ -3,8 +3,8 @@
  *
  * The table grows by splitting one bucket at a time. Let n be the number of buckets, and 2^k the
  * largest power of two below n. Then the first n - 2^k buckets have been split in two. Their keys
- * use one more bit of the hash than the others. Only hot_bucket_of and the split in hot/table.c
- * know this.
+ * use one more bit of the hash than the others. Only hot_bucket_of, and split and merge in
+ * hot/table.c, know this.
  *
  * A slot holds the address of an entry in its lower 48 bits, which is all that user space has. The
  * upper 16 bits hold a tag: some bits of the key's hash. Addresses of entries are multiples of 8,

@@ -9,9 +9,11 @@
  */
 #include "hot/dirty.h"
 
-#include "base/record.h"
+#include "base/array.h"
+#include "base/prefetch.h"
 #include "hot/dirty_map.h"
 #include "hot/dirty_order.h"
+#include "record/record.h"
 
 #include <assert.h>
 #include <pthread.h>
@@ -19,7 +21,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RECORDS_MIN 64
+#define RECORDS_MIN       64
+#define PREFETCH_DISTANCE 8
 
 struct dirty {
     struct dirty_generation *active; /* NULL until its first record */
@@ -57,6 +60,9 @@ void dirty_release(struct dirty_generation *generation)
         return;
     }
     for (size_t i = 0; i < generation->n; i++) {
+        if (i + PREFETCH_DISTANCE < generation->n) {
+            prefetch_line(generation->records[i + PREFETCH_DISTANCE]);
+        }
         tiers_record_release(generation->records[i]);
     }
     for (size_t i = 0; i < generation->n_kept; i++) {
@@ -129,37 +135,24 @@ static void active_shrank(struct dirty *dirty, uint64_t bytes)
 static int records_reserve(struct dirty *dirty)
 {
     struct dirty_generation *active = dirty->active;
+    const size_t before = dirty->records_max;
 
-    if (active->n < dirty->records_max) {
+    if (active->n < before) {
         return 0;
     }
-    size_t wanted = dirty->records_max == 0 ? RECORDS_MIN : 2 * dirty->records_max;
-    if (wanted > UINT32_MAX) {
+    if (active->n > INT32_MAX ||
+        !array_reserve(&active->records, &dirty->records_max, active->n + RECORDS_MIN)) {
         return TIERS_NO_MEMORY;
     }
-    const struct tiers_record **records =
-        realloc(active->records, wanted * sizeof(const struct tiers_record *));
-    if (records == NULL) {
-        return TIERS_NO_MEMORY;
-    }
-    active->records = records;
-    active_grew(dirty, (wanted - dirty->records_max) * sizeof(const struct tiers_record *));
-    dirty->records_max = wanted;
+    active_grew(dirty, (dirty->records_max - before) * sizeof(const struct tiers_record *));
     return 0;
 }
 
 /* Views may still see the record. */
 static int record_keep(struct dirty_generation *active, const struct tiers_record *record)
 {
-    /* Full at each power of two */
-    if ((active->n_kept & (active->n_kept - 1)) == 0) {
-        size_t wanted = active->n_kept == 0 ? 1 : 2 * active->n_kept;
-        const struct tiers_record **kept =
-            realloc(active->kept, wanted * sizeof(const struct tiers_record *));
-        if (kept == NULL) {
-            return TIERS_NO_MEMORY;
-        }
-        active->kept = kept;
+    if (!array_reserve(&active->kept, &active->kept_capacity, active->n_kept + 1)) {
+        return TIERS_NO_MEMORY;
     }
     active->kept[active->n_kept++] = record;
     return 0;
@@ -268,25 +261,13 @@ int dirty_freeze(struct dirty *dirty, const struct tiers_position *position)
     return 0;
 }
 
-size_t dirty_oldest_several(struct dirty *dirty, size_t n_max,
-                            struct dirty_generation *generations[])
-{
-    size_t n = 0;
-    pthread_mutex_lock(&dirty->lock);
-    for (struct dirty_generation *generation = dirty->oldest;
-         generation != NULL && n < n_max && generation->position.index < dirty->limit;
-         generation = generation->next) {
-        generations[n++] = generation;
-    }
-    pthread_mutex_unlock(&dirty->lock);
-    return n;
-}
-
 struct dirty_generation *dirty_oldest(struct dirty *dirty)
 {
-    struct dirty_generation *generation = NULL;
-    (void)dirty_oldest_several(dirty, 1, &generation);
-    return generation;
+    pthread_mutex_lock(&dirty->lock);
+    struct dirty_generation *oldest = dirty->oldest;
+    oldest = oldest != NULL && oldest->position.index < dirty->limit ? oldest : NULL;
+    pthread_mutex_unlock(&dirty->lock);
+    return oldest;
 }
 
 void dirty_limit(struct dirty *dirty, uint64_t index)

@@ -28,12 +28,11 @@ struct dirty_generation {
     struct tiers_position position; /* Of the store, this generation included */
     uint64_t bytes;     /* Charges of the records, and the memory of this struct, array and map */
     uint64_t opened_ms; /* Time of the first record; 0: there is none */
-    uint64_t pages;     /* For the mover: see mover/gather.c. 0: not known yet */
     bool sorted;
     size_t n;
     const struct tiers_record **records; /* One per key. dirty_sort sorts them by space and key */
     /* Replaced records that views may still see */
-    size_t n_kept;
+    size_t n_kept, kept_capacity;
     const struct tiers_record **kept;
 };
 
@@ -62,11 +61,8 @@ uint64_t dirty_active_opened_ms(const struct dirty *dirty); /* 0: empty */
 /* Bytes of all generations, including those that wait or are being flushed. Any thread. */
 uint64_t dirty_bytes(const struct dirty *dirty);
 
-/* The oldest frozen generations, in order; returns their number, at most `n_max`. Leaves out those
- * that the limit holds back. They stay in the queue until dirty_done. Mover. */
-size_t dirty_oldest_several(struct dirty *dirty, size_t n_max,
-                            struct dirty_generation *generations[]);
-/* The first of them, or NULL. */
+/* The oldest frozen generation. NULL: there is none, or the limit holds it back. It stays in the queue until
+ * dirty_done. Mover. */
 struct dirty_generation *dirty_oldest(struct dirty *dirty);
 /* Sorts the records of a frozen generation, once. Any thread that has a reference. */
 void dirty_sort(struct dirty_generation *generation);

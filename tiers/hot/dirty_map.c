@@ -2,7 +2,7 @@
  * number for a key, so a search may use the first match in either. */
 #include "hot/dirty_map.h"
 
-#include "base/record.h"
+#include "record/record.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -1,6 +1,7 @@
 /* See dirty_order.h. Fails only if out of memory. */
 #include "hot/dirty_order.h"
 
+#include "base/array.h"
 #include "hot/dirty.h"
 
 #include <assert.h>
@@ -96,18 +97,13 @@ static size_t changed_count(const struct dirty_order *order)
 /* Makes room for the bits of `n` records. */
 static int changed_reserve(struct dirty_order *order, size_t n)
 {
-    size_t n_words = (n + 63) / 64;
-    if (n_words <= order->n_words) {
-        return 0;
-    }
-    n_words *= 2;
-    uint64_t *changed = realloc(order->changed, n_words * sizeof(*changed));
-    if (changed == NULL) {
+    const size_t before = order->n_words;
+    if (!array_reserve(&order->changed, &order->n_words, (n + 63) / 64)) {
         return TIERS_NO_MEMORY;
     }
-    memset(changed + order->n_words, 0, (n_words - order->n_words) * sizeof(*changed));
-    order->changed = changed;
-    order->n_words = n_words;
+    if (order->n_words > before) {
+        memset(order->changed + before, 0, (order->n_words - before) * sizeof(*order->changed));
+    }
     return 0;
 }
 

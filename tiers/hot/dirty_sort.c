@@ -1,20 +1,26 @@
 /* Sorts dirty records by space and key.
  *
  * Records lie scattered in memory, and a comparison of two keys would wait for both. So this file
- * reads each record once. It skips the bytes that all keys have in common, and keeps the next eight
- * beside the pointer. These nearly always decide.
+ * sorts numbers that lie beside the pointers: first the space, then the eight bytes after those that all
+ * keys have in common. It repeats that within each group of equal numbers, such as the keys of one folder.
  *
- * Without memory for that it compares the keys themselves. Cannot fail. Any thread. */
+ * In small groups, and without memory, it compares the keys themselves. Cannot fail. Any thread. */
 #include "hot/dirty.h"
 
+#include "base/bytes.h"
+#include "base/key.h"
+#include "base/number.h"
 #include "base/prefetch.h"
-#include "base/record.h"
+#include "record/record.h"
 
-#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define PREFETCH_DISTANCE 8
+/* From this size on, a group is sorted by the bytes of its numbers. */
+#define RADIX_PLACES_MIN 64
+/* What is still undecided after these is compared. */
+#define PASSES 6
 
 int dirty_compare(const struct tiers_record *record, enum tiers_space space, const void *key,
                   size_t key_len)
@@ -22,9 +28,7 @@ int dirty_compare(const struct tiers_record *record, enum tiers_space space, con
     if (record->space != space) {
         return record->space < space ? -1 : 1;
     }
-    size_t shorter_len = record->key_len < key_len ? record->key_len : key_len;
-    int order = memcmp(tiers_record_key(record), key, shorter_len);
-    return order != 0 ? order : (record->key_len > key_len) - (record->key_len < key_len);
+    return key_compare(tiers_record_key(record), record->key_len, key, key_len);
 }
 
 struct place {
@@ -55,63 +59,120 @@ static int compare_places(const void *left, const void *right)
     return compare_records(a->record, b->record);
 }
 
-/* How many of the first `most` bytes are the same in both keys. */
-static size_t common_bytes(const struct tiers_record *a, const struct tiers_record *b, size_t most)
-{
-    const unsigned char *a_key = tiers_record_key(a);
-    const unsigned char *b_key = tiers_record_key(b);
-
-    if (most > b->key_len) {
-        most = b->key_len;
-    }
-    if (memcmp(a_key, b_key, most) == 0) {
-        return most;
-    }
-    size_t n = 0;
-    while (n < most && a_key[n] == b_key[n]) {
-        n++;
-    }
-    return n;
-}
-
 static uint64_t head_of(const struct tiers_record *record, size_t skipped)
 {
-    uint64_t head = 0;
+    unsigned char head[8] = {0};
     size_t n = record->key_len - skipped;
 
-    memcpy(&head, (const char *)tiers_record_key(record) + skipped, n < 8 ? n : 8);
-    return be64toh(head);
+    memcpy(head, (const char *)tiers_record_key(record) + skipped, n < 8 ? n : 8);
+    return big_endian_get(head, 8);
 }
 
-/* False: there are records of both spaces, or there is no memory. */
+static void heads_read(struct place *places, size_t n)
+{
+    size_t common = places[0].record->key_len;
+    for (size_t i = 0; i < n; i++) {
+        if (i + PREFETCH_DISTANCE < n) {
+            prefetch_bytes(places[i + PREFETCH_DISTANCE].record, 2 * (size_t)PREFETCH_LINE_BYTES);
+        }
+        const struct tiers_record *other = places[i].record;
+        common = key_shared(tiers_record_key(places[0].record), tiers_record_key(other),
+                            number_least(common, other->key_len));
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (i + PREFETCH_DISTANCE < n) {
+            prefetch_bytes(places[i + PREFETCH_DISTANCE].record, 2 * (size_t)PREFETCH_LINE_BYTES);
+        }
+        places[i].head = head_of(places[i].record, common);
+    }
+}
+
+/* A radix sort, from the lowest byte on. `spare` has room for n places. */
+static void heads_sort(struct place *places, struct place *spare, size_t n)
+{
+    struct place *from = places, *to = spare;
+    uint64_t differing = 0;
+    for (size_t i = 0; i < n; i++) {
+        differing |= places[i].head ^ places[0].head;
+    }
+    for (unsigned shift = 0; shift < 64; shift += 8) {
+        if ((uint8_t)(differing >> shift) == 0) {
+            continue;
+        }
+        size_t starts[UINT8_MAX + 2] = {0};
+        for (size_t i = 0; i < n; i++) {
+            starts[(uint8_t)(from[i].head >> shift) + 1]++;
+        }
+        for (size_t byte = 1; byte <= UINT8_MAX; byte++) {
+            starts[byte] += starts[byte - 1];
+        }
+        for (size_t i = 0; i < n; i++) {
+            to[starts[(uint8_t)(from[i].head >> shift)]++] = from[i];
+        }
+        struct place *sorted = to;
+        to = from;
+        from = sorted;
+    }
+    if (from != places) {
+        memcpy(places, from, n * sizeof(*places));
+    }
+}
+
+/* Sorts the group places[first, end) further. Afterwards each head is the position at which its smaller
+ * group begins. False: all of them are single records. */
+static bool group_split(struct place *places, struct place *spare, size_t first, size_t end,
+                        bool is_last)
+{
+    const bool compares = is_last || end - first < RADIX_PLACES_MIN;
+    heads_read(places + first, end - first);
+    if (compares) {
+        qsort(places + first, end - first, sizeof(*places), compare_places);
+    } else {
+        heads_sort(places + first, spare, end - first);
+    }
+    bool has_groups = false;
+    uint64_t before = 0;
+    for (size_t i = first; i < end; i++) {
+        const bool joins = !compares && i > first && places[i].head == before;
+        before = places[i].head;
+        places[i].head = joins ? places[i - 1].head : i;
+        has_groups = has_groups || joins;
+    }
+    return has_groups;
+}
+
+/* False: there is no memory. */
 static bool sort_by_heads(const struct tiers_record **records, size_t n)
 {
-    const struct tiers_record *first = records[0];
-    struct place *places = malloc(n * sizeof(*places));
-    size_t common = first->key_len;
-
+    struct place *places = calloc(2 * n, sizeof(*places));
     if (places == NULL) {
         return false;
     }
-    bool one_space = true;
-    for (size_t i = 0; i < n && one_space; i++) {
+    for (size_t i = 0; i < n; i++) {
         if (i + PREFETCH_DISTANCE < n) {
             prefetch_line(records[i + PREFETCH_DISTANCE]);
         }
-        common = common_bytes(first, records[i], common);
-        one_space = records[i]->space == first->space;
+        /* Above all positions, so that no later group has the same number */
+        places[i] = (struct place){.head = n + records[i]->space, .record = records[i]};
     }
-    for (size_t i = 0; i < n && one_space; i++) {
-        places[i] = (struct place){.head = head_of(records[i], common), .record = records[i]};
-    }
-    if (one_space) {
-        qsort(places, n, sizeof(*places), compare_places);
-        for (size_t i = 0; i < n; i++) {
-            records[i] = places[i].record;
+    heads_sort(places, places + n, n);
+    bool has_groups = true;
+    for (unsigned pass = 1; pass <= PASSES && has_groups; pass++) {
+        has_groups = false;
+        for (size_t first = 0, end = 1; first < n; first = end++) {
+            while (end < n && places[end].head == places[first].head) {
+                end++;
+            }
+            if (end - first > 1 && group_split(places, places + n, first, end, pass == PASSES)) {
+                has_groups = true;
+            }
         }
     }
+    for (size_t i = 0; i < n; i++) {
+        records[i] = places[i].record;
+    }
     free(places);
-    return one_space;
+    return true;
 }
 
 void dirty_records_sort(const struct tiers_record **records, size_t n)

@@ -36,6 +36,12 @@
 #define EVICTIONS_PER_LOCK 64
 /* A switch of the policy releases it after this many. */
 #define MOVES_PER_LOCK 256
+/* A limit falls by this much for each shard at a time. Whoever uses a shard above its limit evicts,
+ * so a larger step would hold up readers and the applier. */
+#define SHRINK_STEP_BYTES (64u << 10)
+
+/* Buckets take less than this part of a shard, even with the smallest records. */
+#define BUCKETS_DIVISOR 4
 
 /* Keys that are seldom read leave this part of a shard free. */
 #define SELDOM_ROOM_DIVISOR 8
@@ -254,9 +260,16 @@ static void shard_close(struct hot_shard *shard)
     hot_table_close(&shard->table, entry_release);
 }
 
+static uint64_t reserved_of(const struct hot *hot, uint64_t budget_bytes)
+{
+    const uint64_t bytes = atomic_load(&hot->reserved_bytes);
+    return bytes < budget_bytes / 2 ? bytes : budget_bytes / 2;
+}
+
 static uint64_t budget_of_shards(const struct hot *hot, size_t n_shards)
 {
-    return (hot->budget_bytes - sizeof(*hot) - atomic_load(&hot->reserved_bytes)) / n_shards;
+    const uint64_t bytes = atomic_load(&hot->budget_bytes);
+    return (bytes - sizeof(*hot) - reserved_of(hot, bytes)) / n_shards;
 }
 
 int hot_open(const struct hot_options *options, struct hot **ret_hot)
@@ -276,7 +289,9 @@ int hot_open(const struct hot_options *options, struct hot **ret_hot)
         free(hot);
         return TIERS_NO_MEMORY;
     }
-    hot->budget_bytes = options->bytes;
+    hot->budget_bytes = hot->policy_budget_bytes = options->bytes;
+    hot->policy = options->policy;
+    pthread_mutex_init(&hot->switch_mutex, NULL);
     uint64_t shard_bytes = budget_of_shards(hot, n_shards);
     while (hot->n_shards < n_shards) {
         int result = shard_open(&hot->shards[hot->n_shards], options->policy, shard_bytes);
@@ -295,6 +310,7 @@ void hot_close(struct hot *hot)
     for (size_t i = 0; i < hot->n_shards; i++) {
         shard_close(&hot->shards[i]);
     }
+    pthread_mutex_destroy(&hot->switch_mutex);
     free(hot->shards);
     free(hot);
 }
@@ -452,13 +468,17 @@ void hot_clean(struct hot *hot, uint64_t hash, const struct tiers_record *record
     } else {
         shard_make_clean(shard, entry, &gone);
     }
+    /* Entries that were dirty when the limit fell have kept their buckets. */
+    if (hot_table_bytes(&shard->table) > shard->budget_bytes / BUCKETS_DIVISOR) {
+        (void)hot_table_shrink(&shard->table, 1);
+    }
     shard_settle(shard, gone);
 }
 
-void hot_reserve(struct hot *hot, uint64_t bytes)
+/* ---- Limit and policy ---- */
+
+static void shards_fit(struct hot *hot)
 {
-    assert(bytes <= hot->budget_bytes / 2);
-    atomic_store(&hot->reserved_bytes, bytes);
     for (size_t i = 0; i < hot->n_shards; i++) {
         struct hot_shard *shard = &hot->shards[i];
         shard_lock(shard);
@@ -466,6 +486,12 @@ void hot_reserve(struct hot *hot, uint64_t bytes)
         shard_own_bytes_set(shard, shard_own_bytes(shard));
         shard_settle(shard, NULL);
     }
+}
+
+void hot_reserve(struct hot *hot, uint64_t bytes)
+{
+    atomic_store(&hot->reserved_bytes, bytes);
+    shards_fit(hot);
 }
 
 static void shard_switch_end(struct hot_shard *shard)
@@ -479,7 +505,8 @@ static void shard_switch_end(struct hot_shard *shard)
     }
 }
 
-int hot_policy_switch(struct hot *hot, const struct policy_type *type)
+/* switch_mutex held. */
+static int shards_switch(struct hot *hot, const struct policy_type *type)
 {
     size_t n = 0;
     int result = 0;
@@ -505,9 +532,67 @@ int hot_policy_switch(struct hot *hot, const struct policy_type *type)
     return result;
 }
 
+int hot_policy_switch(struct hot *hot, const struct policy_type *type)
+{
+    pthread_mutex_lock(&hot->switch_mutex);
+    const int result = shards_switch(hot, type);
+    hot->policy = result == 0 ? type : hot->policy;
+    pthread_mutex_unlock(&hot->switch_mutex);
+    return result;
+}
+
+uint64_t hot_bytes_min(const struct hot *hot)
+{
+    return (uint64_t)hot->n_shards * SHARD_BYTES_MIN;
+}
+
+/* Ghost lists and sketches keep the memory that they once needed. New instances begin without it. */
+static void policies_renew(struct hot *hot)
+{
+    pthread_mutex_lock(&hot->switch_mutex);
+    if (hot->policy->bytes == NULL || shards_switch(hot, hot->policy) == 0) {
+        hot->policy_budget_bytes = hot->budget_bytes;
+    }
+    pthread_mutex_unlock(&hot->switch_mutex);
+}
+
+static void tables_shrink(struct hot *hot)
+{
+    for (size_t i = 0; i < hot->n_shards; i++) {
+        for (bool more = true; more;) {
+            shard_lock(&hot->shards[i]);
+            more = hot_table_shrink(&hot->shards[i].table, MOVES_PER_LOCK);
+            shard_settle(&hot->shards[i], NULL);
+        }
+    }
+}
+
+void hot_resize(struct hot *hot, uint64_t bytes)
+{
+    assert(bytes >= hot_bytes_min(hot));
+    const uint64_t step = (uint64_t)hot->n_shards * SHRINK_STEP_BYTES;
+    uint64_t limit = hot->budget_bytes;
+    struct hot_stats stats;
+
+    hot_stats(hot, &stats);
+    hot->policy_budget_bytes = bytes > hot->policy_budget_bytes ? bytes : hot->policy_budget_bytes;
+    for (uint64_t next = stats.bytes < limit ? stats.bytes : limit; limit != bytes; next = limit) {
+        const bool shrinks = bytes < limit;
+        limit = next > bytes + step ? next - step : bytes;
+        atomic_store(&hot->budget_bytes, limit);
+        shards_fit(hot);
+        if (shrinks) {
+            tables_shrink(hot);
+        }
+        if (limit <= hot->policy_budget_bytes / 2) {
+            policies_renew(hot);
+        }
+    }
+}
+
 void hot_stats(struct hot *hot, struct hot_stats *ret_stats)
 {
-    struct hot_stats stats = {.bytes = sizeof(*hot) + atomic_load(&hot->reserved_bytes)};
+    struct hot_stats stats = {.bytes = sizeof(*hot) + reserved_of(hot, hot->budget_bytes)};
 
     for (size_t i = 0; i < hot->n_shards; i++) {
         struct hot_shard *shard = &hot->shards[i];

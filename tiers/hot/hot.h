@@ -87,13 +87,20 @@ bool hot_admit(struct hot *hot, uint64_t hash, const struct tiers_record *record
 void hot_clean(struct hot *hot, uint64_t hash, const struct tiers_record *record, bool is_seldom);
 
 /* Hands the clean records of each shard to a new policy, a few at a time. Those that would be
- * evicted first go first. Returns 0, or TIERS_NO_MEMORY: the old policy stays. One thread at a
- * time; other threads may use the hot tier meanwhile. */
+ * evicted first go first. Returns 0, or TIERS_NO_MEMORY: the old policy stays. Other threads may
+ * use the hot tier meanwhile. */
 int hot_policy_switch(struct hot *hot, const struct policy_type *type);
 
-/* Takes this many bytes of the limit for use outside the table, and evicts records to make room. At
- * most half of the limit. While opening, or on the mover. */
+/* Takes this many bytes of the limit for use outside the table, and evicts records to make room. No
+ * more than half of the limit is taken. Any thread. */
 void hot_reserve(struct hot *hot, uint64_t bytes);
+
+/* The lowest limit for hot_resize. It depends on the number of shards, which never changes. */
+uint64_t hot_bytes_min(const struct hot *hot);
+
+/* Sets another limit. Returns when all clean records beyond it are evicted, and their buckets given
+ * back. One thread at a time; other threads may use the hot tier meanwhile. */
+void hot_resize(struct hot *hot, uint64_t bytes);
 
 void hot_stats(struct hot *hot, struct hot_stats *ret_stats);
 

@@ -11,11 +11,13 @@
 #ifndef TIERS_HOT_SHARD_H
 #define TIERS_HOT_SHARD_H
 
-#include "base/record.h"
 #include "hot/hot.h"
 #include "hot/latch.h"
 #include "hot/policy.h"
 #include "hot/table.h"
+#include "record/record.h"
+
+#include <pthread.h>
 
 #define HOT_TICKET_STRIPES 256
 
@@ -34,10 +36,14 @@ struct hot_shard {
 } __attribute__((aligned(128))); /* Two cache lines: the processor fetches them in pairs */
 
 struct hot {
-    uint64_t budget_bytes;
+    _Atomic uint64_t budget_bytes;
     _Atomic uint64_t reserved_bytes;
     size_t n_shards;
     struct hot_shard *shards;
+    pthread_mutex_t switch_mutex; /* Held during a switch of the policy, before the shards' locks */
+    const struct policy_type *policy; /* Guarded by it */
+    uint64_t
+        policy_budget_bytes; /* For hot_resize: the highest limit since it last made the instances anew */
 };
 
 /* The table, the stripe and the shard use different bits of the hash. */

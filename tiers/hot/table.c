@@ -5,7 +5,8 @@
 #include "hot/table.h"
 
 #include "base/prefetch.h"
-#include "base/record.h"
+#include "base/zero_pages.h"
+#include "record/record.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -112,29 +113,68 @@ static size_t segment_number(unsigned segment)
            << (HOT_BUCKETS_MIN_LOG2 - HOT_PARTS_LOG2 + segment / HOT_PARTS);
 }
 
-static size_t segment_buckets(unsigned segment)
+static size_t segment_bytes(unsigned segment)
 {
-    return segment_number(segment + 1) - segment_number(segment);
+    return (segment_number(segment + 1) - segment_number(segment)) * sizeof(struct hot_bucket);
 }
 
-/* Allocates the next segment. Clear its buckets before use. */
+/* Memory comes in blocks of whole pages, so that it can be given back. The segments below a page share
+ * the first block, and each larger one has its own. The first block is mapped, so that its pages take
+ * memory only once they are used. */
+static size_t first_block_bytes(void)
+{
+    return HOT_PARTS * zero_page_bytes();
+}
+
+static bool is_in_first_block(unsigned segment)
+{
+    return segment_number(segment) * sizeof(struct hot_bucket) < first_block_bytes();
+}
+
+/* See hot_segment. 0: out of memory. */
+static uintptr_t origin_make(const struct hot_table *table, unsigned segment)
+{
+    if (!is_in_first_block(segment)) {
+        uintptr_t block = (uintptr_t)aligned_alloc(zero_page_bytes(), segment_bytes(segment));
+        /* cppcheck-suppress memleak ; the origin leads to it */
+        return block != 0 ? block - segment_number(segment) * sizeof(struct hot_bucket) : 0;
+    }
+    if (segment > 0) {
+        return atomic_load_explicit(&table->segments[0], memory_order_relaxed);
+    }
+    void *block =
+        mmap(NULL, first_block_bytes(), PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    return block != MAP_FAILED ? (uintptr_t)block : 0;
+}
+
+/* Takes the next segment into use. Clear its buckets before use. */
 static bool segment_add(struct hot_table *table)
 {
     unsigned segment = table->n_segments;
-    size_t n_bytes = segment_buckets(segment) * sizeof(struct hot_bucket);
-    struct hot_bucket *buckets = NULL;
 
-    if (segment < HOT_TABLE_SEGMENTS_MAX) {
-        buckets = aligned_alloc(_Alignof(struct hot_bucket), n_bytes);
+    if (segment == table->n_segments_made) {
+        uintptr_t origin = segment < HOT_TABLE_SEGMENTS_MAX ? origin_make(table, segment) : 0;
+        if (origin == 0) {
+            return false;
+        }
+        atomic_store_explicit(&table->segments[segment], origin, memory_order_relaxed);
+        table->n_segments_made++;
     }
-    if (buckets == NULL) {
-        return false;
-    }
-    uintptr_t origin = (uintptr_t)buckets - segment_number(segment) * sizeof(struct hot_bucket);
-    atomic_store_explicit(&table->segments[segment], origin, memory_order_relaxed);
     table->n_segments++;
-    table->bytes += n_bytes;
+    table->bytes += segment_bytes(segment);
     return true;
+}
+
+/* Not freed: a thread that prefetches may still read it. */
+static void segment_drop(struct hot_table *table)
+{
+    unsigned segment = --table->n_segments;
+    size_t offset = segment_number(segment) * sizeof(struct hot_bucket);
+
+    zero_pages_make(bucket_at(table, segment_number(segment) - HOT_BUCKETS_MIN),
+                    is_in_first_block(segment) ? first_block_bytes() - offset
+                                               : segment_bytes(segment));
+    table->bytes -= segment_bytes(segment);
 }
 
 /* Makes sure that there is memory for one more bucket than `n_buckets`. */
@@ -145,8 +185,12 @@ static bool bucket_reserve(struct hot_table *table, size_t n_buckets)
 
 static void segments_free(struct hot_table *table)
 {
-    for (unsigned i = 0; i < table->n_segments; i++) {
-        free(bucket_at(table, segment_number(i) - HOT_BUCKETS_MIN));
+    for (unsigned i = 0; i < table->n_segments_made; i++) {
+        if (i == 0) {
+            munmap((void *)atomic_load(&table->segments[0]), first_block_bytes());
+        } else if (!is_in_first_block(i)) {
+            free(bucket_at(table, segment_number(i) - HOT_BUCKETS_MIN));
+        }
     }
     *table = (struct hot_table){.n = 0};
 }
@@ -246,6 +290,39 @@ static void split_one(struct hot_table *table)
     atomic_store_explicit(&table->n_buckets, n_buckets + 1, memory_order_release);
     /* Fetch the bucket that is split next, in good time. */
     __builtin_prefetch(bucket_at(table, n_buckets + 1 - half), 1);
+}
+
+/* Undoes the last split. */
+static void merge_one(struct hot_table *table)
+{
+    size_t last = atomic_load_explicit(&table->n_buckets, memory_order_relaxed) - 1;
+    struct hot_bucket *from = bucket_at(table, last);
+    struct hot_bucket *to = bucket_at(table, last - ((size_t)1 << hot_log2(last)));
+
+    for (struct hot_entry *popped; (popped = chain_pop(from)) != NULL;) {
+        bucket_add(to, popped);
+    }
+    for (unsigned i = 0; i < HOT_BUCKET_SLOTS; i++) {
+        if (hot_slot_get(from, i) != 0) {
+            bucket_add(to, hot_entry_at(hot_slot_get(from, i)));
+        }
+    }
+    atomic_store_explicit(&table->n_buckets, last, memory_order_release);
+    if (last + HOT_BUCKETS_MIN == segment_number(table->n_segments - 1)) {
+        segment_drop(table);
+    }
+}
+
+bool hot_table_shrink(struct hot_table *table, size_t n_max)
+{
+    for (size_t i = 0; i < n_max; i++) {
+        size_t n_buckets = atomic_load_explicit(&table->n_buckets, memory_order_relaxed);
+        if (n_buckets == HOT_BUCKETS_MIN || table->n >= HOT_BUCKET_LOAD * (n_buckets - 1)) {
+            return false;
+        }
+        merge_one(table);
+    }
+    return true;
 }
 
 void hot_table_insert(struct hot_table *table, struct hot_entry *entry)

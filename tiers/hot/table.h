@@ -7,7 +7,7 @@
  * Entries never move in memory. The table grows by one bucket at a time (linear hashing; Litwin,
  * VLDB 1980), so that an insertion takes microseconds at any size. Buckets never move either. They
  * lie in segments, which are allocated as the table grows and freed when it is closed. After the
- * first ones, each segment adds at most a quarter.
+ * first ones, each segment adds at most a quarter. A table that shrinks gives back only their pages.
  *
  * The owner's lock guards everything here except prefetching. Prefetching may read buckets while
  * others change them, and reads nothing else.
@@ -16,8 +16,8 @@
 #define TIERS_HOT_TABLE_H
 
 #include "base/prefetch.h"
-#include "base/record.h"
 #include "hot/bucket.h"
+#include "record/record.h"
 
 /* Buckets are added when there are more entries than this per bucket. */
 #define HOT_BUCKET_LOAD 4
@@ -28,7 +28,8 @@ struct hot_table {
     _Atomic size_t n_buckets;
     size_t n; /* Entries */
     uint64_t bytes;
-    unsigned n_segments;
+    unsigned n_segments;      /* In use */
+    unsigned n_segments_made; /* Also those that were given back */
     hot_segment segments[HOT_TABLE_SEGMENTS_MAX];
 };
 
@@ -98,6 +99,9 @@ void hot_table_replace(struct hot_table *table, struct hot_entry *entry, struct 
 
 /* The entry must be in the table. */
 void hot_table_remove(struct hot_table *table, struct hot_entry *entry);
+
+/* Removes up to `n_max` buckets that the entries do not need. True: there may be more. */
+bool hot_table_shrink(struct hot_table *table, size_t n_max);
 
 /* Memory of the buckets, in bytes. */
 uint64_t hot_table_bytes(const struct hot_table *table);

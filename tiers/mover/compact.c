@@ -1,18 +1,24 @@
 /* Compaction of cold segments. Mover thread, and a producer thread while no limit holds.
  *
  * The happy path: choose the segment with the smallest live share, and read it from its start.
- * Append each live record again. After each batch, sync, and move the pointers in warm transactions
- * that check revision and location again. A producer thread prepares the next batches of the
+ * Append each live record again. After each batch, sync, and move the pointers in a warm transaction
+ * that checks revision and location again. A producer thread prepares the next batches of the
  * segment meanwhile. One step is one batch or several; other work goes between steps, and no
  * producer runs then. When no live byte is left, one transaction deletes the segment's row. Then
  * the file goes; a reader that has it open may finish first.
  *
- * Failures: without space the work pauses. It loses nothing, since the old records stay until the
+ * A full disk may lack room for all live records of a segment. Then a scan that verifies every record
+ * copies only those of a tail that fit. One transaction shortens the row, and then the file loses that
+ * tail. This makes room for a longer one. If not even a tail fits, the fetcher brings the live values to
+ * the warm tier (fetcher/fill.h).
+ *
+ * Failures: without any space the work pauses. It loses nothing, since the old records stay until the
  * end. The first scan does not verify dead records. If it meets anything odd, or live records are
  * left at the end, a second scan verifies every record. It saves all intact records of a damaged
  * segment. If live records are still left, the segment stays. Compaction tries it again after
  * longer and longer times.
  */
+#include "fetcher/fill.h"
 #include "mover/compact_batch.h"
 #include "mover/private.h"
 #include "mover/producer.h"
@@ -22,6 +28,10 @@
 
 /* Time between two searches for a segment to compact, while there is none. */
 #define CHECK_MS 250
+/* The pause after a failure. A failure of demotion is none: compaction makes the room that it lacks. */
+#define RETRY_MS 2000
+/* Thorough compaction gives up after this many damaged segments. */
+#define THOROUGH_FAILURES_MAX 16
 
 /* Batches that may be prepared beside the one whose pointers move. */
 #define BATCHES_AHEAD   2
@@ -34,6 +44,8 @@
 /* The compaction of one segment. */
 struct compaction {
     uint64_t segment;
+    uint64_t live_bytes, room_bytes; /* At its beginning. With less room, it moves only a tail */
+    struct compact_tail tail;
     struct cold_scan *scan;
     bool verify;      /* Verify each record, dead ones too */
     unsigned damages; /* Damaged places that were met and reported */
@@ -41,76 +53,29 @@ struct compaction {
     struct compact_batch *batches[BATCHES_AT_ONCE]; /* Used in turns. Only the first: no producer */
 };
 
-size_t mover_compact_choose(const struct warm_segment *segments, size_t n,
-                            bool (*excluded)(const void *context, uint64_t id), const void *context)
+static bool is_partial(const struct compaction *compaction)
 {
-    size_t best = n;
-    double best_share = 0.5;
-    for (size_t i = 0; i < n; i++) {
-        if (excluded(context, segments[i].id)) {
-            continue;
-        }
-        double share =
-            segments[i].bytes > 0 ? (double)segments[i].live_bytes / (double)segments[i].bytes : 0;
-        if (share < best_share) {
-            best = i;
-            best_share = share;
-        }
-    }
-    return best;
+    return compaction->room_bytes < compaction->live_bytes;
 }
 
-/* Deletes the segment's row, unless it has live records. */
-static int row_remove(struct mover *mover, uint64_t id, bool *ret_dropped)
+/* ---- Failures ---- */
+
+static void failure_note(struct mover *mover, int error)
 {
-    struct warm_write *write = NULL;
-    struct warm_segment segment;
-    int error = warm_write_begin(mover->tiers->warm, &write);
-    if (error) {
-        return error;
-    }
-    error = warm_segment_get(write, id, &segment);
-    if (error == 0 && segment.live_bytes > 0) {
-        warm_write_abort(write);
-        *ret_dropped = false;
-        return 0;
-    }
-    if (error == 0) {
-        error = warm_segment_delete(write, id);
-    }
-    if (error) {
-        warm_write_abort(write);
-        return error;
-    }
-    error = warm_write_commit(write);
-    if (error == 0) {
-        mover_copies_forget(mover, id);
-        *ret_dropped = true;
-    }
-    return error;
+    mover->compaction.thorough.failure = error;
+    mover->compaction.thorough.n_failures++;
 }
 
-/* While a checkpoint is open, it may still read the segment. A later compaction drops it then.
- * The row goes first. If the file then stays, the next start deletes it. */
-static int segment_drop(struct mover *mover, uint64_t id, bool *ret_dropped)
+static void compaction_pause(struct mover *mover, int error)
 {
-    struct tiers *tiers = mover->tiers;
-    int error = 0;
-    pthread_mutex_lock(&tiers->export_mutex);
-    bool exported = atomic_load(&tiers->exports) != 0;
-    if (exported) {
-        *ret_dropped = true;
-    } else {
-        error = row_remove(mover, id, ret_dropped);
-    }
-    pthread_mutex_unlock(&tiers->export_mutex);
-    if (error == 0 && !exported && *ret_dropped) {
-        mover_cold_enter(mover);
-        cold_segment_delete(tiers->cold, id);
-        mover_cold_leave(mover);
-        engine_count(&tiers->counters.compacted_segments, 1);
-    }
-    return error;
+    failure_note(mover, error);
+    mover->compaction.retry_ms = engine_now_ms(mover->tiers) + RETRY_MS;
+}
+
+static void index_failed(struct mover *mover, int error, const char *what)
+{
+    mover_index_failed(mover, error, what);
+    compaction_pause(mover, error);
 }
 
 /* ---- One segment after the other ---- */
@@ -131,6 +96,7 @@ static void compaction_free(struct mover *mover, struct compaction *compaction)
         compact_batch_close(compaction->batches[i]);
     }
     free(compaction);
+    cold_room_claim_end(mover->tiers->cold);
 }
 
 void mover_compact_abandon(struct mover *mover)
@@ -162,23 +128,52 @@ void mover_compact_soon(struct mover *mover)
     mover->compaction.check_ms = 0;
 }
 
+void mover_compact_thorough_begin(struct mover *mover)
+{
+    mover->compaction.thorough =
+        (struct compact_thorough){.id_end = warm_segment_next_id(mover->tiers->warm)};
+    mover->compaction.cramped = (struct compact_cramped){0};
+    mover_compact_soon(mover);
+}
+
+int mover_compact_thorough_status(const struct mover *mover)
+{
+    const struct compact_thorough *thorough = &mover->compaction.thorough;
+    const bool goes_on = thorough->id_end != 0 && thorough->n_failures < THOROUGH_FAILURES_MAX &&
+                         (thorough->failure == 0 || thorough->failure == TIERS_CORRUPT);
+    return goes_on ? TIERS_PENDING : thorough->failure;
+}
+
+void mover_compact_thorough_end(struct mover *mover)
+{
+    mover->compaction.thorough.id_end = 0;
+}
+
 static void segment_failed(struct mover *mover, uint64_t id, int error)
 {
     engine_event(mover->tiers, TIERS_EVENT_ERROR, "segment_unreadable",
                  "cold segment %016llx cannot be compacted (%s): %s", (unsigned long long)id,
                  tiers_strerror(error), cold_error_text(mover->tiers->cold));
     mover_trouble_note(mover, id, true);
+    failure_note(mover, error);
 }
 
 /* False: the segment cannot be opened. */
-static bool compaction_begin(struct mover *mover, uint64_t id)
+static bool compaction_begin(struct mover *mover, const struct warm_segment *segment,
+                             uint64_t room_bytes)
 {
+    const uint64_t id = segment->id;
     struct compaction *compaction = calloc(1, sizeof(*compaction));
     int error = TIERS_NO_MEMORY;
     if (compaction != NULL) {
         compaction->segment = id;
+        compaction->live_bytes = segment->live_bytes;
+        compaction->room_bytes = room_bytes;
+        compaction->tail.excess_bytes = segment->live_bytes - room_bytes;
+        /* No count of live bytes would show that a wrong header has hidden a record of the tail. */
+        compaction->verify = is_partial(compaction);
         compaction->batches[0] = compact_batch_open(mover);
-        bool more = mover->threaded && compaction->batches[0] != NULL;
+        bool more = mover->threaded && compaction->batches[0] != NULL && !is_partial(compaction);
         for (size_t i = 1; i < BATCHES_AT_ONCE && more; i++) {
             compaction->batches[i] = compact_batch_open(mover);
             more = compaction->batches[i] != NULL;
@@ -224,22 +219,45 @@ static void compaction_end(struct mover *mover)
     /* The file's space is free only when nobody has it open. */
     mover_scan_close(mover, compaction->scan);
     compaction->scan = NULL;
-    int error = segment_drop(mover, id, &dropped);
+    int error = mover_segment_drop(mover, id, &dropped);
     if (error == 0 && !dropped && !compaction->verify) {
         compaction_repeat(mover);
         return;
     }
     mover_compact_abandon(mover);
     if (error) {
-        mover_index_failed(mover, error, "a compacted segment could not be removed from the index");
+        index_failed(mover, error, "a compacted segment could not be removed from the index");
     } else if (dropped) {
         mover_trouble_forget(mover, id);
     } else {
         mover_trouble_note(mover, id, true);
+        failure_note(mover, TIERS_CORRUPT);
         engine_event(mover->tiers, TIERS_EVENT_ERROR, "segment_kept",
                      "cold segment %016llx is damaged in %u places and still has live records, "
                      "which cannot be read; all others were saved",
                      (unsigned long long)id, damages);
+    }
+}
+
+/* The scan for a tail has ended, and has met no damage. */
+static void tail_end(struct mover *mover)
+{
+    const struct compaction *compaction = mover->compaction.current;
+    const uint64_t offset = compaction->tail.offset;
+    const struct compact_cramped tried = {.until_ms = engine_now_ms(mover->tiers) + RETRY_MS,
+                                          .segment = compaction->segment,
+                                          .live_bytes = compaction->live_bytes,
+                                          .room_bytes = compaction->room_bytes};
+    mover_compact_abandon(mover);
+    if (offset == 0) {
+        mover->compaction.cramped = tried;
+        failure_note(mover, TIERS_NO_SPACE);
+        fill_evacuate(mover->tiers->fill, tried.segment);
+        return;
+    }
+    int error = mover_tail_drop(mover, tried.segment, offset);
+    if (error) {
+        index_failed(mover, error, "a compacted segment could not be shortened in the index");
     }
 }
 
@@ -256,14 +274,22 @@ static bool records_take(struct mover *mover, const struct compact_batch *batch)
     };
     rate_pay(&mover->compaction.rate, batch->scanned + batch->bytes);
     damage_report(mover, batch->damages, batch->damage);
-    return mover_copies_take(mover, &batch->copies, &texts);
+    if (!mover_copies_take(mover, &batch->copies, &texts)) {
+        compaction_pause(mover, batch->copies.error);
+        if (batch->copies.error == TIERS_NO_SPACE) {
+            fill_evacuate(mover->tiers->fill, mover->compaction.current->segment);
+        }
+        return false;
+    }
+    return true;
 }
 
 /* Moves the pointers of a batch. False: it failed. */
 static bool records_point(struct mover *mover, const struct compact_batch *batch)
 {
-    if (!mover_copies_pointed(mover, compact_batch_point(batch),
-                              "compacted records could not be indexed")) {
+    int error = compact_batch_point(batch);
+    if (!mover_copies_pointed(mover, error, "compacted records could not be indexed")) {
+        compaction_pause(mover, error);
         return false;
     }
     engine_count(&mover->tiers->counters.compacted_bytes, batch->bytes);
@@ -274,7 +300,9 @@ static bool records_point(struct mover *mover, const struct compact_batch *batch
 static bool compaction_is_allowed(struct mover *mover)
 {
     uint64_t now_ms = engine_now_ms(mover->tiers);
-    return !mover_copies_paused(mover, now_ms) && atomic_load(&mover->tiers->exports) == 0 &&
+    return now_ms >= mover->compaction.retry_ms &&
+           !atomic_load(&cold_health_of(mover->tiers->cold)->suspended) &&
+           atomic_load(&mover->tiers->exports) == 0 &&
            rate_wait_ms(&mover->compaction.rate, now_ms) == 0 &&
            mover_copies_wait_ms(mover, now_ms) == 0;
 }
@@ -289,9 +317,10 @@ static bool compaction_is_unlimited(const struct mover *mover)
 /* See producer_make. */
 static bool records_prepare(void *context, unsigned n)
 {
-    const struct compaction *compaction = context;
+    struct compaction *compaction = context;
     struct compact_batch *batch = compaction->batches[n % BATCHES_AT_ONCE];
-    compact_batch_prepare(batch, compaction->scan, compaction->verify);
+    compact_batch_prepare(batch, compaction->scan, compaction->verify,
+                          is_partial(compaction) ? &compaction->tail : NULL);
     return batch->copies.error == 0 && batch->scan_status == 0;
 }
 
@@ -340,10 +369,18 @@ static const struct compact_batch *records_move(struct mover *mover)
 static void compaction_step(struct mover *mover)
 {
     uint64_t id = mover->compaction.current->segment;
+    const bool partial = is_partial(mover->compaction.current);
+    cold_room_claim_use(mover->tiers->cold, true);
     const struct compact_batch *last = records_move(mover);
+    cold_room_claim_use(mover->tiers->cold, false);
     int status = last != NULL ? last->scan_status : 0;
     if (last == NULL) {
         mover_compact_abandon(mover);
+    } else if (partial && last->damages > 0) {
+        mover_compact_abandon(mover);
+        segment_failed(mover, id, TIERS_CORRUPT);
+    } else if (partial && status == TIERS_NOT_FOUND) {
+        tail_end(mover);
     } else if (status == TIERS_NOT_FOUND) {
         compaction_end(mover);
     } else if (status == TIERS_CORRUPT) {
@@ -356,79 +393,79 @@ static void compaction_step(struct mover *mover)
     }
 }
 
-static void segment_compact(struct mover *mover, const struct warm_segment *segment)
+/* Whether the last try has found no room, and another one would only read the segment again. */
+static bool is_cramped(const struct mover *mover, const struct warm_segment *segment,
+                       uint64_t room_bytes)
+{
+    const struct compact_cramped *cramped = &mover->compaction.cramped;
+    if (cramped->until_ms == 0 || room_bytes == segment->live_bytes) {
+        return false;
+    }
+    return engine_now_ms(mover->tiers) < cramped->until_ms ||
+           (segment->id == cramped->segment && segment->live_bytes == cramped->live_bytes &&
+            room_bytes <= cramped->room_bytes + cramped->room_bytes / 8);
+}
+
+/* False: it must wait for room. */
+static bool segment_rewrite(struct mover *mover, const struct warm_segment *segment)
+{
+    mover_cold_enter(mover);
+    const uint64_t room_bytes = cold_room_claim(mover->tiers->cold, segment->live_bytes);
+    mover_cold_leave(mover);
+    const bool waits = is_cramped(mover, segment, room_bytes);
+    if (!waits && compaction_begin(mover, segment, room_bytes)) {
+        mover->compaction.cramped.until_ms = 0;
+        compaction_step(mover);
+    } else {
+        cold_room_claim_end(mover->tiers->cold);
+    }
+    return !waits;
+}
+
+/* False: it must wait for room. */
+static bool segment_compact(struct mover *mover, const struct warm_segment *segment)
 {
     bool dropped = false;
     if (segment->live_bytes > 0) {
-        if (compaction_begin(mover, segment->id)) {
-            compaction_step(mover);
-        }
-        return;
+        return segment_rewrite(mover, segment);
     }
-    int error = segment_drop(mover, segment->id, &dropped);
+    int error = mover_segment_drop(mover, segment->id, &dropped);
     if (error) {
-        mover_index_failed(mover, error, "an empty segment could not be removed from the index");
+        index_failed(mover, error, "an empty segment could not be removed from the index");
     } else if (dropped) {
         mover_trouble_forget(mover, segment->id);
     }
-}
-
-struct choice {
-    const struct mover *mover;
-    uint64_t now_ms;
-};
-
-static bool segment_excluded(const void *context, uint64_t id)
-{
-    const struct choice *choice = context;
-    return cold_segment_active(choice->mover->tiers->cold, id) ||
-           mover_trouble_waits(choice->mover, id, choice->now_ms);
-}
-
-/* Chooses a damaged segment first if its time has come, whatever its live share. */
-static size_t segment_choose(struct mover *mover, const struct warm_segment *segments, size_t n,
-                             uint64_t now_ms)
-{
-    struct choice choice = {.mover = mover, .now_ms = now_ms};
-    uint64_t id;
-    while ((id = mover_trouble_due(mover, now_ms)) != 0) {
-        for (size_t i = 0; i < n; i++) {
-            if (segments[i].id == id && !cold_segment_active(mover->tiers->cold, id)) {
-                return i;
-            }
-        }
-        mover_trouble_forget(mover, id);
-    }
-    return mover_compact_choose(segments, n, segment_excluded, &choice);
+    return true;
 }
 
 bool mover_compact_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
+    struct mover_compaction *compaction = &mover->compaction;
     uint64_t now_ms = engine_now_ms(tiers);
     if (!compaction_is_allowed(mover)) {
         return false;
     }
-    if (mover->compaction.current != NULL) {
+    if (compaction->current != NULL) {
         compaction_step(mover);
         return true;
     }
-    if (now_ms < mover->compaction.check_ms) {
+    compaction->tail_is_dropped &= cold_dropped_bytes(tiers->cold) > 0;
+    if (now_ms < compaction->check_ms || compaction->tail_is_dropped) {
         return false;
     }
     struct warm_segment *segments = NULL;
     size_t n = 0;
     int error = warm_segments(tiers->warm, &segments, &n);
     if (error) {
-        mover_index_failed(mover, error, "the cold segments could not be listed");
+        index_failed(mover, error, "the cold segments could not be listed");
         return false;
     }
-    size_t chosen = segment_choose(mover, segments, n, now_ms);
-    if (chosen < n) {
-        segment_compact(mover, &segments[chosen]);
-    } else {
-        mover->compaction.check_ms = now_ms + CHECK_MS;
+    const size_t chosen = mover_compact_next(mover, segments, n);
+    const bool has_worked = chosen < n && segment_compact(mover, &segments[chosen]);
+    if (!has_worked) {
+        compaction->check_ms = now_ms + CHECK_MS;
     }
     free(segments);
-    return chosen < n;
+    return has_worked;
 }

@@ -11,10 +11,27 @@
 struct mover;
 struct warm_segment;
 
+/* Compaction that also takes small gains, on request. */
+struct compact_thorough {
+    uint64_t id_end; /* It covers the segments below this id. 0: it has ended */
+    int failure;     /* The last one since it began */
+    unsigned n_failures;
+};
+
+/* Not even a tail of the chosen segment has fitted on the disk. Another try needs a change. */
+struct compact_cramped {
+    uint64_t until_ms; /* No try before this time. 0: the last one has fitted */
+    uint64_t segment, live_bytes, room_bytes;
+};
+
 struct mover_compaction {
     struct compaction *current; /* NULL: none */
     struct rate rate;           /* Limit for reads and writes */
     uint64_t check_ms;          /* Nothing to compact: do not look again before this time */
+    uint64_t retry_ms;          /* It has failed: no work before this time */
+    bool tail_is_dropped;       /* And its space may not be free yet */
+    struct compact_thorough thorough;
+    struct compact_cramped cramped;
 };
 
 void mover_compact_open(struct mover *mover);
@@ -30,6 +47,19 @@ void mover_compact_soon(struct mover *mover);
 /* Milliseconds until the limit on bandwidth allows the next step. */
 uint64_t mover_compact_wait_ms(struct mover *mover, uint64_t now_ms);
 
+/* From `begin` on, the steps also rewrite the present segments of which a tenth is dead. The status is
+ * TIERS_PENDING until they have, or have given up; then 0 or the failure. */
+void mover_compact_thorough_begin(struct mover *mover);
+int mover_compact_thorough_status(const struct mover *mover);
+void mover_compact_thorough_end(struct mover *mover);
+
+/* compact_drop.c. Both return 0 or a failure of the index. The first deletes a segment; *ret_dropped is false
+ * if it has live records. The second cuts off the records from `offset` on, which must all be dead. */
+int mover_segment_drop(struct mover *mover, uint64_t id, bool *ret_dropped);
+int mover_tail_drop(struct mover *mover, uint64_t id, uint64_t offset);
+
+/* compact_choice.c. Chooses among all segments; n: none. Seals the active one if it deserves compaction. */
+size_t mover_compact_next(struct mover *mover, const struct warm_segment *segments, size_t n);
 /* Pure. Chooses the segment with the smallest live share, if less than half of it is alive and it
  * is not excluded. n: none. */
 size_t mover_compact_choose(const struct warm_segment *segments, size_t n,

@@ -9,6 +9,8 @@
  */
 #include "mover/compact_batch.h"
 
+#include "base/key.h"
+#include "cold/header.h"
 #include "mover/private.h"
 
 #include <stdio.h>
@@ -55,7 +57,7 @@ void compact_batch_close(struct compact_batch *batch)
 static int item_live(const struct compact_batch *batch, const struct cold_item *item)
 {
     struct warm_item now;
-    int error = warm_get_near(batch->read, item->space, item->key, item->key_len, &now);
+    int error = warm_get(batch->read, item->space, item->key, item->key_len, &now);
     if (error) {
         return error == TIERS_NOT_FOUND ? 0 : error;
     }
@@ -65,7 +67,7 @@ static int item_live(const struct compact_batch *batch, const struct cold_item *
 static int item_append(struct compact_batch *batch, const struct cold_item *item)
 {
     struct compact_moved *moved = &batch->moved[batch->n];
-    *moved = (struct compact_moved){.key_at = (uint32_t)batch->keys_used,
+    *moved = (struct compact_moved){.key = batch->keys + batch->keys_used,
                                     .key_len = (uint16_t)item->key_len,
                                     .space = (uint8_t)item->space,
                                     .mod_revision = item->meta.mod_revision,
@@ -115,8 +117,22 @@ static int record_next(struct compact_batch *batch, struct cold_scan *scan, bool
     return status == 0 ? live : 0;
 }
 
+/* Whether the record belongs to the tail. That begins with a block, so that the rest is a whole segment. */
+static bool tail_has(struct compact_tail *tail, const struct cold_location *location, bool is_live)
+{
+    if (tail->offset == 0 && tail->excess_bytes == 0 && location->offset % COLD_BLOCK_BYTES == 0) {
+        tail->offset = location->offset;
+    }
+    if (is_live) {
+        tail->excess_bytes -=
+            location->bytes < tail->excess_bytes ? location->bytes : tail->excess_bytes;
+    }
+    return tail->offset != 0;
+}
+
 /* Returns 0, or the failure of batch->copies.step. */
-static int batch_fill(struct compact_batch *batch, struct cold_scan *scan, bool verify)
+static int batch_fill(struct compact_batch *batch, struct cold_scan *scan, bool verify,
+                      struct compact_tail *tail)
 {
     uint64_t begin = cold_scan_bytes_read(scan);
     while (batch->scan_status == 0 && !batch_full(batch, batch->scanned)) {
@@ -125,6 +141,10 @@ static int batch_fill(struct compact_batch *batch, struct cold_scan *scan, bool 
         batch->scanned = cold_scan_bytes_read(scan) - begin;
         if (live < 0) {
             return live;
+        }
+        if (tail != NULL && (batch->scan_status != 0 || batch->damages > 0 ||
+                             !tail_has(tail, &item.location, live > 0))) {
+            continue;
         }
         int error = live > 0 ? item_append(batch, &item) : 0;
         if (error == TIERS_BUSY && batch->n > 0) {
@@ -139,7 +159,17 @@ static int batch_fill(struct compact_batch *batch, struct cold_scan *scan, bool 
     return 0;
 }
 
-void compact_batch_prepare(struct compact_batch *batch, struct cold_scan *scan, bool verify)
+static int moved_compare(const void *a, const void *b)
+{
+    const struct compact_moved *x = a, *y = b;
+    if (x->space != y->space) {
+        return x->space - y->space;
+    }
+    return key_compare(x->key, x->key_len, y->key, y->key_len);
+}
+
+void compact_batch_prepare(struct compact_batch *batch, struct cold_scan *scan, bool verify,
+                           struct compact_tail *tail)
 {
     batch->n = 0;
     batch->bytes = 0;
@@ -150,9 +180,11 @@ void compact_batch_prepare(struct compact_batch *batch, struct cold_scan *scan, 
     batch->copies.step = COPIES_LOOK_UP;
     batch->copies.error = warm_read_begin(batch->read);
     if (batch->copies.error == 0) {
-        batch->copies.error = batch_fill(batch, scan, verify);
+        batch->copies.error = batch_fill(batch, scan, verify, tail);
         warm_read_end(batch->read);
     }
+    /* A transaction takes its keys in order. None is there twice: a key has one live record. */
+    qsort(batch->moved, batch->n, sizeof(*batch->moved), moved_compare);
     /* The records found so far are saved, whatever has stopped the scan. */
     copies_sync(&batch->copies, batch->mover->tiers->cold, batch->n > 0);
 }
@@ -160,10 +192,10 @@ void compact_batch_prepare(struct compact_batch *batch, struct cold_scan *scan, 
 /* ---- Pointing ---- */
 
 /* Moves one pointer, if it still leads to the old record. */
-static int moved_point(struct warm_write *write, const struct compact_moved *moved, const void *key)
+static int moved_point(struct warm_write *write, const struct compact_moved *moved)
 {
     struct warm_item now;
-    int error = warm_write_get(write, moved->space, key, moved->key_len, &now);
+    int error = warm_write_get(write, moved->space, moved->key, moved->key_len, &now);
     if (error == TIERS_NOT_FOUND) {
         return 0;
     }
@@ -172,35 +204,23 @@ static int moved_point(struct warm_write *write, const struct compact_moved *mov
         return error;
     }
     now.location = moved->to;
-    return warm_put(write, moved->space, key, moved->key_len, &now);
+    return warm_put(write, moved->space, moved->key, moved->key_len, &now);
 }
 
-/* Moves the pointers [first, last). The first transaction also has the rows of the segments that
- * grew. */
-static int pointers_move(const struct compact_batch *batch, size_t first, size_t last)
+/* The transaction also has the rows of the segments that grew. */
+int compact_batch_point(const struct compact_batch *batch)
 {
     struct mover *mover = batch->mover;
     struct warm_write *write = NULL;
+    if (batch->n == 0) {
+        return 0;
+    }
     int error = warm_write_begin(mover->tiers->warm, &write);
     if (error) {
         return error;
     }
-    for (size_t i = first; i < last && error == 0; i++) {
-        const struct compact_moved *moved = &batch->moved[i];
-        error = moved_point(write, moved, batch->keys + moved->key_at);
+    for (size_t i = 0; i < batch->n && error == 0; i++) {
+        error = moved_point(write, &batch->moved[i]);
     }
     return mover_copies_commit(mover, write, error);
-}
-
-/* A segment's keys may lie anywhere in the index, so each transaction moves a limited number. If
- * one fails, the remaining pointers keep their old targets. */
-int compact_batch_point(const struct compact_batch *batch)
-{
-    const size_t n_max = WARM_WRITE_PAGES_MIN; /* Each may be on a page of its own */
-    int error = 0;
-    for (size_t i = 0; i < batch->n && error == 0; i += n_max) {
-        size_t left = batch->n - i;
-        error = pointers_move(batch, i, i + (left < n_max ? left : n_max));
-    }
-    return error;
 }

@@ -1,5 +1,5 @@
 /* One batch of a segment's compaction, in two halves. Preparing: scan, look up, append the live
- * records again, sync. Pointing: move the pointers in warm transactions.
+ * records again, sync. Pointing: move the pointers in one warm transaction.
  *
  * The halves of two batches may run at the same time. The preparing thread owns the scan and the
  * write path of the cold tier; the mover thread owns all else. Batches of one segment do not
@@ -16,12 +16,18 @@ struct mover;
 
 /* A live record that was appended again. */
 struct compact_moved {
-    uint32_t key_at; /* In the batch's keys */
+    const unsigned char *key; /* In the batch's keys */
     uint16_t key_len;
     uint8_t space;
     uint64_t mod_revision;
     struct cold_location from;
     struct cold_location to;
+};
+
+/* The search for the longest tail of a segment whose live records fit on the disk. */
+struct compact_tail {
+    uint64_t excess_bytes; /* Live bytes that the scan must still pass over */
+    uint64_t offset;       /* Where the tail begins; 0: not found yet */
 };
 
 struct compact_batch {
@@ -48,11 +54,12 @@ struct compact_batch *compact_batch_open(struct mover *mover);
 void compact_batch_close(struct compact_batch *batch);
 
 /* Fills the batch with the next live records of the scan, and makes the copies durable. `verify`:
- * verifies dead records, too, and continues behind damage. */
-void compact_batch_prepare(struct compact_batch *batch, struct cold_scan *scan, bool verify);
+ * verifies dead records, too, and continues behind damage. `tail`: copies only the records of the
+ * tail, and needs `verify`; NULL: copies all. */
+void compact_batch_prepare(struct compact_batch *batch, struct cold_scan *scan, bool verify,
+                           struct compact_tail *tail);
 
-/* Moves the pointers that still lead to the old places. Mover thread. After a failure, the pointers
- * that have moved stay moved. */
+/* Moves the pointers that still lead to the old places. Mover thread. */
 int compact_batch_point(const struct compact_batch *batch);
 
 #endif

@@ -57,7 +57,7 @@ static void window_measure(struct mover *mover, const struct hot_stats *in_hot,
         .hot_admitted = admitted,
         .demoted = mover_demote_window_next(mover),
         .demote_heat_max = mover->demotion.rank_taken,
-        .warm_has_room = in_warm.used_bytes < budget - budget / 4,
+        .warm_has_room = mover_warm_load(mover, &in_warm) < budget - budget / 4,
         .halved = mover->placer.halved,
         .eager = engine_rule(mover->tiers)->eager,
         .warm_values = in_warm.keys - in_warm.cold_keys,
@@ -142,8 +142,11 @@ static void window_end(struct mover *mover, const struct hot_stats *in_hot,
     warm_usage(tiers->warm, &in_warm);
     /* A simulation has thousands of windows in a real second: too many to ask the kernel. */
     if (mover->asleep_until_ms == 0) {
-        residency_step(&tiers->residency, in_warm.file_bytes, memory_available_bytes());
+        residency_step(&tiers->residency, in_warm.used_bytes, memory_available_bytes());
     }
+    warm_cached_set(tiers->warm,
+                    residency_assumed(&tiers->residency) || mover->asleep_until_ms != 0);
+    engine_memory_reserve(tiers);
 
     struct controller_window window;
     struct controller_thresholds thresholds;
@@ -185,7 +188,7 @@ void mover_control_step(struct mover *mover)
     hot_stats(tiers->hot, &in_hot);
     atomic_store(&tiers->hot_has_room,
                  controller_hot_has_room(atomic_load(&tiers->hot_has_room), in_hot.bytes,
-                                         tiers->options.hot_bytes));
+                                         tiers->budgets.hot_bytes));
     atomic_store(&tiers->demote_heat_max, mover->hand.decision.demote_heat_max);
     atomic_store(&tiers->demoting, mover->demotion.active && mover->demotion.exhausted_bytes == 0);
     struct tiers_stats stats = {0};
@@ -214,7 +217,7 @@ void mover_placement(struct mover *mover, struct tiers_placement *placement)
         .admit_heat_min = atomic_load(&mover->tiers->admit_heat_min),
         .promote_us_max = atomic_load(&control->promote_us_max),
     };
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     placement->rule = mover->placer.told;
-    pthread_mutex_unlock(&mover->mutex);
+    thread_unlock(&mover->thread);
 }

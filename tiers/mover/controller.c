@@ -8,6 +8,7 @@
 #include "mover/controller.h"
 
 #include "placement/rules.h"
+#include "warm/warm.h"
 
 #include <assert.h>
 
@@ -17,19 +18,13 @@
 /* rate.c keeps tokens for one batch of this size. */
 #define BATCHES_PER_SECOND 4
 
-/* A pointer takes about ten bytes. For values below 64 bytes the saving is not worth a disk
+/* A pointer takes about ten bytes. For values that are stored in less than 32 the saving is not worth a disk
  * read. */
-#define VALUE_LEN_MIN        64
-#define VALUE_LEN_MIN_URGENT 16
-#define HEAT_STEP            4
+#define VALUE_LEN_MIN 32
+#define HEAT_STEP     4
 
 /* The cut takes at least this part of the values under the hand. So one round frees enough. */
 #define CUT_SHARE_MIN (1.0 / 12)
-/* Thin demotion takes this part. A smaller one keeps the pages fuller, but writes them more often. */
-#define CUT_SHARE_THIN (1.0 / 32)
-
-/* Writes in random order leave pages about 69 % full, writes in key order almost 100 %. */
-#define LEAF_PERCENT_MIN 60
 
 /* The model of costs and savings: see controller.h. */
 #define MOVE_US           50
@@ -78,18 +73,15 @@ uint64_t controller_excess_bytes(uint64_t used_bytes, uint64_t budget_bytes)
     return used_bytes > target ? used_bytes - target : 0;
 }
 
-/* The lowest heat up to which the histogram has this share of its bytes, and the share of that heat's bytes beyond it. Values
- * that are in memory have the highest rank, which leaves only after a round in vain. */
-static unsigned heat_cut(const struct controller_histogram *histogram, double share,
-                         double *ret_spared)
+/* The lowest heat up to which the histogram has this share of its bytes. Values that are in memory have the highest
+ * rank, which leaves only after a round in vain. */
+static unsigned heat_cut(const struct controller_histogram *histogram, double share)
 {
     double wanted = share * (double)histogram_total(histogram);
     unsigned heat = 0;
     for (; heat < HEAT_MAX - 1 && (double)histogram->bytes[heat] < wanted; heat++) {
         wanted -= (double)histogram->bytes[heat];
     }
-    double bytes = (double)histogram->bytes[heat];
-    *ret_spared = bytes > wanted ? 1 - wanted / bytes : 0;
     return heat;
 }
 
@@ -97,12 +89,14 @@ void controller_decide(const struct controller_input *input,
                        struct controller_decision *ret_decision)
 {
     uint64_t excess = controller_excess_bytes(input->warm_used_bytes, input->warm_budget_bytes);
-    bool thin = input->thin && input->rounds_in_vain == 0;
-    double share = excess > 0 ? (double)excess / (double)input->warm_used_bytes : 0, spared = 0;
-    share = thin ? CUT_SHARE_THIN : share > CUT_SHARE_MIN ? share : CUT_SHARE_MIN;
+    const uint64_t values = input->warm_used_bytes > input->warm_index_bytes + excess
+                                ? input->warm_used_bytes - input->warm_index_bytes
+                                : excess;
+    double share = excess > 0 ? (double)excess / (double)values : 0;
+    share = share > CUT_SHARE_MIN ? share : CUT_SHARE_MIN;
     const bool knows_ranks =
-        !input->first_round || histogram_total(&input->histogram) >= input->warm_budget_bytes / 2;
-    unsigned heat = excess > 0 && knows_ranks ? heat_cut(&input->histogram, share, &spared) : 0;
+        !input->first_round || histogram_total(&input->histogram) >= values / 2;
+    unsigned heat = excess > 0 && knows_ranks ? heat_cut(&input->histogram, share) : 0;
     heat += input->rounds_in_vain * HEAT_STEP;
     if (heat > HEAT_MAX) {
         heat = HEAT_MAX;
@@ -122,30 +116,18 @@ void controller_decide(const struct controller_input *input,
     }
     *ret_decision = (struct controller_decision){
         .demote_heat_max = heat,
-        .spared_share = thin ? spared : 0,
-        .demote_value_len_min = input->rounds_in_vain > 0 ? VALUE_LEN_MIN_URGENT : VALUE_LEN_MIN,
+        .demote_value_len_min = input->rounds_in_vain > 0 ? WARM_MOVABLE_BYTES_MIN : VALUE_LEN_MIN,
         .demote_batch_bytes = batch,
         /* Equally cold keys all leave with their batch. So the batch has no more keys than
          * necessary. */
         .demote_room_bytes = excess > DEMOTE_BYTES_MIN ? excess : DEMOTE_BYTES_MIN,
-        .repack_always = thin || (input->rounds_in_vain > 0 && input->sparse),
     };
 }
 
 bool controller_exhausted(const struct controller_decision *decision)
 {
     return decision->demote_heat_max == HEAT_MAX &&
-           decision->demote_value_len_min == VALUE_LEN_MIN_URGENT;
-}
-
-bool controller_value_can_leave(uint64_t value_len)
-{
-    return value_len >= VALUE_LEN_MIN_URGENT;
-}
-
-bool controller_pages_sparse(uint64_t used_bytes, uint64_t leaf_bytes)
-{
-    return used_bytes < leaf_bytes / 100 * LEAF_PERCENT_MIN;
+           decision->demote_value_len_min == WARM_MOVABLE_BYTES_MIN;
 }
 
 unsigned controller_rank(unsigned heat, uint64_t value_len)

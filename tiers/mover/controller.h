@@ -7,9 +7,6 @@
  * forth. It asks for still more while few reads reach the cold tier. Under an eager placement rule it
  * asks for one read only.
  *
- * A promotion splits a full page, and only packing gets the room back. So demotion may be
- * thin: it takes few values of each page, and the hand comes round to pack more often.
- *
  * Both compare ranks: that of the placement rule, less the cost of its size. The model counts time of the
  * disks:
  *
@@ -33,7 +30,7 @@
 #ifndef TIERS_MOVER_CONTROLLER_H
 #define TIERS_MOVER_CONTROLLER_H
 
-#include "base/heat.h"
+#include "heat/heat.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -50,26 +47,23 @@ void controller_histogram_add(struct controller_histogram *histogram, unsigned h
 void controller_histogram_fade(struct controller_histogram *histogram, uint64_t budget_bytes);
 
 struct controller_input {
-    uint64_t warm_used_bytes;
+    uint64_t warm_used_bytes;  /* That count against the budget */
+    uint64_t warm_index_bytes; /* Those of them that cannot leave */
     uint64_t warm_budget_bytes;
     uint64_t warm_free_bytes; /* The file can still grow by this */
     struct controller_histogram histogram;
     bool first_round;              /* Since the start: the histogram may have only the first keys */
     unsigned rounds_in_vain;       /* Rounds of the hand that did not reach the budget */
-    bool sparse;                   /* Leaf pages would be fuller after packing */
-    bool thin;                     /* A moderate flow of promotions has filled the warm tier */
     uint64_t bytes_per_second_max; /* Limit of writing to the cold tier; 0: none */
 };
 
 struct controller_decision {
     unsigned demote_heat_max;      /* Keys up to this rank leave */
-    double spared_share;           /* Of the keys of exactly that rank, this share stays */
     uint32_t demote_value_len_min; /* Shorter values stay: a pointer would save nothing */
     /* Limits for the items of one transaction: bytes of their values, and bytes that they take in
      * the file. */
     uint64_t demote_batch_bytes;
     uint64_t demote_room_bytes;
-    bool repack_always;
 };
 
 /* Bytes that demotion should free, to get a little below the budget. 0: none. */
@@ -80,13 +74,6 @@ void controller_decide(const struct controller_input *input,
 
 /* True: another round would find nothing more to demote. */
 bool controller_exhausted(const struct controller_decision *decision);
-
-/* Whether a value of this length may ever leave the warm tier. A pointer takes as much as a shorter
- * one. */
-bool controller_value_can_leave(uint64_t value_len);
-
-/* Whether packing the leaf pages pays: the items need `used_bytes` of `leaf_bytes`. */
-bool controller_pages_sparse(uint64_t used_bytes, uint64_t leaf_bytes);
 
 /* ---- Once in a window ---- */
 

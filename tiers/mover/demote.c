@@ -11,13 +11,12 @@
  * pointers of this one. The mover waits for that thread before any other work: compaction must not
  * meet records to which nothing points yet.
  *
- * LMDB frees pages only when items are deleted. So a batch that has lost many values is packed
- * again.
+ * The values then are garbage in their runs, until a merge frees their pages.
  *
  * Failures: without space on either disk the work pauses (mover/copies.c). It stops if a whole round
- * frees nothing: the index alone is over the budget, and its pages are well filled. It continues
- * when the warm tier has grown.
+ * frees nothing, because the remaining values must stay warm. It continues when the load has changed.
  */
+#include "fetcher/keep_warm.h"
 #include "mover/private.h"
 #include "mover/producer.h"
 
@@ -38,66 +37,68 @@
 /* Demotion is urgent if the warm tier exceeds its budget by more than an eighth. */
 #define URGENT_SHARE 8
 
-/* Thin demotion writes about eight pages for each promotion. So it needs this many reads for each. */
-#define THIN_READS_MIN 12
-
 uint64_t mover_warm_budget(struct mover *mover)
 {
     struct warm_usage usage;
     warm_usage(mover->tiers->warm, &usage);
     /* If the file cannot grow, the transactions that empty it still need room. */
     uint64_t limit = usage.map_bytes / 2;
-    return mover->tiers->options.warm_bytes < limit ? mover->tiers->options.warm_bytes : limit;
+    return mover->tiers->budgets.warm_bytes < limit ? mover->tiers->budgets.warm_bytes : limit;
+}
+
+uint64_t mover_warm_load(struct mover *mover, const struct warm_usage *usage)
+{
+    const uint64_t tolerated = mover_garbage_tolerated(usage);
+    const uint64_t index_room = engine_index_room(mover_warm_budget(mover));
+    /* The garbage that stays grows with the index, so it must not take the room of the values either. */
+    const uint64_t staying =
+        usage->index_bytes + (usage->garbage_bytes < tolerated ? usage->garbage_bytes : tolerated);
+    return usage->used_bytes - usage->garbage_bytes - usage->index_bytes +
+           (staying < index_room ? staying : index_room);
+}
+
+static uint64_t load_now(struct mover *mover)
+{
+    struct warm_usage usage;
+    warm_usage(mover->tiers->warm, &usage);
+    return mover_warm_load(mover, &usage);
 }
 
 bool mover_demote_urgent(struct mover *mover, uint64_t leaving_bytes)
 {
-    struct warm_usage usage;
     uint64_t budget = mover_warm_budget(mover) + leaving_bytes;
-    warm_usage(mover->tiers->warm, &usage);
-    return usage.used_bytes > budget + budget / URGENT_SHARE;
-}
-
-static void demotion_begin(struct mover *mover, const struct warm_usage *usage)
-{
-    struct mover_demotion *demotion = &mover->demotion;
-    struct tiers_stats totals = {0};
-    engine_counters_sum(mover->tiers, &totals);
-    uint64_t reads = totals.hits_hot + totals.hits_warm + totals.hits_cold;
-    uint64_t promoted = totals.promoted_warm_keys - demotion->promoted_seen;
-    uint64_t added = usage->keys > demotion->keys_seen ? usage->keys - demotion->keys_seen : 0;
-    demotion->active = true;
-    /* The first round after a start learns the ranks. */
-    demotion->joined_round = mover->hand.key_len > 0 || demotion->rounds == 0;
-    /* If the leaves are a small part of the file, the values have pages of their own. */
-    demotion->thin = promoted > added && promoted * THIN_READS_MIN < reads - demotion->reads_seen &&
-                     usage->user_leaf_bytes > usage->used_bytes / 2;
-    demotion->keys_seen = usage->keys;
-    demotion->promoted_seen = totals.promoted_warm_keys;
-    demotion->reads_seen = reads;
+    return load_now(mover) > budget + budget / URGENT_SHARE;
 }
 
 bool mover_demote_due(struct mover *mover)
 {
     struct mover_demotion *demotion = &mover->demotion;
-    struct warm_usage usage;
-    uint64_t budget = mover_warm_budget(mover);
-    if (mover_copies_paused(mover, engine_now_ms(mover->tiers))) {
+    const uint64_t budget = mover_warm_budget(mover), load = load_now(mover);
+    if (mover_copies_paused(mover, engine_now_ms(mover->tiers)) || mover_merge_goes_first(mover)) {
         return false;
     }
-    warm_usage(mover->tiers->warm, &usage);
-    if (usage.used_bytes > budget && !demotion->active) {
-        demotion_begin(mover, &usage);
+    if (load > budget && !demotion->active) {
+        demotion->active = true;
+        /* The first round after a start learns the ranks. */
+        demotion->joined_round = mover->hand.key_len > 0 || demotion->rounds == 0;
     }
-    if (controller_excess_bytes(usage.used_bytes, budget) == 0) {
+    /* Other prefixes may let values leave that had to stay. */
+    if (atomic_exchange(&mover->tiers->resized, false)) {
+        demotion->rounds_in_vain = 0;
+        demotion->exhausted_bytes = 0;
+        demotion->joined_round = true;
+    }
+    if (controller_excess_bytes(load, budget) == 0) {
         demotion->active = false;
         demotion->rounds_in_vain = 0;
         demotion->exhausted_bytes = 0;
     }
     if (demotion->exhausted_bytes != 0) {
         /* A round looks at all keys, so its cost grows with the bytes that cannot leave. */
-        uint64_t staying = demotion->exhausted_bytes > budget ? demotion->exhausted_bytes : budget;
-        if (usage.used_bytes <= demotion->exhausted_bytes + staying / 16) {
+        const uint64_t staying =
+            demotion->exhausted_bytes > budget ? demotion->exhausted_bytes : budget;
+        if (load <= demotion->exhausted_bytes + staying / 16 &&
+            load + staying / 16 >= demotion->exhausted_bytes) {
             return false;
         }
         demotion->exhausted_bytes = 0;
@@ -128,27 +129,21 @@ static void round_end(struct mover *mover, const struct demote_batch *batch)
     struct warm_usage usage;
     warm_usage(mover->tiers->warm, &usage);
     demote_hand_restart(mover);
-    /* The next round would not pack pages better than this one. */
-    demotion->sparse = !batch->decision.repack_always &&
-                       controller_pages_sparse(demotion->round_leaf_bytes, usage.user_leaf_bytes);
     bool all_tried = demotion->round_can_leave == 0 || controller_exhausted(&batch->decision);
-    if (demotion->round_keys == 0 && all_tried && !demotion->sparse && !demotion->thin) {
-        demotion->exhausted_bytes = usage.used_bytes;
+    if (demotion->round_keys == 0 && all_tried) {
+        demotion->exhausted_bytes = mover_warm_load(mover, &usage);
         engine_event(
             mover->tiers, TIERS_EVENT_WARNING, "warm_over_budget",
-            mover->tiers->options.n_keep_warm > 0
+            keep_warm_has_prefixes(mover->tiers->keep_warm)
                 ? "the index and the values under keep_warm take %llu bytes of warm_bytes; "
                   "all other values are cold"
                 : "the index alone takes %llu bytes of warm_bytes; all values are cold",
             (unsigned long long)usage.used_bytes);
     }
-    /* A thin round that has not sufficed is followed by an ordinary one. */
-    demotion->rounds_in_vain += !demotion->joined_round && !demotion->thin;
-    demotion->thin &= demotion->joined_round;
+    demotion->rounds_in_vain += !demotion->joined_round;
     demotion->joined_round = false;
     demotion->rounds++;
     demotion->round_keys = 0;
-    demotion->round_leaf_bytes = 0;
     demotion->round_can_leave = 0;
 }
 
@@ -177,9 +172,8 @@ static unsigned rank_highest(const struct demote_batch *batch)
 static bool values_point(struct mover *mover, const struct demote_batch *batch)
 {
     struct mover_demotion *demotion = &mover->demotion;
-    bool changes = batch->chosen_keys > 0 || (batch->decision.repack_always && batch->n > 0);
-    if (changes && !mover_copies_pointed(mover, demote_batch_point(batch),
-                                         "demoted values could not be indexed")) {
+    if (batch->chosen_keys > 0 && !mover_copies_pointed(mover, demote_batch_point(batch),
+                                                        "demoted values could not be indexed")) {
         return false;
     }
     if (batch->chosen_keys > 0) {
@@ -188,7 +182,6 @@ static bool values_point(struct mover *mover, const struct demote_batch *batch)
     }
     demotion->round_keys += batch->chosen_keys;
     demotion->round_can_leave += batch->can_leave;
-    demotion->round_leaf_bytes += batch->leaf_bytes;
     engine_count(&mover->tiers->counters.demoted_keys, batch->chosen_keys);
     engine_count(&mover->tiers->counters.demoted_bytes, batch->chosen_bytes);
     if (batch->last) {
@@ -278,7 +271,6 @@ static unsigned values_move(struct mover *mover,
     bool several =
         mover->threaded && !mover->copies.one_by_one && batches[BATCHES_AT_ONCE - 1] != NULL;
     bool urgent = several && mover_demote_urgent(mover, 0);
-    uint64_t flushes = mover->deputy.flushes;
     mover_cold_enter(mover);
     demote_batch_prepare(batches[0], urgent ? batch_ahead(&run, 1) : NULL, 0);
     mover_cold_leave(mover);
@@ -290,9 +282,7 @@ static unsigned values_move(struct mover *mover,
         if (several) {
             next_allow(&run, current, n);
         }
-        /* The deputy may have put any number of keys between those of the batch: too many to pack. */
-        finished = values_take(mover, current) && mover->deputy.flushes == flushes &&
-                   values_point(mover, current);
+        finished = values_take(mover, current) && values_point(mover, current);
         atomic_store(&run.n_pointed, ++n);
     } while (finished && mover_producer_await(mover, &run.producer, n));
     unsigned n_prepared = mover_producer_stop(mover, &run.producer);

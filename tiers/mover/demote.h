@@ -6,26 +6,26 @@
 #include <stdint.h>
 
 struct mover;
+struct warm_usage;
 
 /* A round begins and ends at the first key. */
 struct mover_demotion {
     bool active;       /* Set above the budget, cleared a little below it */
     bool joined_round; /* It became active in the middle of this round */
-    bool thin;         /* See controller_input */
-    uint64_t keys_seen, promoted_seen, reads_seen; /* Totals when it last became active */
     uint64_t rounds;
-    bool in_window;            /* It took values in this window of the controller */
-    unsigned rank_taken;       /* The highest of the last batch that took values */
-    uint64_t round_keys;       /* Demoted in this round of the hand */
-    uint64_t round_leaf_bytes; /* Leaf bytes that the items seen in this round need */
-    uint64_t round_can_leave;  /* Values of this round that could leave, whatever their heat */
-    bool sparse;               /* See controller_input; as of the last complete round */
-    unsigned rounds_in_vain;   /* See controller_input */
-    uint64_t exhausted_bytes;  /* Used bytes when nothing was left to demote; 0: something is */
+    bool in_window;           /* It took values in this window of the controller */
+    unsigned rank_taken;      /* The highest of the last batch that took values */
+    uint64_t round_keys;      /* Demoted in this round of the hand */
+    uint64_t round_can_leave; /* Values of this round that could leave, whatever their heat */
+    unsigned rounds_in_vain;  /* See controller_input */
+    uint64_t exhausted_bytes; /* The load when nothing was left to demote; 0: something is */
 };
 
 /* Bytes that the warm tier may use. */
 uint64_t mover_warm_budget(struct mover *mover);
+/* The used bytes that count against that. No value leaves for garbage that a merge will remove, nor for an
+ * index beyond its share. */
+uint64_t mover_warm_load(struct mover *mover, const struct warm_usage *usage);
 /* Whether the warm tier is so far over its budget that no limit on bandwidth holds.
  * `leaving_bytes`: bytes that prepared batches are about to free. */
 bool mover_demote_urgent(struct mover *mover, uint64_t leaving_bytes);

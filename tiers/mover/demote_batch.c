@@ -1,6 +1,6 @@
 /* Demotion of one batch: see demote_batch.h.
  *
- * The snapshot stays open from collecting to pointing, since it contains the keys and values of the
+ * The snapshot stays open from collecting to pointing, since it contains the values of the
  * candidates.
  */
 #include "mover/demote_batch.h"
@@ -19,9 +19,6 @@
 /* Values are prefetched this many items before they are copied. */
 #define VALUES_AHEAD 3
 
-/* The same for items that are taken out of their pages. */
-#define ITEMS_AHEAD 6
-
 /* After every APPENDED_AT_ONCE items, COLLECTED_AT_ONCE items of the next batch are collected. So
  * both batches are complete at about the same time. A quarter of the collecting remains for the
  * time when the disk writes the last copies. Smaller portions cost more than they gain, since the
@@ -29,14 +26,10 @@
 #define COLLECTED_AT_ONCE (8 * RANKED_AT_ONCE)
 #define APPENDED_AT_ONCE  (11 * RANKED_AT_ONCE)
 
-/* About the largest value that lies in a leaf page. */
-#define LEAF_VALUE_MAX 2048
-
 /* The scan has read ahead for smaller values: see warm/read_ahead.h. */
 #define LARGE_VALUE_MIN (64u << 10)
 
-/* Repacking pays if the batch has lost at least this part (1 / REPACK_SHARE) of its bytes. */
-#define REPACK_SHARE 16
+#define KEYS_BYTES (1u << 20)
 
 struct demote_batch *demote_batch_open(struct mover *mover)
 {
@@ -46,7 +39,10 @@ struct demote_batch *demote_batch_open(struct mover *mover)
     }
     batch->mover = mover;
     batch->candidates = malloc(MOVER_BATCH_ITEMS_MAX * sizeof(*batch->candidates));
-    if (batch->candidates == NULL || warm_read_open(mover->tiers->warm, &batch->read) != 0) {
+    batch->keys = malloc(KEYS_BYTES);
+    if (batch->candidates == NULL || batch->keys == NULL ||
+        warm_read_open(mover->tiers->warm, &batch->read) != 0) {
+        free(batch->keys);
         free(batch->candidates);
         free(batch);
         return NULL;
@@ -69,6 +65,7 @@ void demote_batch_close(struct demote_batch *batch)
     }
     snapshot_end(batch);
     warm_read_close(batch->read);
+    free(batch->keys);
     free(batch->candidates);
     free(batch);
 }
@@ -84,11 +81,6 @@ static void candidates_rank(struct demote_batch *batch, size_t from, const uint6
         if (!candidate->item.cold && !candidate->kept) {
             candidate->rank = placer_rank(batch->mover->tiers, hashes[i - from], candidate->key,
                                           candidate->key_len, &candidate->item);
-            /* The odd factor changes with each round, so that other values are spared. */
-            candidate->lot = (float)(hashes[i - from] * (2 * batch->mover->demotion.rounds +
-                                                         0x9E3779B97F4A7C15u) >>
-                                     48) /
-                             0x10000;
             controller_histogram_add(&hand->histogram, candidate->rank, candidate->room);
         }
     }
@@ -102,6 +94,21 @@ static bool batch_is_full(size_t n, uint64_t bytes, uint64_t room,
            room >= decision->demote_room_bytes;
 }
 
+static bool batch_has_room(const struct demote_batch *batch)
+{
+    return batch->keys_used + TIERS_LONG_KEY_BYTES_MAX <= KEYS_BYTES &&
+           !batch_is_full(batch->n, batch->bytes, batch->room, &batch->mover->hand.decision);
+}
+
+static uint64_t room_of(const struct warm *warm, const struct demote_candidate *candidate)
+{
+    struct warm_item pointer = candidate->item;
+    pointer.cold = true;
+    const uint64_t before = warm_item_bytes(warm, candidate->key_len, &candidate->item);
+    const uint64_t after = warm_item_bytes(warm, candidate->key_len, &pointer);
+    return before > after ? before - after : 0;
+}
+
 /* Takes up to RANKED_AT_ONCE further items. Prefetches their heat before it looks at it.
  * TIERS_NOT_FOUND: there are no more; the items before the end are taken. */
 static int candidates_take(struct demote_batch *batch)
@@ -110,8 +117,7 @@ static int candidates_take(struct demote_batch *batch)
     uint64_t hashes[RANKED_AT_ONCE] = {0};
     size_t from = batch->n;
     int error = 0;
-    while (batch->n - from < RANKED_AT_ONCE &&
-           !batch_is_full(batch->n, batch->bytes, batch->room, &hand->decision)) {
+    while (batch->n - from < RANKED_AT_ONCE && batch_has_room(batch)) {
         struct demote_candidate *candidate = &batch->candidates[batch->n];
         const struct demote_candidate *before = batch->n > 0 ? candidate - 1 : NULL;
         const void *after = hand->key_len > 0 ? hand->key : NULL;
@@ -121,6 +127,8 @@ static int candidates_take(struct demote_batch *batch)
         if (error) {
             break;
         }
+        candidate->key = memcpy(batch->keys + batch->keys_used, candidate->key, candidate->key_len);
+        batch->keys_used += candidate->key_len;
         candidate->chosen = false;
         candidate->kept =
             keep_warm_covers(batch->mover->tiers->keep_warm, candidate->key, candidate->key_len);
@@ -128,8 +136,7 @@ static int candidates_take(struct demote_batch *batch)
             uint64_t hash = record_key_hash(TIERS_SPACE_USER, candidate->key, candidate->key_len);
             tracker_prefetch(heat_tracker(batch->mover->tiers->heat), hash);
             hashes[batch->n - from] = hash;
-            candidate->room =
-                warm_item_bytes(batch->mover->tiers->warm, candidate->key_len, &candidate->item);
+            candidate->room = room_of(batch->mover->tiers->warm, candidate);
             batch->bytes += candidate->item.value_len;
             batch->room += candidate->room;
         }
@@ -145,16 +152,16 @@ static void hand_decide(const struct demote_batch *batch)
     struct warm_usage usage;
     warm_usage(mover->tiers->warm, &usage);
     uint64_t budget = mover_warm_budget(mover);
-    uint64_t leaving = batch->leaving_bytes < usage.used_bytes ? batch->leaving_bytes : 0;
+    const uint64_t load = mover_warm_load(mover, &usage), index_room = engine_index_room(budget);
+    uint64_t leaving = batch->leaving_bytes < load ? batch->leaving_bytes : 0;
     struct controller_input input = {
-        .warm_used_bytes = usage.used_bytes - leaving,
+        .warm_used_bytes = load - leaving,
+        .warm_index_bytes = usage.index_bytes < index_room ? usage.index_bytes : index_room,
         .warm_budget_bytes = budget,
         .warm_free_bytes = usage.map_bytes - usage.used_bytes,
         .histogram = mover->hand.histogram,
         .first_round = mover->demotion.rounds == 0,
         .rounds_in_vain = mover->demotion.rounds_in_vain,
-        .sparse = mover->demotion.sparse,
-        .thin = mover->demotion.thin && !mover_demote_urgent(mover, 0),
         .bytes_per_second_max =
             mover_demote_urgent(mover, 0) ? 0 : mover->copies.rate.bytes_per_second_max,
     };
@@ -172,7 +179,7 @@ static void batch_reset(struct demote_batch *batch, uint64_t leaving_bytes)
     batch->chosen_bytes = 0;
     batch->chosen_room = 0;
     batch->can_leave = 0;
-    batch->leaf_bytes = 0;
+    batch->keys_used = 0;
     batch->last = false;
 }
 
@@ -191,26 +198,11 @@ static void collect_begin(struct demote_batch *batch, uint64_t leaving_bytes)
 /* Takes items until there are `n_max`, the batch is full, the keys end, or a failure. */
 static void collect_up_to(struct demote_batch *batch, size_t n_max)
 {
-    const struct controller_decision *decision = &batch->mover->hand.decision;
-    while (batch->copies.error == 0 && !batch->last && batch->n < n_max &&
-           !batch_is_full(batch->n, batch->bytes, batch->room, decision)) {
+    while (batch->copies.error == 0 && !batch->last && batch->n < n_max && batch_has_room(batch)) {
         int error = candidates_take(batch);
         batch->last = error == TIERS_NOT_FOUND;
         batch->copies.error = batch->last ? 0 : error;
     }
-}
-
-/* Adds the candidate, as it will be afterwards, to the counts of what stays. */
-static void remainder_add(struct demote_batch *batch, const struct demote_candidate *candidate)
-{
-    struct warm_item item = candidate->item;
-    if (candidate->chosen) {
-        item.cold = true;
-        item.location = candidate->location;
-    }
-    batch->can_leave +=
-        !item.cold && !candidate->kept && controller_value_can_leave(warm_stored_len(&item));
-    batch->leaf_bytes += warm_leaf_bytes(batch->mover->tiers->warm, candidate->key_len, &item);
 }
 
 static bool candidate_is_cold(const struct demote_batch *batch,
@@ -218,9 +210,7 @@ static bool candidate_is_cold(const struct demote_batch *batch,
 {
     const struct controller_decision *decision = &batch->decision;
     return !candidate->item.cold && !candidate->kept &&
-           (candidate->rank < decision->demote_heat_max ||
-            (candidate->rank == decision->demote_heat_max &&
-             candidate->lot >= decision->spared_share)) &&
+           candidate->rank <= decision->demote_heat_max &&
            warm_stored_len(&candidate->item) >= decision->demote_value_len_min;
 }
 
@@ -261,7 +251,8 @@ static int batch_append(struct demote_batch *batch, struct demote_batch *ahead)
             prefetch_bytes(warm_stored_bytes(soon), warm_stored_len(soon));
         }
         if (!candidate_is_cold(batch, candidate)) {
-            remainder_add(batch, candidate);
+            batch->can_leave +=
+                !item->cold && !candidate->kept && warm_stored_len(item) >= WARM_MOVABLE_BYTES_MIN;
             continue;
         }
         int error = candidate_append(batch, candidate);
@@ -277,7 +268,6 @@ static int batch_append(struct demote_batch *batch, struct demote_batch *ahead)
             return error;
         }
         candidate->chosen = true;
-        remainder_add(batch, candidate);
         batch->chosen_keys++;
         batch->chosen_bytes += item->value_len;
         batch->chosen_room += candidate->room;
@@ -405,89 +395,15 @@ static int candidate_point(struct warm_write *write, const struct demote_candida
     return warm_put(write, TIERS_SPACE_USER, candidate->key, candidate->key_len, &now);
 }
 
-/* Moves the pointers of keys above a length, one by one. */
-static int candidates_point(struct warm_write *write, const struct demote_batch *batch,
-                            size_t above_len)
-{
-    int error = 0;
-    for (size_t i = 0; i < batch->n && error == 0; i++) {
-        if (batch->candidates[i].chosen && batch->candidates[i].key_len > above_len) {
-            error = candidate_point(write, &batch->candidates[i]);
-        }
-    }
-    return error;
-}
-
-struct pointing {
-    const struct demote_batch *batch;
-    size_t next; /* Next candidate. Candidates and items are both in key order */
-};
-
-static int keys_compare(const void *a, size_t a_len, const void *b, size_t b_len)
-{
-    int order = memcmp(a, b, a_len < b_len ? a_len : b_len);
-    return order != 0 ? order : (a_len > b_len) - (a_len < b_len);
-}
-
-/* Prefetches an item whose page is about to be copied. Large values lie on overflow pages, which
- * stay. */
-static void item_prefetch(const struct demote_candidate *candidate)
-{
-    const struct warm_item *item = &candidate->item;
-    bool in_leaf = !item->cold && warm_stored_len(item) <= LEAF_VALUE_MAX;
-    prefetch_bytes(candidate->key, candidate->key_len + (in_leaf ? warm_stored_len(item) : 0));
-}
-
-/* See warm_repack_change. */
-static bool item_point(void *context, const struct warm_stored *stored, struct warm_item *ret_item)
-{
-    struct pointing *pointing = context;
-    const struct demote_batch *batch = pointing->batch;
-    int order = 1;
-    if (pointing->next + ITEMS_AHEAD < batch->n) {
-        item_prefetch(&batch->candidates[pointing->next + ITEMS_AHEAD]);
-    }
-    while (pointing->next < batch->n) {
-        const struct demote_candidate *candidate = &batch->candidates[pointing->next];
-        order = keys_compare(candidate->key, candidate->key_len, stored->key, stored->key_len);
-        if (order >= 0) {
-            break;
-        }
-        pointing->next++;
-    }
-    if (order != 0) {
-        return false;
-    }
-    const struct demote_candidate *candidate = &batch->candidates[pointing->next++];
-    if (!candidate->chosen || !warm_stored_is(stored, &candidate->item)) {
-        return false;
-    }
-    *ret_item = candidate->item;
-    ret_item->cold = true;
-    ret_item->value = NULL;
-    ret_item->location = candidate->location;
-    return true;
-}
-
 int demote_batch_point(const struct demote_batch *batch)
 {
-    struct mover *mover = batch->mover;
     struct warm_write *write = NULL;
-    int error = warm_write_begin(mover->tiers->warm, &write);
+    int error = warm_write_begin(batch->mover->tiers->warm, &write);
     if (error) {
         return error;
     }
-    if (batch->decision.repack_always || batch->chosen_bytes * REPACK_SHARE >= batch->bytes) {
-        const struct demote_candidate *first = &batch->candidates[0];
-        const struct demote_candidate *last = &batch->candidates[batch->n - 1];
-        struct pointing pointing = {.batch = batch};
-        error = candidates_point(write, batch, TIERS_KEY_BYTES_MAX);
-        if (error == 0) {
-            error = warm_repack(write, TIERS_SPACE_USER, first->key, first->key_len, last->key,
-                                last->key_len, item_point, &pointing);
-        }
-    } else {
-        error = candidates_point(write, batch, 0);
+    for (size_t i = 0; i < batch->n && error == 0; i++) {
+        error = batch->candidates[i].chosen ? candidate_point(write, &batch->candidates[i]) : 0;
     }
-    return mover_copies_commit(mover, write, error);
+    return mover_copies_commit(batch->mover, write, error);
 }

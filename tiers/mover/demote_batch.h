@@ -26,14 +26,13 @@ struct demote_hand {
     struct controller_decision decision; /* The latest one */
 };
 
-/* An item under the hand. Its pointers lead into the batch's snapshot. */
+/* An item under the hand. Its key lies in the batch, and its value in the batch's snapshot. */
 struct demote_candidate {
     const void *key;
     size_t key_len;
     struct warm_item item;
-    uint64_t room; /* warm_item_bytes of an inline item */
+    uint64_t room; /* What an inline item frees if it leaves */
     unsigned rank; /* See placer_rank */
-    float lot;     /* 0 to 1, by chance: decides among equal ranks */
     bool kept;     /* It must stay warm, and has no rank */
     bool chosen;
     struct cold_location location;
@@ -48,14 +47,15 @@ struct demote_batch {
     uint64_t leaving_bytes; /* That earlier batches will free when their pointers move */
     struct demote_candidate *candidates;
     size_t n;
+    unsigned char *keys; /* Of the candidates */
+    size_t keys_used;
     uint64_t bytes; /* Of inline values */
     uint64_t room;  /* Bytes that these values take in the file */
     uint64_t chosen_keys;
     uint64_t chosen_bytes;
     uint64_t chosen_room;
-    uint64_t can_leave;  /* Items that stay, but could leave */
-    uint64_t leaf_bytes; /* Leaf bytes that all items need afterwards */
-    bool last;           /* The hand has reached the last key */
+    uint64_t can_leave; /* Items that stay, but could leave */
+    bool last;          /* The hand has reached the last key */
     struct controller_decision decision;
     struct copies copies;
 };

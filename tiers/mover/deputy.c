@@ -6,10 +6,8 @@
 #include "mover/private.h"
 #include "mover/producer.h"
 
-#include <time.h>
-
 #define GROWTH_BYTES_MIN (256ull << 20)
-#define PAUSE_NS         10000000
+#define PAUSE_MS         10
 
 void mover_cold_enter(struct mover *mover)
 {
@@ -63,43 +61,30 @@ static uint64_t file_bytes(const struct mover *mover)
     return usage.file_bytes;
 }
 
-static void *deputy_run(void *argument)
+static void deputy_run(void *argument)
 {
-    pthread_setname_np(pthread_self(), "tiers deputy");
     struct mover *mover = argument;
     struct mover_deputy *deputy = &mover->deputy;
-    uint64_t growth_bytes = mover->tiers->options.warm_bytes;
+    uint64_t growth_bytes = mover->tiers->budgets.warm_bytes;
     uint64_t bytes_max =
         file_bytes(mover) + (growth_bytes > GROWTH_BYTES_MIN ? growth_bytes : GROWTH_BYTES_MIN);
-    while (!atomic_load(&deputy->stop)) {
-        bool flushed = false;
+    for (bool flushed = true; thread_pause(&deputy->thread, flushed ? 0 : PAUSE_MS);) {
+        flushed = false;
         if (file_bytes(mover) < bytes_max && pthread_mutex_trylock(&deputy->turn) == 0) {
             flushed = mover_flush_step(mover, false);
-            deputy->flushes += flushed;
             pthread_mutex_unlock(&deputy->turn);
         }
-        if (!flushed) {
-            nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL);
-        }
     }
-    return NULL;
 }
 
 void mover_deputy_start(struct mover *mover)
 {
-    struct mover_deputy *deputy = &mover->deputy;
-    if (mover->threaded && !deputy->started) {
-        atomic_store(&deputy->stop, false);
-        deputy->started = pthread_create(&deputy->thread, NULL, deputy_run, mover) == 0;
+    if (mover->threaded && !mover->deputy.thread.started) {
+        (void)thread_start(&mover->deputy.thread, "tiers deputy", deputy_run, mover);
     }
 }
 
 void mover_deputy_stop(struct mover *mover)
 {
-    struct mover_deputy *deputy = &mover->deputy;
-    if (deputy->started) {
-        atomic_store(&deputy->stop, true);
-        pthread_join(deputy->thread, NULL);
-        deputy->started = false;
-    }
+    thread_stop(&mover->deputy.thread);
 }

@@ -2,8 +2,8 @@
 #ifndef TIERS_MOVER_DEPUTY_H
 #define TIERS_MOVER_DEPUTY_H
 
-#include <pthread.h>
-#include <stdatomic.h>
+#include "base/thread.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -16,11 +16,8 @@ struct mover_deputy {
      * except while it may wait for the cold disk. */
     pthread_mutex_t turn;
     bool takes_turns; /* The mover's thread runs. Only for the mover */
-    uint64_t flushes; /* Of the deputy; guarded by `turn` */
 
-    pthread_t thread;
-    bool started;
-    atomic_bool stop;
+    struct thread thread;
 };
 
 /* The mover calls these around everything that may wait for the cold disk. In between it must not use

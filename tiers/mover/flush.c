@@ -1,24 +1,20 @@
 /* Flushing: makes dirty generations durable in the warm tier. Mover thread.
  *
- * The happy path: take the oldest generations. In one transaction write their records in key order,
- * and the position of the last generation. Commit, mark the records clean in the hot tier, release
- * the generations.
+ * The happy path: take the oldest generation. In one transaction write its records in key order, and its
+ * position. Commit, mark the records clean in the hot tier, release the generation.
  *
  * Failures: without space or memory the transaction is gone, and everything stays dirty. Appliers
- * must wait. The flush is repeated after a while, with fewer generations. Any other failure (a
- * failed fsync, a damaged index) stops the engine.
+ * must wait. The flush is repeated after a while. Any other failure (a failed fsync, a damaged index)
+ * stops the engine.
  */
-#include "mover/gather.h"
-
 #include "base/prefetch.h"
 #include "mover/private.h"
-#include "warm/spill.h"
-
-#include <assert.h>
 
 #define RETRY_MS 250
 /* In records. */
-#define PREFETCH_DISTANCE 2
+#define PREFETCH_DISTANCE 4
+/* The same for the pages of an index that exceeds memory. */
+#define FETCH_DISTANCE 256
 /* Free space in the map for demotion: it needs pages to free pages. */
 #define RESERVE_SHARE     16
 #define RESERVE_BYTES_MAX (64ull << 20)
@@ -27,16 +23,7 @@
 struct flushed {
     uint64_t keys;
     uint64_t bytes; /* Of keys and values */
-    struct warm_spill spill;
 };
-
-static int record_flush(struct warm_write *write, const struct tiers_record *record)
-{
-    if (record->tombstone) {
-        return warm_delete(write, record->space, tiers_record_key(record), record->key_len);
-    }
-    return warm_put_record(write, record);
-}
 
 /* Records lie scattered in memory. Fetches the header and the key of one that is needed soon. */
 static void record_prefetch(const struct dirty_generation *generation, size_t i)
@@ -55,32 +42,23 @@ static void record_prefetch_rest(const struct dirty_generation *generation, size
     }
 }
 
-static int generation_flush(struct warm_write *write, struct dirty_generation *generation,
-                            struct flushed *flushed)
+static int records_flush(struct warm_write *write, const struct dirty_generation *generation,
+                         bool fetches, struct flushed *flushed)
 {
     int error = 0;
-    dirty_sort(generation);
-    const struct tiers_record *const *records = generation->records;
-    for (size_t i = 0, run_at = 0; i < generation->n && error == 0;) {
-        size_t n = 0;
-        if (i == run_at && generation->n - i >= WARM_RUN_MIN) {
-            error = warm_put_run(write, records + i, generation->n - i, &n);
-            run_at += n > 0 ? n : WARM_RUN_MIN;
-        } else {
-            record_prefetch(generation, i + 2 * PREFETCH_DISTANCE);
-            record_prefetch_rest(generation, i + PREFETCH_DISTANCE);
-            error = record_flush(write, records[i]);
-            n = 1;
+    for (size_t i = 0; i < generation->n && error == 0; i++) {
+        const struct tiers_record *record = generation->records[i];
+        /* The disk gets many reads at once. */
+        if (fetches && i % FETCH_DISTANCE == 0) {
+            for (size_t k = i; k < generation->n && k < i + FETCH_DISTANCE; k++) {
+                warm_flush_fetch(write, generation->records[k]);
+            }
         }
-        uint64_t bytes = 0;
-        for (size_t end = i + n; i < end; i++) {
-            bytes += records[i]->key_len + records[i]->value_len;
-        }
-        flushed->keys += n;
-        flushed->bytes += bytes;
-        if (error == 0 && n > 0) {
-            error = warm_spill_if_due(write, &flushed->spill, records[i - 1]->space, bytes);
-        }
+        record_prefetch(generation, i + 2 * PREFETCH_DISTANCE);
+        record_prefetch_rest(generation, i + PREFETCH_DISTANCE);
+        error = warm_flush_record(write, record);
+        flushed->keys++;
+        flushed->bytes += record->key_len + record->value_len;
     }
     return error;
 }
@@ -96,47 +74,19 @@ static bool map_has_room(struct tiers *tiers)
     return usage.used_bytes + reserve < usage.map_bytes;
 }
 
-static int batch_write(struct tiers *tiers, const struct flush_batch *batch,
-                       struct flushed *ret_flushed)
+static int generation_write(struct tiers *tiers, struct dirty_generation *generation,
+                            struct flushed *flushed)
 {
     struct warm_write *write = NULL;
-    struct flushed flushed = {0};
-    if (!map_has_room(tiers)) {
-        return TIERS_NO_SPACE;
-    }
-    int error = warm_write_begin(tiers->warm, &write);
+    dirty_sort(generation);
+    int error = map_has_room(tiers) ? warm_write_begin(tiers->warm, &write) : TIERS_NO_SPACE;
     if (error) {
         return error;
     }
-    for (size_t i = 0; i < batch->n && error == 0; i++) {
-        error = generation_flush(write, batch->generations[i], &flushed);
-    }
+    error = records_flush(write, generation, !residency_assumed(&tiers->residency), flushed);
     if (error == 0) {
-        error = warm_set_position(write, &batch->generations[batch->n - 1]->position);
+        error = warm_set_position(write, &generation->position);
     }
-    if (error) {
-        warm_write_abort(write);
-        return error;
-    }
-    error = warm_write_commit(write);
-    if (error == 0) {
-        *ret_flushed = flushed;
-    }
-    return error;
-}
-
-/* LMDB reuses the pages that a transaction has freed only after another one. Without this small
- * one, the file would have to hold the pages of two large flushes beside the index. */
-static int pages_release(struct tiers *tiers)
-{
-    struct warm_write *write = NULL;
-    struct tiers_position position;
-    warm_position(tiers->warm, &position);
-    int error = warm_write_begin(tiers->warm, &write);
-    if (error) {
-        return error;
-    }
-    error = warm_set_position(write, &position);
     if (error) {
         warm_write_abort(write);
         return error;
@@ -169,18 +119,14 @@ static void generation_clean(struct tiers *tiers, const struct dirty_generation 
     }
 }
 
-/* The batch is durable. Only now the hot tier unpins its records. If a key has a newer version,
+/* The generation is durable. Only now the hot tier unpins its records. If a key has a newer version,
  * that one stays pinned. */
-static void batch_done(struct mover *mover, const struct flush_batch *batch,
-                       const struct flushed *flushed)
+static void generation_done(struct tiers *tiers, struct dirty_generation *generation,
+                            const struct flushed *flushed)
 {
-    struct tiers *tiers = mover->tiers;
-    struct tiers_position position = batch->generations[batch->n - 1]->position;
-    for (size_t i = 0; i < batch->n; i++) {
-        struct dirty_generation *generation = batch->generations[i];
-        generation_clean(tiers, generation);
-        dirty_done(tiers->dirty, generation);
-    }
+    const struct tiers_position position = generation->position;
+    generation_clean(tiers, generation);
+    dirty_done(tiers->dirty, generation);
     engine_count(&tiers->counters.flushes, 1);
     engine_count(&tiers->counters.flushed_keys, flushed->keys);
     engine_count(&tiers->counters.flushed_bytes, flushed->bytes);
@@ -220,8 +166,6 @@ void mover_flush_open(struct mover *mover)
 int mover_flush_run(struct mover *mover, bool force)
 {
     struct tiers *tiers = mover->tiers;
-    struct flush_batch batch;
-    size_t n_max = FLUSH_GENERATIONS_MAX;
     if (atomic_load(&tiers->stopped) != 0) {
         return TIERS_STOPPED;
     }
@@ -230,23 +174,18 @@ int mover_flush_run(struct mover *mover, bool force)
     tiers_position_applied(tiers, &goal);
     /* If closing the open generation fails, the closed ones are flushed anyway. */
     int closing = engine_freeze(tiers, force);
-    for (mover_gather(mover, n_max, &batch); batch.n > 0; mover_gather(mover, n_max, &batch)) {
-        struct flushed flushed;
-        int error = mover->flushes.was_large ? pages_release(tiers) : 0;
-        if (error == 0) {
-            error = batch_write(tiers, &batch, &flushed);
-        }
-        mover->flushes.was_large = error == 0 && batch.pages > warm_write_pages_max(tiers->warm);
-        if (error == 0) {
-            batch_done(mover, &batch, &flushed);
-            flush_succeeded(mover);
-        } else if ((error == TIERS_NO_SPACE || error == TIERS_NO_MEMORY) && batch.n > 1) {
-            n_max = 1;
-            continue;
-        } else {
+    for (struct dirty_generation *generation; (generation = dirty_oldest(tiers->dirty)) != NULL;) {
+        struct flushed flushed = {0};
+        mover_merge_catch_up(mover, generation->bytes);
+        const int error = atomic_load(&tiers->stopped) == 0
+                              ? generation_write(tiers, generation, &flushed)
+                              : TIERS_STOPPED;
+        if (error) {
             flush_failed(mover, error);
             return atomic_load(&tiers->stopped) != 0 ? TIERS_STOPPED : error;
         }
+        generation_done(tiers, generation, &flushed);
+        flush_succeeded(mover);
         /* An applier that is faster than the disk must not keep the mover here for ever. */
         tiers_position_durable(tiers, &durable);
         if (!force || durable.index >= goal.index) {
@@ -265,8 +204,12 @@ bool mover_flush_due(struct mover *mover)
     if (atomic_load(&tiers->stopped) != 0 || now_ms < mover->flushes.retry_ms) {
         return false;
     }
-    if (mover_gathered_enough(mover)) {
+    if (dirty_oldest(tiers->dirty) != NULL) {
         return true;
+    }
+    /* Closing another generation would not help, but make many small runs. */
+    if (dirty_held_back(tiers->dirty)) {
+        return false;
     }
     /* A waiting applier must not wait for the interval, nor a caller of tiers_flush_soon. */
     bool urgent = mover_flush_urgent(mover);

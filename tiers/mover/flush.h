@@ -10,7 +10,6 @@ struct mover;
 struct mover_flushes {
     uint64_t last_ms;  /* Time of the last one */
     uint64_t retry_ms; /* None before this time, unless a caller asks */
-    bool was_large;    /* The last one changed more pages than the usual limit */
 };
 
 void mover_flush_open(struct mover *mover);

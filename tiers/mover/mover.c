@@ -8,6 +8,7 @@
  */
 #include "mover/private.h"
 
+#include "fetcher/fill.h"
 #include "fetcher/keep_warm.h"
 #include "profiler/profiler.h"
 
@@ -33,15 +34,12 @@ int mover_open(struct tiers *tiers, struct mover **ret_mover)
     }
     mover->tiers = tiers;
     int error = mover_placer_open(mover);
-    error = error ? error : warm_read_open(tiers->warm, &mover->read);
     if (error) {
         mover_placer_close(mover);
         free(mover);
         return error;
     }
-    pthread_mutex_init(&mover->mutex, NULL);
     pthread_mutex_init(&mover->deputy.turn, NULL);
-    mover_requests_open(mover);
     mover_flush_open(mover);
     mover_copies_open(mover);
     mover_compact_open(mover);
@@ -56,19 +54,13 @@ int mover_open(struct tiers *tiers, struct mover **ret_mover)
 void mover_close(struct mover *mover)
 {
     mover_deputy_stop(mover);
-    if (mover->threaded) {
-        mover_requests_stop(mover);
-        pthread_join(mover->thread, NULL);
-    }
+    thread_stop(&mover->thread);
     mover_promote_close(mover);
     mover_placer_close(mover);
     mover_compact_abandon(mover);
     mover_scrub_close(mover);
     mover_scrub_warm_close(mover);
-    warm_read_close(mover->read);
-    mover_requests_close(mover);
     pthread_mutex_destroy(&mover->deputy.turn);
-    pthread_mutex_destroy(&mover->mutex);
     free(mover);
 }
 
@@ -117,20 +109,9 @@ static void policy_switch(struct mover *mover)
     }
 }
 
-bool mover_step(struct mover *mover)
+/* One step of the work that is neither a flush nor a merge. True: there is more to do at once. */
+static bool values_step(struct mover *mover)
 {
-    struct tiers *tiers = mover->tiers;
-    mover_damage_tell(mover);
-    mover_cold_enter(mover);
-    cold_sweep(tiers->cold);
-    mover_cold_leave(mover);
-    policy_switch(mover);
-    keep_warm_tell(tiers);
-    bool flushed = mover_flush_step(mover, true);
-    if (atomic_load(&tiers->stopped) != 0) {
-        return false;
-    }
-    mover_control_step(mover);
     if (mover_dictionary_train(mover)) {
         return true;
     }
@@ -156,10 +137,32 @@ bool mover_step(struct mover *mover)
         mover_promote_batch(mover);
         return true;
     }
-    if (keep_warm_promote(mover) || mover_compact_step(mover) || mover_sweep_step(mover)) {
+    if (keep_warm_promote(mover) || fill_promote(mover->tiers->fill, mover) ||
+        mover_compact_step(mover) || mover_sweep_step(mover)) {
         return true;
     }
-    return mover_scrub_step(mover) || (flushed && mover_flush_due(mover));
+    return mover_scrub_step(mover);
+}
+
+bool mover_step(struct mover *mover)
+{
+    struct tiers *tiers = mover->tiers;
+    mover_damage_tell(mover);
+    mover_cold_enter(mover);
+    cold_sweep(tiers->cold);
+    mover_cold_leave(mover);
+    policy_switch(mover);
+    keep_warm_tell(tiers);
+    bool flushed = mover_flush_step(mover, true);
+    if (atomic_load(&tiers->stopped) != 0) {
+        return false;
+    }
+    mover_control_step(mover);
+    const bool defragments = mover_defragment_step(mover);
+    /* Merges and the other work take turns, so that neither starves. */
+    const bool merged = mover_merge_step(mover);
+    return atomic_load(&tiers->stopped) == 0 &&
+           (values_step(mover) || merged || defragments || (flushed && mover_flush_due(mover)));
 }
 
 /* The longest sleep until something may be due. */
@@ -197,9 +200,8 @@ void mover_simulate(struct mover *mover)
     }
 }
 
-static void *mover_run(void *argument)
+static void mover_run(void *argument)
 {
-    pthread_setname_np(pthread_self(), "tiers mover");
     struct mover *mover = argument;
     bool more = false;
     pthread_mutex_lock(&mover->deputy.turn);
@@ -214,14 +216,13 @@ static void *mover_run(void *argument)
     }
     mover->deputy.takes_turns = false;
     pthread_mutex_unlock(&mover->deputy.turn);
-    return NULL;
 }
 
 int mover_start(struct mover *mover)
 {
     assert(!mover->threaded);
     mover->threaded = true; /* Set first: the thread reads it, too */
-    if (pthread_create(&mover->thread, NULL, mover_run, mover) != 0) {
+    if (thread_start(&mover->thread, "tiers mover", mover_run, mover) != 0) {
         mover->threaded = false;
         return TIERS_NO_MEMORY;
     }

@@ -1,6 +1,6 @@
 /* The mover: the only thread that writes to the warm and the cold tier, except for its deputy.
  *
- * It works in bounded steps, the most urgent first: flush dirty records, demote while the warm tier
+ * It works in bounded steps, the most urgent first: flush dirty records, merge runs, demote while the warm tier
  * is over its budget, promote values that readers offered, compact segments that are mostly dead. A
  * due flush goes first between two steps, and between the batches of a long one. Readers and the
  * applier only queue work and wake the mover. They never wait for it, except in tiers_flush.

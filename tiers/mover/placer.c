@@ -134,9 +134,9 @@ static bool rule_choose(struct mover *mover)
             told.reason = "another rule is predicted to save too few cold reads for its moves";
         }
     }
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     placer->told = told;
-    pthread_mutex_unlock(&mover->mutex);
+    thread_unlock(&mover->thread);
     if (now != before) {
         atomic_store(&mover->tiers->placement_rule, &placement_rules[now]);
         engine_event(

@@ -5,14 +5,17 @@
 #ifndef TIERS_MOVER_PRIVATE_H
 #define TIERS_MOVER_PRIVATE_H
 
+#include "base/thread.h"
 #include "mover/compact.h"
 #include "mover/compress.h"
 #include "mover/control.h"
 #include "mover/copies.h"
+#include "mover/defragment.h"
 #include "mover/demote.h"
 #include "mover/demote_batch.h"
 #include "mover/deputy.h"
 #include "mover/flush.h"
+#include "mover/merge.h"
 #include "mover/mover.h"
 #include "mover/placer.h"
 #include "mover/promote.h"
@@ -23,12 +26,10 @@
 
 struct mover {
     struct tiers *tiers;
-    pthread_mutex_t mutex; /* Guards requests and offers */
+    struct thread thread; /* Its lock guards requests, offers and the tickets of defragment */
 
     /* mover.c */
-    pthread_t thread;
     bool threaded;
-    struct warm_read *read;       /* For gather.c */
     unsigned batches_since_flush; /* Demoted since then, so that all work gets its turn */
     unsigned batches_since_compaction;
     unsigned steps_since_scrub;
@@ -37,6 +38,7 @@ struct mover {
     struct mover_deputy deputy;
     struct mover_requests requests;
     struct mover_flushes flushes;
+    struct mover_merges merges;
     struct mover_demotion demotion;
     struct demote_hand hand;
     struct mover_promotion promotion;
@@ -44,6 +46,7 @@ struct mover {
     struct mover_placer placer;
     struct mover_copies copies;
     struct mover_compaction compaction;
+    struct mover_defragment defragment;
     struct mover_compression compression;
     struct mover_troubles troubles;
     struct mover_scrub scrub;

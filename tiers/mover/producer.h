@@ -8,7 +8,8 @@
 #ifndef TIERS_MOVER_PRODUCER_H
 #define TIERS_MOVER_PRODUCER_H
 
-#include <pthread.h>
+#include "base/thread.h"
+
 #include <stdbool.h>
 
 /* Makes batch `n`. False: there are no more. */
@@ -17,10 +18,7 @@ typedef bool (*producer_make)(void *context, unsigned n);
 struct producer {
     producer_make make;
     void *context;
-    pthread_t thread;
-    bool started;
-    pthread_mutex_t mutex;
-    pthread_cond_t cond;
+    struct thread thread; /* Its lock guards the rest */
     unsigned n_allowed;
     unsigned n_made;
     bool ended;

@@ -4,7 +4,7 @@
  * Readers offer records, with the places where they read them. One transaction writes a batch of
  * offers. It skips items that have changed or moved since, and those that cost more than the
  * controller allows in this window. Each cold read adds to that allowance, so that a burst of small values
- * is not refused. Until its transaction, an offer answers the reads of its value. While the index alone is over the warm tier's budget, nothing
+ * is not refused. Until its transaction, an offer answers the reads of its value. While nothing can leave a warm tier that is over its budget, nothing
  * returns: it would have to leave again.
  *
  * A failure drops the batch. If the values are still read, readers offer them again.
@@ -48,7 +48,7 @@ void mover_offer(struct mover *mover, const struct tiers_record *record,
 {
     struct mover_promotion *promotion = &mover->promotion;
     uint64_t digest = tiers_record_digest(record);
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     bool pressed = offers_press(promotion);
     if (promotion->n_offers < MOVER_OFFERS_MAX &&
         promotion->offers_bytes + record->charge <= MOVER_OFFER_BYTES_MAX &&
@@ -64,7 +64,7 @@ void mover_offer(struct mover *mover, const struct tiers_record *record,
         promotion->offers_bytes += record->charge;
     }
     bool wakes = !pressed && offers_press(promotion);
-    pthread_mutex_unlock(&mover->mutex);
+    thread_unlock(&mover->thread);
     if (wakes) {
         mover_wake(mover);
     }
@@ -73,14 +73,14 @@ void mover_offer(struct mover *mover, const struct tiers_record *record,
 bool mover_offered(struct mover *mover, const struct warm_item *item,
                    const struct tiers_record **ret_record)
 {
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     const struct tiers_record *record =
         offer_find(&mover->promotion, item->digest, &item->location);
     if (record != NULL) {
         tiers_record_retain(record);
         *ret_record = record;
     }
-    pthread_mutex_unlock(&mover->mutex);
+    thread_unlock(&mover->thread);
     return record != NULL;
 }
 
@@ -116,10 +116,10 @@ bool mover_promote_due(struct mover *mover)
 {
     const struct mover_promotion *promotion = &mover->promotion;
     uint64_t now_ms = engine_now_ms(mover->tiers);
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     bool due = promotion->n_offers >= BATCH_FULL || offers_press(promotion) ||
                (promotion->n_offers > 0 && now_ms - promotion->offers_since_ms >= BATCH_AGE_MS);
-    pthread_mutex_unlock(&mover->mutex);
+    thread_unlock(&mover->thread);
     return due;
 }
 
@@ -158,6 +158,14 @@ static int offer_write(struct warm_write *write, const struct mover_offer *offer
     return error;
 }
 
+static int offers_compare(const void *a, const void *b)
+{
+    const struct tiers_record *first = ((const struct mover_offer *)a)->record;
+    const struct tiers_record *second = ((const struct mover_offer *)b)->record;
+    return dirty_compare(first, second->space, tiers_record_key(second), second->key_len);
+}
+
+/* The offers are in key order. Of those for one key, only the first is tried. */
 static int offers_write(struct mover *mover, const struct mover_offer *offers, size_t n)
 {
     struct warm_write *write = NULL;
@@ -168,7 +176,9 @@ static int offers_write(struct mover *mover, const struct mover_offer *offers, s
         return error;
     }
     for (size_t i = 0; i < n && error == 0; i++) {
-        error = offer_write(write, &offers[i], &mover->promotion.allowed_us, &outcome);
+        if (i == 0 || offers_compare(&offers[i - 1], &offers[i]) != 0) {
+            error = offer_write(write, &offers[i], &mover->promotion.allowed_us, &outcome);
+        }
     }
     engine_count(&counters->promotions_refused, outcome.refused_keys);
     if (error || outcome.promoted_keys == 0) {
@@ -190,18 +200,19 @@ void mover_promote_batch(struct mover *mover)
     if (offers == NULL) {
         return;
     }
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     size_t n = promotion->n_offers;
     memcpy(offers, promotion->offers, n * sizeof(*offers));
     promotion->n_offers = 0;
     promotion->offers_bytes = 0;
     memset(promotion->chains, 0, sizeof(promotion->chains));
-    pthread_mutex_unlock(&mover->mutex);
+    thread_unlock(&mover->thread);
 
     int error = 0;
     if (mover->demotion.exhausted_bytes != 0) {
         engine_count(&mover->tiers->counters.promotions_refused, n);
     } else {
+        qsort(offers, n, sizeof(*offers), offers_compare);
         error = offers_write(mover, offers, n);
     }
     if (error) {

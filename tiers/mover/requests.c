@@ -7,41 +7,20 @@
 
 #include "base/clock.h"
 
-#include <assert.h>
-#include <errno.h>
-
-void mover_requests_open(struct mover *mover)
-{
-    clock_condition_init(&mover->requests.cond);
-}
-
-void mover_requests_close(struct mover *mover)
-{
-    pthread_cond_destroy(&mover->requests.cond);
-}
-
 /* ---- Called from other threads ---- */
 
-void mover_requests_stop(struct mover *mover)
-{
-    pthread_mutex_lock(&mover->mutex);
-    mover->requests.stop = true;
-    pthread_cond_broadcast(&mover->requests.cond);
-    pthread_mutex_unlock(&mover->mutex);
-}
-
 /* Needs the mutex. */
-static void thread_rouse(struct mover_requests *requests)
+static void rouse(struct mover *mover)
 {
-    requests->woken = true;
-    pthread_cond_broadcast(&requests->cond);
+    mover->requests.woken = true;
+    thread_notify(&mover->thread);
 }
 
 void mover_wake(struct mover *mover)
 {
-    pthread_mutex_lock(&mover->mutex);
-    thread_rouse(&mover->requests);
-    pthread_mutex_unlock(&mover->mutex);
+    thread_lock(&mover->thread);
+    rouse(mover);
+    thread_unlock(&mover->thread);
 }
 
 int mover_flush(struct mover *mover)
@@ -52,70 +31,70 @@ int mover_flush(struct mover *mover)
     }
     struct tiers_position applied;
     tiers_position_applied(mover->tiers, &applied);
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     uint64_t ticket = ++requests->flush_wanted;
     requests->flush_goal =
         applied.index > requests->flush_goal ? applied.index : requests->flush_goal;
-    pthread_cond_broadcast(&requests->cond);
+    thread_notify(&mover->thread);
     while (requests->flush_done < ticket &&
            !(requests->flush_held_back && requests->limit_abandoned)) {
-        pthread_cond_wait(&requests->cond, &mover->mutex);
+        thread_wait(&mover->thread, NULL);
     }
     int status = requests->flush_done < ticket ? TIERS_STOPPED : requests->flush_status;
-    pthread_mutex_unlock(&mover->mutex);
+    thread_unlock(&mover->thread);
     return status;
 }
 
 void mover_flush_soon(struct mover *mover)
 {
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     mover->requests.flush_soon = true;
-    thread_rouse(&mover->requests);
-    pthread_mutex_unlock(&mover->mutex);
+    rouse(mover);
+    thread_unlock(&mover->thread);
 }
 
 void tiers_flush_limit(struct tiers *tiers, uint64_t index)
 {
     struct mover *mover = tiers->mover;
     dirty_limit(tiers->dirty, index);
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     mover->requests.flush_held_back = false;
-    thread_rouse(&mover->requests);
-    pthread_mutex_unlock(&mover->mutex);
+    rouse(mover);
+    thread_unlock(&mover->thread);
 }
 
 void tiers_flush_limit_abandon(struct tiers *tiers)
 {
     struct mover *mover = tiers->mover;
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     mover->requests.limit_abandoned = true;
-    pthread_cond_broadcast(&mover->requests.cond);
-    pthread_mutex_unlock(&mover->mutex);
+    thread_notify(&mover->thread);
+    thread_unlock(&mover->thread);
 }
 
 bool mover_ready_or_notify(struct mover *mover)
 {
     struct mover_requests *requests = &mover->requests;
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     /* Asks again under the mutex that mover_flush_answer holds, so that no notification is lost. */
     bool ready = engine_ready(mover->tiers);
     if (!ready && !requests->ready_wanted) {
         requests->ready_wanted = true;
-        pthread_cond_broadcast(&requests->cond);
+        thread_notify(&mover->thread);
     }
-    pthread_mutex_unlock(&mover->mutex);
+    thread_unlock(&mover->thread);
     return ready;
 }
 
 void mover_report_damage(struct mover *mover, const struct cold_location *location)
 {
     struct mover_requests *requests = &mover->requests;
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     if (requests->damaged++ == 0) {
         requests->damaged_location = *location;
     }
-    thread_rouse(requests);
-    pthread_mutex_unlock(&mover->mutex);
+    rouse(mover);
+    thread_unlock(&mover->thread);
 }
 
 /* ---- The mover's own thread ---- */
@@ -131,48 +110,45 @@ static void request_sleep(struct mover *mover, uint64_t ms_max)
 {
     struct mover_requests *requests = &mover->requests;
     const struct timespec until = clock_deadline(ms_max);
-    int rc = 0;
-    while (rc == 0 && !requests->stop && !requests->woken && !flush_is_wanted(requests)) {
-        rc = pthread_cond_timedwait(&requests->cond, &mover->mutex, &until);
+    while (!mover->thread.stopping && !requests->woken && !flush_is_wanted(requests) &&
+           thread_wait(&mover->thread, &until)) {
     }
-    assert(rc == 0 || rc == ETIMEDOUT);
     requests->woken = false;
 }
 
 bool mover_requests_await(struct mover *mover, uint64_t ms_max)
 {
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     if (ms_max > 0) {
         request_sleep(mover, ms_max);
     }
-    bool stop = mover->requests.stop;
-    pthread_mutex_unlock(&mover->mutex);
-    return !stop;
+    thread_unlock(&mover->thread);
+    return !mover->thread.stopping;
 }
 
 bool mover_is_called(struct mover *mover)
 {
     const struct mover_requests *requests = &mover->requests;
-    pthread_mutex_lock(&mover->mutex);
-    bool called = requests->stop || flush_is_wanted(requests);
-    pthread_mutex_unlock(&mover->mutex);
+    thread_lock(&mover->thread);
+    bool called = mover->thread.stopping || flush_is_wanted(requests);
+    thread_unlock(&mover->thread);
     return called || atomic_load(&mover->tiers->stopped) != 0;
 }
 
 bool mover_flush_wanted(struct mover *mover, uint64_t *ret_ticket)
 {
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     *ret_ticket = mover->requests.flush_wanted;
     bool wanted = flush_is_wanted(&mover->requests);
-    pthread_mutex_unlock(&mover->mutex);
+    thread_unlock(&mover->thread);
     return wanted;
 }
 
 bool mover_flush_urgent(struct mover *mover)
 {
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     bool urgent = mover->requests.ready_wanted || mover->requests.flush_soon;
-    pthread_mutex_unlock(&mover->mutex);
+    thread_unlock(&mover->thread);
     return urgent;
 }
 
@@ -180,14 +156,14 @@ bool mover_flush_held_back(struct mover *mover)
 {
     struct tiers_position durable;
     tiers_position_durable(mover->tiers, &durable);
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     /* Asks under the mutex, so that a limit that rises meanwhile is not missed. */
     bool is_short = durable.index < mover->requests.flush_goal;
     mover->requests.flush_held_back = is_short && dirty_held_back(mover->tiers->dirty);
     if (mover->requests.limit_abandoned) {
-        pthread_cond_broadcast(&mover->requests.cond);
+        thread_notify(&mover->thread);
     }
-    pthread_mutex_unlock(&mover->mutex);
+    thread_unlock(&mover->thread);
     return is_short;
 }
 
@@ -195,16 +171,16 @@ void mover_flush_answer(struct mover *mover, uint64_t ticket, int status)
 {
     struct mover_requests *requests = &mover->requests;
     const struct tiers_options *options = &mover->tiers->options;
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     requests->flush_soon = requests->flush_soon && status != 0;
     if (requests->flush_done < ticket) {
         requests->flush_done = ticket;
         requests->flush_status = status;
-        pthread_cond_broadcast(&requests->cond);
+        thread_notify(&mover->thread);
     }
     bool ready = requests->ready_wanted && engine_ready(mover->tiers);
     requests->ready_wanted = requests->ready_wanted && !ready;
-    pthread_mutex_unlock(&mover->mutex);
+    thread_unlock(&mover->thread);
     if (ready && options->on_ready != NULL) {
         options->on_ready(options->context);
     }
@@ -212,11 +188,11 @@ void mover_flush_answer(struct mover *mover, uint64_t ticket, int status)
 
 void mover_damage_tell(struct mover *mover)
 {
-    pthread_mutex_lock(&mover->mutex);
+    thread_lock(&mover->thread);
     uint64_t damaged = mover->requests.damaged;
     struct cold_location location = mover->requests.damaged_location;
     mover->requests.damaged = 0;
-    pthread_mutex_unlock(&mover->mutex);
+    thread_unlock(&mover->thread);
     if (damaged > 0 && location.segment == 0) {
         engine_event(mover->tiers, TIERS_EVENT_ERROR, "warm_item_damaged",
                      "%llu reads met values in the warm tier that fail their check",

@@ -4,16 +4,13 @@
 
 #include "cold/cold.h"
 
-#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 
 struct mover;
 
-/* The mover's mutex guards all of it. */
+/* The lock of the mover's thread guards all of it. Callers of mover_flush wait there, too. */
 struct mover_requests {
-    pthread_cond_t cond; /* Wakes the mover, and callers of mover_flush */
-    bool stop;
     bool woken;
     bool ready_wanted;
     bool flush_soon;       /* Until a flush has succeeded */
@@ -27,12 +24,7 @@ struct mover_requests {
     struct cold_location damaged_location;
 };
 
-void mover_requests_open(struct mover *mover);
-void mover_requests_close(struct mover *mover);
-/* Ends the mover's thread soon. */
-void mover_requests_stop(struct mover *mover);
-
-/* The rest is for the mover thread. mover.h has the functions for other threads. */
+/* These are for the mover thread. mover.h has the functions for other threads. */
 
 /* Sleeps until a request comes, at most `ms_max`; 0: not at all. False: the thread shall end. */
 bool mover_requests_await(struct mover *mover, uint64_t ms_max);

@@ -2,7 +2,7 @@
 #ifndef TIERS_PLACEMENT_RULES_H
 #define TIERS_PLACEMENT_RULES_H
 
-#include "base/tracker.h"
+#include "heat/tracker.h"
 
 #define PLACEMENT_RULES 4
 

@@ -1,40 +1,34 @@
 /* See profiler.h. Under load there are ten steps per second: take the samples, let the simulation
- * adapt, update the sampler. Results for other threads are copied under the mutex, which is never
+ * adapt, update the sampler. Results for other threads are copied under the lock, which is never
  * held during simulation. Only opening can fail.
  */
 #include "profiler/profiler.h"
 
-#include "base/clock.h"
+#include "base/thread.h"
 #include "mover/mover.h"
 #include "profiler/cache_model.h"
 #include "profiler/hit_windows.h"
 #include "profiler/policy_choice.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <stdlib.h>
-#include <sys/resource.h>
-#include <time.h>
-#include <unistd.h>
 
 #define BATCH_SAMPLES    64
 #define STEP_SAMPLES_MAX 2048
 #define BUSY_SLEEP_MS    100
 #define IDLE_SLEEP_MS    500
-#define NICE_LEAST       19
+#define NICE_STEPS       39 /* From any priority to the lowest */
 
 struct profiler {
     struct tiers *tiers;
-    pthread_t thread;
-    bool threaded;
     bool automatic;
     struct cache_model *model; /* Profiler's thread. NULL: nothing is sampled */
+    uint64_t model_hot_bytes;
+    uint64_t samples_before; /* Those of earlier models */
     uint64_t reads_seen;
     uint64_t dropped_seen;
 
-    pthread_mutex_t mutex; /* Guards the rest */
-    pthread_cond_t cond;
-    bool stop;
+    struct thread thread; /* Its lock guards the rest */
     struct tiers_curve curve;
     struct hit_windows windows;
     uint64_t opened_ms;
@@ -60,10 +54,11 @@ static size_t policy_number(const struct policy_type *policy)
 
 static int simulation_open(struct profiler *profiler)
 {
-    struct cache_model_options options = {.hot_bytes = profiler->tiers->options.hot_bytes,
+    struct cache_model_options options = {.hot_bytes = profiler->tiers->budgets.hot_bytes,
                                           .now_ms = profiler->opened_ms};
 
     profiler->model = cache_model_new(&options);
+    profiler->model_hot_bytes = options.hot_bytes;
     if (profiler->model == NULL) {
         return TIERS_NO_MEMORY;
     }
@@ -92,28 +87,34 @@ int profiler_open(struct tiers *tiers, const struct profiler_options *options,
         free(profiler);
         return TIERS_NO_MEMORY;
     }
-    clock_condition_init(&profiler->cond);
-    pthread_mutex_init(&profiler->mutex, NULL);
     *ret_profiler = profiler;
     return 0;
 }
 
 void profiler_close(struct profiler *profiler)
 {
-    if (profiler->threaded) {
-        pthread_mutex_lock(&profiler->mutex);
-        profiler->stop = true;
-        pthread_cond_signal(&profiler->cond);
-        pthread_mutex_unlock(&profiler->mutex);
-        pthread_join(profiler->thread, NULL);
-    }
-    pthread_cond_destroy(&profiler->cond);
-    pthread_mutex_destroy(&profiler->mutex);
+    thread_stop(&profiler->thread);
     cache_model_free(profiler->model);
     free(profiler);
 }
 
 /* ---- A step ---- */
+
+/* The simulated sizes lie around that of the hot tier. Without memory for others, the old ones stay. */
+static void simulation_follow(struct profiler *profiler, uint64_t now_ms)
+{
+    const struct cache_model_options options = {.hot_bytes = profiler->tiers->budgets.hot_bytes,
+                                                .now_ms = now_ms};
+    struct cache_model *model =
+        options.hot_bytes != profiler->model_hot_bytes ? cache_model_new(&options) : NULL;
+
+    if (model != NULL) {
+        cache_model_free(profiler->model);
+        profiler->model = model;
+        profiler->model_hot_bytes = options.hot_bytes;
+        profiler->samples_before = profiler->curve.samples; /* No other thread writes it */
+    }
+}
 
 static size_t samples_take(struct profiler *profiler)
 {
@@ -147,7 +148,7 @@ static bool simulation_step(struct profiler *profiler, uint64_t now_ms, uint64_t
 }
 
 /* Decides on a new policy, but not while a switch is pending. True: the mover should switch. The
- * caller holds the mutex. */
+ * caller holds the lock. */
 static bool policy_choose(struct profiler *profiler, uint64_t now_ms)
 {
     const struct tiers_curve *curve = &profiler->curve;
@@ -175,6 +176,7 @@ static bool profiler_update(struct profiler *profiler)
     uint64_t now_ms = engine_now_ms(profiler->tiers);
 
     if (profiler->model != NULL) {
+        simulation_follow(profiler, now_ms);
         n = samples_take(profiler);
     }
     struct tiers_stats stats = {0};
@@ -184,16 +186,17 @@ static bool profiler_update(struct profiler *profiler)
         ended =
             simulation_step(profiler, now_ms, stats.hits_hot + stats.hits_warm + stats.hits_cold);
     }
-    pthread_mutex_lock(&profiler->mutex);
+    thread_lock(&profiler->thread);
     const uint64_t totals[HIT_WINDOWS_COUNTERS] = {stats.hits_hot, stats.hits_warm, stats.hits_cold,
                                                    stats.misses};
     hit_windows_read(&profiler->windows, now_ms, totals);
     if (profiler->model != NULL) {
         cache_model_curve(profiler->model, &profiler->curve);
+        profiler->curve.samples += profiler->samples_before;
         profiler->curve.samples_dropped = profiler->dropped_seen;
     }
     bool wanted = ended && profiler->automatic && policy_choose(profiler, now_ms);
-    pthread_mutex_unlock(&profiler->mutex);
+    thread_unlock(&profiler->thread);
     if (wanted) {
         mover_wake(profiler->tiers->mover);
     }
@@ -202,59 +205,37 @@ static bool profiler_update(struct profiler *profiler)
 
 void profiler_step(struct profiler *profiler)
 {
-    assert(!profiler->threaded);
+    assert(!profiler->thread.started);
     (void)profiler_update(profiler);
 }
 
 /* ---- The thread ---- */
 
-/* True: the thread must stop. */
-static bool sleep_for(struct profiler *profiler, unsigned ms)
+static void profiler_run(void *argument)
 {
-    const struct timespec until = clock_deadline(ms);
-    pthread_mutex_lock(&profiler->mutex);
-    int rc = 0;
-    while (rc == 0 && !profiler->stop) {
-        rc = pthread_cond_timedwait(&profiler->cond, &profiler->mutex, &until);
-    }
-    assert(rc == 0 || rc == ETIMEDOUT);
-    bool stop = profiler->stop;
-    pthread_mutex_unlock(&profiler->mutex);
-    return stop;
-}
-
-static void *profiler_run(void *argument)
-{
-    pthread_setname_np(pthread_self(), "tiers profiler");
     struct profiler *profiler = argument;
 
-    /* On Linux this changes the calling thread only. If it is refused, the priority stays the
-     * same. */
-    (void)setpriority(PRIO_PROCESS, (id_t)gettid(), NICE_LEAST);
     bool busy = true;
-    while (!sleep_for(profiler, busy ? BUSY_SLEEP_MS : IDLE_SLEEP_MS)) {
+    while (thread_pause(&profiler->thread, busy ? BUSY_SLEEP_MS : IDLE_SLEEP_MS)) {
         busy = profiler_update(profiler);
     }
-    return NULL;
 }
 
 int profiler_start(struct profiler *profiler)
 {
-    assert(!profiler->threaded);
-    if (pthread_create(&profiler->thread, NULL, profiler_run, profiler) != 0) {
-        return TIERS_NO_MEMORY;
-    }
-    profiler->threaded = true;
-    return 0;
+    profiler->thread.nice_more = NICE_STEPS;
+    return thread_start(&profiler->thread, "tiers profiler", profiler_run, profiler) == 0
+               ? 0
+               : TIERS_NO_MEMORY;
 }
 
 /* ---- For other threads ---- */
 
 void profiler_curve(struct profiler *profiler, struct tiers_curve *ret_curve)
 {
-    pthread_mutex_lock(&profiler->mutex);
+    thread_lock(&profiler->thread);
     *ret_curve = profiler->curve;
-    pthread_mutex_unlock(&profiler->mutex);
+    thread_unlock(&profiler->thread);
 }
 
 static struct tiers_placement_hits hits_of(const uint64_t counts[static HIT_WINDOWS_COUNTERS],
@@ -277,7 +258,7 @@ void profiler_placement(struct profiler *profiler, struct tiers_placement *place
     const uint64_t totals[HIT_WINDOWS_COUNTERS] = {stats.hits_hot, stats.hits_warm, stats.hits_cold,
                                                    stats.misses};
     placement->total = hits_of(totals, now_ms - profiler->opened_ms);
-    pthread_mutex_lock(&profiler->mutex);
+    thread_lock(&profiler->thread);
     uint64_t growth[HIT_WINDOWS_COUNTERS];
     for (size_t i = 0; i < TIERS_PLACEMENT_WINDOWS; i++) {
         uint64_t span_ms =
@@ -293,35 +274,35 @@ void profiler_placement(struct profiler *profiler, struct tiers_placement *place
         .gain = profiler->decision.gain,
         .in_use_ms = now_ms - profiler->choice.switched_ms,
         .switches = profiler->switches};
-    pthread_mutex_unlock(&profiler->mutex);
+    thread_unlock(&profiler->thread);
 }
 
 const struct policy_type *profiler_policy_wanted(struct profiler *profiler)
 {
-    pthread_mutex_lock(&profiler->mutex);
+    thread_lock(&profiler->thread);
     const struct policy_type *wanted = policy_at(profiler->choice.policy);
     bool differs = profiler->automatic && wanted != profiler->policy;
-    pthread_mutex_unlock(&profiler->mutex);
+    thread_unlock(&profiler->thread);
     return differs ? wanted : NULL;
 }
 
 void profiler_policy_switched(struct profiler *profiler, int error)
 {
-    pthread_mutex_lock(&profiler->mutex);
+    thread_lock(&profiler->thread);
     if (error == 0) {
         profiler->policy = policy_at(profiler->choice.policy);
         profiler->switches++;
     } else {
         profiler->choice.policy = policy_number(profiler->policy);
     }
-    pthread_mutex_unlock(&profiler->mutex);
+    thread_unlock(&profiler->thread);
 }
 
 void profiler_stats(struct profiler *profiler, struct tiers_stats *stats)
 {
-    pthread_mutex_lock(&profiler->mutex);
+    thread_lock(&profiler->thread);
     stats->policy_switches = profiler->switches;
     stats->samples = profiler->curve.samples;
     stats->samples_dropped = profiler->curve.samples_dropped;
-    pthread_mutex_unlock(&profiler->mutex);
+    thread_unlock(&profiler->thread);
 }

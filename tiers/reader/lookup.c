@@ -3,11 +3,11 @@
  * the mover. Errors of the tiers are passed on. */
 #include "reader/private.h"
 
-#include "base/record_hash.h"
 #include "fetcher/hints.h"
 #include "hot/shard.h"
 #include "mover/controller.h"
 #include "mover/mover.h"
+#include "record/record_hash.h"
 
 /* One hit in hot out of this many, on average, counts as heat. They are selected at random. All
  * threads share the heat counters, so that counting each hit would slow them down. */
@@ -138,8 +138,7 @@ int reader_warm_get(struct warm_read *snapshot, const struct query *query, bool 
     return reader_record_make(query, &item, item.value, item.value_len, ret_record);
 }
 
-/* Whether the look-up can go ahead without waiting for a disk, most likely. */
-static bool warm_at_hand(struct tiers_reader *reader, const struct query *query)
+bool reader_warm_at_hand(struct tiers_reader *reader, const struct query *query)
 {
     struct residency *residency = &reader->tiers->residency;
     if (residency_assumed(residency) && ++reader->residency_turn % RESIDENCY_SAMPLE != 0) {
@@ -163,7 +162,7 @@ static int warm_lookup(struct tiers_reader *reader, const struct query *query, b
     if (error) {
         return error;
     }
-    if (may_wait || warm_at_hand(reader, query)) {
+    if (may_wait || reader_warm_at_hand(reader, query)) {
         error = reader_warm_get(reader->warm_read, query, may_wait, ret_record, ret_item);
         *ret_stage = STAGE_COLD;
     } else {

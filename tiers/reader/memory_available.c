@@ -9,10 +9,11 @@
  * A file that cannot be read or understood sets no limit. */
 #include "reader/memory_available.h"
 
+#include "base/file.h"
+#include "base/number.h"
 #include "tiers/tiers.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -41,26 +42,9 @@ static const struct hierarchy memory_v1 = {"/sys/fs/cgroup/memory", "memory.limi
                                            "memory.usage_in_bytes", "total_active_file",
                                            "total_inactive_file"};
 
-static uint64_t bytes_least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 static bool text_read(const char *path, char text[TEXT_BYTES])
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0) {
-        return false;
-    }
-    size_t n = 0;
-    ssize_t got;
-    while (n < TEXT_BYTES - 1 &&
-           ((got = read(fd, text + n, TEXT_BYTES - 1 - n)) > 0 || (got < 0 && errno == EINTR))) {
-        n += got > 0 ? (size_t)got : 0;
-    }
-    close(fd);
-    text[n] = '\0';
-    return n > 0;
+    return file_load(AT_FDCWD, path, text, TEXT_BYTES) > 0;
 }
 
 /* The number after `name` at the start of a line. */
@@ -124,7 +108,7 @@ static uint64_t groups_least(const struct hierarchy *hierarchy, group_figure fig
 {
     uint64_t found = UINT64_MAX;
     for (;;) {
-        found = bytes_least(found, figure(hierarchy, folder));
+        found = number_least(found, figure(hierarchy, folder));
         char *slash = strrchr(folder, '/');
         if (slash == NULL || (size_t)(slash - folder) < top_len) {
             return found;
@@ -153,8 +137,8 @@ static uint64_t line_least(const char *root, group_figure figure, const char *li
         return UINT64_MAX;
     }
     if (strncmp(controllers, "::", 2) == 0) {
-        return bytes_least(hierarchy_least(root, &unified, figure, group + 1),
-                           hierarchy_least(root, &unified_beside_v1, figure, group + 1));
+        return number_least(hierarchy_least(root, &unified, figure, group + 1),
+                            hierarchy_least(root, &unified_beside_v1, figure, group + 1));
     }
     return strncmp(controllers, ":memory:", 8) == 0
                ? hierarchy_least(root, &memory_v1, figure, group + 1)
@@ -172,7 +156,7 @@ static uint64_t process_least(const char *root, group_figure figure)
         char *rest = NULL;
         for (const char *line = strtok_r(text, "\n", &rest); line != NULL;
              line = strtok_r(NULL, "\n", &rest)) {
-            found = bytes_least(found, line_least(root, figure, line));
+            found = number_least(found, line_least(root, figure, line));
         }
     }
     return found;
@@ -191,7 +175,7 @@ static uint64_t machine_figure(const char *root, const char *name)
 
 uint64_t memory_available_below(const char *root)
 {
-    return bytes_least(machine_figure(root, "MemAvailable"), process_least(root, group_available));
+    return number_least(machine_figure(root, "MemAvailable"), process_least(root, group_available));
 }
 
 uint64_t memory_available_bytes(void)

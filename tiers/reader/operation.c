@@ -138,15 +138,12 @@ static int warm_submit(struct operation *operation)
 {
     struct tiers_reader *reader = operation->reader;
     operation->stage = STAGE_WARM;
-    operation->job =
-        (struct reader_job){.inbox = &reader->inbox,
-                            .run = warm_run,
-                            .returned = warm_returned,
-                            .page = reader->residency.missing,
-                            .is_direct = reader->residency.is_leaf_missing &&
-                                         !residency_fits(&reader->tiers->residency) &&
-                                         operation->query.space == TIERS_SPACE_USER &&
-                                         operation->query.key_len <= TIERS_KEY_BYTES_MAX};
+    operation->job = (struct reader_job){.inbox = &reader->inbox,
+                                         .run = warm_run,
+                                         .returned = warm_returned,
+                                         .page = reader->residency.missing,
+                                         .is_direct = reader->residency.is_block_missing &&
+                                                      !residency_fits(&reader->tiers->residency)};
     if (!reader_pool_submit(reader->tiers->reader_pool, &operation->job)) {
         return TIERS_BUSY;
     }

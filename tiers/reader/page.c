@@ -1,6 +1,7 @@
 /* See page.h. Errors are passed on; the caller clears the page. */
 #include "reader/page.h"
 
+#include "base/array.h"
 #include "hot/dirty_view.h"
 #include "reader/rows.h"
 
@@ -9,7 +10,6 @@
 
 #define ROWS_FIRST         64
 #define ROWS_KEPT          1024
-#define COLD_FIRST         16
 #define MEMORY_BYTES_FIRST (16u << 10)
 #define MEMORY_BYTES_MAX   (256u << 10)
 #define SEARCH_BYTES       4096
@@ -50,27 +50,10 @@ static int rows_reserve(struct page *page, size_t keys_max)
     }
     size_t n_max = page->n_max == 0 ? ROWS_FIRST : 4 * page->n_max;
     n_max = n_max < keys_max ? n_max : keys_max;
-    struct tiers_row *rows = realloc(page->rows, n_max * sizeof(*rows));
-    if (rows == NULL) {
+    if (!array_resize(&page->rows, n_max)) {
         return TIERS_NO_MEMORY;
     }
-    page->rows = rows;
     page->n_max = n_max;
-    return 0;
-}
-
-static int cold_reserve(struct page *page)
-{
-    if (page->n_cold < page->n_cold_max) {
-        return 0;
-    }
-    size_t n_max = page->n_cold_max == 0 ? COLD_FIRST : 4 * page->n_cold_max;
-    struct page_cold *cold = realloc(page->cold, n_max * sizeof(*cold));
-    if (cold == NULL) {
-        return TIERS_NO_MEMORY;
-    }
-    page->cold = cold;
-    page->n_cold_max = n_max;
     return 0;
 }
 
@@ -263,7 +246,7 @@ static int value_add(struct page *page, const struct page_query *query, struct w
     if (!query->reads_cold) {
         return TIERS_PENDING;
     }
-    if (cold_reserve(page) != 0) {
+    if (!array_reserve(&page->cold, &page->n_cold_max, page->n_cold + 1)) {
         return TIERS_NO_MEMORY;
     }
     page->cold[page->n_cold++] = cold;

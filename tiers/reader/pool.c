@@ -14,10 +14,11 @@
  * fails. */
 #include "reader/pool.h"
 
+#include "base/thread.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #define PAGES_AT_ONCE 16
@@ -26,7 +27,7 @@ _Static_assert(PAGES_AT_ONCE <= WARM_LEAVES_MAX, "they are read at once");
 struct worker {
     struct reader_pool *pool;
     struct warm_read *snapshot;
-    pthread_t thread;
+    struct thread thread;
 };
 
 struct job_queue {
@@ -176,20 +177,17 @@ static struct reader_job *job_take(struct reader_pool *pool)
 /* If this fails, each job reads its page itself. */
 static void pages_read(const struct reader_job *jobs, struct warm_read *snapshot)
 {
-    void *direct[PAGES_AT_ONCE];
-    size_t n = 0;
+    void *pages[PAGES_AT_ONCE];
+    size_t n = 0, n_cached = 0;
     for (const struct reader_job *job = jobs; job != NULL; job = job->next) {
-        if (job->is_direct && job != jobs) {
-            direct[n++] = job->page;
-        } else {
-            (void)madvise(job->page, 1, MADV_WILLNEED);
+        pages[n] = job->page;
+        if (!job->is_direct || job == jobs) {
+            pages[n] = pages[n_cached];
+            pages[n_cached++] = job->page;
         }
+        n++;
     }
-    if (n > 0 && !warm_leaves_read(snapshot, direct, n)) {
-        while (n > 0) {
-            (void)madvise(direct[--n], 1, MADV_WILLNEED);
-        }
-    }
+    (void)warm_pages_fetch(snapshot, pages, n, n_cached);
 }
 
 static void jobs_run(struct reader_job *jobs, struct warm_read *snapshot)
@@ -211,9 +209,8 @@ static void jobs_run(struct reader_job *jobs, struct warm_read *snapshot)
     }
 }
 
-static void *pool_worker_run(void *argument)
+static void pool_worker_run(void *argument)
 {
-    pthread_setname_np(pthread_self(), "tiers reader");
     struct worker *worker = argument;
     struct reader_pool *pool = worker->pool;
     pthread_mutex_lock(&pool->mutex);
@@ -235,7 +232,6 @@ static void *pool_worker_run(void *argument)
     }
     pthread_mutex_unlock(&pool->mutex);
     warm_leaves_free(worker->snapshot);
-    return NULL;
 }
 
 /* The caller holds the mutex. */
@@ -246,7 +242,7 @@ static void pool_worker_add(struct reader_pool *pool)
     if (worker->snapshot == NULL && warm_read_open(pool->warm, &worker->snapshot) != 0) {
         return;
     }
-    if (pthread_create(&worker->thread, NULL, pool_worker_run, worker) == 0) {
+    if (thread_start(&worker->thread, "tiers reader", pool_worker_run, worker) == 0) {
         pool->n_workers++;
     }
 }
@@ -309,7 +305,7 @@ void reader_pool_close(struct reader_pool *pool)
     pthread_cond_broadcast(&pool->cond);
     pthread_mutex_unlock(&pool->mutex);
     for (size_t i = 0; i < pool->n_workers; i++) {
-        pthread_join(pool->workers[i].thread, NULL);
+        thread_join(&pool->workers[i].thread);
     }
     for (size_t i = 0; i < pool->n_workers_max; i++) {
         if (pool->workers[i].snapshot != NULL) {

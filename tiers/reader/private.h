@@ -130,6 +130,9 @@ int reader_get_waiting(struct tiers_reader *reader, enum tiers_space space, cons
 int reader_warm_get(struct warm_read *snapshot, const struct query *query, bool prefetch,
                     struct tiers_record **ret_record, struct warm_item *ret_item);
 
+/* In the reader's snapshot. Whether the look-up can go ahead without waiting for a disk, most likely. */
+bool reader_warm_at_hand(struct tiers_reader *reader, const struct query *query);
+
 /* Handles an answer of the warm tier: counts it, offers the record to hot, reports damage. */
 void reader_warm_answered(struct tiers_reader *reader, const struct query *query, int status,
                           const struct tiers_record *record);

@@ -2,6 +2,7 @@
  * for its disk. */
 #include "reader/rows.h"
 
+#include "base/key.h"
 #include "hot/dirty_view.h"
 
 #include <string.h>
@@ -76,11 +77,7 @@ int rows_next(struct rows *rows, const struct row **ret_row)
 
 bool rows_is_past(const struct row *row, const void *to, size_t to_len)
 {
-    if (to_len == 0) {
-        return false;
-    }
-    int order = memcmp(row->key, to, row->key_len < to_len ? row->key_len : to_len);
-    return order != 0 ? order > 0 : row->key_len >= to_len;
+    return to_len > 0 && key_compare(row->key, row->key_len, to, to_len) >= 0;
 }
 
 void rows_describe(const struct row *row, struct tiers_row *ret_row)

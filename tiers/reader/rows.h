@@ -8,7 +8,7 @@
 
 struct dirty_view;
 
-/* One key. Valid until the next call; its pointers as long as the view, the snapshot and `from`. */
+/* One key. Valid until the next call, and so is its key. Its other pointers last as long as view and snapshot. */
 struct row {
     const void *key;
     size_t key_len;

@@ -56,8 +56,8 @@ int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space spac
     return status;
 }
 
-int tiers_reader_peek_meta(struct tiers_reader *reader, enum tiers_space space, const void *key,
-                           size_t key_len, struct tiers_meta *ret_meta)
+static int meta_peek(struct tiers_reader *reader, enum tiers_space space, const void *key,
+                     size_t key_len, bool may_wait, struct tiers_meta *ret_meta)
 {
     if (!engine_key_valid(reader->tiers, space, key, key_len)) {
         return TIERS_INVALID;
@@ -73,11 +73,26 @@ int tiers_reader_peek_meta(struct tiers_reader *reader, enum tiers_space space, 
     struct warm_item item = {0};
     int error = warm_read_begin(reader->warm_read);
     if (error == 0) {
-        error = warm_get(reader->warm_read, space, key, key_len, &item);
+        const struct query query = {.space = space, .key = key, .key_len = key_len};
+        error = may_wait || reader_warm_at_hand(reader, &query)
+                    ? warm_get(reader->warm_read, space, key, key_len, &item)
+                    : TIERS_BUSY;
         warm_read_end(reader->warm_read);
     }
     *ret_meta = item.meta;
     return error;
+}
+
+int tiers_reader_peek_meta(struct tiers_reader *reader, enum tiers_space space, const void *key,
+                           size_t key_len, struct tiers_meta *ret_meta)
+{
+    return meta_peek(reader, space, key, key_len, true, ret_meta);
+}
+
+int tiers_reader_peek_meta_cached(struct tiers_reader *reader, enum tiers_space space,
+                                  const void *key, size_t key_len, struct tiers_meta *ret_meta)
+{
+    return meta_peek(reader, space, key, key_len, false, ret_meta);
 }
 
 static void touch_done(struct tiers_read *read, int status, const struct tiers_record *record)

@@ -1,7 +1,7 @@
 /* See warm/census.h. Runs on the thread that has the write transaction. */
 #include "warm/census.h"
 
-#include "base/little_endian.h"
+#include "base/bytes.h"
 #include "warm/row.h"
 
 #include <string.h>
@@ -19,33 +19,18 @@ void warm_census_pass_add(struct warm_census *census)
     }
 }
 
-static bool is_counted(const struct warm_census *census, const MDB_val *key)
-{
-    if (census->counted) {
-        return true;
-    }
-    size_t n = key->mv_size < census->hand_len ? key->mv_size : census->hand_len;
-    int order = memcmp(key->mv_data, census->hand, n);
-    return order != 0 ? order < 0 : key->mv_size <= census->hand_len;
-}
-
-/* `sign` is 1 or -1. */
-static void sums_add(struct warm_sums *sums, const struct warm_item *item, int64_t sign)
-{
-    if (item != NULL && item->cold) {
-        sums->cold_value_bytes += (uint64_t)(sign * item->value_len);
-    } else if (item != NULL) {
-        sums->value_bytes += (uint64_t)(sign * item->value_len);
-        sums->stored_bytes += (uint64_t)(sign * warm_stored_len(item));
-    }
-}
-
 void warm_census_follow(struct warm_census *census, enum tiers_space space, const MDB_val *key,
-                        const struct warm_item *before, const struct warm_item *after)
+                        const struct warm_item *item, int sign)
 {
-    if (space == TIERS_SPACE_USER && is_counted(census, key)) {
-        sums_add(&census->sums, before, -1);
-        sums_add(&census->sums, after, 1);
+    const MDB_val hand = warm_val(census->hand, census->hand_len);
+    if (space != TIERS_SPACE_USER || (!census->counted && warm_val_compare(key, &hand) > 0)) {
+        return;
+    }
+    if (item->cold) {
+        census->sums.cold_value_bytes += (uint64_t)sign * item->value_len;
+    } else {
+        census->sums.value_bytes += (uint64_t)sign * item->value_len;
+        census->sums.stored_bytes += (uint64_t)sign * warm_stored_len(item);
     }
 }
 
@@ -75,19 +60,14 @@ static bool census_decode(const MDB_val *row, uint64_t transaction, struct warm_
     return true;
 }
 
-int warm_census_load(struct warm_census *census, MDB_txn *txn, MDB_dbi meta, MDB_dbi user,
-                     bool has_long_keys)
+void warm_census_load(struct warm_census *census, MDB_txn *txn, MDB_dbi meta, bool has_user_keys)
 {
     MDB_val key = warm_val(WARM_META_SUMS, strlen(WARM_META_SUMS));
     MDB_val row;
-    if (mdb_get(txn, meta, &key, &row) == 0 && census_decode(&row, mdb_txn_id(txn) - 1, census)) {
-        return 0;
+    if (mdb_get(txn, meta, &key, &row) != 0 || !census_decode(&row, mdb_txn_id(txn) - 1, census)) {
+        *census = (struct warm_census){.counted = !has_user_keys};
+        warm_census_pass_add(census);
     }
-    MDB_stat stat = {0};
-    int rc = mdb_stat(txn, user, &stat);
-    *census = (struct warm_census){.counted = stat.ms_entries == 0 && !has_long_keys};
-    warm_census_pass_add(census);
-    return rc;
 }
 
 int warm_census_put(const struct warm_census *census, MDB_txn *txn, MDB_dbi meta)

@@ -27,13 +27,12 @@ struct warm_census {
 /* Asks for a pass over all keys, unless there is no value to compress. */
 void warm_census_pass_add(struct warm_census *census);
 
-/* The item of a key changes. NULL: there was none, or there is none now. */
+/* The item of a key comes (`sign` 1) or goes (-1). */
 void warm_census_follow(struct warm_census *census, enum tiers_space space, const MDB_val *key,
-                        const struct warm_item *before, const struct warm_item *after);
+                        const struct warm_item *item, int sign);
 
-/* `txn` is a write transaction, in both functions. They return an error of LMDB. */
-int warm_census_load(struct warm_census *census, MDB_txn *txn, MDB_dbi meta, MDB_dbi user,
-                     bool has_long_keys);
+/* `txn` is a write transaction, in both functions. The second returns an error of LMDB. */
+void warm_census_load(struct warm_census *census, MDB_txn *txn, MDB_dbi meta, bool has_user_keys);
 int warm_census_put(const struct warm_census *census, MDB_txn *txn, MDB_dbi meta);
 
 #endif

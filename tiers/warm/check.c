@@ -8,7 +8,7 @@
 
 #include "base/error_text.h"
 #include "base/file.h"
-#include "warm/item.h"
+#include "base/key.h"
 #include "warm/long_keys.h"
 #include "warm/pages.h"
 
@@ -17,14 +17,13 @@
 #include <string.h>
 #include <unistd.h>
 
-enum content { CONTENT_FREE, CONTENT_MAIN, CONTENT_ITEMS, CONTENT_ROWS };
+enum content { CONTENT_FREE, CONTENT_MAIN, CONTENT_ROWS };
 
 struct walk {
     struct warm_pages pages;
     unsigned char *used;   /* One bit for each page */
     unsigned char *levels; /* One page per level, and one for overflow pages */
     bool whole;            /* False: without the users' items and the free pages */
-    struct warm_check found;
 };
 
 /* The current tree, and the counts so far. */
@@ -67,11 +66,7 @@ static bool key_in_order(struct tour *tour, const MDB_val *key, bool separator)
         uint64_t now = key->mv_size == 8 ? number_get(key->mv_data, 0, 8) : 0;
         order = (now > last) - (now < last);
     } else if (tour->started) {
-        size_t n = key->mv_size < tour->last_len ? key->mv_size : tour->last_len;
-        order = memcmp(key->mv_data, tour->last, n);
-        if (order == 0) {
-            order = (key->mv_size > tour->last_len) - (key->mv_size < tour->last_len);
-        }
+        order = key_compare(key->mv_data, key->mv_size, tour->last, tour->last_len);
     }
     if (key->mv_size == 0 || order < 0 || (order == 0 && !tour->may_equal) ||
         (tour->content == CONTENT_FREE && key->mv_size != 8)) {
@@ -113,38 +108,16 @@ static int named_tree_walk(struct walk *walk, uint64_t number, const MDB_val *na
                            const MDB_val *data)
 {
     struct tree tree = tree_get(data->mv_data);
-    if (is_named(name, WARM_USER_TREE)) {
-        return walk->whole ? tree_walk(walk, &tree, CONTENT_ITEMS)
+    if (is_named(name, WARM_USER_TREE) || is_named(name, WARM_BLOCKS_TREE) ||
+        is_named(name, WARM_VALUES_TREE)) {
+        return walk->whole ? tree_walk(walk, &tree, CONTENT_ROWS)
                            : warm_pages_tree_check(&walk->pages, &tree, false);
     }
-    if (is_named(name, WARM_SYSTEM_TREE)) {
-        return tree_walk(walk, &tree, CONTENT_ITEMS);
-    }
-    if (is_named(name, WARM_SEGMENTS_TREE) || is_named(name, WARM_META_TREE)) {
+    if (is_named(name, WARM_SYSTEM_TREE) || is_named(name, WARM_SEGMENTS_TREE) ||
+        is_named(name, WARM_META_TREE)) {
         return tree_walk(walk, &tree, CONTENT_ROWS);
     }
     return warm_pages_damaged(&walk->pages, number, "names an unknown tree");
-}
-
-static int item_add(struct walk *walk, uint64_t number, const MDB_val *key, const MDB_val *data)
-{
-    struct warm_item item;
-    if (warm_item_decode(key, data, &item) != 0) {
-        return warm_pages_damaged(&walk->pages, number, "has an item that fails its check");
-    }
-    walk->found.digests += item.digest;
-    return 0;
-}
-
-static int long_row_check(struct walk *walk, uint64_t number, const MDB_val *key,
-                          const MDB_val *data)
-{
-    struct warm_long_leaf leaf;
-    int rc = warm_long_decode(key, data, &leaf);
-    if (rc == MDB_CORRUPTED) {
-        return warm_pages_damaged(&walk->pages, number, "has a row that fails its check");
-    }
-    return rc == 0 ? item_add(walk, number, &leaf.key, &leaf.item) : 0;
 }
 
 static int content_check(struct walk *walk, const struct tour *tour, uint64_t number,
@@ -153,8 +126,6 @@ static int content_check(struct walk *walk, const struct tour *tour, uint64_t nu
     switch (tour->content) {
     case CONTENT_FREE:
         return free_list_check(walk, number, data);
-    case CONTENT_ITEMS:
-        return item_add(walk, number, &node->key, data);
     case CONTENT_MAIN:
         if (node->flags != NODE_TREE || data->mv_size != TREE_BYTES) {
             return warm_pages_damaged(&walk->pages, number, "has an entry that is not a tree");
@@ -163,11 +134,11 @@ static int content_check(struct walk *walk, const struct tour *tour, uint64_t nu
     case CONTENT_ROWS:
         break;
     }
-    return warm_long_is_row(&node->key) ? long_row_check(walk, number, &node->key, data) : 0;
+    return 0;
 }
 
-/* Checks data on overflow pages. Reads a free list whole, but only the first page of an item: that
- * has everything except the end of the value. A value may own more pages than it needs. LMDB leaves
+/* Checks data on overflow pages. Reads a free list whole, but only the first page of
+ * anything else. A value may own more pages than it needs. LMDB leaves
  * them if a shorter value replaces a longer one within a transaction. */
 static int elsewhere_check(struct walk *walk, struct tour *tour, uint64_t number,
                            const struct warm_node *node)
@@ -349,7 +320,6 @@ static int trees_walk(struct walk *walk)
     }
     free(walk->used);
     free(walk->levels);
-    walk->found.complete = error == 0 && walk->whole;
     return error;
 }
 
@@ -371,7 +341,7 @@ static int file_walk(struct walk *walk, uint64_t bytes_max)
     return trees_walk(walk);
 }
 
-int warm_check(const char *path, uint64_t bytes_max, struct warm_check *ret_check, char *error_text,
+int warm_check(const char *path, uint64_t bytes_max, bool *ret_is_whole, char *error_text,
                size_t error_text_size)
 {
     struct walk walk = {.pages = {.fd = file_open(AT_FDCWD, path, O_RDONLY, 0),
@@ -379,13 +349,13 @@ int warm_check(const char *path, uint64_t bytes_max, struct warm_check *ret_chec
                                   .error_text = error_text,
                                   .error_text_size = error_text_size}};
     if (walk.pages.fd == -1) {
-        *ret_check = walk.found; /* LMDB will create the file, or report why it cannot open it */
+        *ret_is_whole = false; /* LMDB will create the file, or report why it cannot open it */
         return 0;
     }
     int error = file_walk(&walk, bytes_max);
     (void)close(walk.pages.fd);
     if (error == 0) {
-        *ret_check = walk.found;
+        *ret_is_whole = walk.whole;
     }
     return error;
 }

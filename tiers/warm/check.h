@@ -8,9 +8,9 @@
  * - each page has the kind that its parent expects, its nodes fill exactly their room, and all
  *   keys are in order;
  * - no page has two uses, or is both used and free, and the counts of each tree are right;
- * - the trees are ours, and each item is well-formed and belongs to its key.
+ * - the trees are ours.
  *
- * It does not read whole values: every use of a value checks it. The layout is that of LMDB 0.9 on
+ * It does not look into rows: they have their own checks. The layout is that of LMDB 0.9 on
  * machines with 64-bit little-endian words.
  */
 #ifndef TIERS_WARM_CHECK_H
@@ -20,18 +20,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct warm_check {
-    bool complete;    /* False: the file was too large to check the users' items */
-    uint64_t digests; /* Sum over all items, which is the state hash */
-};
-
 /* Checks the whole file if at most `bytes_max` of it are used. For a larger one it checks only what
- * LMDB reads at opening: the meta pages, the tree of trees, and all other trees except the users'
- * items and most long keys.
+ * LMDB reads at opening: the meta pages, the tree of trees, and all other trees except those of
+ * runs, the users' rows and most long keys.
  *
- * 0, TIERS_CORRUPT, TIERS_IO or TIERS_NO_MEMORY. The result is 0, but not complete, if the file
+ * 0, TIERS_CORRUPT, TIERS_IO or TIERS_NO_MEMORY. The result is 0, but not whole, if the file
  * cannot be opened, is no LMDB file, or has another version. LMDB then refuses it. */
-int warm_check(const char *path, uint64_t bytes_max, struct warm_check *ret_check, char *error_text,
+int warm_check(const char *path, uint64_t bytes_max, bool *ret_is_whole, char *error_text,
                size_t error_text_size);
 
 #endif

@@ -91,6 +91,10 @@ bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *s
     if (value_len < WARM_COMPRESSED_VALUE_MIN || looks_random(value, value_len)) {
         return false;
     }
+    if (value_len < WARM_COMPRESSED_ALONE_MIN && set->n == 0) {
+        sample_add(encoder, 0, value, value_len);
+        return false;
+    }
     size_t room = warm_stored_len(item) - warm_stored_len(item) / SAVED_SHARE - 1;
     if ((encoder->context == NULL && (encoder->context = ZSTD_createCCtx()) == NULL) ||
         !buffer_reserve(&encoder->frame, value_len)) {

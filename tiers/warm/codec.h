@@ -13,8 +13,9 @@
 /* With a dictionary, level 3 saves 3 % more of 1 KiB of JSON, and takes a third longer. */
 #define WARM_COMPRESSION_LEVEL 1
 
-/* A call of zstd costs about as much as the rest of a short value's way through the engine. */
-#define WARM_COMPRESSED_VALUE_MIN 512
+/* A frame takes about 10 bytes. A value of less than 512 bytes gains only with a dictionary. */
+#define WARM_COMPRESSED_VALUE_MIN 64
+#define WARM_COMPRESSED_ALONE_MIN 512
 
 /* Grows on demand. */
 struct warm_buffer {

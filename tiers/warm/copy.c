@@ -1,13 +1,12 @@
 /* Copying the rows of the warm tier: see warm/copy.h.
  *
- * A copy keeps one read transaction, and so its snapshot, from open to close. Filling appends the
- * rows, which come in key order (MDB_APPEND). It uses transactions of bounded size, and syncs once
- * at the end: nobody opens an incomplete index.
+ * A copy keeps one snapshot from open to close. Filling puts the items straight into the base, since they
+ * come in key order. It uses transactions of bounded size, and syncs once at the end: nobody opens an
+ * incomplete index.
  */
 #include "warm/copy.h"
 
 #include "base/file.h"
-#include "warm/cursor.h"
 #include "warm/item.h"
 #include "warm/private.h"
 
@@ -15,27 +14,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* LMDB keeps a transaction's pages in memory, so it must stay small. */
-#define TRANSACTION_BYTES_MAX (8u << 20)
+/* A transaction leaves its last block partly empty, and its list of pages takes memory. */
+#define TRANSACTION_BYTES_MAX (64u << 20)
 
 struct warm_copy {
-    struct warm *warm;
-    MDB_txn *txn;
-    MDB_cursor *cursor; /* NULL: no table yet */
+    struct warm_read *read;
+    MDB_cursor *cursor; /* Of a table without items; else NULL */
     enum warm_copy_table table;
-    bool has_begun; /* With the rows of the table */
-    struct warm_cursor walk;
+    const void *key; /* The last one of the table; NULL: none yet */
+    size_t key_len;
     struct tiers_position position;
     uint64_t format;
 };
-
-static MDB_dbi database_of(const struct warm *warm, enum warm_copy_table table)
-{
-    if (table == WARM_COPY_DICTIONARIES) {
-        return warm->meta;
-    }
-    return table == WARM_COPY_SEGMENTS ? warm->segments : warm->spaces[table];
-}
 
 static bool names_dictionaries(const MDB_val *key)
 {
@@ -43,34 +33,27 @@ static bool names_dictionaries(const MDB_val *key)
            memcmp(key->mv_data, WARM_META_DICTIONARIES, key->mv_size) == 0;
 }
 
-static int position_load(struct warm_copy *copy)
+static int position_load(struct warm_copy *copy, const struct warm_view *view)
 {
     MDB_val key = warm_val(WARM_META_POSITION, strlen(WARM_META_POSITION));
     MDB_val found;
-    int rc = mdb_get(copy->txn, copy->warm->meta, &key, &found);
+    int rc = mdb_get(view->txn, view->warm->meta, &key, &found);
     if (rc == MDB_NOTFOUND) {
         return 0; /* The warm tier has never had a flush */
     }
-    if (rc != 0) {
-        return warm_error(rc);
-    }
-    return warm_position_decode(&found, &copy->position);
+    return rc != 0 ? warm_error(rc) : warm_position_decode(&found, &copy->position);
 }
 
 int warm_copy_open(struct warm *warm, struct warm_copy **ret_copy)
 {
     struct warm_copy *copy = calloc(1, sizeof(*copy));
-    if (copy == NULL) {
+    if (copy == NULL || warm_read_open(warm, &copy->read) != 0) {
+        free(copy);
         return TIERS_NO_MEMORY;
     }
-    copy->warm = warm;
-    int error = warm_error(mdb_txn_begin(warm->env, NULL, MDB_RDONLY, &copy->txn));
-    if (error == 0) {
-        error = position_load(copy);
-    }
-    if (error == 0) {
-        error = warm_format_get(warm, copy->txn, &copy->format);
-    }
+    int error = warm_read_begin(copy->read);
+    error = error ? error : position_load(copy, warm_read_view(copy->read));
+    error = error ? error : warm_format_get(warm, warm_read_view(copy->read)->txn, &copy->format);
     if (error) {
         warm_copy_close(copy);
         return error;
@@ -81,12 +64,8 @@ int warm_copy_open(struct warm *warm, struct warm_copy **ret_copy)
 
 void warm_copy_close(struct warm_copy *copy)
 {
-    if (copy->cursor != NULL) {
-        mdb_cursor_close(copy->cursor);
-    }
-    if (copy->txn != NULL) {
-        mdb_txn_abort(copy->txn);
-    }
+    mdb_cursor_close(copy->cursor);
+    warm_read_close(copy->read);
     free(copy);
 }
 
@@ -95,65 +74,61 @@ void warm_copy_position(const struct warm_copy *copy, struct tiers_position *ret
     *ret_position = copy->position;
 }
 
-bool warm_copy_has_claims(const struct warm_copy *copy)
+enum warm_copy_needs warm_copy_needs(const struct warm_copy *copy)
 {
-    return copy->format == WARM_FORMAT_CLAIMS;
-}
-
-bool warm_copy_has_frames(const struct warm_copy *copy)
-{
-    return copy->format == WARM_FORMAT_FRAMES;
-}
-
-bool warm_copy_has_long_keys(const struct warm_copy *copy)
-{
-    return copy->format == WARM_FORMAT_LONG_KEYS;
+    _Static_assert(WARM_FORMAT + WARM_COPY_RUNS == WARM_FORMAT_RUNS, "a step for each format");
+    return (enum warm_copy_needs)(copy->format - WARM_FORMAT);
 }
 
 int warm_copy_table(struct warm_copy *copy, enum warm_copy_table table)
 {
-    if (copy->cursor != NULL) {
-        mdb_cursor_close(copy->cursor);
-    }
+    const struct warm_view *view = warm_read_view(copy->read);
+    mdb_cursor_close(copy->cursor);
     copy->cursor = NULL;
     copy->table = table;
-    copy->has_begun = false;
-    return warm_error(mdb_cursor_open(copy->txn, database_of(copy->warm, table), &copy->cursor));
+    copy->key = NULL;
+    return table < WARM_COPY_SEGMENTS
+               ? 0
+               : warm_error(mdb_cursor_open(view->txn,
+                                            table == WARM_COPY_SEGMENTS ? view->warm->segments
+                                                                        : view->warm->meta,
+                                            &copy->cursor));
 }
 
-static int row_next(struct warm_copy *copy, MDB_val *ret_key, MDB_val *ret_data)
+static int row_next(struct warm_copy *copy, MDB_val *ret_data)
 {
-    const bool is_first = !copy->has_begun;
-    copy->has_begun = true;
-    if (copy->table == WARM_COPY_DICTIONARIES) {
-        *ret_key = warm_val(WARM_META_DICTIONARIES, strlen(WARM_META_DICTIONARIES));
-        return is_first ? mdb_cursor_get(copy->cursor, ret_key, ret_data, MDB_SET) : MDB_NOTFOUND;
+    if (copy->cursor == NULL) {
+        struct warm_item item;
+        const int error = warm_next(copy->read, (enum tiers_space)copy->table, copy->key,
+                                    copy->key_len, &copy->key, &copy->key_len, &item);
+        if (error == 0) {
+            *ret_data = warm_val(item.stored, warm_item_size(&item));
+        }
+        return error;
     }
-    if (copy->table == WARM_COPY_SEGMENTS) {
-        return mdb_cursor_get(copy->cursor, ret_key, ret_data, MDB_NEXT);
+    MDB_val key = warm_val(WARM_META_DICTIONARIES, strlen(WARM_META_DICTIONARIES));
+    if (copy->table == WARM_COPY_DICTIONARIES && copy->key != NULL) {
+        return TIERS_NOT_FOUND;
     }
-    int rc = is_first ? warm_cursor_seek(&copy->walk, copy->warm, (enum tiers_space)copy->table,
-                                         copy->cursor, &(MDB_val){0})
-                      : warm_cursor_next(&copy->walk);
-    *ret_key = warm_cursor_row(&copy->walk)->key;
-    *ret_data = warm_cursor_row(&copy->walk)->item;
-    return rc;
+    const int rc = mdb_cursor_get(copy->cursor, &key, ret_data,
+                                  copy->table == WARM_COPY_SEGMENTS ? MDB_NEXT : MDB_SET);
+    copy->key = key.mv_data;
+    copy->key_len = key.mv_size;
+    return warm_error(rc);
 }
 
 int warm_copy_next(struct warm_copy *copy, const void **ret_key, size_t *ret_key_len,
                    const void **ret_row, size_t *ret_row_len)
 {
-    MDB_val key;
-    MDB_val data;
-    int rc = row_next(copy, &key, &data);
-    if (rc != 0) {
-        return warm_error(rc);
+    MDB_val data = {0};
+    const int error = row_next(copy, &data);
+    if (error == 0) {
+        *ret_key = copy->key;
+        *ret_key_len = copy->key_len;
+        *ret_row = data.mv_data;
+        *ret_row_len = data.mv_size;
     }
-    *ret_key = key.mv_data;
-    *ret_key_len = key.mv_size;
-    *ret_row = data.mv_data;
-    *ret_row_len = data.mv_size;
-    return 0;
+    return error;
 }
 
 bool warm_copy_segment(const void *key, size_t key_len, const void *row, size_t row_len,
@@ -174,52 +149,63 @@ bool warm_copy_segment(const void *key, size_t key_len, const void *row, size_t 
 
 struct warm_fill {
     struct warm *warm;
-    MDB_txn *txn; /* NULL between transactions */
-    size_t bytes; /* Of rows in the transaction */
+    struct warm_write *write; /* NULL between transactions */
+    struct warm_name last;    /* Of the transaction before */
+    size_t bytes;             /* Of rows in the transaction */
     uint64_t digests;
     uint64_t segment_last;
-    uint64_t long_keys;
-    uint64_t format;
     unsigned dictionary_max; /* The highest number in an item */
 };
 
-int warm_fill_open(const char *directory, struct warm_fill **ret_fill, char *error_text,
-                   size_t error_text_size)
+int warm_fill_open(const char *directory, enum warm_copy_needs needs, struct warm_fill **ret_fill,
+                   char *error_text, size_t error_text_size)
 {
     struct warm_fill *fill = calloc(1, sizeof(*fill));
     if (fill == NULL) {
         return TIERS_NO_MEMORY;
     }
-    int error = warm_open(directory, 0, 0, &fill->warm, error_text, error_text_size);
-    if (error == 0) {
-        error = warm_error(mdb_env_set_flags(fill->warm->env, MDB_NOSYNC, 1));
-    }
+    const int error = warm_open(directory, 0, 0, &fill->warm, error_text, error_text_size);
     if (error) {
-        warm_fill_close(fill);
+        free(fill);
         return error;
     }
-    fill->format = WARM_FORMAT;
+    warm_sync_skip(fill->warm);
+    if (needs == WARM_COPY_RUNS) {
+        warm_runs_begin(fill->warm);
+    }
+    warm_name_set(&fill->last, TIERS_SPACE_USER, NULL, 0);
     *ret_fill = fill;
     return 0;
 }
 
 void warm_fill_close(struct warm_fill *fill)
 {
-    if (fill->txn != NULL) {
-        mdb_txn_abort(fill->txn);
+    if (fill->write != NULL) {
+        warm_write_abort(fill->write);
     }
-    if (fill->warm != NULL) {
-        warm_close(fill->warm);
-    }
+    warm_close(fill->warm);
     free(fill);
+}
+
+static int fill_begin(struct warm_fill *fill)
+{
+    if (fill->write != NULL) {
+        return 0;
+    }
+    const int error = warm_transaction_begin(fill->warm, &fill->write);
+    if (error == 0) {
+        fill->write->last = fill->last;
+        warm_appender_begin(&fill->write->appender, &fill->write->view.runs->runs[0]);
+    }
+    return error;
 }
 
 static int fill_commit(struct warm_fill *fill)
 {
-    MDB_txn *txn = fill->txn;
-    fill->txn = NULL;
+    fill->last = fill->write->last;
+    int error = warm_write_commit(fill->write);
+    fill->write = NULL;
     fill->bytes = 0;
-    int error = txn != NULL ? warm_error(mdb_txn_commit(txn)) : 0;
     mdb_filehandle_t fd;
     if (error == 0 && mdb_env_get_fd(fill->warm->env, &fd) == MDB_SUCCESS &&
         file_write_back(fd) != 0) {
@@ -228,85 +214,52 @@ static int fill_commit(struct warm_fill *fill)
     return error;
 }
 
-/* Checks the properties of a row that the engine relies on when it opens the index. */
-static int row_check(struct warm_fill *fill, enum warm_copy_table table, const void *key,
-                     size_t key_len, const void *row, size_t row_len)
+static int item_fill(struct warm_fill *fill, enum tiers_space space, const MDB_val *key,
+                     const MDB_val *row)
 {
-    struct warm_segment segment;
-    if (table == WARM_COPY_SEGMENTS) {
-        if (!warm_copy_segment(key, key_len, row, row_len, &segment)) {
-            return TIERS_CORRUPT;
-        }
-        fill->segment_last = segment.id;
-        return 0;
-    }
-    MDB_val key_val = warm_val(key, key_len);
-    MDB_val row_val = warm_val(row, row_len);
-    if (table == WARM_COPY_DICTIONARIES) {
-        fill->format = WARM_FORMAT_FRAMES;
-        return names_dictionaries(&key_val) && fill->warm->dictionaries.n == 0
-                   ? warm_dictionaries_load(&fill->warm->dictionaries, &row_val)
-                   : TIERS_CORRUPT;
-    }
     struct warm_item item;
-    if (key_len == 0 || key_len > TIERS_LONG_KEY_BYTES_MAX ||
-        warm_item_decode(&key_val, &row_val, &item) != 0) {
+    if (key->mv_size > TIERS_LONG_KEY_BYTES_MAX || warm_item_decode(key, row, &item) != 0) {
         return TIERS_CORRUPT;
     }
     fill->digests += item.digest;
-    fill->format = warm_format_with(fill->format, &item);
     if (item.dictionary > fill->dictionary_max) {
         fill->dictionary_max = item.dictionary;
     }
-    warm_census_follow(&fill->warm->census, (enum tiers_space)table, &key_val, NULL, &item);
-    return 0;
+    const int error = warm_put(fill->write, space, key->mv_data, key->mv_size, &item);
+    return error == TIERS_INVALID ? TIERS_CORRUPT : error;
 }
 
-static int long_row_put(struct warm_fill *fill, enum tiers_space space, const MDB_val *key,
-                        const MDB_val *row)
+/* The items have counted its live records. */
+static int segment_fill(struct warm_fill *fill, const MDB_val *key, const MDB_val *row)
 {
-    const struct warm_long_keys keys = {fill->txn, fill->warm->meta, space};
-    MDB_val place = {.mv_size = row->mv_size};
-    int rc = warm_long_reserve(&keys, key, &place, MDB_NOOVERWRITE);
-    if (rc == 0) {
-        memcpy(place.mv_data, row->mv_data, row->mv_size);
-        fill->long_keys++;
-        fill->bytes += 2 * key->mv_size; /* Its links, and the page's unused room */
+    struct warm_segment segment;
+    if (!warm_copy_segment(key->mv_data, key->mv_size, row->mv_data, row->mv_size, &segment) ||
+        segment.id <= fill->segment_last) {
+        return TIERS_CORRUPT;
     }
-    return rc;
+    fill->segment_last = segment.id;
+    return warm_segment_put(fill->write, segment.id, segment.bytes);
 }
 
 int warm_fill_row(struct warm_fill *fill, enum warm_copy_table table, const void *key,
                   size_t key_len, const void *row, size_t row_len)
 {
-    int error = row_check(fill, table, key, key_len, row, row_len);
-    if (table == WARM_COPY_DICTIONARIES) {
-        return error; /* warm_fill_end writes them */
-    }
-    if (error == 0 && fill->txn != NULL && fill->bytes >= TRANSACTION_BYTES_MAX) {
-        error = fill_commit(fill);
-    }
-    if (error == 0 && fill->txn == NULL) {
-        error = warm_error(mdb_txn_begin(fill->warm->env, NULL, 0, &fill->txn));
-    }
-    if (error) {
+    struct warm *warm = fill->warm;
+    const MDB_val key_val = warm_val(key, key_len), row_val = warm_val(row, row_len);
+    int error = fill->bytes >= TRANSACTION_BYTES_MAX ? fill_commit(fill) : 0;
+    if (error || (error = fill_begin(fill)) != 0) {
         return error;
     }
-    MDB_val key_val = warm_val(key, key_len);
-    MDB_val row_val = warm_val(row, row_len);
-    int rc =
-        warm_key_is_long(key_len)
-            ? long_row_put(fill, (enum tiers_space)table, &key_val, &row_val)
-            : mdb_put(fill->txn, database_of(fill->warm, table), &key_val, &row_val, MDB_APPEND);
     fill->bytes += key_len + row_len;
-    return rc == MDB_KEYEXIST ? TIERS_CORRUPT : warm_error(rc);
-}
-
-static int meta_put(struct warm_fill *fill, const char *name, const unsigned char *value, size_t n)
-{
-    MDB_val key = warm_val(name, strlen(name));
-    MDB_val data = warm_val(value, n);
-    return warm_error(mdb_put(fill->txn, fill->warm->meta, &key, &data, 0));
+    if (table == WARM_COPY_DICTIONARIES) {
+        warm->dictionaries_due = true;
+        return names_dictionaries(&key_val) && warm->dictionaries.n == 0
+                   ? warm_dictionaries_load(&warm->dictionaries, &row_val)
+                   : TIERS_CORRUPT;
+    }
+    return table == WARM_COPY_SEGMENTS
+               ? segment_fill(fill, &key_val, &row_val)
+               : item_fill(fill, (enum tiers_space)table, &key_val, &row_val);
 }
 
 int warm_fill_end(struct warm_fill *fill, const struct tiers_position *position)
@@ -315,35 +268,8 @@ int warm_fill_end(struct warm_fill *fill, const struct tiers_position *position)
     if (fill->digests != position->state_hash || fill->dictionary_max > warm->dictionaries.n) {
         return TIERS_CORRUPT;
     }
-    int error = 0;
-    if (fill->txn == NULL) {
-        error = warm_error(mdb_txn_begin(fill->warm->env, NULL, 0, &fill->txn));
-    }
-    unsigned char bytes[WARM_POSITION_ROW_BYTES];
-    warm_position_encode(position, bytes);
-    unsigned char next[WARM_NEXT_SEGMENT_ROW_BYTES];
-    warm_next_segment_encode(fill->segment_last + 1, next);
-    if (error == 0) {
-        error = meta_put(fill, WARM_META_POSITION, bytes, sizeof(bytes));
-    }
-    if (error == 0) {
-        error = meta_put(fill, WARM_META_NEXT_SEGMENT, next, sizeof(next));
-    }
-    if (error == 0 && fill->long_keys > 0) {
-        fill->format = WARM_FORMAT_LONG_KEYS;
-        error = warm_error(warm_long_count_put(warm, fill->txn, fill->long_keys));
-    }
-    if (error == 0) {
-        error = warm_error(warm_format_put(warm, fill->txn, fill->format));
-    }
-    if (error == 0 && fill->format >= WARM_FORMAT_FRAMES) {
-        error = warm_error(warm_dictionaries_put(&warm->dictionaries, fill->txn, warm->meta));
-    }
-    if (error == 0) {
-        error = warm_error(warm_census_put(&warm->census, fill->txn, warm->meta));
-    }
-    if (error == 0) {
-        error = fill_commit(fill);
-    }
-    return error ? error : warm_error(mdb_env_sync(fill->warm->env, 1));
+    int error = fill_begin(fill);
+    error = error ? error : warm_set_position(fill->write, position);
+    error = error ? error : fill_commit(fill);
+    return error ? error : warm_error(mdb_env_sync(warm->env, 1));
 }

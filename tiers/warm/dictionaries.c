@@ -1,7 +1,8 @@
 /* See warm/dictionaries.h. Fails only for lack of memory, or if the row is damaged. */
 #include "warm/dictionaries.h"
 
-#include "base/little_endian.h"
+#include "base/array.h"
+#include "base/bytes.h"
 #include "warm/codec.h"
 #include "warm/row.h"
 
@@ -28,11 +29,9 @@ int warm_dictionaries_add(struct warm_dictionaries *set, struct cold_dictionary 
 {
     assert(set->n < WARM_DICTIONARIES_MAX);
     size_t n_bytes = dictionary->n_bytes;
-    unsigned char *entries = realloc(set->entries, set->entries_bytes + SIZE_BYTES + n_bytes);
-    if (entries == NULL) {
+    if (!array_resize(&set->entries, set->entries_bytes + SIZE_BYTES + n_bytes)) {
         return TIERS_NO_MEMORY;
     }
-    set->entries = entries;
     ZSTD_CDict *compressor = ZSTD_createCDict(dictionary->bytes, n_bytes, WARM_COMPRESSION_LEVEL);
     ZSTD_DDict *decompressor = ZSTD_createDDict(dictionary->bytes, n_bytes);
     if (compressor == NULL || decompressor == NULL) {
@@ -40,8 +39,8 @@ int warm_dictionaries_add(struct warm_dictionaries *set, struct cold_dictionary 
         ZSTD_freeDDict(decompressor);
         return TIERS_NO_MEMORY;
     }
-    little_endian_put(entries + set->entries_bytes, n_bytes, SIZE_BYTES);
-    memcpy(entries + set->entries_bytes + SIZE_BYTES, dictionary->bytes, n_bytes);
+    little_endian_put(set->entries + set->entries_bytes, n_bytes, SIZE_BYTES);
+    memcpy(set->entries + set->entries_bytes + SIZE_BYTES, dictionary->bytes, n_bytes);
     set->entries_bytes += SIZE_BYTES + n_bytes;
     cold_dictionary_retain(dictionary);
     ZSTD_freeCDict(set->compressor);

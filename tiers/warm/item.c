@@ -1,12 +1,8 @@
-/* Encodes and decodes warm items. Pure: no state, no I/O, any thread.
- *
- * The decoder reads all fields through a cursor that remembers the first failure. So the happy path
- * is a plain list of fields, and one check follows at the end.
- */
+/* Encodes and decodes warm items. Pure: no state, no I/O, any thread. */
 #include "warm/item.h"
 
-#include "base/little_endian.h"
-#include "base/record.h"
+#include "base/bytes.h"
+#include "record/record.h"
 #include "warm/dictionaries.h"
 
 #include <assert.h>
@@ -22,62 +18,6 @@ enum { FRAME = 0x10, FRAME_CLAIMED = 0x11 };
 
 #define CHECK_BYTES  4
 #define PREFIX_BYTES (1 + CHECK_BYTES) /* The check covers the bytes after these */
-
-struct cursor {
-    const unsigned char *next;
-    const unsigned char *end;
-    bool damaged;
-};
-
-static size_t varint_size(uint64_t value)
-{
-    unsigned bits = 64 - (unsigned)__builtin_clzll(value | 1);
-    return (bits + 6) / 7;
-}
-
-static unsigned char *varint_put(unsigned char *out, uint64_t value)
-{
-    while (value >= 0x80) {
-        *out++ = (unsigned char)(value | 0x80);
-        value >>= 7;
-    }
-    *out++ = (unsigned char)value;
-    return out;
-}
-
-static uint64_t varint_get_long(struct cursor *cursor)
-{
-    uint64_t value = 0;
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-        if (cursor->next == cursor->end) {
-            break;
-        }
-        unsigned char byte = *cursor->next++;
-        /* The tenth byte has room for one bit only. */
-        if (shift == 63 && byte > 1) {
-            break;
-        }
-        value |= (uint64_t)(byte & 0x7f) << shift;
-        if (byte < 0x80) {
-            /* A zero as the last byte: a shorter form exists. */
-            if (byte == 0 && shift > 0) {
-                break;
-            }
-            return value;
-        }
-    }
-    cursor->damaged = true;
-    return 0;
-}
-
-/* Most varints have one byte. */
-static inline uint64_t varint_get(struct cursor *cursor)
-{
-    if (cursor->next != cursor->end && *cursor->next < 0x80) {
-        return *cursor->next++;
-    }
-    return varint_get_long(cursor);
-}
 
 size_t warm_item_size(const struct warm_item *item)
 {
@@ -145,23 +85,23 @@ void warm_item_encode(const struct warm_item *item, const MDB_val *key, void *re
 }
 
 /* An item without claims has the other kind. */
-static bool claims_get(struct cursor *cursor, struct tiers_claims *claims)
+static bool claims_get(struct bytes_reader *rest, struct tiers_claims *claims)
 {
-    claims->lease = varint_get(cursor);
-    claims->holder = varint_get(cursor);
-    claims->lock_index = varint_get(cursor);
-    claims->lock_token = varint_get(cursor);
+    claims->lease = bytes_get_varint_strict(rest);
+    claims->holder = bytes_get_varint_strict(rest);
+    claims->lock_index = bytes_get_varint_strict(rest);
+    claims->lock_token = bytes_get_varint_strict(rest);
     return record_claimed(claims);
 }
 
-static bool frame_get(struct cursor *cursor, struct warm_item *item)
+static bool frame_get(struct bytes_reader *rest, struct warm_item *item)
 {
-    uint64_t dictionary = varint_get(cursor);
-    size_t frame_len = (size_t)(cursor->end - cursor->next);
+    uint64_t dictionary = bytes_get_varint_strict(rest);
+    size_t frame_len = bytes_left(rest);
     item->dictionary = (uint8_t)dictionary;
-    item->frame = cursor->next;
+    item->frame = rest->at;
     item->frame_len = (uint32_t)frame_len;
-    return !cursor->damaged && dictionary <= WARM_DICTIONARIES_MAX && frame_len > 0 &&
+    return !rest->failed && dictionary <= WARM_DICTIONARIES_MAX && frame_len > 0 &&
            frame_len < item->value_len;
 }
 
@@ -180,53 +120,43 @@ int warm_item_decode(const MDB_val *key, const MDB_val *data, struct warm_item *
     struct warm_item item = {.cold = !compressed && (in[0] & ITEM_COLD) != 0,
                              .stored = in,
                              .digest = little_endian_get(in + PREFIX_BYTES, 8)};
-    struct cursor cursor = {.next = in + PREFIX_BYTES + 8, .end = in + n};
-    uint64_t value_len = varint_get(&cursor);
-    item.meta.mod_revision = varint_get(&cursor);
-    uint64_t age = varint_get(&cursor);
-    item.meta.version = varint_get(&cursor);
-    item.meta.flags = varint_get(&cursor);
-    item.meta.expires_ms = varint_get(&cursor);
-    bool complete = !claimed || claims_get(&cursor, &item.claims);
-    if (!complete || cursor.damaged || value_len > TIERS_VALUE_BYTES_MAX ||
+    struct bytes_reader rest = {.at = in + PREFIX_BYTES + 8, .end = in + n};
+    uint64_t value_len = bytes_get_varint_strict(&rest);
+    item.meta.mod_revision = bytes_get_varint_strict(&rest);
+    uint64_t age = bytes_get_varint_strict(&rest);
+    item.meta.version = bytes_get_varint_strict(&rest);
+    item.meta.flags = bytes_get_varint_strict(&rest);
+    item.meta.expires_ms = bytes_get_varint_strict(&rest);
+    bool complete = !claimed || claims_get(&rest, &item.claims);
+    if (!complete || rest.failed || value_len > TIERS_VALUE_BYTES_MAX ||
         age > item.meta.mod_revision || item.meta.version == 0) {
         return TIERS_CORRUPT;
     }
     item.meta.create_revision = item.meta.mod_revision - age;
     item.value_len = (uint32_t)value_len;
     if (item.cold) {
-        item.location.segment = varint_get(&cursor);
-        item.location.offset = varint_get(&cursor);
-        uint64_t record_bytes = varint_get(&cursor);
-        if (cursor.damaged || cursor.next != cursor.end || record_bytes == 0 ||
+        item.location.segment = bytes_get_varint_strict(&rest);
+        item.location.offset = bytes_get_varint_strict(&rest);
+        uint64_t record_bytes = bytes_get_varint_strict(&rest);
+        if (rest.failed || bytes_left(&rest) > 0 || record_bytes == 0 ||
             record_bytes > UINT32_MAX) {
             return TIERS_CORRUPT;
         }
         item.location.bytes = (uint32_t)record_bytes;
     } else if (compressed) {
-        if (!frame_get(&cursor, &item)) {
+        if (!frame_get(&rest, &item)) {
             return TIERS_CORRUPT;
         }
     } else {
-        if ((size_t)(cursor.end - cursor.next) != value_len) {
+        if (bytes_left(&rest) != value_len) {
             return TIERS_CORRUPT;
         }
-        item.value = cursor.next;
+        item.value = rest.at;
     }
-    size_t header_len = (size_t)(cursor.next - in);
+    size_t header_len = (size_t)(rest.at - in);
     if (little_endian_get(in + 1, CHECK_BYTES) != item_checksum(key, in, header_len)) {
         return TIERS_CORRUPT;
     }
     *ret_item = item;
     return 0;
-}
-
-/* The header contains the digest, so equal headers mean equal values. */
-bool warm_stored_is(const struct warm_stored *stored, const struct warm_item *item)
-{
-    assert(!item->cold);
-    size_t header_len =
-        (size_t)((const char *)warm_stored_bytes(item) - (const char *)item->stored);
-    return stored->n_bytes == header_len + warm_stored_len(item) &&
-           memcmp(stored->bytes, item->stored, header_len) == 0;
 }

@@ -4,7 +4,7 @@
 #ifndef TIERS_WARM_LAYOUT_H
 #define TIERS_WARM_LAYOUT_H
 
-#include "base/little_endian.h"
+#include "base/bytes.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -19,6 +19,8 @@
 /* The trees that the main tree names. */
 #define WARM_USER_TREE     "user"
 #define WARM_SYSTEM_TREE   "system"
+#define WARM_BLOCKS_TREE   "blocks"
+#define WARM_VALUES_TREE   "values"
 #define WARM_SEGMENTS_TREE "segments"
 #define WARM_META_TREE     "meta"
 

@@ -2,8 +2,7 @@
  * another one unmapped and reclaimed. That costs more than its read. And AIO hands many reads to the disk in one call.
  *
  * LMDB changes no page that a snapshot can reach. So a copy that was read during a snapshot is as good as the map, for
- * every snapshot of the same transaction. A copy only ever finds a key. All else is left to LMDB: missing keys, values
- * on other pages, pages of unknown form, and failed reads. */
+ * every snapshot of the same transaction. LMDB tells the place of a block without reading its page. */
 #include "warm/leaves.h"
 
 #include "base/file.h"
@@ -23,7 +22,8 @@ struct warm_leaves {
     aio_context_t context; /* 0: the system refuses it */
     unsigned char *bytes;
     size_t id; /* Of the transaction */
-    uint64_t last_page;
+    size_t page_bytes;
+    uintptr_t map;
     size_t n;
     uint64_t pages[WARM_LEAVES_MAX]; /* Their numbers; NO_PAGE: the read has failed */
 };
@@ -94,25 +94,24 @@ static void reads_wait(struct warm_leaves *leaves, long n, size_t page_bytes)
     }
 }
 
-bool leaves_read(struct warm_leaves **made, struct warm *warm, struct warm_read *read, size_t id,
-                 void *const pages[], size_t n)
+bool leaves_read(struct warm_view *view, void *const pages[], size_t n)
 {
     assert(n <= WARM_LEAVES_MAX);
     struct iocb requests[WARM_LEAVES_MAX], *list[WARM_LEAVES_MAX];
     struct lookup lookup = {0};
     struct tree tree;
-    MDB_envinfo info;
-    const int fd = descriptor_get(warm);
-    if (*made == NULL && fd >= 0) {
-        *made = leaves_new(warm->page_bytes);
+    const int fd = descriptor_get(view->warm);
+    if (view->leaves == NULL && fd >= 0) {
+        view->leaves = leaves_new(view->warm->page_bytes);
     }
-    struct warm_leaves *leaves = *made;
-    if (leaves == NULL || leaves->context == 0 || mdb_env_info(warm->env, &info) != 0 ||
-        !lookup_tree_find(read, WARM_USER_TREE, &lookup, &tree)) {
+    struct warm_leaves *leaves = view->leaves;
+    if (leaves == NULL || leaves->context == 0 ||
+        !lookup_tree_find(view, WARM_META_TREE, &lookup, &tree)) {
         return false;
     }
-    leaves->id = id;
-    leaves->last_page = info.me_last_pgno;
+    leaves->id = view->runs->transaction;
+    leaves->page_bytes = lookup.page_bytes;
+    leaves->map = (uintptr_t)lookup.map;
     leaves->n = n;
     for (size_t i = 0; i < n; i++) {
         const uint64_t page = ((uintptr_t)pages[i] - (uintptr_t)lookup.map) / lookup.page_bytes;
@@ -130,42 +129,15 @@ bool leaves_read(struct warm_leaves **made, struct warm *warm, struct warm_read 
     return begun > 0;
 }
 
-/* The copy of the leaf to which the branches lead; NULL: there is none. */
-static unsigned char *leaf_find(const struct warm_leaves *leaves, const struct lookup *lookup,
-                                const struct tree *tree)
+void leaves_use(const struct warm_leaves *leaves, size_t id, MDB_val *data)
 {
-    uint64_t page = tree->root;
-    for (unsigned depth = 1; depth < tree->depth; depth++) {
-        const unsigned char *node =
-            depth < LOOKUP_DEPTH_MAX && page <= leaves->last_page
-                ? lookup_node_find(lookup, lookup->map + page * lookup->page_bytes, PAGE_BRANCH)
-                : NULL;
-        if (node == NULL) {
-            return NULL;
-        }
-        page = number_get(node, 0, 6);
-    }
-    for (size_t i = 0; i < leaves->n && page != NO_PAGE; i++) {
-        if (leaves->pages[i] == page) {
-            return leaves->bytes + i * lookup->page_bytes;
+    const size_t at = (uintptr_t)data->mv_data - leaves->map;
+    for (size_t i = 0; i < leaves->n && leaves->id == id; i++) {
+        const size_t within = at % leaves->page_bytes;
+        if (leaves->pages[i] == at / leaves->page_bytes &&
+            data->mv_size <= leaves->page_bytes - within) {
+            data->mv_data = leaves->bytes + i * leaves->page_bytes + within;
+            return;
         }
     }
-    return NULL;
-}
-
-bool leaves_get(const struct warm_leaves *leaves, struct warm_read *read, size_t id,
-                const MDB_val *key, MDB_val *ret_data)
-{
-    struct lookup lookup = {.key = key->mv_data, .key_len = key->mv_size};
-    struct tree tree;
-    unsigned char *leaf = leaves->id == id && lookup_tree_find(read, WARM_USER_TREE, &lookup, &tree)
-                              ? leaf_find(leaves, &lookup, &tree)
-                              : NULL;
-    const unsigned char *node = leaf != NULL ? lookup_node_find(&lookup, leaf, PAGE_LEAF) : NULL;
-    if (node == NULL || lookup_node_compare(&lookup, node) != 0 || number_get(node, 4, 2) != 0) {
-        return false;
-    }
-    const size_t at = (size_t)(node - leaf) + NODE_HEADER_BYTES + key->mv_size;
-    *ret_data = (MDB_val){.mv_size = number_get(node, 0, 4), .mv_data = leaf + at};
-    return ret_data->mv_size <= lookup.page_bytes - at;
 }

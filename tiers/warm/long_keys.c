@@ -17,7 +17,7 @@ static void row_make(uint64_t node, const MDB_val *key, size_t at, struct warm_l
 {
     const bool is_link = key->mv_size - at > WARM_LONG_PIECE_BYTES;
     const size_t n = is_link ? WARM_LONG_PIECE_BYTES : key->mv_size - at;
-    assert(key->mv_size <= TIERS_LONG_KEY_BYTES_MAX);
+    assert(key->mv_size <= WARM_NAME_BYTES_MAX);
     warm_segment_key(node, ret_row->bytes);
     if (n > 0) {
         memcpy(ret_row->bytes + WARM_LONG_NODE_BYTES, (const char *)key->mv_data + at, n);
@@ -41,7 +41,7 @@ int warm_long_decode(const MDB_val *row_key, const MDB_val *data, struct warm_lo
     const char *bytes = data->mv_data;
     const MDB_val head = warm_val(bytes, WARM_NUMBER_ROW_BYTES);
     if (data->mv_size < head.mv_size || warm_number_decode(row_key, &head, &n) != 0 ||
-        !warm_key_is_long(n) || n > TIERS_LONG_KEY_BYTES_MAX || n > data->mv_size - head.mv_size) {
+        !warm_key_is_long(n) || n > WARM_NAME_BYTES_MAX || n > data->mv_size - head.mv_size) {
         return MDB_CORRUPTED;
     }
     *ret_leaf = (struct warm_long_leaf){
@@ -64,7 +64,7 @@ int warm_long_row_next(const struct warm_long_keys *keys, const MDB_val *key,
     MDB_val row_key = warm_val(row->bytes, row->len);
     MDB_val data;
     uint64_t node = 0;
-    int rc = mdb_get(keys->txn, keys->meta, &row_key, &data);
+    int rc = mdb_get(keys->txn, keys->tree, &row_key, &data);
     if (rc == 0 && (rc = link_decode(&row_key, &data, &node)) == 0) {
         row_make(node, key, row->at + WARM_LONG_PIECE_BYTES, row);
     }
@@ -109,7 +109,7 @@ int warm_long_get(const struct warm_long_keys *keys, const MDB_val *key, MDB_val
     MDB_val data;
     int rc = warm_long_row_last(keys, key, &row);
     MDB_val row_key = warm_val(row.bytes, row.len);
-    if (rc == 0 && (rc = mdb_get(keys->txn, keys->meta, &row_key, &data)) == 0 &&
+    if (rc == 0 && (rc = mdb_get(keys->txn, keys->tree, &row_key, &data)) == 0 &&
         (rc = warm_long_decode(&row_key, &data, &leaf)) == 0) {
         *ret_item = leaf.item;
     }
@@ -122,12 +122,12 @@ static int row_step(const struct warm_long_keys *keys, MDB_val *row_key, MDB_val
 {
     const MDB_val after = *row_key;
     MDB_cursor *cursor = NULL;
-    int rc = mdb_cursor_open(keys->txn, keys->meta, &cursor);
+    int rc = mdb_cursor_open(keys->txn, keys->tree, &cursor);
     if (rc != 0) {
         return rc;
     }
     rc = mdb_cursor_get(cursor, row_key, ret_data, MDB_SET_RANGE);
-    if (rc == 0 && mdb_cmp(keys->txn, keys->meta, row_key, &after) == 0) {
+    if (rc == 0 && mdb_cmp(keys->txn, keys->tree, row_key, &after) == 0) {
         rc = mdb_cursor_get(cursor, row_key, ret_data, MDB_NEXT);
     }
     mdb_cursor_close(cursor);
@@ -162,27 +162,53 @@ static int leaf_first(const struct warm_long_keys *keys, MDB_val row_key, MDB_va
     return warm_long_decode(&row_key, &data, ret_leaf);
 }
 
-int warm_long_next(const struct warm_long_keys *keys, const MDB_val *after, MDB_val *ret_key,
-                   MDB_val *ret_item)
+int warm_long_seek(const struct warm_long_keys *keys, const MDB_val *from, bool behind,
+                   MDB_val *ret_key, MDB_val *ret_item)
 {
     struct path path;
     struct warm_long_leaf leaf;
     MDB_val row_key;
     MDB_val data;
-    int rc = path_find(keys, after, &path);
-    if (rc != 0 && rc != MDB_NOTFOUND) {
-        return rc;
+    int rc = path_find(keys, from, &path);
+    if (rc == 0 && !behind && warm_key_is_long(from->mv_size)) {
+        row_key = warm_val(path.rows[path.n - 1].bytes, path.rows[path.n - 1].len);
+        rc = mdb_get(keys->txn, keys->tree, &row_key, &data);
+    } else if (rc == 0) {
+        rc = MDB_NOTFOUND;
     }
-    do {
+    while (rc == MDB_NOTFOUND && path.n > 0) {
         const struct warm_long_row *row = &path.rows[--path.n];
         row_key = warm_val(row->bytes, row->len);
         rc = row_step(keys, &row_key, &data);
-    } while (rc == MDB_NOTFOUND && path.n > 0);
+    }
     if (rc == 0 && (rc = leaf_first(keys, row_key, data, &leaf)) == 0) {
         *ret_key = leaf.key;
         *ret_item = leaf.item;
     }
     return rc;
+}
+
+static int node_last(MDB_txn *txn, MDB_dbi tree, uint64_t *ret_node)
+{
+    MDB_cursor *cursor = NULL;
+    MDB_val last;
+    int rc = mdb_cursor_open(txn, tree, &cursor);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = mdb_cursor_get(cursor, &last, NULL, MDB_LAST);
+    mdb_cursor_close(cursor);
+    if (rc != 0 || !warm_long_is_row(&last)) {
+        return rc != 0 ? rc : MDB_NOTFOUND;
+    }
+    *ret_node = node_of(last.mv_data);
+    return 0;
+}
+
+bool warm_long_any(MDB_txn *txn, MDB_dbi tree)
+{
+    uint64_t node = 0;
+    return node_last(txn, tree, &node) != MDB_NOTFOUND;
 }
 
 /* ---- Writing ---- */
@@ -192,33 +218,23 @@ int warm_long_next(const struct warm_long_keys *keys, const MDB_val *after, MDB_
 static int link_put(const struct warm_long_keys *keys, const MDB_val *key,
                     struct warm_long_row *row)
 {
-    MDB_cursor *cursor = NULL;
-    MDB_val last;
-    int rc = mdb_cursor_open(keys->txn, keys->meta, &cursor);
-    if (rc != 0) {
+    uint64_t node = node_of(row->bytes), last = 0;
+    int rc = node_last(keys->txn, keys->tree, &last);
+    if (rc != 0 && rc != MDB_NOTFOUND) {
         return rc;
     }
-    rc = mdb_cursor_get(cursor, &last, NULL, MDB_LAST);
-    mdb_cursor_close(cursor);
-    if (rc != 0) {
-        return rc;
-    }
-    uint64_t node = node_of(row->bytes);
-    if (warm_long_is_row(&last) && node_of(last.mv_data) > node) {
-        node = node_of(last.mv_data);
-    }
+    node = last > node ? last : node;
     node = (node | 1) + 1 + keys->space;
     unsigned char bytes[WARM_NUMBER_ROW_BYTES];
     MDB_val row_key = warm_val(row->bytes, row->len);
     MDB_val data = warm_val(bytes, sizeof(bytes));
     warm_number_encode(&row_key, node, bytes);
-    rc = mdb_put(keys->txn, keys->meta, &row_key, &data, 0);
+    rc = mdb_put(keys->txn, keys->tree, &row_key, &data, 0);
     row_make(node, key, row->at + WARM_LONG_PIECE_BYTES, row);
     return rc;
 }
 
-int warm_long_reserve(const struct warm_long_keys *keys, const MDB_val *key, MDB_val *item,
-                      unsigned flags)
+int warm_long_reserve(const struct warm_long_keys *keys, const MDB_val *key, MDB_val *item)
 {
     struct warm_long_row row;
     int rc = warm_long_row_last(keys, key, &row);
@@ -228,8 +244,7 @@ int warm_long_reserve(const struct warm_long_keys *keys, const MDB_val *key, MDB
     }
     MDB_val row_key = warm_val(row.bytes, row.len);
     MDB_val data = {.mv_size = WARM_NUMBER_ROW_BYTES + key->mv_size + item->mv_size};
-    if (rc == 0 &&
-        (rc = mdb_put(keys->txn, keys->meta, &row_key, &data, flags | MDB_RESERVE)) == 0) {
+    if (rc == 0 && (rc = mdb_put(keys->txn, keys->tree, &row_key, &data, MDB_RESERVE)) == 0) {
         unsigned char *bytes = data.mv_data;
         warm_number_encode(&row_key, key->mv_size, bytes);
         memcpy(bytes + WARM_NUMBER_ROW_BYTES, key->mv_data, key->mv_size);
@@ -247,7 +262,7 @@ int warm_long_delete(const struct warm_long_keys *keys, const MDB_val *key)
         const struct warm_long_row *row = &path.rows[--path.n];
         MDB_val row_key = warm_val(row->bytes, row->len);
         MDB_val data;
-        rc = mdb_del(keys->txn, keys->meta, &row_key, NULL);
+        rc = mdb_del(keys->txn, keys->tree, &row_key, NULL);
         if (rc != 0 || path.n == 0 ||
             (rc = node_first(keys, node_of(row->bytes), &row_key, &data)) != MDB_NOTFOUND) {
             break;

@@ -10,8 +10,8 @@
  * The check is that of warm/row.h. So the rows of a node are in the order of their keys, and any
  * operation visits five nodes at most, however many keys begin alike. No node is empty.
  *
- * The rows lie in the tree "meta", behind its named rows. Earlier releases would report a further tree
- * as damage; so they find the row of the format, and report that.
+ * Long names of blocks lie in the tree "blocks", behind the short ones, under the first root. Long keys of
+ * formats without runs lie in the tree "meta", behind its named rows.
  *
  * The functions return an error of LMDB; MDB_CORRUPTED if a row fails its check. Their results point into
  * the map. They run on the thread that has the transaction.
@@ -23,13 +23,15 @@
 
 #define WARM_LONG_NODE_BYTES  8
 #define WARM_LONG_PIECE_BYTES (TIERS_KEY_BYTES_MAX - WARM_LONG_NODE_BYTES - 1)
+/* The id of a run, a space and a key. */
+#define WARM_NAME_BYTES_MAX (2 + TIERS_LONG_KEY_BYTES_MAX)
 /* Rows on the way to a key, its leaf included. */
-#define WARM_LONG_DEPTH_MAX ((TIERS_LONG_KEY_BYTES_MAX - 1) / WARM_LONG_PIECE_BYTES + 1)
+#define WARM_LONG_DEPTH_MAX ((WARM_NAME_BYTES_MAX - 1) / WARM_LONG_PIECE_BYTES + 1)
 
 /* The long keys of one space. */
 struct warm_long_keys {
     MDB_txn *txn;
-    MDB_dbi meta;
+    MDB_dbi tree;
     enum tiers_space space;
 };
 
@@ -52,7 +54,7 @@ static inline MDB_val warm_short_bound(const MDB_val *key)
                      key->mv_data};
 }
 
-/* Whether a row of "meta" or "segments" is a link or a leaf. */
+/* Whether a row of "meta", "segments" or "blocks" is a link or a leaf. */
 static inline bool warm_long_is_row(const MDB_val *row_key)
 {
     return row_key->mv_size > WARM_LONG_NODE_BYTES && *(unsigned char *)row_key->mv_data == 0xFF;
@@ -73,12 +75,13 @@ int warm_long_row_last(const struct warm_long_keys *keys, const MDB_val *key,
 
 /* The encoded item of a key. */
 int warm_long_get(const struct warm_long_keys *keys, const MDB_val *key, MDB_val *ret_item);
-/* The first long key behind `after`, which may be short or empty. */
-int warm_long_next(const struct warm_long_keys *keys, const MDB_val *after, MDB_val *ret_key,
-                   MDB_val *ret_item);
+/* The first long key from `from` on, or behind it. `from` may be short or empty. */
+int warm_long_seek(const struct warm_long_keys *keys, const MDB_val *from, bool behind,
+                   MDB_val *ret_key, MDB_val *ret_item);
+/* Whether the tree has long keys, of any space. */
+bool warm_long_any(MDB_txn *txn, MDB_dbi tree);
 /* Like mdb_put with MDB_RESERVE: `item` has a size, and gets the place for its bytes. */
-int warm_long_reserve(const struct warm_long_keys *keys, const MDB_val *key, MDB_val *item,
-                      unsigned flags);
+int warm_long_reserve(const struct warm_long_keys *keys, const MDB_val *key, MDB_val *item);
 int warm_long_delete(const struct warm_long_keys *keys, const MDB_val *key);
 
 struct warm_long_leaf {

@@ -1,6 +1,7 @@
 /* See lookup.h. */
 #include "warm/lookup.h"
 
+#include "base/key.h"
 #include "warm/private.h"
 
 #include <string.h>
@@ -17,33 +18,31 @@ static const unsigned char *node_at(const struct lookup *lookup, const unsigned 
     return page + at;
 }
 
-int lookup_node_compare(const struct lookup *lookup, const unsigned char *node)
+static int lookup_node_compare(const struct lookup *lookup, const unsigned char *node)
 {
-    size_t len = number_get(node, 6, 2);
-    int order = memcmp(lookup->key, node + NODE_HEADER_BYTES,
-                       lookup->key_len < len ? lookup->key_len : len);
-    return order != 0 ? order : (lookup->key_len > len) - (lookup->key_len < len);
+    return key_compare(lookup->key, lookup->key_len, node + NODE_HEADER_BYTES,
+                       number_get(node, 6, 2));
 }
 
-const unsigned char *lookup_node_find(const struct lookup *lookup, const unsigned char *page,
-                                      unsigned kind)
+/* The first node of a branch is below all keys. */
+uint64_t lookup_child_find(const struct lookup *lookup, const unsigned char *page)
 {
     size_t lower = number_get(page, PAGE_LOWER_AT, 2);
-    if (number_get(page, PAGE_FLAGS_AT, 2) != kind || lower < PAGE_HEADER_BYTES ||
+    if (number_get(page, PAGE_FLAGS_AT, 2) != PAGE_BRANCH || lower < PAGE_HEADER_BYTES ||
         lower > lookup->page_bytes) {
-        return NULL;
+        return NO_PAGE;
     }
     size_t low = 0;
     size_t high = (lower - PAGE_HEADER_BYTES) / 2;
-    const unsigned char *found = NULL;
+    uint64_t found = NO_PAGE;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
         const unsigned char *node = node_at(lookup, page, middle);
         if (node == NULL) {
-            return NULL;
+            return NO_PAGE;
         }
-        if ((kind == PAGE_BRANCH && middle == 0) || lookup_node_compare(lookup, node) >= 0) {
-            found = node;
+        if (middle == 0 || lookup_node_compare(lookup, node) >= 0) {
+            found = number_get(node, 0, 6);
             low = middle + 1;
         } else {
             high = middle;
@@ -54,14 +53,14 @@ const unsigned char *lookup_node_find(const struct lookup *lookup, const unsigne
 
 /* The row of a tree lies in a page that contains its own number. From
  * that follows where the map begins. */
-bool lookup_tree_find(struct warm_read *read, const char *name, struct lookup *lookup,
+bool lookup_tree_find(const struct warm_view *view, const char *name, struct lookup *lookup,
                       struct tree *ret_tree)
 {
-    const struct warm *warm = warm_read_warm(read);
-    MDB_val row;
+    const struct warm *warm = view->warm;
+    MDB_val key = warm_val(name, strlen(name)), row;
     lookup->page_bytes = warm->page_bytes;
     lookup->map_pages = warm->map_bytes / warm->page_bytes;
-    if (!warm_read_tree_row(read, name, &row) || row.mv_size != TREE_BYTES) {
+    if (mdb_get(view->txn, warm->main, &key, &row) != 0 || row.mv_size != TREE_BYTES) {
         return false;
     }
     unsigned char *bytes = row.mv_data;

@@ -3,6 +3,7 @@
 #define TIERS_WARM_LOOKUP_H
 
 #include "warm/layout.h"
+#include "warm/table.h"
 #include "warm/warm.h"
 
 /* LMDB's own limit. */
@@ -18,13 +19,9 @@ struct lookup {
 };
 
 /* Finds a tree of the snapshot, and fills in what the look-up knows of the map. */
-bool lookup_tree_find(struct warm_read *read, const char *name, struct lookup *lookup,
+bool lookup_tree_find(const struct warm_view *view, const char *name, struct lookup *lookup,
                       struct tree *ret_tree);
-/* The last node whose key is not above the key of the look-up. The first node of a branch is below
- * all keys. NULL: there is none, or the page has an unexpected form. */
-const unsigned char *lookup_node_find(const struct lookup *lookup, const unsigned char *page,
-                                      unsigned kind);
-/* Compares the key with the node's: below, at or above 0. */
-int lookup_node_compare(const struct lookup *lookup, const unsigned char *node);
+/* The page of a branch's child that has the key. NO_PAGE: the branch has an unexpected form. */
+uint64_t lookup_child_find(const struct lookup *lookup, const unsigned char *page);
 
 #endif

@@ -8,6 +8,7 @@
  * The answer is a guess: a page may leave memory before its use. Pages of unknown form count as
  * absent. The real look-up is always LMDB's.
  */
+#include "warm/find.h"
 #include "warm/layout.h"
 #include "warm/lookup.h"
 #include "warm/private.h"
@@ -73,89 +74,121 @@ static bool page_resident(const struct lookup *lookup, uint64_t page)
     return true;
 }
 
-/* Whether the value is in memory, too. The leaf is. */
-static bool value_resident(const struct lookup *lookup, const unsigned char *page)
+/* Whether the pages down to the leaf of a row are in memory. */
+static bool leaf_resident(struct warm_view *view, struct lookup *lookup, const char *tree_name,
+                          const void *key, size_t key_len)
 {
-    const unsigned char *node = lookup_node_find(lookup, page, PAGE_LEAF);
-    if (node == NULL || lookup_node_compare(lookup, node) != 0 ||
-        (number_get(node, 4, 2) & NODE_ELSEWHERE) == 0) {
-        return true;
-    }
-    const unsigned char *data = node + NODE_HEADER_BYTES + number_get(node, 6, 2);
-    if (data + sizeof(uint64_t) > page + lookup->page_bytes) {
-        return false;
-    }
-    size_t n =
-        (PAGE_HEADER_BYTES + number_get(node, 0, 4) + lookup->page_bytes - 1) / lookup->page_bytes;
-    /* A value of more than BLOCK_PAGES pages counts as absent: a reader thread copies it anyway. */
-    return pages_are_there(lookup, number_get(data, 0, 8),
-                           lookup->residency->without_values ? 1 : n);
-}
-
-static bool row_resident(struct warm_read *read, struct warm_residency *residency,
-                         const char *tree_name, const void *key, size_t key_len)
-{
-    struct lookup lookup = {.residency = residency, .key = key, .key_len = key_len};
     struct tree tree;
-    residency->missing = NULL;
-    residency->is_leaf_missing = false;
+    lookup->key = key;
+    lookup->key_len = key_len;
     /* mincore counts in pages of this size. */
-    if (!lookup_tree_find(read, tree_name, &lookup, &tree) ||
-        lookup.page_bytes != (size_t)getpagesize()) {
+    if (!lookup_tree_find(view, tree_name, lookup, &tree) ||
+        lookup->page_bytes != (size_t)getpagesize()) {
         return false;
-    }
-    if (tree.root == NO_PAGE) {
-        return true;
     }
     uint64_t page = tree.root;
-    for (unsigned depth = 1; depth <= LOOKUP_DEPTH_MAX; depth++) {
-        if (!page_resident(&lookup, page)) {
-            residency->is_leaf_missing = depth == tree.depth;
+    for (unsigned depth = 1; depth <= LOOKUP_DEPTH_MAX && page != NO_PAGE; depth++) {
+        if (!page_resident(lookup, page)) {
             return false;
         }
-        const unsigned char *bytes = lookup.map + page * lookup.page_bytes;
         if (depth == tree.depth) {
-            return value_resident(&lookup, bytes);
+            return true;
         }
-        const unsigned char *node = lookup_node_find(&lookup, bytes, PAGE_BRANCH);
-        if (node == NULL) {
-            return false;
-        }
-        page = number_get(node, 0, 6);
+        page = lookup_child_find(lookup, lookup->map + page * lookup->page_bytes);
     }
-    return false;
+    return tree.root == NO_PAGE;
 }
 
-/* Reads each link once it is known to be in memory. */
-static bool long_key_resident(struct warm_read *read, struct warm_residency *residency,
-                              enum tiers_space space, MDB_val key)
+/* The same for a key of any length. It reads each link of a long one once that is known to be in memory. */
+static bool key_resident(struct warm_view *view, struct lookup *lookup, enum warm_tree tree,
+                         const MDB_val *key)
 {
-    const struct warm_long_keys keys = warm_read_long_keys(read, space);
+    static const char *const names[WARM_TREES] = {WARM_USER_TREE, WARM_SYSTEM_TREE,
+                                                  WARM_BLOCKS_TREE, WARM_VALUES_TREE};
+    if (!warm_key_is_long(key->mv_size)) {
+        return leaf_resident(view, lookup, names[tree], key->mv_data, key->mv_size);
+    }
+    const struct warm_long_keys keys = warm_table_long_keys(view, tree);
     struct warm_long_row row;
-    warm_long_row_first(space, &key, &row);
-    while (row_resident(read, residency, WARM_META_TREE, row.bytes, row.len)) {
-        if (!warm_long_is_link(row.len) || warm_long_row_next(&keys, &key, &row) != 0) {
+    warm_long_row_first(keys.space, key, &row);
+    while (leaf_resident(view, lookup, tree == WARM_TREE_BLOCKS ? names[tree] : WARM_META_TREE,
+                         row.bytes, row.len)) {
+        if (!warm_long_is_link(row.len) || warm_long_row_next(&keys, key, &row) != 0) {
             return true;
         }
     }
     return false;
 }
 
+/* Data of more than BLOCK_PAGES pages counts as absent: a reader thread copies it anyway. */
+static bool data_resident(const struct lookup *lookup, const MDB_val *data)
+{
+    const size_t at = (size_t)((unsigned char *)data->mv_data - lookup->map);
+    const size_t n = (at % lookup->page_bytes + data->mv_size - 1) / lookup->page_bytes + 1;
+    return n == 1 || lookup->residency->without_values
+               ? page_resident(lookup, at / lookup->page_bytes)
+               : pages_are_there(lookup, at / lookup->page_bytes, n);
+}
+
+static bool row_resident(struct warm_view *view, struct lookup *lookup, enum warm_tree tree,
+                         const MDB_val *key)
+{
+    MDB_val data;
+    return key_resident(view, lookup, tree, key) &&
+           (warm_table_get(view, tree, key, &data) != 0 || data_resident(lookup, &data));
+}
+
+/* Looks a key up in one run, as far as the pages are in memory. TIERS_PENDING: one is not. */
+static int run_probe(struct warm_view *view, struct lookup *lookup, const struct warm_name *name)
+{
+    const MDB_val key = warm_name_key(name);
+    MDB_val block_name = warm_val(name->bytes, name->len), data;
+    struct warm_block block;
+    struct warm_entry entry;
+    int error = key_resident(view, lookup, WARM_TREE_BLOCKS, &block_name)
+                    ? warm_find_block(view, false, &block_name, &data)
+                    : TIERS_PENDING;
+    if (error == 0 && !data_resident(lookup, &data)) {
+        lookup->residency->is_block_missing = true;
+        return TIERS_PENDING;
+    }
+    error = error ? error : warm_block_open(&block_name, &data, &block);
+    error = error ? error : warm_block_find(&block, &key, &entry);
+    return error == 0 && entry.is_elsewhere &&
+                   !row_resident(view, lookup, WARM_TREE_VALUES, &entry.item)
+               ? TIERS_PENDING
+               : error;
+}
+
 bool warm_resident(struct warm_read *read, struct warm_residency *residency, enum tiers_space space,
                    const void *key, size_t key_len)
 {
-    const char *tree_name = space == TIERS_SPACE_USER ? WARM_USER_TREE : WARM_SYSTEM_TREE;
-    return warm_key_is_long(key_len)
-               ? long_key_resident(read, residency, space, warm_val(key, key_len))
-               : row_resident(read, residency, tree_name, key, key_len);
+    struct warm_view *view = warm_read_view(read);
+    struct lookup lookup = {.residency = residency};
+    struct warm_name name;
+    warm_name_set(&name, space, key, key_len);
+    const MDB_val spaced = warm_name_key(&name), plain = warm_val(key, key_len);
+    const uint64_t selected = warm_runs_select(view->runs, &spaced);
+    int error = TIERS_NOT_FOUND;
+    residency->missing = NULL;
+    residency->is_block_missing = false;
+    for (size_t i = view->runs->n; i-- > 0 && error == TIERS_NOT_FOUND;) {
+        if ((selected >> i & 1) != 0) {
+            name.bytes[0] = view->runs->runs[i].id;
+            error = run_probe(view, &lookup, &name);
+        }
+    }
+    return error == TIERS_NOT_FOUND && view->runs->totals.rows > 0
+               ? row_resident(view, &lookup, (enum warm_tree)space, &plain)
+               : error != TIERS_PENDING;
 }
 
-void warm_unmap(struct warm_read *read, const void *value, size_t value_len)
+void warm_unmap(struct warm_view *view, const void *value, size_t value_len)
 {
-    const struct warm *warm = warm_read_warm(read);
+    const struct warm *warm = view->warm;
     struct lookup lookup = {0};
     struct tree tree;
-    if (!lookup_tree_find(read, WARM_USER_TREE, &lookup, &tree)) {
+    if (!lookup_tree_find(view, WARM_META_TREE, &lookup, &tree)) {
         return;
     }
     const size_t at = (uintptr_t)value - (uintptr_t)lookup.map;

@@ -1,7 +1,7 @@
 /* Rows of numbers with a check at their end: see warm/row.h. Pure: no state, no I/O, any thread. */
 #include "warm/row.h"
 
-#include "base/little_endian.h"
+#include "base/bytes.h"
 
 #include <string.h>
 #include <xxhash.h>
@@ -9,22 +9,12 @@
 #define NUMBERS_MAX 3
 #define CHECK_BYTES 8
 
-MDB_val warm_val(const void *bytes, size_t n)
-{
-    /* LMDB uses the same non-const type for bytes that it only reads. */
-    union {
-        const void *read;
-        void *any;
-    } pointer = {.read = bytes};
-    return (MDB_val){.mv_size = n, .mv_data = pointer.any};
-}
-
 static uint64_t row_checksum(const MDB_val *key, const unsigned char *bytes, size_t n_bytes)
 {
     return XXH3_64bits_withSeed(bytes, n_bytes, XXH3_64bits(key->mv_data, key->mv_size));
 }
 
-static void row_encode(const MDB_val *key, const uint64_t *numbers, size_t n, unsigned char *out)
+void warm_numbers_encode(const MDB_val *key, const uint64_t *numbers, size_t n, unsigned char *out)
 {
     for (size_t i = 0; i < n; i++) {
         little_endian_put(out + 8 * i, numbers[i], 8);
@@ -32,7 +22,7 @@ static void row_encode(const MDB_val *key, const uint64_t *numbers, size_t n, un
     little_endian_put(out + 8 * n, row_checksum(key, out, 8 * n), CHECK_BYTES);
 }
 
-static int row_decode(const MDB_val *key, const MDB_val *data, uint64_t *ret_numbers, size_t n)
+int warm_numbers_decode(const MDB_val *key, const MDB_val *data, uint64_t *ret_numbers, size_t n)
 {
     const unsigned char *in = data->mv_data;
     if (data->mv_size != 8 * n + CHECK_BYTES ||
@@ -47,19 +37,12 @@ static int row_decode(const MDB_val *key, const MDB_val *data, uint64_t *ret_num
 
 void warm_segment_key(uint64_t id, unsigned char ret_key[WARM_SEGMENT_KEY_BYTES])
 {
-    for (unsigned i = 0; i < WARM_SEGMENT_KEY_BYTES; i++) {
-        ret_key[i] = (unsigned char)(id >> (56 - 8 * i));
-    }
+    big_endian_put(ret_key, id, WARM_SEGMENT_KEY_BYTES);
 }
 
 uint64_t warm_segment_id(const MDB_val *key)
 {
-    const unsigned char *in = key->mv_data;
-    uint64_t id = 0;
-    for (unsigned i = 0; i < WARM_SEGMENT_KEY_BYTES; i++) {
-        id = id << 8 | in[i];
-    }
-    return id;
+    return big_endian_get(key->mv_data, WARM_SEGMENT_KEY_BYTES);
 }
 
 void warm_segment_row_encode(const struct warm_segment_row *row,
@@ -68,14 +51,14 @@ void warm_segment_row_encode(const struct warm_segment_row *row,
 {
     const MDB_val key_val = warm_val(key, WARM_SEGMENT_KEY_BYTES);
     const uint64_t numbers[] = {row->bytes, row->live_bytes, row->live_records};
-    row_encode(&key_val, numbers, 3, ret_bytes);
+    warm_numbers_encode(&key_val, numbers, 3, ret_bytes);
 }
 
 int warm_segment_row_decode(const MDB_val *key, const MDB_val *data,
                             struct warm_segment_row *ret_row)
 {
     uint64_t numbers[NUMBERS_MAX];
-    if (key->mv_size != WARM_SEGMENT_KEY_BYTES || row_decode(key, data, numbers, 3) != 0) {
+    if (key->mv_size != WARM_SEGMENT_KEY_BYTES || warm_numbers_decode(key, data, numbers, 3) != 0) {
         return TIERS_CORRUPT;
     }
     *ret_row = (struct warm_segment_row){
@@ -86,12 +69,12 @@ int warm_segment_row_decode(const MDB_val *key, const MDB_val *data,
 void warm_number_encode(const MDB_val *key, uint64_t number,
                         unsigned char ret_bytes[WARM_NUMBER_ROW_BYTES])
 {
-    row_encode(key, &number, 1, ret_bytes);
+    warm_numbers_encode(key, &number, 1, ret_bytes);
 }
 
 int warm_number_decode(const MDB_val *key, const MDB_val *data, uint64_t *ret_number)
 {
-    return row_decode(key, data, ret_number, 1);
+    return warm_numbers_decode(key, data, ret_number, 1);
 }
 
 void warm_position_encode(const struct tiers_position *position,
@@ -99,14 +82,14 @@ void warm_position_encode(const struct tiers_position *position,
 {
     const MDB_val key = warm_val(WARM_META_POSITION, strlen(WARM_META_POSITION));
     const uint64_t numbers[] = {position->index, position->revision, position->state_hash};
-    row_encode(&key, numbers, 3, ret_bytes);
+    warm_numbers_encode(&key, numbers, 3, ret_bytes);
 }
 
 int warm_position_decode(const MDB_val *data, struct tiers_position *ret_position)
 {
     const MDB_val key = warm_val(WARM_META_POSITION, strlen(WARM_META_POSITION));
     uint64_t numbers[NUMBERS_MAX];
-    if (row_decode(&key, data, numbers, 3) != 0) {
+    if (warm_numbers_decode(&key, data, numbers, 3) != 0) {
         return TIERS_CORRUPT;
     }
     *ret_position = (struct tiers_position){
@@ -117,11 +100,11 @@ int warm_position_decode(const MDB_val *data, struct tiers_position *ret_positio
 void warm_next_segment_encode(uint64_t id, unsigned char ret_bytes[WARM_NEXT_SEGMENT_ROW_BYTES])
 {
     const MDB_val key = warm_val(WARM_META_NEXT_SEGMENT, strlen(WARM_META_NEXT_SEGMENT));
-    row_encode(&key, &id, 1, ret_bytes);
+    warm_numbers_encode(&key, &id, 1, ret_bytes);
 }
 
 int warm_next_segment_decode(const MDB_val *data, uint64_t *ret_id)
 {
     const MDB_val key = warm_val(WARM_META_NEXT_SEGMENT, strlen(WARM_META_NEXT_SEGMENT));
-    return row_decode(&key, data, ret_id, 1);
+    return warm_numbers_decode(&key, data, ret_id, 1);
 }

@@ -6,9 +6,11 @@
 #ifndef TIERS_WARM_ROW_H
 #define TIERS_WARM_ROW_H
 
+#include "base/key.h"
 #include "tiers/tiers.h"
 
 #include <lmdb.h>
+#include <string.h>
 
 /* Keys of the meta database. */
 #define WARM_META_FORMAT       "format"
@@ -30,12 +32,24 @@ struct warm_segment_row {
     uint64_t live_records;
 };
 
-MDB_val warm_val(const void *bytes, size_t n);
+static inline MDB_val warm_val(const void *bytes, size_t n)
+{
+    /* LMDB uses the same non-const type for bytes that it only reads. */
+    return (MDB_val){.mv_size = n, .mv_data = (void *)(uintptr_t)bytes};
+}
+
+/* LMDB's order of keys: below, at or above 0. */
+static inline int warm_val_compare(const MDB_val *a, const MDB_val *b)
+{
+    return key_compare(a->mv_data, a->mv_size, b->mv_data, b->mv_size);
+}
 
 void warm_segment_key(uint64_t id, unsigned char ret_key[WARM_SEGMENT_KEY_BYTES]);
 uint64_t warm_segment_id(const MDB_val *key);
 
 /* Encoders get the row's key if it is not a constant. Decoders return 0 or TIERS_CORRUPT. */
+void warm_numbers_encode(const MDB_val *key, const uint64_t *numbers, size_t n, unsigned char *out);
+int warm_numbers_decode(const MDB_val *key, const MDB_val *data, uint64_t *ret_numbers, size_t n);
 void warm_segment_row_encode(const struct warm_segment_row *row,
                              const unsigned char key[WARM_SEGMENT_KEY_BYTES],
                              unsigned char ret_bytes[WARM_SEGMENT_ROW_BYTES]);

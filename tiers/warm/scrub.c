@@ -8,7 +8,8 @@
 #include "warm/scrub.h"
 
 #include "base/file.h"
-#include "base/record.h"
+#include "record/record.h"
+#include "warm/find.h"
 #include "warm/item.h"
 #include "warm/pages.h"
 #include "warm/private.h"
@@ -25,7 +26,7 @@
 #define DECODED_PER_READ 8
 
 /* In the order of a pass. */
-enum { FREE, META, SEGMENTS, SYSTEM, USER, N_TREES };
+enum { FREE, META, SEGMENTS, SYSTEM, USER, VALUES, BLOCKS, N_TREES };
 
 struct level {
     unsigned char *page;
@@ -50,13 +51,13 @@ struct warm_scrub {
     unsigned tree;                           /* The current tree */
     unsigned char hand[TIERS_KEY_BYTES_MAX]; /* The hand: the last key that was checked */
     size_t hand_len;                         /* 0: none in this tree yet */
-    uint64_t digests;                        /* Sum up to the hand, as of the last commit */
+    uint64_t sum;                            /* Sum up to the hand, as of the last commit */
 };
 
 /* ---- Opening ---- */
 
 /* Opens the file so that reads bypass the page cache, if the file system can do that. */
-static int file_open_direct(struct warm_scrub *scrub)
+static int uncached_open(struct warm_scrub *scrub)
 {
     int fd = file_open(AT_FDCWD, scrub->path, O_RDONLY | O_DIRECT, 0);
     if (fd == -1 && errno != EINVAL) {
@@ -94,7 +95,7 @@ int warm_scrub_open(struct warm *warm, struct warm_scrub **ret_scrub)
                                        .meta.page_bytes = (uint32_t)page_bytes,
                                        .error_text = scrub->error_text,
                                        .error_text_size = sizeof(scrub->error_text)};
-    scrub->pages.fd = file_open_direct(scrub);
+    scrub->pages.fd = uncached_open(scrub);
     if (scrub->pages.fd == -1) {
         int error = warm_error(errno);
         free(scrub->memory);
@@ -134,8 +135,7 @@ static int tree_keys_compare(unsigned tree, const MDB_val *a, const MDB_val *b)
         uint64_t right = number_get(b->mv_data, 0, 8);
         return (left > right) - (left < right);
     }
-    int order = memcmp(a->mv_data, b->mv_data, a->mv_size < b->mv_size ? a->mv_size : b->mv_size);
-    return order != 0 ? order : (a->mv_size > b->mv_size) - (a->mv_size < b->mv_size);
+    return warm_val_compare(a, b);
 }
 
 static MDB_val hand_get(const struct warm_scrub *scrub)
@@ -152,20 +152,23 @@ static bool is_passed(const struct warm_scrub *scrub, unsigned tree, const void 
            (tree == scrub->tree && hand.mv_size > 0 && tree_keys_compare(tree, &this, &hand) <= 0);
 }
 
-bool warm_scrub_passed(const struct warm_scrub *scrub, enum tiers_space space, const void *key,
-                       size_t key_len)
+/* The scrubber meets a long key at its leaf. */
+bool warm_scrub_passed(const struct warm_scrub *scrub, const struct warm_view *view,
+                       enum warm_tree tree, const MDB_val *key)
 {
-    return is_passed(scrub, space == TIERS_SPACE_USER ? USER : SYSTEM, key, key_len);
+    static const unsigned trees[WARM_TREES] = {USER, SYSTEM, BLOCKS, VALUES};
+    if (!warm_key_is_long(key->mv_size)) {
+        return is_passed(scrub, trees[tree], key->mv_data, key->mv_size);
+    }
+    const struct warm_long_keys keys = warm_table_long_keys(view, tree);
+    struct warm_long_row row;
+    return warm_long_row_last(&keys, key, &row) == 0 &&
+           is_passed(scrub, tree == WARM_TREE_BLOCKS ? BLOCKS : META, row.bytes, row.len);
 }
 
-bool warm_scrub_passed_leaf(const struct warm_scrub *scrub, const void *row_key, size_t len)
+void warm_scrub_adjust(struct warm_scrub *scrub, uint64_t sum)
 {
-    return is_passed(scrub, META, row_key, len);
-}
-
-void warm_scrub_adjust(struct warm_scrub *scrub, uint64_t digests)
-{
-    scrub->digests += digests;
+    scrub->sum += sum;
 }
 
 /* The bound of all keys of the page on this level: at or above it, or below. False: there is
@@ -228,13 +231,13 @@ static int scrubbed_free_list_check(struct warm_scrub *scrub, uint64_t number, c
 }
 
 static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_space space,
-                      const MDB_val *key, const MDB_val *data, uint64_t *digests)
+                      const MDB_val *key, const MDB_val *data, uint64_t *sum)
 {
     struct warm_item item;
     if (warm_item_decode(key, data, &item) != 0) {
         return warm_pages_damaged(&scrub->pages, number, "has an item that fails its check");
     }
-    *digests += item.digest;
+    *sum += item.digest;
     if (item.cold) {
         return 0;
     }
@@ -252,19 +255,65 @@ static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_spac
     return 0;
 }
 
+/* The sum has the check of a block, or the key of a value, in place of their sum. */
+static int entry_check(struct warm_scrub *scrub, uint64_t number, const struct warm_entry *entry)
+{
+    const MDB_val key = warm_key_plain(&entry->key);
+    uint64_t digest = 0;
+    return entry->is_elsewhere || entry->item.mv_size == 0
+               ? 0
+               : item_check(scrub, number, warm_key_space(&entry->key), &key, &entry->item,
+                            &digest);
+}
+
+static int scrubbed_block_check(struct warm_scrub *scrub, uint64_t number, const MDB_val *name,
+                                const MDB_val *data, uint64_t *sum)
+{
+    struct warm_block block;
+    struct warm_name last;
+    struct warm_entry entry;
+    bool is_intact = warm_block_open(name, data, &block) == 0;
+    int error = 0;
+    while (error == 0 && is_intact && !warm_block_is_at_end(&block)) {
+        is_intact = warm_block_next(&block, &last, &entry) == 0;
+        error = is_intact ? entry_check(scrub, number, &entry) : 0;
+    }
+    if (!is_intact) {
+        return warm_pages_damaged(&scrub->pages, number, "has a block that fails its check");
+    }
+    *sum += block.check;
+    return error;
+}
+
+static int scrubbed_value_check(struct warm_scrub *scrub, uint64_t number, const MDB_val *key,
+                                const MDB_val *data, uint64_t *sum)
+{
+    struct warm_entry entry;
+    if (key->mv_size != WARM_VALUE_KEY_BYTES || warm_value_row_decode(data, &entry) != 0) {
+        return warm_pages_damaged(&scrub->pages, number, "has a row that fails its check");
+    }
+    *sum += warm_segment_id(key);
+    return entry_check(scrub, number, &entry);
+}
+
 static int scrubbed_long_row_check(struct warm_scrub *scrub, uint64_t number, const MDB_val *key,
-                                   const MDB_val *data, uint64_t *digests)
+                                   const MDB_val *data, uint64_t *sum)
 {
     struct warm_long_leaf leaf;
     int rc = warm_long_decode(key, data, &leaf);
     if (rc == MDB_CORRUPTED) {
         return warm_pages_damaged(&scrub->pages, number, "has a row that fails its check");
     }
-    return rc == 0 ? item_check(scrub, number, leaf.space, &leaf.key, &leaf.item, digests) : 0;
+    if (rc != 0) {
+        return 0;
+    }
+    return scrub->tree == BLOCKS
+               ? scrubbed_block_check(scrub, number, &leaf.key, &leaf.item, sum)
+               : item_check(scrub, number, leaf.space, &leaf.key, &leaf.item, sum);
 }
 
 static int scrubbed_content_check(struct warm_scrub *scrub, uint64_t number, const MDB_val *key,
-                                  const MDB_val *data, uint64_t *digests)
+                                  const MDB_val *data, uint64_t *sum)
 {
     struct warm_segment_row row;
     switch (scrub->tree) {
@@ -275,12 +324,17 @@ static int scrubbed_content_check(struct warm_scrub *scrub, uint64_t number, con
                    ? 0
                    : warm_pages_damaged(&scrub->pages, number, "has a row that fails its check");
     case SYSTEM:
-        return item_check(scrub, number, TIERS_SPACE_SYSTEM, key, data, digests);
+        return item_check(scrub, number, TIERS_SPACE_SYSTEM, key, data, sum);
     case USER:
-        return item_check(scrub, number, TIERS_SPACE_USER, key, data, digests);
+        return item_check(scrub, number, TIERS_SPACE_USER, key, data, sum);
+    case VALUES:
+        return scrubbed_value_check(scrub, number, key, data, sum);
+    case BLOCKS:
+        return warm_long_is_row(key) ? scrubbed_long_row_check(scrub, number, key, data, sum)
+                                     : scrubbed_block_check(scrub, number, key, data, sum);
     default:
         if (warm_long_is_row(key)) {
-            return scrubbed_long_row_check(scrub, number, key, data, digests);
+            return scrubbed_long_row_check(scrub, number, key, data, sum);
         }
         if (key->mv_size == strlen(WARM_META_DICTIONARIES) &&
             memcmp(key->mv_data, WARM_META_DICTIONARIES, key->mv_size) == 0 &&
@@ -340,7 +394,7 @@ static int elsewhere_read(struct warm_scrub *scrub, uint64_t number, const struc
 }
 
 static int node_check(struct warm_scrub *scrub, uint64_t number, const struct warm_node *node,
-                      uint64_t *digests)
+                      uint64_t *sum)
 {
     MDB_val data = {.mv_size = node->data_len, .mv_data = (void *)(uintptr_t)node->data};
     int error = 0;
@@ -349,7 +403,7 @@ static int node_check(struct warm_scrub *scrub, uint64_t number, const struct wa
     } else if (node->flags != 0) {
         error = warm_pages_damaged(&scrub->pages, number, "has a node of kind %u", node->flags);
     }
-    return error != 0 ? error : scrubbed_content_check(scrub, number, &node->key, &data, digests);
+    return error != 0 ? error : scrubbed_content_check(scrub, number, &node->key, &data, sum);
 }
 
 /* A few pages of frames may hold many megabytes of values. */
@@ -364,7 +418,7 @@ static int scrubbed_leaf_check(struct warm_scrub *scrub, uint64_t bytes)
 {
     const struct level *leaf = &scrub->levels[scrub->depth - 1];
     uint64_t number = number_get(leaf->page, 0, 8);
-    uint64_t digests = 0;
+    uint64_t sum = 0;
     MDB_val hand = hand_get(scrub);
     MDB_val last = {0};
     for (size_t i = 0; i < leaf->n; i++) {
@@ -372,7 +426,7 @@ static int scrubbed_leaf_check(struct warm_scrub *scrub, uint64_t bytes)
         if (hand.mv_size > 0 && tree_keys_compare(scrub->tree, &node.key, &hand) <= 0) {
             continue;
         }
-        int error = node_check(scrub, number, &node, &digests);
+        int error = node_check(scrub, number, &node, &sum);
         if (error) {
             return error;
         }
@@ -384,7 +438,7 @@ static int scrubbed_leaf_check(struct warm_scrub *scrub, uint64_t bytes)
     if (last.mv_size > 0) {
         memcpy(scrub->hand, last.mv_data, last.mv_size);
         scrub->hand_len = last.mv_size;
-        scrub->digests += digests;
+        scrub->sum += sum;
     }
     return 0;
 }
@@ -481,10 +535,9 @@ static int scrub_metas_read(struct warm_scrub *scrub)
 /* Finds the other trees in the main tree. They are few, so that it has only one page. */
 static int trees_find(struct warm_scrub *scrub, struct tree trees[N_TREES])
 {
-    static const char *const names[N_TREES] = {[META] = WARM_META_TREE,
-                                               [SEGMENTS] = WARM_SEGMENTS_TREE,
-                                               [SYSTEM] = WARM_SYSTEM_TREE,
-                                               [USER] = WARM_USER_TREE};
+    static const char *const names[N_TREES] = {
+        [META] = WARM_META_TREE, [SEGMENTS] = WARM_SEGMENTS_TREE, [SYSTEM] = WARM_SYSTEM_TREE,
+        [USER] = WARM_USER_TREE, [VALUES] = WARM_VALUES_TREE,     [BLOCKS] = WARM_BLOCKS_TREE};
     struct level *root = &scrub->levels[0];
     uint64_t number = scrub->pages.meta.main.root;
     unsigned found = 1;
@@ -496,6 +549,10 @@ static int trees_find(struct warm_scrub *scrub, struct tree trees[N_TREES])
         return error;
     }
     trees[FREE] = scrub->pages.meta.free;
+    if (scrub->warm->format < WARM_FORMAT_RUNS) {
+        trees[VALUES] = trees[BLOCKS] = (struct tree){.root = NO_PAGE};
+        found += 2;
+    }
     for (size_t i = 0; i < root->n; i++) {
         struct warm_node node = warm_page_node(&scrub->pages, root->page, i, false);
         for (unsigned tree = META; tree < N_TREES; tree++) {
@@ -515,12 +572,10 @@ static int trees_find(struct warm_scrub *scrub, struct tree trees[N_TREES])
 
 static int scrub_pass_end(struct warm_scrub *scrub)
 {
-    struct tiers_position position;
-    uint64_t digests = scrub->digests;
-    warm_position(scrub->warm, &position);
+    uint64_t sum = scrub->sum;
     scrub->tree = 0;
-    scrub->digests = 0;
-    if (digests == position.state_hash) {
+    scrub->sum = 0;
+    if (sum == scrub->warm->runs->totals.sum) {
         return TIERS_NOT_FOUND;
     }
     snprintf(scrub->error_text, sizeof(scrub->error_text),

@@ -6,10 +6,10 @@
  * - each page has the kind that its parent expects, and its nodes fill exactly their room;
  * - keys are in order, and lie between those that lead to them;
  * - lists of free pages are in order;
- * - each item and row passes its check, and each inline value fits its digest;
+ * - each block, item and row passes its check, and each inline value fits its digest;
  * - the row of the dictionaries passes its check. If not, the next commit writes it again from memory.
  *
- * At its end the digests of all items must add up to the state hash; otherwise keys are lost. Each
+ * At its end everything must add up to the sum of warm/runs.h; otherwise keys are lost. Each
  * commit adds its changes to the part that the pass has already seen.
  *
  * Pages are read without LMDB and, where the file system allows it, without the page cache. So the
@@ -22,6 +22,7 @@
 #ifndef TIERS_WARM_SCRUB_H
 #define TIERS_WARM_SCRUB_H
 
+#include "warm/table.h"
 #include "warm/warm.h"
 
 struct warm_scrub;
@@ -47,11 +48,10 @@ int warm_scrub_step(struct warm_scrub *scrub, uint64_t bytes, struct warm_scrub_
 /* One sentence that names the file and the page. */
 const char *warm_scrub_error_text(const struct warm_scrub *scrub);
 
-/* For write.c. warm_scrub_passed: whether the pass has already seen the short key, or that leaf of a
- * long key. warm_scrub_adjust: adds the changes of a commit to the sum of those keys. */
-bool warm_scrub_passed(const struct warm_scrub *scrub, enum tiers_space space, const void *key,
-                       size_t key_len);
-bool warm_scrub_passed_leaf(const struct warm_scrub *scrub, const void *row_key, size_t len);
-void warm_scrub_adjust(struct warm_scrub *scrub, uint64_t digests);
+/* For the write transaction. warm_scrub_passed: whether the pass has already seen a row, which exists.
+ * warm_scrub_adjust: adds the changes of a commit to the sum of those rows. */
+bool warm_scrub_passed(const struct warm_scrub *scrub, const struct warm_view *view,
+                       enum warm_tree tree, const MDB_val *key);
+void warm_scrub_adjust(struct warm_scrub *scrub, uint64_t sum);
 
 #endif

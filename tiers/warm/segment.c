@@ -15,7 +15,7 @@ static int segment_row_get(struct warm_write *write, uint64_t id, struct warm_se
     warm_segment_key(id, key_bytes);
     MDB_val key = warm_val(key_bytes, sizeof(key_bytes));
     MDB_val data;
-    int rc = mdb_get(write->txn, write->warm->segments, &key, &data);
+    int rc = mdb_get(write->view.txn, write->view.warm->segments, &key, &data);
     return rc != 0 ? warm_error(rc) : warm_segment_row_decode(&key, &data, ret_row);
 }
 
@@ -28,7 +28,8 @@ static int segment_row_put(struct warm_write *write, uint64_t id,
     warm_segment_row_encode(row, key_bytes, row_bytes);
     MDB_val key = warm_val(key_bytes, sizeof(key_bytes));
     MDB_val data = warm_val(row_bytes, sizeof(row_bytes));
-    return warm_write_error(write, mdb_put(write->txn, write->warm->segments, &key, &data, 0));
+    return warm_write_error(write,
+                            mdb_put(write->view.txn, write->view.warm->segments, &key, &data, 0));
 }
 
 /* Adds a change to the segment's row. Makes the row if it is missing. */
@@ -152,7 +153,8 @@ int warm_segment_put(struct warm_write *write, uint64_t id, uint64_t bytes)
     warm_next_segment_encode(id + 1, next_bytes);
     MDB_val key = warm_val(WARM_META_NEXT_SEGMENT, strlen(WARM_META_NEXT_SEGMENT));
     MDB_val data = warm_val(next_bytes, sizeof(next_bytes));
-    error = warm_write_error(write, mdb_put(write->txn, write->warm->meta, &key, &data, 0));
+    error =
+        warm_write_error(write, mdb_put(write->view.txn, write->view.warm->meta, &key, &data, 0));
     if (error == 0) {
         write->next_segment = id + 1;
     }
@@ -172,5 +174,6 @@ int warm_segment_delete(struct warm_write *write, uint64_t id)
     unsigned char key_bytes[WARM_SEGMENT_KEY_BYTES];
     warm_segment_key(id, key_bytes);
     MDB_val key = warm_val(key_bytes, sizeof(key_bytes));
-    return warm_write_error(write, mdb_del(write->txn, write->warm->segments, &key, NULL));
+    return warm_write_error(write,
+                            mdb_del(write->view.txn, write->view.warm->segments, &key, NULL));
 }

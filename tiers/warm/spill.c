@@ -32,10 +32,10 @@ struct txn_head {
 
 static int pages_spill(struct warm_write *write)
 {
-    const struct warm *warm = write->warm;
+    const struct warm *warm = write->view.warm;
     MDB_val key = warm_val(WARM_USER_TREE, strlen(WARM_USER_TREE));
     MDB_val data = {.mv_size = HUGE_VALUE_PAGES * warm->page_bytes};
-    int rc = mdb_put(write->txn, warm->main, &key, &data, MDB_RESERVE);
+    int rc = mdb_put(write->view.txn, warm->main, &key, &data, MDB_RESERVE);
     if (rc != MDB_INCOMPATIBLE) {
         return rc != 0 ? warm_write_error(write, rc) : TIERS_CORRUPT;
     }
@@ -44,25 +44,12 @@ static int pages_spill(struct warm_write *write)
     return warm_write_error(write, rc == 0 && file_write_back(fd) != 0 ? errno : rc);
 }
 
-int warm_spill_if_due(struct warm_write *write, struct warm_spill *spill, enum tiers_space space,
-                      uint64_t bytes)
+int warm_spill_if_due(struct warm_write *write)
 {
-    const uint64_t page_bytes = write->warm->page_bytes;
-    MDB_cursor *cursor = write->cursors[space];
-    MDB_val key = {0};
-    /* The cursor is on the changed page. Behind the last key of a page it tells nothing. */
-    const bool is_placed =
-        cursor != NULL && mdb_cursor_get(cursor, &key, NULL, MDB_GET_CURRENT) == 0;
-    const uintptr_t page = is_placed ? (uintptr_t)key.mv_data & ~(page_bytes - 1) : 0;
-    spill->bytes += bytes + (page != spill->page || !is_placed ? page_bytes : 0);
-    spill->page = page;
-    /* A long key may have changed the pages of a link and of its leaf. */
-    spill->bytes += 2 * write->long_changes * page_bytes;
-    write->long_changes = 0;
-    if (spill->bytes < WARM_SPILL_BYTES) {
+    if (write->changed_bytes < WARM_SPILL_BYTES) {
         return 0;
     }
-    spill->bytes = 0;
+    write->changed_bytes = 0;
     return pages_spill(write);
 }
 
@@ -78,8 +65,8 @@ void warm_spill_end(struct warm_write *write)
     if (major != 0 || minor != 9 || patch < PATCH_FIRST || patch > PATCH_LAST) {
         return;
     }
-    struct txn_head *head = (struct txn_head *)write->txn;
-    if (head->env == write->warm->env && head->id == mdb_txn_id(write->txn) &&
+    struct txn_head *head = (struct txn_head *)write->view.txn;
+    if (head->env == write->view.warm->env && head->id == mdb_txn_id(write->view.txn) &&
         head->spilled_pages != NULL) {
         free(head->spilled_pages - 1);
         head->spilled_pages = NULL;

@@ -12,15 +12,8 @@
 
 #define WARM_SPILL_BYTES (4u << 20)
 
-/* Zeros at the beginning of a transaction. */
-struct warm_spill {
-    uintptr_t page; /* That was changed last */
-    uint64_t bytes; /* Changed since the last spill, estimated */
-};
-
-/* Call it after a put or a delete in that space, which has added about `bytes`. Errors as for a put. */
-int warm_spill_if_due(struct warm_write *write, struct warm_spill *spill, enum tiers_space space,
-                      uint64_t bytes);
+/* Call it after a put or a delete. Errors as for those. */
+int warm_spill_if_due(struct warm_write *write);
 
 /* Frees what old versions of LMDB would leak. Call it right before the commit or the abort. */
 void warm_spill_end(struct warm_write *write);

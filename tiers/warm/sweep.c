@@ -1,22 +1,17 @@
 /* See warm/sweep.h.
  *
- * A step replaces the items behind the hand that shrink. LMDB joins pages only when it deletes. So a
- * step that has saved much packs its pages again.
+ * A step reads the items behind the hand from a snapshot, and replaces those that shrink.
  *
  * A frame that cannot be decoded stays as it is: reads and the scrubber report it.
  */
 #include "warm/sweep.h"
 
-#include "warm/cursor.h"
 #include "warm/item.h"
 #include "warm/private.h"
-#include "warm/read_ahead.h"
 
 #include <string.h>
 
 #define STEP_BYTES (2u << 20)
-/* Packing pays if a step has saved at least this part of its bytes. */
-#define REPACK_SHARE 4
 
 void warm_compression_begin(struct warm *warm)
 {
@@ -62,14 +57,8 @@ bool warm_sweep_due(const struct warm *warm)
 
 struct sweep {
     struct warm_write *write;
-    struct warm_decoder decoder;
-    struct warm_ahead ahead;
+    struct warm_read *read;
     size_t work_bytes; /* Of items that were seen, and of values that were decoded */
-    size_t seen_bytes;
-    size_t saved_bytes;
-    bool has_put;     /* Since the cursor has moved */
-    size_t first_len; /* 0: no key yet */
-    unsigned char first[TIERS_LONG_KEY_BYTES_MAX];
 };
 
 static bool may_shrink(const struct warm_write *write, const struct warm_item *item)
@@ -78,94 +67,58 @@ static bool may_shrink(const struct warm_write *write, const struct warm_item *i
         return false;
     }
     return item->frame == NULL || (item->value_len <= COLD_DICTIONARY_VALUE_MAX &&
-                                   item->dictionary != write->warm->dictionaries.n);
+                                   item->dictionary != write->view.warm->dictionaries.n);
 }
 
-/* The hand is at the item's key. */
-static int item_shrink(struct sweep *sweep, struct warm_item *item)
+static int item_sweep(struct sweep *sweep, const MDB_val *key, struct warm_item *item)
 {
     struct warm_write *write = sweep->write;
-    struct warm *warm = write->warm;
+    struct warm *warm = write->view.warm;
+    struct warm_census *census = &write->census;
+    memcpy(census->hand, key->mv_data, key->mv_size);
+    census->hand_len = key->mv_size;
+    if (!census->counted) {
+        warm_census_follow(census, TIERS_SPACE_USER, key, item, 1);
+    }
+    sweep->work_bytes += key->mv_size + warm_item_size(item);
+    if (!may_shrink(write, item)) {
+        return 0;
+    }
     const void *value = NULL;
-    size_t before = warm_stored_len(item);
+    sweep->work_bytes += item->value_len - warm_stored_len(item);
     warm_value_prefetch(item);
-    int error = warm_decode(&sweep->decoder, &warm->dictionaries, item, &value);
-    sweep->work_bytes += item->value_len - before;
+    const int error = warm_value(sweep->read, item, &value);
     if (error || !warm_encode(&warm->encoder, &warm->dictionaries, value, item)) {
         return error == TIERS_CORRUPT ? 0 : error;
     }
-    sweep->saved_bytes += before - item->frame_len;
-    sweep->has_put = true;
-    return warm_put(write, TIERS_SPACE_USER, write->census.hand, write->census.hand_len, item);
-}
-
-static int item_sweep(struct sweep *sweep, const MDB_val *key, const MDB_val *data)
-{
-    struct warm_census *census = &sweep->write->census;
-    struct warm_item item;
-    int error = warm_item_decode(key, data, &item);
-    if (error || key->mv_size > TIERS_LONG_KEY_BYTES_MAX) {
-        return TIERS_CORRUPT;
-    }
-    warm_ahead_visit(&sweep->ahead, data->mv_data, sweep->write->warm->page_bytes);
-    sweep->seen_bytes += key->mv_size + data->mv_size;
-    sweep->work_bytes += key->mv_size + data->mv_size;
-    memcpy(census->hand, key->mv_data, key->mv_size);
-    census->hand_len = key->mv_size;
-    if (sweep->first_len == 0) {
-        memcpy(sweep->first, key->mv_data, key->mv_size);
-        sweep->first_len = key->mv_size;
-    }
-    if (!census->counted) {
-        warm_census_follow(census, TIERS_SPACE_USER, key, NULL, &item);
-    }
-    return may_shrink(sweep->write, &item) ? item_shrink(sweep, &item) : 0;
-}
-
-/* TIERS_NOT_FOUND: the hand has reached the last key. */
-static int items_sweep(struct sweep *sweep)
-{
-    const struct warm_census *census = &sweep->write->census;
-    MDB_cursor *cursor = NULL;
-    int error = warm_write_cursor(sweep->write, TIERS_SPACE_USER, &cursor);
-    if (error) {
-        return error;
-    }
-    const struct warm *warm = sweep->write->warm;
-    struct warm_cursor walk;
-    MDB_val hand = warm_val(census->hand, census->hand_len);
-    int rc = warm_cursor_seek(&walk, warm, TIERS_SPACE_USER, cursor, &hand);
-    while (rc == 0 && sweep->work_bytes < STEP_BYTES) {
-        sweep->has_put = false;
-        error = item_sweep(sweep, &warm_cursor_row(&walk)->key, &warm_cursor_row(&walk)->item);
-        if (error) {
-            return error;
-        }
-        hand.mv_size = census->hand_len;
-        rc = sweep->has_put ? warm_cursor_seek(&walk, warm, TIERS_SPACE_USER, cursor, &hand)
-                            : warm_cursor_next(&walk);
-    }
-    return warm_error(rc);
+    return warm_put(write, TIERS_SPACE_USER, key->mv_data, key->mv_size, item);
 }
 
 static int pass_continue(struct warm_write *write)
 {
     struct warm_census *census = &write->census;
     struct sweep sweep = {.write = write};
-    int error = items_sweep(&sweep);
-    bool at_end = error == TIERS_NOT_FOUND;
-    error = at_end ? 0 : error;
-    warm_decoder_free(&sweep.decoder);
-    if (error == 0 && sweep.saved_bytes > sweep.seen_bytes / REPACK_SHARE) {
-        error = warm_repack(write, TIERS_SPACE_USER, sweep.first, sweep.first_len, census->hand,
-                            census->hand_len, NULL, NULL);
+    int error = warm_read_open(write->view.warm, &sweep.read);
+    if (error) {
+        return error;
     }
-    if (at_end) {
+    error = warm_read_begin(sweep.read);
+    while (error == 0 && sweep.work_bytes < STEP_BYTES) {
+        const void *key = NULL;
+        size_t key_len = 0;
+        struct warm_item item;
+        error = warm_next(sweep.read, TIERS_SPACE_USER, census->hand, census->hand_len, &key,
+                          &key_len, &item);
+        const MDB_val found = warm_val(key, key_len);
+        error = error ? error : item_sweep(&sweep, &found, &item);
+    }
+    warm_read_close(sweep.read);
+    if (error == TIERS_NOT_FOUND) {
         census->passes--;
         census->counted = true;
         census->hand_len = 0;
     }
-    return error;
+    return error == TIERS_NOT_FOUND ? 0 : error;
 }
 
 int warm_sweep_step(struct warm *warm)

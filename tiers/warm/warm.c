@@ -7,11 +7,14 @@
  * crash the process. So opening extends the file to the length that it claims; the zero pages then
  * count as damaged. One thread opens and closes; any thread may ask for figures.
  */
+#include "base/bytes.h"
 #include "base/error_text.h"
 #include "base/file.h"
-#include "base/little_endian.h"
-#include "base/record.h"
+#include "record/record.h"
+#include "warm/check.h"
+#include "warm/filter.h"
 #include "warm/layout.h"
+#include "warm/merge.h"
 #include "warm/private.h"
 
 #include <assert.h>
@@ -32,7 +35,9 @@
 #define MAP_BYTES_LEAST (64ull << 20)
 /* Checking a larger file would make a start slow: see warm_check. */
 #define CHECK_BYTES_MAX_DEFAULT (256ull << 20)
-#define READERS_MAX             1024
+/* Of the newest runs, whose filters are filled at once. The mover fills the others. */
+#define FILTERED_BYTES (64u << 20)
+#define READERS_MAX    1024
 /* Room for LMDB's reader table: its header, and a cache line per slot. */
 #define READER_TABLE_BYTES (READERS_MAX * 64 + 4096)
 
@@ -74,46 +79,51 @@ int warm_error(int lmdb_error)
     }
 }
 
-int warm_usage_measure(struct warm *warm, MDB_txn *txn, struct warm_usage *usage)
+static int tree_bytes_add(const struct warm_view *view, MDB_dbi tree, uint64_t *bytes)
 {
-    const MDB_dbi databases[] = {warm->main, warm->spaces[0], warm->spaces[1], warm->segments,
-                                 warm->meta};
-    uint64_t pages = 0;
-    uint64_t index_pages = 0;
-    uint64_t keys = 0;
-    for (size_t i = 0; i < sizeof(databases) / sizeof(databases[0]); i++) {
-        MDB_stat stat;
-        int error = warm_error(mdb_stat(txn, databases[i], &stat));
-        if (error) {
-            return error;
-        }
-        pages += stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages;
-        if (databases[i] == warm->spaces[0] || databases[i] == warm->spaces[1]) {
-            keys += stat.ms_entries;
-            index_pages += stat.ms_branch_pages + stat.ms_leaf_pages;
-        }
-        if (databases[i] == warm->spaces[TIERS_SPACE_USER]) {
-            usage->user_leaf_bytes = stat.ms_leaf_pages * warm->page_bytes;
-        } else if (databases[i] == warm->spaces[TIERS_SPACE_SYSTEM]) {
-            usage->system_keys = stat.ms_entries;
-        }
-        if (databases[i] == warm->meta && usage->long_keys > 0) {
-            keys += usage->long_keys;
-            index_pages += stat.ms_branch_pages + stat.ms_leaf_pages;
-            usage->user_leaf_bytes += stat.ms_leaf_pages * warm->page_bytes;
-        }
+    MDB_stat stat = {0};
+    const int rc = mdb_stat(view->txn, tree, &stat);
+    *bytes += (stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages) *
+              view->warm->page_bytes;
+    return warm_error(rc);
+}
+
+int warm_usage_measure(const struct warm_view *view, struct warm_usage *usage)
+{
+    const struct warm *warm = view->warm;
+    const struct warm_runs *runs = view->runs;
+    const struct warm_totals *totals = &runs->totals;
+    const MDB_dbi trees[] = {
+        warm->main, warm->trees[WARM_TREE_USER],  warm->trees[WARM_TREE_SYSTEM], warm->segments,
+        warm->meta, warm->trees[WARM_TREE_VALUES]};
+    const size_t n_trees = sizeof(trees) / sizeof(*trees) - (runs->n == 0);
+    usage->block_bytes = 0;
+    int error =
+        runs->n > 0 ? tree_bytes_add(view, warm->trees[WARM_TREE_BLOCKS], &usage->block_bytes) : 0;
+    usage->used_bytes = usage->block_bytes;
+    for (size_t i = 0; i < n_trees && error == 0; i++) {
+        error = tree_bytes_add(view, trees[i], &usage->used_bytes);
     }
-    usage->used_bytes = pages * warm->page_bytes;
-    usage->keys = keys;
+    uint64_t newer = 0;
+    usage->filter_bytes = 0;
+    for (size_t i = 1; i < runs->n; i++) {
+        newer += runs->runs[i].weight;
+        usage->filter_bytes += runs->runs[i].filter->n_words * sizeof(uint64_t);
+    }
+    const uint64_t weight = runs->runs[0].weight + newer;
+    const double bytes_per_weight = weight > 0 ? (double)usage->block_bytes / (double)weight : 0;
+    usage->newer_bytes = (uint64_t)((double)newer * bytes_per_weight);
+    usage->garbage_bytes = (uint64_t)((double)(weight - totals->live_weight) * bytes_per_weight);
+    const uint64_t live = usage->used_bytes - usage->garbage_bytes;
+    const uint64_t movable = totals->rows > 0 ? usage->sums.stored_bytes : totals->movable_bytes;
+    usage->index_bytes = live > movable ? live - movable : 0;
+    usage->keys = totals->keys;
+    usage->long_keys = totals->long_keys;
+    usage->system_keys = totals->system_keys;
+    usage->rows = totals->rows;
+    usage->runs = runs->n;
     usage->map_bytes = warm->map_bytes;
-    uint64_t disk_bytes = warm_disk_free_bytes(warm);
-    uint64_t map_bytes = warm->map_bytes - usage->used_bytes;
-    uint64_t free_bytes = disk_bytes < map_bytes ? disk_bytes : map_bytes;
-    usage->write_pages_max =
-        warm_write_limit_pages(warm->write_bytes, free_bytes, warm->page_bytes);
-    usage->write_sharing_keys = warm_write_limit_sharing(index_pages, free_bytes, warm->page_bytes);
-    usage->write_keys_max = warm_write_limit_keys(usage->write_pages_max, index_pages, keys);
-    return 0;
+    return error;
 }
 
 /* ---- Opening ---- */
@@ -249,7 +259,7 @@ static int environment_make(const char *directory)
         rc = mdb_env_sync(env, 1);
     }
     mdb_env_close(env);
-    return rc != 0 || file_rename(new_path, path) == 0 ? rc : errno;
+    return rc != 0 || file_rename(AT_FDCWD, new_path, path) == 0 ? rc : errno;
 }
 
 static bool address_space_has(uint64_t bytes)
@@ -307,9 +317,10 @@ static int file_check(struct warm *warm, const char *directory, uint64_t bytes_m
     if (snprintf(path, sizeof(path), "%s/data.mdb", directory) >= (int)sizeof(path)) {
         return 0; /* environment_make reports it */
     }
-    warm->made = access(path, F_OK) != 0 && errno == ENOENT;
-    return warm_check(path, bytes_max != 0 ? bytes_max : CHECK_BYTES_MAX_DEFAULT, &warm->checked,
-                      error_text, error_text_size);
+    warm->is_checked = access(path, F_OK) != 0 && errno == ENOENT;
+    return warm->is_checked ? 0
+                            : warm_check(path, bytes_max != 0 ? bytes_max : CHECK_BYTES_MAX_DEFAULT,
+                                         &warm->is_checked, error_text, error_text_size);
 }
 
 /* Opens the trees. The very first transaction creates all of them. If one is missing later, its
@@ -319,8 +330,8 @@ static int databases_open(struct warm *warm, MDB_txn *txn, bool *ret_made)
     const struct {
         const char *name;
         MDB_dbi *dbi;
-    } trees[] = {{WARM_USER_TREE, &warm->spaces[TIERS_SPACE_USER]},
-                 {WARM_SYSTEM_TREE, &warm->spaces[TIERS_SPACE_SYSTEM]},
+    } trees[] = {{WARM_USER_TREE, &warm->trees[WARM_TREE_USER]},
+                 {WARM_SYSTEM_TREE, &warm->trees[WARM_TREE_SYSTEM]},
                  {WARM_SEGMENTS_TREE, &warm->segments},
                  {WARM_META_TREE, &warm->meta}};
     MDB_stat stat;
@@ -338,8 +349,18 @@ static int databases_open(struct warm *warm, MDB_txn *txn, bool *ret_made)
     return rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
 }
 
-uint64_t warm_format_with(uint64_t format, const struct warm_item *item)
+int warm_run_trees_open(struct warm *warm, MDB_txn *txn, unsigned flags)
 {
+    const int rc = mdb_dbi_open(txn, WARM_BLOCKS_TREE, flags, &warm->trees[WARM_TREE_BLOCKS]);
+    return rc != 0 ? rc
+                   : mdb_dbi_open(txn, WARM_VALUES_TREE, flags, &warm->trees[WARM_TREE_VALUES]);
+}
+
+uint64_t warm_format_with(uint64_t format, size_t key_len, const struct warm_item *item)
+{
+    if (warm_key_is_long(key_len)) {
+        return WARM_FORMAT_LONG_KEYS;
+    }
     if (!item->cold && item->frame != NULL && format < WARM_FORMAT_FRAMES) {
         return WARM_FORMAT_FRAMES;
     }
@@ -368,7 +389,7 @@ int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format)
         return TIERS_CORRUPT;
     }
     uint64_t format = little_endian_get(row + 8, 8);
-    if (format < WARM_FORMAT || format > WARM_FORMAT_LONG_KEYS) {
+    if (format < WARM_FORMAT || format > WARM_FORMAT_RUNS) {
         return TIERS_VERSION;
     }
     *ret_format = format;
@@ -384,68 +405,68 @@ int warm_long_count_put(const struct warm *warm, MDB_txn *txn, uint64_t n)
     return mdb_put(txn, warm->meta, &key, &value, 0);
 }
 
-static int long_count_load(struct warm *warm, MDB_txn *txn)
+static uint64_t rows_count(MDB_txn *txn, MDB_dbi tree)
 {
+    MDB_stat stat = {0};
+    (void)mdb_stat(txn, tree, &stat); /* It fails only for a tree that is not open */
+    return stat.ms_entries;
+}
+
+/* The totals of a format without runs. */
+static int rows_total(struct warm *warm, MDB_txn *txn)
+{
+    struct warm_totals *totals = &warm->runs->totals;
     MDB_val key = warm_val(WARM_META_LONG_KEYS, strlen(WARM_META_LONG_KEYS));
     MDB_val row;
-    int rc = mdb_get(txn, warm->meta, &key, &row);
-    if (rc == MDB_NOTFOUND && warm->format < WARM_FORMAT_LONG_KEYS) {
-        return 0;
-    }
-    if (rc != 0 || warm->format < WARM_FORMAT_LONG_KEYS) {
+    const int rc = mdb_get(txn, warm->meta, &key, &row);
+    if (rc != (warm->format == WARM_FORMAT_LONG_KEYS ? 0 : MDB_NOTFOUND)) {
         return rc == 0 || rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
     }
-    int error = warm_number_decode(&key, &row, &warm->usage.long_keys);
-    atomic_store(&warm->has_long_keys, warm->usage.long_keys > 0);
+    const int error = rc == 0 ? warm_number_decode(&key, &row, &totals->long_keys) : 0;
+    totals->system_keys = rows_count(txn, warm->trees[WARM_TREE_SYSTEM]);
+    totals->keys =
+        rows_count(txn, warm->trees[WARM_TREE_USER]) + totals->system_keys + totals->long_keys;
+    totals->rows = totals->keys;
     return error;
 }
 
-/* A row may be missing only if the trees that are written together with it are empty, too. */
-static int row_missing(MDB_txn *txn, const MDB_dbi *trees, size_t n)
+static int runs_load(struct warm *warm, MDB_txn *txn)
 {
-    size_t entries = 0;
-    int rc = 0;
-    for (size_t i = 0; i < n && rc == 0; i++) {
-        MDB_stat stat = {0};
-        rc = mdb_stat(txn, trees[i], &stat);
-        entries += stat.ms_entries;
+    const bool has_long_rows = warm_long_any(txn, warm->meta);
+    atomic_store(&warm->has_long_keys[WARM_TREE_USER], has_long_rows);
+    atomic_store(&warm->has_long_keys[WARM_TREE_SYSTEM], has_long_rows);
+    if (warm->format < WARM_FORMAT_RUNS) {
+        return rows_total(warm, txn);
     }
-    return rc == 0 && entries > 0 ? TIERS_CORRUPT : warm_error(rc);
+    const int rc = warm_run_trees_open(warm, txn, 0);
+    if (rc != 0) {
+        return rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
+    }
+    atomic_store(&warm->has_long_keys[WARM_TREE_BLOCKS],
+                 warm_long_any(txn, warm->trees[WARM_TREE_BLOCKS]));
+    return warm_runs_load(warm->runs, txn, warm->meta);
 }
 
+/* A row may be missing only if there is nothing of what is written together with it. */
 static int meta_load(struct warm *warm, MDB_txn *txn)
 {
-    int error = long_count_load(warm, txn);
-    if (error) {
-        return error;
-    }
     MDB_val key = warm_val(WARM_META_POSITION, strlen(WARM_META_POSITION));
     MDB_val found;
     int rc = mdb_get(txn, warm->meta, &key, &found);
-    if (rc == 0) {
-        if (warm_position_decode(&found, &warm->position) != 0) {
-            return TIERS_CORRUPT;
-        }
-    } else if (rc != MDB_NOTFOUND) {
-        return warm_error(rc);
-    } else if ((error = row_missing(txn, warm->spaces, WARM_SPACES)) != 0) {
-        return error;
-    } else if (warm->usage.long_keys > 0) {
+    if (rc == 0 ? warm_position_decode(&found, &warm->position) != 0
+                : rc != MDB_NOTFOUND || warm->runs->totals.keys > 0) {
         return TIERS_CORRUPT;
+    }
+    if (warm->format < WARM_FORMAT_RUNS) {
+        warm->runs->totals.sum = warm->position.state_hash;
     }
     warm->next_segment = 1;
     key = warm_val(WARM_META_NEXT_SEGMENT, strlen(WARM_META_NEXT_SEGMENT));
     rc = mdb_get(txn, warm->meta, &key, &found);
-    if (rc == 0) {
-        if (warm_next_segment_decode(&found, &warm->next_segment) != 0) {
-            return TIERS_CORRUPT;
-        }
-    } else if (rc != MDB_NOTFOUND) {
-        return warm_error(rc);
-    } else {
-        error = row_missing(txn, &warm->segments, 1);
-    }
-    return error;
+    return (rc == 0 ? warm_next_segment_decode(&found, &warm->next_segment) != 0
+                    : rc != MDB_NOTFOUND || rows_count(txn, warm->segments) > 0)
+               ? TIERS_CORRUPT
+               : 0;
 }
 
 /* Makes the file names durable: LMDB syncs only the files. Every opening does it, since the one
@@ -513,13 +534,14 @@ static int dictionaries_load(struct warm *warm, MDB_txn *txn)
     return warm_dictionaries_load(&warm->dictionaries, &row);
 }
 
-static int census_load(struct warm *warm, MDB_txn *txn)
+static int usage_load(struct warm *warm, MDB_txn *txn)
 {
-    int rc = warm_census_load(&warm->census, txn, warm->meta, warm->spaces[TIERS_SPACE_USER],
-                              warm->usage.long_keys > 0);
+    const struct warm_view view = {.warm = warm, .txn = txn, .runs = warm->runs};
+    warm_census_load(&warm->census, txn, warm->meta,
+                     warm->runs->totals.keys > warm->runs->totals.system_keys);
     warm->usage.sums = warm->census.sums;
     atomic_store(&warm->compresses, warm->census.compresses);
-    return warm_error(rc);
+    return warm_usage_measure(&view, &warm->usage);
 }
 
 static int contents_load(struct warm *warm, const char *directory, char *error_text,
@@ -532,12 +554,13 @@ static int contents_load(struct warm *warm, const char *directory, char *error_t
     if (error == 0 && (error = databases_open(warm, txn, &made)) == 0 &&
         (error = made ? warm_error(warm_format_put(warm, txn, WARM_FORMAT)) : 0) == 0 &&
         (error = warm_format_get(warm, txn, &warm->format)) == 0 &&
-        (error = meta_load(warm, txn)) == 0 && (error = cold_usage_load(warm, txn)) == 0 &&
-        (error = warm_usage_measure(warm, txn, &warm->usage)) == 0 &&
-        (error = census_load(warm, txn)) == 0 && (error = dictionaries_load(warm, txn)) != 0) {
+        (error = runs_load(warm, txn)) == 0 && (error = meta_load(warm, txn)) == 0 &&
+        (error = cold_usage_load(warm, txn)) == 0 && (error = usage_load(warm, txn)) == 0 &&
+        (error = dictionaries_load(warm, txn)) != 0) {
         part = "the dictionaries of ";
     }
     if (error == 0) {
+        warm->runs->transaction = mdb_txn_id(txn) - !made; /* LMDB counts none without a change */
         error = warm_error(mdb_txn_commit(txn));
         txn = NULL;
     }
@@ -551,14 +574,49 @@ static int contents_load(struct warm *warm, const char *directory, char *error_t
     return error;
 }
 
+static int digests_add(struct warm_read *read, enum tiers_space space, uint64_t *digests)
+{
+    const void *key = NULL;
+    size_t key_len = 0;
+    struct warm_item item;
+    int error;
+    while ((error = warm_next(read, space, key, key_len, &key, &key_len, &item)) == 0) {
+        *digests += item.digest;
+    }
+    return error == TIERS_NOT_FOUND ? 0 : error;
+}
+
+/* After the check of the pages it is safe to read all items through LMDB. */
+static int items_load(struct warm *warm, const char *directory, char *error_text,
+                      size_t error_text_size)
+{
+    struct warm_read *read = NULL;
+    uint64_t digests = 0;
+    int error = warm_filters_due(warm) ? warm_filters_step(warm, FILTERED_BYTES) : 0;
+    if (error == 0 && warm->is_checked && (error = warm_read_open(warm, &read)) == 0) {
+        error = warm_read_begin(read);
+        error = error ? error : digests_add(read, TIERS_SPACE_USER, &digests);
+        error = error ? error : digests_add(read, TIERS_SPACE_SYSTEM, &digests);
+        warm_read_close(read);
+    }
+    warm->adds_up = !warm->is_checked || digests == warm->position.state_hash;
+    if (error) {
+        error_text_print(error_text, error_text_size, "cannot read the keys of %s/data.mdb: %s",
+                         directory, tiers_strerror(error));
+    }
+    return error;
+}
+
 int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
               struct warm **ret_warm, char *error_text, size_t error_text_size)
 {
     struct warm *warm = calloc(1, sizeof(*warm));
-    if (warm == NULL) {
+    if (warm == NULL || (warm->runs = warm_runs_copy(NULL)) == NULL) {
+        free(warm);
         error_text_print(error_text, error_text_size, "out of memory");
         return TIERS_NO_MEMORY;
     }
+    warm_name_set(&warm->major_hand, TIERS_SPACE_USER, NULL, 0);
     warm->lock_fd = -1;
     warm->direct_fd = WARM_NOT_OPENED;
     pthread_mutex_init(&warm->mutex, NULL);
@@ -576,25 +634,27 @@ int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_ma
         error = contents_load(warm, directory, error_text, error_text_size);
     }
     if (error == 0) {
+        error = items_load(warm, directory, error_text, error_text_size);
+    }
+    if (error == 0) {
         error = names_sync(directory, error_text, error_text_size);
     }
     if (error) {
         warm_close(warm);
         return error;
     }
-    warm->opened_at = warm->position;
     *ret_warm = warm;
     return 0;
 }
 
 bool warm_adds_up(const struct warm *warm)
 {
-    return !warm->checked.complete || warm->checked.digests == warm->opened_at.state_hash;
+    return warm->adds_up;
 }
 
 bool warm_checked(const struct warm *warm)
 {
-    return warm->checked.complete || warm->made;
+    return warm->is_checked;
 }
 
 void warm_close(struct warm *warm)
@@ -608,6 +668,8 @@ void warm_close(struct warm *warm)
     if (warm->direct_fd >= 0) {
         close(warm->direct_fd);
     }
+    free(warm->moves);
+    warm_runs_release(warm->runs);
     warm_encoder_free(&warm->encoder);
     warm_dictionaries_free(&warm->dictionaries);
     pthread_mutex_destroy(&warm->mutex);
@@ -650,6 +712,25 @@ uint64_t warm_segment_next_id(struct warm *warm)
     uint64_t next = warm->next_segment;
     pthread_mutex_unlock(&warm->mutex);
     return next;
+}
+
+void warm_runs_begin(struct warm *warm)
+{
+    atomic_store(&warm->may_have_runs, true);
+}
+
+bool warm_runs_due(struct warm *warm)
+{
+    pthread_mutex_lock(&warm->mutex);
+    const bool is_due = warm->runs->n == 0 &&
+                        (warm->format == WARM_FORMAT_RUNS || atomic_load(&warm->may_have_runs));
+    pthread_mutex_unlock(&warm->mutex);
+    return is_due;
+}
+
+void warm_cached_set(struct warm *warm, bool is_cached)
+{
+    atomic_store(&warm->is_cached, is_cached);
 }
 
 void warm_sync_skip(struct warm *warm)

@@ -1,8 +1,10 @@
 /* The warm tier: one LMDB environment that indexes every key of the store.
  *
- * It has four trees: "user" and "system" (key to item, one per tiers_space), "segments" (cold
- * segment id to its byte counts) and "meta" (format, position, next segment id, dictionaries, sums).
- * Keys that are too long for LMDB lie in "meta", too (warm/long_keys.h); all functions take both kinds.
+ * Each key has an item. The items lie in sorted runs (warm/runs.h), in the trees "blocks" and "values".
+ * "segments" has the byte counts of cold segments, and "meta" the format, position, next segment id,
+ * dictionaries, sums and the list of runs. Earlier formats have a row for each item, in the trees "user" and
+ * "system". They are kept until warm_runs_begin.
+ *
  * A value lies in the item itself (inline), plain or as a zstd frame. Or it lies in a cold record that
  * the item points to. One transaction changes everything that belongs together: items, live bytes of
  * segments, position.
@@ -15,9 +17,10 @@
 
 #include "cold/cold.h"
 #include "tiers/tiers.h"
-#include "warm/write_limit.h"
 
 #define WARM_MAP_BYTES_DEFAULT (1ull << 40)
+/* A pointer to the cold tier takes nearly as much as a shorter value. */
+#define WARM_MOVABLE_BYTES_MIN 16
 
 struct warm;
 struct warm_read;  /* A reusable read transaction; one thread at a time */
@@ -48,6 +51,22 @@ static inline uint32_t warm_stored_len(const struct warm_item *item)
     return item->frame != NULL ? item->frame_len : item->value_len;
 }
 
+/* What a change must know of the item that it replaces. It spares a flush the look-up. */
+struct warm_former {
+    uint32_t transaction; /* The low bits of that of the snapshot */
+    enum {
+        WARM_FORMER_UNKNOWN,
+        WARM_FORMER_NONE,
+        WARM_FORMER_DELETED,
+        WARM_FORMER_INLINE,
+        WARM_FORMER_COLD
+    } kind : 8;
+    uint16_t item_len;
+    uint32_t value_len;
+    uint32_t stored_len; /* Of the value, or of the cold record */
+    uint64_t segment;
+};
+
 /* Of the values of user keys. */
 struct warm_sums {
     uint64_t value_bytes;      /* Inline values, plain */
@@ -58,17 +77,20 @@ struct warm_sums {
 struct warm_usage {
     uint64_t used_bytes; /* Without free pages */
     uint64_t file_bytes;
-    uint64_t map_bytes;          /* file_bytes cannot exceed it */
-    uint64_t keys;               /* In both spaces */
-    uint64_t long_keys;          /* Those of them above TIERS_KEY_BYTES_MAX */
-    uint64_t system_keys;        /* Those of the others that are in the system space */
-    uint64_t cold_keys;          /* Keys with a cold value */
-    uint64_t cold_live_bytes;    /* Of the records that these keys point to */
-    size_t write_keys_max;       /* See warm/write_limit.h */
-    uint64_t write_sharing_keys; /* The same */
-    uint64_t write_pages_max;    /* See warm_write_pages_max */
-    uint64_t user_leaf_bytes;    /* Size of all leaf pages of "user" and of long keys */
-    struct warm_sums sums; /* Too low until the sweep has counted an index of an earlier release */
+    uint64_t map_bytes;       /* file_bytes cannot exceed it */
+    uint64_t keys;            /* In both spaces */
+    uint64_t long_keys;       /* Those of them above TIERS_KEY_BYTES_MAX */
+    uint64_t system_keys;     /* Those of the others that are in the system space */
+    uint64_t cold_keys;       /* Keys with a cold value */
+    uint64_t cold_live_bytes; /* Of the records that these keys point to */
+    uint64_t index_bytes; /* Of used_bytes: all but the garbage and the values that could be cold */
+    uint64_t block_bytes; /* Of used_bytes: the blocks of all runs */
+    uint64_t newer_bytes; /* Of block_bytes: the runs above the base, estimated */
+    uint64_t garbage_bytes; /* Of block_bytes: replaced and deleted entries, estimated */
+    uint64_t filter_bytes;  /* In memory */
+    uint64_t rows;          /* Keys in an earlier format */
+    size_t runs;            /* 0: it has no other */
+    struct warm_sums sums;  /* Too low until the sweep has counted an index of an earlier release */
 };
 
 struct warm_segment {
@@ -97,18 +119,17 @@ void warm_usage(struct warm *warm, struct warm_usage *ret_usage);
 /* Any thread. Allocated bytes of the file beyond its used pages. LMDB uses them before the file
  * grows. */
 uint64_t warm_free_bytes(struct warm *warm);
-/* Any thread. Whether a generation closes, which has this many keys in that share of the bytes that it may
- * have: see warm/write_limit.h. A group is never divided for it, and a flush may take several
- * generations. */
-bool warm_write_is_full(struct warm *warm, size_t keys, double share);
-/* Any thread. Index pages that a transaction of several generations may change. */
-uint64_t warm_write_pages_max(struct warm *warm);
-/* Size of the pages that a transaction may change, from the next commit on. The least is 16
- * MiB, which is also the default. Call it before other threads use the index. */
-void warm_write_bytes_set(struct warm *warm, uint64_t bytes);
+/* Any thread. Free space for this process on the disk of the index. UINT64_MAX: it cannot tell. */
+uint64_t warm_disk_free_bytes(const struct warm *warm);
+/* Any thread. Later transactions write runs, also those after the next opening. Releases up to 0.3 then
+ * refuse the index. Major merges move the rows into the runs: see warm/merge.h. */
+void warm_runs_begin(struct warm *warm);
+/* Any thread. Whether warm_runs_begin waits for a transaction. */
+bool warm_runs_due(struct warm *warm);
+/* Any thread. Whether the pages seem to be in memory, so that nobody has to read ahead. */
+void warm_cached_set(struct warm *warm, bool is_cached);
 /* For simulations: commits skip their fsync from now on. */
 void warm_sync_skip(struct warm *warm);
-uint64_t warm_page_bytes(const struct warm *warm);
 /* Any thread. An id above those of all segments so far. */
 uint64_t warm_segment_next_id(struct warm *warm);
 
@@ -122,16 +143,16 @@ void warm_read_end(struct warm_read *read);
  * if there is one. */
 int warm_read_refresh(struct warm_read *read);
 void warm_read_rest(struct warm_read *read);
-/* Call it between begin and end. 0, TIERS_NOT_FOUND, TIERS_CORRUPT, TIERS_IO. */
+/* Call it between begin and end. 0, TIERS_NOT_FOUND, TIERS_CORRUPT, TIERS_IO. Faster if the key is near
+ * the last one. */
 int warm_get(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,
              struct warm_item *ret_item);
-/* Whether the keys of two records lie on the same index page, or would lie there. False: they do
- * not, or it cannot tell. */
-bool warm_same_page(struct warm_read *read, const struct tiers_record *a,
-                    const struct tiers_record *b);
-/* Like warm_get. Faster if the key is near the last one, as in key order; otherwise slower. */
-int warm_get_near(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,
-                  struct warm_item *ret_item);
+/* As warm_get. Also sets *ret_former, if the result is 0 or TIERS_NOT_FOUND. */
+int warm_get_former(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,
+                    struct warm_item *ret_item, struct warm_former *ret_former);
+/* Call it between begin and end. The page that a look-up of the key would wait for, most likely. NULL: none. */
+void *warm_page_missing(struct warm_read *read, enum tiers_space space, const void *key,
+                        size_t key_len);
 /* Remembers pages and blocks of pages that were in memory, so that each epoch asks for them once.
  * One per thread, zeroed at first. The owner changes the epoch about once a second. */
 #define WARM_RESIDENCY_PAGES  8192
@@ -141,7 +162,7 @@ struct warm_residency {
     bool whole_blocks;   /* Set by the owner: ask about blocks first, since most are complete */
     bool without_values; /* Set by the owner: it reads no values, only the heads of items */
     void *missing; /* The page of the map that the last call found absent. NULL: not a single one */
-    bool is_leaf_missing; /* It is a leaf */
+    bool is_block_missing; /* It is a block of a run */
     uint64_t pages[WARM_RESIDENCY_PAGES];
     uint64_t blocks[WARM_RESIDENCY_BLOCKS];
 };
@@ -149,10 +170,11 @@ struct warm_residency {
  * find all pages in memory. Never waits for a disk. False: they are not, or it cannot tell. */
 bool warm_resident(struct warm_read *read, struct warm_residency *residency, enum tiers_space space,
                    const void *key, size_t key_len);
-/* Call it outside a snapshot. Reads these leaves of the map at once, past the page cache, and waits for them.
- * Until the next call or commit, warm_get finds user keys in them without the disk. False: the system cannot do so. */
+/* Reads these pages of the map at once. The first `n_cached` go into the page cache. It reads the others past that, if
+ * the system can, and waits for them. Until the next call or commit, warm_get finds their blocks without the disk.
+ * False: all go into the page cache. */
 #define WARM_LEAVES_MAX 16
-bool warm_leaves_read(struct warm_read *read, void *const pages[], size_t n);
+bool warm_pages_fetch(struct warm_read *read, void *const pages[], size_t n, size_t n_cached);
 /* Frees what that has taken. It may wait for tens of milliseconds, so threads should not take turns with it. */
 void warm_leaves_free(struct warm_read *read);
 /* Call it between begin and end. Starts to read the pages of a long inline value in one piece.
@@ -168,16 +190,17 @@ int warm_value(struct warm_read *read, const struct warm_item *item, const void 
 /* Any thread. The id of the dictionary of a frame that was decoded (cold_dictionary_id); 0: none. */
 uint32_t warm_frame_dictionary(const struct warm *warm, const struct warm_item *item);
 
-/* Bytes that an item with a key of this length takes of a leaf page. */
-size_t warm_leaf_bytes(const struct warm *warm, size_t key_len, const struct warm_item *item);
+/* About the bytes that an item with a key of this length takes in the file. */
+uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct warm_item *item);
 
-/* The first item behind the key `after` (NULL: the very first), in key order. *ret_key points into
- * the map. */
+/* The first item behind the key `after` (NULL: the very first), in key order. *ret_key is valid until the
+ * next call. Fast if `after` is the last key. Also TIERS_NO_MEMORY. */
 int warm_next(struct warm_read *read, enum tiers_space space, const void *after, size_t after_len,
               const void **ret_key, size_t *ret_key_len, struct warm_item *ret_item);
 
 /* The write transaction. Mover only. After a failed call, abort it. Puts and deletes also update
- * the live bytes of segments. A value to put must not lie in the map. */
+ * the live bytes of segments. Their keys must ascend, user keys first: else TIERS_INVALID. warm_write_get
+ * is for keys that the transaction has not changed. A value to put must not lie in the map. */
 int warm_write_begin(struct warm *warm, struct warm_write **ret_write);
 int warm_write_get(struct warm_write *write, enum tiers_space space, const void *key,
                    size_t key_len, struct warm_item *ret_item);
@@ -186,39 +209,13 @@ int warm_put(struct warm_write *write, enum tiers_space space, const void *key, 
 /* Puts an inline item with the content of the record, which is no tombstone. May compress a user's
  * value: see warm/sweep.h. */
 int warm_put_record(struct warm_write *write, const struct tiers_record *record);
-/* Puts the first of these records if they are a run: new keys without an old one between them. One by
- * one they would leave their pages half empty. The records are in key order, and at least WARM_RUN_MIN.
- * *ret_n: how many were put; may be 0. */
-#define WARM_RUN_MIN 64
-int warm_put_run(struct warm_write *write, const struct tiers_record *const *records, size_t n,
-                 size_t *ret_n);
+/* For a flush: puts the record, or deletes its key. Its note, if it has one, is the warm_former of a snapshot that had
+ * the last flushed change of the key. */
+int warm_flush_record(struct warm_write *write, const struct tiers_record *record);
+/* Starts to read the page that warm_flush_record will look at. */
+void warm_flush_fetch(struct warm_write *write, const struct tiers_record *record);
 /* Deleting an absent key is no error. */
 int warm_delete(struct warm_write *write, enum tiers_space space, const void *key, size_t key_len);
-/* An encoded item of the tree. */
-struct warm_stored {
-    const void *key;
-    size_t key_len;
-    const void *bytes;
-    size_t n_bytes;
-};
-/* Whether `item`, an inline item of the same key from a snapshot that is still open, is unchanged.
- * Its place may differ. Costs less than decoding. */
-bool warm_stored_is(const struct warm_stored *stored, const struct warm_item *item);
-
-/* warm_repack calls it for each item in key order. True: *ret_item replaces the item. It must have
- * the same digest. Its value must not lie in the old item. */
-typedef bool (*warm_repack_change)(void *context, const struct warm_stored *stored,
-                                   struct warm_item *ret_item);
-/* The least bytes that an item takes in the file: its share of a full leaf page, and the overflow
- * pages of its value. */
-uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct warm_item *item);
-/* Packs the small items from `first` to `last` (both included) closer together, and changes items
- * as `change` says (may be NULL). LMDB joins pages only when it deletes. So turning values into
- * pointers leaves pages mostly empty, and this frees them. Items of long keys are packed, but
- * `change` does not see them. */
-int warm_repack(struct warm_write *write, enum tiers_space space, const void *first,
-                size_t first_len, const void *last, size_t last_len, warm_repack_change change,
-                void *context);
 /* The segment, with the changes of this transaction. 0 or TIERS_NOT_FOUND. */
 int warm_segment_get(struct warm_write *write, uint64_t id, struct warm_segment *ret_segment);
 /* warm_segment_put: adds segment `id`, or changes its size. warm_segment_delete: removes it.

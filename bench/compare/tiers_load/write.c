@@ -3,6 +3,7 @@
 
 #include "tierbench/base/clock.h"
 #include "tierbench/run/process_usage.h"
+#include "tiers/room.h"
 
 #include <stdio.h>
 
@@ -148,6 +149,7 @@ void run_demote(struct load *load)
 
 void run_compact(struct load *load)
 {
+    tiers_room_fill(load->tiers, false);
     load_apply_all(load, 4);
     print_rate(load, "compact", compacted);
 }

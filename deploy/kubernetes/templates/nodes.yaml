@@ -73,8 +73,8 @@ spec:
             - {name: etcd, containerPort: 2379}
             - {name: raft, containerPort: 8089}
             - {name: metrics, containerPort: 8093}
-          readinessProbe:
-            httpGet: {path: /readyz, port: client, scheme: {{ $scheme }}}
+          readinessProbe: # Equal disks fill together. Clients must still be able to read, and to delete
+            httpGet: {path: "/readyz?exclude=no_space", port: client, scheme: {{ $scheme }}}
             periodSeconds: 2
             timeoutSeconds: 2
           {{- if not $restores }} {{- /* A node closes its ports while it restores, however long that takes. */}}

@@ -3,14 +3,28 @@
 #ifndef TIERKV_API_ACCESS_ACCESS_H
 #define TIERKV_API_ACCESS_ACCESS_H
 
-#include "front/loop.h"
+#include "front/http/write.h"
 
 /* `path` is what follows /users/ or /roles/. */
-void users_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
-void roles_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
-void auth_endpoint(h2o_req_t *req, struct loop *loop);
-void login_endpoint(h2o_req_t *req, struct loop *loop);
+void users_endpoint(h2o_req_t *req, struct loop *loop);
+void user_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
+void roles_endpoint(h2o_req_t *req, struct loop *loop);
+void role_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);
+void auth_get_endpoint(h2o_req_t *req, struct loop *loop);
 void whoami_endpoint(h2o_req_t *req, struct loop *loop);
-void own_password_endpoint(h2o_req_t *req, struct loop *loop);
+
+void user_put_endpoint(const struct write_request *write);
+void user_remove_endpoint(const struct write_request *write);
+void user_grant_endpoint(const struct write_request *write);
+void user_revoke_endpoint(const struct write_request *write);
+void token_add_endpoint(const struct write_request *write);
+void token_remove_endpoint(const struct write_request *write);
+void role_put_endpoint(const struct write_request *write);
+void role_remove_endpoint(const struct write_request *write);
+void role_grant_endpoint(const struct write_request *write);
+void role_revoke_endpoint(const struct write_request *write);
+void auth_put_endpoint(const struct write_request *write);
+void login_endpoint(const struct write_request *write);
+void own_password_endpoint(const struct write_request *write);
 
 #endif

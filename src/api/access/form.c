@@ -1,15 +1,15 @@
 /* See form.h. No message repeats a value of the body, which may be a password. */
 #include "api/access/form.h"
 
+#include "base/json/body_fault.h"
+#include "base/json/tree.h"
+#include "base/utf8.h"
 #include "security/password.h"
-#include "json/body_fault.h"
-#include "json/tree.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
 #define BODY_BYTES_MAX (1u << 20)
-#define BOM            "\xef\xbb\xbf"
 
 bool form_refuse(h2o_req_t *req, struct loop *loop, const char *format, ...)
 {
@@ -47,15 +47,10 @@ bool form_path_read(h2o_req_t *req, struct loop *loop, const char *path, size_t 
     return true;
 }
 
-bool form_is_taken(h2o_req_t *req, struct loop *loop, const char *methods)
+bool form_lacks_query(h2o_req_t *req, struct loop *loop)
 {
-    if (!form_method_is(req, methods)) {
-        respond_not_allowed(req, loop, methods);
-        return false;
-    }
     if (req->query_at != SIZE_MAX && req->query_at + 1 < req->path.len) {
-        respond_error(req, loop, 400, "invalid_query",
-                      "this path takes no parameters: send a JSON object as the body",
+        respond_error(req, loop, 400, "invalid_query", "this path takes no parameters",
                       OUTCOME_NOT_APPLIED);
         return false;
     }
@@ -92,8 +87,9 @@ json_t *form_body(h2o_req_t *req, struct loop *loop, const char *members)
                       OUTCOME_NOT_APPLIED);
         return NULL;
     }
-    if (text.len >= strlen(BOM) && memcmp(text.base, BOM, strlen(BOM)) == 0) {
-        text = h2o_iovec_init(text.base + strlen(BOM), text.len - strlen(BOM));
+    const size_t mark = utf8_mark_bytes(text.base, text.len);
+    if (mark > 0) {
+        text = h2o_iovec_init(text.base + mark, text.len - mark);
     }
     if (!json_tree_fits(text.base, text.len)) {
         respond_error(req, loop, 413, "body_too_large", JSON_TREE_REFUSAL, OUTCOME_NOT_APPLIED);
@@ -126,18 +122,4 @@ bool form_password(h2o_req_t *req, struct loop *loop, const json_t *body, h2o_io
     *ret_password = form_text(json_object_get(body, "password"));
     return (ret_password->len > 0 && ret_password->len <= PASSWORD_BYTES_MAX) ||
            form_refuse(req, loop, "password must be a text of 1 to %d bytes", PASSWORD_BYTES_MAX);
-}
-
-bool form_star(h2o_req_t *req, struct loop *loop, const h2o_token_t *field, bool *ret_has)
-{
-    const ssize_t at = h2o_find_header(&req->headers, field, -1);
-    *ret_has = at != -1;
-    if (at == -1 || h2o_memis(req->headers.entries[at].value.base,
-                              req->headers.entries[at].value.len, H2O_STRLIT("*"))) {
-        return true;
-    }
-    respond_error(req, loop, 400, "invalid_header",
-                  "users and roles have no ETag: If-Match and If-None-Match take only *",
-                  OUTCOME_NOT_APPLIED);
-    return false;
 }

@@ -3,8 +3,8 @@
 #ifndef TIERKV_API_ACCESS_FORM_H
 #define TIERKV_API_ACCESS_FORM_H
 
-#include "http/authenticate.h"
-#include "http/respond.h"
+#include "front/http/authenticate.h"
+#include "front/http/respond.h"
 
 #define FORM_PARTS_MAX 3
 
@@ -16,12 +16,8 @@ struct form_path {
 bool form_path_read(h2o_req_t *req, struct loop *loop, const char *path, size_t length,
                     struct form_path *ret_path);
 
-static inline bool form_method_is(const h2o_req_t *req, const char *methods)
-{
-    return route_method_is_in(req->method, methods);
-}
-/* Whether the method is one of those, and the request has no query. */
-bool form_is_taken(h2o_req_t *req, struct loop *loop, const char *methods);
+/* For reads, which take no parameters. */
+bool form_lacks_query(h2o_req_t *req, struct loop *loop);
 
 /* The body: an object with no other members than those in the list, such as "user, password". An empty
  * body is an empty object. */
@@ -32,8 +28,6 @@ bool form_members_check(h2o_req_t *req, struct loop *loop, const json_t *object,
 /* The member "password" as a new password. */
 bool form_password(h2o_req_t *req, struct loop *loop, const json_t *body,
                    h2o_iovec_t *ret_password);
-/* Whether the request has this field, If-Match or If-None-Match. *ret_has is set if it is "*". */
-bool form_star(h2o_req_t *req, struct loop *loop, const h2o_token_t *field, bool *ret_has);
 /* Answers 400 "invalid_body", and returns false. */
 bool form_refuse(h2o_req_t *req, struct loop *loop, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

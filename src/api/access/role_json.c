@@ -1,8 +1,8 @@
 /* See role_json.h. */
 #include "api/access/role_json.h"
 
-#include "common/base64.h"
-#include "common/key.h"
+#include "base/base64.h"
+#include "base/key.h"
 #include "security/grant_json.h"
 
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #define TIERKV_API_ACCESS_ROLE_JSON_H
 
 #include "api/access/form.h"
-#include "grants/change.h"
+#include "state/grants/change.h"
 
 /* Sets the rights and grants of the change from the body. False: the request was answered. */
 bool role_json_read(h2o_req_t *req, struct loop *loop, struct grants_change *change);

@@ -12,8 +12,11 @@ static json_t *root_write(void)
                      "grants");
 }
 
-static void roles_list(h2o_req_t *req, struct loop *loop)
+void roles_endpoint(h2o_req_t *req, struct loop *loop)
 {
+    if (!form_lacks_query(req, loop)) {
+        return;
+    }
     const struct grants *grants = loop_grants(loop);
     json_t *roles = json_pack("[o]", root_write());
     for (size_t i = 0; i < grants->roles.n; i++) {
@@ -24,8 +27,13 @@ static void roles_list(h2o_req_t *req, struct loop *loop)
     respond_object(req, loop, json_pack("{so}", "roles", roles), JSON_COMPACT);
 }
 
-static void role_get(h2o_req_t *req, struct loop *loop, const char *name)
+void role_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
+    struct form_path form;
+    if (!form_path_read(req, loop, path, length, &form) || !form_lacks_query(req, loop)) {
+        return;
+    }
+    const char *name = form.parts[0];
     const struct grants_role *role = grants_role(loop_grants(loop), name);
     if (strcmp(name, GRANTS_ROOT) == 0) {
         respond_object(req, loop, root_write(), JSON_COMPACT);
@@ -36,68 +44,57 @@ static void role_get(h2o_req_t *req, struct loop *loop, const char *name)
     }
 }
 
-static void role_change(h2o_req_t *req, struct loop *loop, const char *name, enum grants_verb verb)
+static void role_change(const struct write_request *write, enum grants_verb verb)
 {
-    struct submission submission = {.change = {.verb = verb, .name = name}};
-    if (strcmp(name, GRANTS_ROOT) == 0) {
+    h2o_req_t *req = write->req;
+    struct loop *loop = write->loop;
+    struct form_path form;
+    if (!form_path_read(req, loop, write->rest.base, write->rest.len, &form)) {
+        return;
+    }
+    struct submission submission = {.change = {.verb = verb, .name = form.parts[0]}};
+    if (strcmp(form.parts[0], GRANTS_ROOT) == 0) {
         access_refuse(req, loop, GRANTS_BUILT_IN);
     } else if (verb == GRANTS_ROLE_REMOVE || role_json_read(req, loop, &submission.change)) {
         access_submit(req, loop, &submission);
     }
 }
 
-static void role_answer(h2o_req_t *req, struct loop *loop, const char *name)
+void role_put_endpoint(const struct write_request *write)
 {
-    bool adds;
-    if (!form_is_taken(req, loop, "GET, HEAD, PUT, DELETE")) {
-        return;
-    }
-    if (form_method_is(req, "GET, HEAD")) {
-        role_get(req, loop, name);
-    } else if (form_method_is(req, "DELETE")) {
-        role_change(req, loop, name, GRANTS_ROLE_REMOVE);
-    } else if (form_star(req, loop, H2O_TOKEN_IF_NONE_MATCH, &adds)) {
-        role_change(req, loop, name, adds ? GRANTS_ROLE_ADD : GRANTS_ROLE_SET);
-    }
+    role_change(write, write->none_match.is_given ? GRANTS_ROLE_ADD : GRANTS_ROLE_SET);
 }
 
-void roles_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
+void role_remove_endpoint(const struct write_request *write)
 {
-    struct form_path form;
-    if (!form_path_read(req, loop, path, length, &form)) {
-        return;
-    }
-    const bool grants = form.n == 2 && strcmp(form.parts[1], "grant") == 0;
-    if (form.n == 0) {
-        if (form_is_taken(req, loop, "GET, HEAD")) {
-            roles_list(req, loop);
-        }
-    } else if (form.n == 1) {
-        role_answer(req, loop, form.parts[0]);
-    } else if (grants || (form.n == 2 && strcmp(form.parts[1], "revoke") == 0)) {
-        if (form_is_taken(req, loop, "POST")) {
-            role_change(req, loop, form.parts[0], grants ? GRANTS_ROLE_GRANT : GRANTS_ROLE_REVOKE);
-        }
-    } else {
-        respond_error(req, loop, 404, "no_such_path",
-                      "below a role there are grant and revoke; write a / in a name as %2F",
-                      OUTCOME_NONE);
-    }
+    role_change(write, GRANTS_ROLE_REMOVE);
 }
 
-void auth_endpoint(h2o_req_t *req, struct loop *loop)
+void role_grant_endpoint(const struct write_request *write)
 {
-    if (!form_is_taken(req, loop, "GET, HEAD, PUT")) {
-        return;
-    }
-    if (!form_method_is(req, "PUT")) {
+    role_change(write, GRANTS_ROLE_GRANT);
+}
+
+void role_revoke_endpoint(const struct write_request *write)
+{
+    role_change(write, GRANTS_ROLE_REVOKE);
+}
+
+void auth_get_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    if (form_lacks_query(req, loop)) {
         const struct grants *grants = loop_grants(loop);
         respond_object(req, loop,
                        json_pack("{sI sb}", "version", (json_int_t)grants->version, "enabled",
                                  grants->enabled),
                        JSON_COMPACT);
-        return;
     }
+}
+
+void auth_put_endpoint(const struct write_request *write)
+{
+    h2o_req_t *req = write->req;
+    struct loop *loop = write->loop;
     const json_t *body = form_body(req, loop, "enabled");
     const json_t *enabled = json_object_get(body, "enabled");
     if (json_is_boolean(enabled)) {

@@ -3,8 +3,8 @@
 #include "api/access/form.h"
 #include "api/access/submit.h"
 #include "base/clock.h"
-#include "front/credentials.h"
-#include "front/passwords.h"
+#include "front/loop/credentials.h"
+#include "front/loop/passwords.h"
 #include "security/grant_json.h"
 #include "security/token.h"
 
@@ -46,10 +46,11 @@ static void login_renew(h2o_req_t *req, struct loop *loop, h2o_iovec_t present)
     login_answer(req, loop, until_ms != 0 ? login : NULL, until_ms - now_ms);
 }
 
-void login_endpoint(h2o_req_t *req, struct loop *loop)
+void login_endpoint(const struct write_request *write)
 {
-    const json_t *body =
-        form_is_taken(req, loop, "POST") ? form_body(req, loop, "user, password") : NULL;
+    h2o_req_t *req = write->req;
+    struct loop *loop = write->loop;
+    const json_t *body = form_body(req, loop, "user, password");
     if (body == NULL) {
         return;
     }
@@ -99,7 +100,7 @@ void whoami_endpoint(h2o_req_t *req, struct loop *loop)
                                         [IDENTITY_TOKEN] = "token",
                                         [IDENTITY_PASSWORD] = "password",
                                         [IDENTITY_NODE] = "node"};
-    if (!form_is_taken(req, loop, "GET, HEAD")) {
+    if (!form_lacks_query(req, loop)) {
         return;
     }
     const struct client_identity *identity = &caller_of(req)->identity;
@@ -126,14 +127,13 @@ void whoami_endpoint(h2o_req_t *req, struct loop *loop)
 }
 
 /* A stolen token must not turn into a password. */
-void own_password_endpoint(h2o_req_t *req, struct loop *loop)
+void own_password_endpoint(const struct write_request *write)
 {
+    h2o_req_t *req = write->req;
+    struct loop *loop = write->loop;
     const struct client_identity *identity = &caller_of(req)->identity;
     struct submission submission = {.change = {.verb = GRANTS_USER_UPDATE, .name = identity->name},
                                     .rights = RIGHT_SELF};
-    if (!form_is_taken(req, loop, "PUT")) {
-        return;
-    }
     if (identity->kind != IDENTITY_PASSWORD) {
         respond_error(req, loop, 403, "forbidden",
                       "this needs the present password, or a login with it", OUTCOME_NOT_APPLIED);

@@ -1,11 +1,20 @@
 /* See submit.h. */
 #include "api/access/submit.h"
 
-#include "front/passwords.h"
-#include "http/respond.h"
+#include "front/http/call_error.h"
+#include "front/http/respond.h"
+#include "front/loop/passwords.h"
+#include "front/loop/runner.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+
+/* In the request's pool. */
+struct changing {
+    struct runner runner; /* First */
+    struct submission submission;
+    struct grants_token token;
+};
 
 void access_token_id(const struct grants_token *token, char ret_id[static TOKEN_ID_BYTES])
 {
@@ -43,16 +52,26 @@ static json_t *names_split(const char *names)
     return array;
 }
 
-static void replied(struct request *request, const struct replica_operation *operation)
+static void changed(struct runner *runner)
 {
-    const struct submission *submission = request->own;
-    struct loop *loop = request->loop;
-    if (operation->status == REPLICA_REFUSED) {
+    const struct submission *submission = &((struct changing *)runner)->submission;
+    const struct replica_operation *operation = runner->call.reply;
+    struct request *request = runner->request;
+    struct loop *loop = runner->loop;
+    if (runner->call.error != KV_OK && runner->call.cause == REPLICA_REFUSED) {
         access_refuse(request_take(request), loop, (enum grants_refusal)operation->present);
         return;
     }
-    if (operation->status != 0) {
-        respond_replica_error(request, operation->status, true);
+    if (runner->call.error != KV_OK) {
+        respond_call_error(runner, true);
+        return;
+    }
+    if (submission->is_random && (operation->marks & COMMAND_REPEATED) != 0) {
+        respond_unavailable(
+            request_take(request), loop, "result_forgotten",
+            "a request with this Idempotency-Key has made the token, and its secret "
+            "is stored nowhere: remove it, and make another",
+            OUTCOME_UNKNOWN);
         return;
     }
     char id[TOKEN_ID_BYTES];
@@ -60,10 +79,12 @@ static void replied(struct request *request, const struct replica_operation *ope
         access_token_id(submission->change.token, id);
     }
     const struct grants *grants = loop_grants(loop);
-    json_t *answer =
-        json_pack("{sI sb ss* ss* so*}", "version", (json_int_t)grants->version, "enabled",
-                  grants->enabled, "id", submission->secret != NULL ? id : NULL, "token",
-                  submission->secret, "lagging", names_split(operation->lagging));
+    const bool is_kept = (operation->marks & COMMAND_KEPT) != 0;
+    json_t *answer = json_pack("{sI sb ss* ss* so*}", "version",
+                               (json_int_t)(is_kept ? operation->present / 2 : grants->version),
+                               "enabled", is_kept ? operation->present % 2 != 0 : grants->enabled,
+                               "id", submission->secret != NULL ? id : NULL, "token",
+                               submission->secret, "lagging", names_split(operation->lagging));
     char *text = json_dumps(answer, JSON_COMPACT);
     json_decref(answer);
     h2o_req_t *req = request_take(request);
@@ -77,30 +98,68 @@ static void replied(struct request *request, const struct replica_operation *ope
     free(text);
 }
 
-static void change_submit(struct request *request)
+static void change_submit(struct changing *changing)
 {
-    struct submission *submission = request->own;
-    struct grants_change *change = &submission->change;
+    struct runner *runner = &changing->runner;
+    struct grants_change *change = &changing->submission.change;
     change->enables = true;
-    change->adds_root = identity_is_founder(loop_grants(request->loop), &request->caller->identity);
-    request_submit(request, replica_grant_new(change), replied);
+    change->adds_root = identity_is_founder(loop_grants(runner->loop), runner->call.identity);
+    runner->done = changed;
+    kv_operate(&runner->call, replica_grant_new(change));
+    runner_run(runner);
+}
+
+/* The request has waited. False: it was answered. */
+static bool is_still_permitted(struct changing *changing)
+{
+    struct runner *runner = &changing->runner;
+    if (!kv_permit(&runner->call, changing->submission.rights,
+                   (struct scope){.shape = SCOPE_CLUSTER})) {
+        respond_call_error(runner, true);
+        return false;
+    }
+    return true;
 }
 
 static void hashed(struct request *request, const struct password_answer *answer)
 {
-    struct submission *submission = request->own;
-    struct loop *loop = request->loop;
-    const enum verdict verdict = caller_check(loop, request->caller, submission->rights,
-                                              (struct scope){.shape = SCOPE_CLUSTER});
-    if (verdict != VERDICT_ALLOWED) {
-        caller_refuse(request_take(request), loop, verdict, submission->rights);
-    } else if (answer->result != LOGIN_DONE) {
-        respond_unavailable(request_take(request), loop, "busy",
+    struct changing *changing = (struct changing *)request->runner;
+    if (!is_still_permitted(changing)) {
+        return;
+    }
+    if (answer->result != LOGIN_DONE) {
+        respond_unavailable(request_take(request), changing->runner.loop, "busy",
                             "too many passwords wait for their hash", OUTCOME_NOT_APPLIED);
     } else {
-        submission->change.password = answer->hash;
-        change_submit(request);
+        changing->submission.change.password = answer->hash;
+        change_submit(changing);
     }
+}
+
+/* This node has applied all tokens that were added before the request came. Without the token the change goes to the
+ * log all the same: an earlier request with its id may have removed it. */
+static void token_find(struct runner *runner)
+{
+    struct changing *changing = (struct changing *)runner;
+    struct submission *submission = &changing->submission;
+    if (runner->call.error != KV_OK) {
+        respond_call_error(runner, false);
+        return;
+    }
+    if (!is_still_permitted(changing)) {
+        return;
+    }
+    const struct grants_user *user =
+        grants_user(loop_grants(runner->loop), submission->change.name);
+    for (size_t i = 0; user != NULL && i < user->n_tokens; i++) {
+        char id[TOKEN_ID_BYTES];
+        access_token_id(&user->tokens[i], id);
+        if (strcmp(id, submission->token_id) == 0) {
+            changing->token = user->tokens[i];
+        }
+    }
+    submission->change.token = &changing->token;
+    change_submit(changing);
 }
 
 void access_submit(h2o_req_t *req, struct loop *loop, const struct submission *submission)
@@ -109,11 +168,16 @@ void access_submit(h2o_req_t *req, struct loop *loop, const struct submission *s
     if (request == NULL) {
         return;
     }
-    request->own = memcpy(h2o_mem_alloc_pool(&req->pool, sizeof(*submission)), submission,
-                          sizeof(*submission));
-    if (submission->password.len > 0) {
+    struct changing *changing = runner_new(request, sizeof(*changing), token_find);
+    changing->submission = *submission;
+    if (submission->token_id != NULL) {
+        changing->runner.call.freshness.level = KV_CONFIRMED;
+        kv_catch_up(&changing->runner.call);
+        runner_run(&changing->runner);
+    } else if (submission->password.len > 0) {
+        request->runner = &changing->runner;
         password_begin_hash(request, submission->password, hashed);
     } else {
-        change_submit(request);
+        change_submit(changing);
     }
 }

@@ -2,15 +2,17 @@
 #ifndef TIERKV_API_ACCESS_SUBMIT_H
 #define TIERKV_API_ACCESS_SUBMIT_H
 
-#include "front/caller.h"
-#include "grants/change.h"
+#include "front/loop/caller.h"
+#include "state/grants/change.h"
 
 /* All pointers stay valid as long as the request. */
 struct submission {
     struct grants_change change;
-    unsigned rights;      /* That the caller must still have when the hash is made */
+    unsigned rights;      /* That the caller must still have after a wait */
     h2o_iovec_t password; /* If it has bytes, its hash goes into the change */
     const char *secret;   /* Of a new token, for the answer; or NULL */
+    bool is_random;       /* That secret is made here, so a repeated request cannot have it */
+    const char *token_id; /* Of the token to remove, which goes into the change; or NULL */
 };
 
 /* Copies the struct. */

@@ -24,8 +24,11 @@ static json_t *user_write(const struct grants_user *user)
                      user->password[0] != '\0', "tokens", tokens);
 }
 
-static void users_list(h2o_req_t *req, struct loop *loop)
+void users_endpoint(h2o_req_t *req, struct loop *loop)
 {
+    if (!form_lacks_query(req, loop)) {
+        return;
+    }
     const struct grants *grants = loop_grants(loop);
     json_t *users = json_array();
     for (size_t i = 0; i < grants->users.n; i++) {
@@ -34,8 +37,13 @@ static void users_list(h2o_req_t *req, struct loop *loop)
     respond_object(req, loop, json_pack("{so}", "users", users), JSON_COMPACT);
 }
 
-static void user_get(h2o_req_t *req, struct loop *loop, const char *name)
+void user_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
 {
+    struct form_path form;
+    if (!form_path_read(req, loop, path, length, &form) || !form_lacks_query(req, loop)) {
+        return;
+    }
+    const char *name = form.parts[0];
     const struct grants_user *user = grants_user(loop_grants(loop), name);
     if (user == NULL) {
         access_refuse(req, loop, GRANTS_NO_USER);
@@ -62,56 +70,71 @@ static bool roles_read(h2o_req_t *req, struct loop *loop, const json_t *list,
     return valid || form_refuse(req, loop, "roles must be a list of names, such as [\"app\"]");
 }
 
-static void user_put(h2o_req_t *req, struct loop *loop, struct submission *submission)
+/* The path goes on with the user's name, and perhaps with that of a role or a token. False: the request was
+ * answered. */
+static bool submission_begin(const struct write_request *write, enum grants_verb verb,
+                             struct submission *ret_submission)
 {
-    bool adds, updates;
-    const json_t *body = form_star(req, loop, H2O_TOKEN_IF_NONE_MATCH, &adds) &&
-                                 form_star(req, loop, H2O_TOKEN_IF_MATCH, &updates)
-                             ? form_body(req, loop, "password, roles")
-                             : NULL;
+    struct form_path *form = h2o_mem_alloc_pool(&write->req->pool, sizeof(*form));
+    if (!form_path_read(write->req, write->loop, write->rest.base, write->rest.len, form)) {
+        return false;
+    }
+    *ret_submission = (struct submission){.change = {.verb = verb, .name = form->parts[0]},
+                                          .rights = RIGHT_ADMIN};
+    if (verb == GRANTS_TOKEN_REMOVE) {
+        ret_submission->token_id = form->parts[2];
+    } else if (form->n == 3) {
+        ret_submission->change.roles = &form->parts[2];
+        ret_submission->change.n_roles = 1;
+    }
+    return true;
+}
+
+/* For a request that says all in its path. */
+static void path_submit(const struct write_request *write, enum grants_verb verb)
+{
+    struct submission submission;
+    if (submission_begin(write, verb, &submission)) {
+        access_submit(write->req, write->loop, &submission);
+    }
+}
+
+void user_put_endpoint(const struct write_request *write)
+{
+    h2o_req_t *req = write->req;
+    struct loop *loop = write->loop;
+    const enum grants_verb verb = write->none_match.is_given ? GRANTS_USER_ADD
+                                  : write->match.is_given    ? GRANTS_USER_UPDATE
+                                                             : GRANTS_USER_SET;
+    struct submission submission;
+    const json_t *body =
+        submission_begin(write, verb, &submission) ? form_body(req, loop, "password, roles") : NULL;
     if (body == NULL) {
         return;
     }
     const json_t *password = json_object_get(body, "password"),
                  *roles = json_object_get(body, "roles");
-    submission->change.verb = adds      ? GRANTS_USER_ADD
-                              : updates ? GRANTS_USER_UPDATE
-                                        : GRANTS_USER_SET;
-    submission->change.password = json_is_null(password) ? "" : NULL;
+    submission.change.password = json_is_null(password) ? "" : NULL;
     if ((password == NULL || json_is_null(password) ||
-         form_password(req, loop, body, &submission->password)) &&
-        (roles == NULL || roles_read(req, loop, roles, &submission->change))) {
-        access_submit(req, loop, submission);
+         form_password(req, loop, body, &submission.password)) &&
+        (roles == NULL || roles_read(req, loop, roles, &submission.change))) {
+        access_submit(req, loop, &submission);
     }
 }
 
-static void user_answer(h2o_req_t *req, struct loop *loop, struct submission *submission)
+void user_remove_endpoint(const struct write_request *write)
 {
-    if (!form_is_taken(req, loop, "GET, HEAD, PUT, DELETE")) {
-        return;
-    }
-    if (form_method_is(req, "PUT")) {
-        user_put(req, loop, submission);
-    } else if (form_method_is(req, "DELETE")) {
-        submission->change.verb = GRANTS_USER_REMOVE;
-        access_submit(req, loop, submission);
-    } else {
-        user_get(req, loop, submission->change.name);
-    }
+    path_submit(write, GRANTS_USER_REMOVE);
 }
 
-static void user_role_answer(h2o_req_t *req, struct loop *loop, const char *role,
-                             struct submission *submission)
+void user_grant_endpoint(const struct write_request *write)
 {
-    if (form_is_taken(req, loop, "PUT, DELETE")) {
-        const char **roles = h2o_mem_alloc_pool(&req->pool, sizeof(*roles));
-        *roles = role;
-        submission->change.verb =
-            form_method_is(req, "PUT") ? GRANTS_USER_GRANT : GRANTS_USER_REVOKE;
-        submission->change.roles = roles;
-        submission->change.n_roles = 1;
-        access_submit(req, loop, submission);
-    }
+    path_submit(write, GRANTS_USER_GRANT);
+}
+
+void user_revoke_endpoint(const struct write_request *write)
+{
+    path_submit(write, GRANTS_USER_REVOKE);
 }
 
 /* ---- Tokens ---- */
@@ -128,10 +151,14 @@ static bool secret_valid(h2o_iovec_t secret)
            !token_is_login(secret.base, secret.len);
 }
 
-static void token_add(h2o_req_t *req, struct loop *loop, struct submission *submission)
+void token_add_endpoint(const struct write_request *write)
 {
-    const json_t *body =
-        form_is_taken(req, loop, "POST") ? form_body(req, loop, "label, secret") : NULL;
+    h2o_req_t *req = write->req;
+    struct loop *loop = write->loop;
+    struct submission submission;
+    const json_t *body = submission_begin(write, GRANTS_TOKEN_ADD, &submission)
+                             ? form_body(req, loop, "label, secret")
+                             : NULL;
     if (body == NULL) {
         return;
     }
@@ -149,90 +176,16 @@ static void token_add(h2o_req_t *req, struct loop *loop, struct submission *subm
                             OUTCOME_NOT_APPLIED);
     } else {
         struct grants_token *token = h2o_mem_alloc_pool(&req->pool, sizeof(*token));
-        submission->secret = given != NULL ? json_string_value(given) : made;
-        token_digest(submission->secret, strlen(submission->secret), token->digest);
+        submission.is_random = given == NULL;
+        submission.secret = given != NULL ? json_string_value(given) : made;
+        token_digest(submission.secret, strlen(submission.secret), token->digest);
         memcpy(token->label, text.len > 0 ? text.base : "", text.len + 1);
-        submission->change.verb = GRANTS_TOKEN_ADD;
-        submission->change.token = token;
-        access_submit(req, loop, submission);
+        submission.change.token = token;
+        access_submit(req, loop, &submission);
     }
 }
 
-/* In the request's pool. */
-struct token_removal {
-    struct submission submission;
-    const char *id;
-};
-
-/* This node has applied all tokens that were added before the request came. */
-static void token_find(struct request *request, const struct replica_operation *operation)
+void token_remove_endpoint(const struct write_request *write)
 {
-    struct token_removal *removal = request->own;
-    struct submission *submission = &removal->submission;
-    struct loop *loop = request->loop;
-
-    if (operation->status != 0) {
-        respond_replica_error(request, operation->status, false);
-        return;
-    }
-    h2o_req_t *req = request_take(request);
-    if (!caller_may(req, loop, RIGHT_ADMIN, (struct scope){.shape = SCOPE_CLUSTER})) {
-        return;
-    }
-    const struct grants_user *user = grants_user(loop_grants(loop), submission->change.name);
-    for (size_t i = 0; user != NULL && i < user->n_tokens; i++) {
-        char own[TOKEN_ID_BYTES];
-        access_token_id(&user->tokens[i], own);
-        if (strcmp(own, removal->id) == 0) {
-            submission->change.verb = GRANTS_TOKEN_REMOVE;
-            submission->change.token =
-                memcpy(h2o_mem_alloc_pool(&req->pool, sizeof(user->tokens[i])), &user->tokens[i],
-                       sizeof(user->tokens[i]));
-            access_submit(req, loop, submission);
-            return;
-        }
-    }
-    access_refuse(req, loop, user == NULL ? GRANTS_NO_USER : GRANTS_NO_TOKEN);
-}
-
-static void token_remove(h2o_req_t *req, struct loop *loop, const char *id,
-                         const struct submission *submission)
-{
-    struct request *request = form_is_taken(req, loop, "DELETE") ? request_new(req, loop) : NULL;
-    if (request == NULL) {
-        return;
-    }
-    struct token_removal *removal = h2o_mem_alloc_pool(&req->pool, sizeof(*removal));
-    *removal = (struct token_removal){.submission = *submission, .id = id};
-    request->own = removal;
-    request_submit_consistent(request, token_find);
-}
-
-void users_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
-{
-    struct form_path form;
-    if (!form_path_read(req, loop, path, length, &form)) {
-        return;
-    }
-    if (form.n == 0) {
-        if (form_is_taken(req, loop, "GET, HEAD")) {
-            users_list(req, loop);
-        }
-        return;
-    }
-    struct submission submission = {.change.name = form.parts[0], .rights = RIGHT_ADMIN};
-    const bool of_tokens = form.n > 1 && strcmp(form.parts[1], "tokens") == 0;
-    if (form.n == 1) {
-        user_answer(req, loop, &submission);
-    } else if (form.n == 3 && strcmp(form.parts[1], "roles") == 0) {
-        user_role_answer(req, loop, form.parts[2], &submission);
-    } else if (of_tokens && form.n == 2) {
-        token_add(req, loop, &submission);
-    } else if (of_tokens) {
-        token_remove(req, loop, form.parts[2], &submission);
-    } else {
-        respond_error(req, loop, 404, "no_such_path",
-                      "below a user there are roles/ROLE and tokens; write a / in a name as %2F",
-                      OUTCOME_NONE);
-    }
+    path_submit(write, GRANTS_TOKEN_REMOVE);
 }

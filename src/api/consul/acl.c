@@ -2,9 +2,9 @@
 #include "api/consul/acl.h"
 
 #include "api/consul/answer.h"
-#include "front/caller.h"
-#include "http/caller.h"
-#include "naming/item.h"
+#include "front/http/caller.h"
+#include "front/loop/caller.h"
+#include "state/naming/item.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_CONSUL_ACL_H
 #define TIERKV_API_CONSUL_ACL_H
 
-#include "front/loop.h"
+#include "front/loop/loop.h"
 
 void acl_self_endpoint(h2o_req_t *req, struct loop *loop);
 /* All other paths below /v1/acl/. It needs no caller. */

@@ -2,10 +2,10 @@
 #include "api/consul/answer.h"
 
 #include "api/consul/query.h"
-#include "base/metrics.h"
-#include "front/buffers.h"
-#include "http/respond.h"
-#include "json/text.h"
+#include "base/json/text.h"
+#include "front/http/respond.h"
+#include "front/loop/buffers.h"
+#include "runtime/metrics.h"
 
 #include <stdio.h>
 #include <stdlib.h>

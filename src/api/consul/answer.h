@@ -4,7 +4,7 @@
 #define TIERKV_API_CONSUL_ANSWER_H
 
 #include "base/text.h"
-#include "front/request.h"
+#include "front/loop/request.h"
 
 #include <jansson.h>
 

@@ -3,10 +3,10 @@
 
 #include "api/consul/answer.h"
 #include "base/clock.h"
-#include "front/watching.h"
-#include "http/call_error.h"
-#include "http/respond.h"
-#include "http/spectator.h"
+#include "front/http/call_error.h"
+#include "front/http/respond.h"
+#include "front/http/spectator.h"
+#include "front/loop/watching.h"
 
 #include <string.h>
 

@@ -3,7 +3,7 @@
 #define TIERKV_API_CONSUL_CALL_H
 
 #include "api/consul/query.h"
-#include "front/runner.h"
+#include "front/loop/runner.h"
 
 /* As runner_new(), with a new request. The call reads at the level of the options; NULL: at the default one.
  * Returns NULL if the request was answered. */

@@ -9,18 +9,15 @@
 #include "api/consul/session.h"
 #include "api/consul/status.h"
 #include "api/consul/txn.h"
-#include "kv/lease_rule.h"
+#include "base/text.h"
+#include "core/kv/lease_rule.h"
+#include "front/http/query.h"
 
 #include <string.h>
 
-static bool begins_with(const char *path, size_t length, const char *start)
-{
-    return length >= strlen(start) && memcmp(path, start, strlen(start)) == 0;
-}
-
 bool consul_has_path(const char *path, size_t length)
 {
-    return begins_with(path, length, "/v1/");
+    return text_begins(path, length, "/v1/");
 }
 
 /* Consul knows few codes: clients repeat a request after a 500, but not after a 503. */
@@ -109,6 +106,11 @@ static const struct route rows[] = {
 
 static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
 {
+    if (req->query_at != SIZE_MAX &&
+        (route->rights == RIGHT_WRITE || !route_method_is_in(req->method, "GET, HEAD")) &&
+        !query_lacks_dry_run(req, loop)) {
+        return;
+    }
     if (route->own != NULL) {
         naming_endpoint(req, loop, route, path);
     } else if (route_takes(route, req->method)) {

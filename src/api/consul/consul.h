@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_CONSUL_CONSUL_H
 #define TIERKV_API_CONSUL_CONSUL_H
 
-#include "http/route.h"
+#include "front/http/route.h"
 
 extern const struct route_table consul_routes;
 

@@ -3,7 +3,7 @@
 #define TIERKV_API_CONSUL_ENTRY_H
 
 #include "base/text.h"
-#include "kv/rows.h"
+#include "core/kv/rows.h"
 
 /* Of the rows in an answer: see ROW_OVERHEAD_BYTES. */
 #define CONSUL_ANSWER_BYTES_MAX (96u << 20)

@@ -4,7 +4,7 @@
 #include "api/consul/answer.h"
 #include "api/consul/call.h"
 #include "api/consul/entry.h"
-#include "http/respond.h"
+#include "front/http/respond.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_CONSUL_KV_H
 #define TIERKV_API_CONSUL_KV_H
 
-#include "front/loop.h"
+#include "front/loop/loop.h"
 
 /* `path` is what follows /v1/kv/, as it was sent. */
 void kv_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length);

@@ -6,14 +6,13 @@
 #ifndef TIERKV_API_CONSUL_POLL_H
 #define TIERKV_API_CONSUL_POLL_H
 
-#include "api/consul/query.h"
-#include "front/caller.h"
-#include "front/request.h"
+#include "api/consul/call.h"
+#include "front/loop/caller.h"
 
 /* First member of the endpoint's struct, which begins as zeros in the request's pool. */
 struct poll {
-    /* Reads and answers, or waits for a topic, with `request->own` as the poll. */
-    void (*read)(struct request *request);
+    /* This node is new enough: reads and answers, or waits for a topic. The call's context is the poll. */
+    runner_done *read;
 
     struct query_read options;
     uint64_t applied; /* The store's revision before `read` */
@@ -28,7 +27,7 @@ void poll_begin(h2o_req_t *req, struct loop *loop, struct poll *poll);
 void poll_ask(h2o_req_t *req, struct loop *loop, struct poll *poll);
 /* Nothing newer has come in time: reads once more. */
 void poll_end(h2o_req_t *req, struct loop *loop, struct poll *poll);
-/* Whether this node may answer by its own state, without a read index. */
-bool poll_is_new_enough(struct loop *loop, const struct query_read *options);
+/* In `read`, if this node lacks the client's index: the leader tells whether there is such a revision. */
+void poll_confirm(struct runner *runner);
 
 #endif

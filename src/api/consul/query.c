@@ -2,7 +2,7 @@
 #include "api/consul/query.h"
 
 #include "api/consul/answer.h"
-#include "common/duration.h"
+#include "base/duration.h"
 
 #include <errno.h>
 #include <stdio.h>

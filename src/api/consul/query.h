@@ -3,8 +3,8 @@
 #ifndef TIERKV_API_CONSUL_QUERY_H
 #define TIERKV_API_CONSUL_QUERY_H
 
-#include "front/loop.h"
-#include "http/uri.h"
+#include "front/http/uri.h"
+#include "front/loop/loop.h"
 
 bool query_has(const h2o_req_t *req, const char *name);
 /* The first value, decoded, with a NUL behind it. `base` is NULL if there is no such parameter. Lives in the

@@ -10,9 +10,8 @@
 #include "api/consul/session_body.h"
 #include "api/consul/session_id.h"
 #include "base/clock.h"
-#include "http/request.h"
-#include "http/topics.h"
-#include "json/writer.h"
+#include "base/json/writer.h"
+#include "front/http/topics.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -48,7 +47,6 @@ static void session_write(struct text *json, const struct kv_lease *lease)
 /* In the request's pool. */
 struct session {
     struct poll poll; /* First */
-    struct request *request;
     struct loop *loop;
     uint64_t lease;
     const char *id;   /* As the client has sent it */
@@ -62,14 +60,12 @@ static void session_disposed(void *pointer)
     free(((struct session *)pointer)->node.bytes);
 }
 
-/* The poll has seen to the read level. */
-static struct runner *call_new(struct session *session, runner_done *done)
+/* Runs the call that was begun. The poll, or a write, has seen to the read level. */
+static void run(struct runner *runner, runner_done *done)
 {
-    struct runner *runner = runner_new(session->request, sizeof(*runner), done);
-
-    runner->call.context = session;
-    runner->call.freshness.level = KV_STALE;
-    return runner;
+    runner->call.freshness = (struct kv_freshness){.level = KV_STALE};
+    runner->done = done;
+    runner_run(runner);
 }
 
 static void sessions_send(struct runner *runner, const struct kv_lease *leases, size_t n)
@@ -94,9 +90,8 @@ static void sessions_send(struct runner *runner, const struct kv_lease *leases, 
 
 /* ---- Waiting ---- */
 
-static void read_begin(struct session *session, struct request *request)
+static void stamp_note(struct session *session)
 {
-    session->request = request;
     session->stamp = naming_registry_stamp(session->loop->server->options.naming,
                                            naming_topic(NAMING_OF_SESSIONS, ""));
 }
@@ -115,8 +110,9 @@ static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum to
 }
 
 /* Whether the client knows what has changed up to that revision. It then waits for the next change. */
-static bool waits(struct session *session, uint64_t changed)
+static bool waits(struct runner *runner, uint64_t changed)
 {
+    struct session *session = runner->call.context;
     struct poll *poll = &session->poll;
     const struct topic_wait wait = {.topic = naming_topic(NAMING_OF_SESSIONS, ""),
                                     .after = session->stamp,
@@ -129,48 +125,60 @@ static bool waits(struct session *session, uint64_t changed)
         ++session->n_waits > WAITS_MAX) {
         return false;
     }
-    if (poll->options.index >
-        poll->applied) { /* The leader says whether there is such a revision */
-        poll->options.level = URI_LEVEL_CONSISTENT;
-        poll_ask(request_take(session->request), session->loop, poll);
+    if (poll->options.index > poll->applied) {
+        poll_confirm(runner);
     } else {
-        topic_wait(request_take(session->request), session->loop, &wait);
+        topic_wait(request_take(runner->request), runner->loop, &wait);
     }
     return true;
 }
 
 /* ---- One session ---- */
 
-static void not_found(struct session *session)
+static void not_found(struct runner *runner)
 {
-    struct loop *loop = session->request->loop;
+    const struct session *session = runner->call.context;
     char text[128];
 
     snprintf(text, sizeof(text), "Session id '%.64s' not found", session->id);
-    answer_text(request_take(session->request), loop, 404, text);
+    answer_text(request_take(runner->request), runner->loop, 404, text);
 }
 
 static void found(struct runner *runner)
 {
-    struct session *session = runner->call.context;
+    const struct session *session = runner->call.context;
     const struct kv_lease *lease = &runner->call.lease;
     const uint64_t changed = lease->exists ? lease->revision : session->stamp;
     /* A restore brings back a session that the client may have seen end. */
     const uint64_t first = naming_registry_first(runner->loop->server->options.naming);
 
-    if (!consul_call_failed(runner) && !waits(session, changed > first ? changed : first)) {
+    if (!consul_call_failed(runner) && !waits(runner, changed > first ? changed : first)) {
         sessions_send(runner, lease, lease->exists);
     }
 }
 
-static void info_read(struct request *request)
+static void info_read(struct runner *runner)
 {
-    struct session *session = request->own;
+    struct session *session = runner->call.context;
 
-    read_begin(session, request);
-    struct runner *runner = call_new(session, found);
+    stamp_note(session);
     kv_lease_find(&runner->call, session->lease);
-    runner_run(runner);
+    run(runner, found);
+}
+
+/* The answer describes the session, which this node may not have yet. */
+static void renewed_found(struct runner *runner)
+{
+    struct kv_call *call = &runner->call;
+
+    if (call->error == KV_OK && !call->lease.exists && !call->is_confirmed) {
+        call->freshness.level = KV_CONFIRMED;
+        kv_lease_find(call, call->lease.id);
+        runner_run(runner);
+    } else {
+        stamp_note(call->context);
+        found(runner);
+    }
 }
 
 static void renewed(struct runner *runner)
@@ -179,9 +187,10 @@ static void renewed(struct runner *runner)
         return;
     }
     if (runner->call.lease.exists) {
-        info_read(runner->request);
+        kv_lease_find(&runner->call, runner->call.lease.id);
+        run(runner, renewed_found);
     } else {
-        not_found(runner->call.context);
+        not_found(runner);
     }
 }
 
@@ -194,20 +203,19 @@ static void listed(struct runner *runner)
     }
 }
 
-static void list_read(struct request *request)
+static void list_read(struct runner *runner)
 {
-    struct session *session = request->own;
+    struct session *session = runner->call.context;
 
-    read_begin(session, request);
-    if (waits(session, session->stamp)) {
+    stamp_note(session);
+    if (waits(runner, session->stamp)) {
         return;
     }
-    if (!caller_has(request->loop, request->caller, LEASE_RIGHTS, LEASE_ALL_KEYS)) {
-        answer_add_filtered(request->req);
+    if (!kv_has(&runner->call, LEASE_RIGHTS, LEASE_ALL_KEYS)) {
+        answer_add_filtered(runner->request->req);
     }
-    struct runner *runner = call_new(session, listed);
     kv_lease_list(&runner->call, false);
-    runner_run(runner);
+    run(runner, listed);
 }
 
 /* ---- The end of a session ---- */
@@ -230,14 +238,14 @@ static void ended(struct runner *runner)
 
 /* ---- New sessions ---- */
 
-static void bound(struct request *request)
+static void bound(struct runner *runner)
 {
-    const struct session *session = request->own;
-    struct loop *loop = request->loop;
     char id[SESSION_ID_BYTES];
 
-    session_id_print(session->lease, id);
-    answer_value(request_take(request), loop, json_pack("{s:s}", "ID", id));
+    if (!naming_write_failed(runner)) {
+        session_id_print(runner->call.lease.id, id);
+        answer_value(request_take(runner->request), runner->loop, json_pack("{s:s}", "ID", id));
+    }
 }
 
 static void created(struct runner *runner)
@@ -246,14 +254,15 @@ static void created(struct runner *runner)
         answer_text(request_take(runner->request), runner->loop, 400,
                     "The session's name and checks are too long");
     } else if (!consul_call_failed(runner)) {
-        naming_session_bind(runner->request, runner->call.lease.id, bound);
+        naming_session_bind(runner);
+        run(runner, bound);
     }
 }
 
-static void session_create(struct request *request)
+static void session_create(struct runner *runner)
 {
-    struct session *session = request->own;
-    struct loop *loop = request->loop;
+    struct request *request = runner->request;
+    struct loop *loop = runner->loop;
     const h2o_iovec_t body_text = request->req->entity;
     struct session_body body;
     char error_text[160];
@@ -264,41 +273,36 @@ static void session_create(struct request *request)
         answer_text(request_take(request), loop, status, error_text);
         return;
     }
-    struct runner *runner = call_new(session, created);
-    session->lease = session_lease_new();
     kv_lease_grant(
         &runner->call,
-        &(struct kv_grant){.id = session->lease,
+        &(struct kv_grant){.id = session_lease_new(),
                            .ttl_ms = body.ttl_ms > 0 ? 2 * body.ttl_ms : KV_LEASE_MS_FOREVER,
                            .kind = h2o_strdup(&request->req->pool, body.text, SIZE_MAX).base,
                            .deletes = body.deletes,
                            .delay_ms = body.delay_ms});
     free(body.text);
-    runner_run(runner);
+    run(runner, created);
 }
 
 /* ---- Requests ---- */
 
-static void session_renew(struct request *request)
+static void session_renew(struct runner *runner)
 {
-    struct session *session = request->own;
+    const struct session *session = runner->call.context;
 
     if (session->lease == 0) {
-        not_found(session);
+        not_found(runner);
         return;
     }
-    struct runner *runner = call_new(session, renewed);
+    runner->request->renews = true;
     kv_lease_renew(&runner->call, session->lease);
-    runner_run(runner);
+    run(runner, renewed);
 }
 
-static void session_destroy(struct request *request)
+static void session_destroy(struct runner *runner)
 {
-    struct session *session = request->own;
-    struct runner *runner = call_new(session, ended);
-
-    kv_lease_revoke(&runner->call, session->lease);
-    runner_run(runner);
+    kv_lease_revoke(&runner->call, ((const struct session *)runner->call.context)->lease);
+    run(runner, ended);
 }
 
 /* ---- Endpoints ---- */
@@ -323,7 +327,7 @@ static struct session *session_new(h2o_req_t *req, struct loop *loop, const char
 }
 
 /* `session` NULL: the request was answered. */
-static void read_start(h2o_req_t *req, struct session *session, void (*read)(struct request *))
+static void read_start(h2o_req_t *req, struct session *session, runner_done *read)
 {
     if (session != NULL) {
         session->poll.read = read;
@@ -331,12 +335,14 @@ static void read_start(h2o_req_t *req, struct session *session, void (*read)(str
     }
 }
 
-static void write_start(h2o_req_t *req, struct session *session, void (*write)(struct request *))
+static void write_start(h2o_req_t *req, struct session *session, runner_done *begin)
 {
+    struct runner *runner;
+
     if (session != NULL && query_check(req, session->loop) &&
-        (session->request = request_new(req, session->loop)) != NULL) {
-        session->request->own = session;
-        write(session->request);
+        (runner = consul_call_new(req, session->loop, NULL, sizeof(*runner), begin)) != NULL) {
+        runner->call.context = session;
+        begin(runner);
     }
 }
 

@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_CONSUL_SESSION_H
 #define TIERKV_API_CONSUL_SESSION_H
 
-#include "front/loop.h"
+#include "front/loop/loop.h"
 
 void session_create_endpoint(h2o_req_t *req, struct loop *loop);
 void session_list_endpoint(h2o_req_t *req, struct loop *loop);

@@ -2,9 +2,9 @@
  * knows are ignored, as in Consul. */
 #include "api/consul/session_body.h"
 
-#include "common/duration.h"
-#include "replica/replica.h"
-#include "json/tree.h"
+#include "base/duration.h"
+#include "base/json/tree.h"
+#include "cluster/replica/replica.h"
 
 #include <jansson.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * another origin names no lease. No id names the timer of a check. */
 #include "api/consul/session_id.h"
 
-#include "naming/item.h"
+#include "state/naming/item.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,11 +2,11 @@
 #include "api/consul/status.h"
 
 #include "api/consul/answer.h"
-#include "base/address.h"
-#include "front/caller.h"
-#include "http/caller.h"
-#include "naming/catalog_txn.h"
-#include "naming/registry.h"
+#include "front/http/caller.h"
+#include "front/loop/caller.h"
+#include "runtime/address.h"
+#include "state/naming/catalog_txn.h"
+#include "state/naming/registry.h"
 
 #include <inttypes.h>
 #include <sys/utsname.h>

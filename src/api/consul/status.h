@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_CONSUL_STATUS_H
 #define TIERKV_API_CONSUL_STATUS_H
 
-#include "front/loop.h"
+#include "front/loop/loop.h"
 
 void status_leader_endpoint(h2o_req_t *req, struct loop *loop);
 void status_peers_endpoint(h2o_req_t *req, struct loop *loop);

@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_CONSUL_TXN_H
 #define TIERKV_API_CONSUL_TXN_H
 
-#include "front/loop.h"
+#include "front/loop/loop.h"
 
 void consul_txn_endpoint(h2o_req_t *req, struct loop *loop);
 

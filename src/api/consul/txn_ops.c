@@ -2,9 +2,9 @@
 #include "api/consul/txn_ops.h"
 
 #include "api/consul/session_id.h"
-#include "common/base64.h"
+#include "base/base64.h"
+#include "base/json/body_list.h"
 #include "tiers/tiers.h"
-#include "json/body_list.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -2,8 +2,8 @@
 #ifndef TIERKV_API_CONSUL_TXN_OPS_H
 #define TIERKV_API_CONSUL_TXN_OPS_H
 
-#include "kv/span.h"
-#include "json/body_object.h"
+#include "base/json/body_object.h"
+#include "core/kv/span.h"
 
 #include <stdint.h>
 

@@ -110,7 +110,7 @@ static const char *obstacle(const struct txn_op *op, const struct kv_row *now)
 static bool is_loose(const struct kv_call *call, const struct txn_key *key)
 {
     return key->need == NEEDS_NOTHING
-               ? key->is_hidden || call->txn.is_contended || call->txn.refusals >= ATTEMPTS_GUARDED
+               ? key->is_hidden || call->txn.is_contended || call->conflicts >= ATTEMPTS_GUARDED
                : key->need < NEEDS_REVISION && call->txn.is_contended;
 }
 

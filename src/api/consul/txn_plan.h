@@ -4,7 +4,7 @@
 #define TIERKV_API_CONSUL_TXN_PLAN_H
 
 #include "api/consul/txn_ops.h"
-#include "kv/kv.h"
+#include "core/kv/kv.h"
 
 /* call->context. The caller sets `body`; the rest begins as zeros. */
 struct txn_state {

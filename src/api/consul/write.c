@@ -12,11 +12,9 @@
 #include "api/consul/entry.h"
 #include "api/consul/kv.h"
 #include "api/consul/session_id.h"
-#include "base/metrics.h"
-#include "front/caller.h"
-#include "http/h2o/guard_body.h"
-#include "http/request.h"
-#include "watch/ranges.h"
+#include "core/watch/ranges.h"
+#include "front/http/caller.h"
+#include "front/http/h2o/guard_body.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -79,7 +77,7 @@ static enum kv_error decide(struct kv_call *call)
     put->read = NULL;
     put->is_equal = false;
     put->only_locks = locks && !kv_has(call, RIGHT_WRITE, span_scope(&put->span));
-    if (locks || (change->type == KV_CHANGE_PUT && txn->refusals < ATTEMPTS_GUARDED &&
+    if (locks || (change->type == KV_CHANGE_PUT && call->conflicts < ATTEMPTS_GUARDED &&
                   kv_has(call, RIGHT_READ, span_scope(&put->span)))) {
         put->read = kv_txn_read(call, &(struct kv_read){.span = put->span,
                                                         .keep = 1,
@@ -92,7 +90,7 @@ static enum kv_error decide(struct kv_call *call)
         put->is_equal = row.mod_revision != 0 && row.flags == change->flags &&
                         bytes_compare(row.value, change->value) == 0 &&
                         (!put->has_cas || put->cas == row.mod_revision) &&
-                        (!locks || (row.claims.holder == change->lease && txn->refusals == 0));
+                        (!locks || (row.claims.holder == change->lease && call->conflicts == 0));
     }
     /* A holder that changes nothing wakes nobody. But only the state machine knows that its session lasts. */
     txn->writes = !takes_data(put) && (locks || !put->is_equal);
@@ -245,6 +243,7 @@ void consul_kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
     put->change = change;
     put->has_cas = query_has(req, "cas");
     put->cas = cas;
+    call->gives_way = !acquires;
     put->use = (struct kv_lease_use){.lease = change.lease, .key = change.key};
     if (change.lease == 0 && acquires) {
         session_refuse(&put->runner);
@@ -262,19 +261,16 @@ void consul_kv_put(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
 }
 
 /* An absent key is as the client wants it. */
-static void deleted(struct request *request, const struct replica_operation *operation)
+static void deleted(struct runner *runner)
 {
-    struct loop *loop = request->loop;
+    const struct kv_call *call = &runner->call;
 
-    metrics_observe(METRIC_WRITE_LATENCY, loop->replies_us - request->began_us);
-    if (operation->status == REPLICA_TOO_MANY_KEYS) {
+    if (call->error == KV_REPLICA && call->cause == REPLICA_TOO_MANY_KEYS) {
         answer_text(
-            request_take(request), loop, 413,
+            request_take(runner->request), runner->loop, 413,
             "The tree is too large: delete at most 65536 keys, or 16 MiB of keys, at a time");
-    } else if (operation->status != 0 && operation->status != REPLICA_REFUSED) {
-        answer_replica_error(request, operation->status);
-    } else {
-        finish(request, operation->status == 0 || operation->present == 0);
+    } else if (call->error == KV_REFUSED || !consul_call_failed(runner)) {
+        finish(runner->request, call->error == KV_OK || call->written.present == 0);
     }
 }
 
@@ -289,19 +285,16 @@ void consul_kv_delete(h2o_req_t *req, struct loop *loop, h2o_iovec_t key)
         .value = {(const char *)end, recurses ? range_prefix_end(key.base, key.len, end) : 0}};
     struct kv_write write = {.guards = {{change.key, KV_COMPARE_MOD, KV_EQUAL, 0}},
                              .n_guards = query_has(req, "cas")};
-    struct request *request;
+    struct runner *runner;
 
     if (!write_may(req, loop, RIGHT_WRITE,
                    recurses ? scope_keys(key.base, key.len, end, change.value.n)
                             : scope_key(key.base, key.len)) ||
         !query_check(req, loop) || !conditions_agree(req, loop, conditions) ||
         !query_number(req, loop, "cas", &write.guards[0].number) ||
-        (request = request_new(req, loop)) == NULL) {
+        (runner = consul_call_new(req, loop, NULL, sizeof(*runner), deleted)) == NULL) {
         return;
     }
-    struct replica_operation *operation = kv_write_operation(&write, &change, 1);
-    if (operation != NULL) {
-        operation->forward = true;
-    }
-    request_submit(request, operation, deleted);
+    kv_write(&runner->call, &write, &change, 1);
+    runner_run(runner);
 }

@@ -1,8 +1,8 @@
 /* See auth.h. */
 #include "api/etcd/auth.h"
 
-#include "front/passwords.h"
-#include "grants/change.h"
+#include "front/loop/passwords.h"
+#include "state/grants/change.h"
 
 #include <string.h>
 

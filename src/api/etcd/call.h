@@ -4,8 +4,8 @@
 #define TIERKV_API_ETCD_CALL_H
 
 #include "api/etcd/message.h"
-#include "front/caller.h"
-#include "front/runner.h"
+#include "front/loop/caller.h"
+#include "front/loop/runner.h"
 
 /* Follows runner_open(). */
 void etcd_call_open(struct kv_call *call);

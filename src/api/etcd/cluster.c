@@ -4,11 +4,18 @@
  * borrows, since the client may go away before. */
 #include "api/etcd/cluster.h"
 
+#include "front/loop/defragment.h"
 #include "security/tls/tls.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* call->context of a change. */
+struct member_change {
+    enum replica_operation_type type;
+    uint64_t id;
+};
 
 static const struct replica_member *member_of(const struct replica_status *status, uint64_t id)
 {
@@ -25,14 +32,13 @@ void cluster_state(struct loop *loop, struct cluster_state *ret_state)
     struct tiers *tiers = loop->server->options.tiers;
     const uint64_t floor = etcd_call_floor();
     struct tiers_position position;
-    struct tiers_stats stats;
 
     replica_status(loop->server->options.replica, &ret_state->replica);
     tiers_position_applied(tiers, &position);
-    tiers_stats(tiers, &stats);
+    const struct disk_usage usage = disk_usage_of(tiers);
     ret_state->header = etcd_header_of(loop, position.revision);
-    ret_state->db_bytes = stats.warm_used_bytes + stats.warm_free_bytes + stats.cold_bytes;
-    ret_state->db_bytes_in_use = stats.warm_used_bytes + stats.cold_live_bytes;
+    ret_state->db_bytes = usage.warm_bytes + usage.cold_bytes;
+    ret_state->db_bytes_in_use = usage.in_use_bytes;
     ret_state->hash = (uint32_t)(position.state_hash ^ position.state_hash >> 32);
     ret_state->version = loop->server->options.etcd_version;
     ret_state->error = ret_state->replica.leader_id == 0 ? etcd_error_text(ETCD_NO_LEADER) : NULL;
@@ -74,14 +80,21 @@ static struct kv_bytes url_make(const struct kv_call *call, enum tls_side side, 
     return (struct kv_bytes){url, strlen(url)};
 }
 
+/* A follower may not have applied the change that it answers. */
 void cluster_members(const struct kv_call *call, struct cluster_members *ret_members)
 {
+    const struct member_change *change = call->context;
+
     replica_status(call->replica, &ret_members->status);
     ret_members->members = ret_members->room;
-    ret_members->n = ret_members->status.n_members;
-    for (size_t i = 0; i < ret_members->n; i++) {
+    ret_members->n = 0;
+    for (size_t i = 0; i < ret_members->status.n_members; i++) {
         const struct replica_member *from = &ret_members->status.members[i];
-        struct cluster_member *to = &ret_members->room[i];
+        const bool is_changed = change != NULL && change->id == from->raft_id;
+        if (is_changed && change->type == REPLICA_REMOVE) {
+            continue;
+        }
+        struct cluster_member *to = &ret_members->room[ret_members->n++];
         const bool has_rpc = from->etcd_address[0] != '\0';
         to->id = from->raft_id;
         to->name = from->name;
@@ -91,7 +104,7 @@ void cluster_members(const struct kv_call *call, struct cluster_members *ret_mem
             url_make(call, TLS_CLIENTS, has_rpc ? from->etcd_address : from->http_address,
                      to->urls[1], sizeof(to->urls[1]));
         to->rpc_url = has_rpc ? to->json_url : (struct kv_bytes){0};
-        to->is_learner = from->role != REPLICA_MEMBER_VOTER;
+        to->is_learner = from->role != REPLICA_MEMBER_VOTER && !is_changed;
     }
 }
 
@@ -114,12 +127,6 @@ void cluster_list(struct kv_call *call, bool linearizable)
 
 /* ---- Changes ---- */
 
-/* call->context. */
-struct member_change {
-    enum replica_operation_type type;
-    uint64_t id;
-};
-
 static enum kv_step changed(struct kv_call *call)
 {
     const enum replica_operation_type type = ((const struct member_change *)call->context)->type;
@@ -127,7 +134,7 @@ static enum kv_step changed(struct kv_call *call)
     switch (call->status) {
     case 0:
         return KV_STEP_DONE;
-    case REPLICA_NOT_LEADER:
+    case REPLICA_NOT_LEADER: /* The leader is too old to be asked */
         return etcd_call_fail(call, ETCD_NOT_LEADER);
     case REPLICA_NO_MEMBER:
         return etcd_call_fail(call, ETCD_NO_MEMBER);
@@ -147,8 +154,8 @@ static enum etcd_error change_check(const struct replica_status *status,
 {
     bool is_voter = member != NULL && member->role == REPLICA_MEMBER_VOTER;
 
-    if (status->role != REPLICA_LEADER) {
-        return status->leader_id == 0 ? ETCD_NO_LEADER : ETCD_NOT_LEADER;
+    if (status->role != REPLICA_LEADER && status->leader_id == 0) {
+        return ETCD_NO_LEADER;
     }
     if (type == REPLICA_TRANSFER) {
         return is_voter ? ETCD_OK : ETCD_BAD_TRANSFEREE;
@@ -168,8 +175,9 @@ static enum kv_step change_begin(struct kv_call *call)
     replica_status(call->replica, &status);
     const struct replica_member *member = member_of(&status, change->id);
     const enum etcd_error error = change_check(&status, member, change->type);
-    if (error != ETCD_OK && status.role == REPLICA_LEADER && !call->is_confirmed) {
-        return kv_confirm(call, change_begin); /* Another leader may have changed the members */
+    if ((error != ETCD_OK || status.role != REPLICA_LEADER) && error != ETCD_NO_LEADER &&
+        !call->is_confirmed) {
+        return kv_confirm(call, change_begin); /* This node may lack a change of the members */
     }
     if (error != ETCD_OK) {
         return etcd_call_fail(call, error);
@@ -179,6 +187,7 @@ static enum kv_step change_begin(struct kv_call *call)
         return etcd_call_fail(call, ETCD_BUSY);
     }
     memcpy(lent->name, member->name, sizeof(member->name));
+    lent->forward = true;
     request->no_timeout = true;
     return kv_submit(call, replica_change_new(change->type, lent), changed);
 }

@@ -48,7 +48,7 @@ const char *cluster_hash_refusal(const struct cluster_state *state, int64_t revi
 
 /* These begin a call that has a runner. */
 void cluster_list(struct kv_call *call, bool linearizable);
-/* REPLICA_REMOVE, REPLICA_PROMOTE or REPLICA_TRANSFER to the member with that id. Only the leader does it. */
+/* REPLICA_REMOVE, REPLICA_PROMOTE or REPLICA_TRANSFER to the member with that id. A follower asks the leader. */
 void cluster_change(struct kv_call *call, enum replica_operation_type type, int64_t id);
 
 #endif

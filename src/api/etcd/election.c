@@ -2,7 +2,7 @@
 #include "api/etcd/election.h"
 
 #include "api/etcd/call.h"
-#include "kv/rows.h"
+#include "core/kv/rows.h"
 
 #include <inttypes.h>
 #include <stdio.h>

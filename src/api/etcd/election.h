@@ -4,7 +4,7 @@
 #ifndef TIERKV_API_ETCD_ELECTION_H
 #define TIERKV_API_ETCD_ELECTION_H
 
-#include "kv/call.h"
+#include "core/kv/call.h"
 
 /* In call->arena. The caller fills in what the request has, and finds the answer here. */
 struct election {

@@ -4,7 +4,7 @@
 #include "api/etcd/rights.h"
 #include "api/etcd/run.h"
 #include "api/etcd/sockets.h"
-#include "http/respond.h"
+#include "front/http/respond.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_ETCD_ETCD_H
 #define TIERKV_API_ETCD_ETCD_H
 
-#include "front/loop.h"
+#include "front/loop/loop.h"
 
 /* Whether the path belongs to this API. */
 bool etcd_has_path(const char *path, size_t length);

@@ -1,9 +1,10 @@
 /* See json_read.h. */
 #include "api/etcd/json_read.h"
 
-#include "common/base64.h"
-#include "replica/replica.h"
-#include "json/tree.h"
+#include "base/base64.h"
+#include "base/json/tree.h"
+#include "base/utf8.h"
+#include "cluster/replica/replica.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -12,8 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define BOM "\xef\xbb\xbf"
 
 #define NAME_BYTES 40
 
@@ -51,7 +50,7 @@ json_t *json_read_body(struct json_reader *reader, const char *text, size_t n, s
     if (blanks(text, n) == n) {
         return json_object();
     }
-    const size_t mark = n >= strlen(BOM) && memcmp(text, BOM, strlen(BOM)) == 0 ? strlen(BOM) : 0;
+    const size_t mark = utf8_mark_bytes(text, n);
     if (!json_tree_fits(text + mark, n - mark)) {
         json_fault(reader, "%s", etcd_error_text(ETCD_TOO_LARGE));
         return NULL;

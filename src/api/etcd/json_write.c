@@ -1,9 +1,9 @@
 /* See json_write.h. */
 #include "api/etcd/json_write.h"
 
+#include "base/json/text.h"
 #include "base/utf8.h"
-#include "http/respond.h"
-#include "json/text.h"
+#include "front/http/respond.h"
 
 #include <string.h>
 

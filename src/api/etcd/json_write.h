@@ -4,7 +4,7 @@
 #define TIERKV_API_ETCD_JSON_WRITE_H
 
 #include "api/etcd/schema.h"
-#include "json/writer.h"
+#include "base/json/writer.h"
 
 /* Begins the object of a response, and writes its header. `name`: see json/writer.h. */
 void json_write_header(struct text *text, const char *name, const struct etcd_header *header);

@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_ETCD_MESSAGE_H
 #define TIERKV_API_ETCD_MESSAGE_H
 
-#include "kv/request.h"
+#include "core/kv/request.h"
 
 /* X(identifier, gRPC's code, text). Clients compare the texts. */
 #define ETCD_ERRORS(X)                                                                             \
@@ -73,6 +73,7 @@
     X(ETCD_TOO_MANY_GRANTS, 9,                                                                     \
       "etcdserver: the limits are 4096 users, 1024 roles, 32 roles of a user, and 256 "            \
       "permissions of a role")                                                                     \
+    X(ETCD_FILES_HELD, 9, "etcdserver: a backup or a state transfer needs the files: try again")   \
     X(ETCD_NO_LEADER, 14, "etcdserver: no leader")                                                 \
     X(ETCD_TIMEOUT, 14, "etcdserver: request timed out")                                           \
     X(ETCD_COLD_DISK, 14, "etcdserver: the cold disk of this member does not work")                \

@@ -4,6 +4,7 @@
 #include "api/etcd/auth.h"
 #include "api/etcd/rpc.h"
 #include "api/etcd/watch.h"
+#include "front/loop/defragment.h"
 
 #define CODE_NOT_FOUND 5
 
@@ -76,6 +77,7 @@ static void revoke_begin(struct kv_call *call, const struct etcd_asked *asked)
 
 static void renew_begin(struct kv_call *call, const struct etcd_asked *asked)
 {
+    runner_of(call)->request->renews = true;
     kv_lease_renew(call, (uint64_t)asked->request.numbers.id);
 }
 
@@ -199,13 +201,24 @@ static void hash_kv_answer(struct loop *loop, const union etcd_request *request,
     answer->code = answer->refusal != NULL ? GRPC_OUT_OF_RANGE : GRPC_OK;
 }
 
-/* There is nothing to do. */
-static void defragment_answer(struct loop *loop, const union etcd_request *request,
-                              struct etcd_answer *answer)
+static enum kv_step defragment_ended(struct kv_call *call)
 {
-    (void)loop;
-    (void)request;
-    (void)answer;
+    switch (call->status) {
+    case 0:
+        return KV_STEP_DONE;
+    case TIERS_BUSY:
+        return etcd_call_fail(call, ETCD_FILES_HELD);
+    case TIERS_NO_SPACE:
+        return etcd_call_fail(call, ETCD_NO_SPACE);
+    default:
+        return kv_fail_with(call, KV_TIERS, call->status);
+    }
+}
+
+static void defragment_call_begin(struct kv_call *call, const struct etcd_asked *asked)
+{
+    (void)asked;
+    defragment_begin(call, defragment_ended);
 }
 
 /* As etcd, it tells only the health of the whole server. */
@@ -291,7 +304,8 @@ const struct etcd_method etcd_methods[] = {
     {RPC_ANSWER(SERVER "Maintenance/Hash"), .route = "maintenance/hash", .answer = hash_answer},
     {RPC_ANSWER(SERVER "Maintenance/HashKV"), .route = "maintenance/hashkv", .answer = hash_kv_answer,
      .request = &etcd_hash_request},
-    {RPC_ANSWER(SERVER "Maintenance/Defragment"), .route = "maintenance/defragment", .answer = defragment_answer},
+    {RPC_CALL(SERVER "Maintenance/Defragment"), .json_lacks_header = true,
+     CALL("maintenance/defragment", NULL, defragment_call_begin, NULL, NULL)},
     {RPC_CALL(SERVER "Maintenance/MoveLeader"), .verb = REPLICA_TRANSFER,
      CALL("maintenance/transfer-leadership", &etcd_move_request, change_begin, NULL, NULL)},
     {RPC_ANSWER(SERVER "Maintenance/Snapshot"),

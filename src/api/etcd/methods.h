@@ -4,8 +4,8 @@
 
 #include "api/etcd/cluster.h"
 #include "api/etcd/schema.h"
-#include "front/loop.h"
-#include "grpc/call.h"
+#include "front/grpc/call.h"
+#include "front/loop/loop.h"
 
 /* What the fields of a response are taken from, unless the call has them. */
 union etcd_response {
@@ -37,6 +37,7 @@ struct etcd_method {
     const char *route; /* Behind /v3/; a * stands for any rest. NULL: JSON does not have it */
     const struct etcd_message *request, *response; /* NULL: it has no fields */
     int verb;
+    bool json_lacks_header; /* In the response to a call, as in etcd */
 
     /* Either the core works on it. `result` returns the struct of the response; NULL: call->context */
     void (*begin)(struct kv_call *call, const struct etcd_asked *asked);

@@ -1,104 +1,77 @@
 /* See proto.h. */
 #include "api/etcd/proto.h"
 
+#include "base/bytes.h"
+
 #include <string.h>
 
 /* The low three bits before each field. */
 enum { WIRE_NUMBER = 0, WIRE_8_BYTES = 1, WIRE_BYTES = 2, WIRE_4_BYTES = 5 };
 
-#define NUMBER_BYTES_MAX 10
-
 /* ---- Reading ---- */
 
 bool proto_number_take(struct kv_bytes *bytes, uint64_t *ret_number)
 {
-    uint64_t number = 0;
+    struct bytes_reader in = bytes_reader_of(bytes->at, bytes->n);
+    const uint64_t number = bytes_get_varint(&in);
 
-    for (unsigned i = 0; i < NUMBER_BYTES_MAX && i < bytes->n; i++) {
-        unsigned char byte = (unsigned char)bytes->at[i];
-        number |= (uint64_t)(byte & 127) << (7 * i);
-        if (byte < 128) {
-            *ret_number = number;
-            bytes->at += i + 1;
-            bytes->n -= i + 1;
-            return true;
-        }
+    if (!in.failed) {
+        *ret_number = number;
+        *bytes = (struct kv_bytes){(const char *)in.at, bytes_left(&in)};
     }
-    return false;
+    return !in.failed;
 }
 
 bool proto_next(struct kv_bytes *message, struct proto_field *ret_field)
 {
-    struct kv_bytes rest = *message;
-    uint64_t tag, length = 0;
+    struct bytes_reader in = bytes_reader_of(message->at, message->n);
+    const uint64_t tag = bytes_get_varint(&in);
 
-    if (!proto_number_take(&rest, &tag) || tag >> 3 == 0 || tag > UINT32_MAX) {
+    if (tag >> 3 == 0 || tag > UINT32_MAX) {
         return false;
     }
     *ret_field = (struct proto_field){.tag = (unsigned)tag};
     switch (tag & 7) {
     case WIRE_NUMBER:
-        if (!proto_number_take(&rest, &ret_field->value)) {
-            return false;
-        }
+        ret_field->value = bytes_get_varint(&in);
         break;
     case WIRE_BYTES:
-        if (!proto_number_take(&rest, &length)) {
-            return false;
-        }
-        ret_field->bytes = (struct kv_bytes){rest.at, (size_t)length};
+        ret_field->bytes.n = bytes_get_varint(&in);
+        ret_field->bytes.at = bytes_take(&in, ret_field->bytes.n);
         break;
     case WIRE_8_BYTES:
     case WIRE_4_BYTES:
-        length = (tag & 7) == WIRE_8_BYTES ? 8 : 4;
+        (void)bytes_take(&in, (tag & 7) == WIRE_8_BYTES ? 8 : 4);
         break;
     default:
         return false;
     }
-    if (length > rest.n) {
-        return false;
+    if (!in.failed) {
+        *message = (struct kv_bytes){(const char *)in.at, bytes_left(&in)};
     }
-    *message = (struct kv_bytes){rest.at + length, rest.n - (size_t)length};
-    return true;
+    return !in.failed;
 }
 
 /* ---- Writing ---- */
 
-static size_t number_write(char *to, uint64_t number)
-{
-    size_t n = 0;
-
-    for (; number >= 128; number >>= 7) {
-        to[n++] = (char)(number | 128);
-    }
-    to[n++] = (char)number;
-    return n;
-}
-
-/* Of a number as it is written: 7 bits in each byte. */
-static size_t number_size(uint64_t number)
-{
-    return (70 - (size_t)__builtin_clzll(number | 1)) / 7;
-}
-
 char *proto_number_at(char *to, unsigned field, uint64_t value)
 {
     if (value != 0) {
-        to += number_write(to, field << 3 | WIRE_NUMBER);
-        to += number_write(to, value);
+        to = varint_put(to, field << 3 | WIRE_NUMBER);
+        to = varint_put(to, value);
     }
     return to;
 }
 
 size_t proto_number_size(unsigned field, uint64_t value)
 {
-    return value != 0 ? number_size((uint64_t)field << 3) + number_size(value) : 0;
+    return value != 0 ? varint_size((uint64_t)field << 3) + varint_size(value) : 0;
 }
 
 char *proto_head_at(char *to, unsigned field, size_t n)
 {
-    to += number_write(to, field << 3 | WIRE_BYTES);
-    return to + number_write(to, n);
+    to = varint_put(to, field << 3 | WIRE_BYTES);
+    return varint_put(to, n);
 }
 
 char *proto_bytes_at(char *to, unsigned field, struct kv_bytes bytes)
@@ -113,7 +86,7 @@ char *proto_bytes_at(char *to, unsigned field, struct kv_bytes bytes)
 
 size_t proto_bytes_size(unsigned field, size_t n)
 {
-    return n > 0 ? number_size((uint64_t)field << 3) + number_size(n) + n : 0;
+    return n > 0 ? varint_size((uint64_t)field << 3) + varint_size(n) + n : 0;
 }
 
 void proto_put_number(struct text *text, unsigned field, uint64_t value)
@@ -137,23 +110,20 @@ void proto_put_bytes(struct text *text, unsigned field, struct kv_bytes bytes)
 /* Most inner messages are shorter than 128 bytes, so that one byte is kept free for the length. */
 size_t proto_begin(struct text *text, unsigned field)
 {
-    char head[NUMBER_BYTES_MAX + 1];
-    size_t n = number_write(head, field << 3 | WIRE_BYTES);
+    char head[VARINT_BYTES_MAX + 1];
 
-    head[n++] = 0;
-    text_add(text, head, n);
+    text_add(text, head, (size_t)(proto_head_at(head, field, 0) - head));
     return text->n;
 }
 
 void proto_end(struct text *text, size_t begin)
 {
-    char length[NUMBER_BYTES_MAX];
     size_t bytes = text->n - begin;
-    size_t n = number_write(length, bytes);
+    size_t n = varint_size(bytes);
 
     if (text_room(text, n) != NULL) {
         memmove(text->bytes + begin + n - 1, text->bytes + begin, bytes);
-        memcpy(text->bytes + begin - 1, length, n);
+        (void)varint_put(text->bytes + begin - 1, bytes);
         text->n += n - 1;
     }
 }

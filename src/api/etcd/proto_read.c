@@ -1,7 +1,7 @@
 /* See proto_read.h. */
 #include "api/etcd/proto_read.h"
 
-#include "replica/replica.h"
+#include "cluster/replica/replica.h"
 
 #include <assert.h>
 #include <string.h>

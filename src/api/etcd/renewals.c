@@ -70,7 +70,7 @@ static void renewed(struct runner *runner)
 
 static void renewal_refused(struct request *request, int status)
 {
-    struct renewal *renewal = request->own;
+    struct renewal *renewal = (struct renewal *)request->runner;
 
     stream_end(renewal->renewals, etcd_call_error_of_replica(status));
     renewal_free(renewal);
@@ -92,7 +92,7 @@ static void renewal_begin(struct renewals *renewals, int64_t id)
     h2o_linklist_insert(&renewals->running, &renewal->link);
     renewals->n_running++;
     request->caller = renewals->caller;
-    request->own = renewal;
+    request->renews = true;
     runner_open(&renewal->runner, request, renewed);
     kv_lease_renew(&renewal->runner.call, (uint64_t)id);
     runner_run(&renewal->runner);

@@ -3,8 +3,9 @@
 
 #include "api/etcd/call.h"
 #include "api/etcd/etcd.h"
-#include "front/credentials.h"
-#include "http/websocket.h"
+#include "front/http/query.h"
+#include "front/http/websocket.h"
+#include "front/loop/credentials.h"
 
 #include <string.h>
 
@@ -151,7 +152,9 @@ h2o_iovec_t etcd_token_of(h2o_req_t *req)
 static void dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
 {
     (void)route;
-    etcd_endpoint(req, loop, path.base, path.len);
+    if (query_lacks_dry_run(req, loop)) {
+        etcd_endpoint(req, loop, path.base, path.len);
+    }
 }
 
 const struct route_table etcd_rights = {.rows = json_rows,

@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_ETCD_RIGHTS_H
 #define TIERKV_API_ETCD_RIGHTS_H
 
-#include "http/authenticate.h"
+#include "front/http/authenticate.h"
 
 /* Any identity has one of these, and so has the user anonymous with any grant on keys. */
 #define RIGHTS_ANY (RIGHT_SELF | RIGHT_MONITOR | RIGHTS_ON_KEYS)

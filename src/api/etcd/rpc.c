@@ -7,7 +7,7 @@
 #include "api/etcd/proto_read.h"
 #include "api/etcd/proto_write.h"
 #include "api/etcd/rights.h"
-#include "front/buffers.h"
+#include "front/loop/buffers.h"
 
 #include <string.h>
 
@@ -137,7 +137,7 @@ static void done(struct runner *runner)
 
 static void refused(struct request *request, int status)
 {
-    const struct rpc *rpc = request->own;
+    const struct rpc *rpc = (const struct rpc *)request->runner;
 
     rpc_fail(rpc->call, etcd_call_error_of_replica(status));
 }
@@ -155,7 +155,7 @@ void rpc_call_message(struct grpc_call *call, const void *bytes, size_t n)
         return;
     }
     request->caller = &call->caller;
-    request->own = rpc;
+    request->needs_leader = call->needs_leader;
     runner_open(&rpc->runner, request, done);
     etcd_call_open(&rpc->runner.call);
     rpc->call = call;

@@ -1,9 +1,9 @@
-/* etcd's gRPC services, for src/grpc. docs/compatibility.md says what is there. Runs on the loop's thread. */
+/* etcd's gRPC services, for src/front/grpc. docs/compatibility.md says what is there. Runs on the loop's thread. */
 #ifndef TIERKV_API_ETCD_RPC_H
 #define TIERKV_API_ETCD_RPC_H
 
 #include "api/etcd/call.h"
-#include "grpc/call.h"
+#include "front/grpc/call.h"
 
 extern const struct grpc_api etcd_rpc;
 

@@ -5,8 +5,8 @@
 #include "api/etcd/run.h"
 
 #include "api/etcd/json_read.h"
-#include "front/buffers.h"
-#include "http/respond.h"
+#include "front/http/respond.h"
+#include "front/loop/buffers.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -128,6 +128,8 @@ static void done(struct runner *runner)
     if (method->json_repeats) {
         json_write_result(run->out, &header, method->response, etcd_result_of(method, call, &room));
         text_add(run->out, "\n", 1);
+    } else if (method->json_lacks_header) {
+        text_add(run->out, "{}", 2);
     } else {
         json_write_header(run->out, NULL, &header);
         head_bytes = run->out->n;

@@ -7,8 +7,9 @@
 #include "api/etcd/renewals.h"
 #include "api/etcd/rights.h"
 #include "api/etcd/watch.h"
-#include "http/spectator.h"
-#include "http/websocket.h"
+#include "base/clock.h"
+#include "front/http/spectator.h"
+#include "front/http/websocket.h"
 #include "security/token.h"
 
 #include <stdio.h>
@@ -28,7 +29,7 @@ struct stream {
     struct waiting_client client;
     struct websocket *socket;
     struct opener opener;
-    bool ended;
+    bool renews, ended;
 };
 
 #define STREAM_OF(member) H2O_STRUCT_FROM_MEMBER(struct stream, member, member)
@@ -141,6 +142,7 @@ static void watch_message(void *own, const char *bytes, size_t n)
 
 static void renewal_message(void *own, const char *bytes, size_t n)
 {
+    ((struct stream *)own)->renews = true;
     requests_read(own, bytes, n, true);
 }
 
@@ -148,12 +150,25 @@ static void renewal_message(void *own, const char *bytes, size_t n)
 
 static void client_look(struct waiting_client *client, uint64_t now_ms)
 {
-    watches_look(&STREAM_OF(client)->watches, now_ms);
+    struct stream *stream = STREAM_OF(client);
+
+    if (!stream->ended && waiting_is_hopeless(stream->watches.loop, now_ms)) {
+        stream_fail(stream, ETCD_NO_LEADER);
+    } else {
+        watches_look(&stream->watches, now_ms);
+    }
 }
 
 static bool client_end(struct waiting_client *client, enum waiter_end end)
 {
-    stream_fail(STREAM_OF(client), end == WAITER_STOPPING ? ETCD_STOPPED : ETCD_NO_LEADER);
+    struct stream *stream = STREAM_OF(client);
+
+    /* A node that lags still renews. */
+    if (end == WAITER_NO_LEADER && stream->renews &&
+        !waiting_is_hopeless(stream->watches.loop, clock_now_ms())) {
+        return false;
+    }
+    stream_fail(stream, end == WAITER_STOPPING ? ETCD_STOPPED : ETCD_NO_LEADER);
     return true;
 }
 

@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_ETCD_SOCKETS_H
 #define TIERKV_API_ETCD_SOCKETS_H
 
-#include "front/loop.h"
+#include "front/loop/loop.h"
 
 /* `path`: behind /v3/. False: the request asks for no such WebSocket, and is not answered. */
 bool etcd_socket_accept(h2o_req_t *req, struct loop *loop, const char *path, size_t length);

@@ -10,9 +10,9 @@
 #include "api/etcd/watch.h"
 
 #include "api/etcd/run.h"
-#include "http/respond.h"
-#include "http/spectator.h"
-#include "http/waiter.h"
+#include "front/http/respond.h"
+#include "front/http/spectator.h"
+#include "front/http/waiter.h"
 
 #include <stdlib.h>
 

@@ -4,7 +4,7 @@
 
 #include "api/etcd/json_read.h"
 #include "api/etcd/watches.h"
-#include "front/loop.h"
+#include "front/loop/loop.h"
 
 void etcd_watch(h2o_req_t *req, struct loop *loop);
 

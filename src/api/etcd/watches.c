@@ -9,7 +9,7 @@
 
 #include "api/etcd/call.h"
 #include "base/clock.h"
-#include "kv/span.h"
+#include "core/kv/span.h"
 
 #include <stdlib.h>
 

@@ -16,8 +16,8 @@
 #define TIERKV_API_ETCD_WATCHES_H
 
 #include "api/etcd/watch_events.h"
-#include "front/subscriber.h"
-#include "front/waiting_client.h"
+#include "front/loop/subscriber.h"
+#include "front/loop/waiting_client.h"
 
 struct etcd_watch_create {
     struct kv_bytes key, range_end;

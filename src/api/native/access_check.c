@@ -2,23 +2,12 @@
 #include "api/native/access_check.h"
 
 #include "base/clock.h"
-#include "front/credentials.h"
-#include "front/subscriber.h"
-#include "http/authenticate.h"
+#include "front/http/authenticate.h"
+#include "front/loop/credentials.h"
+#include "front/loop/subscriber.h"
 #include "security/token.h"
 
 #include <string.h>
-
-bool access_check_key(struct request *request, unsigned rights)
-{
-    struct loop *loop = request->loop;
-    const enum verdict verdict =
-        caller_check(loop, request->caller, rights, scope_key(request->key, request->key_len));
-    if (verdict != VERDICT_ALLOWED) {
-        caller_refuse(request_take(request), loop, verdict, rights);
-    }
-    return verdict == VERDICT_ALLOWED;
-}
 
 struct scope access_check_scope_prefix(const void *prefix, size_t n,
                                        unsigned char ret_end[static TIERS_LONG_KEY_BYTES_MAX + 1])

@@ -5,11 +5,7 @@
 #ifndef TIERKV_API_NATIVE_ACCESS_CHECK_H
 #define TIERKV_API_NATIVE_ACCESS_CHECK_H
 
-#include "front/caller.h"
-#include "front/request.h"
-
-/* caller_may() for the key of a request that waits. False: it was answered. */
-bool access_check_key(struct request *request, unsigned rights);
+#include "front/loop/caller.h"
 
 /* The keys with that prefix. The scope points to the prefix and into `ret_end`. */
 struct scope access_check_scope_prefix(const void *prefix, size_t n,

@@ -3,9 +3,9 @@
 
 #include "api/native/keys.h"
 #include "api/native/value_answer.h"
-#include "http/call_error.h"
-#include "http/forward.h"
-#include "http/respond.h"
+#include "front/http/call_error.h"
+#include "front/http/forward.h"
+#include "front/http/respond.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,9 +13,6 @@
 void *native_call_new(h2o_req_t *req, struct loop *loop, const struct uri_query *query,
                       size_t bytes, runner_done *done)
 {
-    static const enum kv_level levels[] = {[URI_LEVEL_DEFAULT] = KV_LEADER,
-                                           [URI_LEVEL_CONSISTENT] = KV_CONFIRMED,
-                                           [URI_LEVEL_STALE] = KV_STALE};
     static const struct uri_query usual;
     struct request *request = request_new(req, loop);
 
@@ -26,10 +23,7 @@ void *native_call_new(h2o_req_t *req, struct loop *loop, const struct uri_query 
     query = query != NULL ? query : &usual;
     runner->call.redirects = !forward_wanted(req, loop);
     runner->call.peeks = query->peek || method_is(req, "HEAD");
-    runner->call.freshness = (struct kv_freshness){.level = levels[query->level],
-                                                   .is_bounded = query->stale_bounded,
-                                                   .age_ms_max = query->stale_ms_max,
-                                                   .confirms_future = true};
+    runner->call.freshness = native_freshness(query);
     return runner;
 }
 
@@ -94,6 +88,7 @@ void native_call_answer_key(struct runner *runner, const struct uri_query *query
     h2o_req_t *req = request_take(runner->request);
 
     runner->call.record = NULL;
-    value_answer(req, runner->loop, query, method_is(req, "HEAD"), key.at, key.n,
+    value_answer(req, runner->loop,
+                 &(struct value_asked){*query, method_is(req, "HEAD"), key.at, key.n, NULL},
                  record != NULL ? 0 : TIERS_NOT_FOUND, record);
 }

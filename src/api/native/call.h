@@ -2,8 +2,18 @@
 #ifndef TIERKV_API_NATIVE_CALL_H
 #define TIERKV_API_NATIVE_CALL_H
 
-#include "front/runner.h"
-#include "http/uri.h"
+#include "front/http/uri.h"
+#include "front/loop/runner.h"
+
+static inline struct kv_freshness native_freshness(const struct uri_query *query)
+{
+    return (struct kv_freshness){.level = query->level == URI_LEVEL_DEFAULT ? KV_LEADER
+                                          : query->level == URI_LEVEL_STALE ? KV_STALE
+                                                                            : KV_CONFIRMED,
+                                 .is_bounded = query->stale_bounded,
+                                 .age_ms_max = query->stale_ms_max,
+                                 .confirms_future = true};
+}
 
 /* As runner_new(), with a new request. The call redirects unless the client wants it forwarded, and reads at
  * the query's level; NULL: at the default one. Returns NULL if the request was answered. */

@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_NATIVE_HISTORY_H
 #define TIERKV_API_NATIVE_HISTORY_H
 
-#include "front/request.h"
+#include "front/loop/request.h"
 
 #define HISTORY_LIMIT_DEFAULT 100
 

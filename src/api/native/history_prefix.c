@@ -5,9 +5,9 @@
 #include "api/native/history_text.h"
 #include "api/native/list_query.h"
 #include "api/native/row.h"
-#include "http/respond.h"
-#include "kv/revisions.h"
-#include "json/writer.h"
+#include "base/json/writer.h"
+#include "core/kv/revisions.h"
+#include "front/http/respond.h"
 
 /* In the request's pool. */
 struct run {

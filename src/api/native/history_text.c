@@ -1,8 +1,8 @@
 /* See history_text.h. */
 #include "api/native/history_text.h"
 
+#include "base/json/writer.h"
 #include "base/utf8.h"
-#include "json/writer.h"
 
 #include <stdio.h>
 #include <string.h>

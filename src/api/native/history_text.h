@@ -3,7 +3,7 @@
 #define TIERKV_API_NATIVE_HISTORY_TEXT_H
 
 #include "base/text.h"
-#include "replica/replica.h"
+#include "cluster/replica/replica.h"
 
 /* "time", "by", "note", "user" and "from". */
 void history_text_origin(struct text *text, uint64_t time_ms, const struct history_origin *origin);

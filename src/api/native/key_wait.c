@@ -6,10 +6,10 @@
 #include "api/native/keys.h"
 #include "api/native/value_answer.h"
 #include "base/clock.h"
-#include "http/parameters.h"
-#include "http/preferences.h"
-#include "http/respond.h"
-#include "http/spectator.h"
+#include "front/http/parameters.h"
+#include "front/http/preferences.h"
+#include "front/http/respond.h"
+#include "front/http/spectator.h"
 
 #include <string.h>
 

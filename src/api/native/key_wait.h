@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_NATIVE_KEY_WAIT_H
 #define TIERKV_API_NATIVE_KEY_WAIT_H
 
-#include "front/loop.h"
+#include "front/loop/loop.h"
 
 /* Whether a GET or HEAD has these parameters. */
 bool key_wait_is_asked(const h2o_req_t *req);

@@ -1,22 +1,17 @@
 /* See keys.h. value_answer.c makes the answers to GET. */
 #include "api/native/keys.h"
 
-#include "api/native/access_check.h"
 #include "api/native/call.h"
 #include "api/native/change.h"
 #include "api/native/key_wait.h"
-#include "api/native/list.h"
 #include "api/native/patch.h"
 #include "api/native/pointer.h"
+#include "api/native/short_path.h"
 #include "api/native/txn.h"
-#include "api/native/value_answer.h"
-#include "base/metrics.h"
-#include "http/body.h"
-#include "http/forward.h"
-#include "http/h2o/guard_body.h"
-#include "http/preferences.h"
-#include "http/query.h"
-#include "http/respond.h"
+#include "front/http/body.h"
+#include "front/http/h2o/guard_body.h"
+#include "front/http/query.h"
+#include "front/http/respond.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -59,96 +54,36 @@ static void past_get(h2o_req_t *req, struct loop *loop, const struct uri_query *
     }
 }
 
-static void consistent_replied(struct request *request, const struct replica_operation *operation)
+void key_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len)
 {
-    metrics_observe(METRIC_CONSISTENT_READ_LATENCY, request->loop->replies_us - request->began_us);
-    if (operation->status != 0) {
-        respond_replica_error(request, operation->status, false);
-    } else if (access_check_key(request, RIGHT_READ)) {
-        request_read(request);
-    }
-}
+    struct value_asked asked;
 
-/* As in Consul, the leader answers if this node's state is older than the client allows. */
-static bool key_is_young_enough(struct loop *loop, const struct uri_query *query)
-{
-    if (!query->stale_bounded) {
-        return !loop_lacks_state(loop);
-    }
-    const uint64_t age_ms = loop_state_age_ms(loop);
-    return age_ms != UINT64_MAX && age_ms <= query->stale_ms_max;
-}
-
-bool key_is_answered_here(h2o_req_t *req, struct loop *loop, struct uri_query *query)
-{
-    if (!replica_is_leader(loop->server->options.replica) &&
-        (query->level != URI_LEVEL_STALE || !key_is_young_enough(loop, query))) {
-        if (forward_confirms(req, loop)) {
-            query->level = URI_LEVEL_CONSISTENT;
-            return true;
-        }
-        respond_redirect(req, loop);
-        return false;
-    }
-    if (query->level == URI_LEVEL_STALE) {
-        struct tiers_position position;
-        tiers_position_applied(loop->server->options.tiers, &position);
-        value_answer_add_state(req, position.index, loop_state_age_ms(loop));
-    }
-    return true;
-}
-
-/* The present value of a key takes a short path, without a call. */
-static void key_get(h2o_req_t *req, struct loop *loop, struct uri_query *query, const char *key,
-                    size_t key_len)
-{
-    bool head = method_is(req, "HEAD");
-    struct request *request;
-
-    if (!caller_may(req, loop, RIGHT_READ, scope_key(key, key_len)) ||
-        !key_is_answered_here(req, loop, query)) {
+    if (path_len > 0 && key_wait_is_asked(req)) {
+        key_wait_endpoint(req, loop, path, path_len);
         return;
     }
-    if (query->level == URI_LEVEL_CONSISTENT) {
-        if ((request = request_new(req, loop)) != NULL) {
-            value_answer_await(request, query, head, key, key_len);
-            request_submit_consistent(request, consistent_replied);
-        }
+    if (!key_decode(req, loop, path, path_len, &asked.key, &asked.key_len)) {
         return;
     }
-    const struct tiers_record *record = NULL;
-    const int status = request_get(loop, key, key_len, head || query->peek, &record);
-    if (status != TIERS_PENDING) {
-        value_answer(req, loop, query, head, key, key_len, status, record);
-    } else if ((request = request_new_reading(req, loop)) != NULL) {
-        value_answer_await(request, query, head, key, key_len);
+    const struct kv_bytes key = {asked.key, asked.key_len};
+    if (pointer_is_asked(req)) {
+        pointer_endpoint(req, loop, key);
+        return;
+    }
+    if (!query_read_key(req, loop, &asked.query)) {
+        return;
+    }
+    asked.query.raw = asked.query.raw || preferences_choose(req, "application/octet-stream");
+    asked.head = method_is(req, "HEAD");
+    asked.room = NULL;
+    if (asked.query.revision != 0) {
+        past_get(req, loop, &asked.query, key);
+    } else {
+        short_path_get(req, loop, &asked);
     }
 }
 
 /* ---- Writes ---- */
-
-static void submit_write(h2o_req_t *req, struct loop *loop, struct replica_operation *operation)
-{
-    struct request *request = request_new(req, loop);
-
-    if (request == NULL) {
-        replica_operation_free(operation);
-        return;
-    }
-    request_submit(request, operation, change_replied);
-}
-
-bool conditions_are_refused(h2o_req_t *req, struct loop *loop)
-{
-    if (h2o_find_header(&req->headers, H2O_TOKEN_IF_MATCH, -1) == -1 &&
-        h2o_find_header(&req->headers, H2O_TOKEN_IF_NONE_MATCH, -1) == -1 &&
-        h2o_find_header(&req->headers, H2O_TOKEN_IF_UNMODIFIED_SINCE, -1) == -1) {
-        return false;
-    }
-    respond_error(req, loop, 501, "not_implemented", "use POST /txn for conditions on several keys",
-                  OUTCOME_NOT_APPLIED);
-    return true;
-}
 
 /* Some clients put the character set into this header. */
 static bool is_unpacked(h2o_iovec_t encoding)
@@ -204,17 +139,6 @@ static bool is_bare(h2o_req_t *req, struct loop *loop)
     return false;
 }
 
-/* Redirects a write before its body is parsed. */
-static bool redirected(h2o_req_t *req, struct loop *loop)
-{
-    loop_view_renew(loop);
-    if (loop->view.role == REPLICA_LEADER || forward_wanted(req, loop)) {
-        return false;
-    }
-    respond_redirect(req, loop);
-    return true;
-}
-
 /* `setting` is the name of the setting that defines the limit. */
 static void too_large(h2o_req_t *req, struct loop *loop, const char *part, uint64_t bytes_max,
                       const char *setting)
@@ -227,33 +151,31 @@ static void too_large(h2o_req_t *req, struct loop *loop, const char *part, uint6
     respond_error(req, loop, 413, code, message, OUTCOME_NOT_APPLIED);
 }
 
-static void key_delete(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len)
+void key_delete_endpoint(const struct write_request *write)
 {
     struct change change;
 
-    if (change_read(req, loop, key, key_len, &change) && !redirected(req, loop)) {
-        change_submit(req, loop, &change,
-                      (struct kv_change){.type = KV_CHANGE_DELETE, .key = {key, key_len}});
+    if (change_read(write, &change) && write_is_taken_here(write->req, write->loop)) {
+        change_submit(write->req, write->loop, &change,
+                      (struct kv_change){.type = KV_CHANGE_DELETE, .key = change.key});
     }
 }
 
-static void key_put(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len)
+void key_put_endpoint(const struct write_request *write)
 {
+    h2o_req_t *req = write->req;
+    struct loop *loop = write->loop;
     struct change change;
 
-    if (!change_read(req, loop, key, key_len, &change) || !is_whole(req, loop) ||
-        !is_bare(req, loop)) {
+    if (!change_read(write, &change) || !is_whole(req, loop) || !is_bare(req, loop)) {
         return;
     }
-
     if (req->entity.len > loop->server->options.max_value_bytes) {
         too_large(req, loop, "value", loop->server->options.max_value_bytes, "max_value_bytes");
-        return;
-    }
-    if (!redirected(req, loop)) {
-        change_submit(req, loop, &change,
-                      (struct kv_change){.key = {key, key_len},
-                                         .value = {req->entity.base, req->entity.len}});
+    } else if (write_is_taken_here(req, loop)) {
+        change_submit(
+            req, loop, &change,
+            (struct kv_change){.key = change.key, .value = {req->entity.base, req->entity.len}});
     }
 }
 
@@ -301,8 +223,7 @@ static bool type_fits(h2o_req_t *req, struct loop *loop)
     return false;
 }
 
-/* Whether this node takes a JSON body of this type and size. If not, the request was answered. */
-static bool json_is_taken(h2o_req_t *req, struct loop *loop)
+bool json_is_taken(h2o_req_t *req, struct loop *loop)
 {
     uint64_t bytes_max = loop->server->options.max_body_bytes;
 
@@ -313,29 +234,16 @@ static bool json_is_taken(h2o_req_t *req, struct loop *loop)
         too_large(req, loop, "body", bytes_max, "max_body_bytes");
         return false;
     }
-    return !redirected(req, loop);
+    return write_is_taken_here(req, loop);
 }
 
-static void key_patch(h2o_req_t *req, struct loop *loop, const char *key, size_t key_len)
+void key_patch_endpoint(const struct write_request *write)
 {
     struct change change;
 
-    if (change_read(req, loop, key, key_len, &change) && json_is_taken(req, loop)) {
-        patch_submit(req, loop, &change, (struct kv_bytes){key, key_len});
+    if (change_read(write, &change) && json_is_taken(write->req, write->loop)) {
+        patch_submit(write->req, write->loop, &change, change.key);
     }
-}
-
-static bool post_is_taken(h2o_req_t *req, struct loop *loop,
-                          bool (*read)(h2o_req_t *, struct loop *, struct uri_query *),
-                          struct uri_query *ret_query)
-{
-    return read(req, loop, ret_query) && !conditions_are_refused(req, loop) &&
-           json_is_taken(req, loop);
-}
-
-bool txn_is_taken(h2o_req_t *req, struct loop *loop, struct uri_query *ret_query)
-{
-    return post_is_taken(req, loop, query_read_txn, ret_query);
 }
 
 /* Sets all keys at once. */
@@ -373,22 +281,19 @@ static bool puts_are_permitted(h2o_req_t *req, struct loop *loop, const struct b
     return true;
 }
 
-static void keys_post(h2o_req_t *req, struct loop *loop)
+void keys_post_endpoint(const struct write_request *write)
 {
+    h2o_req_t *req = write->req;
+    struct loop *loop = write->loop;
     const struct http_server_options *options = &loop->server->options;
-    struct uri_query query;
     struct body_puts puts;
     struct body_error error;
-    struct kv_write write = {0};
 
-    if (!post_is_taken(req, loop, query_read_post, &query)) {
+    if (!json_is_taken(req, loop)) {
         return;
     }
-    if (query.rows) {
-        txn_rows_endpoint(req, loop);
-        return;
-    }
-    if (!change_read_origin(req, loop, &write.origin)) {
+    if (write->query.rows) {
+        txn_rows_endpoint(write);
         return;
     }
     if (!body_puts_parse(req->entity.base, req->entity.len, options->max_value_bytes, &puts,
@@ -397,7 +302,9 @@ static void keys_post(h2o_req_t *req, struct loop *loop)
         return;
     }
     if (puts_are_permitted(req, loop, &puts)) {
-        submit_write(req, loop, puts_operation(&write, &puts));
+        short_path_write(req, loop,
+                         puts_operation(&(struct kv_write){.origin = write->origin}, &puts),
+                         SHORT_PATH_NO_FENCE);
     }
     body_puts_free(&puts);
 }
@@ -419,60 +326,4 @@ bool key_decode(h2o_req_t *req, struct loop *loop, const char *path, size_t path
     *ret_key = key;
     *ret_key_len = (size_t)key_len;
     return true;
-}
-
-static void on_key(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len)
-{
-    struct uri_query query;
-    const char *key;
-    size_t key_len;
-
-    if (!key_decode(req, loop, path, path_len, &key, &key_len)) {
-        return;
-    }
-    if (method_is(req, "GET") || method_is(req, "HEAD")) {
-        if (pointer_is_asked(req)) {
-            pointer_endpoint(req, loop, (struct kv_bytes){key, key_len});
-            return;
-        }
-        if (!query_read_key(req, loop, &query)) {
-            return;
-        }
-        query.raw = query.raw || preferences_choose(req, "application/octet-stream");
-        if (query.revision != 0) {
-            past_get(req, loop, &query, (struct kv_bytes){key, key_len});
-        } else {
-            key_get(req, loop, &query, key, key_len);
-        }
-    } else if (method_is(req, "PUT")) {
-        key_put(req, loop, key, key_len);
-    } else if (method_is(req, "PATCH")) {
-        key_patch(req, loop, key, key_len);
-    } else if (method_is(req, "DELETE")) {
-        key_delete(req, loop, key, key_len);
-    } else {
-        respond_not_allowed(req, loop, "GET, HEAD, PUT, PATCH, DELETE");
-    }
-}
-
-void key_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len)
-{
-    if (path_len > 0 && key_wait_is_asked(req)) {
-        key_wait_endpoint(req, loop, path, path_len);
-    } else if (path_len == 0 && method_is(req, "POST")) {
-        keys_post(req, loop);
-    } else {
-        on_key(req, loop, path, path_len);
-    }
-}
-
-void keys_endpoint(h2o_req_t *req, struct loop *loop)
-{
-    if (list_is_asked(req)) {
-        list_endpoint(req, loop);
-    } else if (method_is(req, "POST")) {
-        keys_post(req, loop);
-    } else {
-        respond_not_allowed(req, loop, "GET, HEAD, POST, DELETE");
-    }
 }

@@ -6,14 +6,10 @@
 
 #include "api/native/call.h"
 #include "api/native/keys.h"
-#include "api/native/list_leases.h"
-#include "front/request.h"
-#include "http/body.h"
-#include "http/forward.h"
-#include "http/parameters.h"
-#include "http/respond.h"
-#include "json/body_fault.h"
-#include "json/writer.h"
+#include "base/json/body_fault.h"
+#include "base/json/writer.h"
+#include "front/http/body.h"
+#include "front/http/respond.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -53,17 +49,6 @@ static void body_answer(h2o_req_t *req, struct loop *loop, const char *message)
     respond_error(req, loop, 400, "invalid_body", message, OUTCOME_NOT_APPLIED);
 }
 
-/* A parameter would have no effect, though the client relies on it. */
-static bool has_parameters(const h2o_req_t *req)
-{
-    static const struct parameter_list none = {"none", NULL, 0};
-    size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
-    char error_text[URI_ERROR_BYTES];
-
-    return !parameters_parse(&none, req->path.base + at, req->path.len - at, error_text, 0, NULL,
-                             error_text);
-}
-
 static bool is_known(const struct body_member *member, const char *const *names, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -81,12 +66,6 @@ bool lease_body_read(h2o_req_t *req, struct loop *loop, const char *const *names
     char message[160];
 
     *ret_body = (struct body_object){0};
-    if (has_parameters(req)) {
-        respond_error(req, loop, 400, "invalid_query",
-                      "this takes no parameters: write them into the body, as {\"ttl\":\"30s\"}",
-                      OUTCOME_NOT_APPLIED);
-        return false;
-    }
     if (req->entity.len == 0) {
         return true;
     }
@@ -214,14 +193,16 @@ static void answer(struct runner *runner)
 
 /* ---- Requests ---- */
 
-static void lease_make(h2o_req_t *req, struct loop *loop)
+void lease_grant_endpoint(const struct write_request *write)
 {
+    h2o_req_t *req = write->req;
+    struct loop *loop = write->loop;
     static const char *const names[] = {"ttl", "lease"};
     struct kv_grant grant = {0};
     struct body_object body;
     struct runner *runner;
 
-    if (!lease_body_read(req, loop, names, 2, &body)) {
+    if (!write_is_taken_here(req, loop) || !lease_body_read(req, loop, names, 2, &body)) {
         return;
     }
     if (lease_id_member_read(req, loop, &body, &grant.id) &&
@@ -237,58 +218,55 @@ static void lease_make(h2o_req_t *req, struct loop *loop)
     body_object_free(&body);
 }
 
-static void on_lease(h2o_req_t *req, struct loop *loop, uint64_t id)
+/* NULL: the request was answered. */
+static struct runner *runner_for(h2o_req_t *req, struct loop *loop, h2o_iovec_t path,
+                                 uint64_t *ret_id)
+{
+    *ret_id = lease_id_read(path.base, path.len);
+    if (*ret_id == 0) {
+        id_refuse(req, loop);
+        return NULL;
+    }
+    return write_is_taken_here(req, loop)
+               ? native_call_new(req, loop, NULL, sizeof(struct runner), answer)
+               : NULL;
+}
+
+void lease_renew_endpoint(const struct write_request *write)
 {
     struct body_object body;
+    uint64_t id;
 
-    if (method_is(req, "POST")) {
-        if (!lease_body_read(req, loop, NULL, 0, &body)) {
-            return; /* Who sends a ttl would rely on it */
-        }
-        body_object_free(&body);
+    if (!lease_body_read(write->req, write->loop, NULL, 0, &body)) {
+        return; /* Who sends a ttl would rely on it */
     }
-    struct runner *runner = native_call_new(req, loop, NULL, sizeof(*runner), answer);
-    if (runner == NULL) {
-        return;
-    }
-    if (method_is(req, "POST")) {
+    body_object_free(&body);
+    struct runner *runner = runner_for(write->req, write->loop, write->rest, &id);
+    if (runner != NULL) {
+        runner->request->renews = true;
         kv_lease_renew(&runner->call, id);
-    } else if (method_is(req, "DELETE")) {
+        runner_run(runner);
+    }
+}
+
+void lease_revoke_endpoint(const struct write_request *write)
+{
+    uint64_t id;
+    struct runner *runner = runner_for(write->req, write->loop, write->rest, &id);
+
+    if (runner != NULL) {
         kv_lease_revoke(&runner->call, id);
-    } else {
+        runner_run(runner);
+    }
+}
+
+void lease_look_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len)
+{
+    uint64_t id;
+    struct runner *runner = runner_for(req, loop, h2o_iovec_init(path, path_len), &id);
+
+    if (runner != NULL) {
         kv_lease_look(&runner->call, id, KEYS_MAX, true);
-    }
-    runner_run(runner);
-}
-
-bool lease_is_taken_here(h2o_req_t *req, struct loop *loop)
-{
-    loop_view_renew(loop);
-    if (loop->view.role == REPLICA_LEADER || forward_wanted(req, loop)) {
-        return true;
-    }
-    respond_redirect(req, loop);
-    return false;
-}
-
-void lease_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len)
-{
-    uint64_t id = path_len > 0 ? lease_id_read(path, path_len) : 0;
-
-    if (path_len == 0 && (method_is(req, "GET") || method_is(req, "HEAD"))) {
-        list_leases_endpoint(req, loop);
-    } else if (path_len == 0 && !method_is(req, "POST")) {
-        respond_not_allowed(req, loop, "GET, HEAD, POST");
-    } else if (!method_is(req, "POST") && !method_is(req, "GET") && !method_is(req, "HEAD") &&
-               !method_is(req, "DELETE")) {
-        respond_not_allowed(req, loop, "GET, HEAD, POST, DELETE");
-    } else if (path_len > 0 && id == 0) {
-        id_refuse(req, loop);
-    } else if (!lease_is_taken_here(req, loop)) {
-        return;
-    } else if (path_len == 0) {
-        lease_make(req, loop);
-    } else {
-        on_lease(req, loop, id);
+        runner_run(runner);
     }
 }

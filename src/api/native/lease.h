@@ -2,21 +2,21 @@
 #ifndef TIERKV_API_NATIVE_LEASE_H
 #define TIERKV_API_NATIVE_LEASE_H
 
+#include "base/json/body_object.h"
 #include "base/text.h"
-#include "front/loop.h"
-#include "json/body_object.h"
+#include "front/http/write.h"
 
+void lease_grant_endpoint(const struct write_request *write);
+void lease_renew_endpoint(const struct write_request *write);
+void lease_revoke_endpoint(const struct write_request *write);
 /* `path` is what follows "/lease/". */
-void lease_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len);
+void lease_look_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len);
 
 /* ---- For other endpoints ---- */
 
 #define LEASE_TTL_MS_MIN 1000
 #define LEASE_TTL_MS_MAX (366 * UINT64_C(86400000))
 #define LEASE_ID_BYTES   24 /* Its text, with the NUL */
-
-/* Whether this node leads, or asks the leader for the client. If not, the request was redirected. */
-bool lease_is_taken_here(h2o_req_t *req, struct loop *loop);
 
 /* Ids are numbers in decimal. Those from 2^63 on are etcd's negative ones. 0: it is none. */
 uint64_t lease_id_read(const char *text, size_t n);

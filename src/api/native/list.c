@@ -4,17 +4,14 @@
  * everything about the rest. It only says where to go on: the rights are those of who sends it. */
 #include "api/native/list.h"
 
-#include "api/native/access_check.h"
 #include "api/native/call.h"
-#include "api/native/change.h"
-#include "api/native/keys.h"
 #include "api/native/list_search.h"
 #include "api/native/value_answer.h"
+#include "base/json/text.h"
+#include "base/json/writer.h"
 #include "base/utf8.h"
-#include "http/respond.h"
-#include "watch/ranges.h"
-#include "json/text.h"
-#include "json/writer.h"
+#include "core/watch/ranges.h"
+#include "front/http/respond.h"
 
 #include <inttypes.h>
 #include <stddef.h>
@@ -71,29 +68,6 @@ static bool query_parse(h2o_req_t *req, struct loop *loop, struct list_query *qu
     }
     query->usual.stale_bounded = (*ret_given & GIVEN_MAX_STALE) != 0;
     return true;
-}
-
-/* An empty prefix could be a variable that was not set. */
-static bool delete_query_parse(h2o_req_t *req, struct loop *loop, struct list_query *query)
-{
-    static const struct parameter list[] = {
-        LIST_PREFIX,
-        {.name = "all", .kind = PARAMETER_FLAG, .at = LIST_MEMBER(all)},
-    };
-    static const struct parameter_list parameters = {"prefix and all", list, 2};
-    uint64_t given;
-
-    if (!list_query_read(&parameters, req, loop, query, &given)) {
-        return false;
-    }
-    if ((given & 1) != 0 && (query->prefix.n > 0 || query->all)) {
-        return true;
-    }
-    respond_error(req, loop, 400, "invalid_query",
-                  given & 1 ? "an empty prefix means all keys: add all=true to delete them"
-                            : "name a prefix: /key?prefix=P",
-                  OUTCOME_NOT_APPLIED);
-    return false;
 }
 
 /* False: the request was answered. */
@@ -201,7 +175,7 @@ static void list_answer(struct runner *runner)
                        blob_retain(page->blob), h2o_iovec_init(after, (size_t)(end - after)));
 }
 
-static void list_get(h2o_req_t *req, struct loop *loop)
+void list_endpoint(h2o_req_t *req, struct loop *loop)
 {
     struct list_query query;
     struct list_cursor read;
@@ -247,59 +221,38 @@ static void list_get(h2o_req_t *req, struct loop *loop)
 
 /* ---- Deleting a range ---- */
 
-static void deleted(struct request *request, const struct replica_operation *operation)
+static void deleted(struct runner *runner)
 {
-    struct loop *loop = request->loop;
     char text[96];
-    int n;
 
-    if (operation->status != 0) {
-        respond_replica_error(request, operation->status, true);
-        return;
+    if (!native_call_failed(runner, true)) {
+        const int n =
+            snprintf(text, sizeof(text), "{\"revision\":%" PRIu64 ",\"deleted\":%" PRIu64 "}\n",
+                     runner->call.revision, runner->call.written.deleted);
+        respond_json(request_take(runner->request), runner->loop, 200, text, (size_t)n);
     }
-    n = snprintf(text, sizeof(text), "{\"revision\":%" PRIu64 ",\"deleted\":%" PRIu32 "}\n",
-                 operation->revision, operation->counts[*(const size_t *)request->own]);
-    respond_json(request_take(request), loop, 200, text, (size_t)n);
 }
 
-static void list_delete(h2o_req_t *req, struct loop *loop)
+/* An empty prefix could be a variable that was not set. */
+void list_delete_endpoint(const struct write_request *write)
 {
-    struct list_query query;
-    struct kv_write write = {0};
+    const struct parameter_text prefix = write->query.prefix;
     unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
-    struct request *request;
+    struct runner *runner;
 
-    if (!delete_query_parse(req, loop, &query) ||
-        !caller_may(req, loop, RIGHT_WRITE,
-                    access_check_scope_prefix(query.prefix.bytes, query.prefix.n, end)) ||
-        conditions_are_refused(req, loop) || !change_read_origin(req, loop, &write.origin)) {
-        return;
-    }
-    request = request_new(req, loop);
-    if (request == NULL) {
-        return;
-    }
-    size_t *first = request->own = h2o_mem_alloc_pool(&req->pool, sizeof(*first));
-    const struct kv_change change = {
-        .type = KV_CHANGE_DELETE_RANGE,
-        .key = {query.prefix.bytes, query.prefix.n},
-        .value = {(const char *)end, range_prefix_end(query.prefix.bytes, query.prefix.n, end)}};
-    *first = kv_write_first(&write.origin);
-    request_submit(request, kv_write_operation(&write, &change, 1), deleted);
-}
-
-/* ---- The endpoint ---- */
-
-bool list_is_asked(const h2o_req_t *req)
-{
-    return method_is(req, "GET") || method_is(req, "HEAD") || method_is(req, "DELETE");
-}
-
-void list_endpoint(h2o_req_t *req, struct loop *loop)
-{
-    if (method_is(req, "DELETE")) {
-        list_delete(req, loop);
-    } else {
-        list_get(req, loop);
+    if (prefix.bytes == NULL || (prefix.n == 0 && !write->query.all)) {
+        respond_error(write->req, write->loop, 400, "invalid_query",
+                      prefix.bytes != NULL
+                          ? "an empty prefix means all keys: add all=true to delete them"
+                          : "name a prefix: /key?prefix=P",
+                      OUTCOME_NOT_APPLIED);
+    } else if ((runner = native_call_new(write->req, write->loop, NULL, sizeof(*runner),
+                                         deleted)) != NULL) {
+        const struct kv_change change = {
+            .type = KV_CHANGE_DELETE_RANGE,
+            .key = {prefix.bytes, prefix.n},
+            .value = {(const char *)end, range_prefix_end(prefix.bytes, prefix.n, end)}};
+        kv_write(&runner->call, &(struct kv_write){.origin = write->origin}, &change, 1);
+        runner_run(runner);
     }
 }

@@ -2,10 +2,9 @@
 #ifndef TIERKV_API_NATIVE_LIST_H
 #define TIERKV_API_NATIVE_LIST_H
 
-#include "front/loop.h"
+#include "front/http/write.h"
 
-/* Whether a request for /key is one for a list. */
-bool list_is_asked(const h2o_req_t *req);
 void list_endpoint(h2o_req_t *req, struct loop *loop);
+void list_delete_endpoint(const struct write_request *write);
 
 #endif

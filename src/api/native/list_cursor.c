@@ -7,69 +7,58 @@
  */
 #include "api/native/list_cursor.h"
 
-#include "common/base64.h"
+#include "base/base64.h"
+#include "base/bytes.h"
 
-#include <endian.h>
 #include <string.h>
 
 #define CURSOR_VERSION 1
 #define LIMIT_MAX      10000
 #define WITH_DETAILS   4
-
-struct __attribute__((packed)) head {
-    uint8_t version, values;
-    uint64_t revision;
-    uint16_t limit, prefix_len, from_len;
-    uint8_t delimiter_len;
-};
+#define HEAD_BYTES     17
 
 size_t list_cursor_write(const struct list_cursor *cursor, char ret_text[LIST_CURSOR_TEXT_BYTES])
 {
-    unsigned char bytes[sizeof(struct head) + TIERS_LONG_KEY_BYTES_MAX + LIST_DELIMITER_BYTES_MAX];
-    const struct head head = {
-        .version = CURSOR_VERSION,
-        .values = (uint8_t)((cursor->values && cursor->is_folder ? 2 : cursor->values) |
-                            (cursor->details ? WITH_DETAILS : 0)),
-        .revision = htole64(cursor->revision),
-        .limit = htole16((uint16_t)cursor->limit),
-        .prefix_len = htole16((uint16_t)cursor->prefix_len),
-        .from_len = htole16((uint16_t)cursor->from_len),
-        .delimiter_len = (uint8_t)cursor->delimiter_len};
-    size_t n = sizeof(head);
+    unsigned char bytes[HEAD_BYTES + TIERS_LONG_KEY_BYTES_MAX + LIST_DELIMITER_BYTES_MAX];
+    struct bytes_writer out = bytes_writer_of(bytes, sizeof(bytes));
 
-    memcpy(bytes, &head, sizeof(head));
-    memcpy(bytes + n, cursor->from, cursor->from_len);
-    n += cursor->from_len;
-    memcpy(bytes + n, cursor->delimiter, cursor->delimiter_len);
-    n += cursor->delimiter_len;
+    bytes_put(&out, CURSOR_VERSION, 1);
+    bytes_put(&out,
+              (cursor->values && cursor->is_folder ? 2 : cursor->values) |
+                  (cursor->details ? WITH_DETAILS : 0),
+              1);
+    bytes_put(&out, cursor->revision, 8);
+    bytes_put(&out, cursor->limit, 2);
+    bytes_put(&out, cursor->prefix_len, 2);
+    bytes_put(&out, cursor->from_len, 2);
+    bytes_put(&out, cursor->delimiter_len, 1);
+    bytes_put_string(&out, cursor->from, cursor->from_len);
+    bytes_put_string(&out, cursor->delimiter, cursor->delimiter_len);
     _Static_assert((sizeof(bytes) + 2) / 3 * 4 < LIST_CURSOR_TEXT_BYTES, "the text must fit");
-    return base64_encode_url(ret_text, bytes, n);
+    return base64_encode_url(ret_text, bytes, (size_t)(out.at - bytes));
 }
 
 static bool cursor_read(const unsigned char *bytes, size_t n, struct list_cursor *cursor)
 {
-    struct head head;
+    struct bytes_reader in = bytes_reader_of(bytes, n);
+    const uint64_t version = bytes_get(&in, 1), values = bytes_get(&in, 1);
 
-    if (n < sizeof(head)) {
-        return false;
-    }
-    memcpy(&head, bytes, sizeof(head));
-    *cursor = (struct list_cursor){.revision = le64toh(head.revision),
-                                   .limit = le16toh(head.limit),
-                                   .values = (head.values & ~WITH_DETAILS) != 0,
-                                   .details = (head.values & WITH_DETAILS) != 0,
-                                   .is_folder = head.values == 2,
-                                   .prefix_len = le16toh(head.prefix_len),
-                                   .from_len = le16toh(head.from_len),
-                                   .delimiter_len = head.delimiter_len};
-    if (head.version != CURSOR_VERSION || cursor->limit == 0 || cursor->limit > LIMIT_MAX ||
+    *cursor = (struct list_cursor){.values = (values & ~WITH_DETAILS) != 0,
+                                   .details = (values & WITH_DETAILS) != 0,
+                                   .is_folder = values == 2};
+    cursor->revision = bytes_get(&in, 8);
+    cursor->limit = bytes_get(&in, 2);
+    cursor->prefix_len = bytes_get(&in, 2);
+    cursor->from_len = bytes_get(&in, 2);
+    cursor->delimiter_len = bytes_get(&in, 1);
+    cursor->from = bytes_take(&in, cursor->from_len);
+    if (in.failed || version != CURSOR_VERSION || cursor->limit == 0 || cursor->limit > LIMIT_MAX ||
         cursor->from_len > TIERS_LONG_KEY_BYTES_MAX || cursor->prefix_len > cursor->from_len ||
         cursor->delimiter_len > LIST_DELIMITER_BYTES_MAX ||
-        n != sizeof(head) + cursor->from_len + cursor->delimiter_len) {
+        bytes_left(&in) != cursor->delimiter_len) {
         return false;
     }
-    cursor->from = (const char *)bytes + sizeof(head);
-    memcpy(cursor->delimiter, bytes + sizeof(head) + cursor->from_len, cursor->delimiter_len);
+    memcpy(cursor->delimiter, in.at, cursor->delimiter_len);
     return true;
 }
 

@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_NATIVE_LIST_CURSOR_H
 #define TIERKV_API_NATIVE_LIST_CURSOR_H
 
-#include "http/parameters.h"
+#include "front/http/parameters.h"
 #include "tiers/tiers.h"
 
 #define LIST_DELIMITER_BYTES_MAX 16

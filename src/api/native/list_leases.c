@@ -4,9 +4,9 @@
 #include "api/native/call.h"
 #include "api/native/lease.h"
 #include "api/native/list_query.h"
-#include "http/respond.h"
-#include "kv/lease_list.h"
-#include "json/writer.h"
+#include "base/json/writer.h"
+#include "core/kv/lease_list.h"
+#include "front/http/respond.h"
 
 /* In the request's pool. */
 struct list {

@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_NATIVE_LIST_LEASES_H
 #define TIERKV_API_NATIVE_LIST_LEASES_H
 
-#include "front/loop.h"
+#include "front/loop/loop.h"
 
 void list_leases_endpoint(h2o_req_t *req, struct loop *loop);
 void list_locks_endpoint(h2o_req_t *req, struct loop *loop);

@@ -1,9 +1,9 @@
 /* See list_query.h. The `next` of a scan is a key in base64url. */
 #include "api/native/list_query.h"
 
-#include "common/base64.h"
-#include "http/respond.h"
-#include "json/writer.h"
+#include "base/base64.h"
+#include "base/json/writer.h"
+#include "front/http/respond.h"
 
 bool list_query_read(const struct parameter_list *parameters, h2o_req_t *req, struct loop *loop,
                      struct list_query *query, uint64_t *ret_given)

@@ -3,15 +3,14 @@
 #define TIERKV_API_NATIVE_LIST_QUERY_H
 
 #include "api/native/list_cursor.h"
-#include "front/loop.h"
-#include "kv/scan.h"
+#include "core/kv/scan.h"
+#include "front/loop/loop.h"
 
 struct list_query {
     struct uri_query usual;
     struct parameter_text prefix, next, delimiter, contains, in;
     uint64_t limit, revision, lease;
     bool values, details, cold;
-    bool all; /* Of a DELETE */
 };
 
 #define LIST_MEMBER(name) offsetof(struct list_query, name)

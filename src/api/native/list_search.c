@@ -3,8 +3,8 @@
 
 #include "api/native/call.h"
 #include "api/native/row.h"
-#include "http/respond.h"
-#include "json/writer.h"
+#include "base/json/writer.h"
+#include "front/http/respond.h"
 
 /* In the request's pool. */
 struct search {

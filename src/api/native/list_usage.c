@@ -3,11 +3,12 @@
 
 #include "api/native/list_query.h"
 #include "api/native/row.h"
-#include "json/writer.h"
+#include "base/json/writer.h"
 
 /* In the report's pool. */
 struct usage {
     struct runner runner; /* First */
+    struct report *report;
     struct kv_scan scan;
 };
 
@@ -27,7 +28,7 @@ static void usage_write(struct text *text, const struct kv_scan *scan)
 static void usage_answer(struct runner *runner)
 {
     const struct kv_call *call = &runner->call;
-    struct report *report = runner->request->own;
+    struct report *report = ((struct usage *)runner)->report;
     struct text text = {0};
 
     switch (call->error) {
@@ -76,6 +77,7 @@ void list_usage_report(struct report *report)
         report_error(report, 503, "busy", RUNNER_SCANS_BUSY);
         return;
     }
+    usage->report = report;
     usage->scan = scan;
     usage->runner.call.freshness.level = KV_STALE;
     kv_scan(&usage->runner.call, &usage->scan);

@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_NATIVE_LIST_USAGE_H
 #define TIERKV_API_NATIVE_LIST_USAGE_H
 
-#include "http/report.h"
+#include "front/http/report.h"
 
 void list_usage_report(struct report *report);
 

@@ -2,9 +2,9 @@
 #ifndef TIERKV_API_NATIVE_LOCK_H
 #define TIERKV_API_NATIVE_LOCK_H
 
-#include "front/loop.h"
+#include "front/http/write.h"
 
-/* `path` is what follows "/lock/". */
-void lock_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len);
+void lock_endpoint(const struct write_request *write);
+void unlock_endpoint(const struct write_request *write);
 
 #endif

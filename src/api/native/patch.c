@@ -3,10 +3,10 @@
 
 #include "api/native/call.h"
 #include "api/native/value_answer.h"
-#include "front/key_turn.h"
-#include "http/respond.h"
-#include "kv/update.h"
-#include "json/merge.h"
+#include "base/json/merge.h"
+#include "core/kv/update.h"
+#include "front/http/respond.h"
+#include "front/loop/key_turn.h"
 
 #include <stdlib.h>
 

@@ -4,10 +4,10 @@
 #include "api/native/call.h"
 #include "api/native/keys.h"
 #include "api/native/value_answer.h"
-#include "http/parameters.h"
-#include "http/preferences.h"
-#include "http/respond.h"
-#include "json/pointer.h"
+#include "base/json/pointer.h"
+#include "front/http/parameters.h"
+#include "front/http/preferences.h"
+#include "front/http/respond.h"
 
 #include <string.h>
 

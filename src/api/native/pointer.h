@@ -2,8 +2,8 @@
 #ifndef TIERKV_API_NATIVE_POINTER_H
 #define TIERKV_API_NATIVE_POINTER_H
 
-#include "front/loop.h"
-#include "kv/span.h"
+#include "core/kv/span.h"
+#include "front/loop/loop.h"
 
 bool pointer_is_asked(const h2o_req_t *req);
 /* The key lies in the request's pool. */

@@ -1,8 +1,9 @@
 /* See row.h. */
 #include "api/native/row.h"
 
-#include "json/text.h"
-#include "json/writer.h"
+#include "base/json/text.h"
+#include "base/json/writer.h"
+#include "runtime/expiry_time.h"
 
 const char *const row_tier_names[] = {"hot", "warm", "cold"};
 
@@ -19,7 +20,7 @@ char *row_numbers_write(char *out, const struct kv_row *row)
     out = number_write(out, ",\"created\":", row->create_revision);
     out = number_write(out, ",\"version\":", row->version);
     out = number_write(out, ",\"flags\":", row->flags);
-    out = number_write(out, ",\"expires_ms\":", row->expires_ms);
+    out = number_write(out, ",\"expires_ms\":", expiry_time_to_unix(row->expires_ms));
     if (claims->lease != 0) {
         out = stpcpy(number_write(out, ",\"lease\":\"", claims->lease), "\"");
     }

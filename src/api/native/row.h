@@ -4,7 +4,7 @@
 #define TIERKV_API_NATIVE_ROW_H
 
 #include "base/text.h"
-#include "kv/rows.h"
+#include "core/kv/rows.h"
 
 /* Writes "key":"…","value":"…","revision":1 and so on, without braces. A number that is 0 is left out. Bytes
  * that are not UTF-8 get the names key_base64 and value_base64. */

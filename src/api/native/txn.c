@@ -2,13 +2,12 @@
 #include "api/native/txn.h"
 
 #include "api/native/call.h"
-#include "api/native/change.h"
 #include "api/native/keys.h"
 #include "api/native/row.h"
 #include "api/native/txn_body.h"
-#include "http/respond.h"
-#include "json/text.h"
-#include "json/writer.h"
+#include "base/json/text.h"
+#include "base/json/writer.h"
+#include "front/http/respond.h"
 
 #include <string.h>
 
@@ -122,38 +121,42 @@ static bool is_direct(const struct kv_branch *branch, bool *ret_has_token)
     return direct;
 }
 
-static void run_new(h2o_req_t *req, struct loop *loop, enum mode mode)
+static void run_new(const struct write_request *write, enum mode mode)
 {
-    struct kv_branch_options options = {
-        .txn = {.bytes_max = ANSWER_BYTES_MAX, .encoded_bytes = encoded_bytes}};
+    h2o_req_t *req = write->req;
+    struct loop *loop = write->loop;
+    struct kv_branch_options options = {.txn = {.origin = write->origin,
+                                                .bytes_max = ANSWER_BYTES_MAX,
+                                                .encoded_bytes = encoded_bytes}};
     struct body_error error = {0};
-    struct run *run;
+    struct run *run = native_call_new(req, loop, NULL, sizeof(*run), done);
     bool has_token;
 
-    if (!change_read_origin(req, loop, &options.txn.origin) ||
-        (run = native_call_new(req, loop, NULL, sizeof(*run), done)) == NULL) {
+    if (run == NULL) {
         return;
     }
     struct kv_call *call = &run->runner.call;
     struct kv_branch *branch = (mode == MODE_ROWS ? txn_body_read_rows : txn_body_read)(
         &call->arena, req->entity.base, req->entity.len, call->value_bytes_max, &error);
-    if (branch != NULL) {
-        options.is_direct = is_direct(branch, &has_token);
-        if (!options.is_direct && (has_token || options.txn.origin.request_id.n > 0)) {
-            branch = NULL;
-            (void)body_refuse(&error, 400, "invalid_body",
-                              "%s goes with neither `else`, `get` nor `value`",
-                              has_token ? "a condition on a lock's token" : "idempotency-key");
-        }
+    if (branch != NULL && !(options.is_direct = is_direct(branch, &has_token)) && has_token) {
+        branch = NULL;
+        (void)body_refuse(
+            &error, 400, "invalid_body",
+            "a condition on a lock's token goes with neither `else`, `get` nor `value`");
     }
     if (branch == NULL) {
         respond_error(request_take(run->runner.request), loop, error.status, error.code,
                       error.message, OUTCOME_NOT_APPLIED);
         return;
     }
+    if (!options.is_direct && call->request_id.n > 0 &&
+        loop->view.cluster_version < WRITE_VERSION_OF_ALL_IDS) {
+        respond_replica_error(run->runner.request, REPLICA_TOO_EARLY, true);
+        return;
+    }
     if (mode == MODE_DRY_RUN) {
         options.is_dry = call->peeks = true;
-        options.txn.origin = (struct kv_origin){0}; /* A repetition checks again */
+        options.txn.origin = (struct kv_origin){0};
     }
     run->mode = mode;
     call->context = branch;
@@ -161,16 +164,14 @@ static void run_new(h2o_req_t *req, struct loop *loop, enum mode mode)
     runner_run(&run->runner);
 }
 
-void txn_endpoint(h2o_req_t *req, struct loop *loop)
+void txn_endpoint(const struct write_request *write)
 {
-    struct uri_query query;
-
-    if (txn_is_taken(req, loop, &query)) {
-        run_new(req, loop, query.dry_run ? MODE_DRY_RUN : MODE_TXN);
+    if (json_is_taken(write->req, write->loop)) {
+        run_new(write, write->query.dry_run ? MODE_DRY_RUN : MODE_TXN);
     }
 }
 
-void txn_rows_endpoint(h2o_req_t *req, struct loop *loop)
+void txn_rows_endpoint(const struct write_request *write)
 {
-    run_new(req, loop, MODE_ROWS);
+    run_new(write, MODE_ROWS);
 }

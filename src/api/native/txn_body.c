@@ -2,11 +2,11 @@
 #include "api/native/txn_body.h"
 
 #include "api/native/change.h"
-#include "common/base64.h"
-#include "http/body.h"
+#include "base/base64.h"
+#include "base/json/body_fault.h"
+#include "base/json/body_list.h"
+#include "front/http/body.h"
 #include "tiers/tiers.h"
-#include "json/body_fault.h"
-#include "json/body_list.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -4,8 +4,8 @@
 #ifndef TIERKV_API_NATIVE_TXN_BODY_H
 #define TIERKV_API_NATIVE_TXN_BODY_H
 
-#include "kv/request.h"
-#include "json/body_object.h"
+#include "base/json/body_object.h"
+#include "core/kv/request.h"
 
 /* The result lies in the arena. NULL: the error names the place, such as then[2]. */
 struct kv_branch *txn_body_read(struct arena *arena, const char *bytes, size_t n,

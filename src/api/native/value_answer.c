@@ -15,12 +15,12 @@
  */
 #include "api/native/value_answer.h"
 
-#include "api/native/access_check.h"
-#include "base/metrics.h"
-#include "front/buffers.h"
-#include "http/preferences.h"
-#include "http/respond.h"
-#include "json/stream.h"
+#include "api/native/short_path.h"
+#include "base/json/stream.h"
+#include "front/http/preferences.h"
+#include "front/http/respond.h"
+#include "front/loop/buffers.h"
+#include "runtime/metrics.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -99,50 +99,8 @@ bool value_answer_admit(h2o_req_t *req, struct loop *loop, size_t bytes)
     return false;
 }
 
-/* What a request has asked for. */
-struct asked {
-    struct uri_query query;
-    bool head;
-    const char *key;
-    size_t key_len;
-    struct room *room; /* It has waited for this; else NULL */
-};
-
-static void answer(h2o_req_t *req, struct loop *loop, const struct asked *asked, int status,
-                   const struct tiers_record *record);
-
-static void read_again(struct request *request, int status, const struct tiers_record *record)
-{
-    struct loop *loop = request->loop;
-
-    if (access_check_key(request, RIGHT_READ)) {
-        const struct asked *asked = request->own;
-        answer(request_take(request), loop, asked, status, record);
-    } else if (status == 0) {
-        tiers_record_release(record);
-    }
-}
-
-static void room_found(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
-{
-    struct asked *asked = own;
-    struct request *request;
-
-    if (room == NULL) {
-        respond_no_room(req, loop);
-    } else if ((request = request_new(req, loop)) != NULL) {
-        asked->room = room;
-        request->own = asked;
-        request->key = asked->key;
-        request->key_len = asked->key_len;
-        request->peeks = true; /* The first read has counted */
-        request->read_replied = read_again;
-        request_read(request);
-    }
-}
-
 /* Counts an answer of this size. False: the record is released, and the request waits or was refused. */
-static bool room_find(h2o_req_t *req, struct loop *loop, const struct asked *asked,
+static bool room_find(h2o_req_t *req, struct loop *loop, const struct value_asked *asked,
                       const struct tiers_record *record, size_t bytes)
 {
     if (asked->room != NULL) {
@@ -159,12 +117,12 @@ static bool room_find(h2o_req_t *req, struct loop *loop, const struct asked *ask
         respond_no_room(req, loop);
         return false;
     }
-    room_await(req, loop, bytes, room_found,
+    room_await(req, loop, bytes, short_path_get_again,
                memcpy(h2o_mem_alloc_pool(&req->pool, sizeof(*asked)), asked, sizeof(*asked)));
     return false;
 }
 
-static void send_raw(h2o_req_t *req, struct loop *loop, const struct asked *asked,
+static void send_raw(h2o_req_t *req, struct loop *loop, const struct value_asked *asked,
                      const struct tiers_record *record)
 {
     if (room_find(req, loop, asked, record, record->value_len)) {
@@ -242,7 +200,7 @@ struct large {
     h2o_timeout_entry_t turn_end;
     h2o_req_t *req;
     struct loop *loop;
-    struct asked asked;
+    struct value_asked asked;
     const struct tiers_record *record; /* NULL: it was given back */
     struct json_stream stream;
 };
@@ -292,7 +250,7 @@ static void on_turn_end(h2o_timeout_entry_t *entry)
     req->_ostr_top->start_pull(req->_ostr_top, answer_pull);
 }
 
-static void send_large(h2o_req_t *req, struct loop *loop, const struct asked *asked,
+static void send_large(h2o_req_t *req, struct loop *loop, const struct value_asked *asked,
                        const struct tiers_record *record)
 {
     struct large *large = h2o_mem_alloc_shared(&req->pool, sizeof(*large), large_disposed);
@@ -311,7 +269,7 @@ static void text_release(void *pointer)
 }
 
 /* With everything that is known of the key. */
-static void send_row(h2o_req_t *req, struct loop *loop, const struct asked *asked,
+static void send_row(h2o_req_t *req, struct loop *loop, const struct value_asked *asked,
                      const struct tiers_record *record)
 {
     const struct kv_row row = row_of_record(record);
@@ -396,10 +354,10 @@ static bool has_condition(const h2o_req_t *req)
     return false;
 }
 
-static void answer(h2o_req_t *req, struct loop *loop, const struct asked *asked, int status,
-                   const struct tiers_record *record)
+void value_answer(h2o_req_t *req, struct loop *loop, const struct value_asked *asked, int status,
+                  const struct tiers_record *record)
 {
-    struct asked unchanged;
+    struct value_asked unchanged;
     const bool compares = status == 0 && has_condition(req);
     const uint64_t revision = status == 0 ? tiers_record_meta(record)->mod_revision : 0;
 
@@ -426,28 +384,4 @@ static void answer(h2o_req_t *req, struct loop *loop, const struct asked *asked,
     } else {
         send_large(req, loop, asked, record);
     }
-}
-
-void value_answer(h2o_req_t *req, struct loop *loop, const struct uri_query *query, bool head,
-                  const char *key, size_t key_len, int status, const struct tiers_record *record)
-{
-    answer(req, loop, &(struct asked){*query, head, key, key_len, NULL}, status, record);
-}
-
-static void read_replied(struct request *request, int status, const struct tiers_record *record)
-{
-    answer(request_take(request), request->loop, request->own, status, record);
-}
-
-void value_answer_await(struct request *request, const struct uri_query *query, bool head,
-                        const char *key, size_t key_len)
-{
-    struct asked *asked = h2o_mem_alloc_pool(&request->req->pool, sizeof(*asked));
-
-    *asked = (struct asked){*query, head, key, key_len, NULL};
-    request->own = asked;
-    request->key = key;
-    request->key_len = key_len;
-    request->peeks = head || query->peek;
-    request->read_replied = read_replied;
 }

@@ -3,20 +3,28 @@
 #define TIERKV_API_NATIVE_VALUE_ANSWER_H
 
 #include "api/native/row.h"
-#include "front/loop.h"
-#include "http/uri.h"
+#include "front/http/uri.h"
+#include "front/loop/loop.h"
+
+struct room;
 
 /* Adds which log index this node had applied, and how old that state was. Both are from before a stale read, so
  * that its result is at least as new. */
 void value_answer_add_state(h2o_req_t *req, uint64_t index, uint64_t age_ms);
 
+/* What a request has asked for. */
+struct value_asked {
+    struct uri_query query;
+    bool head;
+    const char *key; /* In the request's pool */
+    size_t key_len;
+    struct room *room; /* It has waited for this; else NULL */
+};
+
 /* Answers with the result of a read, at once or at the end of the loop's turn. Takes over the
- * reference to the record. `key` lives in the request's pool. */
-void value_answer(h2o_req_t *req, struct loop *loop, const struct uri_query *query, bool head,
-                  const char *key, size_t key_len, int status, const struct tiers_record *record);
-/* Lets the read of a waiting request end in value_answer(). */
-void value_answer_await(struct request *request, const struct uri_query *query, bool head,
-                        const char *key, size_t key_len);
+ * reference to the record. */
+void value_answer(h2o_req_t *req, struct loop *loop, const struct value_asked *asked, int status,
+                  const struct tiers_record *record);
 
 /* Adds the ETag of that revision. */
 void value_answer_add_etag(h2o_req_t *req, uint64_t revision);

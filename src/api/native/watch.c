@@ -18,12 +18,10 @@
 #include "api/native/watch_stream.h"
 #include "api/native/watch_text.h"
 #include "base/clock.h"
-#include "front/request.h"
-#include "http/forward.h"
-#include "http/parameters.h"
-#include "http/respond.h"
-#include "http/spectator.h"
-#include "http/waiter.h"
+#include "front/http/parameters.h"
+#include "front/http/respond.h"
+#include "front/http/spectator.h"
+#include "front/http/waiter.h"
 
 #include <inttypes.h>
 #include <stddef.h>
@@ -163,19 +161,26 @@ static void poll_refuse(h2o_req_t *req, struct loop *loop, uint64_t revision, ui
         revision);
 }
 
+/* In the request's pool. */
+struct catching_up {
+    struct runner runner; /* First */
+    const struct long_poll *poll;
+};
+
 /* This node has what the leader has, so it answers as the leader would. */
-static void caught_up(struct request *request, const struct replica_operation *operation)
+static void caught_up(struct runner *runner)
 {
-    const struct long_poll *poll = request->own;
-    struct loop *loop = request->loop;
+    const struct long_poll *poll = ((struct catching_up *)runner)->poll;
+    struct loop *loop = runner->loop;
     uint64_t now = clock_now_ms();
 
-    if (operation->status != 0) {
-        respond_replica_error(request, operation->status, false);
-    } else if (poll->after > subscriber_applied(loop)) {
-        poll_refuse(request_take(request), loop, poll->after, 0);
+    if (native_call_failed(runner, false)) {
+        return;
+    }
+    if (poll->after > subscriber_applied(loop)) {
+        poll_refuse(request_take(runner->request), loop, poll->after, 0);
     } else {
-        poll_watch(request_take(request), loop, &poll->keys, poll->after,
+        poll_watch(request_take(runner->request), loop, &poll->keys, poll->after,
                    poll->until_ms > now ? poll->until_ms - now : 0, poll->values);
     }
 }
@@ -184,14 +189,14 @@ static void caught_up(struct request *request, const struct replica_operation *o
 static void leader_ask(struct long_poll *poll)
 {
     struct loop *loop = poll->waiter.loop;
-    h2o_req_t *req = waiter_take(&poll->waiter);
-    struct request *request;
+    struct catching_up *catching = native_call_new(
+        waiter_take(&poll->waiter), loop, &(struct uri_query){.level = URI_LEVEL_CONSISTENT},
+        sizeof(*catching), caught_up);
 
-    if (!forward_confirms(req, loop)) {
-        respond_redirect(req, loop);
-    } else if ((request = request_new(req, loop)) != NULL) {
-        request->own = poll;
-        request_submit_consistent(request, caught_up);
+    if (catching != NULL) {
+        catching->poll = poll;
+        kv_catch_up(&catching->runner.call);
+        runner_run(&catching->runner);
     }
 }
 

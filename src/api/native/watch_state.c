@@ -1,10 +1,10 @@
 /* See watch_state.h. Runs on the loop's thread. Each page is a call of its own, with its own timeout. */
 #include "api/native/watch_state.h"
 
-#include "front/caller.h"
-#include "front/runner.h"
-#include "front/subscriber.h"
-#include "http/caller.h"
+#include "front/http/caller.h"
+#include "front/loop/caller.h"
+#include "front/loop/runner.h"
+#include "front/loop/subscriber.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -110,7 +110,7 @@ static void page_give(struct runner *runner)
 
 static void refused(struct request *request, int status)
 {
-    struct watch_state *state = request->own;
+    struct watch_state *state = (struct watch_state *)request->runner;
 
     (void)status;
     call_end(state);
@@ -162,7 +162,6 @@ void watch_state_next(struct watch_state *state, size_t keys_max, size_t bytes_m
         return;
     }
     request->caller = state->caller;
-    request->own = state;
     runner_open(&state->runner, request, page_give);
     state->runner.call.freshness.level = KV_STALE;
     range.keys_only = !state->values;

@@ -6,9 +6,9 @@
 #ifndef TIERKV_API_NATIVE_WATCH_STATE_H
 #define TIERKV_API_NATIVE_WATCH_STATE_H
 
-#include "front/loop.h"
-#include "kv/request.h"
-#include "watch/hub.h"
+#include "core/kv/request.h"
+#include "core/watch/hub.h"
+#include "front/loop/loop.h"
 
 struct watch_state;
 

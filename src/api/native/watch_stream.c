@@ -11,10 +11,10 @@
 #include "api/native/watch_state.h"
 #include "api/native/watch_text.h"
 #include "base/clock.h"
-#include "http/preferences.h"
-#include "http/respond.h"
-#include "http/spectator.h"
-#include "http/waiter.h"
+#include "front/http/preferences.h"
+#include "front/http/respond.h"
+#include "front/http/spectator.h"
+#include "front/http/waiter.h"
 
 #include <inttypes.h>
 #include <stdio.h>

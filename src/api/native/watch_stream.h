@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_NATIVE_WATCH_STREAM_H
 #define TIERKV_API_NATIVE_WATCH_STREAM_H
 
-#include "front/watching.h"
+#include "front/loop/watching.h"
 
 bool stream_is_wanted(const h2o_req_t *req);
 /* Sends the changes after that revision (UINT64_MAX: from now on). wait_ms UINT64_MAX: the stream goes

@@ -3,8 +3,8 @@
 #ifndef TIERKV_API_NATIVE_WATCH_TEXT_H
 #define TIERKV_API_NATIVE_WATCH_TEXT_H
 
-#include "front/page_text.h"
-#include "kv/rows.h"
+#include "core/kv/rows.h"
+#include "front/loop/page_text.h"
 
 enum watch_form {
     WATCH_POLL,

@@ -1,8 +1,8 @@
 /* See watchers.h. The list names no keys: a watch may reach beyond the caller's grants. Runs on the loop's thread. */
 #include "api/native/watchers.h"
 
-#include "front/subscriber.h"
-#include "json/writer.h"
+#include "base/json/writer.h"
+#include "front/loop/subscriber.h"
 
 #include <string.h>
 

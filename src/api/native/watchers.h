@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_NATIVE_WATCHERS_H
 #define TIERKV_API_NATIVE_WATCHERS_H
 
-#include "http/report.h"
+#include "front/http/report.h"
 
 void watchers_report(struct report *report);
 

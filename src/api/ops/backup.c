@@ -5,11 +5,13 @@
  * on where it was. */
 #include "api/ops/backup.h"
 
-#include "front/caller.h"
-#include "http/forward.h"
-#include "http/parameters.h"
-#include "http/respond.h"
-#include "storage/backups.h"
+#include "core/storage/backups.h"
+#include "front/http/call_error.h"
+#include "front/http/forward.h"
+#include "front/http/parameters.h"
+#include "front/http/respond.h"
+#include "front/loop/caller.h"
+#include "front/loop/runner.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
@@ -174,16 +176,16 @@ static void download_begin(h2o_req_t *req, struct loop *loop, struct backup_stre
 }
 
 /* This node has applied all that the leader had, so its snapshot is as good as the leader's. */
-static void caught_up(struct request *request, const struct replica_operation *operation)
+static void caught_up(struct runner *runner)
 {
-    struct loop *loop = request->loop;
+    struct loop *loop = runner->loop;
     const struct http_server_options *options = &loop->server->options;
 
-    if (operation->status != 0) {
-        respond_replica_error(request, operation->status, false);
+    if (runner->call.error != KV_OK) {
+        respond_call_error(runner, false);
         return;
     }
-    h2o_req_t *req = request_take(request);
+    h2o_req_t *req = request_take(runner->request);
     if (!caller_may(req, loop, RIGHT_ADMIN, (struct scope){.shape = SCOPE_CLUSTER})) {
         return;
     }
@@ -211,7 +213,10 @@ static void leader_ask(h2o_req_t *req, struct loop *loop, const struct backup_qu
     if (query->id != 0 || !is_made_here) {
         respond_redirect(req, loop);
     } else if ((request = request_new(req, loop)) != NULL) {
-        request_submit_consistent(request, caught_up);
+        struct runner *runner = runner_new(request, sizeof(*runner), caught_up);
+        runner->call.freshness.level = KV_CONFIRMED;
+        kv_catch_up(&runner->call);
+        runner_run(runner);
     }
 }
 

@@ -1,10 +1,10 @@
 /* See console.h. */
 #include "api/ops/console.h"
 
-#include "console/files.h"
-#include "http/preferences.h"
-#include "http/respond.h"
-#include "http/route.h"
+#include "api/console/files.h"
+#include "front/http/preferences.h"
+#include "front/http/respond.h"
+#include "front/http/route.h"
 
 #include <string.h>
 

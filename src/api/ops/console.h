@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_OPS_CONSOLE_H
 #define TIERKV_API_OPS_CONSOLE_H
 
-#include "front/loop.h"
+#include "front/loop/loop.h"
 
 /* GET / and GET /ui: sends a browser on to the page. */
 void console_entry_endpoint(h2o_req_t *req, struct loop *loop);

@@ -1,13 +1,12 @@
 /* See members.h. Runs on the loop's thread; the replica answers later. */
 #include "api/ops/members.h"
 
-#include "front/caller.h"
-#include "front/request.h"
-#include "http/body.h"
-#include "http/forward.h"
-#include "http/h2o/guard_body.h"
-#include "http/query.h"
-#include "http/respond.h"
+#include "front/http/body.h"
+#include "front/http/call_error.h"
+#include "front/http/forward.h"
+#include "front/http/h2o/guard_body.h"
+#include "front/http/respond.h"
+#include "front/loop/caller.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -19,25 +18,15 @@
 
 /* ---- Changes of the membership ---- */
 
-/* Returns the reason for a failure, in the replica's own words if there are any. */
-static const char *change_reason(const struct replica_operation *operation)
-{
-    const char *detail = operation->change->detail;
-
-    return detail[0] != '\0' ? detail : replica_strerror(operation->status);
-}
-
-/* Returns true if the operation failed. The request is then answered. After REPLICA_UNKNOWN,
- * REPLICA_UNREACHABLE or REPLICA_NOT_LEADER the change may still happen. After any other error
- * nothing was changed. */
-static bool failed(struct request *request, const struct replica_operation *operation)
+/* After REPLICA_UNKNOWN, REPLICA_UNREACHABLE or REPLICA_NOT_LEADER the change may still happen. After any other
+ * error nothing was changed. */
+static void failure_answer(struct request *request, const struct replica_operation *operation)
 {
     struct loop *loop = request->loop;
-    const char *reason = change_reason(operation);
+    const char *detail = operation->change->detail;
+    const char *reason = detail[0] != '\0' ? detail : replica_strerror(operation->status);
 
     switch (operation->status) {
-    case 0:
-        return false;
     case REPLICA_CONFLICT:
         respond_error(request_take(request), loop, 409, "conflict", reason, OUTCOME_NONE);
         break;
@@ -59,45 +48,6 @@ static bool failed(struct request *request, const struct replica_operation *oper
     default:
         respond_replica_error(request, operation->status, true);
     }
-    return true;
-}
-
-/* Takes over the object. */
-static void done(struct request *request, json_t *object)
-{
-    struct loop *loop = request->loop;
-
-    respond_object(request_take(request), loop, object, JSON_COMPACT);
-}
-
-static void joined(struct request *request, const struct replica_operation *operation)
-{
-    if (!failed(request, operation)) {
-        done(request, json_pack("{s:s,s:b}", "id", operation->change->join.name, "joined", true));
-    }
-}
-
-static void removed(struct request *request, const struct replica_operation *operation)
-{
-    if (!failed(request, operation)) {
-        done(request, json_pack("{s:s,s:b}", "id", operation->change->name, "removed", true));
-    }
-}
-
-static void replaced(struct request *request, const struct replica_operation *operation)
-{
-    if (!failed(request, operation)) {
-        done(request, json_pack("{s:s,s:s}", "id", operation->change->join.name, "replaced",
-                                operation->change->name));
-    }
-}
-
-static void role_changed(struct request *request, const struct replica_operation *operation)
-{
-    if (!failed(request, operation)) {
-        done(request, json_pack("{s:s,s:s}", "id", operation->change->name, "role",
-                                operation->type == REPLICA_PROMOTE ? "voter" : "observer"));
-    }
 }
 
 /* Returns the name of a member, or "" if it is not known. */
@@ -111,14 +61,38 @@ static const char *member_name(const struct replica_status *status, uint64_t raf
     return "";
 }
 
-static void transferred(struct request *request, const struct replica_operation *operation)
+static json_t *success_json(const struct loop *loop, const struct replica_operation *operation)
 {
+    const struct replica_change *change = operation->change;
     struct replica_status status;
 
-    if (!failed(request, operation)) {
-        replica_status(request->loop->server->options.replica, &status);
-        done(request,
-             json_pack("{s:s}", "leader", member_name(&status, operation->change->leader_id)));
+    switch (operation->type) {
+    case REPLICA_JOIN:
+        return json_pack("{s:s,s:b}", "id", change->join.name, "joined", true);
+    case REPLICA_REMOVE:
+        return json_pack("{s:s,s:b}", "id", change->name, "removed", true);
+    case REPLICA_REPLACE:
+        return json_pack("{s:s,s:s}", "id", change->join.name, "replaced", change->name);
+    case REPLICA_TRANSFER:
+        replica_status(loop->server->options.replica, &status);
+        return json_pack("{s:s}", "leader", member_name(&status, change->leader_id));
+    default:
+        return json_pack("{s:s,s:s}", "id", change->name, "role",
+                         operation->type == REPLICA_PROMOTE ? "voter" : "observer");
+    }
+}
+
+static void change_done(struct runner *runner)
+{
+    const struct replica_operation *operation = runner->call.reply;
+
+    if (operation == NULL) {
+        respond_call_error(runner, true);
+    } else if (operation->status != 0) {
+        failure_answer(runner->request, operation);
+    } else {
+        json_t *object = success_json(runner->loop, operation);
+        respond_object(request_take(runner->request), runner->loop, object, JSON_COMPACT);
     }
 }
 
@@ -130,8 +104,7 @@ static bool leads_elsewhere(struct loop *loop)
 
 /* Submits a copy of the change and waits for the replica. */
 static void change_submit(h2o_req_t *req, struct loop *loop, enum replica_operation_type type,
-                          struct replica_change *change,
-                          void (*replied)(struct request *, const struct replica_operation *))
+                          struct replica_change *change)
 {
     struct replica_operation *operation;
     struct request *request;
@@ -157,7 +130,10 @@ static void change_submit(h2o_req_t *req, struct loop *loop, enum replica_operat
                       "\"id\" must be 1 to 64 letters, digits, dots, dashes and underscores",
                       OUTCOME_NONE);
     } else {
-        request_submit(request, operation, replied);
+        struct runner *runner = runner_new(request, sizeof(*runner), change_done);
+        runner->call.redirects = !change->forward;
+        kv_operate(&runner->call, operation);
+        runner_run(runner);
     }
 }
 
@@ -192,108 +168,86 @@ static bool join_read(h2o_req_t *req, struct loop *loop, struct replica_join *re
 static void join_take(h2o_req_t *req, struct loop *loop, bool observer)
 {
     struct replica_change change = {0};
-    struct uri_query query;
 
-    if (query_read(req, loop, &query) && join_read(req, loop, &change.join) &&
-        caller_may_join(req, loop, change.join.name)) {
+    if (join_read(req, loop, &change.join) && caller_may_join(req, loop, change.join.name)) {
         change.join.observer = observer;
-        change_submit(req, loop, REPLICA_JOIN, &change, joined);
+        change_submit(req, loop, REPLICA_JOIN, &change);
     }
 }
 
-void join_endpoint(h2o_req_t *req, struct loop *loop)
+void join_endpoint(const struct write_request *write)
 {
-    join_take(req, loop, false);
+    join_take(write->req, write->loop, false);
 }
 
-void observers_endpoint(h2o_req_t *req, struct loop *loop)
+void observers_endpoint(const struct write_request *write)
 {
-    join_take(req, loop, true);
+    join_take(write->req, write->loop, true);
 }
 
-void leave_endpoint(h2o_req_t *req, struct loop *loop)
+void leave_endpoint(const struct write_request *write)
 {
     struct replica_change change = {.is_own = true};
-    struct uri_query query;
 
-    if (query_read(req, loop, &query) && join_read(req, loop, &change.join) &&
-        caller_may_join(req, loop, change.join.name)) {
+    if (join_read(write->req, write->loop, &change.join) &&
+        caller_may_join(write->req, write->loop, change.join.name)) {
         memcpy(change.name, change.join.name, sizeof(change.name));
-        change_submit(req, loop, REPLICA_REMOVE, &change, removed);
+        change_submit(write->req, write->loop, REPLICA_REMOVE, &change);
     }
 }
 
-void transfer_endpoint(h2o_req_t *req, struct loop *loop)
+void transfer_endpoint(const struct write_request *write)
 {
+    h2o_req_t *req = write->req;
     struct replica_change change = {0};
-    struct uri_query query;
     struct body_error error;
 
-    if (!query_read(req, loop, &query) || !body_fits(req, loop)) {
+    if (!body_fits(req, write->loop)) {
         return;
     }
     if (body_transfer_parse(req->entity.base, req->entity.len, change.name, &error)) {
-        change_submit(req, loop, REPLICA_TRANSFER, &change, transferred);
+        change_submit(req, write->loop, REPLICA_TRANSFER, &change);
     } else {
-        respond_error(req, loop, error.status, error.code, error.message, OUTCOME_NONE);
+        respond_error(req, write->loop, error.status, error.code, error.message, OUTCOME_NONE);
     }
 }
 
-/* Reads the member's name and the query into `ret_change`. Returns false if the request was refused
- * and answered. */
-static bool target_read(h2o_req_t *req, struct loop *loop, const char *name, size_t name_len,
-                        struct replica_change *ret_change)
+/* The path goes on with the member's name. */
+static void member_change(const struct write_request *write, enum replica_operation_type type)
 {
-    struct uri_query query;
-    long decoded_len;
-
-    if (!query_read(req, loop, &query)) {
-        return false;
-    }
+    struct replica_change change = {.force = write->query.force};
+    const char *name = write->rest.base, *slash = memchr(name, '/', write->rest.len);
+    const size_t name_len = slash != NULL ? (size_t)(slash - name) : write->rest.len;
     /* Decoding never makes a text longer. */
-    decoded_len =
-        name_len < sizeof(ret_change->name) ? uri_decode(name, name_len, ret_change->name) : -1;
-    if (decoded_len < 1 || memchr(ret_change->name, '\0', (size_t)decoded_len) != NULL) {
-        respond_error(req, loop, 400, "invalid_name",
+    const long n = name_len < sizeof(change.name) ? uri_decode(name, name_len, change.name) : -1;
+
+    if (n < 1 || memchr(change.name, '\0', (size_t)n) != NULL) {
+        respond_error(write->req, write->loop, 400, "invalid_name",
                       "the id of a node is 1 to 64 letters, digits, dots, dashes and underscores",
                       OUTCOME_NONE);
-        return false;
+    } else if (type != REPLICA_REPLACE || join_read(write->req, write->loop, &change.join)) {
+        change_submit(write->req, write->loop, type, &change);
     }
-    ret_change->name[decoded_len] = '\0';
-    ret_change->force = query.force;
-    return true;
 }
 
-/* The changes of a member, by the end of the path. The last one has none. */
-static const struct member_route {
-    const char *suffix;
-    const char *method;
-    enum replica_operation_type type;
-    void (*replied)(struct request *request, const struct replica_operation *operation);
-} member_routes[] = {{"/replace", "POST", REPLICA_REPLACE, replaced},
-                     {"/promote", "POST", REPLICA_PROMOTE, role_changed},
-                     {"/demote", "POST", REPLICA_DEMOTE, role_changed},
-                     {"", "DELETE", REPLICA_REMOVE, removed}};
-
-void member_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len)
+void member_remove_endpoint(const struct write_request *write)
 {
-    const struct member_route *route = member_routes;
-    struct replica_change change = {0};
-    size_t suffix_len;
+    member_change(write, REPLICA_REMOVE);
+}
 
-    while (suffix_len = strlen(route->suffix),
-           path_len <= suffix_len ||
-               memcmp(path + path_len - suffix_len, route->suffix, suffix_len) != 0) {
-        route++;
-    }
-    if (!h2o_memis(req->method.base, req->method.len, route->method, strlen(route->method))) {
-        respond_not_allowed(req, loop, route->method);
-        return;
-    }
-    if (target_read(req, loop, path, path_len - suffix_len, &change) &&
-        (route->type != REPLICA_REPLACE || join_read(req, loop, &change.join))) {
-        change_submit(req, loop, route->type, &change, route->replied);
-    }
+void member_replace_endpoint(const struct write_request *write)
+{
+    member_change(write, REPLICA_REPLACE);
+}
+
+void member_promote_endpoint(const struct write_request *write)
+{
+    member_change(write, REPLICA_PROMOTE);
+}
+
+void member_demote_endpoint(const struct write_request *write)
+{
+    member_change(write, REPLICA_DEMOTE);
 }
 
 /* ---- The members ---- */

@@ -2,15 +2,18 @@
 #ifndef TIERKV_API_OPS_MEMBERS_H
 #define TIERKV_API_OPS_MEMBERS_H
 
-#include "http/report.h"
+#include "front/http/report.h"
+#include "front/http/write.h"
 
-void join_endpoint(h2o_req_t *req, struct loop *loop);
+void join_endpoint(const struct write_request *write);
 /* As /join, but a new member gets no vote. */
-void observers_endpoint(h2o_req_t *req, struct loop *loop);
-void leave_endpoint(h2o_req_t *req, struct loop *loop);
+void observers_endpoint(const struct write_request *write);
+void leave_endpoint(const struct write_request *write);
+void member_remove_endpoint(const struct write_request *write);
+void member_replace_endpoint(const struct write_request *write);
+void member_promote_endpoint(const struct write_request *write);
+void member_demote_endpoint(const struct write_request *write);
+void transfer_endpoint(const struct write_request *write);
 void members_report(struct report *report);
-/* `path` is the part after /members/. */
-void member_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t path_len);
-void transfer_endpoint(h2o_req_t *req, struct loop *loop);
 
 #endif

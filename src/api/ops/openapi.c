@@ -1,8 +1,8 @@
 /* See openapi.h. */
 #include "api/ops/openapi.h"
 
-#include "http/respond.h"
-#include "http/route.h"
+#include "front/http/respond.h"
+#include "front/http/route.h"
 
 #include <string.h>
 

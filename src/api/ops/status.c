@@ -1,11 +1,12 @@
 /* See status.h. */
 #include "api/ops/status.h"
 
+#include "api/ops/probes.h"
 #include "base/clock.h"
-#include "base/log.h"
-#include "base/metrics_system.h"
 #include "base/utf8.h"
-#include "http/respond.h"
+#include "front/http/respond.h"
+#include "runtime/log.h"
+#include "runtime/metrics_system.h"
 #include "security/tls/tls.h"
 
 #include <inttypes.h>
@@ -50,21 +51,9 @@ static json_t *raft_json(const struct replica_status *status)
     return object;
 }
 
-/* The most serious one that is not among the bits of `excluded`. REPLICA_OBSTACLES_N: there is none. */
-static enum replica_obstacle obstacle_first(const struct replica_status *status, unsigned excluded)
-{
-    enum replica_obstacle obstacle = 0;
-
-    while (obstacle < REPLICA_OBSTACLES_N &&
-           (!replica_is_held_up(status, obstacle) || (excluded >> obstacle & 1) != 0)) {
-        obstacle++;
-    }
-    return obstacle;
-}
-
 static void readiness_add(json_t *object, const struct replica_status *status)
 {
-    const enum replica_obstacle obstacle = obstacle_first(status, 0);
+    const enum replica_obstacle obstacle = probes_obstacle_first(status, 0);
 
     json_object_set_new(object, "ready", json_boolean(obstacle == REPLICA_OBSTACLES_N));
     if (obstacle != REPLICA_OBSTACLES_N) {
@@ -85,6 +74,20 @@ static json_t *disk_json(enum metrics_disk disk)
     return space.size_bytes == 0 ? NULL
                                  : json_pack("{sI sI}", "free_bytes", (json_int_t)space.free_bytes,
                                              "size_bytes", (json_int_t)space.size_bytes);
+}
+
+static void agreement_add(json_t *object, const struct replica_status *status)
+{
+    json_object_set_new(object, "clock_skew_ms", json_integer(status->clock_skew_ms));
+    json_object_set_new(object, "state_differs", json_boolean(status->state_differs));
+    if (status->origin_id != 0) {
+        json_object_set_new(object, "origin_id", hex(status->origin_id));
+    }
+    if (status->rival.cluster_id != 0) {
+        json_object_set_new(object, "other_cluster",
+                            json_pack("{so ss}", "cluster_id", hex(status->rival.cluster_id),
+                                      "address", status->rival.address));
+    }
 }
 
 static json_t *status_json(struct http_server *server)
@@ -114,6 +117,7 @@ static json_t *status_json(struct http_server *server)
     json_object_set_new(object, "state_hash", hex(applied.state_hash));
     json_object_set_new(object, "durable_index", json_integer(durable.index));
     readiness_add(object, &status);
+    agreement_add(object, &status);
     json_object_set_new(object, "watchers", json_integer(atomic_load(&server->waiters)));
     json_object_set_new(object, "disks",
                         json_pack("{so* so*}", "data", disk_json(METRICS_DISK_DATA), "cold",
@@ -134,7 +138,7 @@ void status_report(struct report *report)
 
 /* ---- Metrics ---- */
 
-static void render_tiers(struct metrics_text *text, struct tiers *tiers)
+static void render_tiers(struct text *text, struct tiers *tiers)
 {
     struct tiers_stats stats;
     char name[80];
@@ -147,7 +151,7 @@ static void render_tiers(struct metrics_text *text, struct tiers *tiers)
 #undef X
 }
 
-static void render_obstacles(struct metrics_text *text, const struct replica_status *status)
+static void render_obstacles(struct text *text, const struct replica_status *status)
 {
     for (enum replica_obstacle obstacle = 0; obstacle < REPLICA_OBSTACLES_N; obstacle++) {
         char name[80];
@@ -158,7 +162,21 @@ static void render_obstacles(struct metrics_text *text, const struct replica_sta
     }
 }
 
-static void render_raft(struct metrics_text *text, const struct replica_status *status)
+static void render_agreement(struct text *text, const struct replica_status *status)
+{
+    metrics_render_one(
+        text, "tierkv_clock_skew_seconds", "gauge",
+        "How far this node's clock is surely ahead of most members'; negative: behind",
+        (double)status->clock_skew_ms / 1000);
+    metrics_render_one(text, "tierkv_state_differs", "gauge",
+                       "1 if this node's state hash differs from that of most members",
+                       status->state_differs);
+    metrics_render_one(text, "tierkv_two_clusters", "gauge",
+                       "1 if this node knows of another running cluster of the same origin",
+                       status->rival.cluster_id != 0);
+}
+
+static void render_raft(struct text *text, const struct replica_status *status)
 {
     metrics_render_one(text, "tierkv_raft_term", "gauge", "Current term", (double)status->term);
     metrics_render_one(text, "tierkv_raft_leader", "gauge", "1 if this node is the leader",
@@ -191,9 +209,12 @@ static void render_raft(struct metrics_text *text, const struct replica_status *
                        "Quorum rounds for consistent reads", (double)status->read_rounds);
     metrics_render_one(text, "tierkv_raft_elections_total", "counter", "Elections won here",
                        (double)status->elections);
+    metrics_render_one(text, "tierkv_peer_checksum_errors_total", "counter",
+                       "Connections with peers that ended because damaged bytes arrived",
+                       (double)status->damaged_connections);
 }
 
-static void render_budget(struct metrics_text *text, const struct budget *budget)
+static void render_budget(struct text *text, const struct budget *budget)
 {
     metrics_render_one(text, "tierkv_buffers_bytes", "gauge", "Memory that requests hold",
                        (double)budget_used(budget));
@@ -204,7 +225,7 @@ static void render_budget(struct metrics_text *text, const struct budget *budget
                        (double)budget_wanted(budget));
 }
 
-static void render_history(struct metrics_text *text, const struct replica_status *status)
+static void render_history(struct text *text, const struct replica_status *status)
 {
     metrics_render_one(text, "tierkv_history_bytes", "gauge",
                        "Bytes of earlier versions on the cold disk; 0 if none are kept",
@@ -217,7 +238,7 @@ static void render_history(struct metrics_text *text, const struct replica_statu
                        status->history_failing);
 }
 
-static void render_identity(struct metrics_text *text, const char *member,
+static void render_identity(struct text *text, const char *member,
                             const struct replica_status *status)
 {
     char name[160];
@@ -230,7 +251,7 @@ static void render_identity(struct metrics_text *text, const char *member,
 }
 
 /* Omits the leader itself, and members that are still joining. */
-static void render_peer(struct metrics_text *text, const struct replica_status *status,
+static void render_peer(struct text *text, const struct replica_status *status,
                         const struct replica_member *member, const char *family, const char *help,
                         uint64_t value)
 {
@@ -244,7 +265,7 @@ static void render_peer(struct metrics_text *text, const struct replica_status *
     }
 }
 
-static void render_members(struct metrics_text *text, const struct replica_status *status)
+static void render_members(struct text *text, const struct replica_status *status)
 {
     const struct replica_member *end = status->members + status->n_members;
 
@@ -271,7 +292,7 @@ static void render_members(struct metrics_text *text, const struct replica_statu
 }
 
 /* Anybody may read this on metrics_listen: no sample may name a key, a service or a user. */
-static void render_all(struct metrics_text *text, struct http_server *server)
+static void render_all(struct text *text, struct http_server *server)
 {
     struct replica_status status;
 
@@ -282,6 +303,7 @@ static void render_all(struct metrics_text *text, struct http_server *server)
     render_identity(text, server->options.name, &status);
     render_members(text, &status);
     render_obstacles(text, &status);
+    render_agreement(text, &status);
     render_history(text, &status);
     tls_metrics_render(server->options.tls, text);
     metrics_render_one(text, "tierkv_watch_waiting", "gauge", "Requests that wait for changes",
@@ -295,154 +317,36 @@ static void render_all(struct metrics_text *text, struct http_server *server)
 
 void metrics_endpoint(h2o_req_t *req, struct loop *loop)
 {
-    struct metrics_text text = {0};
+    struct text text = {0};
 
     render_all(&text, loop->server);
-    char *copy = h2o_mem_alloc_pool(&req->pool, text.length + 1);
-    if (text.length > 0) {
-        memcpy(copy, text.base, text.length);
+    char *copy = h2o_mem_alloc_pool(&req->pool, text.n + 1);
+    if (text.n > 0) {
+        memcpy(copy, text.bytes, text.n);
     }
     respond_begin(req, loop, 200);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
                    H2O_STRLIT(METRICS_CONTENT_TYPE));
-    free(text.base);
-    respond_body(req, copy, text.length,
+    free(text.bytes);
+    respond_body(req, copy, text.n,
                  h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")));
-}
-
-/* ---- Health ---- */
-
-#define VERDICT_BYTES (REPLICA_REFUSAL_BYTES + 32)
-
-static void plain_ok(h2o_req_t *req, struct loop *loop)
-{
-    respond_begin(req, loop, 200);
-    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
-                   H2O_STRLIT("text/plain"));
-    respond_body(req, "ok\n", 3, h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")));
-}
-
-void livez_endpoint(h2o_req_t *req, struct loop *loop)
-{
-    plain_ok(req, loop);
-}
-
-/* Reads "exclude=NAME" and returns that obstacle. Returns REPLICA_OBSTACLES_N if there is no such
- * obstacle. */
-static enum replica_obstacle obstacle_excluded(const char *parameter, size_t n)
-{
-    static const char exclude[] = "exclude=";
-    size_t prefix = sizeof(exclude) - 1;
-    enum replica_obstacle obstacle = 0;
-
-    if (n < prefix || memcmp(parameter, exclude, prefix) != 0) {
-        return REPLICA_OBSTACLES_N;
-    }
-    while (obstacle < REPLICA_OBSTACLES_N &&
-           (strlen(replica_obstacle_name(obstacle)) != n - prefix ||
-            memcmp(replica_obstacle_name(obstacle), parameter + prefix, n - prefix) != 0)) {
-        obstacle++;
-    }
-    return obstacle;
-}
-
-/* Reads which obstacles the query excludes, as bits. Returns false if the query contains anything
- * else. */
-static bool excluded_parse(h2o_iovec_t query, unsigned *ret_excluded)
-{
-    *ret_excluded = 0;
-    for (size_t at = 0; at < query.len;) {
-        const char *parameter = query.base + at;
-        const char *end = memchr(parameter, '&', query.len - at);
-        size_t n = end != NULL ? (size_t)(end - parameter) : query.len - at;
-        enum replica_obstacle obstacle = obstacle_excluded(parameter, n);
-        if (obstacle == REPLICA_OBSTACLES_N) {
-            return false;
-        }
-        *ret_excluded |= 1u << obstacle;
-        at += n + 1;
-    }
-    return true;
-}
-
-/* Returns the status of /readyz. Unless that is 200, `ret_verdict` says why. */
-static int readiness(struct http_server *server, h2o_iovec_t query, char ret_verdict[VERDICT_BYTES])
-{
-    struct replica_status status;
-    unsigned excluded;
-
-    if (!excluded_parse(query, &excluded)) {
-        snprintf(ret_verdict, VERDICT_BYTES,
-                 "/readyz takes exclude=REASON, with the reasons of tierkv_not_ready in /metrics");
-        return 400;
-    }
-    replica_status(server->options.replica, &status);
-    const enum replica_obstacle obstacle = obstacle_first(&status, excluded);
-    if (obstacle != REPLICA_OBSTACLES_N) {
-        snprintf(ret_verdict, VERDICT_BYTES, "%s: %s", replica_obstacle_name(obstacle),
-                 replica_obstacle_cause(&status, obstacle));
-        return 503;
-    }
-    return 200;
-}
-
-void readyz_endpoint(h2o_req_t *req, struct loop *loop)
-{
-    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
-    char verdict[VERDICT_BYTES];
-    const int status =
-        readiness(loop->server, h2o_iovec_init(req->path.base + at, req->path.len - at), verdict);
-
-    if (status == 200) {
-        plain_ok(req, loop);
-    } else {
-        respond_error(req, loop, status, status == 400 ? "invalid_query" : "not_ready", verdict,
-                      OUTCOME_NONE);
-    }
-}
-
-void leader_endpoint(h2o_req_t *req, struct loop *loop)
-{
-    static const enum replica_obstacle doubts[] = {
-        REPLICA_OBSTACLE_NO_LEADER, REPLICA_OBSTACLE_NO_ADDRESS, REPLICA_OBSTACLE_UNCONFIRMED};
-    struct replica_status status;
-    char message[sizeof(status.leader_http_address) + 20];
-
-    replica_status(loop->server->options.replica, &status);
-    if (status.leads) {
-        plain_ok(req, loop);
-        return;
-    }
-    snprintf(message, sizeof(message), "the leader is %s", status.leader_http_address);
-    for (size_t i = 0; i < sizeof(doubts) / sizeof(doubts[0]); i++) {
-        if (replica_is_held_up(&status, doubts[i])) {
-            respond_unavailable(req, loop, "not_leader", replica_obstacle_sentence(doubts[i]),
-                                OUTCOME_NONE);
-            return;
-        }
-    }
-    respond_unavailable(req, loop, "not_leader", message, OUTCOME_NONE);
 }
 
 /* ---- The port of metrics_listen ---- */
 
 int status_open_page(struct http_server *server, const char *path, const char *query,
-                     struct metrics_text *body)
+                     struct text *body)
 {
-    const bool is_readyz = strcmp(path, "/readyz") == 0;
-    char verdict[VERDICT_BYTES] = "ok";
-
     if (strcmp(path, "/metrics") == 0) {
         render_all(body, server);
         return 200;
     }
-    if (!is_readyz && strcmp(path, "/livez") != 0) {
-        metrics_text_add(body, "metrics_listen serves only /metrics, /livez and /readyz\n");
-        return 404;
+    if (strcmp(path, "/livez") == 0) {
+        return livez_page(query, body);
     }
-    const int status =
-        is_readyz ? readiness(server, h2o_iovec_init(query, strlen(query)), verdict) : 200;
-    metrics_text_add(body, verdict);
-    metrics_text_add(body, "\n");
-    return status;
+    if (strcmp(path, "/readyz") == 0) {
+        return readyz_page(server, query, body);
+    }
+    text_add_string(body, "metrics_listen serves only /metrics, /livez and /readyz\n");
+    return 404;
 }

@@ -3,8 +3,8 @@
 #include "api/ops/tiers.h"
 
 #include "api/ops/cost_query.h"
-#include "base/metrics_system.h"
-#include "monitor/totals.h"
+#include "core/monitor/totals.h"
+#include "runtime/metrics_system.h"
 
 #include "tiers/cost.h"
 
@@ -14,6 +14,8 @@
 
 /* Significant digits of a share or a price. */
 #define DIGITS_SENT 6
+
+#define MIB (1u << 20)
 
 static void send_figures(struct report *report, json_t *object)
 {
@@ -153,31 +155,46 @@ static json_t *placement_json(const struct tiers_placement *placement, const str
     return object;
 }
 
-static json_t *keep_warm_json(struct tiers *tiers)
+static json_t *keep_warm_json(const struct tiers_stats *stats)
 {
-    struct tiers_stats stats;
     json_t *object = json_object();
 
-    tiers_stats(tiers, &stats);
-    json_object_set_new(object, "keys", json_integer(stats.keep_warm_keys));
-    json_object_set_new(object, "bytes", json_integer(stats.keep_warm_bytes));
-    json_object_set_new(object, "cold_keys", json_integer(stats.keep_warm_cold_keys));
-    json_object_set_new(object, "over_budget", json_boolean(stats.keep_warm_over_budget));
-    if (stats.keep_warm_over_budget) {
+    json_object_set_new(object, "keys", json_integer(stats->keep_warm_keys));
+    json_object_set_new(object, "bytes", json_integer(stats->keep_warm_bytes));
+    json_object_set_new(object, "cold_keys", json_integer(stats->keep_warm_cold_keys));
+    json_object_set_new(object, "over_budget", json_boolean(stats->keep_warm_over_budget));
+    if (stats->keep_warm_over_budget) {
         json_object_set_new(object, "warning",
                             json_string("the values under keep-warm alone exceed warm-bytes"));
     }
     return object;
 }
 
+/* The advice leaves half of the tier to the values, so that the index can grow by half. */
+static json_t *index_warning_json(const struct tiers_stats *stats)
+{
+    return json_sprintf(
+        "the index takes %.1f MiB, over three quarters of warm-bytes (%.1f MiB), so "
+        "few values stay on the SSD: set warm-bytes to %lluMiB or more and reload, or delete keys",
+        (double)stats->warm_index_bytes / MIB, (double)stats->warm_budget_bytes / MIB,
+        (unsigned long long)(2 * stats->warm_index_bytes + MIB - 1) / MIB);
+}
+
 void tiers_report(struct report *report)
 {
     const struct totals totals = totals_now(report->loop->server->options.tiers);
     struct tiers_placement placement;
+    struct tiers_stats stats;
 
+    tiers_stats(report->loop->server->options.tiers, &stats);
     tiers_placement(report->loop->server->options.tiers, &placement);
     json_t *object = placement_json(&placement, &totals);
-    json_object_set_new(object, "keep_warm", keep_warm_json(report->loop->server->options.tiers));
+    json_object_set_new(object, "keep_warm", keep_warm_json(&stats));
+    json_object_set_new(json_object_get(object, "warm"), "index_bytes",
+                        json_integer(stats.warm_index_bytes));
+    if (stats.warm_index_over_budget) {
+        json_object_set_new(object, "warning", index_warning_json(&stats));
+    }
     send_figures(report, object);
 }
 

@@ -7,7 +7,7 @@
 #ifndef TIERKV_API_OPS_TIERS_H
 #define TIERKV_API_OPS_TIERS_H
 
-#include "http/report.h"
+#include "front/http/report.h"
 
 void tiers_report(struct report *report);
 void tiers_curve_report(struct report *report);

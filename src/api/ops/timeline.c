@@ -1,9 +1,9 @@
 /* See timeline.h. */
 #include "api/ops/timeline.h"
 
-#include "base/events.h"
-#include "monitor/monitor.h"
-#include "monitor/series.h"
+#include "core/monitor/monitor.h"
+#include "core/monitor/series.h"
+#include "runtime/events.h"
 
 /* Members that were removed since have no name, and are left out. */
 static json_t *lag_json(const struct series_step *step, const struct replica_status *status)

@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_OPS_TIMELINE_H
 #define TIERKV_API_OPS_TIMELINE_H
 
-#include "http/report.h"
+#include "front/http/report.h"
 
 void status_series_report(struct report *report);
 void status_events_report(struct report *report);

@@ -1,12 +1,12 @@
 /* See top.h. */
 #include "api/ops/top.h"
 
+#include "base/base64.h"
 #include "base/clock.h"
 #include "base/utf8.h"
-#include "common/base64.h"
-#include "front/caller.h"
-#include "monitor/top.h"
-#include "watch/ranges.h"
+#include "core/monitor/top.h"
+#include "core/watch/ranges.h"
+#include "front/loop/caller.h"
 
 #include <stdlib.h>
 

@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_OPS_TOP_H
 #define TIERKV_API_OPS_TOP_H
 
-#include "http/report.h"
+#include "front/http/report.h"
 
 void tiers_top_report(struct report *report);
 

@@ -1,7 +1,7 @@
 /* See expiry.h. */
 #include "security/tls/expiry.h"
 
-#include "base/log.h"
+#include "runtime/log.h"
 
 #include <time.h>
 

@@ -2,7 +2,7 @@
 #include "security/tls/material.h"
 
 #include "base/clock.h"
-#include "base/log.h"
+#include "runtime/log.h"
 #include "security/tls/expiry.h"
 
 #include <openssl/err.h>

@@ -1,8 +1,9 @@
 /* See pem.h. */
 #include "security/tls/pem.h"
 
+#include "base/file.h"
+
 #include <errno.h>
-#include <fcntl.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <stdarg.h>
@@ -37,8 +38,8 @@ static BIO *descriptor_read(int fd, const char *path, struct tls_problem *proble
     const char *cause = content == NULL ? strerror(ENOMEM) : NULL;
     char piece[4096];
     for (ssize_t n = 1; cause == NULL && n != 0;) {
-        n = read(fd, piece, sizeof(piece));
-        if ((n < 0 && errno != EINTR) || (n > 0 && BIO_write(content, piece, (int)n) != n)) {
+        n = file_read(fd, piece, sizeof(piece), FILE_STREAM);
+        if (n < 0 || (n > 0 && BIO_write(content, piece, (int)n) != n)) {
             cause = strerror(errno);
         } else if (BIO_ctrl_pending(content) > (size_t)FILE_MIB_MAX << 20) {
             cause = "the file is too large for certificates or a key";
@@ -55,9 +56,9 @@ static BIO *descriptor_read(int fd, const char *path, struct tls_problem *proble
 }
 
 /* `tool` is the command of openssl that converts the file. NULL after a failure. */
-static BIO *file_read(const char *path, const char *tool, struct tls_problem *problem)
+static BIO *path_read(const char *path, const char *tool, struct tls_problem *problem)
 {
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    const int fd = file_open(AT_FDCWD, path, O_RDONLY | O_NONBLOCK, 0);
     if (fd < 0) {
         tls_problem_set(problem, path, "%s", strerror(errno));
         return NULL;
@@ -136,7 +137,7 @@ int pem_certificates_read(const char *path, struct pem_certificates *ret_file,
                           struct tls_problem *problem)
 {
     *ret_file = (struct pem_certificates){sk_X509_new_null(), sk_X509_CRL_new_null()};
-    BIO *content = file_read(path, "x509", problem);
+    BIO *content = path_read(path, "x509", problem);
     if (content == NULL) {
         return -1;
     }
@@ -160,7 +161,7 @@ void pem_certificates_free(struct pem_certificates *file)
 
 int pem_key_read(const char *path, EVP_PKEY **ret_key, struct tls_problem *problem)
 {
-    BIO *content = file_read(path, "pkey", problem);
+    BIO *content = path_read(path, "pkey", problem);
     if (content == NULL) {
         return -1;
     }

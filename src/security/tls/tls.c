@@ -3,14 +3,14 @@
 #include "security/tls/tls.h"
 
 #include "base/clock.h"
-#include "base/log.h"
-#include "base/metrics.h"
+#include "base/thread.h"
+#include "runtime/log.h"
+#include "runtime/metrics.h"
 #include "security/tls/context.h"
 #include "security/tls/expiry.h"
 #include "security/tls/names.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -30,15 +30,12 @@ struct tls {
     struct tls_side_options sides[TLS_SIDES];
     char *paths[TLS_SIDES][FILES_OF_SIDE];
     char hosts[TLS_SIDES][HOST_BYTES];
-    pthread_t thread;
-    bool has_thread;
 
-    pthread_mutex_t mutex; /* The thread alone changes the next two, and reads them without it */
+    /* Its lock is for the following. The thread alone changes the next two, and reads them without it. */
+    struct thread thread;
     struct material material;
     SSL_CTX *contexts[TLS_USES];
-    bool is_revoked; /* A certificate of this node, by its own lists */
-    pthread_cond_t wake;
-    bool stopping;
+    bool is_revoked;           /* A certificate of this node, by its own lists */
     char node[TLS_NAME_BYTES]; /* This node's name; empty until it is claimed */
 
     /* The thread's own */
@@ -74,7 +71,7 @@ static struct tls_names *node_names_read(const struct material *material)
 static int node_check(struct tls *tls, const struct material *material, struct tls_problem *problem)
 {
     struct tls_names *names = node_names_read(material);
-    pthread_mutex_lock(&tls->mutex);
+    thread_lock(&tls->thread);
     const int result =
         *tls->node == '\0' || tls_names_have_node(names, tls->node)
             ? 0
@@ -82,7 +79,7 @@ static int node_check(struct tls *tls, const struct material *material, struct t
                               "the certificate lacks the DNS name %s" TLS_NODE_SUFFIX
                               " (in the name of a node, upper and lower case differ)",
                               tls->node);
-    pthread_mutex_unlock(&tls->mutex);
+    thread_unlock(&tls->thread);
     free(names);
     return result;
 }
@@ -116,13 +113,13 @@ static int contexts_renew(struct tls *tls, const struct material *material,
         }
     }
     ok = ok && (material == &tls->material || contexts_try(tls, material, contexts, problem) == 0);
-    pthread_mutex_lock(&tls->mutex);
+    thread_lock(&tls->thread);
     for (enum tls_use use = 0; ok && use < TLS_USES; use++) {
         SSL_CTX *former = tls->contexts[use];
         tls->contexts[use] = contexts[use];
         contexts[use] = former;
     }
-    pthread_mutex_unlock(&tls->mutex);
+    thread_unlock(&tls->thread);
     for (enum tls_use use = 0; use < TLS_USES; use++) {
         SSL_CTX_free(contexts[use]);
     }
@@ -140,10 +137,10 @@ static int files_load(struct tls *tls, struct tls_problem *problem)
     struct material former = tls->material;
     const bool is_revoked =
         material_is_revoked(&material, TLS_CLIENTS) || material_is_revoked(&material, TLS_PEERS);
-    pthread_mutex_lock(&tls->mutex);
+    thread_lock(&tls->thread);
     tls->is_revoked = is_revoked;
     tls->material = material;
-    pthread_mutex_unlock(&tls->mutex);
+    thread_unlock(&tls->thread);
     material_free(&former);
     memset(tls->warn_ms, 0, sizeof(tls->warn_ms));
     tls->renew_ms = clock_now_ms() + DAY_MS;
@@ -229,33 +226,12 @@ static void chores_do(struct tls *tls)
     }
 }
 
-static void *thread_run(void *argument)
+static void tls_run(void *argument)
 {
     struct tls *tls = argument;
-    pthread_setname_np(pthread_self(), "certificates");
-    pthread_mutex_lock(&tls->mutex);
-    while (!tls->stopping) {
-        const struct timespec deadline = clock_deadline(LOOK_MS);
-        if (pthread_cond_timedwait(&tls->wake, &tls->mutex, &deadline) == ETIMEDOUT) {
-            pthread_mutex_unlock(&tls->mutex);
-            chores_do(tls);
-            pthread_mutex_lock(&tls->mutex);
-        }
+    while (thread_pause(&tls->thread, LOOK_MS)) {
+        chores_do(tls);
     }
-    pthread_mutex_unlock(&tls->mutex);
-    return NULL;
-}
-
-/* The thread takes no signals, even if the caller has not blocked them yet. Returns an errno. */
-static int thread_start(struct tls *tls)
-{
-    sigset_t all, former;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &former);
-    const int error = pthread_create(&tls->thread, NULL, thread_run, tls);
-    pthread_sigmask(SIG_SETMASK, &former, NULL);
-    tls->has_thread = error == 0;
-    return error;
 }
 
 /* ---- Opening and closing ---- */
@@ -266,8 +242,6 @@ static struct tls *tls_new(const struct tls_side_options sides[static TLS_SIDES]
     if (tls == NULL) {
         return NULL;
     }
-    pthread_mutex_init(&tls->mutex, NULL);
-    clock_condition_init(&tls->wake);
     for (size_t side = 0; side < TLS_SIDES; side++) {
         const char *given[] = {sides[side].certificate, sides[side].key, sides[side].authority};
         char **paths = tls->paths[side];
@@ -308,9 +282,9 @@ int tls_open(const struct tls_side_options sides[static TLS_SIDES], struct tls *
         return -1;
     }
     expiries_warn(tls, clock_now_ms());
-    const int error = thread_start(tls);
-    if (error != 0) {
-        snprintf(error_text, error_text_size, "cannot start a thread: %s", strerror(error));
+    tls->thread.blocks_signals = true; /* The caller may not have blocked them yet */
+    if (thread_start(&tls->thread, "certificates", tls_run, tls) != 0) {
+        snprintf(error_text, error_text_size, "cannot start a thread: %s", strerror(errno));
         tls_close(tls);
         return -1;
     }
@@ -323,13 +297,7 @@ void tls_close(struct tls *tls)
     if (tls == NULL) {
         return;
     }
-    if (tls->has_thread) {
-        pthread_mutex_lock(&tls->mutex);
-        tls->stopping = true;
-        pthread_cond_signal(&tls->wake);
-        pthread_mutex_unlock(&tls->mutex);
-        pthread_join(tls->thread, NULL);
-    }
+    thread_stop(&tls->thread);
     for (enum tls_use use = 0; use < TLS_USES; use++) {
         SSL_CTX_free(tls->contexts[use]);
     }
@@ -339,8 +307,6 @@ void tls_close(struct tls *tls)
         }
     }
     material_free(&tls->material);
-    pthread_cond_destroy(&tls->wake);
-    pthread_mutex_destroy(&tls->mutex);
     free(tls);
 }
 
@@ -361,13 +327,13 @@ bool tls_claim_node(struct tls *tls, const char *name)
     if (tls == NULL) {
         return false;
     }
-    pthread_mutex_lock(&tls->mutex);
+    thread_lock(&tls->thread);
     struct tls_names *names = node_names_read(&tls->material);
     const bool is_named = tls_names_have_node(names, name);
     if (is_named) {
         snprintf(tls->node, sizeof(tls->node), "%s", name);
     }
-    pthread_mutex_unlock(&tls->mutex);
+    thread_unlock(&tls->thread);
     free(names);
     return is_named;
 }
@@ -377,9 +343,9 @@ bool tls_node_name(struct tls *tls, char ret_name[static TLS_NAME_BYTES])
     if (tls == NULL) {
         return false;
     }
-    pthread_mutex_lock(&tls->mutex);
+    thread_lock(&tls->thread);
     struct tls_names *names = node_names_read(&tls->material);
-    pthread_mutex_unlock(&tls->mutex);
+    thread_unlock(&tls->thread);
     if (names == NULL) {
         return false;
     }
@@ -393,10 +359,10 @@ SSL_CTX *tls_context(struct tls *tls, enum tls_use use)
     if (tls_mode(tls, context_side(use)) == TLS_OFF) {
         return NULL;
     }
-    pthread_mutex_lock(&tls->mutex);
+    thread_lock(&tls->thread);
     SSL_CTX *context = tls->contexts[use];
     SSL_CTX_up_ref(context);
-    pthread_mutex_unlock(&tls->mutex);
+    thread_unlock(&tls->thread);
     return context;
 }
 
@@ -412,7 +378,7 @@ int64_t tls_expiry_s(struct tls *tls)
     if (tls == NULL) {
         return first_s;
     }
-    pthread_mutex_lock(&tls->mutex);
+    thread_lock(&tls->thread);
     for (size_t side = 0; side < TLS_SIDES; side++) {
         for (size_t file = 0; file < FILES_OF_SIDE; file++) {
             const STACK_OF(X509) *certificates = certificates_in(tls, side, file);
@@ -420,16 +386,16 @@ int64_t tls_expiry_s(struct tls *tls)
             first_s = end_s < first_s ? end_s : first_s;
         }
     }
-    pthread_mutex_unlock(&tls->mutex);
+    thread_unlock(&tls->thread);
     return first_s;
 }
 
-void tls_metrics_render(struct tls *tls, struct metrics_text *text)
+void tls_metrics_render(struct tls *tls, struct text *text)
 {
     if (tls == NULL) {
         return;
     }
-    pthread_mutex_lock(&tls->mutex);
+    thread_lock(&tls->thread);
     for (size_t side = 0; side < TLS_SIDES; side++) {
         for (size_t file = 0; file < FILES_OF_SIDE; file++) {
             const STACK_OF(X509) *certificates = certificates_in(tls, side, file);
@@ -448,5 +414,5 @@ void tls_metrics_render(struct tls *tls, struct metrics_text *text)
     }
     metrics_render_one(text, "tierkv_tls_revoked", "gauge",
                        "1 if a certificate of this node is revoked", tls->is_revoked);
-    pthread_mutex_unlock(&tls->mutex);
+    thread_unlock(&tls->thread);
 }

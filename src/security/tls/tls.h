@@ -17,7 +17,7 @@
 #define TLS_NODE_SUFFIX ".node.tierkv"
 #define TLS_NAME_BYTES  129 /* With the NUL */
 
-struct metrics_text;
+struct text;
 struct ssl_ctx_st; /* SSL_CTX */
 struct ssl_st;     /* SSL */
 struct tls;
@@ -70,6 +70,6 @@ bool tls_names_have_node(const struct tls_names *names, const char *name);
 /* The Unix time at which the first certificate or authority expires. INT64_MAX: there is none. */
 int64_t tls_expiry_s(struct tls *tls);
 /* Adds the times at which certificates and authorities expire. */
-void tls_metrics_render(struct tls *tls, struct metrics_text *text);
+void tls_metrics_render(struct tls *tls, struct text *text);
 
 #endif

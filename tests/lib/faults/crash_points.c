@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,8 @@
 static const char *root_path;
 static const struct crash_plan *the_plan;
 static struct crash_report *the_report;
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* For the report, the model and this */
+static bool is_ending; /* No write with O_DSYNC gets as far as its sync */
 
 static bool before(void *context, const struct libc_op *op, ssize_t *result)
 {
@@ -51,6 +54,11 @@ void crash_points_arm(const char *root, const char *graves, const struct crash_p
     the_report = report;
     disk_model_start(graves);
     libc_faults_set(&faults);
+}
+
+void crash_points_restart(void)
+{
+    is_ending = false;
 }
 
 void crash_points_power_off(void)
@@ -91,7 +99,7 @@ static bool below_root(const char *path)
 
 static uint64_t bytes_of(const struct libc_op *op)
 {
-    uint64_t bytes = 0;
+    uint64_t bytes = (uint64_t)op->length;
     for (int i = 0; i < op->n_parts; i++) {
         bytes += op->parts[i].iov_len;
     }
@@ -103,7 +111,7 @@ static void place_note(const struct libc_op *op, const char *path)
     static const char *const words[] = {
         [LIBC_CREATE] = "create",     [LIBC_WRITE] = "write",   [LIBC_SYNC] = "sync",
         [LIBC_TRUNCATE] = "truncate", [LIBC_RENAME] = "rename", [LIBC_UNLINK] = "unlink",
-        [LIBC_MKDIR] = "mkdir"};
+        [LIBC_MKDIR] = "mkdir",       [LIBC_PUNCH] = "punch"};
     the_report->reached = true;
     the_report->kind = op->kind;
     snprintf(the_report->place, sizeof(the_report->place), "%s %.100s at %lld, %llu bytes",
@@ -138,7 +146,7 @@ static ssize_t write_perform(const struct libc_op *op, uint64_t n_bytes)
     if (result > 0 && op->moves) {
         (void)lseek(op->fd, op->offset + result, SEEK_SET);
     }
-    if (result > 0 && (fcntl(op->fd, F_GETFL) & O_DSYNC) != 0) {
+    if (result > 0 && !is_ending && (fcntl(op->fd, F_GETFL) & O_DSYNC) != 0) {
         disk_model_write_synced(op->fd, (uint64_t)op->offset, (uint64_t)result);
     }
     return result_of(result);
@@ -160,6 +168,12 @@ static bool perform(const struct libc_op *op, const char *path, const char *new_
     case LIBC_TRUNCATE:
         disk_model_truncate(op->fd, (uint64_t)op->offset);
         return false;
+    case LIBC_PUNCH: /* Like a write of zeros */
+        disk_model_write(op->fd, (uint64_t)op->offset, (uint64_t)op->length);
+        *result =
+            result_of(syscall(SYS_fallocate, op->fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                              op->offset, op->length));
+        return true;
     case LIBC_CREATE:
     case LIBC_RENAME:
     case LIBC_UNLINK:
@@ -194,6 +208,7 @@ static void perform_last(const struct libc_op *op, const char *path, const char 
 
 static _Noreturn void die(const struct libc_op *op, const char *path, const char *new_path)
 {
+    is_ending = true;
     switch (the_plan->fate) {
     case CRASH_MIDDLE:
         if (op->kind == LIBC_WRITE) {
@@ -215,6 +230,7 @@ static _Noreturn void die(const struct libc_op *op, const char *path, const char
     case CRASH_BEFORE:
     case CRASH_FAIL:
     case CRASH_SHORT:
+    case CRASH_RESTART:
         break;
     }
     _exit(CRASH_EXIT_STATUS);
@@ -238,15 +254,12 @@ static bool fails(const struct libc_op *op, ssize_t *result)
     return false;
 }
 
-bool crash_points_take(const struct libc_op *op, ssize_t *result)
+static bool point_take(const struct libc_op *op, const char *path, const char *new_path,
+                       ssize_t *result)
 {
-    char path[PATH_MAX];
-    char new_path[PATH_MAX] = "";
-    if (!path_of(op->fd, op->path, path) || !below_root(path)) {
-        return false;
-    }
-    if (op->kind == LIBC_RENAME && !path_of(AT_FDCWD, op->new_path, new_path)) {
-        return false;
+    *result = -EIO;
+    if (is_ending) {
+        return true;
     }
     if (the_report->points == CRASH_POINTS_MAX) {
         _exit(3);
@@ -254,6 +267,13 @@ bool crash_points_take(const struct libc_op *op, ssize_t *result)
     the_report->kinds[++the_report->points] = (uint8_t)op->kind;
     if (the_report->points == the_plan->point && the_plan->fate != CRASH_NEVER) {
         place_note(op, path);
+        if (the_plan->fate == CRASH_RESTART) {
+            is_ending = true;
+            if (op->kind != LIBC_SYNC) {
+                perform_last(op, path, new_path);
+            }
+            return true;
+        }
         if (the_plan->fate != CRASH_FAIL && the_plan->fate != CRASH_SHORT) {
             die(op, path, new_path);
         }
@@ -267,4 +287,18 @@ bool crash_points_take(const struct libc_op *op, ssize_t *result)
         }
     }
     return perform(op, path, new_path, result);
+}
+
+bool crash_points_take(const struct libc_op *op, ssize_t *result)
+{
+    char path[PATH_MAX];
+    char new_path[PATH_MAX] = "";
+    if (!path_of(op->fd, op->path, path) || !below_root(path) ||
+        (op->kind == LIBC_RENAME && !path_of(op->fd, op->new_path, new_path))) {
+        return false;
+    }
+    pthread_mutex_lock(&mutex);
+    const bool is_taken = point_take(op, path, new_path, result);
+    pthread_mutex_unlock(&mutex);
+    return is_taken;
 }

@@ -37,6 +37,7 @@ struct name {
     enum libc_kind kind;
     dev_t device; /* Of the folder */
     ino_t inode;
+    ino_t new_inode;         /* Of the folder of new_path. Each becomes 0 with its sync */
     bool lost;               /* A sync of the folder has failed */
     char path[PATH_MAX];     /* Created, deleted or renamed */
     char new_path[PATH_MAX]; /* Rename */
@@ -178,11 +179,12 @@ static void make_durable(struct file *file, uint64_t from, uint64_t to)
 {
     file_reserve(file, to);
     for (uint64_t at = from / DISK_SECTOR_BYTES; at * DISK_SECTOR_BYTES < to; at++) {
-        if (file->dirty[at]) {
-            read_at(file, file->durable + at * DISK_SECTOR_BYTES, DISK_SECTOR_BYTES,
-                    at * DISK_SECTOR_BYTES);
+        const uint64_t first = at;
+        for (; at * DISK_SECTOR_BYTES < to && file->dirty[at]; at++) {
+            file->dirty[at] = false;
         }
-        file->dirty[at] = false;
+        read_at(file, file->durable + first * DISK_SECTOR_BYTES, (at - first) * DISK_SECTOR_BYTES,
+                first * DISK_SECTOR_BYTES);
     }
 }
 
@@ -239,6 +241,7 @@ void disk_model_name(enum libc_kind kind, const char *path, const char *new_path
     }
     if (kind == LIBC_RENAME) {
         snprintf(name->new_path, sizeof(name->new_path), "%s", new_path);
+        folder_of(new_path, &name->device, &name->new_inode);
         bury(new_path, name->grave);
     }
 }
@@ -287,6 +290,7 @@ static void name_undo(const struct name *name)
     case LIBC_WRITE:
     case LIBC_SYNC:
     case LIBC_TRUNCATE:
+    case LIBC_PUNCH:
         break;
     }
     /* The original operation may have failed, or its folder may no longer exist. */
@@ -297,6 +301,17 @@ static void name_undo(const struct name *name)
 
 /* ---- Syncs ---- */
 
+/* If that was the rename of a folder, an earlier change in it must be undone under the new name. */
+static void path_follow(char path[PATH_MAX], const struct name *durable)
+{
+    const size_t n = strlen(durable->path), n_new = strlen(durable->new_path);
+    if (durable->kind == LIBC_RENAME && strncmp(path, durable->path, n) == 0 && path[n] == '/' &&
+        n_new + strlen(path + n) < PATH_MAX) {
+        memmove(path + n_new, path + n, strlen(path + n) + 1);
+        memcpy(path, durable->new_path, n_new);
+    }
+}
+
 static void folder_synced(int fd, bool failed)
 {
     struct stat status;
@@ -305,12 +320,20 @@ static void folder_synced(int fd, bool failed)
         broken("look at", "a folder");
     }
     for (size_t i = 0; i < n_names; i++) {
-        bool here = names[i].device == status.st_dev && names[i].inode == status.st_ino;
-        if (here && failed) {
-            names[i].lost = true;
+        struct name *name = &names[i];
+        if (name->device == status.st_dev &&
+            (name->inode == status.st_ino || name->new_inode == status.st_ino)) {
+            name->lost = name->lost || failed;
+            name->inode = name->inode == status.st_ino ? 0 : name->inode;
+            name->new_inode = name->new_inode == status.st_ino ? 0 : name->new_inode;
         }
-        if (!here || names[i].lost) {
+        if (name->inode != 0 || name->new_inode != 0 || name->lost) {
             names[kept++] = names[i];
+            continue;
+        }
+        for (size_t k = 0; k < kept; k++) {
+            path_follow(names[k].path, name);
+            path_follow(names[k].new_path, name);
         }
     }
     n_names = kept;

@@ -20,7 +20,7 @@
  * system. It keeps deleted files. Borrowed. */
 void disk_model_start(const char *graves);
 
-/* Call these before a write, and before a change of the size to `bytes`. */
+/* Call these before a write or a hole, and before a change of the size to `bytes`. */
 void disk_model_write(int fd, uint64_t offset, uint64_t n_bytes);
 void disk_model_truncate(int fd, uint64_t bytes);
 /* The last write there is durable without an fsync (O_DSYNC). */

@@ -123,13 +123,29 @@ int ftruncate(int fd, off_t bytes)
     return taken(&op, &result) ? (int)result : (int)syscall(SYS_ftruncate, fd, bytes);
 }
 
-int rename(const char *path, const char *new_path)
+int fallocate(int fd, int mode, off_t offset, off_t length)
+{
+    const struct libc_op op = {.kind = LIBC_PUNCH, .fd = fd, .offset = offset, .length = length};
+    ssize_t result;
+    return (mode & FALLOC_FL_PUNCH_HOLE) != 0 && taken(&op, &result)
+               ? (int)result
+               : (int)syscall(SYS_fallocate, fd, mode, offset, length);
+}
+
+/* The hook sees only renames with one descriptor for both names. */
+int renameat(int folder_fd, const char *path, int new_folder_fd, const char *new_path)
 {
     const struct libc_op op = {
-        .kind = LIBC_RENAME, .fd = AT_FDCWD, .path = path, .new_path = new_path};
+        .kind = LIBC_RENAME, .fd = folder_fd, .path = path, .new_path = new_path};
     ssize_t result;
-    return taken(&op, &result) ? (int)result
-                               : (int)syscall(SYS_renameat2, AT_FDCWD, path, AT_FDCWD, new_path, 0);
+    return folder_fd == new_folder_fd && taken(&op, &result)
+               ? (int)result
+               : (int)syscall(SYS_renameat2, folder_fd, path, new_folder_fd, new_path, 0);
+}
+
+int rename(const char *path, const char *new_path)
+{
+    return renameat(AT_FDCWD, path, AT_FDCWD, new_path);
 }
 
 int unlinkat(int folder_fd, const char *path, int flags)
@@ -144,13 +160,18 @@ int unlink(const char *path)
     return unlinkat(AT_FDCWD, path, 0);
 }
 
+int mkdirat(int folder_fd, const char *path, mode_t mode)
+{
+    const struct libc_op op = {.kind = LIBC_MKDIR, .fd = folder_fd, .path = path};
+    ssize_t result;
+    return faccessat(folder_fd, path, F_OK, 0) != 0 && taken(&op, &result)
+               ? (int)result
+               : (int)syscall(SYS_mkdirat, folder_fd, path, mode);
+}
+
 int mkdir(const char *path, mode_t mode)
 {
-    const struct libc_op op = {.kind = LIBC_MKDIR, .fd = AT_FDCWD, .path = path};
-    ssize_t result;
-    return faccessat(AT_FDCWD, path, F_OK, 0) != 0 && taken(&op, &result)
-               ? (int)result
-               : (int)syscall(SYS_mkdirat, AT_FDCWD, path, mode);
+    return mkdirat(AT_FDCWD, path, mode);
 }
 
 /* NOLINTEND(readability-inconsistent-declaration-parameter-name) */

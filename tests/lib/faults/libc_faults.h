@@ -1,7 +1,7 @@
 /* Passes file operations of the C library through a test's hook.
  *
  * A program with this module has its own open, write, pwrite, writev, fsync, fdatasync, ftruncate,
- * rename, unlink, unlinkat and mkdir. Shared libraries such as LMDB use them, too. Each asks the
+ * fallocate, rename, unlink, mkdir and their forms with "at". Shared libraries such as LMDB use them, too. Each asks the
  * hook first, and then makes the system call. The hook sees only operations that change a file or a
  * name.
  */
@@ -18,6 +18,7 @@ enum libc_kind {
     LIBC_WRITE,
     LIBC_SYNC,
     LIBC_TRUNCATE,
+    LIBC_PUNCH, /* Of a hole. Other uses of fallocate change no content */
     LIBC_RENAME,
     LIBC_UNLINK,
     LIBC_MKDIR
@@ -30,7 +31,8 @@ struct libc_op {
     const char *new_path;      /* Rename */
     const struct iovec *parts; /* Write */
     int n_parts;
-    off_t offset; /* Write: the position; truncate: the new size */
+    off_t offset; /* Write, punch: the position; truncate: the new size */
+    off_t length; /* Punch */
     bool moves;   /* Write: the position of the descriptor moves, too */
 };
 

@@ -1,7 +1,7 @@
 /* See log_disk.h. */
 #include "lib/log_disk/log_disk.h"
 
-#include "log/disk.h"
+#include "cluster/log/disk.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -276,7 +276,7 @@ bool log_disk_files_damage(struct log_disk_files *files)
     return false;
 }
 
-/* ---- src/log/disk.h ---- */
+/* ---- src/cluster/log/disk.h ---- */
 
 int log_disk_open(const char *directory, int event_fd, struct log_disk **ret_disk)
 {
@@ -345,6 +345,14 @@ int log_disk_read(struct log_disk *disk, uint64_t segment, uint64_t offset, void
 
 int log_disk_sync(struct log_disk *disk, uint64_t segment)
 {
+    return 0;
+}
+
+int log_disk_shrink(struct log_disk *disk, uint64_t segment, uint64_t bytes)
+{
+    struct file *file = find(disk->files, segment);
+    assert(file != NULL && bytes <= file->bytes);
+    memset(file->contents + bytes, 0, file->bytes - bytes);
     return 0;
 }
 
@@ -417,6 +425,10 @@ void log_disk_remove(struct log_disk *disk, uint64_t segment)
     if (file != NULL) {
         file->given_up = true;
     }
+}
+
+void log_disk_rest(struct log_disk *disk)
+{
 }
 
 int log_disk_record_read(struct log_disk *disk, unsigned copy, void *ret_block)

@@ -1,5 +1,5 @@
 /* Which reads of the three APIs count as accesses to their keys. */
-#include "unit/http/cold_fixture.h"
+#include "unit/front/cold_fixture.h"
 
 /* "app/" to "app0", "all/" to "all0" */
 #define APP "\"key\":\"YXBwLw==\",\"range_end\":\"YXBwMA==\""

@@ -1,5 +1,6 @@
 /* The tests' own tools: LMDB's writes are really seen and failed, and the model of a disk loses
  * what was not synced and nothing else. */
+#include "lib/faults/crash_points.h"
 #include "lib/faults/disk_model.h"
 #include "lib/faults/libc_faults.h"
 #include "lib/temp_folder.h"
@@ -191,6 +192,31 @@ static void a_power_cut_may_lose_any_part(void **state)
     assert_true(lost > 10 && lost < 54);
 }
 
+static void a_hole_is_a_point_and_lasts_only_after_a_sync(void **state)
+{
+    static const struct crash_plan counting = {.fate = CRASH_NEVER};
+    const int mode = FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE;
+    struct watch *watch = *state;
+    struct crash_report *report = crash_report_new();
+    char *root = realpath(watch->folder, NULL);
+    const int fd = file_make(watch, "file");
+    assert_int_equal(pwrite(fd, "a", 1, 0) + pwrite(fd, "a", 1, 4096), 2);
+    crash_points_arm(root, watch->graves, &counting, report);
+    assert_int_equal(fsync(fd), 0);
+    assert_int_equal(fallocate(fd, mode, 0, 4096), 0);
+    assert_int_equal(fsync(fd), 0);
+    assert_int_equal(fallocate(fd, mode, 4096, 4096), 0);
+    libc_faults_set(NULL);
+    assert_int_equal(report->points, 4);
+    assert_int_equal(byte_at(fd, 4096), 0);
+    disk_model_lose_all();
+    assert_int_equal(byte_at(fd, 0), 0);
+    assert_int_equal(byte_at(fd, 4096), 'a');
+    close(fd);
+    free(root);
+    crash_report_free(report);
+}
+
 static void a_name_is_lost_until_its_folder_is_synced(void **state)
 {
     struct watch *watch = *state;
@@ -233,6 +259,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_failed_sync_loses_what_is_not_written_again, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_power_cut_may_lose_any_part, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_hole_is_a_point_and_lasts_only_after_a_sync, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(a_name_is_lost_until_its_folder_is_synced, set_up,
                                         tear_down),
     };

@@ -1,7 +1,6 @@
 /* The judge of histories: what it lets pass, and what it must not. */
 #include "lib/test.h"
 
-#include "lib/follower.h"
 #include "lib/history.h"
 #include "lib/random.h"
 
@@ -300,23 +299,6 @@ static void a_value_that_nobody_had_written_is_found(void **state)
     assert_false(history_was_written(ops, 3, never, 1));
 }
 
-static void a_watcher_that_misses_or_repeats_or_mixes_up_changes_is_found(void **state)
-{
-    const struct follower_change a = {.revision = 3, .key = "a", .value = 1};
-    const struct follower_change b = {.revision = 3, .key = "b", .value = 1};
-    const struct follower_change c = {.revision = 7, .key = "a", .value = 2};
-    const struct follower_change other = {.revision = 7, .key = "a", .value = 3};
-    const struct follower_change written[] = {a, b, c};
-    assert_true(follower_is_right(written, 3, written, 3, 0));
-    assert_true(follower_is_right(written, 3, (struct follower_change[]){a, c}, 2, 1));
-    assert_false(follower_is_right(written, 3, (struct follower_change[]){a, c}, 2, 0));
-    assert_false(follower_is_right((struct follower_change[]){a, c}, 2, written, 3, 9));
-    assert_false(follower_is_right((struct follower_change[]){a, b}, 2, written, 3, 9));
-    assert_false(follower_is_right((struct follower_change[]){a, b, b, c}, 4, written, 3, 9));
-    assert_false(follower_is_right((struct follower_change[]){a, c, b}, 3, written, 3, 9));
-    assert_false(follower_is_right((struct follower_change[]){a, b, other}, 3, written, 3, 9));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -335,7 +317,6 @@ int main(void)
         cmocka_unit_test(lost_writes_are_found),
         cmocka_unit_test(a_session_that_is_taken_back_is_found),
         cmocka_unit_test(a_value_that_nobody_had_written_is_found),
-        cmocka_unit_test(a_watcher_that_misses_or_repeats_or_mixes_up_changes_is_found),
         cmocka_unit_test(random_histories_pass_and_falsified_ones_do_not),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

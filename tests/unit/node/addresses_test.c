@@ -1,7 +1,7 @@
 #include "lib/several_addresses.h"
 
-#include "base/address.h"
 #include "node/addresses.h"
+#include "runtime/address.h"
 
 #include <stdio.h>
 #include <sys/resource.h>

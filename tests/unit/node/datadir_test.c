@@ -1,6 +1,7 @@
 #include "lib/test.h"
 
 #include "lib/faults/crash_points.h"
+#include "lib/folder_copy.h"
 #include "lib/temp_folder.h"
 #include "lib/whole_file.h"
 #include "node/datadir.h"
@@ -99,8 +100,8 @@ static void a_cold_directory_serves_one_data_directory_only(void **unused)
     snprintf(data, sizeof(data), "%s/other", temp_folder);
     assert_refused(cold, "in use by another process");
     char path[2 * PATH_BYTES];
-    snprintf(path, sizeof(path), "%s/segment", datadir.cold_path);
-    assert_int_equal(mkdir(path, 0700), 0);
+    snprintf(path, sizeof(path), "%s/0000000000000001.seg", datadir.cold_path);
+    whole_file_write_text(path, "");
     datadir_close(&datadir);
     assert_refused(cold, "belongs to another data directory");
 }
@@ -109,12 +110,13 @@ static void a_cold_directory_serves_one_data_directory_only(void **unused)
 static void a_new_directory_leaves_the_cold_files_of_any_state_alone(void **unused)
 {
     static const char *const folders[] = {"2", "history"};
+    static const char *const files[] = {"0000000000000001.seg", "0000000000000001.history"};
     char path[2 * PATH_BYTES];
     assert_int_equal(mkdir(cold, 0700), 0);
     for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++) {
         snprintf(path, sizeof(path), "%s/%s", cold, folders[i]);
         assert_int_equal(mkdir(path, 0700), 0);
-        snprintf(path, sizeof(path), "%s/%s/file", cold, folders[i]);
+        snprintf(path, sizeof(path), "%s/%s/%s", cold, folders[i], files[i]);
         whole_file_write_text(path, "");
         assert_refused(cold, "Is its disk mounted? If that data is lost or given up, empty");
         assert_int_equal(unlink(path), 0);
@@ -128,7 +130,7 @@ static void a_file_that_cannot_be_reached_is_not_taken_for_absent(void **unused)
 {
     char path[2 * PATH_BYTES];
     struct datadir datadir = open_datadir(cold);
-    assert_int_equal(rmdir(datadir.cold_path), 0);
+    temp_folder_remove(datadir.cold_path);
     assert_int_equal(symlink("1", datadir.cold_path), 0);
     datadir_close(&datadir);
     assert_refused(cold, strerror(ELOOP));
@@ -141,7 +143,7 @@ static void a_file_that_cannot_be_reached_is_not_taken_for_absent(void **unused)
 static void a_state_without_its_cold_directory_is_refused(void **unused)
 {
     struct datadir datadir = open_datadir(cold);
-    assert_int_equal(rmdir(datadir.cold_path), 0);
+    temp_folder_remove(datadir.cold_path);
     datadir_close(&datadir);
     assert_refused(cold, "is its disk mounted?");
 }
@@ -176,8 +178,8 @@ static void an_unknown_version_or_damage_of_current_is_refused(void **unused)
 {
     struct datadir datadir = open_datadir("");
     datadir_close(&datadir);
-    write_current("tierkv-state 4\nsomething new\n", 29);
-    assert_refused("", "format version 4, which this program does not know");
+    write_current("tierkv-state 5\nsomething new\n", 29);
+    assert_refused("", "format version 5, which this program does not know");
     static const char *const damaged[] = {"",
                                           "tierkv-state 1\n",
                                           "tierkv-state 1\n0\n",
@@ -208,19 +210,19 @@ static void an_upgraded_directory_keeps_its_state_and_stays_upgraded(void **unus
     char error_text[512];
     struct datadir_next next;
     struct datadir datadir = open_datadir("");
-    assert_false(datadir.is_upgraded);
-    assert_int_equal(datadir_upgrade(&datadir, error_text, sizeof(error_text)), 0);
+    assert_int_equal(datadir.version, 2);
+    assert_int_equal(datadir_upgrade(&datadir, 2, error_text, sizeof(error_text)), 0);
     datadir_close(&datadir);
     datadir = open_datadir("");
-    assert_true(datadir.is_upgraded);
+    assert_int_equal(datadir.version, 3);
+    assert_int_equal(datadir_upgrade(&datadir, 3, error_text, sizeof(error_text)), 0);
     assert_int_equal(datadir.state, 1);
     assert_int_equal(datadir_next(&datadir, &next, error_text, sizeof(error_text)), 0);
-    assert_int_equal(mkdir(next.cold_path, 0700), 0);
     datadir_next_free(&next);
     assert_int_equal(datadir_next_commit(&datadir, error_text, sizeof(error_text)), 0);
     datadir_close(&datadir);
     datadir = open_datadir("");
-    assert_true(datadir.is_upgraded);
+    assert_int_equal(datadir.version, 4);
     assert_int_equal(datadir.state, 2);
     datadir_close(&datadir);
 }
@@ -275,17 +277,15 @@ static bool is_there(const char *path)
 }
 
 /* Makes the next state as far as its directories; the caller frees `ret_next`. */
-static void next_begin(const struct datadir *datadir, struct datadir_next *ret_next)
+static void next_begin(struct datadir *datadir, struct datadir_next *ret_next)
 {
     char error_text[512] = "";
     if (datadir_next(datadir, ret_next, error_text, sizeof(error_text)) != 0) {
         fail_msg("%s", error_text);
     }
     assert_false(is_there(ret_next->warm_path));
-    assert_false(is_there(ret_next->cold_path));
     assert_false(is_there(ret_next->manifest_path));
     make_directory(ret_next->warm_path);
-    make_directory(ret_next->cold_path);
 }
 
 static void another_state_takes_the_place_of_the_live_one(void **unused)
@@ -329,6 +329,103 @@ static void an_exchange_that_was_interrupted_leaves_the_live_state(void **unused
     assert_false(is_there(next.cold_path));
     datadir_next_free(&next);
     datadir_next_free(&again);
+    datadir_close(&datadir);
+}
+
+static const char *operators_folder(const char *parent, const char *name)
+{
+    static char path[3 * PATH_BYTES];
+    snprintf(path, sizeof(path), "%s/%s", parent, name);
+    (void)mkdir(path, 0700);
+    snprintf(path, sizeof(path), "%s/%s/backup", parent, name);
+    return path;
+}
+
+static void states_take_numbers_that_the_operator_does_not_use(void **unused)
+{
+    char error_text[512];
+    struct datadir_next next;
+    make_directory(cold);
+    whole_file_write_text(operators_folder(cold, "1"), "");
+    whole_file_write_text(operators_folder(cold, "3"), "");
+    struct datadir datadir = open_datadir(cold);
+    assert_int_equal(datadir.state, 2);
+    next_begin(&datadir, &next);
+    assert_int_equal(datadir_next_commit(&datadir, error_text, sizeof(error_text)), 0);
+    datadir_next_free(&next);
+    datadir_close(&datadir);
+    datadir = open_datadir(cold);
+    assert_int_equal(datadir.state, 4);
+    datadir_discard(&datadir);
+    assert_true(is_there(operators_folder(cold, "1")) && is_there(operators_folder(cold, "3")));
+}
+
+static void adoption_removes_nothing_and_lets_the_live_state_be_replaced(void **unused)
+{
+    char error_text[512], path[2 * PATH_BYTES], left[2 * PATH_BYTES];
+    struct datadir_next next;
+    struct datadir datadir = open_datadir(cold);
+    next_begin(&datadir, &next);
+    snprintf(left, sizeof(left), "%s/0000000000000001.seg", next.cold_path);
+    whole_file_write_text(left, "");
+    whole_file_write_text(operators_folder(cold, "3"), "");
+    datadir_next_free(&next);
+    datadir_close(&datadir);
+    static const char *const marked[] = {"data", "data/state/1", "data/state/2",
+                                         "hdd",  "hdd/1",        "hdd/2"};
+    for (size_t i = 0; i < sizeof(marked) / sizeof(marked[0]); i++) {
+        snprintf(path, sizeof(path), "%s/%s/tierkv-owner", temp_folder, marked[i]);
+        assert_int_equal(unlink(path), 0);
+    }
+    datadir = open_datadir(cold);
+    snprintf(path, sizeof(path), "%s", datadir.cold_path);
+    next_begin(&datadir, &next); /* It adopts, if a full disk has prevented that so far */
+    assert_int_equal(datadir_next_commit(&datadir, error_text, sizeof(error_text)), 0);
+    datadir_next_free(&next);
+    datadir_close(&datadir);
+    datadir = open_datadir(cold);
+    assert_true(is_there(left) && is_there(operators_folder(cold, "3")));
+    assert_false(is_there(path));
+    datadir_close(&datadir);
+}
+
+static void an_older_copy_of_the_data_directory_is_refused(void **unused)
+{
+    char error_text[512], copy[PATH_BYTES];
+    struct datadir datadir = open_datadir(cold);
+    snprintf(copy, sizeof(copy), "%s/copy", temp_folder);
+    folder_copy(data, copy);
+    assert_int_equal(datadir_adopt(&datadir, error_text, sizeof(error_text)), 0);
+    datadir_close(&datadir);
+    datadir = open_datadir(cold);
+    datadir_close(&datadir);
+    memcpy(data, copy, sizeof(data));
+    assert_refused(cold, "one is an older copy");
+}
+
+static void
+a_cold_directory_of_a_release_is_no_data_directory_and_not_that_of_a_marked_one(void **unused)
+{
+    char path[2 * PATH_BYTES];
+    struct datadir datadir = open_datadir("");
+    datadir_close(&datadir);
+    make_directory(cold);
+    (void)operators_folder(cold, "1");
+    assert_refused(cold, "belongs to another data directory");
+    snprintf(path, sizeof(path), "%s/1/0000000000000001.seg", cold);
+    whole_file_write_text(path, "");
+    memcpy(data, cold, sizeof(data));
+    assert_refused("", "cannot be a data_dir");
+}
+
+static void a_folder_of_a_node_is_no_directory_for_another_one(void **unused)
+{
+    struct datadir datadir = open_datadir(cold);
+    snprintf(data, sizeof(data), "%s/second", temp_folder);
+    assert_refused(datadir.cold_path, "within the directories of a node");
+    assert_refused(data, "both data_dir and cold_dir");
+    snprintf(data, sizeof(data), "%s/data/state/1", temp_folder);
+    assert_refused("", "within the directories of a node");
     datadir_close(&datadir);
 }
 
@@ -402,7 +499,7 @@ static bool exchange_run(void *unused)
     struct datadir_next next;
     return datadir_open(data, "", &datadir, error_text, sizeof(error_text)) == 0 &&
            datadir_next(&datadir, &next, error_text, sizeof(error_text)) == 0 &&
-           folder_make_durably(next.warm_path) && folder_make_durably(next.cold_path) &&
+           folder_make_durably(next.warm_path) &&
            datadir_next_commit(&datadir, error_text, sizeof(error_text)) == 0;
 }
 
@@ -442,6 +539,7 @@ int main(void)
         TEST(a_state_without_its_cold_directory_is_refused),
         TEST(what_else_is_in_the_directory_does_not_matter),
         TEST(a_start_that_was_interrupted_is_repeated),
+        TEST(a_folder_of_a_node_is_no_directory_for_another_one),
         TEST(an_unknown_version_or_damage_of_current_is_refused),
         TEST(the_first_version_of_current_is_still_read),
         TEST(an_upgraded_directory_keeps_its_state_and_stays_upgraded),
@@ -452,6 +550,10 @@ int main(void)
         TEST(a_directory_without_write_permission_is_refused),
         TEST(another_state_takes_the_place_of_the_live_one),
         TEST(an_exchange_that_was_interrupted_leaves_the_live_state),
+        TEST(states_take_numbers_that_the_operator_does_not_use),
+        TEST(adoption_removes_nothing_and_lets_the_live_state_be_replaced),
+        TEST(an_older_copy_of_the_data_directory_is_refused),
+        TEST(a_cold_directory_of_a_release_is_no_data_directory_and_not_that_of_a_marked_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

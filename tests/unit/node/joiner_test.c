@@ -1,7 +1,7 @@
 #include "lib/test.h"
 
-#include "base/log.h"
 #include "node/joiner.h"
+#include "runtime/log.h"
 
 #include <netinet/in.h>
 #include <poll.h>

@@ -1,12 +1,12 @@
 /* Two clusters whose members both answer: only what the node's own one says counts. */
 #include "node/membership_probe.h"
 
-#include "base/log.h"
 #include "lib/http.h"
 #include "lib/test.h"
 #include "lib/wait.h"
 #include "node/joiner.h"
-#include "unit/client/stub.h"
+#include "runtime/log.h"
+#include "unit/client/library/stub.h"
 
 #include <inttypes.h>
 #include <stdatomic.h>

@@ -2,14 +2,14 @@
  * operation on the way the process ends, the power fails, or the disk does: afterwards the old
  * state is live or the new one, each whole, and the copy can be made again.
  *
- * All is done in the order of src/replica/transfer/fetch.c: the state, its manifest, the exchange. */
+ * All is done in the order of src/cluster/replica/transfer/fetch.c: the state, its manifest, the exchange. */
 #include "unit/tiers/engine_fixture.h"
 
-#include "base/file_replace.h"
+#include "base/file.h"
+#include "cluster/replica/transfer/manifest.h"
 #include "lib/faults/crash_points.h"
 #include "lib/folder_copy.h"
 #include "node/datadir.h"
-#include "replica/transfer/manifest.h"
 
 #include "mover/private.h"
 #include "tiers/checkpoint.h"
@@ -151,7 +151,7 @@ static void reset(void *context)
 
 /* ---- The exchange, in a child ---- */
 
-static bool state_take(struct exchange *exchange, const struct datadir *datadir)
+static bool state_take(struct exchange *exchange, struct datadir *datadir)
 {
     char *error = exchange->error;
     size_t size = sizeof(exchange->error);

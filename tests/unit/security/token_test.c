@@ -1,7 +1,7 @@
 /* Tokens and logins. */
 #include "security/token.h"
 
-#include "unit/grants/story.h"
+#include "unit/state/grants/story.h"
 
 static enum identity_kind kind_of(const char *text, uint64_t now_ms)
 {

@@ -173,6 +173,11 @@ static void a_key_without_claims_is_as_before(void **state)
 static void an_older_program_can_read_a_state_without_claims(void **state)
 {
     struct fixture *f = *state;
+    fixture_close(f);
+    temp_folder_remove(f->warm_dir);
+    temp_folder_remove(f->cold_dir);
+    f->options.runs_deferred = true;
+    fixture_open(f, false);
     put(f, "a", 100, NULL);
     assert_int_equal(checkpoint_version(f), 1);
     fixture_reopen(f, false);

@@ -2,9 +2,9 @@
 #include "engine_fixture.h"
 
 #include "base/file.h"
-#include "base/uring.h"
 #include "disk_delay.h"
 #include "tiers/cold_disk.h"
+#include "uring/uring.h"
 
 #include <errno.h>
 #include <unistd.h>

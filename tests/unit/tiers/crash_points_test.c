@@ -1,5 +1,6 @@
 /* The process ends, or the power fails, at every single point of a flush, a demotion, a promotion,
- * a compaction, compression, the scrubber's finding of damage and the making of a new state: what was durable
+ * a compaction, compression, a merge, the migration from rows, the punching of holes,
+ * the scrubber's finding of damage and the making of a new state: what was durable
  * is there, nothing deleted comes back, and work goes on.
  *
  * TIERKV_CRASH_SEEDS: how many different subsets of what was not synced a power cut may lose at
@@ -53,6 +54,9 @@ static void every_point(struct scenario *scenario, enum scenario_kind kind)
     const char *given = getenv("TIERKV_CRASH_SEEDS");
     uint64_t seeds = given != NULL ? strtoull(given, NULL, 10) : 1;
     uint64_t runs = 0;
+    if (scenario_is_redundant(scenario, kind)) {
+        skip();
+    }
     scenario_count(scenario, kind);
     uint64_t n = scenario->n_points;
     for (plan.point = scenario_first_point(POINTS_STRIDE); plan.point <= n;
@@ -104,6 +108,26 @@ static void no_crash_harms_compression(void **state)
     every_point(*state, SCENARIO_COMPRESSION);
 }
 
+static void no_crash_harms_a_minor_merge(void **state)
+{
+    every_point(*state, SCENARIO_MINOR);
+}
+
+static void no_crash_harms_a_major_merge(void **state)
+{
+    every_point(*state, SCENARIO_MAJOR);
+}
+
+static void no_crash_harms_the_migration(void **state)
+{
+    every_point(*state, SCENARIO_MIGRATION);
+}
+
+static void no_crash_harms_the_punching_of_holes(void **state)
+{
+    every_point(*state, SCENARIO_HOLES);
+}
+
 /* What is damaged is lost with its record and named; all else outlives it. */
 static void no_crash_harms_what_the_scrubber_saves(void **state)
 {
@@ -135,6 +159,29 @@ static void each_scenario_does_its_kind_of_work(void **state)
     assert_true(text.warm_stored_bytes < text.warm_value_bytes);
 }
 
+static unsigned points_count(struct scenario *scenario, enum scenario_kind kind,
+                             enum libc_kind wanted)
+{
+    unsigned n = 0;
+    scenario_count(scenario, kind);
+    for (uint64_t point = 1; point <= scenario->n_points; point++) {
+        n += scenario->kinds[point] == wanted;
+    }
+    return n;
+}
+
+/* Each commit has one sync. */
+static void merges_take_several_steps_and_holes_are_punched(void **state)
+{
+    const unsigned syncs = points_count(*state, SCENARIO_FLUSH, LIBC_SYNC);
+    assert_true(points_count(*state, SCENARIO_MINOR, LIBC_SYNC) >= syncs + 3 + 3);
+    assert_true(stats_of(*state, SCENARIO_MINOR).warm_runs <= 4);
+    assert_true(points_count(*state, SCENARIO_MAJOR, LIBC_SYNC) >= syncs + 3);
+    assert_true(points_count(*state, SCENARIO_HOLES, LIBC_PUNCH) >= 3);
+    scenario_prepare(*state, SCENARIO_ROWS);
+    assert_true(points_count(*state, SCENARIO_MIGRATION, LIBC_SYNC) >= syncs + 4);
+}
+
 static void the_scrubber_finds_the_damage_and_saves_the_rest(void **state)
 {
     struct tiers_stats stats = stats_of(*state, SCENARIO_SCRUB);
@@ -146,12 +193,19 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_scenario_does_its_kind_of_work),
+        cmocka_unit_test_teardown(merges_take_several_steps_and_holes_are_punched,
+                                  scenario_runs_use),
         cmocka_unit_test(no_crash_harms_a_new_state),
         cmocka_unit_test(no_crash_harms_a_flush),
         cmocka_unit_test(no_crash_harms_a_demotion),
         cmocka_unit_test(no_crash_harms_a_promotion),
         cmocka_unit_test(no_crash_harms_a_compaction),
         cmocka_unit_test(no_crash_harms_compression),
+        cmocka_unit_test(no_crash_harms_a_minor_merge),
+        cmocka_unit_test(no_crash_harms_a_major_merge),
+        cmocka_unit_test(no_crash_harms_the_punching_of_holes),
+        SCENARIO_IN_ROWS(no_crash_harms_a_flush),
+        SCENARIO_IN_ROWS(no_crash_harms_the_migration),
         cmocka_unit_test_setup_teardown(the_scrubber_finds_the_damage_and_saves_the_rest,
                                         scenario_damage, scenario_repair),
         cmocka_unit_test_setup_teardown(no_crash_harms_what_the_scrubber_saves, scenario_damage,

@@ -17,9 +17,12 @@
 #include "lib/folder_copy.h"
 #include "lib/random.h"
 
-#include "base/uring.h"
 #include "mover/compact.h"
 #include "mover/private.h"
+#include "uring/uring.h"
+#include "warm/merge.h"
+#include "warm/private.h"
+#include "warm/scrub.h"
 #include "warm/sweep.h"
 
 #include <dirent.h>
@@ -42,14 +45,26 @@ enum scenario_kind {
     SCENARIO_COMPACTION,  /* Overwrites until segments are mostly dead */
     SCENARIO_SCRUB,       /* A damaged record is found, and the rest of its segment saved */
     SCENARIO_COMPRESSION, /* Text: the first frames, a dictionary, the sweep, demotion */
+    SCENARIO_MINOR,       /* New runs are merged in short steps, and more come meanwhile */
+    SCENARIO_MAJOR,       /* The same into the base, with large values */
+    SCENARIO_MIGRATION,   /* The same for rows, without being asked to */
+    SCENARIO_HOLES,       /* Free pages are given back, and used again */
     SCENARIO_PREPARE      /* How the prepared state is made */
 };
 
+/* Of the warm tier in the prepared state. The keys and values are the same. */
+enum scenario_layout {
+    SCENARIO_RUNS,
+    SCENARIO_ROWS,  /* Only SCENARIO_MIGRATION lets them move */
+    SCENARIO_MIXED, /* Rows, a base, and runs with newer versions of their keys */
+};
+
 struct scenario {
-    struct fixture *f; /* Its folder has base, work and graves */
+    struct fixture *f; /* Its folder has the bases, work and graves */
     char base[TEMP_FOLDER_PATH_BYTES + 8];
     char work[TEMP_FOLDER_PATH_BYTES + 8];
     char graves[TEMP_FOLDER_PATH_BYTES + 8];
+    enum scenario_layout layout; /* Of `base` */
     struct crash_report *report;
     struct model *model; /* Of a run */
     bool failures;       /* Expected: errors are answers, not defects */
@@ -95,7 +110,9 @@ struct scenario_change {
 
 static inline size_t scenario_changes(enum scenario_kind kind, uint64_t index)
 {
-    return kind == SCENARIO_COMPACTION ? 12 : 1 + scenario_random(index, 0) % 4;
+    return kind == SCENARIO_COMPACTION ? 12
+           : kind == SCENARIO_MINOR    ? 6
+                                       : 1 + scenario_random(index, 0) % 4;
 }
 
 static inline struct scenario_change scenario_change(enum scenario_kind kind, uint64_t index,
@@ -110,6 +127,9 @@ static inline struct scenario_change scenario_change(enum scenario_kind kind, ui
     /* Small values: the warm tier stays in its budget, so that nothing but dying happens. */
     if (kind == SCENARIO_COMPACTION || kind == SCENARIO_FLUSH || kind == SCENARIO_SCRUB) {
         change.value_len %= 100;
+    }
+    if (kind == SCENARIO_MINOR) {
+        change.value_len %= 1500; /* Several blocks in each run */
     }
     return change;
 }
@@ -172,6 +192,8 @@ static inline uint64_t scenario_end(enum scenario_kind kind)
     return kind == SCENARIO_OPENING   ? 4
            : kind == SCENARIO_PREPARE ? SCENARIO_BASE
            : kind == SCENARIO_SCRUB   ? SCENARIO_BASE + 4
+           : kind == SCENARIO_MINOR   ? SCENARIO_BASE + 10
+           : kind > SCENARIO_MINOR    ? SCENARIO_BASE + 8
                                       : SCENARIO_BASE + 12;
 }
 
@@ -277,6 +299,25 @@ static inline void scenario_sums_check(struct scenario *scenario)
     }
 }
 
+/* A whole pass of the warm tier's scrubber finds nothing. */
+static inline void scenario_index_check(struct scenario *scenario)
+{
+    struct warm *warm = scenario->f->tiers->warm;
+    struct warm_scrub *scrub = NULL;
+    struct warm_scrub_piece piece;
+    if (warm->scrub != NULL) {
+        return; /* The mover's own is at work */
+    }
+    if (warm_scrub_open(warm, &scrub) != 0) {
+        scenario_defect(scenario, "no scrubber");
+    }
+    if (warm_scrub_step(scrub, UINT64_MAX, &piece) != TIERS_NOT_FOUND || piece.values_damaged > 0) {
+        scenario_defect(scenario, "the scrubber finds damage: %.400s",
+                        warm_scrub_error_text(scrub));
+    }
+    warm_scrub_close(scrub);
+}
+
 /* ---- Running ---- */
 
 static inline void scenario_on_durable(void *context, uint64_t index)
@@ -368,6 +409,37 @@ static inline void scenario_dictionary_add(struct scenario *scenario)
     cold_dictionary_release(dictionary);
 }
 
+/* A few steps after a flush, so that the next one meets a merge under way. After the last one it ends. */
+static inline void scenario_merge(struct scenario *scenario, enum scenario_kind kind)
+{
+    struct tiers *tiers = scenario->f->tiers;
+    struct mover_merges *merges = &tiers->mover->merges;
+    const bool is_last = scenario->model->index == scenario_end(kind);
+    scenario->f->clock_ms += 5000;
+    merges->rounds_asked = kind == SCENARIO_MAJOR;
+    merges->are_holes_asked = kind == SCENARIO_HOLES;
+    for (int i = 0; i < (is_last ? SCENARIO_STEPS_MAX : 1); i++) {
+        if (kind != SCENARIO_MINOR) {
+            merges->halvings = kind == SCENARIO_MAJOR ? 3 : 1; /* Short steps */
+            if (!mover_merge_step(tiers->mover)) {
+                return;
+            }
+            continue;
+        }
+        /* For so few keys the mover would choose a major merge. */
+        if (!warm_minor_due(tiers->warm, 0)) {
+            return;
+        }
+        const int error = warm_minor_step(tiers->warm, 0, is_last ? 16u << 10 : 1);
+        if (!scenario_went_well(scenario, error, "merge")) {
+            if (error != TIERS_NO_SPACE) {
+                engine_fail(tiers, error, "a merge has failed");
+            }
+            return;
+        }
+    }
+}
+
 /* From the position that the engine has to the scenario's end. False: it was cut short. */
 static inline bool scenario_run(struct scenario *scenario, enum scenario_kind kind)
 {
@@ -381,7 +453,7 @@ static inline bool scenario_run(struct scenario *scenario, enum scenario_kind ki
         if (!scenario_went_well(scenario, scenario_group_apply(scenario, kind), "apply")) {
             return false;
         }
-        if (scenario->model->index % 4 != 0) {
+        if (scenario->model->index % (kind == SCENARIO_MINOR ? 2 : 4) != 0) {
             continue;
         }
         int error = tiers_flush(f->tiers);
@@ -393,6 +465,8 @@ static inline bool scenario_run(struct scenario *scenario, enum scenario_kind ki
         }
         if (steps) {
             scenario_work(scenario);
+        } else if (kind >= SCENARIO_MINOR) {
+            scenario_merge(scenario, kind);
         }
     }
     return true;
@@ -454,6 +528,13 @@ static inline void scenario_survivor(struct scenario *scenario, enum scenario_ki
         scenario_check(scenario);
         scenario_files_check(scenario);
         scenario_sums_check(scenario);
+        if (round == 0) {
+            scenario_index_check(scenario);
+        }
+        if ((fixture_stats(f).warm_runs == 0) != f->options.runs_deferred ||
+            (kind == SCENARIO_MIGRATION && fixture_stats(f).warm_unmigrated_keys > 0)) {
+            scenario_defect(scenario, "the warm tier has not come to its layout");
+        }
         if (tiers_close(f->tiers) != 0) {
             scenario_defect(scenario, "it does not close");
         }
@@ -500,6 +581,13 @@ static inline unsigned scenario_stride(void)
     return stride > 0 ? (unsigned)stride : 1;
 }
 
+/* Only the cold tier writes through io_uring, so the others need no second run without it. */
+static inline bool scenario_is_redundant(const struct scenario *scenario, enum scenario_kind kind)
+{
+    return getenv("TIERKV_TESTS_WITHOUT_IO_URING") != NULL &&
+           (kind >= SCENARIO_MINOR || scenario->layout != SCENARIO_RUNS);
+}
+
 /* The point to begin with. It is another one for each seed, so that many runs try all. */
 static inline uint64_t scenario_first_point(unsigned stride)
 {
@@ -531,6 +619,8 @@ static inline void scenario_reset(struct scenario *scenario, enum scenario_kind 
     } else {
         folder_copy(scenario->base, scenario->work);
     }
+    scenario->f->options.runs_deferred =
+        scenario->layout == SCENARIO_ROWS && kind != SCENARIO_MIGRATION;
     memset(scenario->report, 0, sizeof(*scenario->report));
     fflush(NULL);
 }
@@ -584,7 +674,6 @@ static inline struct scenario *scenario_new(void)
     struct fixture *f = scenario->f = fixture_new();
     scenario->damaged = SIZE_MAX;
     f->options.long_keys = true;
-    snprintf(scenario->base, sizeof(scenario->base), "%s/base", f->folder);
     snprintf(scenario->work, sizeof(scenario->work), "%s/work", f->folder);
     snprintf(scenario->graves, sizeof(scenario->graves), "%s/graves", f->folder);
     scenario->report = crash_report_new();
@@ -608,13 +697,48 @@ static inline void scenario_free(struct scenario *scenario)
     free(scenario);
 }
 
-/* Makes the prepared state. */
-static inline void scenario_prepare(struct scenario *scenario)
+/* Rows, of which some move into the base. The last groups stay in runs of their own. */
+static inline void scenario_mix(struct scenario *scenario)
 {
+    struct tiers *tiers = scenario->f->tiers;
+    bool is_last = false;
+    while (scenario->model->index < SCENARIO_BASE) {
+        assert_int_equal(scenario_group_apply(scenario, SCENARIO_PREPARE), 0);
+        if (scenario->model->index % 4 != 0) {
+            continue;
+        }
+        assert_int_equal(tiers_flush(tiers), 0);
+        if (scenario->model->index <= SCENARIO_BASE - 16) {
+            scenario_work(scenario);
+        }
+        if (scenario->model->index == SCENARIO_BASE - 16) {
+            tiers_runs_begin(tiers);
+            assert_int_equal(warm_major_step(tiers->warm, 64u << 10, &is_last), 0);
+        }
+    }
+    const struct tiers_stats stats = fixture_stats(scenario->f);
+    assert_true(stats.warm_runs == 5 && stats.warm_unmigrated_keys > 10);
+    assert_true(stats.warm_garbage_bytes > 0);
+}
+
+/* Chooses the prepared state, and makes it the first time. */
+static inline void scenario_prepare(struct scenario *scenario, enum scenario_layout layout)
+{
+    snprintf(scenario->base, sizeof(scenario->base), "%s/base%c", scenario->f->folder,
+             '0' + layout);
+    scenario->layout = layout;
+    scenario->f->options.runs_deferred = layout != SCENARIO_RUNS;
+    if (access(scenario->base, F_OK) == 0) {
+        return;
+    }
     scenario_place(scenario, scenario->base);
     assert_int_equal(scenario_open(scenario), 0);
     scenario_model_set(scenario, SCENARIO_PREPARE, 0);
-    assert_true(scenario_run(scenario, SCENARIO_PREPARE));
+    if (layout == SCENARIO_MIXED) {
+        scenario_mix(scenario);
+    } else {
+        assert_true(scenario_run(scenario, SCENARIO_PREPARE));
+    }
     scenario_check(scenario);
     struct tiers_stats stats = fixture_stats(scenario->f);
     print_message("prepared: %llu keys, %llu cold in %llu segments\n",
@@ -624,17 +748,44 @@ static inline void scenario_prepare(struct scenario *scenario)
     assert_true(stats.warm_keys > stats.cold_keys + 10);
     fixture_close(scenario->f);
     scenario_place(scenario, scenario->work);
-    assert_int_equal(mkdir(scenario->work, 0700), 0);
-    assert_int_equal(mkdir(scenario->graves, 0700), 0);
 }
 
 static inline int scenario_set_up(void **state)
 {
     struct scenario *scenario = scenario_new();
-    scenario_prepare(scenario);
+    scenario_prepare(scenario, SCENARIO_RUNS);
+    assert_int_equal(mkdir(scenario->work, 0700), 0);
+    assert_int_equal(mkdir(scenario->graves, 0700), 0);
     *state = scenario;
     return 0;
 }
+
+static inline int scenario_runs_use(void **state)
+{
+    scenario_prepare(*state, SCENARIO_RUNS);
+    return 0;
+}
+
+static inline int scenario_rows_use(void **state)
+{
+    scenario_prepare(*state, SCENARIO_ROWS);
+    return 0;
+}
+
+static inline int scenario_mixed_use(void **state)
+{
+    scenario_prepare(*state, SCENARIO_MIXED);
+    return 0;
+}
+
+#define SCENARIO_IN_ROWS(name)                                                                     \
+    {                                                                                              \
+#name " (rows)", name, scenario_rows_use, scenario_runs_use, NULL                          \
+    }
+#define SCENARIO_IN_MIXED(name)                                                                    \
+    {                                                                                              \
+#name " (mixed)", name, scenario_mixed_use, scenario_runs_use, NULL                        \
+    }
 
 static inline int scenario_tear_down(void **state)
 {

@@ -7,6 +7,9 @@
  */
 #include "crash_scenario.h"
 
+#include "warm/find.h"
+#include "warm/layout.h"
+
 #include <fcntl.h>
 #include <signal.h>
 
@@ -155,6 +158,140 @@ static void any_byte_of_the_meta_pages_may_flip(void **state)
     assert_true(refused > 80);
 }
 
+/* ---- Runs, in a file that is too large for the check at opening ---- */
+
+#define PLACES_MAX 256
+
+/* The data of the rows of a tree. */
+struct places {
+    size_t n;
+    struct {
+        off_t at;
+        size_t bytes;
+    } rows[PLACES_MAX];
+};
+
+/* `name` NULL: of all rows. Data begins on a page that has its own number. */
+static void places_find(const struct scenario *scenario, const char *tree, const char *name,
+                        struct places *places)
+{
+    char path[TEMP_FOLDER_PATH_BYTES + 64];
+    MDB_env *env = NULL;
+    MDB_txn *txn = NULL;
+    MDB_cursor *cursor = NULL;
+    MDB_dbi dbi;
+    MDB_val key, data;
+    snprintf(path, sizeof(path), "%s/warm", scenario->base);
+    assert_int_equal(mdb_env_create(&env), 0);
+    assert_int_equal(mdb_env_set_maxdbs(env, 8), 0);
+    assert_int_equal(mdb_env_open(env, path, MDB_RDONLY | MDB_NOLOCK, 0600), 0);
+    assert_int_equal(mdb_txn_begin(env, NULL, MDB_RDONLY, &txn), 0);
+    assert_int_equal(mdb_dbi_open(txn, tree, 0, &dbi), 0);
+    assert_int_equal(mdb_cursor_open(txn, dbi, &cursor), 0);
+    places->n = 0;
+    while (mdb_cursor_get(cursor, &key, &data, MDB_NEXT) == 0) {
+        const size_t in_page = (uintptr_t)data.mv_data % PAGE_BYTES;
+        const uint64_t page = number_get((unsigned char *)data.mv_data - in_page, 0, 8);
+        if (name == NULL ||
+            (key.mv_size == strlen(name) && memcmp(key.mv_data, name, key.mv_size) == 0)) {
+            assert_true(places->n < PLACES_MAX);
+            places->rows[places->n].at = (off_t)(page * PAGE_BYTES + in_page);
+            places->rows[places->n++].bytes = data.mv_size;
+        }
+    }
+    assert_true(places->n > 0);
+    mdb_cursor_close(cursor);
+    mdb_txn_abort(txn);
+    mdb_env_close(env);
+}
+
+/* Reads and merges meet the damage first. Many keys have an older version below, which must not show. */
+static bool unchecked_flip_try(struct scenario *scenario, off_t at, unsigned bit)
+{
+    scenario->f->options.warm_check_bytes_max = 1;
+    const bool is_refused = flip_try(scenario, "warm/data.mdb", at, bit);
+    scenario->f->options.warm_check_bytes_max = 0;
+    return is_refused;
+}
+
+/* Either the opening or the scrubber must notice it. */
+static void flip_expect_noticed(struct scenario *scenario, off_t at, unsigned bit)
+{
+    struct fixture *f = scenario->f;
+    char path[TEMP_FOLDER_PATH_BYTES + 64];
+    struct warm *warm = NULL;
+    struct warm_scrub *scrub = NULL;
+    struct warm_scrub_piece piece = {0};
+    snprintf(path, sizeof(path), "%s/data.mdb", f->warm_dir);
+    bit_flip(path, at, bit);
+    int error = warm_open(f->warm_dir, SCENARIO_MAP_BYTES, 1, &warm, f->text, sizeof(f->text));
+    if (error == 0) {
+        assert_int_equal(warm_scrub_open(warm, &scrub), 0);
+        error = warm_scrub_step(scrub, UINT64_MAX, &piece);
+        warm_scrub_close(scrub);
+        warm_close(warm);
+    }
+    bit_flip(path, at, bit);
+    if (error != TIERS_CORRUPT && piece.values_damaged == 0) {
+        fail_msg("page %lld byte %lld bit %u (seed %llu): %s", (long long)at / PAGE_BYTES,
+                 (long long)at % PAGE_BYTES, bit, (unsigned long long)seed, tiers_strerror(error));
+    }
+}
+
+/* Every second one is near the beginning, where a block has its directory and a value its head. */
+static void rows_flip(struct scenario *scenario, const char *tree)
+{
+    static struct places places;
+    uint64_t random = seed;
+    places_find(scenario, tree, NULL, &places);
+    for (uint64_t i = 0; i < runs(); i++) {
+        const size_t row = random_mix(&random) % places.n, bytes = places.rows[row].bytes;
+        const off_t at = places.rows[row].at +
+                         (off_t)(random_mix(&random) % (i % 2 == 0 && bytes > 100 ? 100 : bytes));
+        const unsigned bit = random_mix(&random) % 8;
+        (void)unchecked_flip_try(scenario, at, bit);
+        scenario_reset(scenario, SCENARIO_FLUSH);
+        flip_expect_noticed(scenario, at, bit);
+    }
+}
+
+static void any_bit_of_a_block_may_flip(void **state)
+{
+    rows_flip(*state, WARM_BLOCKS_TREE);
+}
+
+static void any_bit_of_a_large_value_may_flip(void **state)
+{
+    rows_flip(*state, WARM_VALUES_TREE);
+}
+
+/* Many blocks end with the key of a row in the tree "values". */
+static void the_scrubber_notices_a_flip_in_the_way_to_a_large_value(void **state)
+{
+    static struct places places;
+    places_find(*state, WARM_BLOCKS_TREE, NULL, &places);
+    scenario_reset(*state, SCENARIO_FLUSH);
+    for (size_t row = 0; row < places.n; row++) {
+        for (size_t back = 1; back <= WARM_VALUE_KEY_BYTES; back++) {
+            flip_expect_noticed(
+                *state, places.rows[row].at + (off_t)(places.rows[row].bytes - back), back % 8);
+        }
+    }
+}
+
+static void any_flip_in_the_list_of_runs_is_refused(void **state)
+{
+    static struct places places;
+    uint64_t random = seed;
+    places_find(*state, WARM_META_TREE, WARM_META_RUNS, &places);
+    for (size_t at = random % 2; at < places.rows[0].bytes; at += 2) {
+        assert_true(
+            unchecked_flip_try(*state, places.rows[0].at + (off_t)at, random_mix(&random) % 8));
+    }
+}
+
+/* ---- Segments, and files that are cut ---- */
+
 /* Of the oldest segment in the prepared state. */
 static const char *segment_name(const struct scenario *scenario)
 {
@@ -216,6 +353,12 @@ int main(void)
         cmocka_unit_test(any_bit_of_the_header_of_a_warm_page_may_flip),
         cmocka_unit_test(any_bit_of_the_offsets_in_a_warm_page_may_flip),
         cmocka_unit_test(any_byte_of_the_meta_pages_may_flip),
+        SCENARIO_IN_ROWS(any_bit_of_a_warm_page_may_flip),
+        SCENARIO_IN_MIXED(any_bit_of_the_offsets_in_a_warm_page_may_flip),
+        SCENARIO_IN_MIXED(any_bit_of_a_block_may_flip),
+        SCENARIO_IN_MIXED(any_bit_of_a_large_value_may_flip),
+        SCENARIO_IN_MIXED(the_scrubber_notices_a_flip_in_the_way_to_a_large_value),
+        SCENARIO_IN_MIXED(any_flip_in_the_list_of_runs_is_refused),
         cmocka_unit_test(any_bit_of_a_segment_may_flip),
         cmocka_unit_test(any_bit_of_a_segments_header_may_flip),
         cmocka_unit_test(a_file_may_be_cut_anywhere),

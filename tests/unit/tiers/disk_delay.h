@@ -9,8 +9,8 @@
 #ifndef TIERKV_TESTS_TIERS_DISK_DELAY_H
 #define TIERKV_TESTS_TIERS_DISK_DELAY_H
 
-#include "base/uring.h"
 #include "lib/random.h"
+#include "uring/uring.h"
 
 #include <pthread.h>
 #include <stdbool.h>

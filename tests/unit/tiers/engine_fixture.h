@@ -7,6 +7,7 @@
 #include "engine.h"
 #include "lib/temp_folder.h"
 #include "mover/mover.h"
+#include "tiers/room.h"
 
 #include <poll.h>
 #include <stdatomic.h>
@@ -24,6 +25,7 @@ struct fixture {
     char text[512];
     struct tiers_options options;
     struct tiers *tiers;
+    bool fills;          /* See tiers_room_fill */
     struct model *model; /* NULL: none */
     _Atomic uint64_t durable_index;
     _Atomic unsigned readies;
@@ -111,6 +113,7 @@ static inline void fixture_open(struct fixture *f, bool mover_thread)
         print_error("%s\n", f->text);
     }
     assert_int_equal(error, 0);
+    tiers_room_fill(f->tiers, f->fills);
 }
 
 static inline void fixture_close(struct fixture *f)

@@ -4,6 +4,7 @@
 #include "engine_fixture.h"
 
 #include "lib/random.h"
+#include "lib/wait.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -444,6 +445,10 @@ static void a_random_story_agrees_with_the_model(void **state)
     assert_int_equal(tiers_reader_open(f->tiers, &reader), 0);
     for (int round = 0; round < 6000; round++) {
         random_group(f, model, &random);
+        if (round % 2000 == 1000) { /* On a busy machine the story may outrun the mover */
+            assert_int_equal(tiers_flush(f->tiers), 0);
+            WAIT_UNTIL(fixture_stats(f).cold_keys > 0);
+        }
         for (size_t i = random_mix(&random) % 20; i > 0; i--) {
             model_expect(model, reader, random_mix(&random) % model->n);
         }

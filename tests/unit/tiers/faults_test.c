@@ -107,7 +107,7 @@ static bool possible(enum libc_kind kind)
         return kind == LIBC_WRITE;
     }
     return plan.error == EIO || kind == LIBC_WRITE || kind == LIBC_CREATE || kind == LIBC_MKDIR ||
-           kind == LIBC_SYNC;
+           kind == LIBC_SYNC || kind == LIBC_PUNCH;
 }
 
 static void every_point(struct scenario *scenario, enum scenario_kind kind)
@@ -119,6 +119,9 @@ static void every_point(struct scenario *scenario, enum scenario_kind kind)
         {.fate = CRASH_FAIL, .error = EINTR},
     };
     uint64_t runs = 0;
+    if (scenario_is_redundant(scenario, kind)) {
+        skip();
+    }
     scenario_count(scenario, kind);
     for (size_t i = 0; i < sizeof(plans) / sizeof(plans[0]); i++) {
         plan = plans[i];
@@ -159,6 +162,26 @@ static void no_failure_harms_a_promotion(void **state)
 static void no_failure_harms_a_compaction(void **state)
 {
     every_point(*state, SCENARIO_COMPACTION);
+}
+
+static void no_failure_harms_a_minor_merge(void **state)
+{
+    every_point(*state, SCENARIO_MINOR);
+}
+
+static void no_failure_harms_a_major_merge(void **state)
+{
+    every_point(*state, SCENARIO_MAJOR);
+}
+
+static void no_failure_harms_the_migration(void **state)
+{
+    every_point(*state, SCENARIO_MIGRATION);
+}
+
+static void no_failure_harms_the_punching_of_holes(void **state)
+{
+    every_point(*state, SCENARIO_HOLES);
 }
 
 static void no_failure_harms_what_the_scrubber_saves(void **state)
@@ -403,15 +426,10 @@ static void a_segment_that_was_dropped_does_not_come_back(void **state)
             (void)mover_step(mover);
         }
     }
-    /* Older segments are empty, too, and would be dropped first. */
-    for (unsigned i = 0; i < 20; i++) {
-        f->clock_ms += 3000;
-        (void)mover_compact_step(mover);
-    }
+    /* The active segment is empty now. It must grow before compaction sees that. */
+    mover->compaction.retry_ms = UINT64_MAX;
     libc_faults_set(&no_room);
-    /* The next step must be one of compaction. */
-    for (unsigned step = 0; (id == 0 || mover->batches_since_compaction < 2) && step < 100;
-         step++) {
+    for (unsigned step = 0; id == 0 && step < 100; step++) {
         f->clock_ms += 3000;
         (void)mover_step(mover);
         for (size_t i = 0; i < mover->copies.n_pending && id == 0; i++) {
@@ -423,10 +441,11 @@ static void a_segment_that_was_dropped_does_not_come_back(void **state)
     }
     libc_faults_set(NULL);
     assert_true(id != 0);
+    mover->compaction.retry_ms = 0;
     f->clock_ms += 3000;
     for (unsigned i = 0; i < 100 && (rows_check(f, id) || is_pending(mover, id)); i++) {
         f->clock_ms++;
-        (void)mover_step(mover);
+        (void)mover_compact_step(mover);
     }
     for (unsigned i = 0; i < 20; i++) {
         assert_false(rows_check(f, id));
@@ -447,6 +466,11 @@ int main(void)
         cmocka_unit_test(no_failure_harms_a_demotion),
         cmocka_unit_test(no_failure_harms_a_promotion),
         cmocka_unit_test(no_failure_harms_a_compaction),
+        cmocka_unit_test(no_failure_harms_a_minor_merge),
+        cmocka_unit_test(no_failure_harms_a_major_merge),
+        cmocka_unit_test(no_failure_harms_the_punching_of_holes),
+        SCENARIO_IN_ROWS(no_failure_harms_a_flush),
+        SCENARIO_IN_ROWS(no_failure_harms_the_migration),
         cmocka_unit_test_setup_teardown(no_failure_harms_what_the_scrubber_saves, scenario_damage,
                                         scenario_repair),
         cmocka_unit_test(a_write_that_a_quota_cuts_short_waits_for_space),

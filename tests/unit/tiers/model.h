@@ -9,8 +9,8 @@
 
 #include "lib/test.h"
 
-#include "base/record.h"
 #include "lib/random.h"
+#include "record/record.h"
 #include "tiers/tiers.h"
 
 #include <stdio.h>

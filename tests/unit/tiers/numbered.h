@@ -2,8 +2,8 @@
 #ifndef TIERKV_TESTS_NUMBERED_H
 #define TIERKV_TESTS_NUMBERED_H
 
-#include "base/record.h"
 #include "lib/random.h"
+#include "record/record.h"
 
 #include <stdio.h>
 #include <stdlib.h>

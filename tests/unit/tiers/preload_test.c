@@ -2,7 +2,11 @@
 #include "unit/tiers/engine_fixture.h"
 
 #include "lib/wait.h"
+#include "tiers/defragment.h"
+#include "tiers/resize.h"
 #include "unit/tiers/evict.h"
+
+#include <sys/resource.h>
 
 #define KEYS        600
 #define VALUE_BYTES 700
@@ -70,6 +74,98 @@ static void a_key_that_was_written_since_is_not_taken_from_the_preload(void **st
     tiers_preload_close(preload);
 }
 
+static void keys_change(struct fixture *f, size_t value_len)
+{
+    for (size_t i = 0; i < KEYS; i++) {
+        if (i % 3 == 0) {
+            model_delete_group(f->tiers, f->model, i);
+        } else {
+            model_put_group(f->tiers, f->model, i, value_len);
+        }
+    }
+}
+
+/* These follow from what the flush has taken for the old items. */
+static void counts_expect(struct fixture *f)
+{
+    uint64_t keys = 0, bytes = 0;
+    for (size_t i = 0; i < f->model->n; i++) {
+        keys += f->model->keys[i].exists;
+        bytes += f->model->keys[i].exists ? f->model->keys[i].value_len : 0;
+    }
+    const uint64_t ticket = tiers_defragment(f->tiers);
+    fixture_settle(f);
+    assert_int_equal(tiers_defragment_status(f->tiers, ticket), 0);
+    const struct tiers_stats stats = fixture_stats(f);
+    assert_int_equal(stats.warm_keys, keys);
+    assert_int_equal(stats.warm_value_bytes + stats.cold_value_bytes, bytes);
+    assert_int_equal(stats.warm_garbage_bytes, 0);
+    model_expect_all(f->model, f->tiers);
+}
+
+/* In the second round values become cold after the preload, and in the third they are cold before it. */
+static void a_flush_takes_the_old_items_from_the_preload_unless_they_have_moved(void **state)
+{
+    struct fixture *f = *state;
+    fixture_fill(f, f->model, KEYS, 10 * KEYS, VALUE_BYTES);
+    for (size_t round = 0; round < 3; round++) {
+        struct tiers_preload *preload = NULL;
+        fixture_reopen(f, false);
+        assert_int_equal(tiers_preload_open(f->tiers, &preload), 0);
+        for (size_t i = 0; i < KEYS; i++) {
+            char key[32];
+            assert_true(tiers_preload_key(preload, TIERS_SPACE_USER, key, model_key_text(i, key)));
+        }
+        WAIT_UNTIL(tiers_preload_run(preload));
+        if (round == 1) {
+            f->options.warm_bytes = 1u << 20;
+            assert_int_equal(tiers_resize(f->tiers, &f->options, NULL, 0), 0);
+            fixture_settle(f);
+            assert_true(fixture_stats(f).cold_keys > KEYS);
+        }
+        keys_change(f, VALUE_BYTES + round);
+        tiers_preload_close(preload);
+        counts_expect(f);
+    }
+}
+
+static void replaced_count(void *context, const struct tiers_record *by, uint64_t revision,
+                           const struct tiers_record *record, bool is_durable)
+{
+    static unsigned char scratch[MODEL_VALUE_BYTES_MAX];
+    assert_true(is_durable);
+    assert_non_null(record);
+    assert_int_equal(tiers_record_meta(record)->mod_revision, revision);
+    assert_memory_equal(tiers_record_key(record), tiers_record_key(by), by->key_len);
+    assert_true(model_value_check(tiers_record_meta(record)->flags, record, scratch));
+    ++*(size_t *)context;
+}
+
+static void an_index_beyond_memory_is_read_once_for_a_write(void **state)
+{
+    struct fixture *f = *state;
+    char path[sizeof(f->warm_dir) + 16];
+    size_t n_replaced = 0;
+    struct rusage before, after;
+    counts_expect(f); /* So that no merge is due */
+    fixture_reopen(f, false);
+    tiers_apply_observe_replaced(f->tiers, UINT64_MAX, replaced_count, &n_replaced);
+    struct tiers_preload *preload = keys_announce(f);
+    WAIT_UNTIL(tiers_preload_run(preload));
+    keys_change(f, 10);
+    tiers_preload_close(preload);
+    assert_int_equal(n_replaced, KEYS / 2);
+
+    snprintf(path, sizeof(path), "%s/data.mdb", f->warm_dir);
+    assert_true(evict_possible(path));
+    assert_int_equal(getrusage(RUSAGE_THREAD, &before), 0);
+    assert_int_equal(tiers_flush(f->tiers), 0);
+    assert_int_equal(getrusage(RUSAGE_THREAD, &after), 0);
+    /* In sectors of 512 bytes. The blocks alone have 400. */
+    assert_in_range(after.ru_inblock - before.ru_inblock, 0, 200);
+    counts_expect(f);
+}
+
 static void the_applier_is_told_when_the_reads_have_ended(void **state)
 {
     struct fixture *f = *state;
@@ -129,6 +225,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_key_that_was_written_since_is_not_taken_from_the_preload),
+        TEST(a_flush_takes_the_old_items_from_the_preload_unless_they_have_moved),
+        TEST(an_index_beyond_memory_is_read_once_for_a_write),
         TEST(the_applier_is_told_when_the_reads_have_ended),
         TEST(a_preload_may_be_closed_while_it_reads),
         TEST(an_index_in_memory_needs_no_preload_until_a_page_is_missing),

@@ -2,7 +2,7 @@
 #include "api/consul/naming/access_check.h"
 
 #include "api/consul/naming/agent.h"
-#include "naming/reach.h"
+#include "state/naming/reach.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /* See agent.h. */
 #include "api/consul/naming/agent.h"
 
-#include "base/address.h"
-#include "base/networks.h"
-#include "naming/registry.h"
+#include "runtime/address.h"
+#include "runtime/networks.h"
+#include "state/naming/registry.h"
 
 #include <arpa/inet.h>
 #include <strings.h>

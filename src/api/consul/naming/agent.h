@@ -2,7 +2,7 @@
 #ifndef TIERKV_API_CONSUL_NAMING_AGENT_H
 #define TIERKV_API_CONSUL_NAMING_AGENT_H
 
-#include "front/loop.h"
+#include "front/loop/loop.h"
 
 /* The client's IP address, in the request's pool. */
 const char *naming_client_address(h2o_req_t *req);

@@ -8,7 +8,7 @@
 #include "api/consul/naming/verdict.h"
 #include "api/consul/naming/writes.h"
 #include "api/consul/query.h"
-#include "http/parameters.h"
+#include "front/http/parameters.h"
 
 #include <string.h>
 

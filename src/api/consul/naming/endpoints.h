@@ -1,10 +1,10 @@
 /* The paths of Consul's naming service: /v1/agent/, /v1/catalog/ and /v1/health/. This folder only
- * translates; src/naming has the rules. Runs on the loop's thread. */
+ * translates; src/state/naming has the rules. Runs on the loop's thread. */
 #ifndef TIERKV_API_CONSUL_NAMING_ENDPOINTS_H
 #define TIERKV_API_CONSUL_NAMING_ENDPOINTS_H
 
 #include "api/consul/naming/render.h"
-#include "http/route.h"
+#include "front/http/route.h"
 
 struct naming_call;
 

@@ -1,9 +1,9 @@
 /* See form.h. */
 #include "api/consul/naming/form.h"
 
+#include "base/duration.h"
+#include "base/json/tree.h"
 #include "base/utf8.h"
-#include "common/duration.h"
-#include "json/tree.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -13,7 +13,7 @@
 #include <string.h>
 
 #define BODY_BYTES_MAX (512 * 1024)
-#define STEPS_MAX      (NAMING_CHECKS_MAX + 3) /* With a node, a service and NAMING_TRIM */
+#define STEPS_MAX      (NAMING_CHECKS_MAX + 4) /* With a node, a service, and two removals */
 
 void form_fail(struct form *form, int status, const char *format, ...)
 {

@@ -6,9 +6,9 @@
 #ifndef TIERKV_API_CONSUL_NAMING_FORM_H
 #define TIERKV_API_CONSUL_NAMING_FORM_H
 
-#include "front/loop.h"
-#include "kv/write.h"
-#include "naming/catalog_txn.h"
+#include "core/kv/write.h"
+#include "front/loop/loop.h"
+#include "state/naming/catalog_txn.h"
 
 #include <jansson.h>
 

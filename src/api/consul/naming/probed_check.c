@@ -1,10 +1,10 @@
 /* See probed_check.h. */
 #include "api/consul/naming/probed_check.h"
 
-#include "base/address.h"
-#include "base/networks.h"
 #include "base/text.h"
-#include "checks/probe.h"
+#include "core/checks/probe.h"
+#include "runtime/address.h"
+#include "runtime/networks.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -223,7 +223,9 @@ bool probed_check_read(struct form *form, json_t *object, const struct http_serv
     const char *networks = options->check_networks != NULL ? options->check_networks : "";
     definition.url =
         target_complete(form, definition.url, *excluded != '\0' ? definition.member_host : NULL);
-    target_verify(form, definition.url, &(struct check_rule){networks, definition.from, excluded});
+    target_verify(
+        form, definition.url,
+        &(struct check_rule){.networks = networks, .from = definition.from, .excluded = excluded});
     char *text = check_definition_write(&definition);
     if (text == NULL) {
         form_fail(form, 500, "out of memory");

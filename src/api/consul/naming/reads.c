@@ -6,11 +6,11 @@
 #include "api/consul/naming/form.h"
 #include "api/consul/naming/response_cache.h"
 #include "api/consul/poll.h"
-#include "front/buffers.h"
-#include "http/parameters.h"
-#include "http/respond.h"
-#include "http/topics.h"
-#include "kv/view.h"
+#include "core/kv/view.h"
+#include "front/http/parameters.h"
+#include "front/http/respond.h"
+#include "front/http/topics.h"
+#include "front/loop/buffers.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -149,27 +149,36 @@ static bool is_news(void *context)
     return differs;
 }
 
-/* This node was new enough when the request came, so it asks the leader again only for max_stale. */
-static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum topic_end end)
+static void waited_answer(struct reading *reading, h2o_req_t *req)
 {
-    struct reading *reading = context;
-    if (end == TOPIC_NO_LEADER) {
-        answer_add_index(req, loop, reading->poll.options.index);
-        answer_text(req, loop, 500, "No cluster leader");
-        return;
-    }
-    struct query_read *options = &reading->poll.options;
-    if (options->level == URI_LEVEL_STALE && !poll_is_new_enough(loop, options)) {
-        options->level = URI_LEVEL_CONSISTENT;
-        poll_ask(req, loop, &reading->poll);
-        return;
-    }
     struct naming_catalog catalog;
     const uint64_t revision = catalog_take(reading, &catalog);
     const uint64_t index = reading->poll.options.index;
-    answer_send(reading, req, loop, &catalog, revision,
-                end == TOPIC_UNCHANGED && index != 0 ? index : revision);
+    answer_send(reading, req, reading->loop, &catalog, revision,
+                reading->poll.is_over && index != 0 ? index : revision);
     naming_catalog_free(&catalog);
+}
+
+static void waited_read(struct runner *runner)
+{
+    waited_answer(runner->call.context, request_take(runner->request));
+}
+
+/* This node was new enough when the request came, so it looks again only for max_stale. */
+static void wait_ended(void *context, h2o_req_t *req, struct loop *loop, enum topic_end end)
+{
+    struct reading *reading = context;
+    struct poll *poll = &reading->poll;
+    poll->is_over = end == TOPIC_UNCHANGED;
+    if (end == TOPIC_NO_LEADER) {
+        answer_add_index(req, loop, poll->options.index);
+        answer_text(req, loop, 500, "No cluster leader");
+    } else if (poll->options.level == URI_LEVEL_STALE && poll->options.stale_ms_max != 0) {
+        poll->read = waited_read;
+        poll_ask(req, loop, poll);
+    } else {
+        waited_answer(reading, req);
+    }
 }
 
 /* Whether the client has what the catalog of this revision answers, and wants to wait. */
@@ -187,28 +196,16 @@ static bool is_known(const struct reading *reading, h2o_req_t *req,
                                  naming_topic_of_query(&reading->asked.query)) <= index;
 }
 
-static void catalog_read(struct request *request);
-
-static void caught_up(struct request *request, const struct replica_operation *operation)
+static void catalog_read(struct runner *runner)
 {
-    if (operation->status != 0) {
-        answer_replica_error(request, operation->status);
-    } else {
-        catalog_read(request);
-    }
-}
-
-static void catalog_read(struct request *request)
-{
-    struct reading *reading = request->own;
-    struct loop *loop = request->loop;
-    struct query_read *options = &reading->poll.options;
+    struct reading *reading = runner->call.context;
+    struct request *request = runner->request;
+    struct loop *loop = runner->loop;
+    const struct query_read *options = &reading->poll.options;
     struct naming_catalog catalog;
     const uint64_t revision = catalog_take(reading, &catalog);
     if (options->index > revision && options->level == URI_LEVEL_STALE) {
-        /* This node lags, or the index is from another cluster: the leader can tell. */
-        options->level = URI_LEVEL_CONSISTENT;
-        request_submit_consistent(request, caught_up);
+        poll_confirm(runner);
     } else if (is_known(reading, request->req, &catalog, revision)) {
         reading->fingerprint = response_cache_fingerprint(&reading->asked, &catalog, revision);
         reading->sight = sight_of(reading);

@@ -3,7 +3,7 @@
 #define TIERKV_API_CONSUL_NAMING_READS_H
 
 #include "api/consul/naming/render.h"
-#include "front/loop.h"
+#include "front/loop/loop.h"
 
 /* Adds the conditions of the request's query to `query`, whose texts live in the request's pool. Answers now
  * or later. */

@@ -198,6 +198,26 @@ static void agent_check_add(struct form *form, const struct naming_item *check)
     form_step(form, (check->flags & NAMING_PROBED) != 0 ? NAMING_PROBE : NAMING_DEFINE, check);
 }
 
+static const char *maintenance_id(struct form *form, const char *service)
+{
+    return *service == '\0' ? "_node_maintenance"
+                            : form_print(form, "_service_maintenance:%s", service);
+}
+
+/* To Consul the service's maintenance is one of its checks, so it goes with the others. */
+static void other_checks_remove(struct form *form, const struct naming_item *service,
+                                struct naming_texts ids)
+{
+    const struct naming_item kept = {
+        .kind = NAMING_SERVICE, .node = service->node, .id = service->id, .tags = ids};
+    const struct naming_item maintenance = {
+        .kind = NAMING_CHECK, .node = service->node, .id = maintenance_id(form, service->id)};
+    form_step(form, NAMING_TRIM, &kept);
+    if (!naming_has_tag(&kept, maintenance.id)) {
+        form_step(form, NAMING_REMOVE, &maintenance);
+    }
+}
+
 void registration_of_service(struct form *form, json_t *body, const char *agent,
                              const struct http_server_options *options, bool replaces_checks)
 {
@@ -220,11 +240,7 @@ void registration_of_service(struct form *form, json_t *body, const char *agent,
                                   : form_print(form, "service:%s:%zu", service.id, i + 1));
     }
     if (replaces_checks) {
-        const struct naming_item kept = {.kind = NAMING_SERVICE,
-                                         .node = agent,
-                                         .id = service.id,
-                                         .tags = form_join(form, ids, n)};
-        form_step(form, NAMING_TRIM, &kept);
+        other_checks_remove(form, &service, form_join(form, ids, n));
     }
     for (size_t i = 0; i < n; i++) {
         struct naming_item check = agent_check_read(form, objects[i], agent, options);
@@ -252,14 +268,14 @@ void registration_of_maintenance(struct form *form, const char *agent, const cha
                                  const char *reason)
 {
     const bool of_node = *service == '\0';
-    struct naming_item check = {
-        .kind = NAMING_CHECK,
-        .node = agent,
-        .id = of_node ? "_node_maintenance" : form_print(form, "_service_maintenance:%s", service),
-        .name = of_node ? "Node Maintenance Mode" : "Service Maintenance Mode",
-        .service = service,
-        .type = "maintenance",
-        .status = NAMING_CRITICAL};
+    struct naming_item check = {.kind = NAMING_CHECK,
+                                .node = agent,
+                                .id = maintenance_id(form, service),
+                                .name =
+                                    of_node ? "Node Maintenance Mode" : "Service Maintenance Mode",
+                                .service = service,
+                                .type = "maintenance",
+                                .status = NAMING_CRITICAL};
     if (!of_node) {
         form_step(form, NAMING_EXPECT,
                   &(struct naming_item){.kind = NAMING_SERVICE, .node = agent, .id = service});

@@ -2,7 +2,7 @@
  * without a tree of values. */
 #include "api/consul/naming/render.h"
 
-#include "json/text.h"
+#include "base/json/text.h"
 
 #include <inttypes.h>
 #include <jansson.h>

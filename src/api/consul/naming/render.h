@@ -2,8 +2,8 @@
 #ifndef TIERKV_API_CONSUL_NAMING_RENDER_H
 #define TIERKV_API_CONSUL_NAMING_RENDER_H
 
-#include "base/blob.h"
-#include "naming/query.h"
+#include "runtime/blob.h"
+#include "state/naming/query.h"
 
 #define RENDER_BYTES_MAX (64u << 20)
 

@@ -9,8 +9,8 @@
 #define TIERKV_API_CONSUL_NAMING_RESPONSE_CACHE_H
 
 #include "api/consul/naming/render.h"
-#include "naming/registry.h"
 #include "security/services.h"
+#include "state/naming/registry.h"
 
 struct response_cache_question {
     struct naming_registry *registry;

@@ -5,10 +5,10 @@
 #include "api/consul/naming/agent.h"
 #include "api/consul/naming/render.h"
 #include "api/consul/poll.h"
-#include "http/caller.h"
-#include "http/preferences.h"
-#include "naming/registry.h"
+#include "front/http/caller.h"
+#include "front/http/preferences.h"
 #include "security/services.h"
+#include "state/naming/registry.h"
 
 #include <stdlib.h>
 
@@ -60,11 +60,11 @@ static void json_send(h2o_req_t *req, struct loop *loop, int status, struct text
     }
 }
 
-static void verdict_read(struct request *request)
+static void verdict_read(struct runner *runner)
 {
-    struct judgement *verdict = request->own;
-    struct loop *loop = request->loop;
-    h2o_req_t *req = request_take(request);
+    struct judgement *verdict = runner->call.context;
+    struct loop *loop = runner->loop;
+    h2o_req_t *req = request_take(runner->request);
     const char *node = naming_agent(req, loop);
     const bool is_id = verdict->is_id;
     struct naming_query query = {.subject = is_id ? NAMING_OF_NODE_SERVICES : NAMING_OF_INSTANCES,

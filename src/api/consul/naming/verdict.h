@@ -3,7 +3,7 @@
 #ifndef TIERKV_API_CONSUL_NAMING_VERDICT_H
 #define TIERKV_API_CONSUL_NAMING_VERDICT_H
 
-#include "front/loop.h"
+#include "front/loop/loop.h"
 
 /* `service` is an id or a name, in the request's pool. Answers now or later. */
 void naming_verdict(h2o_req_t *req, struct loop *loop, const char *service, bool is_id);

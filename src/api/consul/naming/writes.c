@@ -6,28 +6,23 @@
 #include "api/consul/naming/writes.h"
 
 #include "api/consul/answer.h"
+#include "api/consul/call.h"
 #include "api/consul/naming/access_check.h"
 #include "api/consul/naming/agent.h"
 #include "api/consul/naming/registration.h"
-#include "api/consul/query.h"
-#include "front/caller.h"
-#include "http/request.h"
-#include "naming/registry.h"
+#include "front/loop/caller.h"
+#include "state/naming/registry.h"
 
 #define ATTEMPTS_MAX 8
 
-/* In the request's pool. */
+/* call->context, in the request's pool. */
 struct writing {
     struct form form;
     size_t n_steps; /* Without the one that access_check_steps() adds */
     unsigned attempts;
     bool says_true;
-    bool is_current;  /* This node has applied all that was committed when the request came */
     uint64_t renewed; /* The timer that a heartbeat has renewed; 0: none */
-    /* Of a session */
-    uint64_t lease;
-    void (*bound)(struct request *request);
-    void *own; /* The request's, which comes back */
+    uint64_t lease;   /* Of a session */
 };
 
 static void refusal_explain(struct form *form, size_t step, enum naming_refusal refusal)
@@ -77,94 +72,55 @@ static void refusal_explain(struct form *form, size_t step, enum naming_refusal 
 
 /* ---- Commands ---- */
 
-static struct replica_operation *forwarded(struct replica_operation *operation)
+static enum kv_step ended(struct kv_call *call)
 {
-    if (operation != NULL) {
-        operation->forward = true;
-    }
-    return operation;
+    (void)call;
+    return KV_STEP_DONE;
 }
 
-static void error_answer(struct request *request, const struct replica_operation *operation)
+static enum kv_step writing_finish(struct kv_call *call)
 {
-    const struct form *form = &((struct writing *)request->own)->form;
-    struct loop *loop = request->loop;
-    (void)operation;
-    answer_text(request_take(request), loop, form->status, form->error);
+    const struct writing *writing = call->context;
+    return writing->form.status != 0 && writing->lease != 0
+               ? kv_submit(call, replica_lease_end_new(writing->lease), ended)
+               : KV_STEP_DONE;
 }
 
-static void writing_finish(struct request *request)
+static enum kv_step writing_begin(struct kv_call *call);
+
+static enum kv_step steps_applied(struct kv_call *call)
 {
-    const struct writing *writing = request->own;
-    struct loop *loop = request->loop;
-    if (writing->form.status != 0 && writing->lease != 0) {
-        request_submit(request, forwarded(replica_lease_end_new(writing->lease)), error_answer);
-    } else if (writing->form.status != 0) {
-        error_answer(request, NULL);
-    } else if (writing->bound != NULL) {
-        request->own = writing->own;
-        writing->bound(request);
-    } else if (writing->says_true) {
-        answer_bool(request_take(request), loop, true);
-    } else {
-        answer_text(request_take(request), loop, 200, "");
+    struct writing *writing = call->context;
+    if (call->status != REPLICA_REFUSED) {
+        return call->status != 0 ? kv_fail_with(call, KV_REPLICA, call->status) : KV_STEP_DONE;
     }
+    if (call->reply->present == NAMING_BEYOND_LIMIT && ++writing->attempts < ATTEMPTS_MAX) {
+        return writing_begin(call); /* This node has applied what came in between */
+    }
+    refusal_explain(&writing->form, call->reply->refused_at,
+                    (enum naming_refusal)call->reply->present);
+    return writing_finish(call);
 }
 
-static void writing_begin(struct request *request);
-
-static void steps_applied(struct request *request, const struct replica_operation *operation)
+static enum kv_step steps_submit(struct kv_call *call)
 {
-    struct writing *writing = request->own;
-    if (operation->status == REPLICA_REFUSED && operation->present == NAMING_BEYOND_LIMIT &&
-        ++writing->attempts < ATTEMPTS_MAX) {
-        writing_begin(request); /* This node has applied what came in between */
-        return;
-    }
-    if (operation->status == REPLICA_REFUSED) {
-        refusal_explain(&writing->form, operation->refused_at,
-                        (enum naming_refusal)operation->present);
-    } else if (operation->status != 0) {
-        answer_replica_error(request, operation->status);
-        return;
-    }
-    writing_finish(request);
-}
-
-static void steps_submit(struct request *request)
-{
-    const struct form *form = &((struct writing *)request->own)->form;
-    if (form->status != 0 || form->steps.size == 0) {
-        writing_finish(request);
-        return;
-    }
-    struct replica_operation *operation =
-        kv_catalog_operation(form->steps.entries, form->steps.size);
-    request_submit(request, forwarded(operation), steps_applied);
+    const struct form *form = &((const struct writing *)call->context)->form;
+    return form->status != 0 || form->steps.size == 0
+               ? writing_finish(call)
+               : kv_submit(call, kv_catalog_operation(form->steps.entries, form->steps.size),
+                           steps_applied);
 }
 
 /* ---- Heartbeats ---- */
 
-static void state_confirmed(struct request *request, const struct replica_operation *operation)
+static enum kv_step timer_renewed(struct kv_call *call)
 {
-    if (operation->status != 0) {
-        answer_replica_error(request, operation->status);
-        return;
+    if (call->status != 0) {
+        return call->status == REPLICA_NO_LEASE ? steps_submit(call)
+                                                : kv_fail_with(call, KV_REPLICA, call->status);
     }
-    ((struct writing *)request->own)->is_current = true;
-    writing_begin(request);
-}
-
-static void timer_renewed(struct request *request, const struct replica_operation *operation)
-{
-    if (operation->status == REPLICA_NO_LEASE) {
-        steps_submit(request);
-    } else if (operation->status != 0) {
-        answer_replica_error(request, operation->status);
-    } else {
-        ((struct writing *)request->own)->renewed = operation->lease->id;
-        writing_begin(request);
-    }
+    ((struct writing *)call->context)->renewed = call->reply->lease->id;
+    return writing_begin(call);
 }
 
 /* If the client's node lacks the check, the heartbeat is for the only TTL check with that id. */
@@ -193,98 +149,109 @@ static void heartbeat_direct(struct form *form, const struct naming_catalog *cat
     }
 }
 
-static void heartbeat_take(struct request *request, const struct naming_catalog *catalog)
+static enum kv_step heartbeat_take(struct kv_call *call, const struct naming_catalog *catalog)
 {
-    struct writing *writing = request->own;
+    struct writing *writing = call->context;
     const struct naming_item report = form_step_item(&writing->form, 0);
     const struct naming_item *check = naming_find(catalog, NAMING_CHECKS, report.node, report.id);
     const bool has_ttl = check != NULL && check->ttl_ms != 0;
     if (has_ttl && check->status != report.status) {
-        steps_submit(request);
-    } else if (has_ttl && check->status != NAMING_CRITICAL && check->lease != writing->renewed) {
-        request_submit(request, forwarded(replica_lease_new(REPLICA_LEASE_RENEW, check->lease)),
-                       timer_renewed);
-    } else if (!writing->is_current) {
-        request_submit_consistent(request, state_confirmed);
-    } else {
-        if (!has_ttl) {
-            refusal_explain(&writing->form, 0, check == NULL ? NAMING_NO_CHECK : NAMING_NO_TTL);
-        }
-        writing_finish(request);
+        return steps_submit(call);
     }
+    if (has_ttl && check->status != NAMING_CRITICAL && check->lease != writing->renewed) {
+        return kv_submit(call, replica_lease_new(REPLICA_LEASE_RENEW, check->lease), timer_renewed);
+    }
+    if (!call->is_confirmed) {
+        return kv_confirm(call, writing_begin);
+    }
+    if (!has_ttl) {
+        refusal_explain(&writing->form, 0, check == NULL ? NAMING_NO_CHECK : NAMING_NO_TTL);
+    }
+    return KV_STEP_DONE;
 }
 
 /* ---- Requests ---- */
 
-static struct access_check permit_of(const struct request *request)
+static struct access_check permit_of(const struct runner *runner)
 {
-    return (struct access_check){.grants = loop_grants(request->loop),
-                                 .identity = &request->caller->identity,
-                                 .agent = naming_agent(request->req, request->loop),
-                                 .replica = request->loop->server->options.replica};
+    return (struct access_check){.grants = loop_grants(runner->loop),
+                                 .identity = runner->call.identity,
+                                 .agent = naming_agent(runner->request->req, runner->loop),
+                                 .replica = runner->call.replica};
 }
 
-/* False: the request was answered, or begins again later. */
-static bool writing_may(struct request *request, const struct naming_catalog *catalog)
+static enum kv_step writing_decide(struct kv_call *call, const struct naming_catalog *catalog)
 {
-    struct writing *writing = request->own;
-    struct loop *loop = request->loop;
-    writing->form.steps.size = writing->n_steps;
-    if (writing->form.status != 0 || caller_has(loop, request->caller, RIGHT_WRITE, SERVICES_ALL)) {
-        return true;
-    }
-    struct access_check access = permit_of(request);
-    if (access_check_steps(&access, catalog, &writing->form)) {
-        return true;
-    }
-    if (!writing->is_current) {
-        request_submit_consistent(request, state_confirmed);
-        return false;
-    }
-    const enum verdict verdict = caller_check(loop, request->caller, RIGHT_WRITE, access.lacking);
-    caller_refuse(request_take(request), loop, verdict, RIGHT_WRITE);
-    return false;
-}
-
-static void writing_begin(struct request *request)
-{
-    struct writing *writing = request->own;
+    struct writing *writing = call->context;
     struct form *form = &writing->form;
-    struct naming_catalog catalog;
-    naming_registry_read(request->loop->server->options.naming, &catalog);
-    /* A node that lags may lack the client's own check. */
-    if (writing->is_current && form->status == 0 && form_step_verb(form, 0) == NAMING_REPORT) {
-        heartbeat_direct(form, &catalog);
+    const bool is_heartbeat = form->status == 0 && form_step_verb(form, 0) == NAMING_REPORT;
+    if (is_heartbeat && call->is_confirmed) { /* A node that lags may lack the client's own check */
+        heartbeat_direct(form, catalog);
     }
-    if (writing_may(request, &catalog)) {
-        if (form->status == 0 && form_step_verb(form, 0) == NAMING_REPORT) {
-            heartbeat_take(request, &catalog);
-        } else {
-            steps_submit(request);
+    form->steps.size = writing->n_steps;
+    if (form->status == 0 && !kv_has(call, RIGHT_WRITE, SERVICES_ALL)) {
+        struct access_check access = permit_of(runner_of(call));
+        if (!access_check_steps(&access, catalog, form)) {
+            return !call->is_confirmed                            ? kv_confirm(call, writing_begin)
+                   : kv_permit(call, RIGHT_WRITE, access.lacking) ? kv_fail(call, KV_DENIED)
+                                                                  : KV_STEP_DONE;
         }
     }
+    return is_heartbeat && form->status == 0 ? heartbeat_take(call, catalog) : steps_submit(call);
+}
+
+static enum kv_step writing_begin(struct kv_call *call)
+{
+    struct naming_catalog catalog;
+    naming_registry_read(runner_of(call)->loop->server->options.naming, &catalog);
+    const enum kv_step step = writing_decide(call, &catalog);
     naming_catalog_free(&catalog);
+    return step;
+}
+
+bool naming_write_failed(struct runner *runner)
+{
+    const struct form *form = &((const struct writing *)runner->call.context)->form;
+    if (form->status == 0) {
+        return consul_call_failed(runner);
+    }
+    answer_text(request_take(runner->request), runner->loop, form->status, form->error);
+    return true;
+}
+
+static void written(struct runner *runner)
+{
+    if (naming_write_failed(runner)) {
+        return;
+    }
+    if (((const struct writing *)runner->call.context)->says_true) {
+        answer_bool(request_take(runner->request), runner->loop, true);
+    } else {
+        answer_text(request_take(runner->request), runner->loop, 200, "");
+    }
 }
 
 void naming_write(h2o_req_t *req, struct loop *loop, const struct form *form, bool says_true)
 {
+    struct runner *runner;
     form_release(form);
-    struct request *request = query_check(req, loop) ? request_new(req, loop) : NULL;
-    if (request == NULL) {
-        return;
+    if (query_check(req, loop) &&
+        (runner = consul_call_new(req, loop, NULL, sizeof(*runner), written)) != NULL) {
+        struct writing *writing = h2o_mem_alloc_pool(&req->pool, sizeof(*writing));
+        *writing =
+            (struct writing){.form = *form, .n_steps = form->steps.size, .says_true = says_true};
+        runner->call.context = writing;
+        runner->call.resume = writing_begin;
+        runner_run(runner);
     }
-    struct writing *writing = h2o_mem_alloc_pool(&req->pool, sizeof(*writing));
-    *writing = (struct writing){.form = *form, .n_steps = form->steps.size, .says_true = says_true};
-    request->own = writing;
-    writing_begin(request);
 }
 
 /* A check that the caller may not read is refused as an absent one. */
-static void session_checks_verify(struct request *request, struct form *form)
+static void session_checks_verify(const struct runner *runner, struct form *form)
 {
     struct naming_catalog catalog;
-    naming_registry_read(request->loop->server->options.naming, &catalog);
-    const struct access_check access = permit_of(request);
+    naming_registry_read(runner->loop->server->options.naming, &catalog);
+    const struct access_check access = permit_of(runner);
     const size_t step = access_check_session(&access, &catalog, form);
     if (step != SIZE_MAX) {
         refusal_explain(form, step, NAMING_NO_CHECK);
@@ -292,20 +259,18 @@ static void session_checks_verify(struct request *request, struct form *form)
     naming_catalog_free(&catalog);
 }
 
-void naming_session_bind(struct request *request, uint64_t lease,
-                         void (*bound)(struct request *request))
+void naming_session_bind(struct runner *runner)
 {
-    h2o_req_t *req = request->req;
+    h2o_req_t *req = runner->request->req;
     struct writing *writing = h2o_mem_alloc_pool(&req->pool, sizeof(*writing));
-    *writing = (struct writing){
-        .form.pool = &req->pool, .lease = lease, .bound = bound, .own = request->own};
-    request->own = writing;
+    *writing = (struct writing){.form.pool = &req->pool, .lease = runner->call.lease.id};
     registration_of_session(&writing->form, form_parse(&writing->form, req->entity),
-                            naming_agent(req, request->loop), request->loop->server->options.name,
-                            lease);
+                            naming_agent(req, runner->loop), runner->loop->server->options.name,
+                            writing->lease);
     form_release(&writing->form);
     if (writing->form.steps.size > 0) {
-        session_checks_verify(request, &writing->form);
+        session_checks_verify(runner, &writing->form);
     }
-    steps_submit(request);
+    runner->call.context = writing;
+    runner->call.resume = steps_submit;
 }

@@ -2,7 +2,7 @@
 #include "api/consul/session_id.h"
 
 #include "lib/test.h"
-#include "naming/item.h"
+#include "state/naming/item.h"
 
 #include <string.h>
 

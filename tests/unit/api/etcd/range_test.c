@@ -1,7 +1,7 @@
 /* etcd's ranges, and Consul's reads, while an entry is being applied. */
-#include "unit/http/server_fixture.h"
+#include "unit/front/server_fixture.h"
 
-#include "unit/http/raw_client.h"
+#include "unit/front/raw_client.h"
 
 #include <poll.h>
 

@@ -1,9 +1,9 @@
 /* etcd's watches in JSON, while the client or the history keeps them waiting. */
-#include "unit/http/server_fixture.h"
+#include "unit/front/server_fixture.h"
 
-#include "base/record.h"
 #include "lib/wait.h"
 #include "lib/wire.h"
+#include "record/record.h"
 
 #include <sys/socket.h>
 

@@ -1,5 +1,5 @@
 /* GET /history/K over a history that the test makes up. */
-#include "unit/http/server_fixture.h"
+#include "unit/front/server_fixture.h"
 
 #define TIME_MS 1798016523004 /* 2026-12-23T09:02:03.004Z */
 #define OLDEST  4

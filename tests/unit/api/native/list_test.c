@@ -1,5 +1,5 @@
 /* GET and DELETE /key?prefix=P: order, pages, delimiters and refusals. */
-#include "unit/http/server_fixture.h"
+#include "unit/front/server_fixture.h"
 
 /* Gets a list and compares a member of the answer: its compact JSON text. */
 static json_t *list_get(struct fixture *f, const char *path)

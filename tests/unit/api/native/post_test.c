@@ -1,5 +1,5 @@
 /* What programs send to /key by themselves: their types of bodies, encodings and values. */
-#include "unit/http/server_fixture.h"
+#include "unit/front/server_fixture.h"
 
 static struct http_answer send_with(struct fixture *f, const char *method, const char *path,
                                     const char *header, const char *body)

@@ -1,7 +1,7 @@
 /* Conditions of PUT and DELETE, and POST /txn. */
-#include "unit/http/server_fixture.h"
+#include "unit/front/server_fixture.h"
 
-#include "unit/http/raw_client.h"
+#include "unit/front/raw_client.h"
 
 #include <unistd.h>
 
@@ -103,6 +103,52 @@ static void a_repeated_request_is_carried_out_once(void **state)
     }
     expect_with(f, "PUT", "/key/a", "Idempotency-Key: first", "x", 200, "{\"revision\":1}");
     expect_with(f, "GET", "/key/a", NULL, NULL, 200, "\"y\"");
+}
+
+/* The fixture's cluster has an old version, whose results do not tell a repetition. */
+static void an_old_cluster_refuses_the_id_of_a_transaction_that_reads(void **state)
+{
+    expect_with(start(state), "POST", "/txn", "Idempotency-Key: first",
+                "{\"then\":[{\"get\":\"a\"},{\"put\":\"a\",\"value\":1}]}", 501, "old_member");
+}
+
+static void a_repetition_gets_its_answer_whatever_its_author_and_note(void **state)
+{
+    static const struct {
+        const char *method, *path, *body;
+        long status;
+        const char *part;
+    } writes[] = {
+        {"DELETE", "/key?prefix=p/", NULL, 200, "\"deleted\":2"},
+        {"POST", "/txn", "{\"then\":[{\"delete\":\"p/1\"},{\"delete\":\"none\"}]}", 200,
+         "[{\"existed\":true},{\"existed\":false}]"},
+        {"PATCH", "/key/none", "{}", 404, "not_found"},
+        {"PUT", "/key/p/1?locked=none&token=1", "1", 412, "lock_lost"},
+    };
+    struct fixture *f = start(state);
+    struct http_answer answers[2];
+
+    for (size_t i = 0; i < 2 * sizeof(writes) / sizeof(writes[0]); i++) {
+        expect_with(f, "POST", "/key", NULL, "{\"p/1\":1,\"p/2\":2}", 200, "revision");
+        for (size_t k = 0; k < 2; k++) {
+            const bool has_note = k == i % 2;
+            http_run(&(struct http_request){.method = writes[i / 2].method,
+                                            .address = f->address,
+                                            .path = writes[i / 2].path,
+                                            .body = writes[i / 2].body,
+                                            .headers = {i % 2 ? "Idempotency-Key: 1"
+                                                              : "Idempotency-Key: 0",
+                                                        has_note ? "tierkv-by: ann" : NULL,
+                                                        has_note ? "tierkv-note: why" : NULL},
+                                            .version = HTTP_2},
+                     &answers[k]);
+            assert_int_equal(answers[k].status, writes[i / 2].status);
+        }
+        assert_non_null(strstr(answers[0].body, writes[i / 2].part));
+        assert_string_equal(answers[1].body, answers[0].body);
+        http_free(&answers[0]);
+        http_free(&answers[1]);
+    }
 }
 
 static void one_id_for_different_requests_loses_none(void **state)
@@ -284,6 +330,8 @@ int main(void)
         TEST(a_condition_that_is_not_understood_is_refused),
         TEST(a_refusal_names_the_present_etag),
         TEST(a_repeated_request_is_carried_out_once),
+        TEST(an_old_cluster_refuses_the_id_of_a_transaction_that_reads),
+        TEST(a_repetition_gets_its_answer_whatever_its_author_and_note),
         TEST(one_id_for_different_requests_loses_none),
         TEST(changes_happen_together_or_not_at_all),
         TEST(values_are_compared_and_branches_chosen),

@@ -1,7 +1,7 @@
 /* Large values as JSON: made when, and as far as, their clients take them. */
-#include "unit/http/server_fixture.h"
+#include "unit/front/server_fixture.h"
 
-#include "unit/http/frames.h"
+#include "unit/front/frames.h"
 
 #define VALUE_BYTES 60000
 

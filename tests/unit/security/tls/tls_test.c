@@ -1,11 +1,11 @@
 /* Certificates from files, and handshakes in memory with the contexts made of them. */
 #include "security/tls/tls.h"
 
-#include "base/metrics.h"
 #include "lib/certificates.h"
 #include "lib/temp_folder.h"
 #include "lib/wait.h"
 #include "lib/whole_file.h"
+#include "runtime/metrics.h"
 #include "security/tls/expiry.h"
 
 #include <openssl/err.h>
@@ -88,13 +88,13 @@ static void files_join(const char *target, const char *first, const char *second
 
 static double metric(const char *name)
 {
-    struct metrics_text text = {0};
+    struct text text = {0};
     metrics_render(&text);
     tls_metrics_render(tls, &text);
-    const char *at = memmem(text.base, text.length, name, strlen(name));
+    const char *at = memmem(text.bytes, text.n, name, strlen(name));
     assert_non_null(at);
     const double value = strtod(at + strlen(name), NULL);
-    free(text.base);
+    free(text.bytes);
     return value;
 }
 

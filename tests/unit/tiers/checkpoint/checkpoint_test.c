@@ -1,9 +1,12 @@
 /* A state is copied as a stream and is the same on the other side, or is refused. */
 #include "unit/tiers/engine_fixture.h"
 
+#include "base/bytes.h"
 #include "tiers/mover/private.h"
 
 #include "tiers/checkpoint.h"
+#include "tiers/checkpoint/frame.h"
+#include "tiers/warm/merge.h"
 #include "unit/tiers/checkpoint/tape.h"
 
 #define KEYS        400
@@ -17,12 +20,14 @@ struct copy {
 };
 
 /* Values in the warm and in the cold tier, overwritten and deleted ones among them. */
-static int set_up(void **state)
+static struct copy *copy_new(bool has_runs)
 {
     struct copy *copy = calloc(1, sizeof(*copy));
     assert_non_null(copy);
     copy->from = fixture_new();
     copy->to = fixture_new();
+    copy->from->options.runs_deferred = !has_runs;
+    copy->to->options.runs_deferred = true; /* It keeps the layout that was installed */
     copy->from->options.now_ms = fixture_clock;
     fixture_open(copy->from, false);
     copy->model = fixture_model(copy->from, KEYS);
@@ -42,7 +47,18 @@ static int set_up(void **state)
     assert_int_equal(tiers_flush(copy->from->tiers), 0);
     fixture_settle(copy->from);
     assert_true(fixture_stats(copy->from).cold_keys > 0);
-    *state = copy;
+    return copy;
+}
+
+static int set_up(void **state)
+{
+    *state = copy_new(true);
+    return 0;
+}
+
+static int set_up_rows(void **state)
+{
+    *state = copy_new(false);
     return 0;
 }
 
@@ -255,19 +271,145 @@ static void a_target_that_is_in_use_is_not_touched(void **state)
     model_expect_all(copy->model, copy->to->tiers);
 }
 
+/* ---- Layouts ---- */
+
+/* Installs the tape. Releases up to 0.3 read the versions up to 4, and must be able to open the result. */
+static void tape_expect(struct copy *copy, uint64_t version)
+{
+    struct tiers_position position;
+    assert_int_equal(little_endian_get(copy->tape.bytes + CHECKPOINT_FRAME_HEADER_BYTES + 8, 8),
+                     version);
+    assert_int_equal(install(copy, &position), 0);
+    fixture_open(copy->to, false);
+    const struct tiers_stats stats = fixture_stats(copy->to);
+    assert_int_equal(stats.warm_runs, version == 5);
+    assert_int_equal(stats.warm_unmigrated_keys, version == 5 ? 0 : stats.warm_keys);
+    assert_int_equal(stats.warm_garbage_bytes, 0);
+    model_expect_all(copy->model, copy->to->tiers);
+    fixture_close(copy->to);
+    empty_target(copy);
+}
+
+static void copy_expect(struct copy *copy, uint64_t version)
+{
+    assert_int_equal(tiers_flush(copy->from->tiers), 0);
+    write_tape(copy);
+    tape_expect(copy, version);
+}
+
+/* Key 9 is long. */
+static size_t key_make(size_t number, char *ret_key)
+{
+    return number == 9 ? (size_t)sprintf(ret_key, "%0600d", 9) : model_key_text(number, ret_key);
+}
+
+static void each_version_is_installed_in_its_own_layout(void **state)
+{
+    struct copy copy = {.from = fixture_new(), .to = fixture_new()};
+    copy.from->options.runs_deferred = copy.to->options.runs_deferred = true;
+    copy.from->options.long_keys = copy.to->options.long_keys = true;
+    copy.model = fixture_model(copy.from, 10);
+    copy.model->key_make = key_make;
+    fixture_open(copy.from, false);
+    struct tiers *tiers = copy.from->tiers;
+    model_put_group(tiers, copy.model, 0, VALUE_BYTES);
+    copy_expect(&copy, 1);
+    model_put_group(tiers, copy.model, 5, 100); /* It has claims */
+    copy_expect(&copy, 2);
+    model_text_revision = copy.model->revision;
+    model_put_group(tiers, copy.model, 1, VALUE_BYTES);
+    copy_expect(&copy, 3);
+    model_put_group(tiers, copy.model, 9, 100);
+    copy_expect(&copy, 4);
+    tiers_runs_begin(tiers);
+    fixture_settle(copy.from);
+    copy_expect(&copy, 5);
+    model_text_revision = UINT64_MAX;
+    fixture_free(copy.from);
+    fixture_free(copy.to);
+    free(copy.tape.bytes);
+}
+
+static void changes_flush(struct copy *copy, struct model *model, size_t first)
+{
+    for (size_t i = first; i < KEYS; i += 11) {
+        if (i % 3 == 0) {
+            model_delete_group(copy->from->tiers, model, i);
+        } else {
+            model_put_group(copy->from->tiers, model, i, i % 3 == 1 ? 1000 : VALUE_BYTES);
+        }
+    }
+    assert_int_equal(tiers_flush(copy->from->tiers), 0);
+}
+
+static void a_copy_is_whole_at_each_step_of_the_migration(void **state)
+{
+    struct copy *copy = *state;
+    unsigned steps = 0;
+    copy_expect(copy, 2);
+    tiers_runs_begin(copy->from->tiers);
+    for (bool is_last = false; !is_last; steps++) {
+        changes_flush(copy, copy->model, steps % 11);
+        assert_int_equal(warm_major_step(copy->from->tiers->warm, 192u << 10, &is_last), 0);
+        assert_int_equal(fixture_stats(copy->from).warm_unmigrated_keys == 0, is_last);
+        copy_expect(copy, 5);
+    }
+    assert_true(steps >= 3);
+}
+
+/* The snapshot has the layout of its beginning, and its pages are neither used again nor punched. */
+static void merges_do_not_change_a_copy_that_is_open(void **state)
+{
+    struct copy *copy = *state;
+    struct fixture *from = copy->from;
+    struct tiers_checkpoint *checkpoint = NULL;
+    struct model *later = model_new(KEYS);
+    struct model_key *keys = later->keys;
+    bool is_last = false;
+    for (size_t i = 0; i < 5; i++) {
+        changes_flush(copy, copy->model, i);
+    }
+    assert_int_equal(warm_minor_step(from->tiers->warm, 0, 1), 0);
+    assert_int_equal(tiers_checkpoint_open(from->tiers, &checkpoint), 0);
+    *later = *copy->model;
+    later->keys = memcpy(keys, copy->model->keys, KEYS * sizeof(*keys));
+    tiers_runs_begin(from->tiers);
+    assert_int_equal(warm_major_step(from->tiers->warm, UINT64_MAX, &is_last), 0);
+    for (size_t i = 0; i < 3; i++) {
+        changes_flush(copy, later, i);
+        mover_merge_all(from->tiers->mover);
+        fixture_settle(from);
+    }
+    assert_int_equal(tiers_checkpoint_write(checkpoint, tape_write, &copy->tape), 0);
+    tiers_checkpoint_close(checkpoint);
+    tape_expect(copy, from->options.runs_deferred ? 2 : 5);
+    fixture_settle(from);
+    assert_int_equal(mover_merge_all_status(from->tiers->mover), 0);
+    model_expect_all(later, from->tiers);
+    model_free(later);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define IN_ROWS(name)                                                                              \
+    {                                                                                              \
+#name " (rows)", name, set_up_rows, tear_down, NULL                                        \
+    }
+#define IN_BOTH(name) TEST(name), IN_ROWS(name)
     const struct CMUnitTest tests[] = {
-        TEST(the_copy_has_the_same_state_in_the_same_tiers),
+        IN_BOTH(the_copy_has_the_same_state_in_the_same_tiers),
         TEST(heat_travels_along),
-        TEST(a_copy_that_was_interrupted_goes_on_anywhere),
+        IN_BOTH(a_copy_that_was_interrupted_goes_on_anywhere),
         TEST(an_empty_state_can_be_copied),
         TEST(what_is_written_meanwhile_is_not_in_the_copy),
         TEST(a_stream_that_breaks_off_anywhere_is_refused),
         TEST(a_bit_that_flips_anywhere_is_noticed),
         TEST(a_sink_that_refuses_ends_the_writing),
         TEST(a_target_that_is_in_use_is_not_touched),
+        cmocka_unit_test(each_version_is_installed_in_its_own_layout),
+        IN_ROWS(a_copy_is_whole_at_each_step_of_the_migration),
+        IN_BOTH(merges_do_not_change_a_copy_that_is_open),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

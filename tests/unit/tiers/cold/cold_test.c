@@ -2,7 +2,7 @@
  * back. */
 #include "unit/tiers/cold/fixture.h"
 
-#include "tiers/base/file.h"
+#include "src/base/file.h"
 
 #define N_SAMPLES 200
 
@@ -88,7 +88,7 @@ static void a_full_segment_is_sealed_and_the_next_begins(void **state)
     samples_free(samples, N_SAMPLES);
 }
 
-static void a_sealed_segment_keeps_no_preallocated_blocks(void **state)
+static void a_short_segment_has_few_preallocated_blocks_and_a_sealed_one_none(void **state)
 {
     struct fixture *f = *state;
     f->options.segment_bytes = 64u << 20;
@@ -97,10 +97,12 @@ static void a_sealed_segment_keeps_no_preallocated_blocks(void **state)
     sample_make(&sample, &f->random, 5, 100);
     append(f, &sample);
     sync_all(f);
-    fixture_close(f);
     struct stat status;
     char path[1024];
     segment_path(f, sample.location.segment, path);
+    assert_int_equal(stat(path, &status), 0);
+    assert_true(status.st_blocks * 512 <= 9 << 20);
+    fixture_close(f);
     assert_int_equal(stat(path, &status), 0);
     assert_true(status.st_blocks * 512 <= 64 << 10);
     free(sample.value);
@@ -232,7 +234,7 @@ int main(void)
         TEST(records_at_the_limits_survive),
         TEST(sizes_out_of_range_are_refused),
         TEST(a_full_segment_is_sealed_and_the_next_begins),
-        TEST(a_sealed_segment_keeps_no_preallocated_blocks),
+        TEST(a_short_segment_has_few_preallocated_blocks_and_a_sealed_one_none),
         TEST(after_reopening_a_new_segment_is_appended_to),
         TEST(a_sync_without_appends_touches_nothing),
         TEST(too_many_segments_ask_for_a_sync),

@@ -7,9 +7,9 @@
 
 #include "lib/random.h"
 #include "lib/temp_folder.h"
-#include "tiers/base/uring.h"
 #include "tiers/cold/cold.h"
 #include "tiers/cold/header.h"
+#include "tiers/uring/uring.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,8 +1,7 @@
 /* Opening the cold tier: leftovers go, what is known must be there, and what is wrong is named. */
+#include "base/bytes.h"
 #include "lib/system_calls.h"
 #include "unit/tiers/cold/fixture.h"
-
-#include "tiers/base/little_endian.h"
 
 #include <sys/wait.h>
 #include <xxhash.h>

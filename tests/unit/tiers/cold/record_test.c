@@ -1,7 +1,7 @@
 /* The cold record codec: what goes in comes out, and nothing else ever does. */
 #include "unit/tiers/cold/fixture.h"
 
-#include "tiers/base/little_endian.h"
+#include "base/bytes.h"
 #include "tiers/cold/record.h"
 
 #include <xxhash.h>

@@ -2,7 +2,7 @@
 #include "unit/tiers/fetcher/fetcher_fixture.h"
 
 #include "base/file.h"
-#include "base/heat_file.h"
+#include "heat/heat_file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -52,9 +52,14 @@ static unsigned heat_on_disk(struct fixture *f, size_t number)
 
 static unsigned operations, failing;
 
-/* The operation with the number `failing` fails. */
+/* The operation with the number `failing` fails. Looks at the free memory do not count. */
 static int operation_count(void *context, const struct file_op *op)
 {
+    if (op->offset == FILE_STREAM ||
+        (op->kind == FILE_OPEN &&
+         (strncmp(op->name, "/proc/", 6) == 0 || strncmp(op->name, "/sys/", 5) == 0))) {
+        return 0;
+    }
     return ++operations == failing ? ENOSPC : 0;
 }
 

@@ -1,8 +1,8 @@
 /* Hints from one engine to another with the same keys. */
 #include "unit/tiers/fetcher/fetcher_fixture.h"
 
-#include "base/uring.h"
 #include "tiers/hints.h"
+#include "uring/uring.h"
 
 /* The keys [0, USED) are read. */
 #define USED         300

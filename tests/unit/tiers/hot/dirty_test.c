@@ -251,6 +251,37 @@ static void keys_that_begin_alike_are_sorted_by_what_follows(void **state)
     }
 }
 
+/* Each level has two long names, so that large groups stay undecided through all passes of the sort. */
+static void keys_in_deep_folders_of_both_spaces_are_sorted(void **state)
+{
+    enum { N = 8000, LEVELS = 9, NAME_BYTES = 10 };
+    struct dirty *dirty = *state;
+    struct random random = random_new();
+
+    for (int i = 0; i < N; i++) {
+        unsigned char key[LEVELS * NAME_BYTES + sizeof(i)];
+        for (size_t level = 0; level < LEVELS; level++) {
+            memset(key + level * NAME_BYTES, random_below(&random, 8) == 0 ? 0 : 'a', NAME_BYTES);
+        }
+        memcpy(key + sizeof(key) - sizeof(i), &i, sizeof(i));
+        const size_t key_len = i % 4 == 0 ? 1 + random_below(&random, sizeof(key)) : sizeof(key);
+        const enum tiers_space space = i % 5 == 0 ? TIERS_SPACE_SYSTEM : TIERS_SPACE_USER;
+        struct tiers_meta meta = {0};
+        struct tiers_record *record = record_new(space, key, key_len, "", 0, &meta, NULL);
+        assert_non_null(record);
+        assert_int_equal(dirty_add(dirty, record_key_hash(space, key, key_len), record, 1), 0);
+        tiers_record_release(record);
+    }
+    freeze(dirty, 1);
+    struct dirty_generation *generation = dirty_oldest(dirty);
+    dirty_sort(generation);
+    assert_true(generation->n > N / 2);
+    for (size_t i = 1; i < generation->n; i++) {
+        const struct tiers_record *a = generation->records[i - 1], *b = generation->records[i];
+        assert_true(a->space != b->space ? a->space < b->space : key_order(a, b) < 0);
+    }
+}
+
 #define MODEL_KEYS 3000
 
 /* Random writes in random generations; replaying the generations must give what was written. */
@@ -300,6 +331,7 @@ int main(void)
         WITH_DIRTY(the_age_is_that_of_the_first_record),
         WITH_DIRTY(sorting_is_by_space_then_bytes_then_length),
         WITH_DIRTY(keys_that_begin_alike_are_sorted_by_what_follows),
+        WITH_DIRTY(keys_in_deep_folders_of_both_spaces_are_sorted),
         WITH_DIRTY(replaying_all_generations_gives_the_last_versions),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

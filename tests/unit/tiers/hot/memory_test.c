@@ -139,12 +139,65 @@ static void what_is_reserved_is_not_used(void **state)
     hot_close(hot);
 }
 
+static struct hot_stats filled(struct hot *hot, unsigned n_keys)
+{
+    struct hot_stats stats;
+    for (unsigned i = 0; i < n_keys; i++) {
+        request(hot, i, false);
+    }
+    hot_stats(hot, &stats);
+    return stats;
+}
+
+/* Buckets and ghost lists of the larger tier would take the room of records. */
+static void a_tier_that_has_shrunk_holds_as_much_as_a_new_one(void **state)
+{
+    static const char *const names[] = {"lru", "arc"};
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+        const struct hot_options options = {
+            .bytes = HOT_BYTES / 16, .shards = 4, .policy = policy_find(names[i])};
+        struct hot *hot = NULL;
+        assert_int_equal(hot_open(&options, &hot), 0);
+        const struct hot_stats small = filled(hot, N_KEYS / 20);
+        for (unsigned round = 0; round < 2; round++) {
+            hot_resize(hot, HOT_BYTES);
+            assert_true(filled(hot, N_KEYS / 2).keys > 14 * small.keys);
+            hot_resize(hot, options.bytes);
+            assert_true(filled(hot, 0).bytes <= options.bytes);
+            assert_true(filled(hot, N_KEYS / 20).keys > small.keys / 16 * 15);
+        }
+        hot_close(hot);
+    }
+}
+
+static void buckets_of_dirty_records_go_when_these_are_flushed(void **state)
+{
+    enum { DIRTY = 40000 };
+    static struct tiers_record *records[DIRTY];
+    struct hot *hot = open_hot(policy_find("lru"));
+    for (unsigned i = 0; i < DIRTY; i++) {
+        records[i] = numbered_record(i, 1, VALUE_BYTES);
+        hot_write(hot, numbered_key(i).hash, records[i]);
+    }
+    hot_resize(hot, HOT_BYTES / 16);
+    assert_int_equal(filled(hot, 0).keys, DIRTY);
+    for (unsigned i = 0; i < DIRTY; i++) {
+        hot_clean(hot, numbered_key(i).hash, records[i], false);
+        tiers_record_release(records[i]);
+    }
+    const struct hot_stats stats = filled(hot, DIRTY);
+    assert_true(stats.bytes <= HOT_BYTES / 16 && stats.keys > 1000);
+    hot_close(hot);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_policy_takes_more_memory_than_the_budget),
         cmocka_unit_test(the_budget_holds_while_one_policy_follows_another),
         cmocka_unit_test(what_is_reserved_is_not_used),
+        cmocka_unit_test(a_tier_that_has_shrunk_holds_as_much_as_a_new_one),
+        cmocka_unit_test(buckets_of_dirty_records_go_when_these_are_flushed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,8 +2,8 @@
  * and growth in the midst of it. */
 #include "lib/test.h"
 
-#include "tiers/base/record.h"
 #include "tiers/hot/table.h"
+#include "tiers/record/record.h"
 #include "unit/tiers/numbered.h"
 
 #include <stdlib.h>

@@ -3,9 +3,9 @@
 #include "unit/tiers/engine_fixture.h"
 
 #include "lib/random.h"
-#include "tiers/base/uring.h"
 #include "tiers/mover/compact.h"
 #include "tiers/mover/private.h"
+#include "tiers/uring/uring.h"
 
 #include <poll.h>
 
@@ -83,7 +83,7 @@ static void changes_while_batches_are_under_way_are_never_undone(void **state)
     f->options.warm_bytes = 1u << 30; /* Nothing is demoted any more */
     fixture_open(f, true);
     uint64_t segments = fixture_stats(f).cold_segments;
-    writers.mover = f->tiers->mover->thread;
+    writers.mover = f->tiers->mover->thread.id;
     atomic_store(&writers.known, true);
     delete_some(f, model, 3);
     for (size_t i = 0; i < CHANGES; i++) {
@@ -137,13 +137,13 @@ static void other_work_has_its_turn_after_each_batch(void **state)
     mover->requests.flush_wanted++;
     assert_in_range(step_bytes(f), 1, batch);
     mover->requests.flush_wanted--;
-    mover->requests.stop = true;
+    mover->thread.stopping = true;
     assert_in_range(step_bytes(f), 1, batch);
-    mover->requests.stop = false;
-    f->tiers->options.warm_bytes = 4096;
+    mover->thread.stopping = false;
+    f->tiers->budgets.warm_bytes = 4096;
     assert_true(mover_demote_due(mover));
     assert_in_range(step_bytes(f), 1, batch);
-    f->tiers->options.warm_bytes = 1u << 30;
+    f->tiers->budgets.warm_bytes = 1u << 30;
     assert_false(mover_demote_due(mover));
     assert_in_range(step_bytes(f), batch, SIZE_MAX);
     mover->threaded = false;

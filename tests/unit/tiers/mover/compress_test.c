@@ -1,11 +1,12 @@
 /* The warm tier compresses values, trains dictionaries, and catches up on values that it has stored plain. */
 #include "unit/tiers/engine_fixture.h"
 
+#include "base/bytes.h"
 #include "tiers/checkpoint.h"
 #include "unit/tiers/checkpoint/tape.h"
 
-#include "base/little_endian.h"
 #include "checkpoint/frame.h"
+#include "warm/copy.h"
 #include "warm/item.h"
 #include "warm/private.h"
 #include "warm/sweep.h"
@@ -116,6 +117,7 @@ static void row_damage(struct fixture *f, const char *tree, const char *name, si
         bytes[row.mv_size - at] ^= 0x10;
     }
     assert_int_equal(at > 0 ? mdb_put(txn, dbi, &key, &row, 0) : mdb_del(txn, dbi, &key, NULL), 0);
+    f->tiers->warm->runs->transaction = mdb_txn_id(txn);
     assert_int_equal(mdb_txn_commit(txn), 0);
 }
 
@@ -153,8 +155,8 @@ static void values_of_every_size_come_back(void **state)
     fixture_settle(f);
     fixture_reopen(f, false);
     struct census found = census_take(f);
-    assert_int_equal(found.frames, 600);
-    assert_int_equal(found.newest, 400);
+    assert_int_equal(found.frames, 700);
+    assert_int_equal(found.newest, 500);
     model_expect_all(f->model, f->tiers);
 }
 
@@ -183,6 +185,7 @@ static void random_values_cost_no_space_and_no_try(void **state)
 {
     struct fixture *f = *state;
     model_text_revision = UINT64_MAX;
+    f->options.runs_deferred = true; /* So that the version of a checkpoint tells of frames */
     fixture_open(f, false);
     fill(f, 20, VALUE_BYTES);
     assert_null(f->tiers->warm->encoder.context);
@@ -190,7 +193,7 @@ static void random_values_cost_no_space_and_no_try(void **state)
     fixture_reopen(f, false);
     assert_false(warm_sweep_due(f->tiers->warm));
     assert_int_equal(stored_percent(f), 100);
-    assert_int_equal(checkpoint_version(f), CHECKPOINT_VERSION_CLAIMS);
+    assert_int_equal(checkpoint_version(f), CHECKPOINT_VERSION + WARM_COPY_CLAIMS);
     /* They do not keep other values from being compressed. */
     fill(f, KEYS - 1, VALUE_BYTES);
     model_text_revision = f->model->revision;
@@ -231,20 +234,24 @@ static void other_values_get_another_dictionary(void **state)
 static void deferred_compression_keeps_the_formats_and_then_catches_up(void **state)
 {
     struct fixture *f = *state;
-    f->options.compression_deferred = true;
+    f->options.compression_deferred = f->options.runs_deferred = true;
     open_filled(f);
     assert_int_equal(census_take(f).frames, 0);
     assert_int_equal(f->tiers->warm->format, WARM_FORMAT_CLAIMS);
-    assert_int_equal(checkpoint_version(f), CHECKPOINT_VERSION_CLAIMS);
+    assert_int_equal(checkpoint_version(f), CHECKPOINT_VERSION + WARM_COPY_CLAIMS);
     tiers_compression_begin(f->tiers);
     assert_true(mover_step(f->tiers->mover));
     assert_in_range(census_take(f).frames, 1, KEYS - 1);
     fixture_reopen(f, false);
     fixture_settle(f);
     assert_int_equal(census_take(f).frames, KEYS);
-    assert_true(fixture_stats(f).warm_used_bytes < (uint64_t)KEYS * VALUE_BYTES * 3 / 4);
     assert_int_equal(f->tiers->warm->format, WARM_FORMAT_FRAMES);
-    assert_int_equal(checkpoint_version(f), CHECKPOINT_VERSION_FRAMES);
+    assert_int_equal(checkpoint_version(f), CHECKPOINT_VERSION + WARM_COPY_FRAMES);
+    model_expect_all(f->model, f->tiers);
+    /* Rows leave their pages partly empty. */
+    tiers_runs_begin(f->tiers);
+    fixture_settle(f);
+    assert_true(fixture_stats(f).warm_used_bytes < (uint64_t)KEYS * VALUE_BYTES * 3 / 4);
     model_expect_all(f->model, f->tiers);
 }
 
@@ -336,7 +343,7 @@ static void the_first_segment_has_the_dictionary_and_takes_the_frames(void **sta
     fill(f, KEYS, VALUE_BYTES);
     uint64_t stored_bytes = fixture_stats(f).warm_stored_bytes;
     fixture_reopen(f, false);
-    f->tiers->options.warm_bytes = 512u << 10;
+    f->tiers->budgets.warm_bytes = 256u << 10;
     fixture_settle(f);
     struct tiers_stats stats = fixture_stats(f);
     assert_true(census_take(f).sums.cold_value_bytes > KEYS * VALUE_BYTES / 2);
@@ -421,6 +428,20 @@ static size_t frame_len_of(struct fixture *f, const char *key)
     return item.frame_len;
 }
 
+static void frame_damage(struct fixture *f, const char *key, size_t at)
+{
+    struct warm_write *write = NULL;
+    struct warm_item item;
+    unsigned char frame[VALUE_BYTES];
+    assert_int_equal(warm_write_begin(f->tiers->warm, &write), 0);
+    assert_int_equal(warm_write_get(write, TIERS_SPACE_USER, key, strlen(key), &item), 0);
+    assert_in_range(item.frame_len, at + 1, sizeof(frame));
+    item.frame = memcpy(frame, item.frame, item.frame_len);
+    frame[at] ^= 0x10;
+    assert_int_equal(warm_put(write, TIERS_SPACE_USER, key, strlen(key), &item), 0);
+    assert_int_equal(warm_write_commit(write), 0);
+}
+
 static void damaged_frames_fail_only_the_reads_of_their_keys(void **state)
 {
     struct fixture *f = *state;
@@ -429,8 +450,9 @@ static void damaged_frames_fail_only_the_reads_of_their_keys(void **state)
     size_t n = 0;
     open_filled(f);
     /* The magic number of one frame, and the literals of another. */
-    row_damage(f, "user", "key/0000000", frame_len_of(f, "key/0000000"));
-    row_damage(f, "user", "key/0000001", frame_len_of(f, "key/0000001") - 40);
+    frame_damage(f, "key/0000000", 0);
+    frame_damage(f, "key/0000001", 40);
+    fixture_settle(f);
     fixture_reopen(f, false);
     assert_int_equal(tiers_reader_open(f->tiers, &reader), 0);
     assert_int_equal(tiers_reader_get_wait(reader, TIERS_SPACE_USER, "key/0000000", 11, &record),
@@ -446,7 +468,7 @@ static void damaged_frames_fail_only_the_reads_of_their_keys(void **state)
     fixture_settle(f);
     assert_int_equal(fixture_stats(f).checksum_errors, errors + 2);
     /* Demotion leaves a frame behind that it cannot decode. */
-    f->tiers->options.warm_bytes = 4096;
+    f->tiers->budgets.warm_bytes = 256; /* Its quarter holds no value */
     fixture_settle(f);
     assert_true(fixture_stats(f).cold_keys >= KEYS - 2);
     assert_int_not_equal(frame_len_of(f, "key/0000000"), 0);

@@ -171,7 +171,6 @@ static void rounds_in_vain_spare_less_until_all_is_taken(void **state)
 {
     struct controller_input input = input_over_budget();
     unsigned last = 0;
-    assert_false(decide(&input).repack_always);
     while (input.rounds_in_vain < 10) {
         struct controller_decision decision = decide(&input);
         assert_true(decision.demote_heat_max >= last);
@@ -182,7 +181,7 @@ static void rounds_in_vain_spare_less_until_all_is_taken(void **state)
         input.rounds_in_vain++;
     }
     assert_int_equal(last, HEAT_MAX);
-    assert_true(decide(&input).demote_value_len_min < 64);
+    assert_true(decide(&input).demote_value_len_min < 32);
 }
 
 static void under_a_limit_a_batch_is_a_quarter_of_a_second(void **state)
@@ -197,21 +196,6 @@ static void under_a_limit_a_batch_is_a_quarter_of_a_second(void **state)
     assert_true(decide(&input).demote_batch_bytes > 1000);
     input.bytes_per_second_max = 1ull << 40;
     assert_int_equal(decide(&input).demote_batch_bytes, unlimited);
-}
-
-static void pages_are_packed_anew_only_after_a_round_in_vain_and_when_they_are_sparse(void **state)
-{
-    struct controller_input input = input_over_budget();
-    input.sparse = true;
-    assert_false(decide(&input).repack_always);
-    input.rounds_in_vain = 1;
-    assert_true(decide(&input).repack_always);
-    input.sparse = false;
-    assert_false(decide(&input).repack_always);
-
-    assert_true(controller_pages_sparse(500, 1000));
-    assert_false(controller_pages_sparse(690, 1000));
-    assert_false(controller_pages_sparse(0, 0));
 }
 
 static void a_file_that_cannot_grow_is_emptied_in_small_steps(void **state)
@@ -252,7 +236,6 @@ int main(void)
         cmocka_unit_test(room_in_the_hot_tier_has_two_marks),
         cmocka_unit_test(rounds_in_vain_spare_less_until_all_is_taken),
         cmocka_unit_test(under_a_limit_a_batch_is_a_quarter_of_a_second),
-        cmocka_unit_test(pages_are_packed_anew_only_after_a_round_in_vain_and_when_they_are_sparse),
         cmocka_unit_test(a_file_that_cannot_grow_is_emptied_in_small_steps),
         cmocka_unit_test(no_more_is_taken_at_a_time_than_has_to_go),
         cmocka_unit_test(an_empty_histogram_takes_only_what_was_never_read),

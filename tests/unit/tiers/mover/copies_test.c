@@ -108,6 +108,7 @@ static void similar_small_values_get_a_dictionary(void **state)
     struct story *story = *state;
     struct fixture *f = story->f;
     f->options.cold_segment_bytes = 1u << 20;
+    f->options.compression_deferred = true; /* Else the warm tier trains one before any demotion */
     fixture_open(f, false);
     uint64_t index = 0;
     size_t n = 0;

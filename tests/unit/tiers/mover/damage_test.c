@@ -1,9 +1,9 @@
 /* Damage on the cold disk: it costs only the damaged records, and the scrubber finds it. */
 #include "unit/tiers/cold/story.h"
 
-#include "tiers/base/uring.h"
 #include "tiers/cold/header.h"
 #include "tiers/cold/record.h"
+#include "tiers/uring/uring.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -3,8 +3,8 @@
 #include "unit/tiers/engine_fixture.h"
 
 #include "lib/random.h"
-#include "tiers/base/uring.h"
 #include "tiers/mover/private.h"
+#include "tiers/uring/uring.h"
 
 #include <poll.h>
 

@@ -324,9 +324,8 @@ static size_t last_transaction(struct fixture *f)
     return info.me_last_txnid;
 }
 
-/* The index was written in key order, so that its pages are full. All values that could leave have
- * left. */
-static void an_index_over_its_budget_is_looked_at_once_after_a_restart_and_not_written(void **state)
+/* No value is large enough to leave. */
+static void an_index_over_its_budget_is_neither_searched_nor_written_after_a_restart(void **state)
 {
     struct fixture *f = *state;
     enum { KEYS = 30000 };
@@ -339,22 +338,22 @@ static void an_index_over_its_budget_is_looked_at_once_after_a_restart_and_not_w
     fixture_reopen(f, false);
     assert_true(fixture_stats(f).warm_used_bytes > f->options.warm_bytes);
     size_t last = last_transaction(f);
-    assert_true(mover_demote_due(f->tiers->mover));
-    fixture_settle(f);
     assert_false(mover_demote_due(f->tiers->mover));
+    fixture_settle(f);
     assert_int_equal(last_transaction(f), last);
     model_expect_all(model, f->tiers);
 }
 
-static void nothing_is_promoted_while_the_index_alone_is_over_its_budget(void **state)
+static void nothing_is_promoted_while_values_under_keep_warm_fill_the_budget(void **state)
 {
     struct fixture *f = *state;
-    enum { KEYS = 30001 };
-    struct model *model = fixture_model(f, KEYS);
+    static const struct tiers_key kept = {"key/0001", 8};
+    struct model *model = fixture_model(f, 1500);
+    f->options.keep_warm = &kept;
+    f->options.n_keep_warm = 1;
+    fixture_reopen(f, false);
     model_put_group(f->tiers, model, 0, VALUE_BYTES);
-    for (size_t i = 1; i < KEYS; i += 1000) {
-        model_put_range(f->tiers, model, i, i + 1000, 10);
-    }
+    model_put_range(f->tiers, model, 1000, model->n, VALUE_BYTES);
     assert_int_equal(tiers_flush(f->tiers), 0);
     fixture_settle(f);
     assert_true(fixture_stats(f).warm_used_bytes > f->options.warm_bytes);
@@ -367,8 +366,7 @@ static void nothing_is_promoted_while_the_index_alone_is_over_its_budget(void **
     model_expect_all(model, f->tiers);
 }
 
-/* Each page keeps only a part of its items. Packing frees the rest. */
-static void an_index_over_its_budget_is_packed_when_its_pages_are_sparse(void **state)
+static void an_index_over_its_budget_shrinks_when_keys_are_deleted(void **state)
 {
     struct fixture *f = *state;
     enum { KEYS = 100000 };
@@ -378,11 +376,10 @@ static void an_index_over_its_budget_is_packed_when_its_pages_are_sparse(void **
     }
     assert_int_equal(tiers_flush(f->tiers), 0);
     fixture_settle(f);
-    /* LMDB joins pages that are less than a quarter full. */
-    model_delete_most(f->tiers, model);
-    fixture_reopen(f, false);
     uint64_t before = fixture_stats(f).warm_used_bytes;
     assert_true(before > f->options.warm_bytes);
+    model_delete_most(f->tiers, model);
+    fixture_reopen(f, false);
     fixture_settle(f);
     assert_true(fixture_stats(f).warm_used_bytes < before / 10 * 7);
     model_expect_all(model, f->tiers);
@@ -424,9 +421,9 @@ int main(void)
         TEST(compaction_gives_back_the_space_of_dead_records),
         TEST(a_flush_between_the_batches_of_a_compaction_is_respected),
         TEST(an_index_over_its_budget_ends_the_demotion),
-        TEST(an_index_over_its_budget_is_looked_at_once_after_a_restart_and_not_written),
-        TEST(nothing_is_promoted_while_the_index_alone_is_over_its_budget),
-        TEST(an_index_over_its_budget_is_packed_when_its_pages_are_sparse),
+        TEST(an_index_over_its_budget_is_neither_searched_nor_written_after_a_restart),
+        TEST(nothing_is_promoted_while_values_under_keep_warm_fill_the_budget),
+        TEST(an_index_over_its_budget_shrinks_when_keys_are_deleted),
         cmocka_unit_test(the_deadest_sealed_segment_is_compacted_first),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

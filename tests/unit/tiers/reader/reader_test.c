@@ -183,6 +183,7 @@ static void the_ssd_has_room_while_the_cold_disk_has_none(void **state)
         skip();
     }
     residency_miss(&story->f->tiers->residency);
+    story->f->tiers->residency.epoch++; /* The reader forgets the pages that it has seen */
     assert_int_equal(key_start(story, "~absent", &absent), TIERS_PENDING);
     complete_until(story, &absent.done);
     assert_int_equal(absent.status, TIERS_NOT_FOUND);

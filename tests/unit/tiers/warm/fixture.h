@@ -13,6 +13,7 @@
 struct fixture {
     char folder[TEMP_FOLDER_PATH_BYTES];
     char text[512];
+    bool has_runs; /* Otherwise it keeps the rows of earlier releases */
     struct warm *warm;
 };
 
@@ -23,6 +24,9 @@ static inline void reopen(struct fixture *f)
         f->warm = NULL;
     }
     assert_int_equal(warm_open(f->folder, MAP_BYTES, 0, &f->warm, f->text, sizeof(f->text)), 0);
+    if (f->has_runs) {
+        warm_runs_begin(f->warm);
+    }
 }
 
 static inline int tear_down(void **state)
@@ -52,16 +56,35 @@ static inline void position_put(struct fixture *f)
     assert_int_equal(warm_write_commit(write), 0);
 }
 
-static inline int set_up(void **state)
+static inline struct fixture *fixture_make(bool has_runs)
 {
     struct fixture *f = calloc(1, sizeof(*f));
     assert_non_null(f);
     temp_folder_make(f->folder);
+    f->has_runs = has_runs;
     reopen(f);
     position_put(f);
-    *state = f;
+    return f;
+}
+
+static inline int set_up(void **state)
+{
+    *state = fixture_make(true);
     return 0;
 }
+
+static inline int set_up_rows(void **state)
+{
+    *state = fixture_make(false);
+    return 0;
+}
+
+#define IN_RUNS(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define IN_ROWS(name)                                                                              \
+    {                                                                                              \
+#name " (rows)", name, set_up_rows, tear_down, NULL                                        \
+    }
+#define IN_BOTH(name) IN_RUNS(name), IN_ROWS(name)
 
 static const struct tiers_meta some_meta = {
     .create_revision = 5, .mod_revision = 900, .version = 7, .flags = 3, .expires_ms = 1u << 20};

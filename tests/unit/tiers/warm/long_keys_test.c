@@ -1,13 +1,15 @@
 /* Keys that are too long for LMDB lie in order among the others, in all tiers and in all kinds of work.
  * The seed is printed; TIERKV_SEED sets it. */
+#include "base/bytes.h"
 #include "lib/whole_file.h"
 #include "unit/tiers/checkpoint/tape.h"
 #include "unit/tiers/engine_fixture.h"
 
-#include "tiers/base/little_endian.h"
 #include "tiers/checkpoint.h"
 #include "tiers/checkpoint/frame.h"
 #include "tiers/mover/private.h"
+#include "tiers/warm/copy.h"
+#include "tiers/warm/merge.h"
 #include "tiers/warm/private.h"
 #include "tiers/warm/scrub.h"
 
@@ -19,6 +21,11 @@
 #define ALIKE  3000
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, fixture_tear_down)
+#define IN_ROWS(name)                                                                              \
+    {                                                                                              \
+#name " (rows)", name, set_up_rows, fixture_tear_down, NULL                                \
+    }
+#define IN_BOTH(name) TEST(name), IN_ROWS(name)
 
 /* In order, and all different. */
 static struct key {
@@ -82,6 +89,21 @@ static int set_up(void **state)
     model_text_revision = UINT64_MAX;
     dice = random_new();
     return 0;
+}
+
+static int set_up_rows(void **state)
+{
+    set_up(state);
+    struct fixture *f = *state;
+    f->options.runs_deferred = true;
+    return 0;
+}
+
+static void runs_merge(const struct fixture *f)
+{
+    for (bool is_last = false; !is_last;) {
+        assert_int_equal(warm_major_step(f->tiers->warm, WARM_MERGE_BYTES, &is_last), 0);
+    }
 }
 
 static struct warm_usage usage_of(const struct fixture *f)
@@ -241,7 +263,9 @@ static void short_and_long_keys_stay_in_order_in_all_tiers(void **state)
     }
     assert_true(demoted > 0);
 
-    assert_int_equal(state_copy(f, copy), CHECKPOINT_VERSION_LONG_KEYS);
+    assert_int_equal(state_copy(f, copy),
+                     CHECKPOINT_VERSION +
+                         (f->options.runs_deferred ? WARM_COPY_LONG_KEYS : WARM_COPY_RUNS));
     copy->options.long_keys = true;
     fixture_open(copy, false);
     ranges_expect(copy->tiers, f->model);
@@ -263,6 +287,8 @@ static void deleted_keys_leave_no_rows(void **state)
         model_delete_group(f->tiers, f->model, i);
     }
     assert_int_equal(tiers_flush(f->tiers), 0);
+    runs_merge(f);
+    assert_int_equal(usage_of(f).block_bytes, 0);
     assert_int_equal(mdb_txn_begin(f->tiers->warm->env, NULL, MDB_RDONLY, &txn), 0);
     assert_int_equal(mdb_stat(txn, f->tiers->warm->meta, &stat), 0);
     mdb_txn_abort(txn);
@@ -319,6 +345,8 @@ static void changes_beside_the_scrubber_are_no_damage(void **state)
         model_put_group(f->tiers, f->model, random_below(&dice, 300), 100);
         model_delete_group(f->tiers, f->model, random_below(&dice, 300));
         assert_int_equal(tiers_flush(f->tiers), 0);
+        bool is_last = false;
+        assert_int_equal(warm_major_step(f->tiers->warm, 8u << 10, &is_last), 0);
         error = warm_scrub_step(scrub, 48u << 10, &piece);
         assert_int_equal(piece.values_damaged, 0);
     }
@@ -375,7 +403,8 @@ static void a_damaged_link_or_leaf_is_found_and_hides_no_key(void **state)
         bits_flip(f, places[i].row, sizeof(link), places[i].behind);
         assert_int_equal(warm_open(f->warm_dir, 0, 0, &warm, f->text, sizeof(f->text)),
                          TIERS_CORRUPT);
-        assert_non_null(strstr(f->text, "fails its check"));
+        assert_non_null(strstr(f->text, "cannot read the keys of"));
+        assert_non_null(strstr(f->text, "data.mdb"));
         if (places[i].row == leaf) { /* A large file is checked only up to its first long keys */
             assert_int_equal(warm_open(f->warm_dir, 0, 1, &warm, f->text, sizeof(f->text)), 0);
             assert_int_equal(warm_read_open(warm, &read), 0);
@@ -434,14 +463,14 @@ static void a_program_without_the_option_never_sees_a_long_key(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(short_and_long_keys_stay_in_order_in_all_tiers),
-        TEST(deleted_keys_leave_no_rows),
+        IN_BOTH(short_and_long_keys_stay_in_order_in_all_tiers),
+        IN_BOTH(deleted_keys_leave_no_rows),
         TEST(demotion_frees_the_pages_of_keys_that_begin_alike),
-        TEST(the_sweep_compresses_their_values),
-        TEST(changes_beside_the_scrubber_are_no_damage),
-        TEST(a_damaged_link_or_leaf_is_found_and_hides_no_key),
-        TEST(a_state_keeps_its_format_until_it_has_a_long_key),
-        TEST(a_program_without_the_option_never_sees_a_long_key),
+        IN_BOTH(the_sweep_compresses_their_values),
+        IN_BOTH(changes_beside_the_scrubber_are_no_damage),
+        IN_ROWS(a_damaged_link_or_leaf_is_found_and_hides_no_key),
+        IN_ROWS(a_state_keeps_its_format_until_it_has_a_long_key),
+        IN_BOTH(a_program_without_the_option_never_sees_a_long_key),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

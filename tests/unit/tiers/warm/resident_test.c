@@ -1,6 +1,7 @@
 /* Whether a look-up would wait for the disk: what is told of pages that are not in memory, and of
  * pages that are. */
 #include "lib/test.h"
+#include "warm/merge.h"
 #include "warm/private.h"
 
 #include "fixture.h"
@@ -32,11 +33,17 @@ static void fill(struct fixture *f)
                          0);
     }
     assert_int_equal(warm_write_commit(write), 0);
+    /* The opening reads all runs but the base, for their filters. */
+    bool is_last = false;
+    assert_int_equal(warm_major_step(f->warm, UINT64_MAX, &is_last), 0);
 }
 
-/* The file leaves the page cache, but for what is mapped. */
+/* Reopens the file, which leaves the page cache, but for what is mapped. */
 static void forget(struct fixture *f)
 {
+    /* The check of the whole file would map all of it. */
+    warm_close(f->warm);
+    assert_int_equal(warm_open(f->folder, MAP_BYTES, 1, &f->warm, f->text, sizeof(f->text)), 0);
     char path[TEMP_FOLDER_PATH_BYTES + 16];
     snprintf(path, sizeof(path), "%s/data.mdb", f->folder);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -84,7 +91,6 @@ static void what_was_read_is_in_memory_and_what_was_dropped_is_not(void **state)
     assert_non_null(residency);
     residency->whole_blocks = true;
     fill(f);
-    reopen(f);
     forget(f);
     assert_int_equal(warm_read_open(f->warm, &read), 0);
     assert_int_equal(warm_read_begin(read), 0);
@@ -128,7 +134,6 @@ static void a_scan_does_not_wait_for_each_page(void **state)
     struct warm_read *read = NULL;
     struct rusage before, after;
     fill(f);
-    reopen(f);
     forget(f);
     assert_int_equal(warm_read_open(f->warm, &read), 0);
     assert_int_equal(warm_read_begin(read), 0);
@@ -154,7 +159,7 @@ static uint64_t digest_of(struct warm_read *read, const char *key)
     return item.digest;
 }
 
-static void leaves_that_are_read_directly_serve_until_the_next_commit(void **state)
+static void blocks_that_are_read_directly_serve_until_the_next_commit(void **state)
 {
     struct fixture *f = *state;
     static struct warm_residency residency;
@@ -163,7 +168,6 @@ static void leaves_that_are_read_directly_serve_until_the_next_commit(void **sta
     void *pages[WARM_LEAVES_MAX];
     size_t n = 0;
     fill(f);
-    reopen(f);
     forget(f);
     assert_int_equal(warm_read_open(f->warm, &read), 0);
     for (unsigned i = 0; i < N_KEYS && n < WARM_LEAVES_MAX; i += 10) {
@@ -171,13 +175,13 @@ static void leaves_that_are_read_directly_serve_until_the_next_commit(void **sta
         assert_int_equal(warm_read_begin(read), 0);
         const bool is_there = warm_resident(read, &residency, TIERS_SPACE_USER, keys[n], key_len);
         warm_read_end(read);
-        if (!is_there && residency.is_leaf_missing) {
+        if (!is_there && residency.is_block_missing) {
             pages[n++] = residency.missing;
         } else {
             assert_int_equal(digest_of(read, keys[n]), 77); /* Brings the branches */
         }
     }
-    if (n < WARM_LEAVES_MAX || !warm_leaves_read(read, pages, n)) {
+    if (n < WARM_LEAVES_MAX || !warm_pages_fetch(read, pages, n, 0)) {
         print_message("left out: the file system has no direct reads\n");
         warm_read_close(read);
         skip();
@@ -189,13 +193,13 @@ static void leaves_that_are_read_directly_serve_until_the_next_commit(void **sta
         assert_int_equal(is_cached & 1, 0);
     }
 
-    /* Reads that end short, or cannot begin, leave the keys to LMDB. The buffers still hold other leaves. */
+    /* Reads that end short, or cannot begin, leave the keys to LMDB. The buffers still hold other blocks. */
     const int direct_fd = atomic_load(&f->warm->direct_fd), saved_fd = dup(direct_fd);
     for (int fails = 0; fails < 2; fails++) {
         const int fd = fails ? open("/dev/null", O_WRONLY) : memfd_create("empty", 0);
         assert_int_equal(dup2(fd, direct_fd), direct_fd);
         close(fd);
-        assert_int_equal(warm_leaves_read(read, pages + 1, n - 1), !fails);
+        assert_int_equal(warm_pages_fetch(read, pages + 1, n - 1, 0), !fails);
         for (size_t i = 0; i < n; i++) {
             assert_int_equal(digest_of(read, keys[i]), 77);
         }
@@ -203,23 +207,26 @@ static void leaves_that_are_read_directly_serve_until_the_next_commit(void **sta
     assert_int_equal(dup2(saved_fd, direct_fd), direct_fd);
     close(saved_fd);
 
-    /* LMDB takes freed pages again, so a later leaf may get the number of a copy. */
+    /* LMDB takes freed pages again, so a later block may get the number of a copy. */
     for (uint64_t digest = 1; digest <= 60; digest++) {
         static char value[VALUE_BYTES];
         const char *key = keys[0];
+        bool is_last = false;
         struct warm_write *write = begin(f);
         assert_int_equal(warm_put_inline(write, TIERS_SPACE_USER, key, strlen(key), &some_meta,
                                          digest, value, sizeof(value)),
                          0);
         assert_int_equal(warm_write_commit(write), 0);
         assert_int_equal(digest_of(read, key), digest);
+        assert_int_equal(warm_major_step(f->warm, UINT64_MAX, &is_last), 0);
+        assert_int_equal(digest_of(read, key), digest);
         if (digest % 20 == 0) {
             struct warm_item item;
             assert_int_equal(warm_read_begin(read), 0);
             assert_int_equal(warm_get(read, TIERS_SPACE_USER, key, strlen(key), &item), 0);
             warm_read_end(read);
-            pages[0] = (void *)(uintptr_t)item.value;
-            assert_true(warm_leaves_read(read, pages, 1));
+            pages[0] = (void *)((uintptr_t)item.value & ~(uintptr_t)(f->warm->page_bytes - 1));
+            assert_true(warm_pages_fetch(read, pages, 1, 0));
         }
     }
     warm_read_close(read);
@@ -228,11 +235,9 @@ static void leaves_that_are_read_directly_serve_until_the_next_commit(void **sta
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(what_was_read_is_in_memory_and_what_was_dropped_is_not,
-                                        set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_scan_does_not_wait_for_each_page, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(leaves_that_are_read_directly_serve_until_the_next_commit,
-                                        set_up, tear_down),
+        IN_BOTH(what_was_read_is_in_memory_and_what_was_dropped_is_not),
+        IN_BOTH(a_scan_does_not_wait_for_each_page),
+        IN_RUNS(blocks_that_are_read_directly_serve_until_the_next_commit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

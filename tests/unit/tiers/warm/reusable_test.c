@@ -2,6 +2,8 @@
  * and used again before the file grows. */
 #include "unit/tiers/engine_fixture.h"
 
+#include "tiers/checkpoint.h"
+
 #include <sys/stat.h>
 
 #define KEYS        400
@@ -38,6 +40,11 @@ static void what_deleted_keys_leave_is_told_of_and_used_again(void **state)
     assert_int_equal(fixture_stats(f).warm_free_bytes, empty);
     assert_int_equal(tiers_reusable_bytes(f->tiers, TIERS_TIER_HOT), 0);
     assert_int_equal(tiers_reusable_bytes(f->tiers, TIERS_TIER_COLD), 0);
+
+    struct tiers_checkpoint *checkpoint = NULL;
+    assert_int_equal(tiers_checkpoint_open(f->tiers, &checkpoint), 0);
+    assert_int_equal(tiers_reusable_bytes(f->tiers, TIERS_TIER_WARM), 0);
+    tiers_checkpoint_close(checkpoint);
 
     fixture_reopen(f, false); /* And the next one knows of it from the start */
     assert_in_range(tiers_reusable_bytes(f->tiers, TIERS_TIER_WARM), full + values, file_bytes);

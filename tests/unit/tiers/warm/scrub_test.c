@@ -5,14 +5,17 @@
  * TIERKV_DAMAGE_RUNS: how many bits are flipped (80); TIERKV_SCRUB_ROUNDS: how long the load goes
  * on beside the scrubber (400).
  */
+#include "base/bytes.h"
 #include "lib/whole_file.h"
 #include "unit/tiers/engine_fixture.h"
 
-#include "tiers/base/file.h"
-#include "tiers/base/little_endian.h"
+#include "src/base/file.h"
 #include "tiers/mover/private.h"
 #include "tiers/warm/layout.h"
+#include "tiers/warm/merge.h"
 #include "tiers/warm/row.h"
+#include "tiers/warm/runs.h"
+#include "tiers/warm/scrub.h"
 #include "unit/tiers/numbered.h"
 
 #include <errno.h>
@@ -59,13 +62,14 @@ static void change(struct scrubbed *s)
 }
 
 /* Keys of all sizes, some deleted; nothing was demoted, the file is closed and whole. */
-static int set_up(void **state)
+static struct scrubbed *scrubbed_new(bool has_runs)
 {
     struct scrubbed *s = calloc(1, sizeof(*s));
     if (s == NULL) {
         abort();
     }
     s->f = fixture_new();
+    s->f->options.runs_deferred = !has_runs;
     s->f->options.now_ms = fixture_clock;
     s->f->options.warm_bytes = 64u << 20;
     s->f->options.scrub_interval_ms = INTERVAL_MS;
@@ -79,9 +83,23 @@ static int set_up(void **state)
     for (int i = 0; i < KEYS; i++) {
         change(s);
     }
+    /* No merge may be due later. An engine that has flushed nothing merges the most. */
+    fixture_reopen(s->f, false);
+    fixture_settle(s->f);
     fixture_close(s->f);
     s->f->options.warm_check_bytes_max = CHECK_BYTES;
-    *state = s;
+    return s;
+}
+
+static int set_up(void **state)
+{
+    *state = scrubbed_new(true);
+    return 0;
+}
+
+static int set_up_rows(void **state)
+{
+    *state = scrubbed_new(false);
     return 0;
 }
 
@@ -176,9 +194,48 @@ static void a_load_that_goes_on_is_not_taken_for_damage(void **state)
     model_expect_all(s->model, s->f->tiers);
 }
 
+/* Both hands move in short steps, and overtake each other. Rows are migrated meanwhile. */
+static void merges_are_not_taken_for_damage(void **state)
+{
+    struct scrubbed *s = *state;
+    struct warm_scrub *scrub = NULL;
+    unsigned passes = 0, rounds = 0, minor_steps = 0;
+    s->f->options.runs_deferred = false;
+    s->f->options.scrub_interval_ms = 0;
+    s->f->options.warm_check_bytes_max = 0;
+    fixture_open(s->f, false);
+    struct warm *warm = s->f->tiers->warm;
+    warm_sync_skip(warm);
+    assert_int_equal(warm_scrub_open(warm, &scrub), 0);
+    for (unsigned i = 0; passes < 4 || rounds < 2 || minor_steps < 10; i++) {
+        struct warm_scrub_piece piece;
+        bool is_last = false;
+        assert_true(i < 10000);
+        for (int n = 0; n < 10; n++) {
+            change(s);
+        }
+        assert_int_equal(tiers_flush(s->f->tiers), 0);
+        minor_steps += warm_minor_due(warm, 0);
+        assert_int_equal(warm_minor_step(warm, 0, 8u << 10), 0);
+        assert_int_equal(warm_major_step(warm, 1 + random_below(&s->random, 96u << 10), &is_last),
+                         0);
+        rounds += is_last;
+        const int error =
+            warm_scrub_step(scrub, (48u << 10) + random_below(&s->random, 256u << 10), &piece);
+        if (error != 0 && error != TIERS_NOT_FOUND) {
+            fail_msg("%s", warm_scrub_error_text(scrub));
+        }
+        assert_int_equal(piece.values_damaged, 0);
+        passes += error == TIERS_NOT_FOUND;
+    }
+    warm_scrub_close(scrub);
+    assert_int_equal(fixture_stats(s->f).warm_unmigrated_keys, 0);
+    model_expect_all(s->model, s->f->tiers);
+}
+
 /* ---- Damage ---- */
 
-static void bytes_put(const char *path, size_t at, const void *bytes, size_t n)
+static void file_put(const char *path, size_t at, const void *bytes, size_t n)
 {
     int fd = open(path, O_RDWR | O_CLOEXEC);
     assert_true(fd >= 0);
@@ -267,9 +324,9 @@ static void whatever_a_read_would_meet_is_found_before(void **state)
         size_t at = page * PAGE_BYTES + random_next(&s->random) % part;
         unsigned bit = random_next(&s->random) % 8;
         unsigned char byte = good[at] ^ (unsigned char)(1u << bit);
-        bytes_put(s->path, at, &byte, 1);
+        file_put(s->path, at, &byte, 1);
         int status = outcome(s);
-        bytes_put(s->path, at, &good[at], 1);
+        file_put(s->path, at, &good[at], 1);
         assert_file_is(s->path, good, n);
         if (status == WRONG || status < UNHURT || status >= UNSEEN) {
             fail_msg("page %zu, byte %zu, bit %u: %d", at / PAGE_BYTES, at % PAGE_BYTES, bit,
@@ -311,8 +368,9 @@ static unsigned name_change(unsigned char *bytes, size_t n, const char *name)
 /* Without its name a tree, or a row, looks as if there had never been any. */
 static void what_has_lost_its_name_is_not_made_anew(void **state)
 {
-    static const char *const names[] = {WARM_USER_TREE, WARM_SYSTEM_TREE, WARM_SEGMENTS_TREE,
-                                        WARM_META_TREE, WARM_META_FORMAT, WARM_META_POSITION};
+    static const char *const names[] = {WARM_USER_TREE,   WARM_SYSTEM_TREE, WARM_SEGMENTS_TREE,
+                                        WARM_META_TREE,   WARM_META_FORMAT, WARM_META_POSITION,
+                                        WARM_BLOCKS_TREE, WARM_VALUES_TREE, WARM_META_RUNS};
     struct scrubbed *s = *state;
     size_t n = 0;
     unsigned char *good = (unsigned char *)whole_file_read(s->path, &n);
@@ -321,13 +379,13 @@ static void what_has_lost_its_name_is_not_made_anew(void **state)
         assert_non_null(bad);
         memcpy(bad, good, n);
         assert_true(name_change(bad, n, names[i / 2]) > 0);
-        bytes_put(s->path, 0, bad, n);
+        file_put(s->path, 0, bad, n);
         s->f->options.warm_check_bytes_max = i % 2 == 0 ? CHECK_BYTES : 0;
         assert_int_equal(outcome(s), REFUSED);
         assert_file_is(s->path, bad, n);
         free(bad);
     }
-    bytes_put(s->path, 0, good, n);
+    file_put(s->path, 0, good, n);
     free(good);
     assert_int_equal(outcome(s), UNHURT);
 }
@@ -375,14 +433,62 @@ static void a_key_that_is_lost_without_a_trace_is_missed_in_the_sum(void **state
         if (!is_item_leaf(page, i) || !node_lose(page)) {
             continue;
         }
-        bytes_put(s->path, i * PAGE_BYTES, page, PAGE_BYTES);
+        file_put(s->path, i * PAGE_BYTES, page, PAGE_BYTES);
         int status = outcome(s);
-        bytes_put(s->path, i * PAGE_BYTES, good + i * PAGE_BYTES, PAGE_BYTES);
+        file_put(s->path, i * PAGE_BYTES, good + i * PAGE_BYTES, PAGE_BYTES);
         assert_true(status == STOPPED || status == UNHURT);
         stopped += status == STOPPED;
     }
     free(good);
     assert_int_equal(stopped, 5);
+}
+
+/* Deletes the row at this part of a tree, through LMDB: the file is well-formed afterwards. */
+static void row_lose(const struct scrubbed *s, const char *tree, unsigned quarters)
+{
+    MDB_env *env = NULL;
+    MDB_txn *txn = NULL;
+    MDB_cursor *cursor = NULL;
+    MDB_dbi dbi;
+    MDB_stat stat;
+    MDB_val key, data;
+    assert_int_equal(mdb_env_create(&env), 0);
+    assert_int_equal(mdb_env_set_maxdbs(env, 8), 0);
+    assert_int_equal(mdb_env_open(env, s->f->warm_dir, MDB_NOSYNC, 0600), 0);
+    assert_int_equal(mdb_txn_begin(env, NULL, 0, &txn), 0);
+    assert_int_equal(mdb_dbi_open(txn, tree, 0, &dbi), 0);
+    assert_int_equal(mdb_stat(txn, dbi, &stat), 0);
+    assert_int_equal(mdb_cursor_open(txn, dbi, &cursor), 0);
+    for (size_t i = 0; i <= (stat.ms_entries - 1) * quarters / 4; i++) {
+        assert_int_equal(mdb_cursor_get(cursor, &key, &data, MDB_NEXT), 0);
+    }
+    assert_int_equal(mdb_cursor_del(cursor, 0), 0);
+    assert_int_equal(mdb_txn_commit(txn), 0);
+    mdb_env_close(env);
+}
+
+static void a_lost_block_or_large_value_is_missed_in_the_sum(void **state)
+{
+    struct scrubbed *s = *state;
+    size_t n = 0;
+    unsigned char *good = (unsigned char *)whole_file_read(s->path, &n);
+    for (unsigned i = 0; i < 10; i++) {
+        struct warm *warm = NULL;
+        struct warm_scrub *scrub = NULL;
+        row_lose(s, i % 2 == 0 ? WARM_BLOCKS_TREE : WARM_VALUES_TREE, i / 2);
+        assert_int_equal(warm_open(s->f->warm_dir, FIXTURE_MAP_BYTES, CHECK_BYTES, &warm,
+                                   s->f->text, sizeof(s->f->text)),
+                         0);
+        assert_int_equal(warm_scrub_open(warm, &scrub), 0);
+        assert_int_equal(warm_scrub_step(scrub, UINT64_MAX, &(struct warm_scrub_piece){0}),
+                         TIERS_CORRUPT);
+        assert_non_null(strstr(warm_scrub_error_text(scrub), "do not match"));
+        warm_scrub_close(scrub);
+        warm_close(warm);
+        file_put(s->path, 0, good, n);
+    }
+    free(good);
+    assert_int_equal(outcome(s), UNHURT);
 }
 
 static int page_unreadable(void *context, const struct file_op *op)
@@ -415,16 +521,19 @@ static void a_page_that_the_disk_cannot_read_stops_the_engine_by_name(void **sta
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define TEST(name)    cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define IN_ROWS(name) {#name " (rows)", name, set_up_rows, tear_down, NULL}
+#define IN_BOTH(name) TEST(name), IN_ROWS(name)
         TEST(a_file_too_large_to_be_checked_at_opening_is_verified_at_once),
         TEST(a_file_that_was_checked_at_opening_is_verified_an_interval_later),
         TEST(the_limit_of_the_scrubber_holds),
-        TEST(a_load_that_goes_on_is_not_taken_for_damage),
-        TEST(whatever_a_read_would_meet_is_found_before),
+        IN_BOTH(a_load_that_goes_on_is_not_taken_for_damage),
+        IN_BOTH(merges_are_not_taken_for_damage),
+        IN_BOTH(whatever_a_read_would_meet_is_found_before),
         TEST(what_has_lost_its_name_is_not_made_anew),
-        TEST(a_key_that_is_lost_without_a_trace_is_missed_in_the_sum),
+        IN_ROWS(a_key_that_is_lost_without_a_trace_is_missed_in_the_sum),
+        TEST(a_lost_block_or_large_value_is_missed_in_the_sum),
         TEST(a_page_that_the_disk_cannot_read_stops_the_engine_by_name),
-#undef TEST
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

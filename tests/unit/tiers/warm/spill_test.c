@@ -3,6 +3,7 @@
 
 #include "lib/faults/libc_faults.h"
 #include "lib/random.h"
+#include "warm/private.h"
 #include "warm/spill.h"
 
 #include <errno.h>
@@ -50,9 +51,10 @@ static bool write_watch(void *context, const struct libc_op *op, ssize_t *result
 
 static const struct libc_faults watch = {.before = write_watch};
 
-static int set_up(void **state)
+static struct fixture *fixture_make(bool has_runs)
 {
     struct fixture *f = fixture_new();
+    f->options.runs_deferred = !has_runs;
     f->options.now_ms = fixture_clock;
     f->options.hot_bytes = 64u << 20;
     f->options.warm_bytes = 256u << 20;
@@ -61,7 +63,18 @@ static int set_up(void **state)
     fixture_open(f, false);
     heap_bytes_most = written_bytes = 0;
     written_bytes_max = UINT64_MAX;
-    *state = f;
+    return f;
+}
+
+static int set_up(void **state)
+{
+    *state = fixture_make(true);
+    return 0;
+}
+
+static int set_up_rows(void **state)
+{
+    *state = fixture_make(false);
     return 0;
 }
 
@@ -71,7 +84,7 @@ static int tear_down(void **state)
     return fixture_tear_down(state);
 }
 
-/* Fills 6000 pages in small flushes, and then changes all of them in one group. */
+/* Fills 6000 pages in small flushes. Then one group changes all pages of rows, or makes a run of most keys. */
 static void all_pages_change(struct fixture *f)
 {
     struct model *model = fixture_model(f, 24000);
@@ -80,9 +93,11 @@ static void all_pages_change(struct fixture *f)
         assert_int_equal(tiers_flush(f->tiers), 0);
     }
     tiers_apply_begin(f->tiers, ++model->index);
-    for (size_t i = 0; i < model->n; i += 4) {
-        assert_int_equal(
-            i % 12 == 0 ? model_delete(f->tiers, model, i) : model_put(f->tiers, model, i, 8), 0);
+    const bool has_rows = f->options.runs_deferred;
+    for (size_t i = 0; i < model->n; i += has_rows ? 4 : 1) {
+        assert_int_equal(i % 12 == 0 ? model_delete(f->tiers, model, i)
+                                     : model_put(f->tiers, model, i, has_rows ? 8 : 900),
+                         0);
     }
     tiers_apply_end(f->tiers);
 }
@@ -125,9 +140,9 @@ static void a_transaction_that_has_spilled_leaves_no_memory_behind(void **state)
     const struct mallinfo2 before = mallinfo2();
     for (unsigned i = 0; i < 8; i++) {
         struct warm_write *write = NULL;
-        struct warm_spill spill = {0};
         assert_int_equal(warm_write_begin(f->tiers->warm, &write), 0);
-        assert_int_equal(warm_spill_if_due(write, &spill, TIERS_SPACE_USER, WARM_SPILL_BYTES), 0);
+        write->changed_bytes = WARM_SPILL_BYTES;
+        assert_int_equal(warm_spill_if_due(write), 0);
         if (i % 2 == 0) {
             assert_int_equal(warm_write_commit(write), 0);
         } else {
@@ -187,9 +202,15 @@ static void the_default_interval_is_longer_while_many_keys_come(void **state)
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define IN_ROWS(name)                                                                              \
+    {                                                                                              \
+#name " (rows)", name, set_up_rows, tear_down, NULL                                        \
+    }
     const struct CMUnitTest tests[] = {
         TEST(a_flush_of_many_pages_keeps_few_in_memory),
         TEST(a_full_disk_between_two_spills_loses_nothing),
+        IN_ROWS(a_flush_of_many_pages_keeps_few_in_memory),
+        IN_ROWS(a_full_disk_between_two_spills_loses_nothing),
         TEST(a_transaction_that_has_spilled_leaves_no_memory_behind),
         TEST(random_small_keys_share_the_pages_of_a_flush),
         TEST(the_default_interval_is_longer_while_many_keys_come),

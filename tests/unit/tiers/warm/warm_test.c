@@ -4,6 +4,7 @@
 #include "fixture.h"
 #include "tiers/warm/item.h"
 #include "tiers/warm/row.h"
+#include "tiers/warm/runs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -53,29 +54,42 @@ static void an_aborted_transaction_changes_nothing(void **state)
     assert_int_equal(live_bytes(f, 9), UINT64_MAX);
 }
 
-/* LMDB keeps the pages of the longer one: no damage. */
-static void a_value_that_a_shorter_one_replaces_in_a_transaction_is_found_intact(void **state)
+static void a_long_value_that_a_shorter_one_replaces_leaves_no_pages(void **state)
 {
     struct fixture *f = *state;
-    char *value = malloc(60000);
-    assert_non_null(value);
-    memset(value, 'v', 60000);
-    struct warm_write *write = begin(f);
-    for (size_t length = 59999; length > 100; length /= 2) {
+    static char value[60000];
+    memset(value, 'v', sizeof(value));
+    for (size_t length = sizeof(value) - 1; length > 100; length /= 2) {
+        struct warm_write *write = begin(f);
         value[length] = '\0';
         put(write, "apple", value);
-        put(write, length % 3 == 0 ? "pear" : "plum", value);
+        put(write, "pear", value);
+        assert_int_equal(warm_write_commit(write), 0);
+        reopen(f);
+        assert_int_equal(usage(f).keys, 2);
+        assert_in_range(usage(f).used_bytes, 2 * length, 2 * length + (40u << 10));
     }
-    assert_int_equal(warm_write_commit(write), 0);
-    free(value);
-    reopen(f);
-    assert_int_equal(usage(f).keys, 3);
-    /* And its pages are free again once it is gone. */
-    write = begin(f);
+    struct warm_write *write = begin(f);
     assert_int_equal(warm_delete(write, TIERS_SPACE_USER, "apple", 5), 0);
     assert_int_equal(warm_write_commit(write), 0);
     reopen(f);
-    assert_int_equal(usage(f).keys, 2);
+    assert_int_equal(usage(f).keys, 1);
+}
+
+static void the_keys_of_a_transaction_must_ascend(void **state)
+{
+    static const char *const keys[] = {"pear", "pea", "apple"};
+    for (size_t i = 0; i < 3; i++) {
+        struct warm_write *write = begin(*state);
+        put(write, "pear", "green");
+        assert_int_equal(warm_delete(write, TIERS_SPACE_USER, keys[i], strlen(keys[i])),
+                         TIERS_INVALID);
+        warm_write_abort(write);
+    }
+    struct warm_write *write = begin(*state);
+    assert_int_equal(warm_delete(write, TIERS_SPACE_SYSTEM, "a", 1), 0);
+    assert_int_equal(warm_delete(write, TIERS_SPACE_USER, "b", 1), TIERS_INVALID);
+    warm_write_abort(write);
 }
 
 static void a_snapshot_does_not_see_later_commits(void **state)
@@ -100,8 +114,8 @@ static void iteration_goes_in_key_order_across_commits(void **state)
 {
     struct fixture *f = *state;
     struct warm_write *write = begin(f);
-    put(write, "b", "2");
     put(write, "a", "1");
+    put(write, "b", "2");
     put(write, "d", "4");
     assert_int_equal(warm_write_commit(write), 0);
 
@@ -143,33 +157,22 @@ static void keys_that_come_in_order_fill_their_pages(void **state)
     position_put(f);
     for (unsigned from = 0; from < N; from += GROUP) {
         struct warm_write *write = begin(f);
+        put(write, "0", "Nor does it matter that another key changes between");
         for (unsigned i = from; i < from + GROUP && i < N; i++) {
             char key[16];
             struct tiers_meta meta = {.create_revision = 1, .mod_revision = 1, .version = 1};
             size_t key_len = (size_t)snprintf(key, sizeof(key), "%08u", i);
-            /* Nor does it matter that others were put, changed or deleted between. */
-            if (i % 100 == 50) {
-                assert_int_equal(warm_put_inline(write, TIERS_SPACE_USER, "0", 1, &meta, 7, value,
-                                                 i % VALUE_BYTES),
-                                 0);
-            }
             assert_int_equal(warm_put_inline(write, TIERS_SPACE_USER, key, key_len, &meta, 7, value,
                                              VALUE_BYTES),
                              0);
-            if (i % 500 == 499) {
-                assert_int_equal(warm_delete(write, TIERS_SPACE_USER, key, key_len), 0);
-                assert_int_equal(warm_put_inline(write, TIERS_SPACE_USER, key, key_len, &meta, 7,
-                                                 value, VALUE_BYTES),
-                                 0);
-            }
         }
         assert_int_equal(warm_write_commit(write), 0);
     }
     struct warm_usage usage;
     warm_usage(f->warm, &usage);
     assert_int_equal(usage.keys, N + 1);
-    uint64_t pages = usage.user_leaf_bytes / warm_page_bytes(f->warm);
-    print_message("%llu leaf pages\n", (unsigned long long)pages);
+    uint64_t pages = usage.used_bytes / (uint64_t)getpagesize();
+    print_message("%llu pages\n", (unsigned long long)pages);
     assert_in_range(pages, N / PER_PAGE, N / PER_PAGE + N / 100);
 }
 
@@ -375,9 +378,9 @@ static void format_1_item_write(MDB_txn *txn)
     row_put(txn, "user", "apple", item, sizeof(item));
 }
 
-static void format_6_write(MDB_txn *txn)
+static void format_7_write(MDB_txn *txn)
 {
-    static const unsigned char format[16] = {'T', 'K', 'V', 'W', 'A', 'R', 'M', 0, 6};
+    static const unsigned char format[16] = {'T', 'K', 'V', 'W', 'A', 'R', 'M', 0, 7};
     row_put(txn, "meta", "format", format, sizeof(format));
 }
 
@@ -398,7 +401,7 @@ static void an_item_of_an_older_format_is_refused(void **state)
 
 static void a_later_format_is_refused(void **state)
 {
-    assert_format_refused(*state, format_6_write);
+    assert_format_refused(*state, format_7_write);
 }
 
 static void row_delete(MDB_txn *txn, const char *database, const char *key)
@@ -424,11 +427,26 @@ static void next_segment_delete(MDB_txn *txn)
     row_delete(txn, "meta", WARM_META_NEXT_SEGMENT);
 }
 
-static void segments_drop(MDB_txn *txn)
+static void runs_delete(MDB_txn *txn)
+{
+    row_delete(txn, "meta", WARM_META_RUNS);
+}
+
+static void tree_drop(MDB_txn *txn, const char *name)
 {
     MDB_dbi dbi;
-    assert_int_equal(mdb_dbi_open(txn, "segments", 0, &dbi), 0);
+    assert_int_equal(mdb_dbi_open(txn, name, 0, &dbi), 0);
     assert_int_equal(mdb_drop(txn, dbi, 1), 0);
+}
+
+static void segments_drop(MDB_txn *txn)
+{
+    tree_drop(txn, "segments");
+}
+
+static void blocks_drop(MDB_txn *txn)
+{
+    tree_drop(txn, "blocks");
 }
 
 /* LMDB's file is whole each time: only what is in it tells. */
@@ -464,6 +482,16 @@ static void a_store_without_one_of_its_trees_is_refused(void **state)
     assert_refused_without(*state, segments_drop);
 }
 
+static void blocks_without_their_list_of_runs_are_refused(void **state)
+{
+    assert_refused_without(*state, runs_delete);
+}
+
+static void runs_without_their_blocks_are_refused(void **state)
+{
+    assert_refused_without(*state, blocks_drop);
+}
+
 static void every_damage_to_a_row_is_found(void **state)
 {
     unsigned char key_bytes[WARM_SEGMENT_KEY_BYTES];
@@ -487,27 +515,29 @@ static void every_damage_to_a_row_is_found(void **state)
 
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(an_item_comes_back_after_reopening),
-        TEST(an_aborted_transaction_changes_nothing),
-        TEST(a_value_that_a_shorter_one_replaces_in_a_transaction_is_found_intact),
-        TEST(a_snapshot_does_not_see_later_commits),
-        TEST(iteration_goes_in_key_order_across_commits),
-        TEST(keys_that_come_in_order_fill_their_pages),
-        TEST(live_bytes_follow_the_pointers),
-        TEST(deleting_an_absent_key_is_no_error),
-        TEST(a_second_open_is_refused),
-        TEST(a_file_of_another_kind_is_refused),
-        TEST(a_truncated_file_is_refused_and_never_faults),
-        TEST(a_full_map_keeps_the_old_state),
-        TEST(an_older_format_is_refused),
-        TEST(an_item_of_an_older_format_is_refused),
-        TEST(a_later_format_is_refused),
-        TEST(a_store_without_its_format_is_refused),
-        TEST(items_without_a_position_are_refused),
-        TEST(segments_without_the_next_ones_number_are_refused),
-        TEST(a_store_without_one_of_its_trees_is_refused),
+        IN_BOTH(an_item_comes_back_after_reopening),
+        IN_BOTH(an_aborted_transaction_changes_nothing),
+        IN_BOTH(a_long_value_that_a_shorter_one_replaces_leaves_no_pages),
+        IN_BOTH(the_keys_of_a_transaction_must_ascend),
+        IN_BOTH(a_snapshot_does_not_see_later_commits),
+        IN_BOTH(iteration_goes_in_key_order_across_commits),
+        IN_BOTH(keys_that_come_in_order_fill_their_pages),
+        IN_BOTH(live_bytes_follow_the_pointers),
+        IN_BOTH(deleting_an_absent_key_is_no_error),
+        IN_BOTH(a_second_open_is_refused),
+        IN_BOTH(a_file_of_another_kind_is_refused),
+        IN_BOTH(a_truncated_file_is_refused_and_never_faults),
+        IN_BOTH(a_full_map_keeps_the_old_state),
+        IN_BOTH(an_older_format_is_refused),
+        IN_ROWS(an_item_of_an_older_format_is_refused),
+        IN_BOTH(a_later_format_is_refused),
+        IN_BOTH(a_store_without_its_format_is_refused),
+        IN_BOTH(items_without_a_position_are_refused),
+        IN_BOTH(segments_without_the_next_ones_number_are_refused),
+        IN_BOTH(a_store_without_one_of_its_trees_is_refused),
+        IN_RUNS(blocks_without_their_list_of_runs_are_refused),
+        IN_RUNS(runs_without_their_blocks_are_refused),
         cmocka_unit_test(every_damage_to_a_row_is_found),
         cmocka_unit_test(every_damage_to_the_header_of_an_item_is_found),
     };

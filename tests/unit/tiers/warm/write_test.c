@@ -1,8 +1,8 @@
-/* Runs of new keys between old ones; a snapshot that is kept while others write. */
+/* Many new keys between old ones; a snapshot that is kept while others write. */
 #include "lib/test.h"
 
-#include "base/record.h"
 #include "lib/random.h"
+#include "record/record.h"
 #include "unit/tiers/warm/fixture.h"
 
 #include <stdio.h>
@@ -18,23 +18,13 @@ static const struct tiers_record *record_numbered(unsigned number, size_t value_
     return record_new(TIERS_SPACE_USER, key, KEY_BYTES, value, value_len, &some_meta, NULL);
 }
 
-/* Returns how many went in runs. */
-static size_t records_put(struct warm_write *write, const struct tiers_record **records)
+static void records_put(struct fixture *f, const struct tiers_record **records)
 {
-    size_t in_runs = 0;
-    for (size_t i = 0; i < KEYS;) {
-        size_t n = 0;
-        if (KEYS - i >= WARM_RUN_MIN) {
-            assert_int_equal(warm_put_run(write, records + i, KEYS - i, &n), 0);
-        }
-        if (n == 0) {
-            assert_int_equal(warm_put_record(write, records[i++]), 0);
-        }
-        i += n;
-        in_runs += n;
+    struct warm_write *write = begin(f);
+    for (size_t i = 0; i < KEYS; i++) {
+        assert_int_equal(warm_put_record(write, records[i]), 0);
     }
     assert_int_equal(warm_write_commit(write), 0);
-    return in_runs;
 }
 
 /* The tree has these records, and then the key "z". Releases them. */
@@ -57,27 +47,27 @@ static void records_expect(struct fixture *f, const struct tiers_record **record
     warm_read_close(read);
 }
 
-static void a_run_before_another_key_fills_its_pages(void **state)
+static void keys_before_another_one_fill_their_pages(void **state)
 {
     struct fixture *f = *state;
     const struct tiers_record *records[KEYS];
     struct warm_write *write = begin(f);
     put(write, "z", "behind all");
+    assert_int_equal(warm_write_commit(write), 0);
     for (unsigned i = 0; i < KEYS; i++) {
         records[i] = record_numbered(i, 256);
     }
-    records_put(write, records);
+    records_put(f, records);
     assert_in_range(usage(f).used_bytes / KEYS, 256, 380);
     records_expect(f, records);
 }
 
-static void old_keys_and_large_values_end_a_run(void **state)
+static void values_of_any_size_replace_each_other(void **state)
 {
     struct fixture *f = *state;
     struct random random = random_new();
     const struct tiers_record *records[KEYS];
     struct warm_write *write = begin(f);
-    put(write, "z", "behind all");
     for (unsigned i = 0; i < KEYS; i++) {
         records[i] = record_numbered(i, random_below(&random, i % 300 == 0 ? 5000 : 1000));
         if (random_below(&random, 200) == 0) {
@@ -86,7 +76,9 @@ static void old_keys_and_large_values_end_a_run(void **state)
             tiers_record_release(old);
         }
     }
-    assert_in_range(records_put(write, records), KEYS / 2, KEYS);
+    put(write, "z", "behind all");
+    assert_int_equal(warm_write_commit(write), 0);
+    records_put(f, records);
     records_expect(f, records);
 }
 
@@ -97,23 +89,21 @@ static void a_refreshed_snapshot_has_the_last_commit(void **state)
     struct warm_item item;
     assert_int_equal(warm_read_open(f->warm, &read), 0);
     assert_int_equal(warm_read_refresh(read), 0);
-    assert_int_equal(warm_get_near(read, TIERS_SPACE_USER, "a", 1, &item), TIERS_NOT_FOUND);
+    assert_int_equal(warm_get(read, TIERS_SPACE_USER, "a", 1, &item), TIERS_NOT_FOUND);
     struct warm_write *write = begin(f);
     put(write, "a", "1");
     assert_int_equal(warm_write_commit(write), 0);
     assert_int_equal(warm_read_refresh(read), 0);
-    assert_int_equal(warm_get_near(read, TIERS_SPACE_USER, "a", 1, &item), 0);
+    assert_int_equal(warm_get(read, TIERS_SPACE_USER, "a", 1, &item), 0);
     warm_read_close(read);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_run_before_another_key_fills_its_pages, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(old_keys_and_large_values_end_a_run, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_refreshed_snapshot_has_the_last_commit, set_up,
-                                        tear_down),
+        IN_RUNS(keys_before_another_one_fill_their_pages),
+        IN_BOTH(values_of_any_size_replace_each_other),
+        IN_BOTH(a_refreshed_snapshot_has_the_last_commit),
     };
     return cmocka_run_group_tests_name("warm write", tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
-/* The report's file, and results that are damaged. tests/browser checks what the page shows. */
+/* The report's file, and results that are damaged. tests/system/browser checks what the page
+ * shows. */
 #include "lib/test.h"
 
 #include "lib/process.h"

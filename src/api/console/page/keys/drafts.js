@@ -1,0 +1,127 @@
+// The changes that are not published yet. Each user has their own, in the tab's sessionStorage.
+import {field, fieldOf} from '../bytes.js';
+import {onSession, session} from '../session.js';
+import {endOf} from './store.js';
+
+/**
+ * A draft is never modified, only replaced.
+ * @typedef {object} Draft
+ * @property {string} key
+ * @property {number} revision that the key must still have; 0 if it must not exist
+ * @property {string | null} [base] the value at that revision, if it was read
+ * @property {string | null} value null deletes the key
+ * @property {string} [flags] of a deleted key that is restored
+ * @property {number} [expires_ms] when the TTL of that key ends
+ * @property {string} [end] the key has 'a lock', 'a lease' or 'a TTL'
+ * @property {string} [lostEnd] the key had one, and comes back without
+ */
+
+/** The most keys that one transaction can depend on. */
+export const DRAFTS_MAX = 4096;
+const TYPING_PAUSE_MS = 250;
+
+/** @param {string | null | undefined} value */
+const pack = value => value && field('value', value);
+/** @param {any} packed */
+const unpack = packed => packed && fieldOf(packed, 'value');
+
+/** @param {import('./store.js').Entry} entry @param {string | null} value @returns {Draft} */
+export const draftOf = (entry, value) =>
+  ({key: entry.key, revision: entry.revision, base: entry.value, value, end: endOf(entry)});
+
+/** Sends the events `change` and `published`. */
+class Drafts extends EventTarget {
+  /** @type {Map<string, Draft>} */
+  #byKey = new Map();
+  #item = '';
+  #timer = 0;
+  note = '';
+  /** The drafts exceed the browser's storage, so a reload would lose them. */
+  volatile = false;
+
+  constructor() {
+    super();
+    this.#load();
+    onSession(['identity'], new AbortController().signal, () => this.#load());
+    addEventListener('beforeunload', event => {
+      // Signing out has removed the item.
+      if (sessionStorage.getItem(this.#item) === null) return;
+      this.#save();
+      if (this.volatile) event.preventDefault();
+    });
+  }
+
+  #load() {
+    const item = `drafts of ${session.identity?.user}`;
+    if (!session.identity || item === this.#item) return;
+    /** @type {{note?: string, all?: Draft[]}} */
+    const {note = '', all = []} = JSON.parse(sessionStorage.getItem(item) ?? '{}');
+    this.#item = item;
+    this.note = note;
+    this.#byKey = new Map(all.map(one => [one.key, {...one, base: unpack(one.base), value: unpack(one.value)}]));
+    this.#save();
+  }
+
+  #save() {
+    const all = this.all.map(draft => ({...draft, base: pack(draft.base), value: pack(draft.value)}));
+    try {
+      sessionStorage.setItem(this.#item, JSON.stringify({note: this.note, all}));
+      this.volatile = false;
+    } catch {
+      this.volatile = true;
+    }
+  }
+
+  #commit() {
+    clearTimeout(this.#timer);
+    if (!this.#byKey.size) this.note = '';
+    this.#save();
+    this.dispatchEvent(new Event('change'));
+  }
+
+  /** @param {Draft} draft */
+  #put(draft) {
+    if (draft.value === draft.base) this.#byKey.delete(draft.key);
+    else this.#byKey.set(draft.key, draft);
+  }
+
+  get all() {
+    return [...this.#byKey.values()];
+  }
+
+  /** @param {string} key */
+  get(key) {
+    return this.#byKey.get(key);
+  }
+
+  /** A draft that changes nothing is dropped. @param {Draft[]} changed */
+  set(...changed) {
+    for (const draft of changed) this.#put(draft);
+    this.#commit();
+  }
+
+  /** Like `set`, but leaves storing and drawing until the user pauses. @param {Draft} draft */
+  type(draft) {
+    this.#put(draft);
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#commit(), TYPING_PAUSE_MS);
+  }
+
+  /** @param {{key: string}[]} unwanted */
+  discard(...unwanted) {
+    for (const {key} of unwanted) this.#byKey.delete(key);
+    this.#commit();
+  }
+
+  /** What the user has typed since they were sent stays a draft. @param {Draft[]} sent @param {number} revision */
+  published(sent, revision) {
+    for (const {key, value: base} of sent) {
+      const draft = this.get(key);
+      if (draft) this.#put({key, revision: base === null ? 0 : revision, base, value: draft.value});
+    }
+    this.dispatchEvent(new Event('published'));
+    this.#commit();
+  }
+}
+
+export const drafts = new Drafts();

@@ -1,0 +1,203 @@
+// The diff of all drafts, their conflicts, and Publish. Afterwards it shows the watchers catching up.
+import {hasStatus} from '../api.js';
+import {sizeOf} from '../bytes.js';
+import {dialog} from '../dialog.js';
+import {h, keep, update} from '../dom.js';
+import {count, plural} from '../format.js';
+import {Source, panel} from '../panel.js';
+import {keyLink, mayWrite, onSession, session} from '../session.js';
+import {announce, failure, icon, spelled, success, visible, warning} from '../widgets.js';
+import {conflictView} from './conflict.js';
+import {diffView} from './diff.js';
+import {drafts} from './drafts.js';
+import {faultyLine} from './json.js';
+import {outdated, publish} from './publish.js';
+import {readKey} from './store.js';
+import {loadWatchers, progress} from './watchers.js';
+
+/** @typedef {import('./drafts.js').Draft} Draft */
+/** @typedef {import('./store.js').Entry} Entry */
+
+const CHECK_MS = 5000;
+const RECEIPT_MS = 2000;
+const RECEIPT_KEYS_MAX = 3;
+const CONFLICTS_MAX = 10;
+const DRAFTS_AT_ONCE = 25;
+const NOTE_BYTES_MAX = 200;
+const EXCERPT_LENGTH_MAX = 300;
+
+/** Asks before valid JSON is replaced by something else. @param {Draft[]} all */
+async function confirmJson(all) {
+  const broken = all.flatMap(({key, base, value}) => {
+    const line = base && value !== null && !faultyLine(base) && faultyLine(value);
+    return line ? [h('div.field', null, h('p', null, h('code', null, visible(key)), `, line ${line}:`),
+      h('pre.command', null, h('code', null, spelled(value.split('\n')[line - 1].slice(0, EXCERPT_LENGTH_MAX)))))] : [];
+  });
+  return !broken.length || dialog('This is no longer valid JSON', broken, {action: 'Publish anyway'});
+}
+
+/** @param {Draft[]} sent @param {number} revision @param {AbortSignal} signal */
+function catchingUp(sent, revision, signal) {
+  const keys = sent.slice(0, RECEIPT_KEYS_MAX).map(draft => draft.key);
+  /** @type {Source<import('./watchers.js').Audience[]>} */
+  const source = new Source(signal, async until => {
+    const audiences = await Promise.all(keys.map(key => loadWatchers({key}, until)));
+    const done = audiences.every(({watchers}) => watchers.every(watcher => watcher.revision >= revision));
+    source.everyMs = done ? 0 : RECEIPT_MS;
+    return audiences;
+  });
+  return panel(source, 'write', audiences => [
+    audiences.map((audience, i) => h('div.file', null, h('a.key', {href: keyLink(keys[i])}, visible(keys[i])),
+      h('span.push', null, audience.total ? ['Watchers: ', progress(audience, revision)] : 'No watchers'))),
+    sent.length > keys.length && h('div.file', null, `and ${plural(sent.length - keys.length, 'more key')}`),
+    audiences[0].caveat && h('div.file', null, warning(audiences[0].caveat)),
+  ]);
+}
+
+export class Review {
+  element = h('section.card.sheet.review', {tabindex: -1});
+  #note = keep(h('input', {
+    placeholder: 'Note for the history: why this change?',
+    'aria-label': 'Note for the history',
+    input(event) {
+      drafts.note = event.target.value;
+    },
+  }));
+  /** A diff is computed once. @type {WeakMap<Draft, {against?: number, view: HTMLElement | false}>} */
+  #views = new WeakMap();
+  #limit = DRAFTS_AT_ONCE;
+  #publishing = false;
+  /** How the last Publish is going, or why it failed. @type {() => import('../dom.js').Child} */
+  #outcome = () => null;
+  /** @type {{text: string, watchers: HTMLElement, shown: AbortController} | undefined} */
+  #receipt;
+  /** The present state of the keys whose drafts are outdated. @type {Source<Entry[]>} */
+  #check;
+
+  /** @param {AbortSignal} signal */
+  constructor(signal) {
+    this.#check = new Source(signal, async until => {
+      const conflicts = session.leaderless ? [] : await outdated(drafts.all, CONFLICTS_MAX, until);
+      return Promise.all(conflicts.map(({key}) => readKey(key)));
+    }, CHECK_MS);
+    this.#check.subscribe(() => this.#draw());
+    onSession(['leaderless'], signal, () => this.#draw());
+    drafts.addEventListener('change', () => {
+      this.#outcome = () => null;
+      this.#closeReceipt();
+      this.#check.refresh();
+    }, {signal});
+  }
+
+  #closeReceipt() {
+    this.#receipt?.shown.abort();
+    this.#receipt = undefined;
+    this.#draw();
+  }
+
+  /** During Publish, a new revision may be our own. @param {Draft} draft */
+  #theirs({key, revision}) {
+    return this.#check.data?.find(entry => !this.#publishing && entry.key === key && entry.revision !== revision);
+  }
+
+  /** Says why the drafts cannot be published now, if so. */
+  #obstacle() {
+    if (session.leaderless) return 'Publishing needs a leader.';
+    if (hasStatus(this.#check.error, 401, 403)) return 'Not permitted. This needs the right write on each key.';
+    return drafts.all.some(draft => this.#theirs(draft)) && 'Resolve the conflicts to publish.';
+  }
+
+  /** @param {Draft[]} sent */
+  async #send(sent) {
+    if (sizeOf(drafts.note) > NOTE_BYTES_MAX) throw new Error(`a note has at most ${NOTE_BYTES_MAX} bytes`);
+    const {succeeded, revision} = await publish(sent, drafts.note, () => {
+      this.#outcome = () => warning('No confirmation yet. Trying again: the change applies at most once.');
+      this.#draw();
+    });
+    if (!succeeded) {
+      await this.#check.refresh();
+      throw new Error('nothing was written, because a key has changed meanwhile');
+    }
+    drafts.published(sent, revision);
+    const shown = new AbortController();
+    const text = `Published ${plural(sent.length, 'key')} as revision ${count(revision)}`;
+    const watchers = catchingUp(sent, revision, AbortSignal.any([shown.signal, this.#check.signal]));
+    this.#receipt = {text, watchers, shown};
+    // The receipt takes the focus, unless it is not in view.
+    if (drafts.all.length || !this.element.isConnected) announce(success(text));
+  }
+
+  async #publish() {
+    const sent = drafts.all;
+    if (this.#publishing || this.#obstacle() || !sent.length || !await confirmJson(sent)) return;
+    this.#publishing = true;
+    this.#outcome = () => null;
+    this.#draw();
+    try {
+      await this.#send(sent);
+    } catch (error) {
+      this.#outcome = () => failure(error);
+    }
+    this.#publishing = false;
+    this.#draw();
+    if (document.activeElement === document.body) this.element.focus();
+  }
+
+  /** @param {Draft} draft */
+  #item(draft) {
+    const {key, revision, base, value, end, lostEnd} = draft;
+    const theirs = this.#theirs(draft);
+    if (!this.#views.has(draft) || this.#views.get(draft)?.against !== theirs?.revision) {
+      const view = theirs ? conflictView(draft, theirs) : base !== undefined && diffView(base, value, 0);
+      this.#views.set(draft, {against: theirs?.revision, view});
+    }
+    const label = 'Discard this draft';
+    return h('div', {'data-id': keyLink(key)},
+      h('div.file', null, h('a.key', {href: keyLink(key)}, visible(key)),
+        value === null && h('span.tag.del', null, 'delete'), !revision && h('span.tag.ins', null, 'new'),
+        value === null && end && warning(`This key has ${end}`),
+        lostEnd && warning(`This key had ${lostEnd}, and will be permanent`),
+        !mayWrite(key) && warning('You may not write this key'),
+        h('button.plain.push', {'aria-label': label, title: label, click: () => drafts.discard(draft)}, icon('close'))),
+      this.#views.get(draft)?.view);
+  }
+
+  /** @param {Draft[]} all */
+  #review(all) {
+    const obstacle = !this.#publishing && this.#obstacle();
+    const {error} = this.#check;
+    const showMore = () => {
+      this.#limit *= 2;
+      this.#draw();
+    };
+    const discard = () => dialog(`Discard ${plural(all.length, 'draft')}?`, h('p', null, 'This cannot be undone.'),
+      {action: 'Discard', submit: () => drafts.discard(...all)});
+    return [
+      h('div.head', null, h('h2', null, `Review ${plural(all.length, 'key')}`),
+        h('span.muted', null, 'Not published yet. All drafts become one revision.')),
+      h('div.drafts', null, all.slice(0, this.#limit).map(draft => this.#item(draft)), all.length > this.#limit
+        && h('div.file', null, h('button.link', {click: showMore}, `Show more (${all.length - this.#limit} left)`))),
+      h('p.notice', {role: 'alert'}, this.#outcome()),
+      h('p.notice', null, !this.#outcome() && (obstacle ? warning(obstacle) : error && failure(error))),
+      h('p.notice', null, drafts.volatile && warning('The drafts exceed the browser’s storage: a reload loses them.')),
+      h('div.row.foot', null, this.#note, h('button', {click: discard, disabled: this.#publishing}, 'Discard'),
+        h('button.primary', {'aria-disabled': this.#publishing || Boolean(obstacle), click: () => this.#publish()},
+          this.#publishing ? 'Publishing…' : `Publish ${plural(all.length, 'key')}`)),
+    ];
+  }
+
+  #draw() {
+    /** Drafts that prevent publishing come first. @param {Draft} draft */
+    const rank = draft => this.#theirs(draft) || !mayWrite(draft.key) ? 0 : 1;
+    const all = drafts.all.sort((a, b) => rank(a) - rank(b));
+    const receipt = this.#receipt;
+    if (this.#note.value !== drafts.note) this.#note.value = drafts.note;
+    this.element.ariaLabel = receipt?.text ?? 'Review';
+    this.element.hidden = !all.length && !receipt;
+    update(this.element, all.length ? this.#review(all) : receipt && [
+      h('div.head', null, h('h2', null, success(receipt.text)),
+        h('button.plain.push', {'aria-label': 'Close', click: () => this.#closeReceipt()}, icon('close'))),
+      receipt.watchers,
+    ]);
+  }
+}

@@ -1,0 +1,156 @@
+// The predicted part of the Overview: what another size of memory would gain and cost. It applies nothing.
+import {get} from '../api.js';
+import {dialog} from '../dialog.js';
+import {h} from '../dom.js';
+import {bytes, count, micros, percent, plural} from '../format.js';
+import {empty, panel, Source} from '../panel.js';
+import {card, command, labeled, MEDIUM, table, TIERS} from '../widgets.js';
+import {Chart, lineLegend} from './chart.js';
+import {bestPolicy, curveTable, drawCurve, policiesOf} from './curve.js';
+
+/**
+ * @typedef {Record<'hot_bytes' | 'warm_bytes' | 'share_hot' | 'latency_us' | 'cost', number>
+ *   & {meets_target: boolean}} Split
+ * @typedef {Record<'now' | 'asked' | 'cheapest', Split> & Record<'prices' | 'latencies_us', Record<string, number>>
+ *   & {target: {latency_us: number}, all_in_memory_cost: number}} Cost
+ * @typedef {import('./curve.js').Choice} Choice
+ * @typedef {{points: import('./curve.js').Point[], now: Choice}} Curve
+ * @typedef {Curve & {cost: Cost, priced: Choice}} Prediction
+ */
+
+const EVERY_MS = 5000;
+const SLIDER_REST_MS = 200;
+const READS_MIN = 1000;
+const MIB = 2 ** 20;
+const MEDIA = ['memory', 'ssd', 'hdd'];
+const money = new Intl.NumberFormat('en', {maximumSignificantDigits: 3}).format;
+
+/** The user's own prices, latencies and target, as parameters of /tiers/cost. @type {Record<string, string>} */
+let assumptions = {};
+
+/** Spells a size as a setting, which is at least 1 MiB. @param {number} size */
+function setting(size) {
+  const mebibytes = Math.max(1, Math.ceil(size / MIB));
+  return mebibytes % 1024 ? `${mebibytes}MiB` : `${mebibytes / 1024}GiB`;
+}
+
+/** @param {Curve} curve @param {number} doublings of the present size @returns {Choice} */
+function choose({points, now}, doublings) {
+  const size = MIB * Math.max(1, Math.round(now.size * 2 ** doublings / MIB));
+  return {size, policy: bestPolicy(points, size, now.policy)};
+}
+
+/** @param {Cost} cost @param {string} node */
+function editAssumptions({prices, latencies_us, target}, node) {
+  /** @param {string} label @param {string} name @param {number} value */
+  const input = (label, name, value) =>
+    labeled(label, h('input', {name, value, type: 'number', min: 0, step: 'any', required: true}));
+  /** @param {string} legend @param {Record<string, number>} values @param {string} suffix */
+  const group = (legend, values, suffix) => h('fieldset.triple', null, h('legend', null, legend),
+    MEDIA.map((name, i) => input(MEDIUM[TIERS[i]], name + suffix, values[name])));
+  return dialog('Target and prices', [
+    input('Target for the mean read, in µs', 'latency_us', target.latency_us),
+    group('Price of a GB a month, in any currency', prices, ''),
+    group('Assumed time of a read, in µs', latencies_us, '_us'),
+  ], {
+    action: 'Calculate',
+    async submit(fields) {
+      const entered = Object.fromEntries([...fields].map(([name, value]) => [name, String(value)]));
+      await get('tiers/cost', {node, ...entered});
+      assumptions = entered;
+    },
+  });
+}
+
+/** @param {Split} split */
+const showSettings = ({hot_bytes, warm_bytes}) => dialog('The cheapest split', [
+  h('p', null, 'Put these lines into the node’s configuration file, and reload the node with SIGHUP. ',
+    'Flags and variables override the file. The prediction holds only for the present load.'),
+  command(`hot_bytes: ${setting(hot_bytes)}`),
+  command(`warm_bytes: ${setting(warm_bytes)}`),
+]);
+
+/** @param {Prediction} prediction @param {Choice} asked @param {() => unknown} edit */
+function comparison({cost, priced}, asked, edit) {
+  /** @param {string} name @param {(split: Split) => string} cell */
+  const row = (name, cell) => [name, ...[cost.now, cost.asked, cost.cheapest].map(cell)];
+  /** @param {string} text @param {() => unknown} click */
+  const action = (text, click) => h('button.link', {click}, text);
+  return h('div.comparison', {'aria-busy': priced.size !== asked.size},
+    table(['~Figure', '>Now', '>What if', '>Cheapest'], [
+      row('Memory', split => bytes(split.hot_bytes)),
+      row('SSD', split => bytes(split.warm_bytes)),
+      row('Hit rate', split => percent(split.share_hot)),
+      row('Mean read', split => micros(split.latency_us)),
+      row('Cost a month', split => money(split.cost)),
+    ]),
+    h('p.muted.small', null,
+      cost.cheapest.meets_target ? action('Cheapest split', () => showSettings(cost.cheapest)) : 'There is no split',
+      ' for a mean read of ', action(micros(cost.target.latency_us), edit), ' at ', action('your prices', edit),
+      `. All data in memory would cost ${money(cost.all_in_memory_cost)}.`),
+    command(`--hot-bytes ${setting(asked.size)} --policy ${asked.policy}`));
+}
+
+/** @param {Curve} curve @param {Choice} asked */
+function legend({points, now}, asked) {
+  const named = now.policy === asked.policy ? [{kind: 'bold.hot', name: `${now.policy}, in use and the best`}]
+    : [{kind: 'bold.hot', name: `${asked.policy}, the best`}, {kind: 'ink', name: `${now.policy}, in use`}];
+  const others = policiesOf(points).length - named.length;
+  return lineLegend([...named, {kind: 'other', name: plural(others, 'other policy', 'other policies')}]);
+}
+
+/**
+ * @param {string} node @param {number} doublings @param {AbortSignal} signal
+ * @returns {Promise<Prediction | {off: boolean, reads: number}>}
+ */
+async function predict(node, doublings, signal) {
+  /** @type {{points: Curve['points'], hot_bytes_now: number}} */
+  const {points: all, hot_bytes_now: size} = await get('tiers/curve', {node}, signal);
+  const reads = all.find(point => point.hot_bytes === size)?.reads_in_view ?? 0;
+  const points = all.filter(point => point.reads_in_view > 0);
+  if (reads < READS_MIN || points.length < 2) return {off: !all.length, reads};
+  const curve = {points, now: {size, policy: (await get('tiers', {node}, signal)).policy.name}};
+  const priced = choose(curve, doublings);
+  const cost = await get('tiers/cost', {node, hot_bytes: priced.size, policy: priced.policy, ...assumptions}, signal);
+  return {...curve, priced, cost};
+}
+
+/** @param {AbortSignal} signal @param {() => Promise<string>} whose */
+export function whatIf(signal, whose) {
+  let doublings = 1;
+  let timer = 0;
+  const chart = new Chart('curve', 'Predicted hit rate by size of memory');
+  const source = new Source(signal, async signal => predict(await whose(), doublings, signal), EVERY_MS);
+
+  /**
+   * The chart follows at once, and the comparison when the slider rests.
+   * @param {HTMLInputElement} slider @param {Curve} curve
+   */
+  function slide(slider, curve) {
+    doublings = slider.valueAsNumber;
+    slider.ariaValueText = bytes(choose(curve, doublings).size);
+    body.querySelector('.comparison:not([aria-busy])')?.setAttribute('aria-busy', 'true');
+    chart.paint();
+    clearTimeout(timer);
+    timer = setTimeout(() => source.refresh(), SLIDER_REST_MS);
+  }
+
+  const body = panel(source, 'monitor', data => {
+    if ('off' in data) {
+      if (data.off) return empty('This node predicts nothing. Restart it with this flag:', '--curve=true');
+      return empty(`Too few reads for a prediction: the sample has ${count(data.reads)} of the ${count(READS_MIN)} `
+        + 'that it needs. The demo has enough:', 'deploy/up --demo');
+    }
+    const {points, now, cost} = data;
+    const asked = choose(data, doublings);
+    const [min, max] = [0, points.length - 1].map(i => Math.round(4 * Math.log2(points[i].hot_bytes / now.size)) / 4);
+    return h('div.prediction', null,
+      h('div', null, chart.show(drawCurve(points, now, () => choose(data, doublings)), () => curveTable(points)),
+        h('input', {type: 'range', min, max, step: 0.25, value: doublings, input: ({target}) => slide(target, data),
+          'aria-label': 'Size of memory', 'aria-valuetext': bytes(asked.size)}),
+        legend(data, asked)),
+      comparison(data, asked, async () => await editAssumptions(cost, await whose()) && source.refresh()));
+  });
+  const aside = h('div.legend', null, 'Predicted from recent reads', chart.tableButton);
+  return {source, element: card('two-thirds', 'Hit rate with more or less memory', aside, body)};
+}

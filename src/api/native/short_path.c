@@ -1,0 +1,152 @@
+/* See short_path.h. The read level follows the rule of all calls. The front records the latencies. */
+#include "api/native/short_path.h"
+
+#include "api/native/call.h"
+#include "api/native/change.h"
+#include "core/kv/level.h"
+#include "front/http/forward.h"
+#include "front/http/respond.h"
+
+/* ---- GET ---- */
+
+/* This node may have learnt of a change of rights while the request waited. False: it was answered. */
+static bool is_still_permitted(struct request *request)
+{
+    struct loop *loop = request->loop;
+    const enum verdict verdict =
+        caller_check(loop, request->caller, RIGHT_READ, scope_key(request->key, request->key_len));
+
+    if (verdict != VERDICT_ALLOWED) {
+        caller_refuse(request_take(request), loop, verdict, RIGHT_READ);
+    }
+    return verdict == VERDICT_ALLOWED;
+}
+
+static void read_replied(struct request *request, int status, const struct tiers_record *record)
+{
+    const struct value_asked *asked = request->own;
+    struct loop *loop = request->loop;
+
+    if (asked->room == NULL || is_still_permitted(request)) {
+        value_answer(request_take(request), loop, asked, status, record);
+    } else if (status == 0) {
+        tiers_record_release(record);
+    }
+}
+
+/* Lets the read of a waiting request end in value_answer(). */
+static void read_await(struct request *request, const struct value_asked *asked)
+{
+    struct value_asked *own = h2o_mem_alloc_pool(&request->req->pool, sizeof(*own));
+
+    *own = *asked;
+    request->own = own;
+    request->key = asked->key;
+    request->key_len = asked->key_len;
+    request->peeks = asked->head || asked->query.peek;
+    request->read_replied = read_replied;
+}
+
+static void confirmed(struct request *request, const struct replica_operation *operation)
+{
+    if (operation->status != 0) {
+        respond_replica_error(request, operation->status, false);
+    } else if (is_still_permitted(request)) {
+        request_read(request);
+    }
+}
+
+static void confirm(h2o_req_t *req, struct loop *loop, const struct value_asked *asked)
+{
+    const struct kv_freshness freshness = native_freshness(&asked->query);
+    const int obstacle =
+        kv_level_obstacle(&freshness, loop->server->options.replica, !forward_confirms(req, loop));
+    struct request *request;
+
+    if (obstacle != 0) {
+        respond_replica_status(req, loop, obstacle, false);
+    } else if ((request = request_new(req, loop)) != NULL) {
+        read_await(request, asked);
+        request_submit_consistent(request, confirmed);
+    }
+}
+
+void short_path_get(h2o_req_t *req, struct loop *loop, const struct value_asked *asked)
+{
+    const struct kv_freshness freshness = native_freshness(&asked->query);
+    const struct tiers_record *record = NULL;
+    struct tiers_position position = {0};
+    struct kv_age age = {0};
+    struct request *request;
+
+    if (!caller_may(req, loop, RIGHT_READ, scope_key(asked->key, asked->key_len))) {
+        return;
+    }
+    if (freshness.level == KV_STALE) {
+        tiers_position_applied(loop->server->options.tiers, &position);
+        age = (struct kv_age){loop_state_age_ms(loop), loop_lacks_state(loop)};
+    }
+    if (!kv_level_is_met(&freshness, loop->server->options.replica, age)) {
+        confirm(req, loop, asked);
+        return;
+    }
+    if (freshness.level == KV_STALE) {
+        value_answer_add_state(req, position.index, age.ms);
+    }
+    const int status =
+        request_get(loop, asked->key, asked->key_len, asked->head || asked->query.peek, &record);
+    if (status != TIERS_PENDING) {
+        value_answer(req, loop, asked, status, record);
+    } else if ((request = request_new_reading(req, loop)) != NULL) {
+        read_await(request, asked);
+    }
+}
+
+void short_path_get_again(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
+{
+    struct value_asked *asked = own;
+    struct request *request;
+
+    if (room == NULL) {
+        respond_no_room(req, loop);
+    } else if ((request = request_new(req, loop)) != NULL) {
+        asked->room = room;
+        read_await(request, asked);
+        request->peeks = true; /* The first read has counted */
+        request_read(request);
+    }
+}
+
+/* ---- Writes ---- */
+
+static void written(struct request *request, const struct replica_operation *operation)
+{
+    struct loop *loop = request->loop;
+    const size_t *fence = request->own;
+
+    if (operation->status == 0) {
+        change_answer(request_take(request), loop, operation->revision);
+    } else if (operation->status == REPLICA_REFUSED) {
+        change_refuse(request_take(request), loop, fence != NULL && operation->refused_at == *fence,
+                      operation->present);
+    } else {
+        respond_replica_error(request, operation->status, true);
+    }
+}
+
+void short_path_write(h2o_req_t *req, struct loop *loop, struct replica_operation *operation,
+                      size_t fence)
+{
+    struct request *request = request_new(req, loop);
+
+    if (request == NULL) {
+        replica_operation_free(operation);
+        return;
+    }
+    if (fence != SHORT_PATH_NO_FENCE) {
+        size_t *own = h2o_mem_alloc_pool(&req->pool, sizeof(*own));
+        *own = fence;
+        request->own = own;
+    }
+    request_submit(request, operation, written);
+}

@@ -1,0 +1,203 @@
+/* See probes.h. */
+#include "api/ops/probes.h"
+
+#include "base/text.h"
+#include "front/http/respond.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define VERDICT_BYTES (REPLICA_REFUSAL_BYTES + 32)
+
+enum replica_obstacle probes_obstacle_first(const struct replica_status *status, unsigned excluded)
+{
+    enum replica_obstacle obstacle = 0;
+
+    while (obstacle < REPLICA_OBSTACLES_N &&
+           (!replica_is_held_up(status, obstacle) || (excluded >> obstacle & 1) != 0)) {
+        obstacle++;
+    }
+    return obstacle;
+}
+
+static void plain_respond(h2o_req_t *req, struct loop *loop, int status, const char *text, size_t n)
+{
+    respond_begin(req, loop, status);
+    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
+                   H2O_STRLIT("text/plain"));
+    respond_body(req, text, n, h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")));
+}
+
+static void plain_ok(h2o_req_t *req, struct loop *loop)
+{
+    plain_respond(req, loop, 200, H2O_STRLIT("ok\n"));
+}
+
+static h2o_iovec_t query_of(const h2o_req_t *req)
+{
+    const size_t at = req->query_at == SIZE_MAX ? req->path.len : req->query_at + 1;
+    return h2o_iovec_init(req->path.base + at, req->path.len - at);
+}
+
+/* The query of /livez and /readyz. */
+struct probe {
+    bool is_verbose;
+    bool has_unknown;  /* A parameter, or a reason */
+    unsigned excluded; /* Obstacles, as bits */
+};
+
+/* Reads "exclude=NAME" and returns that obstacle. Returns REPLICA_OBSTACLES_N if there is no such
+ * obstacle. */
+static enum replica_obstacle obstacle_excluded(const char *parameter, size_t n)
+{
+    static const char exclude[] = "exclude=";
+    size_t prefix = sizeof(exclude) - 1;
+    enum replica_obstacle obstacle = 0;
+
+    if (!text_begins(parameter, n, exclude)) {
+        return REPLICA_OBSTACLES_N;
+    }
+    while (obstacle < REPLICA_OBSTACLES_N &&
+           (strlen(replica_obstacle_name(obstacle)) != n - prefix ||
+            memcmp(replica_obstacle_name(obstacle), parameter + prefix, n - prefix) != 0)) {
+        obstacle++;
+    }
+    return obstacle;
+}
+
+/* As in Kubernetes and etcd, the value of `verbose` does not matter. */
+static struct probe probe_parse(h2o_iovec_t query)
+{
+    struct probe probe = {0};
+    for (size_t at = 0; at < query.len;) {
+        const char *parameter = query.base + at;
+        const char *end = memchr(parameter, '&', query.len - at);
+        size_t n = end != NULL ? (size_t)(end - parameter) : query.len - at;
+        enum replica_obstacle obstacle = obstacle_excluded(parameter, n);
+        if (obstacle != REPLICA_OBSTACLES_N) {
+            probe.excluded |= 1u << obstacle;
+        } else if (h2o_memis(parameter, n, H2O_STRLIT("verbose")) ||
+                   text_begins(parameter, n, "verbose=")) {
+            probe.is_verbose = true;
+        } else {
+            probe.has_unknown = true;
+        }
+        at += n + 1;
+    }
+    return probe;
+}
+
+static const char *liveness(h2o_iovec_t query)
+{
+    return probe_parse(query).is_verbose ? "[+]ping ok\nlivez check passed\n" : "ok\n";
+}
+
+void livez_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    const char *text = liveness(query_of(req));
+    plain_respond(req, loop, 200, text, strlen(text));
+}
+
+static void checks_list(const struct replica_status *status, unsigned excluded, struct text *list)
+{
+    for (enum replica_obstacle obstacle = 0; obstacle < REPLICA_OBSTACLES_N; obstacle++) {
+        const char *name = replica_obstacle_name(obstacle);
+        char line[VERDICT_BYTES + 16];
+        if ((excluded >> obstacle & 1) != 0) {
+            snprintf(line, sizeof(line), "[+]%s excluded: ok\n", name);
+        } else if (replica_is_held_up(status, obstacle)) {
+            snprintf(line, sizeof(line), "[-]%s failed: %s\n", name,
+                     replica_obstacle_cause(status, obstacle));
+        } else {
+            snprintf(line, sizeof(line), "[+]%s ok\n", name);
+        }
+        text_add_string(list, line);
+    }
+}
+
+/* Returns the status of /readyz. Unless that is 200, `ret_verdict` says why. A verbose query also adds the whole
+ * body to `list`. */
+static int readiness(struct http_server *server, h2o_iovec_t query, char ret_verdict[VERDICT_BYTES],
+                     struct text *list)
+{
+    const struct probe probe = probe_parse(query);
+    struct replica_status status;
+
+    if (probe.has_unknown) {
+        snprintf(ret_verdict, VERDICT_BYTES,
+                 "/readyz takes verbose, and exclude=REASON with the reasons that verbose lists");
+        return 400;
+    }
+    replica_status(server->options.replica, &status);
+    const enum replica_obstacle obstacle = probes_obstacle_first(&status, probe.excluded);
+    if (probe.is_verbose) {
+        checks_list(&status, probe.excluded, list);
+        text_add_string(list, obstacle == REPLICA_OBSTACLES_N ? "readyz check passed\n"
+                                                              : "readyz check failed\n");
+    }
+    if (obstacle != REPLICA_OBSTACLES_N) {
+        snprintf(ret_verdict, VERDICT_BYTES, "%s: %s", replica_obstacle_name(obstacle),
+                 replica_obstacle_cause(&status, obstacle));
+        return 503;
+    }
+    return 200;
+}
+
+void readyz_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    struct text list = {0};
+    char verdict[VERDICT_BYTES];
+    const int status = readiness(loop->server, query_of(req), verdict, &list);
+
+    if (list.n > 0) {
+        plain_respond(req, loop, status, h2o_strdup(&req->pool, list.bytes, list.n).base, list.n);
+    } else if (status == 200) {
+        plain_ok(req, loop);
+    } else {
+        respond_error(req, loop, status, status == 400 ? "invalid_query" : "not_ready", verdict,
+                      OUTCOME_NONE);
+    }
+    free(list.bytes);
+}
+
+void leader_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    static const enum replica_obstacle doubts[] = {
+        REPLICA_OBSTACLE_NO_LEADER, REPLICA_OBSTACLE_NO_ADDRESS, REPLICA_OBSTACLE_UNCONFIRMED};
+    struct replica_status status;
+    char message[sizeof(status.leader_http_address) + 20];
+
+    replica_status(loop->server->options.replica, &status);
+    if (status.leads) {
+        plain_ok(req, loop);
+        return;
+    }
+    snprintf(message, sizeof(message), "the leader is %s", status.leader_http_address);
+    for (size_t i = 0; i < sizeof(doubts) / sizeof(doubts[0]); i++) {
+        if (replica_is_held_up(&status, doubts[i])) {
+            respond_unavailable(req, loop, "not_leader", replica_obstacle_sentence(doubts[i]),
+                                OUTCOME_NONE);
+            return;
+        }
+    }
+    respond_unavailable(req, loop, "not_leader", message, OUTCOME_NONE);
+}
+
+int livez_page(const char *query, struct text *body)
+{
+    text_add_string(body, liveness(h2o_iovec_init(query, strlen(query))));
+    return 200;
+}
+
+int readyz_page(struct http_server *server, const char *query, struct text *body)
+{
+    char verdict[VERDICT_BYTES] = "ok";
+    const int status = readiness(server, h2o_iovec_init(query, strlen(query)), verdict, body);
+
+    if (body->n == 0) {
+        text_add_string(body, verdict);
+        text_add_string(body, "\n");
+    }
+    return status;
+}

@@ -1,0 +1,33 @@
+/* See array.h. */
+#include "base/array.h"
+
+#include <assert.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+bool array_resize_sized(void *items, size_t n, size_t item_bytes)
+{
+    void **memory = items;
+
+    assert(n > 0);
+    if (n > PTRDIFF_MAX / item_bytes) {
+        return false;
+    }
+    void *moved = realloc(*memory, n * item_bytes);
+    if (moved != NULL) {
+        *memory = moved;
+    }
+    return moved != NULL;
+}
+
+bool array_grow(void *items, size_t *capacity, size_t n, size_t item_bytes)
+{
+    const size_t grown = n + *capacity / 2;
+    const size_t wanted = grown > ARRAY_CAPACITY_MIN ? grown : ARRAY_CAPACITY_MIN;
+
+    if (grown < n || !array_resize_sized(items, wanted, item_bytes)) {
+        return false;
+    }
+    *capacity = wanted;
+    return true;
+}

@@ -1,0 +1,94 @@
+/* See decimal.h. */
+#include "base/decimal.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#define EXPONENT_MAX 18
+
+/* Typesetters put a no-break space, wide or narrow, between a number and its unit. */
+void decimal_blanks_skip(const char **at)
+{
+    static const char *const blanks[] = {" ", "\t", "\xc2\xa0", "\xe2\x80\xaf"};
+    for (size_t i = 0; i < sizeof(blanks) / sizeof(blanks[0]);) {
+        const size_t length = strlen(blanks[i]);
+        const bool found = strncmp(*at, blanks[i], length) == 0;
+        *at += found ? length : 0;
+        i = found ? 0 : i + 1;
+    }
+}
+
+/* Digits, perhaps with _ between them, behind those of *digits. Their number; 0: there are none, or
+ * too many. */
+static unsigned digits_take(const char **at, uint64_t *digits)
+{
+    unsigned n = 0;
+    while (isdigit((unsigned char)**at) ||
+           (n > 0 && **at == '_' && isdigit((unsigned char)(*at)[1]))) {
+        if (**at != '_') {
+            if (__builtin_mul_overflow(*digits, 10, digits) ||
+                __builtin_add_overflow(*digits, (uint64_t)(**at - '0'), digits)) {
+                return 0;
+            }
+            n++;
+        }
+        (*at)++;
+    }
+    return n;
+}
+
+bool decimal_take(const char **at, struct decimal *ret_decimal)
+{
+    struct decimal decimal = {0};
+    bool ambiguous = false; /* The point may separate thousands */
+    const unsigned before = digits_take(at, &decimal.digits);
+    if (before == 0) {
+        return false;
+    }
+    if (**at == '.') {
+        const uint64_t whole = decimal.digits;
+        (*at)++;
+        decimal.behind_point = digits_take(at, &decimal.digits);
+        if (decimal.behind_point == 0) {
+            return false;
+        }
+        ambiguous = decimal.behind_point == 3 && before <= 3 && whole > 0;
+    }
+    /* Programs that fill in templates write large numbers so. */
+    const char *exponent = *at + 1 + ((*at)[0] != '\0' && (*at)[1] == '+');
+    if (tolower((unsigned char)**at) == 'e' && isdigit((unsigned char)*exponent)) {
+        uint64_t value = 0;
+        *at = exponent;
+        if (digits_take(at, &value) == 0 || value > EXPONENT_MAX) {
+            return false;
+        }
+        for (; value > 0 && decimal.behind_point > 0; value--) {
+            decimal.behind_point--;
+        }
+        decimal.exponent = (unsigned)value;
+        ambiguous = false;
+    }
+    decimal_blanks_skip(at);
+    *ret_decimal = decimal;
+    return !ambiguous && decimal.behind_point <= DECIMAL_PLACES_MAX;
+}
+
+bool decimal_scale(const struct decimal *decimal, uint64_t factor, uint64_t *ret_number)
+{
+    uint64_t digits = decimal->digits, divisor = 1;
+    for (unsigned i = 0; i < decimal->exponent; i++) {
+        if (__builtin_mul_overflow(digits, 10, &digits)) {
+            return false;
+        }
+    }
+    for (unsigned i = 0; i < decimal->behind_point; i++) {
+        divisor *= 10;
+    }
+    uint64_t whole;
+    if ((factor == 1 && digits % divisor != 0) ||
+        __builtin_mul_overflow(digits / divisor, factor, &whole)) {
+        return false;
+    }
+    /* At most 10^6 times 2^40 */
+    return !__builtin_add_overflow(whole, digits % divisor * factor / divisor, ret_number);
+}

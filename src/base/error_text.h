@@ -1,0 +1,11 @@
+/* Error messages in a buffer of the caller. Any thread. */
+#ifndef TIERKV_BASE_ERROR_TEXT_H
+#define TIERKV_BASE_ERROR_TEXT_H
+
+#include <stddef.h>
+
+/* Writes a message, cut off at `size` bytes. Does nothing if `text` is NULL or `size` is 0. */
+__attribute__((format(printf, 3, 4))) void error_text_print(char *text, size_t size,
+                                                            const char *format, ...);
+
+#endif

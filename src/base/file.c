@@ -1,0 +1,319 @@
+/* File operations with a hook for tests: see file.h. Each one asks the hook, then makes its system
+ * call. Any thread; the hook is the only state.
+ */
+#include "base/file.h"
+
+#include <errno.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* A file system that reports this many interruptions in a row counts as broken. */
+#define TRIES_MAX 1000
+
+static _Atomic(const struct file_faults *) faults_installed;
+
+void file_faults_set(const struct file_faults *faults)
+{
+    atomic_store(&faults_installed, faults);
+}
+
+/* Asks the hook. False: the operation must fail, and errno is set. */
+static bool operation_allowed(const struct file_op *op)
+{
+    const struct file_faults *faults = atomic_load(&faults_installed);
+    int error = faults == NULL ? 0 : faults->before(faults->context, op);
+    if (error != 0) {
+        errno = error;
+    }
+    return error == 0;
+}
+
+static bool call_interrupted(int result, unsigned *tries)
+{
+    return result == -1 && errno == EINTR && ++*tries < TRIES_MAX;
+}
+
+/* ---- Names ---- */
+
+int file_open(int folder_fd, const char *name, int flags, mode_t mode)
+{
+    const struct file_op op = {.kind = FILE_OPEN, .fd = folder_fd, .name = name, .flags = flags};
+    unsigned tries = 0;
+    int fd;
+    do {
+        fd = operation_allowed(&op) ? openat(folder_fd, name, flags | O_CLOEXEC, mode) : -1;
+    } while (call_interrupted(fd, &tries));
+    return fd;
+}
+
+int file_open_direct(int folder_fd, const char *name, int flags, size_t block_bytes)
+{
+    const int fd = file_open(folder_fd, name, flags | O_DIRECT, 0600);
+    if (fd >= 0 ? file_direct_fits(fd, block_bytes) : errno != EINVAL) {
+        return fd;
+    }
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return file_open(folder_fd, name, flags, 0600);
+}
+
+/* A kernel that cannot tell has no file systems on sectors above its page size. */
+bool file_direct_fits(int fd, size_t block_bytes)
+{
+    struct statx status;
+    return statx(fd, "", AT_EMPTY_PATH, STATX_DIOALIGN, &status) != 0 ||
+           (status.stx_mask & STATX_DIOALIGN) == 0 ||
+           (status.stx_dio_offset_align != 0 && status.stx_dio_offset_align <= block_bytes &&
+            status.stx_dio_mem_align <= block_bytes);
+}
+
+int file_close(int fd, int result)
+{
+    const int cause = errno;
+    if (close(fd) != 0 && result == 0) {
+        return -1;
+    }
+    errno = cause;
+    return result;
+}
+
+int file_unlink(int folder_fd, const char *name)
+{
+    const struct file_op op = {.kind = FILE_UNLINK, .fd = folder_fd, .name = name};
+    return operation_allowed(&op) ? unlinkat(folder_fd, name, 0) : -1;
+}
+
+int file_rename(int folder_fd, const char *name, const char *new_name)
+{
+    const struct file_op op = {.kind = FILE_RENAME, .fd = folder_fd, .name = name};
+    return operation_allowed(&op) ? renameat(folder_fd, name, folder_fd, new_name) : -1;
+}
+
+int file_folder_make(int folder_fd, const char *name, mode_t mode)
+{
+    const struct file_op op = {.kind = FILE_FOLDER_MAKE, .fd = folder_fd, .name = name};
+    return operation_allowed(&op) ? mkdirat(folder_fd, name, mode) : -1;
+}
+
+int file_folder_remove(const char *path)
+{
+    const struct file_op op = {.kind = FILE_UNLINK, .fd = AT_FDCWD, .name = path};
+    return operation_allowed(&op) ? rmdir(path) : -1;
+}
+
+int file_exists(const char *path, char *error_text, size_t error_text_size)
+{
+    struct stat status;
+    if (stat(path, &status) == 0) {
+        return 1;
+    }
+    return errno == ENOENT ? 0 : file_explain("look for", path, error_text, error_text_size);
+}
+
+bool file_was_rotated(const char *path, int fd)
+{
+    struct stat named, own;
+    return stat(path, &named) != 0 || fstat(fd, &own) != 0 || named.st_ino != own.st_ino ||
+           named.st_dev != own.st_dev;
+}
+
+int file_explain(const char *action, const char *path, char *error_text, size_t error_text_size)
+{
+    const int cause = errno;
+    char user[80] = "";
+    if (cause == EACCES) {
+        snprintf(user, sizeof(user), ". This process runs as user %u: check owner and mode",
+                 (unsigned)geteuid());
+    }
+    if (error_text != NULL) {
+        snprintf(error_text, error_text_size, "cannot %s %s: %s%s", action, path, strerror(cause),
+                 user);
+    }
+    return -1;
+}
+
+/* ---- Contents ---- */
+
+/* A pipe may wait for long, and meet any number of signals. */
+static bool transfer_interrupted(uint64_t offset, unsigned *tries)
+{
+    return offset == FILE_STREAM ? errno == EINTR : call_interrupted(-1, tries);
+}
+
+ssize_t file_read(int fd, void *buffer, size_t n_bytes, uint64_t offset)
+{
+    struct file_op op = {.kind = FILE_READ, .fd = fd, .offset = offset, .bytes = n_bytes};
+    unsigned tries = 0;
+    while (op.bytes > 0) {
+        void *to = (unsigned char *)buffer + (n_bytes - op.bytes);
+        const ssize_t n = !operation_allowed(&op) ? -1
+                          : offset == FILE_STREAM ? read(fd, to, op.bytes)
+                                                  : pread(fd, to, op.bytes, (off_t)op.offset);
+        if (n == 0) {
+            break;
+        }
+        if (n > 0) {
+            op.bytes -= (size_t)n;
+            op.offset += offset == FILE_STREAM ? 0 : (size_t)n;
+        } else if (!transfer_interrupted(offset, &tries)) {
+            return -1;
+        }
+    }
+    return (ssize_t)(n_bytes - op.bytes);
+}
+
+ssize_t file_load(int folder_fd, const char *name, void *buffer, size_t size)
+{
+    const int fd = file_open(folder_fd, name, O_RDONLY, 0);
+    const ssize_t n = fd >= 0 ? file_read(fd, buffer, size - 1, FILE_STREAM) : -1;
+    ((char *)buffer)[n > 0 ? n : 0] = '\0';
+    return fd >= 0 && file_close(fd, n < 0 ? -1 : 0) == 0 ? n : -1;
+}
+
+int file_write(int fd, const void *bytes, size_t n_bytes, uint64_t offset)
+{
+    struct file_op op = {.kind = FILE_WRITE, .fd = fd, .offset = offset, .bytes = n_bytes};
+    unsigned tries = 0;
+    while (op.bytes > 0) {
+        const void *from = (const unsigned char *)bytes + (n_bytes - op.bytes);
+        const ssize_t n = !operation_allowed(&op) ? -1
+                          : offset == FILE_STREAM ? write(fd, from, op.bytes)
+                                                  : pwrite(fd, from, op.bytes, (off_t)op.offset);
+        if (n > 0) {
+            op.bytes -= (size_t)n;
+            op.offset += offset == FILE_STREAM ? 0 : (size_t)n;
+        } else if (n == 0 || !transfer_interrupted(offset, &tries)) {
+            errno = n == 0 ? ENOSPC : errno;
+            return -1;
+        }
+    }
+    return 0;
+}
+
+int file_truncate(int fd, uint64_t bytes)
+{
+    const struct file_op op = {.kind = FILE_TRUNCATE, .fd = fd, .bytes = bytes};
+    unsigned tries = 0;
+    int result;
+    do {
+        result = operation_allowed(&op) ? ftruncate(fd, (off_t)bytes) : -1;
+    } while (call_interrupted(result, &tries));
+    return result;
+}
+
+int file_allocate(int fd, int mode, uint64_t offset, uint64_t bytes)
+{
+    const struct file_op op = {
+        .kind = FILE_ALLOCATE, .fd = fd, .flags = mode, .offset = offset, .bytes = bytes};
+    unsigned tries = 0;
+    int result;
+    do {
+        result = operation_allowed(&op) ? fallocate(fd, mode, (off_t)offset, (off_t)bytes) : -1;
+    } while (call_interrupted(result, &tries));
+    return result;
+}
+
+static int blocks_reserve(int fd, off_t offset, off_t bytes)
+{
+    int error = posix_fallocate(fd, offset, bytes);
+    if (error != 0) {
+        errno = error;
+    }
+    return error == 0 ? 0 : -1;
+}
+
+int file_reserve(int fd, uint64_t offset, uint64_t bytes)
+{
+    const struct file_op op = {.kind = FILE_ALLOCATE, .fd = fd, .offset = offset, .bytes = bytes};
+    unsigned tries = 0;
+    int result;
+    do {
+        result = operation_allowed(&op) ? blocks_reserve(fd, (off_t)offset, (off_t)bytes) : -1;
+    } while (call_interrupted(result, &tries));
+    return result;
+}
+
+/* ---- Durability ---- */
+
+int file_sync(int fd)
+{
+    const struct file_op op = {.kind = FILE_SYNC, .fd = fd};
+    return operation_allowed(&op) ? fsync(fd) : -1;
+}
+
+int file_sync_data(int fd)
+{
+    const struct file_op op = {.kind = FILE_SYNC, .fd = fd};
+    return operation_allowed(&op) ? fdatasync(fd) : -1;
+}
+
+int file_path_sync(const char *path)
+{
+    const int fd = file_open(AT_FDCWD, path, O_RDONLY, 0);
+    return fd >= 0 ? file_close(fd, file_sync(fd)) : -1;
+}
+
+/* False: errno is set. */
+static bool path_make(const char *path, const char *suffix, char ret_path[PATH_MAX])
+{
+    errno = ENAMETOOLONG;
+    return snprintf(ret_path, PATH_MAX, "%s%s", path, suffix) < PATH_MAX;
+}
+
+static int parent_open(const char *path)
+{
+    char copy[PATH_MAX];
+    return path_make(path, "", copy) ? file_open(AT_FDCWD, dirname(copy), O_RDONLY | O_DIRECTORY, 0)
+                                     : -1;
+}
+
+int file_parent_sync(const char *path)
+{
+    const int fd = parent_open(path);
+    return fd >= 0 ? file_close(fd, file_sync(fd)) : -1;
+}
+
+int file_write_back(int fd)
+{
+    int rv = sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE);
+    /* Other errors say that the system does not offer the call. */
+    return rv != 0 && (errno == EIO || errno == ENOSPC || errno == EDQUOT) ? -1 : 0;
+}
+
+int file_folder_open(const char *path)
+{
+    if ((file_folder_make(AT_FDCWD, path, 0700) != 0 && errno != EEXIST) ||
+        file_parent_sync(path) != 0) {
+        return -1;
+    }
+    const int fd = file_open(AT_FDCWD, path, O_RDONLY | O_DIRECTORY, 0);
+    return fd < 0 || file_sync(fd) == 0 ? fd : file_close(fd, -1);
+}
+
+/* A folder that cannot be opened for its sync stays as it is. */
+int file_publish(const char *draft_path, const char *path)
+{
+    const int fd = parent_open(path);
+    return fd >= 0
+               ? file_close(fd, file_rename(AT_FDCWD, draft_path, path) == 0 ? file_sync(fd) : -1)
+               : -1;
+}
+
+int file_replace(const char *path, const void *bytes, size_t n_bytes)
+{
+    char draft[PATH_MAX];
+    const int fd = path_make(path, ".new", draft)
+                       ? file_open(AT_FDCWD, draft, O_WRONLY | O_CREAT | O_TRUNC, 0600)
+                       : -1;
+    if (fd < 0 || file_close(fd, file_write(fd, bytes, n_bytes, FILE_STREAM) == 0 ? file_sync(fd)
+                                                                                  : -1) != 0) {
+        return -1;
+    }
+    return file_publish(draft, path);
+}

@@ -1,0 +1,104 @@
+/* See text.h. Both passes handle blocks of 64 bytes. A bit mask for each block shows what must
+ * be escaped. */
+#include "base/json/text.h"
+
+#include "base/json/blocks.h"
+#include "base/utf8_block.h"
+
+#include <string.h>
+
+_Static_assert(JSON_PART_BYTES >= JSON_ESCAPE_BYTES * BYTE_BLOCK + JSON_BLOCK_BEYOND,
+               "room for any block");
+_Static_assert(JSON_SLACK_BYTES >= BYTE_BLOCK + JSON_BLOCK_BEYOND,
+               "blanks behind a text, and what is written beyond");
+
+/* The control characters that have a letter: \b \t \n \f \r. */
+static uint64_t lettered(const unsigned char *block)
+{
+    return byte_block_from(block, '\b') & ~byte_block_from(block, '\r' + 1) &
+           ~byte_block_equal(block, '\v');
+}
+
+/* The number of bytes that escaping adds to a block. */
+static size_t added_bytes(const unsigned char *block)
+{
+    uint64_t control = json_block_controls(block), letter;
+    size_t added = (size_t)__builtin_popcountll(json_block_quotes(block));
+
+    if (control != 0) {
+        letter = lettered(block);
+        added += (size_t)__builtin_popcountll(letter) +
+                 5 * (size_t)__builtin_popcountll(control & ~letter);
+    }
+    return added;
+}
+
+/* Fills an incomplete block with blanks, which need no escape. */
+static const unsigned char *padded(unsigned char block[static BYTE_BLOCK], const char *bytes,
+                                   size_t n)
+{
+    memset(block, ' ', BYTE_BLOCK);
+    memcpy(block, bytes, n);
+    return block;
+}
+
+bool json_text_measure(const char *bytes, size_t n, size_t *ret_size)
+{
+    struct utf8_block check = {0};
+    unsigned char last[BYTE_BLOCK];
+    size_t size = n;
+
+    for (; n > 0; n -= n < BYTE_BLOCK ? n : BYTE_BLOCK, bytes += BYTE_BLOCK) {
+        const unsigned char *block =
+            n < BYTE_BLOCK ? padded(last, bytes, n) : (const unsigned char *)bytes;
+        if (!utf8_block_fits(&check, block)) {
+            return false;
+        }
+        size += added_bytes(block);
+    }
+    *ret_size = size;
+    return check.continuations == 0;
+}
+
+size_t json_text_fill(char *out, size_t room, const char **bytes, size_t *n)
+{
+    unsigned char last[BYTE_BLOCK + JSON_BLOCK_BEYOND] = {0};
+    char *end = out;
+    const char *limit = out + (room - JSON_PART_BYTES);
+
+    if (*n > JSON_BLOCK_BEYOND) {
+        size_t blocks = (*n - JSON_BLOCK_BEYOND) / BYTE_BLOCK;
+        size_t done = json_blocks_write(&end, limit, (const unsigned char *)*bytes, blocks);
+        *bytes += done * BYTE_BLOCK;
+        *n -= done * BYTE_BLOCK;
+        if (done < blocks) {
+            return (size_t)(end - out);
+        }
+    }
+    while (*n > 0 && end <= limit) {
+        size_t part = *n < BYTE_BLOCK ? *n : BYTE_BLOCK;
+        json_blocks_write(&end, limit, padded(last, *bytes, part), 1);
+        end -= BYTE_BLOCK - part;
+        *bytes += part;
+        *n -= part;
+    }
+    return (size_t)(end - out);
+}
+
+char *json_text_write(char *out, const char *bytes, size_t n)
+{
+    return out + json_text_fill(out, n * JSON_ESCAPE_BYTES + JSON_PART_BYTES, &bytes, &n);
+}
+
+char *json_number_write(char *out, uint64_t number)
+{
+    char *end = out + 1;
+
+    for (uint64_t rest = number; rest >= 10; rest /= 10) {
+        end++;
+    }
+    for (char *at = end; at > out; number /= 10) {
+        *--at = (char)('0' + number % 10);
+    }
+    return end;
+}

@@ -1,0 +1,19 @@
+/* Small helpers for whole numbers. Pure. */
+#ifndef TIERKV_BASE_NUMBER_H
+#define TIERKV_BASE_NUMBER_H
+
+#include <stdint.h>
+
+static inline uint64_t number_least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* The value of a hexadecimal digit in either case, or -1. */
+static inline int number_of_hex_digit(char c)
+{
+    const int lower = c | 0x20;
+    return c >= '0' && c <= '9' ? c - '0' : lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
+}
+
+#endif

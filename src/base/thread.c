@@ -1,0 +1,162 @@
+/* See thread.h. On Linux a zeroed mutex or condition equals its static initializer, and holds no resources. */
+#include "base/thread.h"
+
+#include "base/clock.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <signal.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+/* ---- On the thread ---- */
+
+bool thread_signal_stack_set(void *bytes)
+{
+    stack_t former; /* A sanitizer sets one */
+    return sigaltstack(NULL, &former) == 0 && (former.ss_flags & SS_DISABLE) != 0 &&
+           sigaltstack(&(stack_t){.ss_sp = bytes, .ss_size = THREAD_SIGNAL_STACK_BYTES}, NULL) == 0;
+}
+
+static void end_tell(struct thread *thread)
+{
+    thread_lock(thread);
+    thread->ended = true;
+    const bool is_left = thread->left;
+    thread_notify(thread);
+    thread_unlock(thread);
+    if (is_left) {
+        thread->release(thread->context);
+    }
+}
+
+/* The stack for signals lies at the top of the thread's own, and takes no memory until it is used. */
+static void *thread_main(void *argument)
+{
+    char signal_stack[THREAD_SIGNAL_STACK_BYTES];
+    struct thread *thread = argument;
+    const bool may_be_left = thread->release != NULL;
+    const bool has_signal_stack = thread_signal_stack_set(signal_stack);
+    pthread_setname_np(pthread_self(), thread->name);
+    if (thread->nice_more != 0) { /* On Linux each thread has a priority of its own */
+        const id_t id = (id_t)gettid();
+        (void)setpriority(PRIO_PROCESS, id, getpriority(PRIO_PROCESS, id) + thread->nice_more);
+    }
+    thread->run(thread->context);
+    if (may_be_left) {
+        end_tell(thread);
+    }
+    if (has_signal_stack) {
+        sigaltstack(&(stack_t){.ss_flags = SS_DISABLE}, NULL);
+    }
+    return NULL;
+}
+
+bool thread_pause(struct thread *thread, uint64_t ms)
+{
+    const struct timespec until = clock_deadline(ms != THREAD_FOREVER ? ms : 0);
+    thread_lock(thread);
+    while (ms > 0 && !thread->woken && !thread->stopping &&
+           thread_wait(thread, ms != THREAD_FOREVER ? &until : NULL)) {
+    }
+    thread->woken = false;
+    thread_unlock(thread);
+    return !thread->stopping;
+}
+
+/* ---- Any thread ---- */
+
+bool thread_wait(struct thread *thread, const struct timespec *until)
+{
+    return (until != NULL
+                ? pthread_cond_clockwait(&thread->changed, &thread->mutex, CLOCK_MONOTONIC, until)
+                : pthread_cond_wait(&thread->changed, &thread->mutex)) == 0;
+}
+
+void thread_notify(struct thread *thread)
+{
+    pthread_cond_broadcast(&thread->changed);
+}
+
+void thread_wake(struct thread *thread)
+{
+    thread_lock(thread);
+    thread->woken = true;
+    thread_notify(thread);
+    thread_unlock(thread);
+}
+
+void thread_ask_to_stop(struct thread *thread)
+{
+    thread_lock(thread);
+    thread->stopping = true;
+    thread_notify(thread);
+    thread_unlock(thread);
+}
+
+/* ---- The owner ---- */
+
+int thread_start(struct thread *thread, const char *name, void (*run)(void *context), void *context)
+{
+    assert(!thread->started);
+    thread->name = name;
+    thread->run = run;
+    thread->context = context;
+    thread->stopping = false;
+    pthread_attr_t attributes;
+    pthread_attr_init(&attributes);
+    if (thread->stack_bytes != 0) {
+        (void)pthread_attr_setstacksize(&attributes,
+                                        thread->stack_bytes + THREAD_SIGNAL_STACK_BYTES);
+    }
+    /* The thread inherits the mask, so that no signal reaches it before it runs. */
+    static const int faults[] = {SIGSEGV, SIGBUS, SIGILL, SIGFPE};
+    sigset_t all, former;
+    sigfillset(&all);
+    for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
+        sigdelset(&all, faults[i]);
+    }
+    pthread_sigmask(SIG_BLOCK, thread->blocks_signals ? &all : NULL, &former);
+    const int error = pthread_create(&thread->id, &attributes, thread_main, thread);
+    pthread_sigmask(SIG_SETMASK, &former, NULL);
+    pthread_attr_destroy(&attributes);
+    thread->started = error == 0;
+    if (error != 0) {
+        errno = error;
+        return -1;
+    }
+    return 0;
+}
+
+void thread_join(struct thread *thread)
+{
+    if (thread->started) {
+        pthread_join(thread->id, NULL);
+        thread->started = false;
+    }
+}
+
+void thread_stop(struct thread *thread)
+{
+    thread_ask_to_stop(thread);
+    thread_join(thread);
+}
+
+void thread_stop_or_leave(struct thread *thread, uint64_t ms)
+{
+    assert(thread->started && thread->release != NULL);
+    const struct timespec until = clock_deadline(ms);
+    const pthread_t id = thread->id;
+    thread_ask_to_stop(thread);
+    thread_lock(thread);
+    while (!thread->ended && thread_wait(thread, &until)) {
+    }
+    const bool is_left = thread->left = !thread->ended;
+    thread_unlock(thread);
+    if (is_left) { /* The struct may be gone already */
+        pthread_detach(id);
+        return;
+    }
+    thread_join(thread);
+    thread->release(thread->context);
+}

@@ -1,0 +1,201 @@
+/* See access.h. */
+#include "client/cli/access/access.h"
+
+#include "client/cli/options.h"
+#include "client/cli/secret.h"
+#include "client/library/call.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- Texts ---- */
+
+int access_list_print(FILE *out, const json_t *texts)
+{
+    size_t used = 0;
+    for (size_t i = 0; i == 0 || i < json_array_size(texts); i++) {
+        const char *text = json_string_value(json_array_get(texts, i));
+        text = text != NULL ? text : "-";
+        used += strlen(text) + (i > 0);
+        if (out != NULL) {
+            fprintf(out, "%s%s", i > 0 ? "," : "", text);
+        }
+    }
+    return (int)used;
+}
+
+bool access_list_split(json_t *array, const char *text)
+{
+    for (;; text++) {
+        const size_t n = strcspn(text, ",");
+        if (n == 0 || json_array_append_new(array, json_stringn(text, n)) != 0) {
+            return false;
+        }
+        text += n;
+        if (*text == '\0') {
+            return true;
+        }
+    }
+}
+
+/* ---- Requests ---- */
+
+/* From malloc; NULL: out of memory. A name may have any character, also a slash. */
+static char *target_make(const struct access_request *request)
+{
+    const char *const parts[] = {request->kind, request->name, request->part, request->item, NULL};
+    char *target = NULL;
+    size_t n = 0;
+    FILE *out = open_memstream(&target, &n);
+    if (out == NULL) {
+        return NULL;
+    }
+    for (const char *const *part = parts; *part != NULL; part++) {
+        fputc('/', out);
+        for (const unsigned char *at = (const unsigned char *)*part; *at != '\0'; at++) {
+            fprintf(out, isalnum(*at) ? "%c" : "%%%02X", *at);
+        }
+    }
+    if (fclose(out) != 0) {
+        free(target);
+        return NULL;
+    }
+    return target;
+}
+
+int access_ask(struct cli *cli, struct access_request request, json_t **ret_answer)
+{
+    char *target = target_make(&request);
+    char *body = request.body != NULL ? json_dumps(request.body, JSON_COMPACT) : NULL;
+    int status = TIERKV_NO_MEMORY;
+    if (target != NULL && (body != NULL) == (request.body != NULL)) {
+        status = call_write(
+            cli->client,
+            &(struct call){.method = request.method != NULL ? request.method : "GET",
+                           .target = target,
+                           .body = body,
+                           .body_len = body != NULL ? strlen(body) : 0,
+                           .content_type = "application/json",
+                           .header = request.header,
+                           .write = request.method != NULL && strcmp(request.kind, "login") != 0,
+                           .fragile = request.fragile},
+            ret_answer);
+    }
+    json_decref(request.body);
+    secret_free(body);
+    free(target);
+    if (status == TIERKV_NOT_FOUND && strcmp(cli->client->code, "no_such_path") == 0) {
+        fputs("tierkv: this node has no users and roles: it needs version 0.2.0\n", stderr);
+        return CLI_REFUSED;
+    }
+    return status == 0 ? CLI_OK : cli_report(cli, status);
+}
+
+static int json_print(const json_t *answer)
+{
+    char *text = json_dumps(answer, JSON_COMPACT);
+    const int code = text != NULL ? cli_print_text(text) : cli_no_memory();
+    free(text);
+    return code;
+}
+
+int access_show(struct cli *cli, struct access_request request, int (*print)(json_t *answer))
+{
+    json_t *answer = NULL;
+    int code = access_ask(cli, request, &answer);
+    if (code == CLI_OK) {
+        code = cli->json ? json_print(answer) : print(answer);
+    }
+    json_decref(answer);
+    return code;
+}
+
+static void consequences_tell(const struct cli *cli, const json_t *answer)
+{
+    const bool enabled = json_is_true(json_object_get(answer, "enabled"));
+    const json_t *lagging = json_object_get(answer, "lagging");
+    if (enabled && cli->was_unchecked) {
+        fputs("tierkv: rights are checked from now on: each client needs a certificate, a token, "
+              "or a user and password\n",
+              stderr);
+    } else if (!enabled && cli->was_unchecked) {
+        fputs("tierkv: rights are not checked yet. That begins with the first administrator "
+              "(tierkv user add NAME --role root), or again with tierkv auth enable\n",
+              stderr);
+    } else if (!enabled) {
+        fputs("tierkv: rights are not checked, until tierkv auth enable\n", stderr);
+    }
+    if (json_array_size(lagging) > 0) {
+        fputs("tierkv: the change is made, but these members lag, and may answer stale reads by "
+              "the old rights: ",
+              stderr);
+        access_list_print(stderr, lagging);
+        fputc('\n', stderr);
+    }
+}
+
+int access_change(struct cli *cli, struct access_request request)
+{
+    json_t *answer = NULL;
+    int code = access_ask(cli, request, &answer);
+    if (code == CLI_OK) {
+        const char *token = row_text(answer, "token");
+        code = cli->json ? json_print(answer) : *token != '\0' ? cli_print_text(token) : CLI_OK;
+        consequences_tell(cli, answer);
+    }
+    json_decref(answer);
+    return code;
+}
+
+/* ---- Actions ---- */
+
+static bool usage_has(const char *usage, const char *option)
+{
+    const size_t n = strlen(option);
+    for (const char *at = usage; (at = strstr(at, "--")) != NULL; at += 2) {
+        if (strncmp(at + 2, option, n) == 0 && strchr(" ]|", at[2 + n]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool action_fits(const struct cli *cli, const struct access_action *action, char **arguments,
+                        int n)
+{
+    bool fits = n >= action->n_least && n <= action->n_most;
+    for (int i = 0; i < n; i++) {
+        fits = fits && *arguments[i] != '\0';
+    }
+    for (size_t i = 0; i < cli->n_items; i++) {
+        fits = fits && usage_has(action->usage, cli->items[i].option);
+    }
+    return fits;
+}
+
+int access_run(struct cli *cli, const char *verb, const struct access_action *actions,
+               char **arguments, int n)
+{
+    const struct access_action *action = actions;
+    while (action->name != NULL && strcmp(action->name, arguments[0]) != 0) {
+        action++;
+    }
+    if (action->name == NULL) {
+        fprintf(stderr, "tierkv: %s has no action %s; see tierkv %s --help\n", verb, arguments[0],
+                verb);
+        return CLI_USAGE;
+    }
+    if (!action_fits(cli, action, arguments + 1, n - 1)) {
+        fprintf(stderr, "tierkv: it is: tierkv %s %s %s\n", verb, action->name, action->usage);
+        return CLI_USAGE;
+    }
+    /* Who may not make the change learns it here, before anybody types a new password. */
+    json_t *before = NULL;
+    const int code = action->changes
+                         ? access_ask(cli, (struct access_request){.kind = "auth"}, &before)
+                         : CLI_OK;
+    cli->was_unchecked = json_is_false(json_object_get(before, "enabled"));
+    json_decref(before);
+    return code == CLI_OK ? action->run(cli, arguments + 1) : code;
+}

@@ -1,0 +1,226 @@
+/* tierkv role: see docs/security.md. */
+#include "client/cli/access/access.h"
+#include "client/cli/options.h"
+#include "client/library/row.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define RIGHTS_WIDTH ((int)strlen("read,write,watch,lock"))
+
+/* How a grant names its range, as an option and in JSON. */
+static const struct {
+    const char *option, *member;
+} forms[] = {
+    {"prefix", "prefix"}, {"exact", "key"},       {"from", "from"},
+    {"to", "to"},         {"service", "service"}, {"service-prefix", "service_prefix"},
+};
+#define FORMS_N (sizeof(forms) / sizeof(forms[0]))
+
+/* ---- Showing ---- */
+
+/* As the options that would make it. */
+static void range_print(const json_t *grant)
+{
+    for (size_t i = 0; i < FORMS_N; i++) {
+        char *bytes = NULL;
+        size_t n = 0;
+        if (row_bytes_read(grant, forms[i].member, &bytes, &n) == 0 && bytes != NULL) {
+            printf(" --%s %s", forms[i].option, n == 0 ? "''" : "");
+            cli_print_line(bytes, n, SIZE_MAX);
+        }
+        free(bytes);
+    }
+    putchar('\n');
+}
+
+/* One line for the rights on the cluster, and one for each grant. */
+static void role_lines_print(const json_t *role, int name_width)
+{
+    const json_t *allow = json_object_get(role, "allow"), *grants = json_object_get(role, "grants");
+    if (json_array_size(allow) > 0 || json_array_size(grants) == 0) {
+        printf("%-*s  ", name_width, row_text(role, "name"));
+        access_list_print(stdout, allow);
+        putchar('\n');
+    }
+    for (size_t i = 0; i < json_array_size(grants); i++) {
+        const json_t *grant = json_array_get(grants, i);
+        printf("%-*s  ", name_width, row_text(role, "name"));
+        const int used = access_list_print(stdout, json_object_get(grant, "allow"));
+        printf("%*s ", used < RIGHTS_WIDTH ? RIGHTS_WIDTH - used : 0, "");
+        range_print(grant);
+    }
+}
+
+static int role_print(json_t *role)
+{
+    role_lines_print(role, 0);
+    return cli_print_finish();
+}
+
+static int roles_print(json_t *answer)
+{
+    const json_t *roles = json_object_get(answer, "roles");
+    int width = 0;
+    for (size_t i = 0; i < json_array_size(roles); i++) {
+        const int length = (int)strlen(row_text(json_array_get(roles, i), "name"));
+        width = length > width ? length : width;
+    }
+    for (size_t i = 0; i < json_array_size(roles); i++) {
+        role_lines_print(json_array_get(roles, i), width);
+    }
+    return cli_print_finish();
+}
+
+static int role_list(struct cli *cli, char **arguments)
+{
+    (void)arguments;
+    return access_show(cli, (struct access_request){.kind = "roles"}, roles_print);
+}
+
+static int role_show(struct cli *cli, char **arguments)
+{
+    return access_show(cli, (struct access_request){.kind = "roles", .name = arguments[0]},
+                       role_print);
+}
+
+/* ---- Bodies ---- */
+
+static bool is_among(const char *word, const char *const *words)
+{
+    while (*words != NULL && strcmp(*words, word) != 0) {
+        words++;
+    }
+    return *words != NULL;
+}
+
+/* `text` may be NULL. */
+static int rights_sort(const char *text, json_t *on_cluster, json_t *on_ranges)
+{
+    static const char *const of_cluster[] = {"monitor", "join", "admin", NULL};
+    static const char *const of_ranges[] = {"read", "write", "watch", "lock", NULL};
+    json_t *all = json_array();
+    bool good = text == NULL || access_list_split(all, text);
+    for (size_t i = 0; i < json_array_size(all) && good; i++) {
+        json_t *right = json_array_get(all, i);
+        json_t *list = is_among(json_string_value(right), of_cluster)  ? on_cluster
+                       : is_among(json_string_value(right), of_ranges) ? on_ranges
+                                                                       : NULL;
+        good = json_array_append(list, right) == 0;
+    }
+    json_decref(all);
+    return good ? CLI_OK
+                : cli_usage_error("RIGHTS are read, write, watch, lock, monitor, join and admin, "
+                                  "with commas between them, not ",
+                                  text);
+}
+
+/* Adds a grant for each range among the options. */
+static int ranges_collect(const struct cli *cli, json_t *rights, json_t *grants)
+{
+    for (size_t i = 0; i < cli->n_items; i++) {
+        const struct cli_item *item = &cli->items[i];
+        const bool ends = strcmp(item->option, "to") == 0;
+        if (ends && (i == 0 || strcmp(item[-1].option, "from") != 0)) {
+            return cli_usage_error("--to must follow a --from", "");
+        }
+        bool good = ends || json_array_append_new(grants, json_pack("{sO}", "allow", rights)) == 0;
+        json_t *grant = json_array_get(grants, json_array_size(grants) - 1);
+        for (size_t j = 0; j < FORMS_N && good; j++) {
+            good = strcmp(forms[j].option, item->option) != 0 ||
+                   row_bytes_set(grant, forms[j].member, item->text, strlen(item->text));
+        }
+        if (!good) {
+            return cli_no_memory();
+        }
+    }
+    return CLI_OK;
+}
+
+static int rights_check(bool revokes, const json_t *on_ranges, const json_t *body)
+{
+    const bool has_rights = json_array_size(on_ranges) > 0;
+    const bool has_ranges = json_array_size(json_object_get(body, "grants")) > 0;
+    const char *fault = NULL;
+    if (revokes && has_rights) {
+        fault = "revoke takes all rights on a range: name only the range. To keep some, grant "
+                "these again";
+    } else if (revokes && !has_ranges && json_array_size(json_object_get(body, "allow")) == 0) {
+        fault = "revoke needs rights on the cluster, or a range such as --prefix app/";
+    } else if (!revokes && has_rights && !has_ranges) {
+        fault = "read, write, watch and lock need a range, such as --prefix app/ or --exact KEY; "
+                "--prefix '' is all keys";
+    } else if (!revokes && has_ranges && !has_rights) {
+        fault = "a range needs some of the rights read, write, watch and lock";
+    }
+    if (fault != NULL) {
+        fprintf(stderr, "tierkv: %s\n", fault);
+    }
+    return fault == NULL ? CLI_OK : CLI_USAGE;
+}
+
+/* ---- Changes ---- */
+
+static int rights_send(struct cli *cli, char **arguments, struct access_request request)
+{
+    const bool revokes = request.part != NULL && strcmp(request.part, "revoke") == 0;
+    json_t *on_ranges = json_array(), *body = json_pack("{s[] s[]}", "allow", "grants");
+    int code = on_ranges != NULL && body != NULL
+                   ? rights_sort(arguments[1], json_object_get(body, "allow"), on_ranges)
+                   : cli_no_memory();
+    code = code == CLI_OK ? ranges_collect(cli, on_ranges, json_object_get(body, "grants")) : code;
+    code = code == CLI_OK ? rights_check(revokes, on_ranges, body) : code;
+    json_decref(on_ranges);
+    if (code != CLI_OK) {
+        json_decref(body);
+        return code;
+    }
+    request.kind = "roles";
+    request.name = arguments[0];
+    request.body = body;
+    return access_change(cli, request);
+}
+
+static int role_add(struct cli *cli, char **arguments)
+{
+    return rights_send(
+        cli, arguments,
+        (struct access_request){.method = "PUT", .header = "If-None-Match: *", .fragile = true});
+}
+
+static int role_grant(struct cli *cli, char **arguments)
+{
+    return rights_send(cli, arguments, (struct access_request){.method = "POST", .part = "grant"});
+}
+
+static int role_revoke(struct cli *cli, char **arguments)
+{
+    return rights_send(
+        cli, arguments,
+        (struct access_request){.method = "POST", .part = "revoke", .fragile = true});
+}
+
+static int role_remove(struct cli *cli, char **arguments)
+{
+    return access_change(
+        cli, (struct access_request){
+                 .method = "DELETE", .kind = "roles", .name = arguments[0], .fragile = true});
+}
+
+#define RANGES                                                                                     \
+    "[--prefix PREFIX|--exact KEY|--from KEY [--to KEY]|--service NAME|--service-prefix "          \
+    "PREFIX]..."
+
+int cli_run_role(struct cli *cli, char **arguments, int n)
+{
+    static const struct access_action actions[] = {
+        {"add", "NAME [RIGHTS] " RANGES, 1, 2, true, role_add},
+        {"list", "", 0, 0, false, role_list},
+        {"show", "NAME", 1, 1, false, role_show},
+        {"remove", "NAME", 1, 1, true, role_remove},
+        {"grant", "NAME RIGHTS " RANGES, 2, 2, true, role_grant},
+        {"revoke", "NAME [RIGHTS] " RANGES, 1, 2, true, role_revoke},
+        {0},
+    };
+    return access_run(cli, "role", actions, arguments, n);
+}

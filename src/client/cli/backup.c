@@ -1,0 +1,480 @@
+/* tierkv backup: fetches the state of the cluster into a file, or checks such a file.
+ *
+ * Only whole, checked parts are written, first to FILE.partial. At the end that is synced and gets its
+ * name. If the connection breaks, or if the command is run again after an interruption, it goes on
+ * with the next part, as long as the server has the snapshot.
+ *
+ * The backups of a folder share one partial file, so that killed runs leave no more than that. They never go on
+ * with it: its snapshot is older than the time in their name. */
+#include "base/file.h"
+#include "base/progress.h"
+#include "client/cli/backup_folder.h"
+#include "client/cli/options.h"
+#include "client/cli/past.h"
+#include "state/backup/packer.h"
+#include "state/backup/reader.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+#include <zstd.h>
+
+#define MAGIC_BYTES  8
+#define BUFFER_BYTES (BACKUP_PART_HEAD_BYTES + ZSTD_COMPRESSBOUND(BACKUP_PART_BYTES))
+
+struct backup {
+    struct cli *cli;
+    const char *name;      /* For messages */
+    const char *folder;    /* NULL: the user has named the file */
+    int fd;                /* Parts are written here */
+    unsigned char *buffer; /* What has come of the next part, or of the head */
+    size_t n;
+    bool has_head, ended, fresh; /* fresh: something came since the last try */
+    struct backup_head head;
+    uint32_t parts;
+    uint64_t bytes, plain_bytes;
+    const char *fault; /* Why the stream was ended here; NULL: it was not */
+    int cause;         /* errno of a write; 0: it is damaged */
+};
+
+static int fault_report(const struct backup *backup)
+{
+    fprintf(stderr, "tierkv: %s %s%s%s\n", backup->name, backup->fault,
+            backup->cause != 0 ? ": " : "", backup->cause != 0 ? strerror(backup->cause) : "");
+    return CLI_FAILED;
+}
+
+/* ---- Parts ---- */
+
+static bool bytes_write(struct backup *backup, const unsigned char *bytes, size_t n)
+{
+    if (file_write(backup->fd, bytes, n, FILE_STREAM) != 0) {
+        backup->cause = errno;
+        backup->fault = "cannot be written";
+        return false;
+    }
+    backup->bytes += n;
+    return true;
+}
+
+/* The size of what the buffer begins with; 0: it is damaged. */
+static size_t piece_bytes(const struct backup *backup, struct backup_part_head *ret_part)
+{
+    if (!backup->has_head) {
+        return BACKUP_HEAD_BYTES;
+    }
+    if (backup->n < BACKUP_PART_HEAD_BYTES) {
+        return BACKUP_PART_HEAD_BYTES;
+    }
+    return backup_part_decode(backup->buffer, backup->parts, ret_part)
+               ? BACKUP_PART_HEAD_BYTES + ret_part->stored_bytes
+               : 0;
+}
+
+/* The buffer has a whole head or part. */
+static bool piece_take(struct backup *backup, const struct backup_part_head *part)
+{
+    bool good = true;
+    if (!backup->has_head) {
+        backup->fault = backup_head_decode(backup->buffer, &backup->head);
+        if (backup->fault == NULL && backup->head.revision < backup->cli->revision) {
+            backup->fault = "cannot be made: the cluster has not reached that revision";
+        }
+        backup->head.as_of = backup->cli->revision;
+        good = backup->fault == NULL;
+        backup->has_head = good;
+        backup_head_encode(&backup->head, backup->buffer);
+    } else if (!backup_part_holds(backup->head.id, part, backup->buffer + BACKUP_PART_HEAD_BYTES)) {
+        backup->fault = "arrived damaged";
+        good = false;
+    } else {
+        backup->ended = part->plain_bytes == 0;
+        backup->parts += backup->ended ? 0 : 1;
+        backup->plain_bytes += part->plain_bytes;
+    }
+    good = good && bytes_write(backup, backup->buffer, backup->n);
+    backup->n = 0;
+    backup->fresh = backup->fresh || good;
+    progress_show(backup->plain_bytes, backup->head.expected_bytes, "backup: %.1f MiB",
+                  PROGRESS_MIB(backup->bytes));
+    return good;
+}
+
+static int stream_take(void *context, const void *bytes, size_t n)
+{
+    struct backup *backup = context;
+    const unsigned char *from = bytes;
+    while (n > 0) {
+        struct backup_part_head part = {0};
+        size_t wanted = piece_bytes(backup, &part);
+        if (wanted == 0 || backup->ended) {
+            backup->fault = "arrived damaged";
+            return -1;
+        }
+        size_t piece = wanted - backup->n < n ? wanted - backup->n : n;
+        memcpy(backup->buffer + backup->n, from, piece);
+        backup->n += piece;
+        from += piece;
+        n -= piece;
+        /* With its head the part's size is known. */
+        if (backup->n == wanted && piece_bytes(backup, &part) == wanted &&
+            !piece_take(backup, &part)) {
+            return -1;
+        }
+    }
+    return 0;
+}
+
+/* ---- As of an earlier revision ---- */
+
+static int part_write(void *context, unsigned char *bytes, size_t n)
+{
+    struct backup *backup = context;
+    bool good = bytes_write(backup, bytes, n);
+    free(bytes);
+    return good ? 0 : -1;
+}
+
+/* An exit code. Notes a failure that part_write has not noted. */
+static int packer_result(struct backup *backup, int error)
+{
+    if (error == BACKUP_PACKER_NO_MEMORY) {
+        backup->fault = "cannot be made: out of memory";
+    }
+    return error == 0 ? CLI_OK : CLI_FAILED;
+}
+
+static int former_write(void *context, const struct tierkv_row *before,
+                        const struct tierkv_row *after)
+{
+    struct backup_packer *packer = context;
+    struct backup_former former = {.key_len = (uint32_t)after->key_len};
+    unsigned char head[BACKUP_FORMER_BYTES];
+    if (before != NULL) {
+        former.value = before->value;
+        former.value_len = (uint32_t)before->value_len;
+        former.revision = before->revision;
+        former.created = before->created;
+        former.version = before->version;
+        former.flags = before->flags;
+        former.expires_ms = before->expires_ms;
+        former.lease = before->lease;
+        former.holder = before->holder;
+        former.token = before->token;
+    }
+    backup_former_encode(&former, head);
+    int error = backup_packer_put(packer, head, sizeof(head));
+    error = error == 0 ? backup_packer_put(packer, after->key, after->key_len) : error;
+    error = error == 0 ? backup_packer_put(packer, former.value, former.value_len) : error;
+    return packer_result(packer->context, error);
+}
+
+/* Adds the keys that were changed after that revision, as they were then. */
+static int former_keys_write(struct backup *backup)
+{
+    const struct past_range range = {.prefix = "",
+                                     .revision = backup->head.as_of,
+                                     .upto = backup->head.revision,
+                                     .keys_only = true};
+    struct backup_packer packer;
+    if (backup->head.as_of == 0) {
+        return CLI_OK;
+    }
+    int code = packer_result(backup, backup_packer_open(&packer, backup->head.id, backup->parts + 1,
+                                                        part_write, backup));
+    if (code == CLI_OK) {
+        code = past_compare(backup->cli, &range, former_write, &packer);
+    }
+    code = code == CLI_OK ? packer_result(backup, backup_packer_end(&packer)) : code;
+    backup_packer_close(&packer);
+    if (backup->fault != NULL) {
+        fault_report(backup);
+    }
+    return code;
+}
+
+/* ---- Fetching ---- */
+
+/* Fetches the rest, as often as the connection breaks. 0, or an exit code that was reported. */
+static int backup_fetch(struct backup *backup)
+{
+    struct cli *cli = backup->cli;
+    struct tierkv_backup_options request = {
+        .level = cli->level, .sink = stream_take, .context = backup};
+    for (;;) {
+        backup->n = 0;
+        backup->fresh = false;
+        request.id = backup->has_head ? backup->head.id : 0;
+        request.part = backup->parts;
+        int status = tierkv_backup(cli->client, &request);
+        if (backup->ended && backup->fault == NULL) {
+            return former_keys_write(backup);
+        }
+        if (backup->fault != NULL) {
+            return fault_report(backup);
+        }
+        if (status == TIERKV_GONE) {
+            return -1;
+        }
+        if (!backup->fresh) {
+            return cli_report(cli, status != 0 ? status : TIERKV_PROTOCOL);
+        }
+    }
+}
+
+static void backup_forget(struct backup *backup)
+{
+    backup->has_head = false;
+    backup->parts = 0;
+    backup->bytes = backup->plain_bytes = 0;
+}
+
+static int backup_done(const struct backup *backup)
+{
+    uint64_t revision = backup->head.as_of != 0 ? backup->head.as_of : backup->head.revision;
+    if (backup->cli->json) {
+        printf("{\"revision\":%" PRIu64 ",\"bytes\":%" PRIu64, revision, backup->bytes);
+        if (backup->folder != NULL) {
+            printf(",\"name\":\"%s\"", backup->name + strlen(backup->folder));
+        }
+        puts("}");
+    } else if (backup->folder != NULL) {
+        printf("revision %" PRIu64 " in %s\n", revision, backup->name);
+    } else {
+        printf("revision %" PRIu64 "\n", revision);
+    }
+    return cli_print_finish();
+}
+
+static int backup_to_output(struct backup *backup)
+{
+    backup->fd = STDOUT_FILENO;
+    int code = backup_fetch(backup);
+    if (code < 0) {
+        fputs("tierkv: the backup is incomplete: it was interrupted, and the server no longer has "
+              "its snapshot\n",
+              stderr);
+        return CLI_UNAVAILABLE;
+    }
+    return code;
+}
+
+/* ---- The file ---- */
+
+/* Finds what an interrupted run has left, and removes what is not whole. */
+static bool partial_take_up(struct backup *backup)
+{
+    struct backup_reader reader;
+    int rv = backup_reader_open(&reader, backup->fd);
+    backup->has_head = rv == 0;
+    while (rv == 0) {
+        rv = backup_reader_next(&reader) > 0 ? 0 : -1;
+    }
+    backup->has_head = backup->has_head && reader.head.as_of == backup->cli->revision;
+    if (backup->has_head) {
+        backup->head = reader.head;
+        backup->parts = reader.parts;
+        backup->bytes = reader.bytes;
+        backup->plain_bytes = reader.plain_bytes;
+        backup->ended = reader.ended;
+    }
+    backup_reader_close(&reader);
+    return file_truncate(backup->fd, backup->bytes) == 0 &&
+           lseek(backup->fd, (off_t)backup->bytes, SEEK_SET) >= 0;
+}
+
+static int partial_finish(const struct backup *backup, const char *partial, const char *path)
+{
+    if (file_sync(backup->fd) != 0) {
+        return cli_report_errno(partial);
+    }
+    return file_publish(partial, path) == 0 ? CLI_OK : cli_report_errno(path);
+}
+
+/* The last holder of the lock may have made the file a finished backup since it was opened here. */
+static bool partial_lock(int fd, const char *partial)
+{
+    struct stat opened, named;
+    return flock(fd, LOCK_EX | LOCK_NB) == 0 && fstat(fd, &opened) == 0 &&
+           stat(partial, &named) == 0 && opened.st_ino == named.st_ino;
+}
+
+/* Whether the file is new, or begins as a backup does. A power cut may have left zeros in place of that. */
+static bool partial_is_own(int fd)
+{
+    static const unsigned char zeros[BACKUP_HEAD_BYTES];
+    unsigned char found[BACKUP_HEAD_BYTES], any[BACKUP_HEAD_BYTES];
+    struct stat status;
+    if (fstat(fd, &status) != 0 || !S_ISREG(status.st_mode) || status.st_nlink != 1) {
+        return false;
+    }
+    backup_head_encode(&(struct backup_head){0}, any);
+    const ssize_t n = file_read(fd, found, sizeof(found), 0);
+    return n >= 0 && (memcmp(found, zeros, (size_t)n) == 0 ||
+                      memcmp(found, any, n < MAGIC_BYTES ? (size_t)n : MAGIC_BYTES) == 0);
+}
+
+static int backup_to_partial(struct backup *backup, const char *partial, const char *path)
+{
+    if (!partial_lock(backup->fd, partial)) {
+        fprintf(stderr, "tierkv: another command writes %s\n", partial);
+        return CLI_FAILED;
+    }
+    if (!partial_is_own(backup->fd)) {
+        fprintf(stderr, "tierkv: %s is in the way, and is no interrupted backup: move it\n",
+                partial);
+        return CLI_FAILED;
+    }
+    if (backup->folder != NULL ? file_truncate(backup->fd, 0) != 0 : !partial_take_up(backup)) {
+        return cli_report_errno(partial);
+    }
+    int code = backup->ended ? former_keys_write(backup) : backup_fetch(backup);
+    if (code < 0) {
+        fputs("tierkv: the server no longer has the snapshot of the interrupted backup: it begins "
+              "again\n",
+              stderr);
+        backup_forget(backup);
+        code = file_truncate(backup->fd, 0) == 0 && lseek(backup->fd, 0, SEEK_SET) == 0
+                   ? backup_fetch(backup)
+                   : cli_report_errno(partial);
+    }
+    if (code == CLI_OK) {
+        code = partial_finish(backup, partial, path);
+    } else if (backup->fault != NULL || !backup->has_head || code == CLI_REFUSED ||
+               backup->folder != NULL) {
+        file_unlink(AT_FDCWD, partial);
+    } else {
+        fprintf(stderr, "tierkv: %s is kept: the same command goes on there\n", partial);
+    }
+    return code == CLI_OK ? backup_done(backup) : code < 0 ? CLI_UNAVAILABLE : code;
+}
+
+static int backup_to_file(struct backup *backup, const char *path)
+{
+    struct stat status;
+    char *partial = NULL;
+    /* At the end the backup takes the place of what has this name: never of a device or a pipe. */
+    if (stat(path, &status) == 0 && !S_ISREG(status.st_mode)) {
+        fprintf(stderr, "tierkv: %s is no regular file; %s\n", path,
+                S_ISDIR(status.st_mode) ? "end a folder with a slash"
+                                        : "- stands for standard output");
+        return CLI_FAILED;
+    }
+    if (asprintf(&partial, "%s.partial", backup->folder != NULL ? backup->folder : path) < 0) {
+        return cli_no_memory();
+    }
+    int code;
+    backup->fd = file_open(AT_FDCWD, partial, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
+    if (backup->fd < 0) {
+        code = cli_report_errno(partial);
+    } else {
+        code = backup_to_partial(backup, partial, path);
+        close(backup->fd);
+    }
+    free(partial);
+    return code;
+}
+
+static int backup_to_folder(struct backup *backup)
+{
+    static char path[PATH_MAX];
+    backup->name = path;
+    int code = backup_folder_prepare(backup->folder, path);
+    code = code == CLI_OK ? backup_to_file(backup, path) : code;
+    return code == CLI_OK && backup->cli->keep != 0
+               ? backup_folder_prune(backup->folder, path, backup->head.cluster_id,
+                                     backup->cli->keep)
+               : code;
+}
+
+/* ---- Checking ---- */
+
+/* Reads to the next end. False: there is none. */
+static bool parts_check(struct backup_reader *reader)
+{
+    int more = 1;
+    while (more > 0) {
+        progress_show(reader->plain_bytes, reader->head.expected_bytes, "check: %.1f MiB",
+                      PROGRESS_MIB(reader->bytes));
+        more = backup_reader_next(reader);
+    }
+    return more == 0;
+}
+
+static int backup_check(const struct cli *cli, const char *path)
+{
+    struct backup_reader reader = {0};
+    const bool is_input = strcmp(path, "-") == 0;
+    int fd = is_input ? STDIN_FILENO : file_open(AT_FDCWD, path, O_RDONLY, 0);
+    if (fd < 0) {
+        return cli_report_errno(path);
+    }
+    int rv = backup_reader_open(&reader, fd);
+    if (rv == 0 && parts_check(&reader) && reader.head.as_of != 0) {
+        backup_reader_former(&reader);
+        parts_check(&reader);
+    }
+    uint64_t revision = reader.head.as_of != 0 ? reader.head.as_of : reader.head.revision;
+    reader.ended = reader.ended && backup_reader_finish(&reader) == 0;
+    if (!reader.ended) {
+        fprintf(stderr, "tierkv: %s %s\n", is_input ? "standard input" : path, reader.error_text);
+    } else if (cli->json) {
+        printf("{\"revision\":%" PRIu64 ",\"bytes\":%" PRIu64 ",\"time_ms\":%" PRIu64
+               ",\"node\":\"%s\",\"version\":\"%s\",\"cluster_id\":\"%016" PRIx64 "\"}\n",
+               revision, reader.bytes, reader.head.time_ms, reader.head.node, reader.head.version,
+               reader.head.cluster_id);
+    } else {
+        char when[32] = "";
+        time_t seconds = (time_t)(reader.head.time_ms / 1000);
+        struct tm local;
+        if (localtime_r(&seconds, &local) != NULL) {
+            strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &local);
+        }
+        printf("revision %" PRIu64 " of %s, made by %s (%s): complete\n", revision, when,
+               reader.head.node, reader.head.version);
+    }
+    backup_reader_close(&reader);
+    if (!is_input) {
+        close(fd);
+    }
+    return reader.ended ? cli_print_finish() : CLI_FAILED;
+}
+
+int cli_run_backup(struct cli *cli, char **arguments, int n)
+{
+    struct backup backup = {.cli = cli, .name = arguments[0]};
+    const char *slash = strrchr(arguments[0], '/');
+    backup.folder = slash != NULL && slash[1] == '\0' ? arguments[0] : NULL;
+    (void)n;
+    if (cli->keep != 0 && (backup.folder == NULL || cli->check)) {
+        return cli_usage_error("--keep is for a backup into a FOLDER/, with a slash at its end",
+                               "");
+    }
+    if (cli->check) {
+        return backup_check(cli, arguments[0]);
+    }
+    if (cli->level == TIERKV_LEVEL_CONSISTENT) {
+        return cli_usage_error("backup takes the level default, which has all writes, or stale",
+                               "");
+    }
+    backup.buffer = malloc(BUFFER_BYTES);
+    if (backup.buffer == NULL) {
+        return cli_no_memory();
+    }
+    int code;
+    if (strcmp(arguments[0], "-") == 0) {
+        backup.name = "standard output";
+        code = backup_to_output(&backup);
+    } else if (backup.folder != NULL) {
+        code = backup_to_folder(&backup);
+    } else {
+        code = backup_to_file(&backup, arguments[0]);
+    }
+    free(backup.buffer);
+    return code;
+}

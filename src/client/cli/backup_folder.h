@@ -1,0 +1,16 @@
+/* A folder of backups that are named by their time: tierkv-20260102T030405.678Z.backup.
+ *
+ * `folder` ends with a slash. The functions return an exit code, and report their failures. */
+#ifndef TIERKV_CLIENT_CLI_BACKUP_FOLDER_H
+#define TIERKV_CLIENT_CLI_BACKUP_FOLDER_H
+
+#include <limits.h>
+#include <stdint.h>
+
+/* Creates the folder if it is missing, and names a backup that begins now. */
+int backup_folder_prepare(const char *folder, char ret_path[PATH_MAX]);
+/* Removes the oldest backups of that cluster until `keep` are left. All other files stay, whatever their names. So
+ * does the backup at `path`, even if the clock was set back. */
+int backup_folder_prune(const char *folder, const char *path, uint64_t cluster_id, uint64_t keep);
+
+#endif

@@ -1,0 +1,392 @@
+/* tierkv certificates: a small authority in one folder. It needs no server. */
+#include "client/cli/certificates/files.h"
+#include "client/cli/certificates/revoke.h"
+#include "client/cli/options.h"
+
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <openssl/rand.h>
+#include <string.h>
+#include <strings.h>
+
+#define AUTHORITY_FILES "ca"
+#define AUTHORITY_DAYS  3650
+#define HOLDER_DAYS     730 /* Apple's systems refuse servers with more than 825 */
+#define DAYS_MAX        36500
+#define NAME_BYTES_MAX  64 /* Of a common name, and of a node's name */
+#define HOST_BYTES      256
+
+struct job {
+    const struct cli *cli;
+    struct issue_order order;
+    struct pair_paths paths, authority_paths;
+    struct key_pair made, authority;
+    struct key_pair former; /* Only its certificate, if one is renewed or revoked */
+    char authority_name[NAME_BYTES_MAX];
+    char file_name[NAME_BYTES_MAX +
+                   1]; /* The holder's name, with _ for each byte that is not plain */
+};
+
+/* ---- Names ---- */
+
+/* False: the name is of another kind. */
+static bool host_text(const GENERAL_NAME *host, char ret_text[HOST_BYTES])
+{
+    int type;
+    const ASN1_STRING *value = GENERAL_NAME_get0_value(host, &type);
+    if (type == GEN_DNS) {
+        snprintf(ret_text, HOST_BYTES, "%.*s", ASN1_STRING_length(value),
+                 (const char *)ASN1_STRING_get0_data(value));
+        return true;
+    }
+    const int n = type == GEN_IPADD ? ASN1_STRING_length(value) : 0;
+    return (n == 4 || n == 16) && inet_ntop(n == 4 ? AF_INET : AF_INET6,
+                                            ASN1_STRING_get0_data(value), ret_text, HOST_BYTES);
+}
+
+/* Names of files, and words for a shell, have only such bytes. */
+static bool is_plain(enum issue_kind kind, unsigned char byte)
+{
+    return isalnum(byte) || strchr(kind == ISSUE_NODE ? "._-" : "._-@+", byte) != NULL ||
+           (kind == ISSUE_CLIENT && byte > 127);
+}
+
+static int name_check(enum issue_kind kind, const char *name)
+{
+    bool good = *name != '\0' && *name != '.' && strlen(name) <= NAME_BYTES_MAX;
+    for (const unsigned char *at = (const unsigned char *)name; *at != '\0'; at++) {
+        good = good && (kind == ISSUE_NODE ? is_plain(kind, *at) : !iscntrl(*at));
+    }
+    if (!good) {
+        fprintf(stderr, "tierkv: NAME has up to %d %s, and no dot at its beginning\n",
+                NAME_BYTES_MAX,
+                kind == ISSUE_NODE ? "letters, digits and signs of \"._-\""
+                                   : "bytes without control characters");
+        return CLI_USAGE;
+    }
+    if (strcasecmp(name, AUTHORITY_FILES) == 0) {
+        return cli_usage_error("the files of the authority have the name ", name);
+    }
+    return issue_names_node(name) ? cli_usage_error("NAME must not end with ", ISSUE_NODE_SUFFIX)
+                                  : CLI_OK;
+}
+
+static int host_add(const struct job *job, const char *host)
+{
+    return issue_host_add(job->order.hosts, host)
+               ? CLI_OK
+               : cli_usage_error("this is no DNS name or IP address, without a port: ", host);
+}
+
+/* A renewal that names no hosts must not lose them. */
+static int former_hosts_add(const struct job *job)
+{
+    GENERAL_NAMES *former =
+        X509_get_ext_d2i(job->former.certificate, NID_subject_alt_name, NULL, NULL);
+    int code = CLI_OK;
+    for (int i = 0; i < sk_GENERAL_NAME_num(former) && code == CLI_OK; i++) {
+        char host[HOST_BYTES];
+        if (host_text(sk_GENERAL_NAME_value(former, i), host) && !issue_names_node(host)) {
+            code = host_add(job, host);
+        }
+    }
+    GENERAL_NAMES_free(former);
+    return code;
+}
+
+static int hosts_collect(struct job *job, char **hosts, int n)
+{
+    char identity[HOST_BYTES];
+    snprintf(identity, sizeof(identity), "%s" ISSUE_NODE_SUFFIX, job->order.name);
+    const char *const always[] = {job->order.name, identity, "localhost", "127.0.0.1", "::1"};
+    job->order.hosts = GENERAL_NAMES_new();
+    int code = job->order.hosts != NULL ? CLI_OK : cli_no_memory();
+    for (size_t i = 0; i < sizeof(always) / sizeof(always[0]) && code == CLI_OK; i++) {
+        code = host_add(job, always[i]);
+    }
+    for (int i = 0; i < n && code == CLI_OK; i++) {
+        code = issue_names_node(hosts[i])
+                   ? cli_usage_error("HOST must not end with ", ISSUE_NODE_SUFFIX)
+                   : host_add(job, hosts[i]);
+    }
+    return code == CLI_OK && n == 0 && job->former.certificate != NULL ? former_hosts_add(job)
+                                                                       : code;
+}
+
+/* ---- What is there ---- */
+
+static int authority_read(struct job *job)
+{
+    const char *path = job->authority_paths.certificate;
+    if (pair_existing(&job->authority_paths) == NULL) {
+        fprintf(stderr,
+                "tierkv: there is no authority %s: run `tierkv certificates init` first, or name "
+                "its --folder\n",
+                path);
+        return CLI_NO;
+    }
+    const int code = pair_read(&job->authority_paths, true, &job->authority);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (X509_check_ca(job->authority.certificate) == 0) {
+        fprintf(stderr, "tierkv: %s is not the certificate of an authority\n", path);
+        return CLI_FAILED;
+    }
+    if (X509_cmp_current_time(X509_get0_notAfter(job->authority.certificate)) <= 0) {
+        fprintf(stderr, "tierkv: %s has expired: make a new authority in another --folder\n", path);
+        return CLI_FAILED;
+    }
+    return CLI_OK;
+}
+
+static int former_read(struct job *job)
+{
+    const char *existing = pair_existing(&job->paths);
+    if (existing != NULL && !job->cli->renew) {
+        fprintf(stderr, "tierkv: %s exists; --renew replaces it\n", existing);
+        return CLI_NO;
+    }
+    if (existing != job->paths.certificate) {
+        return CLI_OK;
+    }
+    const int code = pair_read(&job->paths, false, &job->former);
+    if (code != CLI_OK) {
+        return code;
+    }
+    const bool was_node =
+        (X509_get_extended_key_usage(job->former.certificate) & XKU_SSL_SERVER) != 0;
+    if (was_node != (job->order.kind == ISSUE_NODE)) {
+        fprintf(stderr, "tierkv: %s belongs to a %s: choose another name\n", existing,
+                was_node ? "node" : "client");
+        return CLI_NO;
+    }
+    /* Several names share one file name, and the folder may have other certificates. */
+    const X509_NAME *subject = X509_get_subject_name(job->former.certificate);
+    char name[NAME_BYTES_MAX + 2] = "";
+    (void)X509_NAME_get_text_by_NID(subject, NID_commonName, name, sizeof(name));
+    if (strcmp(name, job->order.name) != 0) {
+        fprintf(stderr, "tierkv: %s was made for another name, so it is not replaced\n", existing);
+        return CLI_NO;
+    }
+    return CLI_OK;
+}
+
+/* ---- Results ---- */
+
+/* Takes over the object. */
+static int object_print(json_t *root)
+{
+    char *text = json_dumps(root, JSON_COMPACT);
+    const int code = text != NULL ? cli_print_text(text) : cli_no_memory();
+    free(text);
+    json_decref(root);
+    return code;
+}
+
+static int json_print(const struct job *job, const char *end)
+{
+    json_t *hosts = job->order.hosts != NULL ? json_array() : NULL;
+    for (int i = 0; i < sk_GENERAL_NAME_num(job->order.hosts); i++) {
+        char host[HOST_BYTES];
+        if (host_text(sk_GENERAL_NAME_value(job->order.hosts, i), host)) {
+            json_array_append_new(hosts, json_string(host));
+        }
+    }
+    return object_print(json_pack(
+        "{s:s,s:s,s:s,s:s,s:o*}", "certificate", job->paths.certificate, "key", job->paths.key,
+        "authority", job->authority_paths.certificate, "expires", end, "hosts", hosts));
+}
+
+static void node_advice_print(const struct job *job)
+{
+    fputs("It holds for the hosts", stdout);
+    for (int i = 0; i < sk_GENERAL_NAME_num(job->order.hosts); i++) {
+        char host[HOST_BYTES];
+        if (host_text(sk_GENERAL_NAME_value(job->order.hosts, i), host)) {
+            printf("%s %s", i > 0 ? "," : "", host);
+        }
+    }
+    if (job->former.certificate != NULL) {
+        puts(".\nCopy both files to the node. It reads them again by itself.");
+        return;
+    }
+    printf(".\nCopy both files and %s to the node, and start it with:\n"
+           "  tierkvd --node-id %s --tls-certificate %s --tls-key %s --tls-authority %s\n",
+           job->authority_paths.certificate, job->order.name, job->paths.certificate,
+           job->paths.key, job->authority_paths.certificate);
+}
+
+static int result_print(const struct job *job)
+{
+    char end[32];
+    struct tm utc = {0};
+    ASN1_TIME_to_tm(X509_get0_notAfter(job->made.certificate), &utc);
+    strftime(end, sizeof(end), "%Y-%m-%dT%H:%M:%SZ", &utc);
+    if (job->cli->json) {
+        return json_print(job, end);
+    }
+    printf("Wrote %s and %s, valid until %.10s.\n", job->paths.certificate, job->paths.key, end);
+    if (job->order.kind == ISSUE_AUTHORITY) {
+        printf("Keep %s secret, and away from all nodes. Next, make the other certificates:\n"
+               "  tierkv certificates node NAME HOST...   for each node, with its addresses\n"
+               "  tierkv certificates client root         for the first administrator\n",
+               job->paths.key);
+    } else if (job->order.kind == ISSUE_NODE) {
+        node_advice_print(job);
+    } else {
+        printf("Whoever has both files is the user %s. To use them:\n"
+               "  export TIERKV_AUTHORITY=%s TIERKV_CERTIFICATE=%s TIERKV_KEY_FILE=%s\n",
+               job->order.name, job->authority_paths.certificate, job->paths.certificate,
+               job->paths.key);
+        if (strcmp(job->order.name, "root") != 0 && job->former.certificate == NULL) {
+            printf("An administrator gives it rights with:\n"
+                   "  tierkv user add %s --no-password --role ROLE\n",
+                   strcmp(job->order.name, job->file_name) == 0 ? job->order.name : "NAME");
+        }
+    }
+    return cli_print_finish();
+}
+
+static int revocation_print(const struct job *job)
+{
+    const char *path = job->paths.certificate, *authority = job->authority_paths.certificate;
+    if (job->cli->json) {
+        return object_print(json_pack("{s:s,s:s}", "revoked", path, "authority", authority));
+    }
+    printf("Revoked %s. The revocation list is in %s.\n"
+           "Copy that file to every node, which reads it again by itself. Open connections stay.\n",
+           path, authority);
+    return cli_print_finish();
+}
+
+/* ---- Actions ---- */
+
+static int job_finish(struct job *job, const struct key_pair *authority)
+{
+    if (!issue(&job->order, authority, &job->made)) {
+        fprintf(stderr, "tierkv: the certificate could not be made: %s\n", issue_error_text());
+        return CLI_FAILED;
+    }
+    const int code = pair_write(&job->paths, &job->made, authority != NULL && job->cli->renew);
+    return code == CLI_OK ? result_print(job) : code;
+}
+
+static int authority_make(struct job *job)
+{
+    const char *existing = pair_existing(&job->authority_paths);
+    if (existing != NULL) {
+        fprintf(stderr,
+                "tierkv: %s exists, and an authority is never replaced; name another --folder\n",
+                existing);
+        return CLI_NO;
+    }
+    /* Two authorities with one name could not stand in one file while one replaces the other. */
+    uint32_t random = 0;
+    RAND_bytes((unsigned char *)&random, sizeof(random));
+    snprintf(job->authority_name, sizeof(job->authority_name), "TierKV authority %08" PRIx32,
+             random);
+    job->order.name = job->authority_name;
+    job->paths = job->authority_paths;
+    return job_finish(job, NULL);
+}
+
+static int holder_paths_make(struct job *job)
+{
+    int code = name_check(job->order.kind, job->order.name);
+    for (size_t i = 0; code == CLI_OK && job->order.name[i] != '\0'; i++) {
+        const char byte = job->order.name[i];
+        job->file_name[i] = (char)(is_plain(job->order.kind, (unsigned char)byte) ? byte : '_');
+    }
+    return code == CLI_OK ? pair_paths_make(job->cli->folder, job->file_name, &job->paths) : code;
+}
+
+static int holder_make(struct job *job, char **hosts, int n)
+{
+    int code = holder_paths_make(job);
+    code = code == CLI_OK ? authority_read(job) : code;
+    code = code == CLI_OK ? former_read(job) : code;
+    if (code == CLI_OK && job->cli->renew && job->order.kind == ISSUE_NODE && n == 0 &&
+        job->former.certificate == NULL) {
+        fprintf(stderr, "tierkv: there is no %s whose hosts --renew could keep: name each HOST\n",
+                job->paths.certificate);
+        code = CLI_NO;
+    }
+    code = code == CLI_OK && job->order.kind == ISSUE_NODE ? hosts_collect(job, hosts, n) : code;
+    return code == CLI_OK ? job_finish(job, &job->authority) : code;
+}
+
+/* The name is a holder's, or the path of a certificate. */
+static int revoked_read(struct job *job)
+{
+    const char *ending = strrchr(job->order.name, '.');
+    snprintf(job->paths.certificate, sizeof(job->paths.certificate), "%s", job->order.name);
+    const int code =
+        ending != NULL && strcmp(ending, ".pem") == 0 ? CLI_OK : holder_paths_make(job);
+    if (code == CLI_OK && pair_existing(&job->paths) == NULL) {
+        fprintf(stderr, "tierkv: there is no certificate %s\n", job->paths.certificate);
+        return CLI_NO;
+    }
+    return code == CLI_OK ? pair_read(&job->paths, false, &job->former) : code;
+}
+
+static int holder_revoke(struct job *job)
+{
+    int code = authority_read(job);
+    code = code == CLI_OK ? revoked_read(job) : code;
+    if (code != CLI_OK) {
+        return code;
+    }
+    X509 *certificate = job->former.certificate;
+    const char *obstacle =
+        X509_cmp(certificate, job->authority.certificate) == 0 ? "that is the authority itself"
+        : X509_verify(certificate, job->authority.key) != 1    ? "another authority has signed it"
+        : (X509_get_key_usage(job->authority.certificate) & KU_CRL_SIGN) == 0
+            ? "the authority lacks the key usage cRLSign"
+            : NULL;
+    if (obstacle != NULL) {
+        fprintf(stderr, "tierkv: %s cannot be revoked: %s\n", job->paths.certificate, obstacle);
+        return CLI_NO;
+    }
+    code = revoke_certificate(&job->authority_paths, &job->authority, certificate);
+    return code == CLI_OK ? revocation_print(job) : code;
+}
+
+int cli_run_certificates(struct cli *cli, char **arguments, int n)
+{
+    struct job job = {.cli = cli, .order.days = HOLDER_DAYS};
+    const bool revokes = strcmp(arguments[0], "revoke") == 0;
+    if (revokes && (cli->renew || cli->days != 0)) {
+        return cli_usage_error("revoke takes neither --renew nor --days", "");
+    }
+    if (strcmp(arguments[0], "init") == 0 && n == 1) {
+        job.order = (struct issue_order){.kind = ISSUE_AUTHORITY, .days = AUTHORITY_DAYS};
+    } else if (strcmp(arguments[0], "node") == 0 && n >= 2) {
+        job.order.kind = ISSUE_NODE;
+    } else if ((revokes || strcmp(arguments[0], "client") == 0) && n == 2) {
+        job.order.kind = ISSUE_CLIENT;
+    } else {
+        fputs("tierkv: it is: tierkv certificates init | node NAME [HOST]... | client NAME | "
+              "revoke NAME\n",
+              stderr);
+        return CLI_USAGE;
+    }
+    if (cli->days > DAYS_MAX) {
+        return cli_usage_error("--days must be a number from 1 to 36500", "");
+    }
+    job.order.days = cli->days != 0 ? (int)cli->days : job.order.days;
+    job.order.name = n >= 2 ? arguments[1] : NULL;
+    int code = pair_paths_make(cli->folder, AUTHORITY_FILES, &job.authority_paths);
+    if (code == CLI_OK) {
+        code = revokes  ? holder_revoke(&job)
+               : n == 1 ? authority_make(&job)
+                        : holder_make(&job, arguments + 2, n - 2);
+    }
+    GENERAL_NAMES_free(job.order.hosts);
+    key_pair_close(&job.made);
+    key_pair_close(&job.authority);
+    key_pair_close(&job.former);
+    return code;
+}

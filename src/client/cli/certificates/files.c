@@ -1,0 +1,150 @@
+/* See files.h. Both files are complete under temporary names before the first one gets its name. */
+#include "client/cli/certificates/files.h"
+
+#include "base/file.h"
+#include "client/cli/cli.h"
+
+#include <errno.h>
+#include <openssl/pem.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define DRAFT_SUFFIX ".XXXXXX"
+
+static int file_fail(const char *path, const char *reason)
+{
+    fprintf(stderr, "tierkv: %s: %s\n", path, reason);
+    return CLI_FAILED;
+}
+
+int pair_paths_make(const char *folder, const char *name, struct pair_paths *ret_paths)
+{
+    const char *slash = *folder == '\0' || folder[strlen(folder) - 1] == '/' ? "" : "/";
+    ret_paths->folder = *folder != '\0' ? folder : ".";
+    if (snprintf(ret_paths->certificate, PATH_MAX, "%s%s%s.pem", folder, slash, name) >= PATH_MAX ||
+        snprintf(ret_paths->key, PATH_MAX, "%s%s%s.key", folder, slash, name) >= PATH_MAX) {
+        return file_fail(folder, strerror(ENAMETOOLONG));
+    }
+    return CLI_OK;
+}
+
+const char *pair_existing(const struct pair_paths *paths)
+{
+    struct stat status;
+    return lstat(paths->certificate, &status) == 0 ? paths->certificate
+           : lstat(paths->key, &status) == 0       ? paths->key
+                                                   : NULL;
+}
+
+int pair_read(const struct pair_paths *paths, bool with_key, struct key_pair *ret_pair)
+{
+    *ret_pair = (struct key_pair){0};
+    FILE *file = fopen(paths->certificate, "re");
+    if (file == NULL) {
+        return file_fail(paths->certificate, strerror(errno));
+    }
+    ret_pair->certificate = PEM_read_X509(file, NULL, NULL, NULL);
+    fclose(file);
+    if (ret_pair->certificate == NULL) {
+        return file_fail(paths->certificate, "this is no certificate in the format PEM");
+    }
+    if (!with_key) {
+        return CLI_OK;
+    }
+    file = fopen(paths->key, "re");
+    if (file == NULL) {
+        return file_fail(paths->key, strerror(errno));
+    }
+    ret_pair->key = PEM_read_PrivateKey(file, NULL, NULL, NULL);
+    fclose(file);
+    if (ret_pair->key == NULL) {
+        return file_fail(paths->key, "this is no key in the format PEM");
+    }
+    return X509_check_private_key(ret_pair->certificate, ret_pair->key) == 1
+               ? CLI_OK
+               : file_fail(paths->key, "this is not the key of the certificate beside it");
+}
+
+struct draft {
+    const char *path;
+    bool is_key;
+    const char *text;                                /* The content, if there is no key pair */
+    char temporary[PATH_MAX + sizeof(DRAFT_SUFFIX)]; /* Empty: there is none */
+};
+
+/* A server that could read the old file must be able to read the new one. */
+static bool access_set(int fd, const struct draft *draft)
+{
+    struct stat old;
+    if (stat(draft->path, &old) != 0) {
+        return fchmod(fd, draft->is_key ? 0600 : 0644) == 0;
+    }
+    return fchown(fd, old.st_uid, old.st_gid) == 0 &&
+           fchmod(fd, old.st_mode & (draft->is_key ? 0660 : 0664)) == 0;
+}
+
+static int draft_write(struct draft *draft, const struct key_pair *pair)
+{
+    snprintf(draft->temporary, sizeof(draft->temporary), "%s" DRAFT_SUFFIX, draft->path);
+    const int fd = mkostemp(draft->temporary, O_CLOEXEC);
+    if (fd < 0) {
+        draft->temporary[0] = '\0';
+        return file_fail(draft->path, strerror(errno));
+    }
+    BIO *out = BIO_new_fd(fd, BIO_NOCLOSE);
+    const bool good =
+        out != NULL &&
+        (pair == NULL    ? dprintf(fd, "%s", draft->text) > 0
+         : draft->is_key ? PEM_write_bio_PrivateKey(out, pair->key, NULL, NULL, 0, NULL, NULL)
+                         : PEM_write_bio_X509(out, pair->certificate)) == 1 &&
+        access_set(fd, draft) && file_sync(fd) == 0;
+    const int code = good ? CLI_OK : file_fail(draft->path, strerror(errno));
+    BIO_free(out);
+    close(fd);
+    return code;
+}
+
+static int draft_publish(const struct draft *draft, bool replaces)
+{
+    /* Unlike rename(), link() refuses to overwrite what another process has made meanwhile. */
+    return (replaces ? file_rename(AT_FDCWD, draft->temporary, draft->path)
+                     : link(draft->temporary, draft->path)) == 0
+               ? CLI_OK
+               : file_fail(draft->path, strerror(errno));
+}
+
+static int drafts_commit(const struct pair_paths *paths, struct draft *drafts, size_t n,
+                         const struct key_pair *pair, bool replaces)
+{
+    int code = file_folder_make(AT_FDCWD, paths->folder, 0755) == 0 || errno == EEXIST
+                   ? CLI_OK
+                   : file_fail(paths->folder, strerror(errno));
+    for (size_t i = 0; i < n && code == CLI_OK; i++) {
+        code = draft_write(&drafts[i], pair);
+    }
+    for (size_t i = 0; i < n && code == CLI_OK; i++) {
+        code = draft_publish(&drafts[i], replaces);
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (drafts[i].temporary[0] != '\0') {
+            file_unlink(AT_FDCWD, drafts[i].temporary);
+        }
+    }
+    return code != CLI_OK || file_path_sync(paths->folder) == 0
+               ? code
+               : file_fail(paths->folder, strerror(errno));
+}
+
+int pair_write(const struct pair_paths *paths, const struct key_pair *pair, bool replaces)
+{
+    struct draft drafts[] = {{.path = paths->key, .is_key = true}, {.path = paths->certificate}};
+    return drafts_commit(paths, drafts, sizeof(drafts) / sizeof(drafts[0]), pair, replaces);
+}
+
+int pair_certificate_replace(const struct pair_paths *paths, const char *text)
+{
+    struct draft draft = {.path = paths->certificate, .text = text};
+    return drafts_commit(paths, &draft, 1, NULL, true);
+}

@@ -1,0 +1,28 @@
+/* The two PEM files of a key pair: FOLDER/NAME.pem and FOLDER/NAME.key.
+ *
+ * The functions return an exit code, and report their failures. */
+#ifndef TIERKV_CLIENT_CLI_CERTIFICATES_FILES_H
+#define TIERKV_CLIENT_CLI_CERTIFICATES_FILES_H
+
+#include "client/cli/certificates/issue.h"
+
+#include <limits.h>
+
+struct pair_paths {
+    const char *folder;
+    char certificate[PATH_MAX], key[PATH_MAX];
+};
+
+int pair_paths_make(const char *folder, const char *name, struct pair_paths *ret_paths);
+/* The path of one of the two files that exists; NULL: neither does. */
+const char *pair_existing(const struct pair_paths *paths);
+
+/* Reads the certificate, and its key if `with_key`. Call key_pair_close() in any case. */
+int pair_read(const struct pair_paths *paths, bool with_key, struct key_pair *ret_pair);
+/* Writes both files durably. A reader sees each of them whole, or not at all. Existing files stay, unless
+ * `replaces`: their successors then get the same owner, and the same permissions for the group. */
+int pair_write(const struct pair_paths *paths, const struct key_pair *pair, bool replaces);
+/* Replaces only the certificate's file, in the same way. */
+int pair_certificate_replace(const struct pair_paths *paths, const char *text);
+
+#endif

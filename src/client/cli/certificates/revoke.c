@@ -1,0 +1,155 @@
+/* See revoke.h. One new list replaces all lists of this authority, and has their entries. The rest of the file
+ * stays as it is. The list lasts as long as the authority, so that nobody has to renew it. */
+#include "client/cli/certificates/revoke.h"
+
+#include "base/file.h"
+#include "client/cli/rows.h"
+
+#include <openssl/pem.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define FILE_BYTES_MAX ((size_t)16 << 20)
+#define LIST_BEGIN     "-----BEGIN " PEM_STRING_X509_CRL "-----"
+
+struct successor {
+    const struct key_pair *authority;
+    X509_CRL *list;
+    uint64_t number; /* The highest of the former lists */
+    ASN1_TIME *date; /* Never before theirs: verifiers choose a list by its date */
+    BIO *text;       /* Of the new file */
+};
+
+/* Takes over the entry, which may be NULL after a failure. */
+static bool entry_add(X509_CRL *list, X509_REVOKED *entry)
+{
+    const bool is_known =
+        entry != NULL &&
+        X509_CRL_get0_by_serial(list, NULL, X509_REVOKED_get0_serialNumber(entry)) != 0;
+    if (entry != NULL && !is_known && X509_CRL_add0_revoked(list, entry) == 1) {
+        return true;
+    }
+    X509_REVOKED_free(entry);
+    return is_known;
+}
+
+static X509_REVOKED *entry_new(X509 *certificate, ASN1_TIME *date)
+{
+    X509_REVOKED *entry = X509_REVOKED_new();
+    if (entry != NULL &&
+        X509_REVOKED_set_serialNumber(entry, X509_get_serialNumber(certificate)) == 1 &&
+        X509_REVOKED_set_revocationDate(entry, date) == 1) {
+        return entry;
+    }
+    X509_REVOKED_free(entry);
+    return NULL;
+}
+
+static bool former_inherit(struct successor *next, X509_CRL *former)
+{
+    ASN1_INTEGER *extension = X509_CRL_get_ext_d2i(former, NID_crl_number, NULL, NULL);
+    uint64_t number;
+    if (extension != NULL && ASN1_INTEGER_get_uint64(&number, extension) == 1 &&
+        number > next->number) {
+        next->number = number;
+    }
+    ASN1_INTEGER_free(extension);
+    const ASN1_TIME *date = X509_CRL_get0_lastUpdate(former);
+    bool good = ASN1_TIME_compare(date, next->date) <= 0 || ASN1_STRING_copy(next->date, date) == 1;
+    const STACK_OF(X509_REVOKED) *entries = X509_CRL_get_REVOKED(former);
+    for (int i = 0; good && i < sk_X509_REVOKED_num(entries); i++) {
+        good = entry_add(next->list, X509_REVOKED_dup(sk_X509_REVOKED_value(entries, i)));
+    }
+    return good;
+}
+
+/* Copies the text line by line, but inherits from the authority's own lists. */
+static bool file_inherit(struct successor *next, const char *text)
+{
+    bool good = true;
+    while (good && *text != '\0') {
+        BIO *in =
+            strncmp(text, LIST_BEGIN, strlen(LIST_BEGIN)) == 0 ? BIO_new_mem_buf(text, -1) : NULL;
+        X509_CRL *former = in != NULL ? PEM_read_bio_X509_CRL(in, NULL, NULL, NULL) : NULL;
+        if (former != NULL && X509_CRL_verify(former, next->authority->key) == 1) {
+            good = former_inherit(next, former);
+            text += strlen(text) - BIO_ctrl_pending(in);
+        } else {
+            const int n = (int)strcspn(text, "\n");
+            const bool is_damaged = in != NULL && former == NULL;
+            good = !is_damaged && BIO_printf(next->text, "%.*s\n", n, text) > 0;
+            text += n + (text[n] == '\n');
+        }
+        X509_CRL_free(former);
+        BIO_free(in);
+    }
+    return good;
+}
+
+static bool list_sign(const struct successor *next)
+{
+    X509 *signer = next->authority->certificate;
+    X509_CRL *list = next->list;
+    X509V3_CTX context = {0};
+    X509V3_set_ctx(&context, signer, NULL, NULL, list, 0);
+    X509_EXTENSION *key_id =
+        X509V3_EXT_nconf_nid(NULL, &context, NID_authority_key_identifier, "keyid,issuer");
+    ASN1_INTEGER *number = ASN1_INTEGER_new();
+    const bool good =
+        key_id != NULL && number != NULL &&
+        ASN1_INTEGER_set_uint64(number, next->number + 1) == 1 &&
+        X509_CRL_set_version(list, X509_CRL_VERSION_2) == 1 &&
+        X509_CRL_set_issuer_name(list, X509_get_subject_name(signer)) == 1 &&
+        X509_CRL_set1_lastUpdate(list, next->date) == 1 &&
+        X509_CRL_set1_nextUpdate(list, X509_get0_notAfter(signer)) == 1 &&
+        X509_CRL_add_ext(list, key_id, -1) == 1 &&
+        X509_CRL_add1_ext_i2d(list, NID_crl_number, number, 0, X509V3_ADD_DEFAULT) == 1 &&
+        X509_CRL_sort(list) == 1 && X509_CRL_sign(list, next->authority->key, NULL) > 0;
+    X509_EXTENSION_free(key_id);
+    ASN1_INTEGER_free(number);
+    return good;
+}
+
+static int file_rewrite(const struct pair_paths *paths, const char *text,
+                        const struct key_pair *authority, X509 *certificate)
+{
+    struct successor next = {.authority = authority,
+                             .list = X509_CRL_new(),
+                             .date = X509_gmtime_adj(NULL, -ISSUE_BACKDATE_S),
+                             .text = BIO_new(BIO_s_mem())};
+    int code = CLI_FAILED;
+    if (next.list != NULL && next.date != NULL && next.text != NULL && file_inherit(&next, text) &&
+        entry_add(next.list, entry_new(certificate, next.date)) && list_sign(&next) &&
+        PEM_write_bio_X509_CRL(next.text, next.list) == 1 && BIO_write(next.text, "", 1) == 1) {
+        char *written;
+        BIO_get_mem_data(next.text, &written);
+        code = pair_certificate_replace(paths, written);
+    } else {
+        fprintf(stderr, "tierkv: %s: its revocation list cannot be read or extended: %s\n",
+                paths->certificate, issue_error_text());
+    }
+    X509_CRL_free(next.list);
+    ASN1_TIME_free(next.date);
+    BIO_free(next.text);
+    return code;
+}
+
+int revoke_certificate(const struct pair_paths *paths, const struct key_pair *authority,
+                       X509 *certificate)
+{
+    char *text = NULL;
+    size_t n;
+    /* Without the lock, two commands at once would lose a revocation. */
+    const int lock = file_open(AT_FDCWD, paths->folder, O_RDONLY | O_DIRECTORY, 0);
+    if (lock < 0) {
+        return cli_report_errno(paths->folder);
+    }
+    int code = flock(lock, LOCK_EX) == 0
+                   ? cli_file_read(paths->certificate, FILE_BYTES_MAX, &text, &n)
+                   : cli_report_errno(paths->folder);
+    code = text != NULL ? file_rewrite(paths, text, authority, certificate) : code;
+    free(text);
+    close(lock);
+    return code;
+}

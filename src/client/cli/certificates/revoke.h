@@ -1,0 +1,12 @@
+/* Keeps an authority's revocation list (CRL) in the file of its certificate, where nodes look for it. */
+#ifndef TIERKV_CLIENT_CLI_CERTIFICATES_REVOKE_H
+#define TIERKV_CLIENT_CLI_CERTIFICATES_REVOKE_H
+
+#include "client/cli/certificates/files.h"
+
+/* Adds the certificate to the list, unless it is there. `paths` are the authority's. An exit code; failures are
+ * reported. */
+int revoke_certificate(const struct pair_paths *paths, const struct key_pair *authority,
+                       X509 *certificate);
+
+#endif

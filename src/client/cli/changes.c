@@ -1,0 +1,149 @@
+/* See changes.h. */
+#include "client/cli/changes.h"
+
+#include "client/cli/key.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+void changes_close(struct changes *changes)
+{
+    for (size_t i = 0; i < changes->n; i++) {
+        free((void *)(uintptr_t)changes->operations[i].key);
+    }
+    changes->n = changes->n_conditions = changes->bytes = 0;
+}
+
+int changes_fail(const struct cli *cli, int status, const struct tierkv_operation *operations,
+                 size_t n)
+{
+    const char *place = strstr(tierkv_client_error_text(cli->client), "then[");
+    const size_t i = place != NULL ? strtoul(place + strlen("then["), NULL, 10) : n;
+    const int code = cli_report(cli, status);
+    if (i < n) {
+        fprintf(stderr, "tierkv: that is the key %.*s\n", (int)operations[i].key_len,
+                (const char *)operations[i].key);
+    } else if (status == TIERKV_CHANGED) {
+        fputs("tierkv: another client has changed one of the keys meanwhile; try again\n", stderr);
+    }
+    return code;
+}
+
+static int changes_send(struct changes *changes, bool keeps)
+{
+    struct tierkv_client *client = changes->cli->client;
+    const uint64_t *present = changes->n_conditions > 0 ? &changes->conditions[0].number : NULL;
+    return changes->bytes > CHANGES_BYTES_MAX /* It is one large value */
+               ? changes_put_alone(client, changes->operations, present, keeps, &changes->revision)
+               : call_txn(client, changes->conditions, changes->n_conditions, changes->operations,
+                          changes->n, keeps, &changes->revision);
+}
+
+int changes_finish(struct changes *changes)
+{
+    if (changes->n == 0) {
+        return CLI_OK;
+    }
+    /* A key without a guard may have got an end meanwhile. But release 0.2 cannot keep one. */
+    const bool must_keep = changes->transients.n_kept > 0;
+    const bool keeps = must_keep || changes->n_conditions < changes->n;
+    int status = changes_send(changes, keeps);
+    const long answer = status != 0 ? tierkv_client_status(changes->cli->client) : 0;
+    if (keeps && !must_keep && (answer == 400 || answer == 501)) {
+        status = changes_send(changes, false);
+    }
+    changes->total += status == 0 ? changes->n : 0;
+    const int code =
+        status == 0 ? CLI_OK : changes_fail(changes->cli, status, changes->operations, changes->n);
+    changes_close(changes);
+    if (code != CLI_OK && changes->total > 0) {
+        fprintf(stderr, "tierkv: %zu keys were changed before that\n", changes->total);
+    }
+    return code;
+}
+
+int changes_put_alone(struct tierkv_client *client, const struct tierkv_operation *operation,
+                      const uint64_t *present, bool keeps, uint64_t *ret_revision)
+{
+    char query[128], condition[CLI_CONDITION_BYTES], *target = NULL;
+    json_t *root = NULL;
+    int n = snprintf(query, sizeof(query), "?flags=%" PRIu64 "%s", operation->flags,
+                     keeps ? "&keep" : "");
+    if (operation->lease != 0) {
+        snprintf(query + n, sizeof(query) - (size_t)n, "&lease=%" PRIu64, operation->lease);
+    } else if (operation->ttl_ms != 0) {
+        snprintf(query + n, sizeof(query) - (size_t)n, "&ttl=%" PRIu64 "ms", operation->ttl_ms);
+    }
+    int status = call_target(client, "/key/", operation->key, operation->key_len, query, &target);
+    if (status != 0) {
+        return status;
+    }
+    status = call_write(
+        client,
+        &(struct call){.method = "PUT",
+                       .target = target,
+                       .body = operation->value,
+                       .body_len = operation->value_len,
+                       .content_type = "application/octet-stream",
+                       .header = present != NULL ? cli_key_condition(*present, condition) : NULL,
+                       .write = true,
+                       .once = true},
+        &root);
+    free(target);
+    if (status == 0) {
+        *ret_revision = row_number(root, "revision");
+    }
+    json_decref(root);
+    return status;
+}
+
+int changes_add(struct changes *changes, const struct tierkv_operation *operation,
+                const uint64_t *present)
+{
+    size_t bytes = operation->key_len + operation->value_len;
+    int code = changes->n == CHANGES_MAX || changes->bytes + bytes > CHANGES_BYTES_MAX
+                   ? changes_finish(changes)
+                   : CLI_OK;
+    char *copy = code == CLI_OK ? malloc(bytes + 1) : NULL;
+    if (copy == NULL) {
+        return code == CLI_OK ? cli_no_memory() : code;
+    }
+    memcpy(copy, operation->key, operation->key_len);
+    if (operation->value_len > 0) {
+        memcpy(copy + operation->key_len, operation->value, operation->value_len);
+    }
+    struct tierkv_operation *own = &changes->operations[changes->n++];
+    *own = *operation;
+    own->key = copy;
+    own->value = copy + operation->key_len;
+    changes->bytes += bytes;
+    if (present != NULL) {
+        changes->conditions[changes->n_conditions++] =
+            (struct tierkv_condition){.key = copy,
+                                      .key_len = operation->key_len,
+                                      .field = TIERKV_FIELD_REVISION,
+                                      .number = *present};
+    }
+    return CLI_OK;
+}
+
+int changes_report(const struct changes *changes)
+{
+    transients_report(&changes->transients);
+    if (changes->cli->json) {
+        printf("{\"keys\":%zu,\"revision\":%" PRIu64, changes->total, changes->revision);
+        if (changes->transients.n_left_out > 0) {
+            printf(",\"left_out\":%zu", changes->transients.n_left_out);
+        }
+        puts("}");
+    } else if (changes->total > 0) {
+        printf("%zu key%s, revision %" PRIu64 "\n", changes->total, changes->total == 1 ? "" : "s",
+               changes->revision);
+    } else {
+        puts("0 keys");
+    }
+    return cli_print_finish();
+}

@@ -1,0 +1,149 @@
+/* tierkv defragment: has one node, or each member in turn, give unused disk space back. A node that fails is
+ * reported, and the others still get their turn. */
+#include "client/cli/cluster/survey.h"
+
+#include "client/cli/options.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <string.h>
+
+/* The work may take hours. Meanwhile the node must answer a probe. */
+#define WORK_MS_MAX (7 * 86400000ull)
+
+struct tour {
+    const struct cli *cli;
+    json_t *nodes; /* What each has answered, or its error */
+    bool has_heading;
+    int code; /* Of the first failure */
+};
+
+static void row_print(struct tour *tour, const json_t *answer)
+{
+    const uint64_t before = row_number(json_object_get(answer, "before"), "bytes");
+    const uint64_t after = row_number(json_object_get(answer, "after"), "bytes");
+
+    if (!tour->has_heading) {
+        printf("%10s  %10s  %10s  %9s  NODE\n", "BEFORE", "AFTER", "FREED", "TIME");
+        tour->has_heading = true;
+    }
+    printf("%10s  %10s  %10s  %7.1f s  %s\n", cli_size(before).text, cli_size(after).text,
+           cli_size(before > after ? before - after : 0).text,
+           (double)row_number(answer, "took_ms") / 1000, row_text(answer, "id"));
+    fflush(stdout);
+}
+
+static void entry_add(struct tour *tour, json_t *entry, int code)
+{
+    if (json_array_append_new(tour->nodes, entry) != 0) {
+        code = cli_no_memory();
+    }
+    tour->code = tour->code != CLI_OK ? tour->code : code;
+}
+
+static void failure_add(struct tour *tour, const char *name, int error, const char *text)
+{
+    fprintf(stderr, "tierkv: %s: %s\n", name, text);
+    entry_add(tour, json_pack("{s:s,s:o?}", "id", name, "error", json_string(text)),
+              cli_exit_of(error));
+}
+
+/* With a client of its own, so that no retry goes to another node. */
+static void node_visit(struct tour *tour, const char *name, const char *endpoint)
+{
+    static const struct call call = {.method = "POST",
+                                     .target = "/defragment",
+                                     .body = "",
+                                     .anywhere = true,
+                                     .wait_ms = WORK_MS_MAX,
+                                     .pulse = "/livez"};
+    struct tierkv_client *client = NULL;
+    json_t *answer = NULL;
+    int error = survey_client_open(tour->cli, endpoint, tour->cli->timeout_ms, &client);
+
+    error = error == 0 ? call_write(client, &call, &answer) : error;
+    if (error == TIERKV_NOT_FOUND) {
+        failure_add(tour, name, TIERKV_REFUSED,
+                    "it cannot defragment: upgrade it to 0.4.0 or later");
+    } else if (error != 0) {
+        failure_add(tour, name, error,
+                    client != NULL ? tierkv_client_error_text(client) : tierkv_strerror(error));
+    } else {
+        if (!tour->cli->json) {
+            row_print(tour, answer);
+        }
+        entry_add(tour, answer, CLI_OK);
+    }
+    tierkv_client_close(client);
+}
+
+static void first_visit(struct tour *tour)
+{
+    struct tierkv_client *client = tour->cli->client;
+    json_t *status = NULL;
+    const int error = call_write(
+        client, &(struct call){.method = "GET", .target = "/status", .anywhere = true}, &status);
+
+    if (error != 0) {
+        tour->code = cli_report(tour->cli, error);
+        return;
+    }
+    node_visit(tour, row_text(status, "id"), client->endpoints.texts[client->cursor]);
+    json_decref(status);
+}
+
+static void member_visit(struct tour *tour, const struct survey_member *member)
+{
+    const char *name = row_text(member->row, "id");
+
+    if (tour->cli->node != NULL && strcmp(tour->cli->node, name) != 0) {
+        return;
+    }
+    if (member->node->error == 0 && !row_says(member->node->status, "id", name)) {
+        failure_add(tour, name, TIERKV_UNREACHABLE, "another node answers at its address");
+    } else {
+        node_visit(tour, name, member->node->endpoint);
+    }
+}
+
+/* The leader comes last: its disks matter most to clients. */
+static void members_visit(struct tour *tour)
+{
+    static struct survey survey;
+
+    tour->code = survey_take(tour->cli, &survey);
+    for (int leads = 0; leads <= 1; leads++) {
+        for (size_t i = 0; i < survey.n_members; i++) {
+            if (json_is_true(json_object_get(survey.members[i].row, "leader")) == leads) {
+                member_visit(tour, &survey.members[i]);
+            }
+        }
+    }
+    if (tour->code == CLI_OK && json_array_size(tour->nodes) == 0) {
+        fputs("tierkv: there is no such member; see tierkv members\n", stderr);
+        tour->code = CLI_NO;
+    }
+    survey_close(&survey);
+}
+
+int cli_run_defragment(struct cli *cli, char **arguments, int n)
+{
+    (void)arguments;
+    (void)n;
+    if (cli->cluster && cli->node != NULL) {
+        return cli_usage_error("defragment takes --cluster or --node, not both", "");
+    }
+    struct tour tour = {.cli = cli, .nodes = json_array()};
+    if (cli->cluster || cli->node != NULL) {
+        members_visit(&tour);
+    } else {
+        first_visit(&tour);
+    }
+    if (cli->json && json_array_size(tour.nodes) > 0) {
+        fputs("{\"nodes\":", stdout);
+        json_dumpf(tour.nodes, stdout, JSON_COMPACT);
+        puts("}");
+    }
+    json_decref(tour.nodes);
+    return cli_print_finish() == CLI_OK ? tour.code : CLI_FAILED;
+}

@@ -1,0 +1,71 @@
+/* tierkv health: surveys the cluster, has it judged, and prints the report. */
+#include "client/cli/cluster/judge.h"
+
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <poll.h>
+
+#define ELECTION_LOOK_MS 250
+
+static void report_print(const json_t *report)
+{
+    const uint64_t tolerance = row_number(report, "failure_tolerance");
+    printf("%s: ", row_text(report, "status"));
+    if (!json_is_true(json_object_get(report, "writes_safe"))) {
+        puts("writes are not safe");
+    } else if (tolerance == 0) {
+        puts("writes are safe, but the next failure of a voter stops them");
+    } else {
+        printf("writes are safe, and survive %" PRIu64 " more %s\n", tolerance,
+               tolerance == 1 ? "failure" : "failures");
+    }
+    printf("working voters: %" PRIu64 " of %" PRIu64 ", leader: %s\n",
+           row_number(report, "voters_working"), row_number(report, "voters"),
+           row_says(report, "leader", "") ? "none" : row_text(report, "leader"));
+    const json_t *findings = json_object_get(report, "findings");
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        const json_t *finding = json_array_get(findings, i);
+        const char *member = row_text(finding, "member");
+        printf("%s%s: %s\n  %s\n", i == 0 ? "\n" : "", *member != '\0' ? member : "cluster",
+               row_text(finding, "message"), row_text(finding, "advice"));
+    }
+}
+
+/* A quorum without a leader is about to elect one. */
+static bool is_electing(const json_t *report)
+{
+    return row_says(report, "leader", "") &&
+           row_number(report, "voters_working") > row_number(report, "voters") / 2;
+}
+
+int cli_run_health(struct cli *cli, char **arguments, int n)
+{
+    static struct survey survey;
+    (void)arguments;
+    (void)n;
+    const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + cli->timeout_ms;
+    json_t *report = NULL;
+    int code;
+    do {
+        poll(NULL, 0, report != NULL ? ELECTION_LOOK_MS : 0);
+        json_decref(report);
+        code = survey_take(cli, &survey);
+        report = judge_cluster(&survey, cli_now_ms(CLOCK_REALTIME) / 1000);
+        survey_close(&survey);
+    } while (is_electing(report) && cli_now_ms(CLOCK_MONOTONIC) < until_ms);
+    if (report == NULL) {
+        return cli_no_memory();
+    }
+    if (cli->json) {
+        json_dumpf(report, stdout, JSON_COMPACT);
+        putchar('\n');
+    } else if (code == CLI_OK) {
+        report_print(report);
+    }
+    if (code == CLI_OK && !row_says(report, "status", "healthy")) {
+        code = row_says(report, "status", "warning") ? CLI_NO : CLI_UNAVAILABLE;
+    }
+    json_decref(report);
+    return cli_print_finish() == CLI_OK ? code : CLI_FAILED;
+}

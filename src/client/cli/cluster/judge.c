@@ -1,0 +1,462 @@
+/* See judge.h. A member works only if it shows that itself: the report never promises too much. A metric that
+ * an older release lacks causes no finding. */
+#include "client/cli/cluster/judge.h"
+
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <string.h>
+
+#define LAG_ENTRIES_MAX       1000
+#define SILENCE_MS_MAX        5000
+#define DISK_FREE_PERCENT_MIN 10
+/* Cold values leave 32 MiB, which is more than that share of a small disk. */
+#define DISK_FREE_BYTES_MIN  (48 << 20)
+#define CERTIFICATE_DAYS_MIN 14
+#define SKEW_MS_MAX          1000
+#define DAY_S                86400
+
+#define REPLACE "tierkv members replace NAME"
+#define REFILL  "empty its data-dir and cold-dir, start it with --join, and run: " REPLACE
+
+/* X(identifier, code in JSON, whether the member stops counting, advice). NAME stands for the member. */
+#define FINDINGS(X)                                                                                \
+    X(NO_ANSWER, "no_answer", false,                                                               \
+      "Check the endpoints and your credentials, and that the nodes run.")                         \
+    X(NO_LEADER, "no_leader", false,                                                               \
+      "Start the missing voters, and check the network between them. If a majority is lost for "   \
+      "good, see tierkvd --force-new-cluster.")                                                    \
+    X(UNREACHABLE, "unreachable", true,                                                            \
+      "Start it, or check the network. If it is lost for good, start an empty node in its "        \
+      "place and run: " REPLACE)                                                                   \
+    X(NO_ACCESS, "no_access", true,                                                                \
+      "Check its certificate and its log. A node that lost its data knows no users; then "         \
+      "run: " REPLACE)                                                                             \
+    X(LOST_DATA, "lost_data", true, "Run: " REPLACE)                                               \
+    X(WRONG_DATA, "wrong_data", true, "Stop it, " REFILL)                                          \
+    X(FOREIGN, "foreign", true,                                                                    \
+      "Check the address, node-id and data-dir of that server. If it is the member and lost its "  \
+      "data, " REFILL)                                                                             \
+    X(CUT_OFF, "cut_off", true,                                                                    \
+      "Check the network and the certificates between it and the leader's raft-address.")          \
+    X(NOT_READY, "not_ready", true, "Wait a moment. If this lasts, read its log.")                 \
+    X(FAR_BEHIND, "too_far_behind", true, "Wait: the leader sends it a full copy.")                \
+    X(LAGGING, "lagging", false, "If this lasts, check its disk, processor and network.")          \
+    X(DISK_FULL, "disk_full", true,                                                                \
+      "Add space, delete keys, or lower warm-bytes. Deletes need about 16 MiB, and free nothing "  \
+      "until a running backup ends.")                                                              \
+    X(DISK_SHORT, "disk_short", false, "Add space, or delete keys.")                               \
+    X(DISK_HANGS, "disk_hangs", true,                                                              \
+      "Check the disk of data-dir. Replace the node if this lasts.")                               \
+    X(COLD_DISK, "cold_disk", false, "Check the disk of cold-dir, and the node's log.")            \
+    X(DISK_CORRUPT, "disk_corrupt", false, "Replace the disk, " REFILL)                            \
+    X(INDEX, "index_over_budget", false,                                                           \
+      "Set warm-bytes to twice the size of the index or more, and reload the node. Or delete "     \
+      "keys.")                                                                                     \
+    X(CERTIFICATE, "certificate_expires", false,                                                   \
+      "Give the node a new one: tierkv certificates node NAME --renew")                            \
+    X(REVOKED, "certificate_revoked", true,                                                        \
+      "Give the node a new one: tierkv certificates node NAME --renew")                            \
+    X(AUTHORITY, "authority_expires", false,                                                       \
+      "Add a new authority to the file on all nodes, renew all certificates with it, then remove " \
+      "the old one.")                                                                              \
+    X(VERSIONS, "mixed_versions", false, "Finish the upgrade, one node at a time.")                \
+    X(CLOCK, "clock_skew", false,                                                                  \
+      "Check the time and its synchronization (NTP) on all members, and first on NAME.")           \
+    X(TWO_CLUSTERS, "two_clusters", false,                                                         \
+      "Choose the cluster that goes on, and stop all nodes of the other. Keep the directories of " \
+      "both: each may have writes that the other lacks.")                                          \
+    X(HASH, "state_differs", false,                                                                \
+      "Copy the directories of both, and report this as a bug. Then empty and replace the member " \
+      "that differs from most others.")
+
+enum finding {
+#define X(id, code, disables, advice) FINDING_##id,
+    FINDINGS(X)
+#undef X
+};
+
+static const struct {
+    const char *code;
+    bool disables;
+    const char *advice;
+} kinds[] = {
+#define X(id, code, disables, advice) {code, disables, advice},
+    FINDINGS(X)
+#undef X
+};
+
+struct judge {
+    const struct survey *survey;
+    uint64_t now_s;
+    const char *leader; /* NULL: none answers */
+    json_t *findings, *members;
+    int n_voters, n_working; /* Both count voters */
+    bool states_differ, is_split, refuses_writes, no_memory;
+    /* The member that is being judged; NULL: the whole cluster */
+    const char *name;
+    bool works;
+};
+
+__attribute__((format(printf, 3, 4))) static void note(struct judge *judge, enum finding finding,
+                                                       const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    json_t *message = json_vsprintf(format, arguments);
+    va_end(arguments);
+    const char *advice = kinds[finding].advice, *gap = strstr(advice, "NAME");
+    json_t *filled = gap != NULL && judge->name != NULL
+                         ? json_sprintf("%.*s%s%s", (int)(gap - advice), advice, judge->name,
+                                        gap + strlen("NAME"))
+                         : json_string(advice);
+    json_t *entry = json_pack("{s:s,s:s?,s:o?,s:o}", "code", kinds[finding].code, "member",
+                              judge->name, "message", message, "advice", filled);
+    judge->no_memory |= json_array_append_new(judge->findings, entry) != 0;
+    judge->works &= !kinds[finding].disables;
+}
+
+/* The lowest value of a metric among its series with this label, which may be "". -1: there is none. */
+static double metric(const struct survey_node *node, const char *name, const char *label)
+{
+    double lowest = -1;
+    for (const char *line = node->metrics; *line != '\0'; line += strspn(line, "\n")) {
+        const size_t n = strcspn(line, " \n");
+        if (strcspn(line, "{ ") == strlen(name) && strncmp(line, name, strlen(name)) == 0 &&
+            memmem(line, n, label, strlen(label)) != NULL) {
+            const double value = strtod(line + n, NULL);
+            lowest = lowest < 0 || value < lowest ? value : lowest;
+        }
+        line = strchrnul(line, '\n');
+    }
+    return lowest;
+}
+
+static bool has_reason(const struct survey_node *node, const char *reason)
+{
+    return strcmp(node->reason, reason) == 0;
+}
+
+/* ---- Two clusters of one origin ---- */
+
+static bool ids_equal(const json_t *one, const char *name, const json_t *other,
+                      const char *other_name)
+{
+    const char *id = row_text(one, name);
+    return id[strspn(id, "0")] != '\0' && row_says(other, other_name, id);
+}
+
+/* Whether the node serves another cluster, which has the same origin as the judged one. A node that has only got a
+ * member's address has another name. */
+static bool is_rival(const struct survey *survey, const struct survey_node *node)
+{
+    const json_t *own = survey->view->status, *other = node->status;
+    if (!ids_equal(other, "cluster_id", other, "cluster_id") || has_reason(node, "wrong_data") ||
+        ids_equal(other, "cluster_id", own, "cluster_id")) {
+        return false;
+    }
+    for (size_t i = 0; i < survey->n_members; i++) {
+        const json_t *row = survey->members[i].row;
+        if (row_says(other, "id", row_text(row, "id")) &&
+            ids_equal(other, "raft_address", row, "raftAddr")) {
+            return true;
+        }
+    }
+    return ids_equal(other, "origin_id", own, "cluster_id") ||
+           ids_equal(other, "origin_id", own, "origin_id") ||
+           ids_equal(other, "cluster_id", own, "origin_id") ||
+           ids_equal(json_object_get(other, "other_cluster"), "cluster_id", own, "cluster_id");
+}
+
+/* One finding is enough, however many nodes tell of it. */
+static void split_judge(struct judge *judge)
+{
+    const struct survey *survey = judge->survey;
+    const json_t *own = survey->view->status;
+    for (size_t i = 0; i < survey->n_nodes && !judge->is_split; i++) {
+        const struct survey_node *node = &survey->nodes[i];
+        const json_t *told = json_object_get(node->status, "other_cluster");
+        const bool tells = told != NULL && ids_equal(node->status, "cluster_id", own, "cluster_id");
+        judge->is_split = tells || is_rival(survey, node);
+        if (judge->is_split) {
+            note(
+                judge, FINDING_TWO_CLUSTERS,
+                "two clusters of one origin run: this one (%s), and another (%s) with a node at %s",
+                row_text(own, "cluster_id"), row_text(tells ? told : node->status, "cluster_id"),
+                tells ? row_text(told, "address") : node->endpoint);
+        }
+    }
+}
+
+/* ---- One member ---- */
+
+/* Whether the member itself answers at its address, with its data. */
+static bool presence_judge(struct judge *judge, const struct survey_node *node)
+{
+    const json_t *status = node->status;
+    if (is_rival(judge->survey, node)) {
+        note(judge, FINDING_FOREIGN, "a node of the other cluster answers at its address");
+    } else if (node->error == 0 && !row_says(status, "id", judge->name)) {
+        note(judge, FINDING_FOREIGN, "the node %s answers at its address", row_text(status, "id"));
+    } else if (has_reason(node, "wrong_data")) {
+        note(judge, FINDING_WRONG_DATA, "its data is not what the cluster expects");
+    } else if (json_is_true(json_object_get(status, "empty"))) {
+        note(judge, FINDING_LOST_DATA, "it runs, but has no data");
+    } else if (has_reason(node, "refused")) {
+        note(judge, FINDING_LOST_DATA, "the cluster refuses it: %s", node->cause);
+    } else if (node->error == TIERKV_REFUSED || node->error == TIERKV_TLS) {
+        note(judge, FINDING_NO_ACCESS, "it cannot be asked (%s)", node->error_text);
+    } else if (node->error != 0) {
+        note(judge, FINDING_UNREACHABLE, "it does not answer (%s)", node->error_text);
+    } else if (!row_says(status, "cluster_id",
+                         row_text(judge->survey->view->status, "cluster_id"))) {
+        note(judge, FINDING_FOREIGN, "a node of another cluster answers at its address");
+    }
+    return judge->works;
+}
+
+static void replication_judge(struct judge *judge, const json_t *row,
+                              const struct survey_node *node)
+{
+    const json_t *raft = json_object_get(node->status, "raft");
+    const uint64_t committed = row_number(raft, "commit_index"),
+                   applied = row_number(raft, "applied_index");
+    /* Each part comes from one answer: different nodes answer at different times. */
+    const uint64_t lag = row_number(row, "lag") + (committed > applied ? committed - applied : 0);
+    const bool is_unheard = json_is_null(json_object_get(row, "lastContactMs")) ||
+                            row_number(row, "lastContactMs") > SILENCE_MS_MAX;
+    const bool is_told_elsewhere = has_reason(node, "cold_disk") || has_reason(node, "no_space") ||
+                                   (has_reason(node, "no_leader") && judge->leader == NULL);
+
+    if (has_reason(node, "disk_hangs") || has_reason(node, "raft_silent")) {
+        note(judge, FINDING_DISK_HANGS, "%s", node->cause);
+    } else if (has_reason(node, "too_far_behind") ||
+               json_is_true(json_object_get(row, "tooFarBehind"))) {
+        note(judge, FINDING_FAR_BEHIND, "it is too far behind for the leader's log");
+    } else if (judge->leader != NULL && (is_unheard || has_reason(node, "unheard") ||
+                                         row_says(node->status, "leader", ""))) {
+        note(judge, FINDING_CUT_OFF, "it runs, but has no contact with the leader");
+    } else if (!node->is_ready && !is_told_elsewhere) {
+        note(judge, FINDING_NOT_READY, "%s", node->cause);
+    } else if (lag > LAG_ENTRIES_MAX) {
+        note(judge, FINDING_LAGGING, "it is %" PRIu64 " log entries behind", lag);
+    }
+}
+
+static void space_judge(struct judge *judge, const struct survey_node *node, const char *label,
+                        const char *setting)
+{
+    const double left = metric(node, "tierkv_disk_free_bytes", label);
+    const double size = metric(node, "tierkv_disk_size_bytes", label);
+    if (left >= 0 && (left * 100 < size * DISK_FREE_PERCENT_MIN ||
+                      (left < DISK_FREE_BYTES_MIN && size > DISK_FREE_BYTES_MIN))) {
+        note(judge, FINDING_DISK_SHORT, "the disk of %s has %d %% free (%.1f GiB)", setting,
+             (int)(left * 100 / size), left / (1 << 30));
+    }
+}
+
+static void disks_judge(struct judge *judge, const struct survey_node *node)
+{
+    const json_t *tiers = json_object_get(node->status, "tiers");
+    /* A sound leader also refuses writes if its followers are full. */
+    if (strstr(node->cause, "no majority of the nodes") != NULL) {
+        judge->refuses_writes = true;
+    } else if (has_reason(node, "no_space") ||
+               json_is_true(json_object_get(json_object_get(node->status, "raft"), "no_space"))) {
+        note(judge, FINDING_DISK_FULL, "%s",
+             has_reason(node, "no_space") ? node->cause
+                                          : "it lacks disk space, and refuses writes");
+    } else {
+        space_judge(judge, node, "disk=\"data\"", "data-dir");
+    }
+    space_judge(judge, node, "disk=\"cold\"", "cold-dir");
+    if (has_reason(node, "cold_disk")) {
+        note(judge, FINDING_COLD_DISK, "%s", node->cause);
+    } else if (metric(node, "tierkv_history_failing", "") > 0) {
+        note(judge, FINDING_COLD_DISK, "it cannot write its history");
+    }
+    if (row_number(tiers, "checksum_errors") > 0 || row_number(tiers, "scrub_damages") > 0) {
+        note(judge, FINDING_DISK_CORRUPT, "it has found corrupt data since its start");
+    }
+    if (row_number(tiers, "warm_index_over_budget") > 0) {
+        note(judge, FINDING_INDEX,
+             "its index takes %.1f MiB, over three quarters of warm-bytes (%.1f MiB), so few "
+             "values stay on the SSD",
+             (double)row_number(tiers, "warm_index_bytes") / (1 << 20),
+             (double)row_number(tiers, "warm_budget_bytes") / (1 << 20));
+    }
+}
+
+static void expiry_judge(struct judge *judge, const struct survey_node *node, enum finding finding,
+                         const char *file)
+{
+    const double end_s = metric(node, "tierkv_tls_expiry_timestamp_seconds", file);
+    const double days = (end_s - (double)judge->now_s) / DAY_S;
+    if (end_s > 0 && days <= 0) {
+        note(judge, finding, "its %s has expired", file);
+    } else if (end_s > 0 && days < CERTIFICATE_DAYS_MIN) {
+        note(judge, finding, "its %s expires in %.1f days", file, days);
+    }
+}
+
+static void clock_judge(struct judge *judge, const json_t *status)
+{
+    const double skew_ms = json_number_value(json_object_get(status, "clock_skew_ms"));
+    const double seconds = (skew_ms < 0 ? -skew_ms : skew_ms) / 1000;
+    if (seconds * 1000 > SKEW_MS_MAX) {
+        note(judge, FINDING_CLOCK, "its clock is %.1f %s %s the cluster's",
+             seconds < DAY_S ? seconds : seconds / DAY_S, seconds < DAY_S ? "seconds" : "days",
+             skew_ms < 0 ? "behind" : "ahead of");
+    }
+}
+
+static bool any_knows_that_it_differs(const struct survey *survey)
+{
+    for (size_t i = 0; i < survey->n_members; i++) {
+        const json_t *status = survey->members[i].node->status;
+        if (json_is_true(json_object_get(status, "state_differs")) &&
+            ids_equal(status, "cluster_id", survey->view->status, "cluster_id")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The members know best who differs. Until they do, compares with the first one that was judged at the same index. */
+static void hash_judge(struct judge *judge, const json_t *status)
+{
+    const json_t *index = json_object_get(status, "applied_index");
+    if (any_knows_that_it_differs(judge->survey)) {
+        judge->states_differ = true;
+        if (json_is_true(json_object_get(status, "state_differs"))) {
+            note(judge, FINDING_HASH, "its state hash differs from that of most members");
+        }
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(judge->members); i++) {
+        const json_t *other = json_array_get(judge->members, i);
+        if (!json_equal(json_object_get(other, "applied_index"), index)) {
+            continue;
+        }
+        if (!row_says(other, "state_hash", row_text(status, "state_hash"))) {
+            judge->states_differ = true;
+            note(judge, FINDING_HASH, "its state hash differs from that of %s at log index %lld",
+                 row_text(other, "id"), json_integer_value(index));
+        }
+        return;
+    }
+}
+
+static void member_judge(struct judge *judge, const json_t *row, const struct survey_node *node)
+{
+    judge->name = row_text(row, "id");
+    judge->works = true;
+    const json_t *status = presence_judge(judge, node) ? node->status : NULL;
+    if (status != NULL) {
+        replication_judge(judge, row, node);
+        disks_judge(judge, node);
+        expiry_judge(judge, node, FINDING_CERTIFICATE, "certificate");
+        expiry_judge(judge, node, FINDING_AUTHORITY, "authority");
+        if (metric(node, "tierkv_tls_revoked", "") > 0) {
+            note(judge, FINDING_REVOKED,
+                 "its certificate is revoked, so peers refuse its next connection");
+        }
+        clock_judge(judge, status);
+        hash_judge(judge, status);
+    }
+    if (row_says(row, "role", "voter")) {
+        judge->n_voters++;
+        judge->n_working += judge->works;
+    }
+    json_t *entry =
+        json_pack("{s:s,s:s,s:s,s:b,s:s,s:O?,s:O?}", "id", judge->name, "address",
+                  row_text(row, "httpAddr"), "role", row_text(row, "role"), "working", judge->works,
+                  "version", row_text(status != NULL ? status : row, "version"), "applied_index",
+                  json_object_get(status, "applied_index"), "state_hash",
+                  json_object_get(status, "state_hash"));
+    judge->no_memory |= json_array_append_new(judge->members, entry) != 0;
+    judge->name = NULL;
+}
+
+/* ---- The cluster ---- */
+
+static void versions_judge(struct judge *judge)
+{
+    const json_t *known = NULL;
+    for (size_t i = 0; i < json_array_size(judge->members); i++) {
+        const json_t *member = json_array_get(judge->members, i);
+        const char *version = row_text(member, "version");
+        if (*version != '\0' && known != NULL && !row_says(known, "version", version)) {
+            note(judge, FINDING_VERSIONS, "%s runs version %s, but %s runs %s",
+                 row_text(known, "id"), row_text(known, "version"), row_text(member, "id"),
+                 version);
+            return;
+        }
+        known = *version != '\0' ? member : known;
+    }
+}
+
+/* Replaces each advice that has this text. */
+static void advice_withdraw(struct judge *judge, const char *text, const char *advice)
+{
+    for (size_t i = 0; i < json_array_size(judge->findings); i++) {
+        json_t *finding = json_array_get(judge->findings, i);
+        if (strstr(row_text(finding, "advice"), text) != NULL) {
+            judge->no_memory |= json_object_set_new(finding, "advice", json_string(advice)) != 0;
+        }
+    }
+}
+
+static void harm_withdraw(struct judge *judge, bool has_quorum)
+{
+    static const char *const harms[] = {"members replace", "empty", "delete", "force-new-cluster"};
+    for (size_t i = 0; judge->is_split && i < sizeof(harms) / sizeof(harms[0]); i++) {
+        advice_withdraw(judge, harms[i], "Leave this as it is until only one cluster runs.");
+    }
+    if (!has_quorum) {
+        advice_withdraw(judge, "members replace",
+                        "Bring it back with its data if you can, and delete nothing: replacing it "
+                        "needs a quorum.");
+    }
+}
+
+json_t *judge_cluster(const struct survey *survey, uint64_t now_s)
+{
+    struct judge judge = {
+        .survey = survey, .now_s = now_s, .findings = json_array(), .members = json_array()};
+    if (survey->view != NULL) {
+        split_judge(&judge);
+    }
+    if (survey->view == NULL) {
+        note(&judge, FINDING_NO_ANSWER, "no endpoint names the members");
+    } else if (row_says(survey->view->status, "role", "leader")) {
+        judge.leader = row_text(survey->view->status, "id");
+    } else {
+        note(&judge, FINDING_NO_LEADER, "no leader answers");
+    }
+    for (size_t i = 0; survey->view != NULL && i < survey->n_members; i++) {
+        member_judge(&judge, survey->members[i].row, survey->members[i].node);
+    }
+    versions_judge(&judge);
+
+    const int quorum = judge.n_voters / 2 + 1;
+    const bool has_quorum = judge.leader != NULL && judge.n_working >= quorum;
+    harm_withdraw(&judge, has_quorum);
+    const bool is_safe =
+        has_quorum && !judge.states_differ && !judge.is_split && !judge.refuses_writes;
+    const char *status = survey->view == NULL                  ? "unknown"
+                         : !is_safe                            ? "critical"
+                         : json_array_size(judge.findings) > 0 ? "warning"
+                                                               : "healthy";
+    json_t *report =
+        json_pack("{s:s,s:b,s:i,s:s?,s:i,s:i,s:o,s:o}", "status", status, "writes_safe", is_safe,
+                  "failure_tolerance", is_safe ? judge.n_working - quorum : 0, "leader",
+                  judge.leader, "voters", judge.n_voters, "voters_working", judge.n_working,
+                  "findings", judge.findings, "members", judge.members);
+    if (judge.no_memory) {
+        json_decref(report);
+        return NULL;
+    }
+    return report;
+}

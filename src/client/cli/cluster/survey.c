@@ -1,0 +1,246 @@
+/* See survey.h. Each round asks its addresses at once, a thread for each. No address is asked twice. */
+#include "client/cli/cluster/survey.h"
+
+#include "base/thread.h"
+#include "client/cli/identity.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <string.h>
+
+/* ---- One node ---- */
+
+/* The body, whatever the status is: a call would repeat the request after 503. NULL: none came. */
+static char *page_get(struct tierkv_client *client, const char *target, uint64_t until_ms,
+                      long *ret_status)
+{
+    const uint64_t now_ms = exchange_now_ms(), left_ms = until_ms > now_ms ? until_ms - now_ms : 1;
+    const struct exchange_request request = {.method = "GET",
+                                             .endpoint = client->endpoints.texts[0],
+                                             .target = target,
+                                             .timeout_ms = left_ms,
+                                             .connect_timeout_ms = left_ms};
+    struct exchange_answer answer;
+    exchange_run(client->exchange, &request, &answer);
+    *ret_status = answer.status;
+    return answer.body;
+}
+
+/* Frees the text, which may be NULL. */
+static json_t *json_take(char *text)
+{
+    json_t *root = text != NULL ? json_loads(text, 0, NULL) : NULL;
+    free(text);
+    return root;
+}
+
+static int pages_get(struct tierkv_client *client, struct survey_node *node)
+{
+    const uint64_t until_ms = exchange_now_ms() + client->timeout_ms;
+    char *text = NULL;
+    long status;
+    const int error = tierkv_status(client, &text);
+    node->status = json_take(text);
+    if (tierkv_client_status(client) == 0) {
+        return error;
+    }
+    json_t *root = json_take(page_get(client, "/readyz", until_ms, &status));
+    node->is_ready = status == 200;
+    sscanf(row_text(json_object_get(root, "error"), "message"), "%31[a-z_]: %599[^\n]",
+           node->reason, node->cause);
+    json_decref(root);
+    if (error == TIERKV_NOT_FOUND ||
+        (error == 0 && *row_text(node->status, "incarnation") == '\0')) {
+        return call_fail(client, TIERKV_PROTOCOL, "the server at this address is no TierKV node");
+    }
+    if (error != 0) {
+        return error;
+    }
+    root = json_take(page_get(client, "/members", until_ms, &status));
+    node->members = json_incref(json_object_get(root, "members"));
+    json_decref(root);
+    node->metrics = page_get(client, "/metrics", until_ms, &status);
+    return status == 200 && node->metrics != NULL && (node->is_ready || *node->reason != '\0')
+               ? 0
+               : call_fail(client, TIERKV_TIMEOUT, "the node stopped answering");
+}
+
+int survey_client_open(const struct cli *cli, const char *endpoint, uint64_t timeout_ms,
+                       struct tierkv_client **ret_client)
+{
+    char url[ENDPOINT_BYTES_MAX + 8];
+    snprintf(url, sizeof(url), "%s%s", endpoint_is_tls(endpoint) ? "" : "http://", endpoint);
+    return identity_client_open(cli, url, timeout_ms, ret_client);
+}
+
+void survey_node_ask(const struct cli *cli, struct survey_node *node)
+{
+    struct tierkv_client *client = NULL;
+    survey_node_close(node);
+    node->error = survey_client_open(cli, node->endpoint, (cli->timeout_ms + 1) / 2, &client);
+    node->error = client != NULL ? pages_get(client, node) : node->error;
+    snprintf(node->error_text, sizeof(node->error_text), "%s",
+             client != NULL ? tierkv_client_error_text(client)
+                            : "its address is missing or invalid");
+    tierkv_client_close(client);
+}
+
+void survey_node_close(struct survey_node *node)
+{
+    json_decref(node->status);
+    json_decref(node->members);
+    free(node->metrics);
+    node->status = node->members = NULL;
+    node->metrics = NULL;
+    node->is_ready = false;
+    *node->reason = *node->cause = '\0';
+}
+
+/* ---- Rounds ---- */
+
+struct errand {
+    const struct cli *cli;
+    struct survey_node *node;
+    struct thread thread;
+};
+
+static void errand_run(void *context)
+{
+    const struct errand *errand = context;
+    survey_node_ask(errand->cli, errand->node);
+}
+
+static void round_run(const struct cli *cli, struct survey_node *nodes, size_t n)
+{
+    struct errand errands[ENDPOINTS_MAX + SURVEY_MEMBERS_MAX];
+    for (size_t i = 0; i < n; i++) {
+        errands[i] = (struct errand){.cli = cli, .node = &nodes[i]};
+        (void)thread_start(&errands[i].thread, "survey", errand_run, &errands[i]);
+    }
+    for (size_t i = 0; i < n; i++) {
+        if (errands[i].thread.started) {
+            thread_join(&errands[i].thread);
+        } else {
+            errand_run(&errands[i]);
+        }
+    }
+}
+
+static const struct survey_node *node_enlist(struct survey *survey, const char *address,
+                                             bool is_tls)
+{
+    endpoint_with(address, is_tls, survey->nodes[survey->n_nodes].endpoint);
+    size_t i = 0;
+    while (strcmp(survey->nodes[i].endpoint, survey->nodes[survey->n_nodes].endpoint) != 0) {
+        i++;
+    }
+    survey->n_nodes += i == survey->n_nodes;
+    return &survey->nodes[i];
+}
+
+/* They are asked in the same way as the node that names them: credentials never go on without TLS. */
+static void members_enlist(struct survey *survey)
+{
+    const size_t n = json_array_size(survey->view->members);
+    survey->n_members = n < SURVEY_MEMBERS_MAX ? n : SURVEY_MEMBERS_MAX;
+    for (size_t i = 0; i < survey->n_members; i++) {
+        const json_t *row = json_array_get(survey->view->members, i);
+        survey->members[i] =
+            (struct survey_member){row, node_enlist(survey, row_text(row, "httpAddr"),
+                                                    endpoint_is_tls(survey->view->endpoint))};
+    }
+}
+
+/* ---- Whom to believe ---- */
+
+static bool knows_cluster_of(const struct survey_node *node, const struct survey_node *other)
+{
+    return json_array_size(node->members) > 0 &&
+           strcmp(row_text(node->status, "cluster_id"), row_text(other->status, "cluster_id")) == 0;
+}
+
+/* A node of the cluster with the most endpoints, and then the most members. An emptied node may have founded
+ * another one. */
+static const struct survey_node *cluster_choose(const struct survey *survey)
+{
+    const struct survey_node *best = NULL;
+    size_t best_weight = 0;
+    for (size_t i = 0; i < survey->n_nodes; i++) {
+        size_t weight = json_array_size(survey->nodes[i].members);
+        for (size_t j = 0; j < survey->n_nodes && weight > 0; j++) {
+            weight +=
+                knows_cluster_of(&survey->nodes[j], &survey->nodes[i]) ? SURVEY_MEMBERS_MAX : 0;
+        }
+        if (weight > best_weight) {
+            best = &survey->nodes[i];
+            best_weight = weight;
+        }
+    }
+    return best;
+}
+
+static bool knows_better(const json_t *status, const json_t *other)
+{
+    const bool leads = row_says(status, "role", "leader");
+    const char *measure = leads ? "term" : "applied_index";
+    return leads != row_says(other, "role", "leader")
+               ? leads
+               : row_number(status, measure) > row_number(other, measure);
+}
+
+static void view_improve(struct survey *survey)
+{
+    for (size_t i = 0; i < survey->n_nodes; i++) {
+        const struct survey_node *node = &survey->nodes[i];
+        if (knows_cluster_of(node, survey->view) &&
+            knows_better(node->status, survey->view->status)) {
+            survey->view = node;
+        }
+    }
+}
+
+/* A refusal or a failure of TLS tells more than a node that is down. */
+static int failures_report(const struct survey *survey)
+{
+    int code = CLI_UNAVAILABLE;
+    for (size_t i = 0; i < survey->n_nodes; i++) {
+        const struct survey_node *node = &survey->nodes[i];
+        if (node->error == 0) {
+            fprintf(stderr,
+                    "tierkv: %s knows no cluster (%s); name other members with --endpoints\n",
+                    node->endpoint, node->cause);
+        } else {
+            fprintf(stderr, "tierkv: %s\n", node->error_text);
+            code = code == CLI_UNAVAILABLE ? cli_exit_of(node->error) : code;
+        }
+    }
+    return code;
+}
+
+int survey_take(const struct cli *cli, struct survey *ret_survey)
+{
+    struct survey *survey = memset(ret_survey, 0, sizeof(*ret_survey));
+    const struct endpoints *endpoints = &cli->client->endpoints;
+    for (size_t i = 0; i < endpoints->n; i++) {
+        node_enlist(survey, endpoints->texts[i], endpoint_is_tls(endpoints->texts[i]));
+    }
+    round_run(cli, survey->nodes, survey->n_nodes);
+    survey->view = cluster_choose(survey);
+    if (survey->view == NULL) {
+        return failures_report(survey);
+    }
+    for (int round = 1; round < SURVEY_ROUNDS; round++) {
+        const size_t n_asked = survey->n_nodes;
+        view_improve(survey);
+        members_enlist(survey);
+        round_run(cli, survey->nodes + n_asked, survey->n_nodes - n_asked);
+    }
+    return CLI_OK;
+}
+
+void survey_close(struct survey *survey)
+{
+    for (size_t i = 0; i < survey->n_nodes; i++) {
+        survey_node_close(&survey->nodes[i]);
+    }
+}

@@ -1,0 +1,195 @@
+/* tierkv complete: what may stand at a place of a command line. Prints one candidate a line, quoted for bash.
+ *
+ * The arguments are "bash", the line up to the cursor, and the end of that line which a candidate replaces
+ * (deploy/completion/tierkv). Or they are the number of a word, and all words. */
+#include "client/cli/access/access.h"
+#include "client/cli/identity.h"
+#include "client/cli/options.h"
+#include "client/cli/shell.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define TIMEOUT_MS 1000
+#define KEYS_MAX   200
+
+/* The word that is being typed. */
+struct place {
+    const char *word;
+    size_t kept; /* So many of its bytes stay on the line */
+    char quote;  /* Open behind them; 0: none */
+};
+
+static bool begins(const char *text, const char *with)
+{
+    return strncmp(text, with, strlen(with)) == 0;
+}
+
+/* A name that begins with a hyphen would become an option. Readline drops the opening quote before a candidate
+ * that begins with that quote, and adds no closing quote to one that ends with it. */
+static void name_print(const struct place *place, const char *name)
+{
+    if (*name == '-' || !begins(name, place->word)) {
+        return;
+    }
+    const char *rest = name + place->kept;
+    if (!shell_leaves_quotes(rest, strlen(rest), place->quote)) {
+        if (shell_write(stdout, rest, strlen(rest), place->quote) == place->quote &&
+            place->quote != 0) {
+            putchar(place->quote);
+        }
+        putchar('\n');
+    }
+}
+
+static void verbs_print(const char *word)
+{
+    for (const struct cli_verb *verb = cli_verbs; verb->name != NULL; verb++) {
+        if (verb->help != NULL && begins(verb->name, word)) {
+            puts(verb->name);
+        }
+    }
+}
+
+/* Keys are named up to the next slash, as folders are. */
+static void keys_print(struct cli *cli, const struct place *place)
+{
+    struct tierkv_client *client = NULL;
+    struct tierkv_rows *rows = NULL;
+    const struct tierkv_list_options list = {.prefix = place->word,
+                                             .prefix_len = strlen(place->word),
+                                             .level = TIERKV_LEVEL_STALE,
+                                             .limit = KEYS_MAX,
+                                             .keys_only = 1,
+                                             .delimiter = "/"};
+    if (identity_read(cli, false) != CLI_OK ||
+        identity_client_open(cli, cli->endpoints, TIMEOUT_MS, &client) != 0) {
+        return;
+    }
+    if (tierkv_list(client, &list, &rows) == 0) {
+        for (size_t i = 0; i < rows->n_prefixes; i++) {
+            name_print(place, rows->prefixes[i]);
+        }
+        for (size_t i = 0; i < rows->n; i++) {
+            if (strlen(rows->rows[i].key) == rows->rows[i].key_len) {
+                name_print(place, rows->rows[i].key);
+            }
+        }
+    }
+    tierkv_rows_free(rows);
+    tierkv_client_close(client);
+}
+
+static void words_print(const char *words, const char *word)
+{
+    while (*words != '\0') {
+        const size_t n = strcspn(words, " ");
+        if (strlen(word) <= n && begins(words, word)) {
+            printf("%.*s\n", (int)n, words);
+        }
+        words += n + (words[n] == ' ');
+    }
+}
+
+/* `kind` is "users" or "roles". */
+static void names_print(struct cli *cli, const char *kind, const struct place *place)
+{
+    json_t *answer = NULL;
+    if (identity_read(cli, false) != CLI_OK ||
+        identity_client_open(cli, cli->endpoints, TIMEOUT_MS, &cli->client) != 0 ||
+        access_ask(cli, (struct access_request){.kind = kind}, &answer) != CLI_OK) {
+        return;
+    }
+    const json_t *list = json_object_get(answer, kind);
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        name_print(place, row_text(json_array_get(list, i), "name"));
+    }
+    json_decref(answer);
+}
+
+static void members_print(struct cli *cli, const struct place *place)
+{
+    char *text;
+    if (identity_read(cli, false) != CLI_OK ||
+        identity_client_open(cli, cli->endpoints, TIMEOUT_MS, &cli->client) != 0 ||
+        tierkv_members(cli->client, &text) != 0) {
+        return;
+    }
+    json_t *answer = json_loads(text, 0, NULL);
+    const json_t *list = json_object_get(answer, "members");
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        name_print(place, row_text(json_array_get(list, i), "id"));
+    }
+    json_decref(answer);
+    free(text);
+}
+
+/* `words` begins with the verb. The word to complete is number `at`. */
+static void action_complete(struct cli *cli, const struct cli_verb *verb, char **words, int at,
+                            const struct place *place)
+{
+    const bool of_user = strcmp(verb->name, "user") == 0, of_role = strcmp(verb->name, "role") == 0;
+    const bool gives = strcmp(words[1], "grant") == 0 || strcmp(words[1], "revoke") == 0;
+    const bool adds = strcmp(words[1], "add") == 0;
+    if (at == 1) {
+        words_print(verb->actions, words[at]);
+    } else if (of_user && (strcmp(words[at - 1], "--role") == 0 || (at == 3 && gives))) {
+        names_print(cli, "roles", place);
+    } else if (of_role && at == 3 && (gives || adds)) {
+        words_print("read write watch lock monitor join admin", words[at]);
+    } else if ((of_user || of_role) && at == 2 && !adds) {
+        names_print(cli, of_user ? "users" : "roles", place);
+    } else if (strcmp(verb->name, "members") == 0 && at == 2 && !adds) {
+        members_print(cli, place);
+    }
+}
+
+static int word_complete(struct cli *cli, char **words, int at, const struct place *place)
+{
+    const char *word = words[at];
+    char *rest = words[at];
+    /* What is being typed, and what follows, is not read as an option. */
+    words[at] = NULL;
+    int first = cli_options_read(cli, at, words, NULL, true);
+    const struct cli_verb *verb = first > 0 && first < at ? cli_verb_find(words[first]) : NULL;
+    words[at] = rest;
+    if (*word == '-') {
+        cli_options_list(stdout, verb, word);
+    } else if (verb == NULL) {
+        verbs_print(word);
+    } else if (strcmp(words[at - 1], "--node") == 0) {
+        members_print(cli, place);
+    } else if (verb->actions != NULL) {
+        action_complete(cli, verb, words + first, at - first, place);
+    } else if (begins(verb->arguments, "KEY") || begins(verb->arguments, "[PREFIX]") ||
+               begins(verb->arguments, "PREFIX")) {
+        keys_print(cli, place);
+    }
+    return cli_print_finish();
+}
+
+static int line_complete(struct cli *cli, const char *text, const char *replaced)
+{
+    static struct shell_line line, kept;
+    const size_t n = strlen(text), n_replaced = strlen(replaced);
+    if (n_replaced > n || strcmp(text + n - n_replaced, replaced) != 0 ||
+        !shell_line_read(text, n, &line) || !shell_line_read(text, n - n_replaced, &kept) ||
+        line.n < 2 || kept.n != line.n || !begins(line.words[line.n - 1], kept.words[kept.n - 1])) {
+        return CLI_OK;
+    }
+    const struct place place = {.word = line.words[line.n - 1],
+                                .kept = strlen(kept.words[kept.n - 1]),
+                                .quote = kept.quote};
+    return word_complete(cli, line.words, line.n - 1, &place);
+}
+
+int cli_run_complete(struct cli *cli, char **arguments, int n)
+{
+    if (strcmp(arguments[0], "bash") == 0) {
+        return line_complete(cli, arguments[1], arguments[2]);
+    }
+    const int at = atoi(arguments[0]);
+    char **words = arguments + 1;
+    return at >= 1 && at < n - 1 ? word_complete(cli, words, at, &(struct place){.word = words[at]})
+                                 : CLI_USAGE;
+}

@@ -1,0 +1,216 @@
+/* tierkv del: one key, or all keys with a prefix.
+ *
+ * The server limits the keys that one request deletes. If it refuses a prefix for that reason, the
+ * prefix is divided by its next byte, and so on. That needs no list of the keys, so the right to write
+ * is enough. Each part is visited once, so the command ends even while others write.
+ *
+ * Each step is a transaction. If the leader changes, the client repeats it, and the cluster
+ * answers with the counts of the first try. */
+#include "client/cli/options.h"
+
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Parts in one request. With fewer there are more requests; with more, a refusal tells less. */
+#define GROUP_N 16
+/* A result besides 0 and the TIERKV_ codes: the server refuses the request for its number of keys. */
+#define TOO_MANY 1
+
+struct deletion {
+    struct tierkv_client *client;
+    /* The functions below take a length: their prefix is so many of these bytes. */
+    unsigned char key[TIERKV_LONG_KEY_BYTES_MAX];
+    bool cannot_list;
+    uint64_t deleted, revision;
+    uint64_t steps; /* Requests that deleted something */
+};
+
+static json_t *operation_make(const void *key, size_t n, bool is_prefix)
+{
+    json_t *operation = json_pack("{s:b}", "prefix", is_prefix);
+
+    if (operation != NULL && !row_bytes_set(operation, "delete", key, n)) {
+        json_decref(operation);
+        return NULL;
+    }
+    return operation;
+}
+
+/* Sends one transaction, and takes over its operations. NULL: there was no memory for them. */
+static int step_run(struct deletion *deletion, json_t *operations)
+{
+    json_t *request = json_pack("{s:o}", "then", operations);
+    char *body = json_dumps(request, JSON_COMPACT), *response = NULL;
+    int status = body != NULL ? tierkv_txn_json(deletion->client, body, &response)
+                              : call_fail(deletion->client, TIERKV_NO_MEMORY, "");
+
+    json_decref(request);
+    free(body);
+    if (status != 0) {
+        return status == TIERKV_REFUSED && strcmp(deletion->client->code, "too_many_keys") == 0
+                   ? TOO_MANY
+                   : status;
+    }
+    json_t *root = row_json_load(response, strlen(response));
+    const json_t *results = json_object_get(root, "results"), *result;
+    uint64_t deleted = 0;
+    size_t i;
+    json_array_foreach(results, i, result)
+    {
+        deleted += row_number(result, "deleted") + json_is_true(json_object_get(result, "existed"));
+    }
+    deletion->deleted += deleted;
+    deletion->steps += deleted > 0;
+    deletion->revision = row_number(root, "revision");
+    if (!json_is_array(results)) {
+        status = call_fail(deletion->client, TIERKV_PROTOCOL, "the answer has no results");
+    }
+    json_decref(root);
+    free(response);
+    return status;
+}
+
+static int prefix_try(struct deletion *deletion, size_t n)
+{
+    return step_run(deletion, json_pack("[o]", operation_make(deletion->key, n, true)));
+}
+
+/* Tries the keys whose byte after the prefix is one of the GROUP_N from `first` on. */
+static int group_try(struct deletion *deletion, size_t n, unsigned first)
+{
+    json_t *operations = json_array();
+
+    for (unsigned byte = first; byte < first + GROUP_N && operations != NULL; byte++) {
+        deletion->key[n] = (unsigned char)byte;
+        if (json_array_append_new(operations, operation_make(deletion->key, n + 1, true)) != 0) {
+            json_decref(operations);
+            operations = NULL;
+        }
+    }
+    return step_run(deletion, operations);
+}
+
+/* Keys often share many more bytes than the prefix, and dividing byte by byte would take long. This
+ * searches the longest beginning of the first key that is still refused. *ret_n is its length, or `n`. */
+static int stem_find(struct deletion *deletion, size_t n, size_t *ret_n)
+{
+    const struct tierkv_list_options options = {
+        .prefix = deletion->key, .prefix_len = n, .limit = 1, .keys_only = 1};
+    struct tierkv_rows *rows = NULL;
+    size_t accepted = n;
+
+    deletion->cannot_list =
+        deletion->cannot_list || tierkv_list(deletion->client, &options, &rows) != 0;
+    if (rows != NULL && rows->n > 0 && rows->rows->key_len > n &&
+        rows->rows->key_len <= sizeof(deletion->key)) {
+        memcpy(deletion->key + n, rows->rows->key + n, rows->rows->key_len - n);
+        accepted = rows->rows->key_len;
+    }
+    tierkv_rows_free(rows);
+    while (accepted > n + 1) {
+        const size_t middle = (n + accepted) / 2;
+        const int status = prefix_try(deletion, middle);
+        if (status < 0) {
+            return status;
+        }
+        *(status == TOO_MANY ? &n : &accepted) = middle;
+    }
+    *ret_n = n;
+    return 0;
+}
+
+static int refused_delete(struct deletion *deletion, size_t n);
+
+/* Deletes the key that equals the prefix, then the keys below each next byte. */
+static int parts_delete(struct deletion *deletion, size_t n)
+{
+    int status = step_run(deletion, json_pack("[o]", operation_make(deletion->key, n, false)));
+
+    for (unsigned first = 0; first < 256 && n < sizeof(deletion->key) && status == 0;
+         first += GROUP_N) {
+        status = group_try(deletion, n, first);
+        /* Also if the server takes only small bodies. */
+        if (status == 0 || tierkv_client_status(deletion->client) != 413) {
+            continue;
+        }
+        status = 0;
+        for (unsigned byte = first; byte < first + GROUP_N && status == 0; byte++) {
+            deletion->key[n] = (unsigned char)byte;
+            status = prefix_try(deletion, n + 1);
+            status = status == TOO_MANY ? refused_delete(deletion, n + 1) : status;
+        }
+    }
+    return status == TOO_MANY ? TIERKV_REFUSED : status;
+}
+
+/* Deletes a prefix that the server has refused as a whole. Each level of recursion adds a byte. */
+static int refused_delete(struct deletion *deletion, size_t n)
+{
+    size_t stem_len = n;
+    int status = stem_find(deletion, n, &stem_len);
+
+    assert(stem_len >= n && stem_len <= sizeof(deletion->key));
+    if (status == 0 && stem_len > n) {
+        status = parts_delete(deletion, stem_len);
+        status = status == 0 ? prefix_try(deletion, n) : status;
+        if (status != TOO_MANY) {
+            return status;
+        }
+        status = 0;
+    }
+    return status == 0 ? parts_delete(deletion, n) : status;
+}
+
+static int prefix_delete(struct cli *cli, const char *prefix, size_t n)
+{
+    struct deletion deletion = {.client = cli->client};
+    int status = step_run(&deletion, json_pack("[o]", operation_make(prefix, n, true)));
+    const bool in_steps = status == TOO_MANY && n <= sizeof(deletion.key);
+
+    if (in_steps) {
+        fputs(
+            "tierkv: too many keys for one request: deleting them in steps, which is not atomic\n",
+            stderr);
+        memcpy(deletion.key, prefix, n);
+        status = refused_delete(&deletion, n);
+    }
+    if (status != 0) {
+        const int code = cli_report(cli, status);
+        if (in_steps) {
+            fprintf(stderr,
+                    "tierkv: at least %" PRIu64
+                    " keys were deleted before that; repeat the command for the rest\n",
+                    deletion.deleted);
+        }
+        return code;
+    }
+    if (in_steps) {
+        fprintf(stderr, "tierkv: deleted %" PRIu64 " keys in %" PRIu64 " steps\n", deletion.deleted,
+                deletion.steps);
+    }
+    if (!cli->json) {
+        return cli_print_revision(deletion.revision, false);
+    }
+    printf("{\"revision\":%" PRIu64 ",\"deleted\":%" PRIu64 ",\"atomic\":%s}\n", deletion.revision,
+           deletion.deleted, in_steps ? "false" : "true");
+    return cli_print_finish();
+}
+
+int cli_run_delete(struct cli *cli, char **arguments, int n)
+{
+    const size_t key_len = strlen(arguments[0]);
+    uint64_t revision;
+
+    (void)n;
+    if (cli->prefix) { /* An empty one may be a variable that is not set */
+        return key_len > 0 ? prefix_delete(cli, arguments[0], key_len)
+                           : cli_usage_error("del --prefix needs a KEY that is not empty", "");
+    }
+    int status = tierkv_delete(cli->client, arguments[0], key_len, &revision);
+    return status != 0 ? cli_report(cli, status) : cli_print_revision(revision, cli->json);
+}

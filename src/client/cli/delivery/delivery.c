@@ -1,0 +1,347 @@
+/* See delivery.h.
+ *
+ * Keys that are unfit stay undelivered until they change. Every other failure is
+ * retried, with growing pauses. --settle counts from the first change, so that later ones cannot postpone a switch.
+ *
+ * A stamp file beside the output holds its position, and whether a reload is owed. Its lock keeps a second tierkv
+ * out. Cache and stamp are written before the switch: after kill -9 neither is older than the output. */
+#include "client/cli/delivery/delivery.h"
+
+#include "base/file.h"
+#include "client/cli/delivery/disk.h"
+#include "client/cli/delivery/lookout.h"
+#include "client/cli/delivery/supervisor.h"
+#include "client/cli/options.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#define COMMAND_TIMEOUT_MS 30000
+#define RETRY_MS_MIN       500
+#define RETRY_MS_MAX       60000
+#define OUTAGE_RETRY_MS    1000
+#define STAMP_BYTES        64
+
+struct delivery {
+    struct cli *cli;
+    struct output *output;
+    struct prefixes prefixes;
+    struct lookout *lookouts[PREFIXES_MAX];
+    int stamp;                /* -1: none */
+    struct position position; /* Of the last good state */
+    bool owes_reload;
+    bool is_rejected;       /* By the last check, which may depend on more than the keys */
+    uint64_t revision_read; /* By the last reading; 0: it has failed */
+    int failure_told;       /* TIERKV_ code: an outage is reported once */
+};
+
+/* ---- The stamp ---- */
+
+static int stamp_open(struct delivery *delivery)
+{
+    const struct output *output = delivery->output;
+    char path[PATH_MAX], text[STAMP_BYTES] = "", *at = text;
+    if (disk_name_beside(output->path, "stamp", path)) {
+        delivery->stamp = file_open(AT_FDCWD, path, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
+    }
+    if (delivery->stamp < 0 || flock(delivery->stamp, LOCK_EX | LOCK_NB) != 0) {
+        fprintf(stderr, "tierkv: cannot write in the folder of %s: %s\n", output->path,
+                errno == EWOULDBLOCK ? "another tierkv delivers there" : strerror(errno));
+        return CLI_FAILED;
+    }
+    if (output->has_state && read(delivery->stamp, text, sizeof(text) - 1) > 0) {
+        delivery->position.cluster_id = strtoull(at, &at, 16);
+        delivery->position.revision = strtoull(at, &at, 10);
+        delivery->owes_reload = strstr(at, "reload") != NULL;
+    }
+    return CLI_OK;
+}
+
+static int stamp_write(const struct delivery *delivery)
+{
+    char text[STAMP_BYTES];
+    const int n = snprintf(text, sizeof(text), "%016" PRIx64 " %20" PRIu64 " %6s\n",
+                           delivery->position.cluster_id, delivery->position.revision,
+                           delivery->owes_reload ? "reload" : "done");
+    return delivery->stamp < 0 || file_write(delivery->stamp, text, (size_t)n, 0) == 0
+               ? CLI_OK
+               : cli_report_errno(delivery->output->path);
+}
+
+/* ---- One state ---- */
+
+/* Removes nothing but a cache. */
+static void cache_drop(const struct delivery *delivery)
+{
+    const char *path = delivery->cli->cache;
+    struct snapshot cached = {0};
+    if (path != NULL && snapshot_load(path, &delivery->prefixes, &cached)) {
+        const bool is_gone = file_unlink(AT_FDCWD, path) == 0 || truncate(path, 0) == 0;
+        fprintf(stderr, "tierkv: warning: %s the cache %s\n",
+                is_gone ? "discarded" : "cannot discard", path);
+    }
+    snapshot_free(&cached);
+}
+
+static int keys_read(struct delivery *delivery, struct snapshot *snapshot)
+{
+    int status = snapshot_read(delivery->cli, &delivery->prefixes, snapshot);
+    if (status == 0 && position_is_before(snapshot->position, delivery->position)) {
+        status = TIERKV_UNAVAILABLE;
+        if (status != delivery->failure_told) {
+            fprintf(stderr,
+                    "tierkv: the node has revision %" PRIu64
+                    ", which is older than the delivered %" PRIu64 "\n",
+                    snapshot->position.revision, delivery->position.revision);
+        }
+    } else if (status == 0 && delivery->failure_told != 0) {
+        fputs("tierkv: the cluster serves again\n", stderr);
+    } else if (status != delivery->failure_told && status != TIERKV_CANCELLED) {
+        cli_report(delivery->cli, status);
+    }
+    const long refusal = status == TIERKV_REFUSED ? tierkv_client_status(delivery->cli->client) : 0;
+    if (refusal == 401 || refusal == 403) {
+        cache_drop(delivery);
+    }
+    delivery->failure_told = status;
+    delivery->revision_read = status == 0 ? snapshot->position.revision : 0;
+    return status == 0 ? CLI_OK : cli_exit_of(status);
+}
+
+static int candidate_make(struct delivery *delivery, const struct snapshot *snapshot,
+                          bool *ret_differs)
+{
+    struct output *output = delivery->output;
+    delivery->is_rejected = false;
+    for (size_t i = 0; i < delivery->prefixes.n; i++) {
+        if (snapshot->layers[i].n == 0 && !delivery->cli->allow_empty) {
+            fprintf(stderr, "tierkv: there is no key below \"%s\"; --allow-empty accepts that\n",
+                    delivery->prefixes.texts[i]);
+            return CLI_NO;
+        }
+    }
+    const int code = output->prepare(output, snapshot, ret_differs);
+    char path[PATH_MAX]; /* nginx, for one, does not look for a relative path here */
+    const bool has_path = output->path != NULL && realpath(output->candidate, path) != NULL;
+    const struct hook check = {.option = "--check",
+                               .command = delivery->cli->check_command,
+                               .candidate = has_path ? path : output->candidate,
+                               .variables = output->variables,
+                               .timeout_ms = output->command_timeout_ms};
+    if (code != CLI_OK || !*ret_differs || check.command == NULL) {
+        return code;
+    }
+    const int verdict = supervisor_hook(&check);
+    delivery->is_rejected = verdict != CLI_OK;
+    return verdict;
+}
+
+static int reload_run(struct delivery *delivery)
+{
+    const struct hook reload = {.option = "--reload",
+                                .command = delivery->cli->reload,
+                                .timeout_ms = delivery->output->command_timeout_ms};
+    if (!delivery->owes_reload || reload.command == NULL) {
+        return CLI_OK;
+    }
+    delivery->owes_reload = supervisor_hook(&reload) != CLI_OK;
+    return delivery->owes_reload ? CLI_FAILED : stamp_write(delivery);
+}
+
+static int deliver(struct delivery *delivery, const struct snapshot *snapshot)
+{
+    const struct cli *cli = delivery->cli;
+    struct output *output = delivery->output;
+    bool differs = false;
+    int code = candidate_make(delivery, snapshot, &differs);
+    if (code == CLI_OK && cli->cache != NULL && delivery->revision_read != 0 &&
+        snapshot_save(cli->cache, &delivery->prefixes, snapshot) != CLI_OK) {
+        fputs("tierkv: warning: this state is not cached\n", stderr);
+        cache_drop(delivery); /* It would lead back */
+    }
+    if (code == CLI_OK) {
+        delivery->position = snapshot->position;
+        const bool is_first_start = output->path == NULL && !output->has_state;
+        delivery->owes_reload |= differs && !is_first_start && cli->reload != NULL;
+        code = stamp_write(delivery);
+    }
+    if (code == CLI_OK && differs) {
+        code = output->commit(output);
+    }
+    if (code == CLI_OK) {
+        output->has_state = true;
+        code = reload_run(delivery);
+        if (differs && output->path != NULL) {
+            cli_print_revision(snapshot->position.revision, cli->json);
+        }
+    } else {
+        fprintf(stderr, "tierkv: revision %" PRIu64 " is not delivered%s\n",
+                snapshot->position.revision, output->has_state ? "; the old state stays" : "");
+    }
+    output->clean(output);
+    return code;
+}
+
+/* `cache`: the file to fall back on, or NULL. */
+static int round_run(struct delivery *delivery, const char *cache)
+{
+    struct snapshot live = {0}, cached = {0};
+    bool has_cache = cache != NULL && snapshot_load(cache, &delivery->prefixes, &cached);
+    if (has_cache && position_is_before(cached.position, delivery->position)) {
+        fprintf(stderr, "tierkv: warning: the cache %s is older than the delivered state\n", cache);
+        has_cache = false;
+    } else if (has_cache) {
+        delivery->position = cached.position;
+    }
+    int code = keys_read(delivery, &live);
+    if (code == CLI_OK) {
+        code = deliver(delivery, &live);
+    }
+    /* A bad value must not keep a service from starting again. */
+    const bool lacks_start =
+        code == CLI_NO && delivery->cli->follow && !delivery->output->has_state;
+    if (has_cache && (code == CLI_UNAVAILABLE || lacks_start)) {
+        delivery->revision_read = 0; /* So that the keys are read again */
+        fprintf(stderr, "tierkv: warning: using revision %" PRIu64 " from the cache %s\n",
+                cached.position.revision, cache);
+        code = deliver(delivery, &cached);
+    }
+    snapshot_free(&live);
+    snapshot_free(&cached);
+    return code;
+}
+
+/* ---- Following ---- */
+
+static void pause_for(uint64_t ms)
+{
+    const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + ms;
+    while (supervisor_end() < 0 && cli_now_ms(CLOCK_MONOTONIC) < until_ms) {
+        supervisor_sleep(until_ms);
+    }
+}
+
+/* Returns after a change, at that time, or with the failure of a watch. */
+static int change_await(const struct delivery *delivery, uint64_t until_ms)
+{
+    for (size_t i = 0; i < delivery->prefixes.n; i++) {
+        lookout_arm(delivery->lookouts[i], delivery->revision_read);
+    }
+    while (supervisor_end() < 0 && cli_now_ms(CLOCK_MONOTONIC) < until_ms) {
+        for (size_t i = 0; i < delivery->prefixes.n; i++) {
+            if (lookout_rests(delivery->lookouts[i])) {
+                return lookout_report(delivery->lookouts[i]);
+            }
+        }
+        supervisor_sleep(until_ms);
+    }
+    return CLI_OK;
+}
+
+/* Lost rights end sync and render, whose files stay. exec must stay for its command. */
+static bool is_over(const struct delivery *delivery, int code)
+{
+    return supervisor_end() >= 0 || (code == CLI_REFUSED && delivery->output->path != NULL);
+}
+
+/* `code`: of the first round. */
+static int follow(struct delivery *delivery, int code)
+{
+    for (size_t i = 0; i < delivery->prefixes.n; i++) {
+        delivery->lookouts[i] = lookout_open(delivery->cli, delivery->prefixes.texts[i]);
+        if (delivery->lookouts[i] == NULL) {
+            return cli_no_memory();
+        }
+    }
+    for (uint64_t retry_ms = RETRY_MS_MIN; !is_over(delivery, code);) {
+        const bool is_final = code == CLI_OK || (code == CLI_NO && !delivery->is_rejected);
+        const bool is_served = delivery->revision_read != 0;
+        if (is_served) {
+            code = change_await(delivery,
+                                is_final ? UINT64_MAX : cli_now_ms(CLOCK_MONOTONIC) + retry_ms);
+            retry_ms = is_final                      ? RETRY_MS_MIN
+                       : 2 * retry_ms < RETRY_MS_MAX ? 2 * retry_ms
+                                                     : RETRY_MS_MAX;
+        }
+        pause_for(is_served && code == CLI_OK ? delivery->cli->settle_ms : OUTAGE_RETRY_MS);
+        code = is_over(delivery, code) ? code : round_run(delivery, NULL);
+    }
+    if (code == CLI_REFUSED) { /* If it was a watch, the cache goes only with the right to read */
+        struct snapshot last = {0};
+        (void)keys_read(delivery, &last);
+        snapshot_free(&last);
+    }
+    return code;
+}
+
+/* ---- The whole run ---- */
+
+static int options_read(struct output *output)
+{
+    const char *mode = output->cli->mode != NULL ? output->cli->mode : "600";
+    const char *timeout = cli_item(output->cli, "command-timeout");
+    const unsigned long bits = strtoul(mode, NULL, 8);
+    if (mode[strspn(mode, "01234567")] != '\0' || bits < 0400 || bits > 0777) {
+        return cli_usage_error("--mode must be octal, from 0400 to 0777, not ", mode);
+    }
+    const char *cache = output->cli->cache;
+    if (cache != NULL && output->path != NULL && strcmp(cache, output->path) == 0) {
+        return cli_usage_error("--cache needs a file of its own, not ", cache);
+    }
+    output->mode = (mode_t)bits;
+    output->command_timeout_ms = COMMAND_TIMEOUT_MS;
+    if (timeout != NULL && !cli_time_read(timeout, CLI_DAY_MS, &output->command_timeout_ms)) {
+        return cli_usage_error("--command-timeout must be a time such as 30s, at most a day, not ",
+                               timeout);
+    }
+    return CLI_OK;
+}
+
+static int supervised_run(struct delivery *delivery)
+{
+    const struct cli *cli = delivery->cli;
+    if (!supervisor_open(cli->client)) {
+        return cli_report_errno("eventfd");
+    }
+    int code = round_run(delivery, cli->cache);
+    if (cli->follow && delivery->output->has_state) {
+        code = follow(delivery, code);
+    }
+    if (supervisor_end() >= 0) { /* A signal is the normal end of sync and render with --follow */
+        code = cli->follow && delivery->output->path != NULL ? CLI_OK : supervisor_end();
+    }
+    for (size_t i = 0; i < delivery->prefixes.n; i++) {
+        lookout_close(delivery->lookouts[i]);
+    }
+    supervisor_close();
+    return code;
+}
+
+int delivery_run(struct output *output, char **prefixes, size_t n)
+{
+    struct delivery delivery = {.cli = output->cli, .output = output, .stamp = -1};
+    int code = n <= PREFIXES_MAX ? options_read(output)
+                                 : cli_usage_error("too many prefixes, from this one on: ",
+                                                   prefixes[PREFIXES_MAX]);
+    for (size_t i = 0; code == CLI_OK && i < n; i++) {
+        delivery.prefixes.texts[delivery.prefixes.n++] = cli_folder(prefixes[i]);
+        code = delivery.prefixes.texts[i] != NULL ? CLI_OK : cli_no_memory();
+    }
+    if (code == CLI_OK && output->path != NULL) {
+        code = stamp_open(&delivery);
+    }
+    if (code == CLI_OK) {
+        code = supervised_run(&delivery);
+    }
+    if (delivery.stamp >= 0) {
+        close(delivery.stamp);
+    }
+    for (size_t i = 0; i < delivery.prefixes.n; i++) {
+        free(delivery.prefixes.texts[i]);
+    }
+    return code;
+}

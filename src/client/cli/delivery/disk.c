@@ -1,0 +1,54 @@
+/* See disk.h. */
+#include "client/cli/delivery/disk.h"
+
+#include "base/file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+bool disk_name_beside(const char *path, const char *role, char ret_path[PATH_MAX])
+{
+    const char *name = basename(path);
+    const int n =
+        snprintf(ret_path, PATH_MAX, "%.*s.tierkv-%s.%s", (int)(name - path), path, role, name);
+    errno = ENAMETOOLONG;
+    return n < PATH_MAX;
+}
+
+bool disk_file_is(int folder, const char *path, const char *bytes, size_t n, mode_t mode)
+{
+    const int fd = file_open(folder, path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK, 0);
+    struct stat status;
+    bool is_same = fd >= 0 && fstat(fd, &status) == 0 && status.st_mode == (S_IFREG | mode) &&
+                   (size_t)status.st_size == n;
+    char part[16384];
+    for (size_t at = 0; is_same && at < n; at += sizeof(part)) {
+        const size_t length = n - at < sizeof(part) ? n - at : sizeof(part);
+        is_same = file_read(fd, part, length, at) == (ssize_t)length &&
+                  memcmp(part, bytes + at, length) == 0;
+    }
+    return fd >= 0 && file_close(fd, 0) == 0 && is_same;
+}
+
+bool disk_create(const char *path, const char *bytes, size_t n, mode_t mode)
+{
+    file_unlink(AT_FDCWD, path);
+    const int fd = file_open(AT_FDCWD, path, O_WRONLY | O_CREAT | O_EXCL, 0600);
+    const bool is_written = fd >= 0 && file_write(fd, bytes, n, 0) == 0 && fchmod(fd, mode) == 0;
+    return fd >= 0 && file_close(fd, is_written ? file_sync(fd) : -1) == 0;
+}
+
+bool disk_replace(const char *path, const char *bytes, size_t n)
+{
+    char fresh[PATH_MAX], folder[PATH_MAX];
+    snprintf(folder, sizeof(folder), "%.*s.", (int)(basename(path) - path), path);
+    const int lock =
+        disk_name_beside(path, "new", fresh) ? file_open(AT_FDCWD, folder, O_DIRECTORY, 0) : -1;
+    const bool is_ready =
+        lock >= 0 && flock(lock, LOCK_EX) == 0 && disk_create(fresh, bytes, n, 0600);
+    return lock >= 0 && file_close(lock, is_ready ? file_publish(fresh, path) : -1) == 0;
+}

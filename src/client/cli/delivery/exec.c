@@ -1,0 +1,156 @@
+/* tierkv exec: a command with keys as variables. Without --follow, tierkv becomes the command. */
+#include "base/file.h"
+#include "client/cli/delivery/delivery.h"
+#include "client/cli/delivery/supervisor.h"
+#include "client/cli/delivery/variables.h"
+#include "client/cli/formats/formats.h"
+#include "client/cli/options.h"
+#include "client/cli/screen.h"
+
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+struct exec {
+    struct output output;
+    char **command;
+    int signal; /* 0: restart */
+    struct settings present, next;
+    int file; /* The candidate for --check, in memory; -1: none */
+};
+
+static bool are_equal(const struct settings *a, const struct settings *b)
+{
+    bool is_equal = a->n == b->n;
+    for (size_t i = 0; is_equal && i < a->n; i++) {
+        is_equal = strcmp(a->list[i].name, b->list[i].name) == 0 &&
+                   strcmp(a->list[i].value, b->list[i].value) == 0;
+    }
+    return is_equal;
+}
+
+static size_t list_bytes(char *const *list)
+{
+    size_t bytes = 0;
+    for (; *list != NULL; list++) {
+        bytes += sizeof(*list) + strlen(*list) + 1;
+    }
+    return bytes;
+}
+
+/* The kernel would tell only after the old command has ended. */
+static int size_check(const struct exec *exec)
+{
+    const size_t bytes_max = (size_t)sysconf(_SC_ARG_MAX);
+    size_t bytes = PATH_MAX + list_bytes(environ) + list_bytes(exec->command);
+    for (size_t i = 0; i < exec->next.n; i++) {
+        bytes += sizeof(char *) + exec->next.list[i].name_len + exec->next.list[i].value_len + 2;
+    }
+    if (bytes > bytes_max) {
+        fprintf(stderr, "tierkv: the variables need %zu bytes, and a command can get %zu\n", bytes,
+                bytes_max);
+    }
+    return bytes > bytes_max ? CLI_NO : CLI_OK;
+}
+
+static int candidate_write(struct exec *exec)
+{
+    struct format_error error;
+    char *text;
+    size_t n;
+    if (!format_write(format_named("env"), &exec->next, &text, &n, &error)) {
+        fprintf(stderr, "tierkv: --check: %s\n", error.message);
+        return CLI_NO;
+    }
+    exec->file = memfd_create("candidate", MFD_CLOEXEC);
+    const int code = exec->file >= 0 && file_write(exec->file, text, n, FILE_STREAM) == 0
+                         ? CLI_OK
+                         : cli_report_errno("--check");
+    snprintf(exec->output.candidate, PATH_MAX, "/proc/%d/fd/%d", getpid(), exec->file);
+    free(text);
+    return code;
+}
+
+static int exec_prepare(struct output *output, const struct snapshot *snapshot, bool *ret_differs)
+{
+    struct exec *exec = (struct exec *)output;
+    int code = variables_make(output->cli, snapshot, &exec->next);
+    code = code == CLI_OK ? size_check(exec) : code;
+    *ret_differs = !output->has_state || !are_equal(&exec->present, &exec->next);
+    return code == CLI_OK && *ret_differs && output->cli->check_command != NULL
+               ? candidate_write(exec)
+               : code;
+}
+
+static int exec_commit(struct output *output)
+{
+    struct exec *exec = (struct exec *)output;
+    settings_free(&exec->present);
+    exec->present = exec->next;
+    exec->next = (struct settings){0};
+    if (output->has_state && exec->signal != 0) {
+        supervisor_signal(exec->signal);
+        return CLI_OK;
+    }
+    return output->cli->follow
+               ? supervisor_restart(exec->command, &exec->present, output->command_timeout_ms)
+               : CLI_OK;
+}
+
+static void exec_clean(struct output *output)
+{
+    struct exec *exec = (struct exec *)output;
+    settings_free(&exec->next);
+    if (exec->file >= 0) {
+        close(exec->file);
+    }
+    exec->file = -1;
+}
+
+/* HUP, SIGHUP or 1. Returns 0 if there is none. */
+static int signal_named(const char *name)
+{
+    uint64_t given = 0;
+    if (cli_number_read(name, &given)) {
+        return given < NSIG ? (int)given : 0;
+    }
+    name += strncasecmp(name, "SIG", 3) == 0 ? 3 : 0;
+    for (int number = 1; number < NSIG; number++) {
+        const char *known = sigabbrev_np(number);
+        if (known != NULL && strcasecmp(known, name) == 0) {
+            return number;
+        }
+    }
+    return 0;
+}
+
+int cli_run_exec(struct cli *cli, char **arguments, int n)
+{
+    int n_prefixes = 0;
+    while (n_prefixes < n && strcmp(arguments[n_prefixes], "--") != 0) {
+        n_prefixes++;
+    }
+    if (n_prefixes == 0 || n_prefixes + 1 >= n) {
+        return cli_usage_error("exec needs PREFIX... -- COMMAND", "");
+    }
+    struct exec exec = {
+        .output = {.prepare = exec_prepare, .commit = exec_commit, .clean = exec_clean, .cli = cli},
+        .command = arguments + n_prefixes + 1,
+        .file = -1};
+    exec.output.variables = &exec.next;
+    if (cli->signal != NULL && (exec.signal = signal_named(cli->signal)) == 0) {
+        return cli_usage_error("--signal must be a name such as HUP, not ", cli->signal);
+    }
+    if (!cli->follow && (cli->signal != NULL || cli->reload != NULL)) {
+        return cli_usage_error("exec takes --signal and --reload only with --follow", "");
+    }
+    const int code = delivery_run(&exec.output, arguments, (size_t)n_prefixes);
+    if (code == CLI_OK && !cli->follow) {
+        tierkv_client_close(cli->client);
+        supervisor_become(exec.command, &exec.present);
+    }
+    settings_free(&exec.present);
+    return code;
+}

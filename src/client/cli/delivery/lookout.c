@@ -1,0 +1,109 @@
+/* See lookout.h. The thread owns all fields while `is_armed`, and the main thread otherwise. */
+#include "client/cli/delivery/lookout.h"
+
+#include "base/thread.h"
+#include "client/cli/delivery/supervisor.h"
+#include "client/cli/identity.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* A hanging node is noticed only when its answer is overdue. */
+#define WAIT_MS 3000
+
+struct lookout {
+    struct tierkv_client *client;
+    const char *prefix;
+    struct thread thread;
+    atomic_bool is_armed;
+    uint64_t after;
+    int status;
+};
+
+static bool poll_is_quiet(struct lookout *lookout)
+{
+    char query[80];
+    snprintf(query, sizeof(query), "&values=false&wait=%dms&after=%" PRIu64, WAIT_MS,
+             lookout->after);
+    char *target =
+        endpoint_key_target("/watch?prefix=", lookout->prefix, strlen(lookout->prefix), query);
+    const struct call call = {.method = "GET", .target = target, .wait_ms = WAIT_MS};
+    json_t *root = NULL;
+    lookout->status = target != NULL ? call_write(lookout->client, &call, &root) : TIERKV_NO_MEMORY;
+    lookout->after = row_number(root, "revision");
+    const json_t *events = json_object_get(root, "events");
+    const bool is_quiet = json_is_array(events) && json_array_size(events) == 0;
+    json_decref(root);
+    free(target);
+    return is_quiet;
+}
+
+static void lookout_run(void *argument)
+{
+    struct lookout *lookout = argument;
+    while (thread_pause(&lookout->thread, THREAD_FOREVER)) {
+        if (lookout->is_armed) {
+            while (poll_is_quiet(lookout)) {
+            }
+            lookout->is_armed = false;
+            supervisor_wake();
+        }
+    }
+}
+
+struct lookout *lookout_open(const struct cli *cli, const char *prefix)
+{
+    struct lookout *lookout = calloc(1, sizeof(*lookout));
+    if (lookout == NULL) {
+        return NULL;
+    }
+    lookout->prefix = prefix;
+    lookout->thread.blocks_signals = true; /* They are for the main thread */
+    if (identity_client_open(cli, cli->endpoints, cli->timeout_ms, &lookout->client) != 0 ||
+        thread_start(&lookout->thread, "lookout", lookout_run, lookout) != 0) {
+        tierkv_client_close(lookout->client);
+        free(lookout);
+        lookout = NULL;
+    }
+    return lookout;
+}
+
+void lookout_close(struct lookout *lookout)
+{
+    if (lookout != NULL) {
+        tierkv_client_cancel(lookout->client);
+        thread_stop(&lookout->thread);
+        tierkv_client_close(lookout->client);
+        free(lookout);
+    }
+}
+
+void lookout_arm(struct lookout *lookout, uint64_t revision)
+{
+    if (lookout_rests(lookout)) {
+        lookout->after = revision;
+        lookout->is_armed = true;
+        thread_wake(&lookout->thread);
+    }
+}
+
+bool lookout_rests(const struct lookout *lookout)
+{
+    return !lookout->is_armed;
+}
+
+int lookout_report(struct lookout *lookout)
+{
+    if (!lookout_rests(lookout) || lookout->status == 0 || lookout->status == TIERKV_GONE) {
+        return CLI_OK;
+    }
+    const int code = cli_exit_of(lookout->status);
+    fprintf(stderr, "tierkv: cannot watch %s: %s\n", lookout->prefix,
+            tierkv_client_error_text(lookout->client));
+    lookout->status = 0;
+    return code;
+}

@@ -1,0 +1,23 @@
+/* A thread that waits for the next change below a prefix.
+ *
+ * It rests until it is armed, polls until there is a change or a failure, calls supervisor_wake(), and rests
+ * again. It carries no events: the main thread reads the keys anew. So a compacted history or a restore is just
+ * another change, and a slow check builds up no queue. */
+#ifndef TIERKV_CLIENT_CLI_DELIVERY_LOOKOUT_H
+#define TIERKV_CLIENT_CLI_DELIVERY_LOOKOUT_H
+
+#include "client/cli/cli.h"
+
+struct lookout;
+
+/* Borrows the prefix. NULL: out of memory. */
+struct lookout *lookout_open(const struct cli *cli, const char *prefix);
+/* `lookout` may be NULL. */
+void lookout_close(struct lookout *lookout);
+/* Lets a resting lookout wait for changes after this revision. */
+void lookout_arm(struct lookout *lookout, uint64_t revision);
+bool lookout_rests(const struct lookout *lookout);
+/* Reports the failure that has made it rest, once, and returns the exit code. CLI_OK: there is none. */
+int lookout_report(struct lookout *lookout);
+
+#endif

@@ -1,0 +1,111 @@
+/* tierkv render: one file, in a format or by a template. */
+#include "base/file.h"
+#include "client/cli/delivery/delivery.h"
+#include "client/cli/delivery/disk.h"
+#include "client/cli/delivery/template.h"
+#include "client/cli/delivery/variables.h"
+#include "client/cli/formats/formats.h"
+#include "client/cli/options.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+struct render {
+    struct output output;
+    const struct format *format;
+    char *template; /* Or NULL. It is read once, so that a half-saved one is never delivered */
+};
+
+static int text_make(const struct render *render, const struct snapshot *snapshot, char **ret_text,
+                     size_t *ret_n)
+{
+    const struct cli *cli = render->output.cli;
+    if (render->template != NULL) {
+        return template_fill(cli->template, render->template, &snapshot->layers[0], ret_text,
+                             ret_n);
+    }
+    const bool is_env = render->format == format_named("env");
+    struct settings variables = {0};
+    struct format_error error;
+    int code = is_env ? variables_make(cli, snapshot, &variables) : CLI_OK;
+    if (code == CLI_OK && !format_write(render->format, is_env ? &variables : &snapshot->layers[0],
+                                        ret_text, ret_n, &error)) {
+        fprintf(stderr, "tierkv: %s: %s\n", cli->to, error.message);
+        code = CLI_NO;
+    }
+    settings_free(&variables);
+    return code;
+}
+
+/* The service that reads the file may run as its owner. Only root can give files away. */
+static bool owner_keep(const struct output *output)
+{
+    struct stat old;
+    return lstat(output->path, &old) != 0 ||
+           lchown(output->candidate, old.st_uid, old.st_gid) == 0 || errno == EPERM ||
+           errno == EINVAL;
+}
+
+static int render_prepare(struct output *output, const struct snapshot *snapshot, bool *ret_differs)
+{
+    char *text = NULL;
+    size_t n = 0;
+    int code = text_make((struct render *)output, snapshot, &text, &n);
+    *ret_differs = code == CLI_OK && !disk_file_is(AT_FDCWD, output->path, text, n, output->mode);
+    if (*ret_differs &&
+        !(disk_create(output->candidate, text, n, output->mode) && owner_keep(output))) {
+        code = cli_report_errno(output->candidate);
+    }
+    free(text);
+    return code;
+}
+
+static int render_commit(struct output *output)
+{
+    return file_publish(output->candidate, output->path) == 0 ? CLI_OK
+                                                              : cli_report_errno(output->path);
+}
+
+static void render_clean(struct output *output)
+{
+    file_unlink(AT_FDCWD, output->candidate);
+}
+
+int cli_run_render(struct cli *cli, char **arguments, int n)
+{
+    if (cli->to == NULL || *cli->to == '\0') {
+        return cli_usage_error("render needs --to FILE", "");
+    }
+    struct stat status;
+    struct render render = {.output = {.prepare = render_prepare,
+                                       .commit = render_commit,
+                                       .clean = render_clean,
+                                       .cli = cli,
+                                       .path = cli->to,
+                                       .has_state = lstat(cli->to, &status) == 0},
+                            .format = cli->format != NULL ? format_named(cli->format)
+                                                          : format_of_path(cli->to)};
+    if (cli->template != NULL ? cli->format != NULL : render.format == NULL) {
+        return cli_usage_error("render needs either --template FILE or --format ", FORMAT_NAMES);
+    }
+    if (render.output.has_state && !S_ISREG(status.st_mode)) {
+        return cli_usage_error("--to replaces a regular file, not a link, folder or device: ",
+                               cli->to);
+    }
+    struct stat template;
+    if (render.output.has_state && cli->template != NULL && stat(cli->template, &template) == 0 &&
+        template.st_dev == status.st_dev && template.st_ino == status.st_ino) {
+        return cli_usage_error("--to would overwrite the template ", cli->template);
+    }
+    if (!disk_name_beside(cli->to, "new", render.output.candidate)) {
+        return cli_report_errno(cli->to);
+    }
+    if (cli->template != NULL && (render.template = template_read(cli->template)) == NULL) {
+        return CLI_FAILED;
+    }
+    const int code = delivery_run(&render.output, arguments, (size_t)n);
+    free(render.template);
+    return code;
+}

@@ -1,0 +1,171 @@
+/* See snapshot.h. A cache is {"cluster_id":"…","revision":N,"layers":[{"prefix":…,"keys":[{"key":…,"value":…,"flags":N}]}]}. */
+#include "client/cli/delivery/snapshot.h"
+
+#include "base/file.h"
+#include "client/cli/delivery/disk.h"
+#include "client/cli/formats/shape.h"
+#include "client/cli/rows.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define START_PAUSE_MS 250
+#define CACHE_PATTERN  "{\"cluster_id\":\"+([0-9a-f])\",\"revision\":+([0-9]),\"layers\":*"
+
+bool position_is_before(struct position a, struct position b)
+{
+    return a.revision < b.revision &&
+           (a.cluster_id == b.cluster_id || a.cluster_id == 0 || b.cluster_id == 0);
+}
+
+void snapshot_free(struct snapshot *snapshot)
+{
+    for (size_t i = 0; i < PREFIXES_MAX; i++) {
+        settings_free(&snapshot->layers[i]);
+    }
+    snapshot->position = (struct position){0};
+}
+
+static uint64_t cluster_id_of(const json_t *object)
+{
+    return strtoull(row_text(object, "cluster_id"), NULL, 16);
+}
+
+/* ---- The cluster ---- */
+
+/* The id is read first: a new cluster's id with an old cluster's revision could bar all later states. */
+static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, struct snapshot *snapshot)
+{
+    json_t *self = NULL;
+    int status =
+        call_write(cli->client, &(struct call){.method = "GET", .target = "/whoami"}, &self);
+    snapshot->position.cluster_id = cluster_id_of(self);
+    json_decref(self);
+    if (status == TIERKV_REFUSED && cli->client->credentials.authorization == NULL) {
+        status = 0; /* The user anonymous may read keys, but has no /whoami */
+    }
+    for (size_t i = 0; i < prefixes->n && status == 0; i++) {
+        status = rows_to_settings(cli, prefixes->texts[i], &snapshot->position.revision, NULL,
+                                  &snapshot->layers[i]);
+    }
+    return status;
+}
+
+int snapshot_read(struct cli *cli, const struct prefixes *prefixes, struct snapshot *snapshot)
+{
+    const uint64_t until_ms = exchange_now_ms() + cli->timeout_ms;
+    for (;;) {
+        snapshot_free(snapshot);
+        const int status = snapshot_try(cli, prefixes, snapshot);
+        /* The history may drop the revision between two pages. At boot, the nodes may not listen yet. */
+        const bool may_pass =
+            status == TIERKV_GONE || (status == TIERKV_UNREACHABLE && !cli->client->met);
+        if (!may_pass || exchange_now_ms() + START_PAUSE_MS >= until_ms) {
+            return status == TIERKV_GONE ? TIERKV_UNAVAILABLE : status;
+        }
+        call_sleep(cli->client, START_PAUSE_MS);
+    }
+}
+
+/* ---- The cache ---- */
+
+static bool layer_load(const json_t *object, const char *prefix, struct settings *layer)
+{
+    const json_t *keys = json_object_get(object, "keys");
+    char *found = NULL;
+    size_t n;
+    bool is_good = json_is_array(keys) && row_bytes_read(object, "prefix", &found, &n) == 0 &&
+                   found != NULL && strcmp(found, prefix) == 0;
+    free(found);
+    for (size_t i = 0; is_good && i < json_array_size(keys); i++) {
+        struct tierkv_row row = {0};
+        is_good = row_read(json_array_get(keys, i), &row) == 0 && row.value != NULL &&
+                  row_to_setting(&row, 0, layer);
+        row_close(&row);
+    }
+    return is_good && settings_sort(layer) == NULL;
+}
+
+bool snapshot_load(const char *path, const struct prefixes *prefixes, struct snapshot *snapshot)
+{
+    if (access(path, R_OK) != 0) {
+        if (errno != ENOENT) {
+            cli_report_errno(path);
+        }
+        return false;
+    }
+    json_t *root = json_load_file(path, JSON_ALLOW_NUL, NULL);
+    const json_t *layers = json_object_get(root, "layers");
+    bool is_good = json_array_size(layers) == prefixes->n;
+    for (size_t i = 0; is_good && i < prefixes->n; i++) {
+        is_good = layer_load(json_array_get(layers, i), prefixes->texts[i], &snapshot->layers[i]);
+    }
+    if (is_good) {
+        snapshot->position = (struct position){cluster_id_of(root), row_number(root, "revision")};
+    } else {
+        fprintf(stderr, "tierkv: warning: %s is damaged, or the cache of other prefixes\n", path);
+    }
+    json_decref(root);
+    return is_good;
+}
+
+static bool layer_append(json_t *layers, const char *prefix, const struct settings *layer)
+{
+    json_t *object = json_pack("{s[]}", "keys"), *keys = json_object_get(object, "keys");
+    bool is_good = json_array_append_new(layers, object) == 0 &&
+                   row_bytes_set(object, "prefix", prefix, strlen(prefix));
+    for (size_t i = 0; is_good && i < layer->n; i++) {
+        const struct setting *setting = &layer->list[i];
+        json_t *row = json_pack("{sI}", "flags", (json_int_t)shape_to_flags(setting->shape));
+        is_good = json_array_append_new(keys, row) == 0 &&
+                  row_bytes_set(row, "key", setting->name, setting->name_len) &&
+                  row_bytes_set(row, "value", setting->value, setting->value_len);
+    }
+    return is_good;
+}
+
+/* Whether there is something other than a cache, or an empty file. */
+static bool is_foreign(const char *path)
+{
+    char found[96] = "";
+    const int fd = file_open(AT_FDCWD, path, O_RDONLY | O_NONBLOCK, 0);
+    struct stat status;
+    if (fd < 0) {
+        return lstat(path, &status) == 0;
+    }
+    const ssize_t n = fstat(fd, &status) == 0 && S_ISREG(status.st_mode)
+                          ? read(fd, found, sizeof(found) - 1)
+                          : -1;
+    close(fd);
+    return n != 0 && fnmatch(CACHE_PATTERN, found, FNM_EXTMATCH) != 0;
+}
+
+int snapshot_save(const char *path, const struct prefixes *prefixes,
+                  const struct snapshot *snapshot)
+{
+    if (is_foreign(path)) {
+        return cli_file_fail(path, "is no cache, so it is not replaced");
+    }
+    json_t *root = json_pack("{so sI s[]}", "cluster_id",
+                             json_sprintf("%016" PRIx64, snapshot->position.cluster_id), "revision",
+                             (json_int_t)snapshot->position.revision, "layers");
+    bool is_good = root != NULL;
+    for (size_t i = 0; is_good && i < prefixes->n; i++) {
+        is_good =
+            layer_append(json_object_get(root, "layers"), prefixes->texts[i], &snapshot->layers[i]);
+    }
+    char *text = is_good ? json_dumps(root, JSON_COMPACT) : NULL;
+    json_decref(root);
+    const int code = text == NULL                             ? cli_no_memory()
+                     : disk_replace(path, text, strlen(text)) ? CLI_OK
+                                                              : cli_report_errno(path);
+    free(text);
+    return code;
+}

@@ -1,0 +1,293 @@
+/* See supervisor.h. The handler passes signals on and reaps, so that neither waits for a slow node or hook.
+ *
+ * The command stays in tierkv's process group, and so keeps the terminal. tierkv adopts its orphans. */
+#include "client/cli/delivery/supervisor.h"
+
+#include "base/file.h"
+#include "client/cli/offspring.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define SIGNAL_STATUS 128 /* Plus the number of the signal */
+#define SLEEP_MS_MAX  1000
+
+static const int handled[] = {SIGCHLD, SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
+#define HANDLED_N (sizeof(handled) / sizeof(handled[0]))
+
+static struct {
+    struct tierkv_client *client;
+    int bell;
+    struct sigaction former[HANDLED_N];
+    uint64_t grace_ms;                   /* 0: there was no command yet */
+    volatile sig_atomic_t command, hook; /* Processes; 0: none */
+    volatile sig_atomic_t hook_code, end_code;
+    volatile sig_atomic_t is_leaving; /* The command was asked to end: it must not be restarted */
+} self;
+
+/* ---- Signals ---- */
+
+static void end_with(int code)
+{
+    if (self.end_code < 0) {
+        self.end_code = code;
+        tierkv_client_cancel(self.client); /* Only a flag and a write() */
+    }
+}
+
+static void children_reap(void)
+{
+    int status;
+    for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
+        const int code = WIFEXITED(status) ? WEXITSTATUS(status) : SIGNAL_STATUS + WTERMSIG(status);
+        if (pid == self.hook) {
+            self.hook_code = code;
+            self.hook = 0;
+        } else if (pid == self.command) {
+            self.command = 0;
+            end_with(code);
+        }
+    }
+}
+
+static void signal_take(int number, siginfo_t *info, void *context)
+{
+    (void)context;
+    const int error = errno;
+    const bool is_keyboard = number == SIGINT || number == SIGQUIT;
+    if (number == SIGCHLD) {
+        children_reap();
+    } else if (self.command != 0) {
+        if (!is_keyboard ||
+            info->si_code != SI_KERNEL) { /* Else the terminal has sent it to both */
+            supervisor_signal(number);
+        }
+        self.is_leaving = self.is_leaving || is_keyboard || number == SIGTERM;
+    } else if (is_keyboard || number == SIGTERM || (number == SIGHUP && self.grace_ms == 0)) {
+        end_with(SIGNAL_STATUS + number);
+    }
+    supervisor_wake();
+    errno = error;
+}
+
+static void signals_restore(void)
+{
+    for (size_t i = 0; i < HANDLED_N; i++) {
+        sigaction(handled[i], &self.former[i], NULL);
+    }
+}
+
+bool supervisor_open(struct tierkv_client *client)
+{
+    self.client = client;
+    self.end_code = -1;
+    self.bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (self.bell < 0) {
+        return false;
+    }
+    struct sigaction action = {.sa_sigaction = signal_take, .sa_flags = SA_SIGINFO | SA_RESTART};
+    sigemptyset(&action.sa_mask);
+    for (size_t i = 0; i < HANDLED_N; i++) {
+        sigaddset(&action.sa_mask, handled[i]);
+    }
+    for (size_t i = 0; i < HANDLED_N; i++) {
+        sigaction(handled[i], NULL, &self.former[i]);
+        if (handled[i] != SIGHUP || self.former[i].sa_handler != SIG_IGN) { /* As by nohup */
+            sigaction(handled[i], &action, NULL);
+        }
+    }
+    pthread_sigmask(SIG_UNBLOCK, &action.sa_mask, NULL);
+    return true;
+}
+
+int supervisor_end(void)
+{
+    return self.end_code;
+}
+
+void supervisor_wake(void)
+{
+    eventfd_write(self.bell, 1);
+}
+
+void supervisor_sleep(uint64_t until_ms)
+{
+    const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
+    const uint64_t ms = until_ms > now_ms ? until_ms - now_ms : 0;
+    eventfd_t rings;
+    if (poll(&(struct pollfd){.fd = self.bell, .events = POLLIN}, 1,
+             ms < SLEEP_MS_MAX ? (int)ms : SLEEP_MS_MAX) > 0) {
+        eventfd_read(self.bell, &rings);
+    }
+}
+
+/* ---- Children ---- */
+
+/* As fork(), but the handler knows the child before it can end. It gets `death_signal` if tierkv is killed. */
+static pid_t child_fork(volatile sig_atomic_t *ret_pid, int death_signal)
+{
+    sigset_t all, mask;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &mask);
+    const pid_t parent = getpid(), pid = fork();
+    if (pid == 0) {
+        signals_restore();
+        prctl(PR_SET_PDEATHSIG, death_signal);
+        if (getppid() != parent) {
+            _exit(CLI_FAILED);
+        }
+    }
+    *ret_pid = pid > 0 ? pid : 0;
+    pthread_sigmask(SIG_SETMASK, &mask, NULL);
+    return pid;
+}
+
+/* After a fork beside other threads, a sanitizer's malloc() may be locked. So the parent builds the environment
+ * in one block, which it frees. `variables` and `candidate` may be NULL. NULL: out of memory. */
+static char **environment_make(const struct settings *variables, const char *candidate)
+{
+    static const char lead[] = "TIERKV_CANDIDATE=";
+    const struct settings own = variables != NULL ? *variables : (struct settings){0};
+    size_t n = own.n + 2, bytes = candidate != NULL ? sizeof(lead) + strlen(candidate) : 0;
+    for (char **old = environ; *old != NULL; old++) {
+        n++;
+    }
+    for (size_t i = 0; i < own.n; i++) {
+        bytes += own.list[i].name_len + own.list[i].value_len + 2;
+    }
+    char **list = calloc(1, n * sizeof(*list) + bytes), **next = list;
+    if (list == NULL) {
+        return NULL;
+    }
+    for (char **old = environ; *old != NULL; old++) {
+        if (settings_find(&own, *old, strcspn(*old, "=")) == NULL &&
+            strncmp(*old, lead, strlen(lead)) != 0) {
+            *next++ = *old;
+        }
+    }
+    char *text = (char *)(list + n);
+    for (size_t i = 0; i < own.n; i++) {
+        *next++ = text;
+        text = stpcpy(stpcpy(stpcpy(text, own.list[i].name), "="), own.list[i].value) + 1;
+    }
+    if (candidate != NULL) {
+        *next = text;
+        stpcpy(stpcpy(text, lead), candidate);
+    }
+    return list;
+}
+
+static _Noreturn void execute(char **arguments, char **environment)
+{
+    if (environment == NULL) {
+        _exit(cli_no_memory());
+    }
+    environ = environment;
+    execvp(arguments[0], arguments);
+    const int code = errno == ENOENT ? 127 : 126;
+    cli_report_errno(arguments[0]);
+    _exit(code);
+}
+
+int supervisor_hook(const struct hook *hook)
+{
+    char **environment = environment_make(hook->variables, hook->candidate);
+    const pid_t pid = child_fork(&self.hook, SIGKILL);
+    if (pid == 0) {
+        char shell[] = "/bin/sh", option[] = "-c";
+        const int nothing = file_open(AT_FDCWD, "/dev/null", O_RDONLY, 0);
+        if (nothing < 0 || dup2(nothing, STDIN_FILENO) < 0 || setpgid(0, 0) != 0) {
+            _exit(cli_report_errno(hook->option));
+        }
+        execute((char *[]){shell, option, (char *)(uintptr_t)hook->command, NULL}, environment);
+    }
+    free(environment);
+    if (pid < 0) {
+        return cli_report_errno(hook->option);
+    }
+    setpgid(pid, pid);
+    const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + hook->timeout_ms;
+    while (self.hook != 0 && self.end_code < 0 && cli_now_ms(CLOCK_MONOTONIC) < until_ms) {
+        supervisor_sleep(until_ms);
+    }
+    if (self.hook != 0) {
+        kill(-pid, SIGKILL);
+        fprintf(stderr, "tierkv: %s was killed: %s\n", hook->option,
+                self.end_code < 0 ? "it took longer than --command-timeout" : "tierkv ends");
+        return CLI_FAILED;
+    }
+    if (self.hook_code != 0) {
+        fprintf(stderr, "tierkv: %s failed with exit code %d\n", hook->option, self.hook_code);
+    }
+    return self.hook_code == 0 ? CLI_OK : CLI_NO;
+}
+
+/* ---- The command ---- */
+
+static void command_stop(void)
+{
+    const uint64_t kill_ms = cli_now_ms(CLOCK_MONOTONIC) + self.grace_ms;
+    const pid_t command = self.command;
+    self.command = 0;
+    siginfo_t child;
+    for (int number = SIGTERM;
+         self.grace_ms != 0 && waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0;) {
+        /* Without /proc only the command itself is known. */
+        if (offspring_signal(number, 0) == 0 && (command == 0 || kill(command, number) != 0)) {
+            break;
+        }
+        supervisor_sleep(number == SIGKILL ? UINT64_MAX : kill_ms);
+        number = cli_now_ms(CLOCK_MONOTONIC) >= kill_ms ? SIGKILL : 0;
+    }
+}
+
+int supervisor_restart(char **arguments, const struct settings *variables, uint64_t grace_ms)
+{
+    if (!self.is_leaving) {
+        command_stop();
+    }
+    if (self.is_leaving || self.end_code >= 0) {
+        fprintf(stderr, "tierkv: %s is not restarted: a signal has asked it to end\n",
+                arguments[0]);
+        return CLI_NO;
+    }
+    self.grace_ms = grace_ms;
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    char **environment = environment_make(variables, NULL);
+    const pid_t pid = child_fork(&self.command, SIGTERM);
+    if (pid == 0) {
+        execute(arguments, environment);
+    }
+    free(environment);
+    if (pid < 0) {
+        end_with(cli_report_errno(arguments[0]));
+    }
+    return pid > 0 ? CLI_OK : CLI_FAILED;
+}
+
+void supervisor_signal(int number)
+{
+    const pid_t command = self.command;
+    if (command != 0) {
+        kill(command, number);
+    }
+}
+
+void supervisor_become(char **arguments, const struct settings *variables)
+{
+    execute(arguments, environment_make(variables, NULL));
+}
+
+void supervisor_close(void)
+{
+    command_stop();
+    signals_restore();
+    close(self.bell);
+}

@@ -1,0 +1,144 @@
+/* See sweep.h. A list has the names of the files, each with a NUL behind it. */
+#include "client/cli/delivery/sweep.h"
+
+#include "base/file.h"
+#include "client/cli/delivery/disk.h"
+#include "client/cli/formats/settings.h"
+
+#include <errno.h>
+#include <fnmatch.h>
+#include <fts.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define TREE_PATTERN "+([0-9]).??????"
+
+static FTS *walk_open(char *tree)
+{
+    return fts_open((char *[]){tree, NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_XDEV, NULL);
+}
+
+/* Its path within the tree. NULL: it is a folder. */
+static const char *file_name(const FTSENT *entry, const char *tree)
+{
+    const int kind = entry->fts_info;
+    return entry->fts_level > 0 && (kind == FTS_F || kind == FTS_SL || kind == FTS_DEFAULT)
+               ? entry->fts_path + strlen(tree) + 1
+               : NULL;
+}
+
+/* Without fsync: if the mark is lost, the tree is kept. */
+bool sweep_begin(const char *tree)
+{
+    char path[PATH_MAX];
+    const int fd = disk_name_beside(tree, "draft", path)
+                       ? file_open(AT_FDCWD, path, O_WRONLY | O_CREAT | O_NOFOLLOW, 0600)
+                       : -1;
+    return fd >= 0 && close(fd) == 0;
+}
+
+static bool mark_remove(const char *tree, const char *kind)
+{
+    char path[PATH_MAX];
+    return disk_name_beside(tree, kind, path) &&
+           (file_unlink(AT_FDCWD, path) == 0 || errno == ENOENT);
+}
+
+bool sweep_note(char *tree)
+{
+    char path[PATH_MAX], *text = NULL;
+    size_t n = 0;
+    FILE *list = open_memstream(&text, &n);
+    FTS *walk = list != NULL ? walk_open(tree) : NULL;
+    bool is_good = walk != NULL;
+    for (const FTSENT *entry; is_good && (entry = fts_read(walk)) != NULL;) {
+        const char *name = file_name(entry, tree);
+        is_good = name == NULL || fwrite(name, strlen(name) + 1, 1, list) == 1;
+    }
+    if (walk != NULL) {
+        fts_close(walk);
+    }
+    is_good = list != NULL && fclose(list) == 0 && is_good &&
+              disk_name_beside(tree, "files", path) && disk_create(path, text, n, 0600) &&
+              mark_remove(tree, "draft");
+    free(text);
+    return is_good;
+}
+
+static bool list_read(FILE *list, struct settings *names)
+{
+    char *name = NULL;
+    size_t capacity = 0;
+    bool is_good = true;
+    while (is_good && getdelim(&name, &capacity, '\0', list) > 0) {
+        is_good = settings_add(names, name, strlen(name), "", 0) != NULL;
+    }
+    free(name);
+    settings_sort(names);
+    return is_good && ferror(list) == 0;
+}
+
+/* `names` NULL: all files. Folders go if they are empty. */
+static bool files_remove(char *tree, const struct settings *names)
+{
+    FTS *walk = walk_open(tree);
+    bool is_good = walk != NULL;
+    for (const FTSENT *entry; is_good && (entry = fts_read(walk)) != NULL;) {
+        const char *name = file_name(entry, tree);
+        if (entry->fts_info == FTS_DP) {
+            (void)file_folder_remove(entry->fts_path);
+        } else if (name != NULL &&
+                   (names == NULL || settings_find(names, name, strlen(name)) != NULL)) {
+            is_good = file_unlink(AT_FDCWD, entry->fts_path) == 0;
+        }
+    }
+    if (walk != NULL) {
+        const int error = errno;
+        fts_close(walk);
+        errno = error;
+    }
+    return is_good;
+}
+
+static bool rest_keep(const char *tree)
+{
+    const char *name = basename(tree);
+    char kept[PATH_MAX + 8];
+    snprintf(kept, sizeof(kept), "%.*skept.%s", (int)(name - tree), tree, name);
+    if (file_rename(AT_FDCWD, tree, kept) != 0) {
+        return errno == ENOENT;
+    }
+    fprintf(stderr,
+            "tierkv: warning: files that sync is not known to have written are kept in %s\n", kept);
+    return true;
+}
+
+bool sweep_tree(char *path)
+{
+    struct stat status;
+    if (lstat(path, &status) != 0) {
+        return errno == ENOENT;
+    }
+    if (S_ISLNK(status.st_mode) && strcmp(basename(path), SWEEP_LINK) == 0) {
+        return file_unlink(AT_FDCWD, path) == 0;
+    }
+    if (!S_ISDIR(status.st_mode) || fnmatch(TREE_PATTERN, basename(path), FNM_EXTMATCH) != 0) {
+        return true;
+    }
+    char mark[PATH_MAX];
+    const bool is_draft = disk_name_beside(path, "draft", mark) && lstat(mark, &status) == 0;
+    FILE *list = disk_name_beside(path, "files", mark) ? fopen(mark, "re") : NULL;
+    struct settings names = {0};
+    const bool is_read = list != NULL ? list_read(list, &names) : errno == ENOENT;
+    if (list != NULL) {
+        fclose(list);
+    }
+    const bool is_done = is_read && files_remove(path, is_draft ? NULL : &names) &&
+                         rest_keep(path) && mark_remove(path, "files") &&
+                         mark_remove(path, "draft");
+    settings_free(&names);
+    return is_done;
+}

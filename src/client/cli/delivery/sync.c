@@ -1,0 +1,211 @@
+/* tierkv sync: DIR is a symbolic link to a tree in the folder .tierkv-trees.DIR beside it.
+ *
+ * Files that do not change are hard links into the tree before, so they need no write and no fsync. That tree
+ * stays until the next switch, for readers that are in it. Older trees are removed, and so are leftovers of
+ * kill -9: see sweep.h. */
+#include "base/file.h"
+#include "client/cli/delivery/delivery.h"
+#include "client/cli/delivery/disk.h"
+#include "client/cli/delivery/sweep.h"
+#include "client/cli/files/tree.h"
+#include "client/cli/options.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fts.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+struct sync {
+    struct output output;
+    char trees[PATH_MAX];
+    char previous[PATH_MAX]; /* Name of the tree before the last switch; empty: not known */
+};
+
+/* ---- Trees ---- */
+
+/* Visits files, and each folder after its contents. `visit` may be NULL. Returns the number of files, or -1. */
+static ssize_t walk(char *path, bool (*visit)(const FTSENT *entry))
+{
+    FTS *tree = fts_open((char *[]){path, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+    if (tree == NULL) {
+        return -1;
+    }
+    ssize_t n = 0;
+    for (const FTSENT *entry; n >= 0 && (entry = fts_read(tree)) != NULL;) {
+        if (entry->fts_info != FTS_D) {
+            n = visit == NULL || visit(entry) ? n + (entry->fts_info != FTS_DP) : -1;
+        }
+    }
+    fts_close(tree);
+    return n;
+}
+
+static bool entry_flush(const FTSENT *entry)
+{
+    return (entry->fts_info == FTS_F && entry->fts_statp->st_nlink > 1) ||
+           file_path_sync(entry->fts_path) == 0;
+}
+
+static bool tree_path(const struct sync *sync, const char *name, char ret_path[PATH_MAX])
+{
+    errno = ENAMETOOLONG;
+    return snprintf(ret_path, PATH_MAX, "%s/%s", sync->trees, name) < PATH_MAX;
+}
+
+/* The tree that DIR points to. Empty: none. */
+static void present_name(const struct sync *sync, char ret_name[PATH_MAX])
+{
+    char target[PATH_MAX] = "";
+    const char *trees = basename(sync->trees);
+    const bool is_ours = readlink(sync->output.path, target, sizeof(target) - 1) > 0 &&
+                         strncmp(target, trees, strlen(trees)) == 0;
+    snprintf(ret_name, PATH_MAX, "%s", is_ours ? basename(target) : "");
+}
+
+/* ---- The candidate ---- */
+
+static bool is_in(int tree, const struct setting *setting, mode_t mode)
+{
+    return tree >= 0 && disk_file_is(tree, setting->name, setting->value, setting->value_len, mode);
+}
+
+/* A link fails where its folder is missing. The file is then written, which makes the folder. */
+static int candidate_fill(struct output *output, const struct settings *settings, int present)
+{
+    const int fresh = file_open(AT_FDCWD, output->candidate, O_DIRECTORY, 0);
+    if (fresh < 0) {
+        return cli_report_errno(output->candidate);
+    }
+    int code = CLI_OK;
+    for (size_t i = 0; i < settings->n && code == CLI_OK; i++) {
+        struct setting *setting = &settings->list[i];
+        if (!is_in(present, setting, output->mode) ||
+            linkat(present, setting->name, fresh, setting->name, 0) != 0) {
+            code = tree_write(output->candidate, &(struct settings){.list = setting, .n = 1},
+                              output->mode);
+        }
+    }
+    close(fresh);
+    return code;
+}
+
+/* chmod() keeps the bit by which files inherit the folder's group. */
+static bool folder_open_up(const char *path, mode_t file_mode)
+{
+    struct stat status;
+    if (lstat(path, &status) != 0) {
+        return false;
+    }
+    errno = ENOTDIR;
+    return S_ISDIR(status.st_mode) &&
+           chmod(path, tree_folder_mode(file_mode) | (status.st_mode & S_ISGID)) == 0;
+}
+
+static int candidate_write(struct sync *sync, const struct snapshot *snapshot, int present)
+{
+    struct output *output = &sync->output;
+    char name[32];
+    snprintf(name, sizeof(name), "%" PRIu64 ".XXXXXX", snapshot->position.revision);
+    /* Each tree has its own mode. Whoever may read the present one must still get there. */
+    if ((file_folder_make(AT_FDCWD, sync->trees, 0700) != 0 && errno != EEXIST) ||
+        !folder_open_up(sync->trees, 0444) || !tree_path(sync, name, output->candidate) ||
+        mkdtemp(output->candidate) == NULL || !sweep_begin(output->candidate) ||
+        !folder_open_up(output->candidate, output->mode)) {
+        return cli_report_errno(sync->trees);
+    }
+    return candidate_fill(output, &snapshot->layers[0], present);
+}
+
+static int sync_prepare(struct output *output, const struct snapshot *snapshot, bool *ret_differs)
+{
+    struct sync *sync = (struct sync *)output;
+    const struct settings *settings = &snapshot->layers[0];
+    if (tree_check(settings) != CLI_OK) {
+        return CLI_NO;
+    }
+    char name[PATH_MAX], path[PATH_MAX];
+    present_name(sync, name);
+    const int present = *name != '\0' && tree_path(sync, name, path)
+                            ? file_open(AT_FDCWD, path, O_DIRECTORY, 0)
+                            : -1;
+    size_t n_same = 0;
+    while (n_same < settings->n && is_in(present, &settings->list[n_same], output->mode)) {
+        n_same++;
+    }
+    *ret_differs = present < 0 || n_same < settings->n || walk(path, NULL) != (ssize_t)n_same;
+    const int code = *ret_differs ? candidate_write(sync, snapshot, present) : CLI_OK;
+    if (present >= 0) {
+        close(present);
+    }
+    return code;
+}
+
+/* ---- The switch ---- */
+
+static int sync_commit(struct output *output)
+{
+    struct sync *sync = (struct sync *)output;
+    const char *target = output->candidate + (basename(sync->trees) - sync->trees);
+    char link[PATH_MAX];
+    present_name(sync, sync->previous);
+    if (!tree_path(sync, SWEEP_LINK, link) || !sweep_tree(link) || symlink(target, link) != 0 ||
+        walk(output->candidate, entry_flush) < 0 || !sweep_note(output->candidate) ||
+        file_path_sync(sync->trees) != 0) {
+        return cli_report_errno(output->candidate);
+    }
+    if (file_folder_remove(output->path) != 0 && errno != ENOTDIR && errno != ENOENT) {
+        fprintf(
+            stderr,
+            "tierkv: %s cannot become a symbolic link: %s; name a new path, such as %s/current\n",
+            output->path, strerror(errno), output->path);
+        return CLI_FAILED;
+    }
+    return file_publish(link, output->path) == 0 ? CLI_OK : cli_report_errno(output->path);
+}
+
+static void sync_clean(struct output *output)
+{
+    const struct sync *sync = (struct sync *)output;
+    const int fd = file_open(AT_FDCWD, sync->trees, O_DIRECTORY | O_NOFOLLOW, 0);
+    DIR *trees = fd >= 0 ? fdopendir(fd) : NULL;
+    if (trees == NULL) {
+        return;
+    }
+    char present[PATH_MAX], path[PATH_MAX];
+    present_name(sync, present);
+    for (const struct dirent *entry; (entry = readdir(trees)) != NULL;) {
+        const char *name = entry->d_name;
+        if (strcmp(name, present) != 0 && strcmp(name, sync->previous) != 0 &&
+            tree_path(sync, name, path) && !sweep_tree(path)) {
+            cli_report_errno(path);
+        }
+    }
+    closedir(trees);
+}
+
+int cli_run_sync(struct cli *cli, char **arguments, int n)
+{
+    char *path = arguments[n - 1];
+    for (size_t end = strlen(path); end > 1 && path[end - 1] == '/'; end--) {
+        path[end - 1] = '\0';
+    }
+    const char *name = basename(path);
+    struct stat status;
+    const bool exists = lstat(path, &status) == 0;
+    if (name[strspn(name, ".")] == '\0' ||
+        (exists && !S_ISLNK(status.st_mode) && !S_ISDIR(status.st_mode))) {
+        return cli_usage_error("DIR becomes a symbolic link, so it cannot be ", path);
+    }
+    struct sync sync = {.output = {.prepare = sync_prepare,
+                                   .commit = sync_commit,
+                                   .clean = sync_clean,
+                                   .cli = cli,
+                                   .path = path,
+                                   .has_state = exists && S_ISLNK(status.st_mode)}};
+    return disk_name_beside(path, "trees", sync.trees) ? delivery_run(&sync.output, arguments, 1)
+                                                       : cli_report_errno(path);
+}

@@ -1,0 +1,99 @@
+/* See variables.h. */
+#include "client/cli/delivery/variables.h"
+
+#include "client/cli/delivery/obeyed.h"
+
+#include <ctype.h>
+#include <string.h>
+
+/* Linux starts no program with a longer NAME=VALUE. */
+#define VARIABLE_BYTES_MAX ((128u << 10) - 1)
+
+static bool is_allowed(const struct cli *cli, const struct setting *variable)
+{
+    for (size_t i = 0; i < cli->n_items; i++) {
+        if (strcmp(cli->items[i].option, "allow") == 0 &&
+            strcmp(cli->items[i].text, variable->name) == 0) {
+            return true;
+        }
+    }
+    return !obeyed_runs_code(variable->name, variable->value);
+}
+
+/* Changes the name in place. Returns what is wrong, or NULL. */
+static const char *variable_convert(const struct cli *cli, struct setting *variable)
+{
+    for (size_t i = 0; i < variable->name_len; i++) {
+        const unsigned char byte = (unsigned char)variable->name[i];
+        if (byte < ' ' || byte > '~') {
+            return "its name is not printable ASCII";
+        }
+        variable->name[i] = (char)(isalnum(byte) ? toupper(byte) : '_');
+    }
+    if (variable->name_len == 0 || isdigit((unsigned char)variable->name[0])) {
+        return "its name is empty or begins with a digit";
+    }
+    if (strlen(variable->value) < variable->value_len) {
+        return "its value has a NUL";
+    }
+    if (variable->name_len + 1 + variable->value_len > VARIABLE_BYTES_MAX) {
+        return "it has 128 KiB or more";
+    }
+    return is_allowed(cli, variable) ? NULL
+                                     : "it decides which code runs; --allow NAME accepts that";
+}
+
+static int layer_convert(const struct cli *cli, const struct settings *layer,
+                         struct settings *variables)
+{
+    for (size_t i = 0; i < layer->n; i++) {
+        const struct setting *key = &layer->list[i];
+        struct setting *variable =
+            settings_add(variables, key->name, key->name_len, key->value, key->value_len);
+        if (variable == NULL) {
+            return cli_no_memory();
+        }
+        variable->line = i;
+        const char *fault = variable_convert(cli, variable);
+        if (fault != NULL) {
+            fprintf(stderr, "tierkv: \"%s\" cannot be the variable %s: %s\n", key->name,
+                    variable->name, fault);
+            return CLI_NO;
+        }
+    }
+    const struct setting *twin = settings_sort(variables);
+    if (twin != NULL) {
+        fprintf(stderr, "tierkv: \"%s\" and \"%s\" collide: both become %s\n",
+                layer->list[twin[-1].line].name, layer->list[twin->line].name, twin->name);
+    }
+    return twin == NULL ? CLI_OK : CLI_NO;
+}
+
+/* Adds those of `lower` that `variables` lacks. */
+static int underlay(struct settings *variables, const struct settings *lower)
+{
+    const size_t n_sorted = variables->n;
+    for (size_t i = 0; i < lower->n; i++) {
+        const struct settings sorted = {.list = variables->list, .n = n_sorted};
+        const struct setting *one = &lower->list[i];
+        if (settings_find(&sorted, one->name, one->name_len) == NULL &&
+            settings_add(variables, one->name, one->name_len, one->value, one->value_len) == NULL) {
+            return cli_no_memory();
+        }
+    }
+    settings_sort(variables);
+    return CLI_OK;
+}
+
+int variables_make(const struct cli *cli, const struct snapshot *snapshot,
+                   struct settings *variables)
+{
+    int code = CLI_OK;
+    for (size_t i = PREFIXES_MAX; i > 0 && code == CLI_OK; i--) {
+        struct settings lower = {0};
+        code = layer_convert(cli, &snapshot->layers[i - 1], &lower);
+        code = code == CLI_OK ? underlay(variables, &lower) : code;
+        settings_free(&lower);
+    }
+    return code;
+}

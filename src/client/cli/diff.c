@@ -1,0 +1,61 @@
+/* tierkv diff: what differs between the keys and a file, or an earlier revision. */
+#include "client/cli/files/input.h"
+#include "client/cli/options.h"
+#include "client/cli/past.h"
+
+#include <string.h>
+#include <unistd.h>
+
+struct diff {
+    struct input input; /* Empty with --revision */
+    bool differs;
+};
+
+static int difference_print(void *context, const struct tierkv_row *before,
+                            const struct tierkv_row *after)
+{
+    struct diff *diff = context;
+    diff->differs = true;
+    input_difference_print(&diff->input, before, after);
+    return CLI_OK;
+}
+
+static int past_print(void *context, const struct tierkv_row *before,
+                      const struct tierkv_row *after)
+{
+    after = after->deleted ? NULL : after;
+    return before != NULL && after != NULL && row_equal(before, after, true)
+               ? CLI_OK
+               : difference_print(context, before, after);
+}
+
+static int file_diff(struct cli *cli, const char *path, struct diff *diff)
+{
+    int code = input_read(cli, path, &diff->input);
+    code = code == CLI_OK ? input_compare(cli, &diff->input, difference_print, diff) : code;
+    input_free(&diff->input);
+    return code;
+}
+
+int cli_run_diff(struct cli *cli, char **arguments, int n)
+{
+    struct diff diff = {0};
+    if (cli->revision == 0 && n == 0) {
+        return cli_usage_error("diff needs a file, or --revision", "");
+    }
+    if (cli->revision == 0 && strcmp(arguments[0], "-") != 0 && access(arguments[0], F_OK) != 0) {
+        return cli_usage_error("diff needs --revision with a prefix; there is no file ",
+                               arguments[0]);
+    }
+    if (cli->revision != 0 && (cli->into != NULL || cli->format != NULL)) {
+        return cli_usage_error("--into and --format need a file, not --revision", "");
+    }
+    const struct past_range range = {.prefix = n > 0 ? arguments[0] : "",
+                                     .revision = cli->revision};
+    int code = cli->revision != 0 ? past_compare(cli, &range, past_print, &diff)
+                                  : file_diff(cli, arguments[0], &diff);
+    if (code == CLI_OK) {
+        code = cli_print_finish();
+    }
+    return code == CLI_OK && diff.differs ? CLI_NO : code;
+}

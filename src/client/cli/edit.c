@@ -1,0 +1,182 @@
+/* tierkv edit: puts a value into a file of a private folder, runs the editor, and writes the result if the key has
+ * not changed meanwhile. The file is removed only when the cluster has its text, or when it has nothing new. */
+#include "base/file.h"
+#include "base/utf8.h"
+#include "client/cli/key.h"
+#include "client/cli/rows.h"
+#include "client/cli/screen.h"
+
+#include "client/cli/formats/formats.h"
+
+#include <ctype.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define NAME_BYTES_MAX 64
+
+/* The editor may have arguments, so a shell runs it. Paths reach the shell only as a variable. */
+#define FILE_VARIABLE  "TIERKV_EDITED"
+#define EDITOR_COMMAND "eval \"exec ${VISUAL:-${EDITOR:-vi}}\" '\"$" FILE_VARIABLE "\"'"
+#define DIFF_COMMAND   "diff -u -- \"$" FILE_VARIABLE ".old\" \"$" FILE_VARIABLE "\""
+
+struct draft {
+    const char *key;
+    const char *old;
+    size_t old_len;
+    uint64_t revision; /* 0: the key is new */
+    char folder[PATH_MAX], path[PATH_MAX + NAME_BYTES_MAX + 8],
+        old_path[PATH_MAX + NAME_BYTES_MAX + 16];
+    bool is_precious; /* The file may have text that is nowhere else */
+};
+
+static int old_save(const struct draft *draft, const char *path)
+{
+    const int fd = file_open(AT_FDCWD, path, O_WRONLY | O_CREAT | O_EXCL, 0600);
+    return fd >= 0 && file_close(fd, file_write(fd, draft->old, draft->old_len, 0)) == 0
+               ? CLI_OK
+               : cli_report_errno(path);
+}
+
+/* The file's name ends as the key does, so that the editor knows the syntax. */
+static int draft_open(struct draft *draft)
+{
+    const char *temporary = getenv("TMPDIR");
+    const size_t key_len = strlen(draft->key);
+    char name[NAME_BYTES_MAX + 1];
+
+    snprintf(name, sizeof(name), "%s",
+             draft->key + (key_len > NAME_BYTES_MAX ? key_len - NAME_BYTES_MAX : 0));
+    for (char *at = name; *at != '\0'; at++) {
+        if (!isalnum((unsigned char)*at) && (*at != '.' || at == name)) {
+            *at = '_';
+        }
+    }
+    snprintf(draft->folder, sizeof(draft->folder), "%s/tierkv-edit-XXXXXX",
+             temporary != NULL && *temporary != '\0' ? temporary : "/tmp");
+    if (mkdtemp(draft->folder) == NULL) {
+        return cli_report_errno(draft->folder);
+    }
+    snprintf(draft->path, sizeof(draft->path), "%s/%s", draft->folder, name);
+    snprintf(draft->old_path, sizeof(draft->old_path), "%s.old", draft->path);
+    if (setenv(FILE_VARIABLE, draft->path, 1) != 0) {
+        return cli_no_memory();
+    }
+    const int code = old_save(draft, draft->old_path);
+    return code == CLI_OK ? old_save(draft, draft->path) : code;
+}
+
+static void draft_close(const struct draft *draft)
+{
+    if (draft->is_precious) {
+        fprintf(stderr,
+                "tierkv: the value that you began with is in %s\ntierkv: your text is kept in %s\n",
+                draft->old_path, draft->path);
+    } else if (draft->path[0] != '\0') {
+        (void)file_unlink(AT_FDCWD, draft->old_path);
+        (void)file_unlink(AT_FDCWD, draft->path);
+        (void)file_folder_remove(
+            draft->folder); /* It stays if the editor has left a file for recovery */
+    }
+}
+
+/* Through a pipe, so that it passes the filter of screen.h. */
+static void diff_show(FILE *out)
+{
+    FILE *diff = popen(DIFF_COMMAND, "r");
+
+    if (diff != NULL) {
+        for (int c; (c = getc(diff)) != EOF;) {
+            putc(c, out);
+        }
+        (void)pclose(diff);
+        (void)fflush(out);
+    }
+}
+
+/* Editors end the last line. A value of one line, such as a password, must not get that newline. */
+static size_t meant_length(const struct draft *draft, const char *text, size_t n)
+{
+    if (n == 0 || memchr(text, '\n', n) != text + n - 1 ||
+        memchr(draft->old, '\n', draft->old_len) != NULL) {
+        return n;
+    }
+    return n - (n > 1 && text[n - 2] == '\r' ? 2 : 1);
+}
+
+static int draft_write(struct cli *cli, const struct draft *draft, const char *text, size_t n)
+{
+    struct format_error error;
+    bool is_nested = false;
+
+    if (format_is_json(draft->old, draft->old_len, &is_nested, &error) && is_nested &&
+        !format_is_json(text, n, &is_nested, &error)) {
+        fprintf(stderr,
+                "tierkv: after your edit, %s\ntierkv: nothing was written; tierkv put writes any "
+                "text\n",
+                error.message);
+        return CLI_FAILED;
+    }
+    if (truncate(draft->path, (off_t)n) != 0) { /* See meant_length() */
+        return cli_report_errno(draft->path);
+    }
+    diff_show(cli->json ? stderr : stdout);
+    /* Some editors add a byte-order mark, which no diff shows. */
+    const bool had_mark = utf8_mark_bytes(draft->old, draft->old_len) > 0;
+    const size_t added = had_mark ? 0 : utf8_mark_bytes(text, strnlen(text, 3));
+    return cli_key_write(cli, &(struct cli_key_write){.key = draft->key,
+                                                      .query = "?keep",
+                                                      .body = text + added,
+                                                      .body_len = n - added,
+                                                      .is_conditional = true,
+                                                      .revision = draft->revision});
+}
+
+static int draft_edit(struct cli *cli, struct draft *draft)
+{
+    const bool has_failed = system(EDITOR_COMMAND) != 0;
+    char *text;
+    size_t n;
+
+    int code = cli_file_read(draft->path, CLI_VALUE_BYTES_MAX, &text, &n);
+    if (code != CLI_OK) {
+        draft->is_precious = access(draft->path, F_OK) == 0;
+        return code;
+    }
+    n = meant_length(draft, text, n);
+    const bool differs = n != draft->old_len || memcmp(text, draft->old, n) != 0;
+    if (has_failed) {
+        fputs("tierkv: the editor ($VISUAL, $EDITOR or vi) has failed; nothing was written\n",
+              stderr);
+        code = CLI_FAILED;
+    } else if (differs) {
+        code = draft_write(cli, draft, text, n);
+    } else {
+        fputs("tierkv: no change; nothing was written\n", stderr);
+    }
+    draft->is_precious = differs && code != CLI_OK;
+    free(text);
+    return code;
+}
+
+int cli_run_edit(struct cli *cli, char **arguments, int n)
+{
+    struct draft draft = {.key = arguments[0]};
+    void *value = NULL;
+
+    (void)n;
+    const int status = tierkv_get(cli->client, draft.key, strlen(draft.key), TIERKV_LEVEL_DEFAULT,
+                                  &value, &draft.old_len, &draft.revision);
+    if (status != 0 && status != TIERKV_NOT_FOUND) {
+        return cli_report(cli, status);
+    }
+    draft.old = value != NULL ? value : "";
+    int code = draft_open(&draft);
+    if (code == CLI_OK) {
+        code = draft_edit(cli, &draft);
+    }
+    draft_close(&draft);
+    free(value);
+    return code;
+}

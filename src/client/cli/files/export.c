@@ -1,0 +1,94 @@
+/* See export.h. */
+#include "client/cli/files/export.h"
+
+#include "base/file.h"
+#include "client/cli/files/tree.h"
+#include "client/cli/formats/formats.h"
+#include "client/cli/options.h"
+#include "client/cli/rows.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define FILE_MODE 0600
+
+static int text_print(const struct format *format, const struct settings *settings)
+{
+    struct format_error error;
+    char *text = NULL;
+    size_t n = 0;
+    if (!format_write(format, settings, &text, &n, &error)) {
+        fprintf(stderr, "tierkv: %s\n", error.message);
+        return CLI_FAILED;
+    }
+    const int code = cli_print_bytes(text, n);
+    free(text);
+    return code;
+}
+
+/* It may have dot files, such as .git. */
+static int directory_prepare(const char *path)
+{
+    DIR *directory =
+        file_folder_make(AT_FDCWD, path, tree_folder_mode(FILE_MODE)) == 0 || errno == EEXIST
+            ? opendir(path)
+            : NULL;
+    if (directory == NULL) {
+        return cli_report_errno(path);
+    }
+    bool is_empty = true;
+    for (const struct dirent *entry; is_empty && (entry = readdir(directory)) != NULL;) {
+        is_empty = entry->d_name[0] == '.';
+    }
+    closedir(directory);
+    return is_empty ? CLI_OK
+                    : cli_file_fail(path, "is not empty; tierkv sync keeps a directory current");
+}
+
+static int directory_write(const char *path, const struct settings *settings)
+{
+    int code = tree_check(settings);
+    for (size_t i = 0; i < settings->n && code == CLI_OK; i++) {
+        const char *name = settings->list[i].name;
+        if (name[0] == '.' || strstr(name, "/.") != NULL) {
+            code = cli_file_fail(path, "\"%s\" would be a dot file, which import skips", name);
+        }
+    }
+    code = code == CLI_OK ? directory_prepare(path) : code;
+    return code == CLI_OK ? tree_write(path, settings, FILE_MODE) : code;
+}
+
+int export_files(struct cli *cli, const char *prefix)
+{
+    if (cli->format != NULL && cli->to != NULL) {
+        return cli_usage_error("--format prints one file and --to fills a directory: choose one",
+                               "");
+    }
+    struct settings settings = {0};
+    char *folder = cli_folder(prefix);
+    uint64_t revision = cli->revision;
+    if (folder == NULL) {
+        return cli_no_memory();
+    }
+    struct transients transients = {0};
+    const int status = rows_to_settings(cli, folder, &revision, &transients, &settings);
+    int code = status == 0 ? CLI_OK : cli_report(cli, status);
+    if (code == CLI_OK && transients.n_left_out > 0) {
+        fprintf(stderr,
+                "tierkv: left out %zu key%s that an import would make permanent. Without --format "
+                "and --to, export prints all\n",
+                transients.n_left_out, transients.n_left_out == 1 ? "" : "s");
+    } else if (code == CLI_OK && settings.n == 0) {
+        fprintf(stderr, "tierkv: warning: there is no key below \"%s\"\n", folder);
+    }
+    if (code == CLI_OK) {
+        code = cli->to != NULL ? directory_write(cli->to, &settings)
+                               : text_print(format_named(cli->format), &settings);
+    }
+    settings_free(&settings);
+    free(folder);
+    return code;
+}

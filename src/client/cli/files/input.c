@@ -1,0 +1,320 @@
+/* See input.h. A dump is known by its content, whatever --format says. Every other file is known by its name
+ * or by --format. */
+#include "client/cli/files/input.h"
+
+#include "base/key.h"
+#include "base/number.h"
+#include "client/cli/files/dump.h"
+#include "client/cli/files/tree.h"
+#include "client/cli/formats/formats.h"
+#include "client/cli/formats/shape.h"
+#include "client/cli/options.h"
+#include "client/library/row.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+/* In the first page of a file of bbolt. */
+#define SNAPSHOT_MAGIC    "\xed\xda\x0c\xed"
+#define SNAPSHOT_MAGIC_AT 16
+
+void input_free(struct input *input)
+{
+    for (size_t i = 0; i < input->n; i++) {
+        row_close(&input->rows[i]);
+    }
+    free(input->rows);
+    free(input->prefix);
+}
+
+/* ---- Files ---- */
+
+static int format_fail(const char *path, const struct format_error *error)
+{
+    return error->line == 0 ? cli_file_fail(path, "%s", error->message)
+                            : cli_file_fail(path, "line %zu: %s", error->line, error->message);
+}
+
+static bool stays_whole(const char *path)
+{
+    const char *ending = strrchr(path, '.');
+    return ending != NULL && (strcasecmp(ending, ".toml") == 0 || strcasecmp(ending, ".ini") == 0);
+}
+
+/* Reads the text if it is a dump. *format is set for other JSON, unless it is known. */
+static int dump_try(const struct cli *cli, const char *path, const char *bytes, size_t n,
+                    const struct format **format, struct input *input)
+{
+    struct format_error error;
+    char *text = NULL;
+    if (!format_decode(bytes, n, &text, &n, &error)) {
+        return *format != NULL ? CLI_OK : format_fail(path, &error);
+    }
+    const char first = text[strspn(text, " \t\r\n")];
+    json_t *root = NULL;
+    if (first == '{' || first == '[') {
+        *format = *format != NULL ? *format : format_named("json");
+        root = row_json_load(text, n);
+    }
+    free(text);
+    bool is_certain;
+    const enum dump_kind kind = dump_kind(root, &is_certain);
+    const char *fault = NULL;
+    if (kind != DUMP_NONE && (is_certain || cli->format == NULL)) {
+        if (!is_certain) {
+            input->doubt = "the file may be settings or a list of keys. For settings, add --format "
+                           "json. A list needs the members revision and prefix of tierkv export";
+            fprintf(stderr, "tierkv: %s: read as a list of keys; --format json reads settings\n",
+                    path);
+        }
+        fault = dump_read(kind, root, input);
+    } else if (cli->format == NULL && dump_is_error(root)) {
+        input->doubt =
+            "the file looks like an error from a server. For settings, add --format json";
+    }
+    json_decref(root);
+    return fault == NULL ? CLI_OK : cli_file_fail(path, "%s", fault);
+}
+
+/* A dump goes into the input, anything else into the settings. */
+static int file_parse(const struct cli *cli, const char *path, const char *bytes, size_t n,
+                      struct settings *settings, struct input *input)
+{
+    const struct format *format =
+        cli->format != NULL ? format_named(cli->format) : format_of_path(path);
+    struct format_error error;
+    if (n >= SNAPSHOT_MAGIC_AT + 4 && memcmp(bytes + SNAPSHOT_MAGIC_AT, SNAPSHOT_MAGIC, 4) == 0) {
+        return cli_file_fail(path, "is a snapshot of etcd. Restore it with etcdutl snapshot "
+                                   "restore, start etcd, and run tierkv import --from-etcd URL");
+    }
+    if (format == NULL && stays_whole(path)) {
+        fprintf(stderr, "tierkv: %s: a TOML or INI file is one value, under its own name\n", path);
+        return settings_add(settings, basename(path), strlen(basename(path)), bytes, n) != NULL
+                   ? CLI_OK
+                   : cli_no_memory();
+    }
+    const int code = dump_try(cli, path, bytes, n, &format, input);
+    if (code != CLI_OK || input->rows != NULL) {
+        return code;
+    }
+    if (format == NULL) {
+        return cli_file_fail(path, "its format is not known. Give --format " FORMAT_NAMES
+                                   ", or store it as one value: tierkv put KEY < FILE");
+    }
+    struct settings read;
+    if (!format_read(format, bytes, n, &read, &error)) {
+        return format_fail(path, &error);
+    }
+    *settings = read;
+    input->has_shapes = format == format_named("json") || format == format_named("yaml");
+    return CLI_OK;
+}
+
+static int path_read(const struct cli *cli, const char *path, struct settings *settings,
+                     struct input *input)
+{
+    struct stat status;
+    char *bytes = NULL;
+    size_t n = 0;
+    if (strcmp(path, "-") != 0 && stat(path, &status) == 0 && S_ISDIR(status.st_mode)) {
+        return cli->format == NULL
+                   ? tree_read(path, settings)
+                   : cli_usage_error(
+                         "each file of a directory is one value: leave out --format for ", path);
+    }
+    int code = cli_file_read(path, SIZE_MAX, &bytes, &n);
+    code = code == CLI_OK ? file_parse(cli, path, bytes, n, settings, input) : code;
+    free(bytes);
+    return code;
+}
+
+/* ---- Keys ---- */
+
+/* From malloc, with a NUL behind it. */
+static char *joined(const char *before, const char *bytes, size_t n)
+{
+    char *text = calloc(1, strlen(before) + n + 1);
+    if (text != NULL) {
+        memcpy(stpcpy(text, before), bytes, n);
+    }
+    return text;
+}
+
+/* False: out of memory. */
+static bool settings_take(const struct settings *settings, struct input *input)
+{
+    input->rows = calloc(settings->n + 1, sizeof(*input->rows));
+    input->n = 0;
+    bool good = input->rows != NULL;
+    while (good && input->n < settings->n) {
+        const struct setting *setting = &settings->list[input->n];
+        struct tierkv_row *row = &input->rows[input->n++];
+        *row = (struct tierkv_row){.key = joined("", setting->name, setting->name_len),
+                                   .key_len = setting->name_len,
+                                   .value = joined("", setting->value, setting->value_len),
+                                   .value_len = setting->value_len,
+                                   .flags = shape_to_flags(setting->shape)};
+        good = row->key != NULL && row->value != NULL;
+    }
+    return good;
+}
+
+/* Puts the folder `into` before all keys. They give up the folder `old`, if they lie in it. */
+static int keys_move(const char *path, struct input *input, const char *old, const char *into)
+{
+    const char *inside = NULL, *outside = NULL;
+    for (size_t i = 0; i < input->n; i++) {
+        const char *key = input->rows[i].key;
+        *(strncmp(key, old, strlen(old)) == 0 ? &inside : &outside) = key;
+    }
+    if (inside != NULL && outside != NULL) {
+        return cli_file_fail(path,
+                             "has keys in \"%s\" and beside it, such as \"%s\". For --into, dump "
+                             "only that folder, with its last slash",
+                             old, outside);
+    }
+    for (size_t i = 0; i < input->n; i++) {
+        struct tierkv_row *row = &input->rows[i];
+        const size_t cut = inside != NULL ? strlen(old) : row->key[0] == '/';
+        char *key = joined(into, row->key + cut, row->key_len - cut);
+        if (key == NULL) {
+            return cli_no_memory();
+        }
+        free(row->key);
+        row->key = key;
+        row->key_len += strlen(into) - cut;
+    }
+    return CLI_OK;
+}
+
+static bool has_key_in(const struct input *input, const char *folder)
+{
+    for (size_t i = 0; i < input->n; i++) {
+        if (strncmp(input->rows[i].key, folder, strlen(folder)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* An export may name the folder of its keys. Any other dump may be of the very folder `into`. */
+static int into_apply(const char *path, const char *into, bool is_dump, struct input *input)
+{
+    char *old = cli_folder(input->prefix != NULL ? input->prefix : "");
+    if (old != NULL && is_dump && (input->prefix == NULL || !has_key_in(input, old))) {
+        free(old);
+        old = cli_folder(into);
+    }
+    free(input->prefix);
+    input->prefix = cli_folder(into);
+    input->prefix_len = input->prefix != NULL ? strlen(input->prefix) : 0;
+    const int code = old != NULL && input->prefix != NULL
+                         ? keys_move(path, input, old, input->prefix)
+                         : cli_no_memory();
+    free(old);
+    return code;
+}
+
+static int by_key(const void *a, const void *b)
+{
+    return row_compare(a, b);
+}
+
+int input_read(const struct cli *cli, const char *path, struct input *input)
+{
+    struct settings settings = {0};
+    *input = (struct input){0};
+    int code = path_read(cli, path, &settings, input);
+    const bool is_dump = input->rows != NULL;
+    if (code == CLI_OK && (is_dump || settings_take(&settings, input))) {
+        code = cli->into != NULL ? into_apply(path, cli->into, is_dump, input) : CLI_OK;
+        qsort(input->rows, input->n, sizeof(*input->rows), by_key);
+    } else if (code == CLI_OK) {
+        code = cli_no_memory();
+    }
+    settings_free(&settings);
+    return code;
+}
+
+/* ---- Comparing ---- */
+
+uint64_t input_flags(const struct input *input, const struct tierkv_row *own,
+                     const struct tierkv_row *stored)
+{
+    const bool keeps =
+        stored != NULL && !input->has_flags &&
+        (!input->has_shapes || (stored->flags != 0 && shape_of_flags(stored->flags) == 0));
+    return keeps ? stored->flags : own->flags;
+}
+
+/* Compares with all keys of the part's prefix. `is_whole`: also with those that the part lacks. */
+static int part_compare(struct cli *cli, const struct input *part, bool is_whole,
+                        input_differs *differs, void *context)
+{
+    const struct tierkv_row *own = part->rows, *end = own + part->n, *stored = NULL;
+    struct rows rows;
+    rows_open(&rows, cli, part->prefix, part->prefix_len, 0);
+    int code = rows_next(&rows, &stored);
+    while (code == CLI_OK && (own < end || (is_whole && stored != NULL))) {
+        const int order = own == end ? 1 : stored == NULL ? -1 : row_compare(own, stored);
+        if (order == 0
+                ? !row_equal(own, stored, false) || input_flags(part, own, stored) != stored->flags
+                : order < 0 || is_whole) {
+            code = differs(context, order <= 0 ? own : NULL, order >= 0 ? stored : NULL);
+        }
+        own += order <= 0;
+        code = code == CLI_OK && order >= 0 ? rows_next(&rows, &stored) : code;
+    }
+    rows_close(&rows);
+    return code;
+}
+
+/* The rows from `first` on that share their first folder, with all that their keys have in common. */
+static struct input part_from(const struct input *input, size_t first)
+{
+    struct tierkv_row *rows = &input->rows[first];
+    struct input part = {.rows = rows,
+                         .n = 1,
+                         .prefix = rows->key,
+                         .prefix_len = rows->key_len,
+                         .has_flags = input->has_flags,
+                         .has_shapes = input->has_shapes};
+    for (; first + part.n < input->n; part.n++) {
+        const struct tierkv_row *next = &rows[part.n];
+        const size_t n =
+            key_shared(part.prefix, next->key, number_least(part.prefix_len, next->key_len));
+        if (n < 2 || memchr(part.prefix + 1, '/', n - 1) == NULL) {
+            break;
+        }
+        part.prefix_len = n;
+    }
+    return part;
+}
+
+int input_compare(struct cli *cli, const struct input *input, input_differs *differs, void *context)
+{
+    if (input->prefix != NULL || input->is_export) {
+        return part_compare(cli, input, true, differs, context);
+    }
+    /* The store may be far larger than the input. */
+    int code = CLI_OK;
+    for (size_t first = 0; first < input->n && code == CLI_OK;) {
+        const struct input part = part_from(input, first);
+        code = part_compare(cli, &part, false, differs, context);
+        first += part.n;
+    }
+    return code;
+}
+
+void input_difference_print(const struct input *input, const struct tierkv_row *before,
+                            const struct tierkv_row *after)
+{
+    if (input->has_shapes && before != NULL && after != NULL && row_equal(before, after, false)) {
+        fputs("~ ", stdout);
+        cli_print_line(after->key, after->key_len, SIZE_MAX);
+        puts("\tonly its type or nesting");
+    } else {
+        row_difference_print(before, after);
+    }
+}

@@ -1,0 +1,38 @@
+/* What import and diff read: a configuration file, a directory tree, or a dump of TierKV, Consul or etcd. */
+#ifndef TIERKV_CLIENT_CLI_FILES_INPUT_H
+#define TIERKV_CLIENT_CLI_FILES_INPUT_H
+
+#include "client/cli/rows.h"
+
+struct input {
+    struct tierkv_row *rows; /* By key, which includes --into */
+    size_t n;
+    char *prefix; /* It stands for all keys that begin so. NULL: only for those that it names */
+    size_t prefix_len;
+    const char *doubt; /* Why keys that it lacks must not be deleted; NULL: they may */
+    bool is_export;    /* Of tierkv export */
+    bool may_be_page;  /* It may be the last page of a list, which nothing marks */
+    bool has_flags;    /* Else the flags of its rows are shapes: formats/shape.h */
+    bool has_shapes;   /* They replace the stored shapes */
+};
+
+/* Follows --into and --format. "-" is standard input. An exit code; failures are reported. Call input_free() in
+ * any case. */
+int input_read(const struct cli *cli, const char *path, struct input *input);
+void input_free(struct input *input);
+
+/* The flags that an import gives the key. `stored` may be NULL. */
+uint64_t input_flags(const struct input *input, const struct tierkv_row *own,
+                     const struct tierkv_row *stored);
+
+/* Gets a key that differs. One of the two is NULL if the key is absent there. Returns an exit code. */
+typedef int input_differs(void *context, const struct tierkv_row *own,
+                          const struct tierkv_row *stored);
+/* Compares with the cluster. */
+int input_compare(struct cli *cli, const struct input *input, input_differs *differs,
+                  void *context);
+/* As row_difference_print(), or one line with ~ if only the shapes differ. */
+void input_difference_print(const struct input *input, const struct tierkv_row *before,
+                            const struct tierkv_row *after);
+
+#endif

@@ -1,0 +1,141 @@
+/* See tree.h. */
+#include "client/cli/files/tree.h"
+
+#include "base/file.h"
+#include "client/cli/rows.h"
+#include "client/cli/screen.h"
+
+#include <errno.h>
+#include <fts.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* No server takes a larger value. */
+#define FILE_BYTES_MAX (16u << 20)
+
+/* ---- Reading ---- */
+
+static int file_add(const char *path, const char *name, struct settings *settings)
+{
+    char *value = NULL;
+    size_t n = 0;
+    int code = cli_file_read(path, FILE_BYTES_MAX, &value, &n);
+    if (code == CLI_OK && settings_add(settings, name, strlen(name), value, n) == NULL) {
+        code = cli_no_memory();
+    }
+    free(value);
+    return code;
+}
+
+int tree_read(const char *path, struct settings *settings)
+{
+    char *roots[] = {(char *)(uintptr_t)path, NULL};
+    FTS *walk = fts_open(roots, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
+    if (walk == NULL) {
+        return cli_report_errno(path);
+    }
+    const size_t name_at = strlen(path) + (path[strlen(path) - 1] != '/');
+    int code = CLI_OK;
+    for (FTSENT *entry; code == CLI_OK && (entry = fts_read(walk)) != NULL;) {
+        const int kind = entry->fts_info;
+        if (entry->fts_level > 0 && entry->fts_name[0] == '.') {
+            fts_set(walk, entry, FTS_SKIP);
+        } else if (kind == FTS_F) {
+            code = file_add(entry->fts_path, entry->fts_path + name_at, settings);
+        } else if (kind == FTS_DNR || kind == FTS_NS || kind == FTS_ERR) {
+            errno = entry->fts_errno;
+            code = cli_report_errno(entry->fts_path);
+        } else if (kind != FTS_D && kind != FTS_DP) {
+            fprintf(stderr, "tierkv: %s: skipped: a link, or no regular file\n", entry->fts_path);
+        }
+    }
+    if (code == CLI_OK && errno != 0) { /* The walk clears it at its end */
+        code = cli_report_errno(path);
+    }
+    fts_close(walk);
+    return code;
+}
+
+/* ---- Writing ---- */
+
+/* NULL: none. */
+static const char *name_fault(const struct settings *settings, const struct setting *setting)
+{
+    if (strlen(setting->name) < setting->name_len) {
+        return "it has a NUL";
+    }
+    for (const char *part = setting->name; *part != '\0' || setting->value_len > 0; part++) {
+        const size_t n = strcspn(part, "/");
+        if (n <= 2 && strspn(part, ".") == n) {
+            return "a part of its name is empty, . or ..";
+        }
+        if (n > NAME_MAX) {
+            return "a part of its name has more than 255 bytes";
+        }
+        part += n;
+        if (*part == '\0') {
+            break;
+        }
+        if (settings_find(settings, setting->name, (size_t)(part - setting->name)) != NULL) {
+            return "one of its folders is a key, too";
+        }
+    }
+    return NULL;
+}
+
+int tree_check(const struct settings *settings)
+{
+    for (size_t i = 0; i < settings->n; i++) {
+        const char *fault = name_fault(settings, &settings->list[i]);
+        if (fault != NULL) {
+            fprintf(stderr, "tierkv: \"%s\" cannot be a file: %s\n", settings->list[i].name, fault);
+            return CLI_FAILED;
+        }
+    }
+    return CLI_OK;
+}
+
+mode_t tree_folder_mode(mode_t file_mode)
+{
+    return S_IRWXU | file_mode | (file_mode & 0444) >> 2;
+}
+
+/* False: see errno. */
+static bool setting_write(int root, const struct setting *setting, mode_t mode)
+{
+    const char *name = setting->name, *part = name;
+    for (const char *slash; (slash = strchr(part, '/')) != NULL; part = slash + 1) {
+        char folder[PATH_MAX];
+        snprintf(folder, sizeof(folder), "%.*s", (int)(slash - name), name);
+        if (file_folder_make(root, folder, tree_folder_mode(mode)) != 0 && errno != EEXIST) {
+            return false;
+        }
+    }
+    if (*part == '\0') {
+        return true;
+    }
+    const int fd = file_open(root, name, O_WRONLY | O_CREAT | O_EXCL, mode);
+    return fd >= 0 && file_close(fd, file_write(fd, setting->value, setting->value_len, 0)) == 0;
+}
+
+int tree_write(const char *path, const struct settings *settings, mode_t mode)
+{
+    const int root = file_open(AT_FDCWD, path, O_DIRECTORY, 0);
+    if (root < 0) {
+        return cli_report_errno(path);
+    }
+    const mode_t mask = umask(0);
+    size_t i = 0;
+    while (i < settings->n && setting_write(root, &settings->list[i], mode)) {
+        i++;
+    }
+    if (i < settings->n) {
+        fprintf(stderr, "tierkv: %s/%s: %s\n", path, settings->list[i].name, strerror(errno));
+    }
+    umask(mask);
+    close(root);
+    return i == settings->n ? CLI_OK : CLI_FAILED;
+}

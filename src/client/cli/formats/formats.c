@@ -1,0 +1,152 @@
+/* See formats.h. Encodings, line endings and duplicate names are handled here, once for all formats. */
+#include "client/cli/formats/formats.h"
+
+#include "base/json/body_value.h"
+#include "base/utf8.h"
+#include "client/cli/formats/unicode.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+struct format {
+    const char *name, *alias; /* Also the extensions */
+    syntax_reader *read;
+    syntax_writer *write;
+    bool may_be_latin1;
+};
+
+static const struct format formats[] = {
+    {"env", "dotenv", syntax_read_env, syntax_write_env, false},
+    {"properties", "props", syntax_read_properties, syntax_write_properties, true},
+    {"json", "jsonc", syntax_read_json, syntax_write_json, false},
+    {"yaml", "yml", syntax_read_yaml, syntax_write_yaml, false},
+};
+
+const struct format *format_named(const char *name)
+{
+    for (size_t i = 0; i < sizeof(formats) / sizeof(*formats); i++) {
+        if (strcasecmp(name, formats[i].name) == 0 || strcasecmp(name, formats[i].alias) == 0) {
+            return &formats[i];
+        }
+    }
+    return NULL;
+}
+
+const struct format *format_of_path(const char *path)
+{
+    const char *file = basename(path), *dot = strrchr(file, '.');
+    const struct format *format = dot != NULL ? format_named(dot + 1) : NULL;
+
+    return format == NULL && strcasestr(file, ".env.") != NULL ? format_named("env") : format;
+}
+
+bool format_decode(const char *bytes, size_t n, char **ret_text, size_t *ret_n,
+                   struct format_error *ret_error)
+{
+    struct text text = {0};
+
+    if (!unicode_decode(bytes, n, false, &text, ret_error)) {
+        free(text.bytes);
+        return false;
+    }
+    *ret_text = text.bytes;
+    *ret_n = text.n;
+    return true;
+}
+
+/* Makes every line end with \n. Drops the byte-order marks that concatenated files have at the start of a line,
+ * and the Ctrl-Z that Windows' `copy` appends. */
+static bool lines_normalize(struct text *text, struct format_error *error)
+{
+    const char *in = text->bytes, *end = in + text->n;
+    char *out = text->bytes;
+
+    end -= end > in && end[-1] == '\x1a';
+    while (in < end) {
+        if (*in == '\0') {
+            return syntax_fail(error, syntax_line_at(text->bytes, (size_t)(out - text->bytes)),
+                               "a NUL byte: the file is binary, or mixes UTF-8 and UTF-16");
+        }
+        if (*in == '\r') {
+            in += strncmp(in, "\r\r\n", 3) == 0 ? 3 : in[1] == '\n' ? 2 : 1;
+            *out++ = '\n';
+        } else if ((out == text->bytes || out[-1] == '\n') && strncmp(in, SYNTAX_BOM, 3) == 0) {
+            in += 3;
+        } else {
+            *out++ = *in++;
+        }
+    }
+    *out = '\0';
+    return true;
+}
+
+static bool sort_distinct(struct settings *settings, struct format_error *error)
+{
+    const struct setting *again = settings_sort(settings);
+
+    return again == NULL || syntax_fail_duplicate(error, again->name, again[-1].line, again->line);
+}
+
+bool format_read(const struct format *format, const char *bytes, size_t n,
+                 struct settings *ret_settings, struct format_error *ret_error)
+{
+    struct text text = {0};
+    struct settings settings = {0};
+    const bool ok = unicode_decode(bytes, n, format->may_be_latin1, &text, ret_error) &&
+                    lines_normalize(&text, ret_error) &&
+                    format->read(&(struct cursor){text.bytes, 1, ret_error}, &settings) &&
+                    sort_distinct(&settings, ret_error);
+
+    free(text.bytes);
+    if (ok) {
+        *ret_settings = settings;
+    } else {
+        settings_free(&settings);
+    }
+    return ok;
+}
+
+bool format_write(const struct format *format, const struct settings *settings, char **ret_text,
+                  size_t *ret_n, struct format_error *ret_error)
+{
+    struct text text = {0};
+
+    for (size_t i = 0; i < settings->n; i++) {
+        const struct setting *setting = &settings->list[i];
+        if (setting->name_len == 0) {
+            return syntax_fail_key(ret_error, setting, "it equals the prefix, so it has no name");
+        }
+        if (utf8_prefix(setting->name, setting->name_len) < setting->name_len ||
+            utf8_prefix(setting->value, setting->value_len) < setting->value_len) {
+            return syntax_fail_key(
+                ret_error, setting,
+                "its name or value is not UTF-8; a directory can hold any bytes");
+        }
+    }
+    const bool written = format->write(settings, &text, ret_error);
+    text_add(&text, "", 1);
+    if (!written || text.failed) {
+        free(text.bytes);
+        return written && syntax_fail_memory(ret_error);
+    }
+    *ret_text = text.bytes;
+    *ret_n = text.n - 1;
+    return true;
+}
+
+bool format_is_json(const char *text, size_t n, bool *ret_is_nested, struct format_error *ret_error)
+{
+    struct body_range value;
+    struct body_error error;
+    char *room = malloc(n + 1);
+
+    if (room == NULL) {
+        return syntax_fail_memory(ret_error);
+    }
+    const bool is_json =
+        body_document_read((struct body_range){text, text + n}, room, &value, &error);
+    free(room);
+    *ret_is_nested = is_json && (*value.at == '{' || *value.at == '[');
+    return is_json || syntax_fail(ret_error, 0, "%s", error.message);
+}

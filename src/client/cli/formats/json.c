@@ -1,0 +1,151 @@
+/* Reads JSON files. Unlike the strict reader of request bodies, it knows the line of every nested name, and takes
+ * the comments and trailing commas that editors allow in settings. */
+#include "client/cli/formats/outline.h"
+#include "client/cli/formats/unicode.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static bool expected(const struct cursor *cursor, const char *what)
+{
+    return cursor_check_debris(cursor) &&
+           syntax_fail(cursor->error, cursor->line, "expected %s%s", what,
+                       *cursor->at == '\0'                 ? ", but the file ends"
+                       : strncmp(cursor->at, "/*", 2) == 0 ? ", but a comment is never closed"
+                                                           : "");
+}
+
+static void space_skip(struct cursor *cursor)
+{
+    for (;;) {
+        cursor_skip(cursor, " \t\n");
+        const char *close = strncmp(cursor->at, "/*", 2) == 0 ? strstr(cursor->at + 2, "*/") : NULL;
+        if (close != NULL) {
+            cursor_advance(cursor, (size_t)(close + 2 - cursor->at));
+        } else if (cursor_take(cursor, "//")) {
+            cursor_until(cursor, "\n", NULL);
+        } else {
+            return;
+        }
+    }
+}
+
+static bool token_take(struct cursor *cursor, const char *token)
+{
+    space_skip(cursor);
+    return cursor_take(cursor, token);
+}
+
+static bool characters_read(struct cursor *cursor, struct text *out)
+{
+    static const char letters[] = "\"\\/bfnrt", meanings[] = "\"\\/\b\f\n\r\t", stops[] = "\"\\\n";
+
+    for (cursor_until(cursor, stops, out); cursor_take(cursor, "\\");
+         cursor_until(cursor, stops, out)) {
+        const char *letter = memchr(letters, *cursor->at, sizeof(letters) - 1);
+        if (letter != NULL) {
+            text_add(out, &meanings[letter - letters], 1);
+            cursor->at++;
+        } else if (!cursor_take(cursor, "u")) {
+            return syntax_fail(cursor->error, cursor->line,
+                               "unknown escape; write a backslash as \\\\");
+        } else if (!unicode_unescape(cursor, out)) {
+            return false;
+        }
+    }
+    if (out->failed) {
+        return syntax_fail_memory(cursor->error);
+    }
+    return cursor_take(cursor, "\"") || expected(cursor, "a closing quote in this line");
+}
+
+/* Begins after the opening quote. */
+static const struct outline_node *string_read(struct outline *outline)
+{
+    struct text text = {0};
+    const struct outline_node *node =
+        characters_read(outline->cursor, &text)
+            ? outline_node_new(outline, OUTLINE_STRING, text.bytes, text.n)
+            : NULL;
+
+    free(text.bytes);
+    return node;
+}
+
+static const struct outline_node *value_read(struct outline *outline, size_t depth);
+
+static bool members_read(struct outline *outline, struct outline_node *parent, size_t depth)
+{
+    struct cursor *cursor = outline->cursor;
+    const bool is_object = parent->kind == OUTLINE_OBJECT;
+    const char *close = is_object ? "}" : "]";
+
+    while (!token_take(cursor, close)) {
+        struct outline_member member = {0};
+        if (is_object) {
+            if (!cursor_take(cursor, "\"")) {
+                return expected(cursor, "a name in double quotes");
+            }
+            if ((member.name = string_read(outline)) == NULL) {
+                return false;
+            }
+            if (!token_take(cursor, ":")) {
+                return expected(cursor, "a colon after the name");
+            }
+        }
+        member.value = value_read(outline, depth + 1);
+        if (member.value == NULL || !outline_add(outline, parent, member)) {
+            return false;
+        }
+        if (!token_take(cursor, ",") && *cursor->at != *close) {
+            return expected(cursor, is_object ? "a comma or }" : "a comma or ]");
+        }
+    }
+    return outline_close(outline, parent);
+}
+
+static const struct outline_node *value_read(struct outline *outline, size_t depth)
+{
+    struct cursor *cursor = outline->cursor;
+
+    if (!outline_check_depth(outline, depth)) {
+        return NULL;
+    }
+    if (token_take(cursor, "\"")) {
+        return string_read(outline);
+    }
+    const char *begin = cursor->at;
+    if (cursor_take(cursor, "{") || cursor_take(cursor, "[")) {
+        struct outline_node *node =
+            outline_node_new(outline, *begin == '{' ? OUTLINE_OBJECT : OUTLINE_ARRAY, "", 0);
+        return node != NULL && members_read(outline, node, depth) ? node : NULL;
+    }
+    const size_t n = outline_literal_length(begin);
+    if (n == 0 || n != strcspn(begin, ",]}/ \t\n")) {
+        expected(cursor, "a JSON value, such as 1.5, true or a string in double quotes");
+        return NULL;
+    }
+    cursor->at += n;
+    return outline_node_new(outline, OUTLINE_LITERAL, begin, n);
+}
+
+const struct outline_node *outline_parse_json(struct outline *outline)
+{
+    struct cursor *cursor = outline->cursor;
+
+    space_skip(cursor);
+    const struct outline_node *root = *cursor->at == '\0'
+                                          ? outline_node_new(outline, OUTLINE_OBJECT, "", 0)
+                                          : value_read(outline, 0);
+    space_skip(cursor);
+    if (root != NULL && *cursor->at != '\0') {
+        expected(cursor, "the end of the file after one JSON value");
+        return NULL;
+    }
+    return root;
+}
+
+bool syntax_read_json(struct cursor *cursor, struct settings *settings)
+{
+    return outline_read(outline_parse_json, cursor, settings);
+}

@@ -1,0 +1,68 @@
+/* The tree of a JSON or YAML file, and the settings that it stands for. An alias shares the node of its anchor.
+ * Each node knows its expanded size, so that a file is refused before anything expands. Private to this folder. */
+#ifndef TIERKV_CLIENT_CLI_FORMATS_OUTLINE_H
+#define TIERKV_CLIENT_CLI_FORMATS_OUTLINE_H
+
+#include "client/cli/formats/syntax.h"
+
+#define OUTLINE_DEPTH_MAX 128
+
+/* A literal is a number, true, false or null as JSON writes them. A word is another spelling, as True or ~. */
+enum outline_kind { OUTLINE_STRING, OUTLINE_LITERAL, OUTLINE_WORD, OUTLINE_ARRAY, OUTLINE_OBJECT };
+
+struct outline_member {
+    const struct outline_node *name; /* NULL in an array */
+    const struct outline_node *value;
+    bool
+        is_inherited; /* From a merge key: it yields to the object's own members, and to earlier ones */
+};
+
+struct outline_node {
+    enum outline_kind kind;
+    bool is_bare; /* A scalar of YAML without quotes */
+    size_t line;
+    struct outline_member *members;
+    size_t n_members, capacity;
+    size_t height;
+    uint64_t expanded_bytes, expanded_settings;
+    struct outline_node *older;
+    size_t text_len;
+    char text[]; /* Of a scalar; a NUL follows */
+};
+
+/* Owns the nodes. Functions that return NULL or false have filled in the cursor's error. */
+struct outline {
+    struct cursor *cursor;
+    struct outline_node *newest;
+    uint64_t bytes_max, members_left;
+};
+
+/* Returns the root of the text at the cursor. A text without content is an empty object. */
+typedef const struct outline_node *outline_parser(struct outline *outline);
+outline_parser outline_parse_json, outline_parse_yaml;
+
+struct outline outline_begin(struct cursor *cursor);
+void outline_free(struct outline *outline);
+
+/* The node has the cursor's line. */
+struct outline_node *outline_node_new(struct outline *outline, enum outline_kind kind,
+                                      const char *text, size_t n);
+/* The member's value must be complete. */
+bool outline_add(struct outline *outline, struct outline_node *parent,
+                 struct outline_member member);
+/* Completes an array or object: refuses duplicate names, and drops inherited members that are overridden. */
+bool outline_close(struct outline *outline, struct outline_node *node);
+bool outline_check_depth(const struct outline *outline, size_t depth);
+
+/* The length of the literal at the start of a string, or 0. */
+size_t outline_literal_length(const char *text);
+/* The literal that a word stands for. NULL: the text is no word. */
+const char *outline_word(const char *text, size_t n);
+/* Appends the node as JSON without blanks. */
+void outline_to_json(const struct outline_node *node, struct text *out);
+/* What the writers must be told to give this value back as it is: SHAPE_QUOTED, SHAPE_BARE or 0. */
+uint32_t outline_shape(const struct outline_node *value);
+/* Parses a file and adds its settings. */
+bool outline_read(outline_parser *parse, struct cursor *cursor, struct settings *settings);
+
+#endif

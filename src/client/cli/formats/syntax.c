@@ -1,0 +1,134 @@
+/* See syntax.h. */
+#include "client/cli/formats/syntax.h"
+
+#include "base/utf8.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+bool syntax_fail(struct format_error *error, size_t line, const char *format, ...)
+{
+    va_list arguments;
+
+    error->line = line;
+    va_start(arguments, format);
+    vsnprintf(error->message, sizeof(error->message), format, arguments);
+    va_end(arguments);
+    /* A name may hold any bytes, and the message goes to a terminal. */
+    for (char *c = error->message; *c != '\0'; c++) {
+        if (utf8_is_control((const unsigned char *)c)) {
+            *c = '?';
+        }
+    }
+    utf8_repair(error->message, strlen(error->message));
+    return false;
+}
+
+bool syntax_fail_memory(struct format_error *error)
+{
+    return syntax_fail(error, 0, "out of memory");
+}
+
+bool syntax_fail_duplicate(struct format_error *error, const char *name, size_t first_line,
+                           size_t line)
+{
+    return syntax_fail(error, line, "duplicate name \"%.200s\": line %zu sets it too; remove one",
+                       name, first_line);
+}
+
+bool syntax_fail_key(struct format_error *error, const struct setting *setting, const char *cause)
+{
+    return syntax_fail(error, 0, "cannot write the key \"%.300s\": %s", setting->name, cause);
+}
+
+bool syntax_add(struct settings *settings, const struct text *name, const struct text *value,
+                size_t line, struct format_error *error)
+{
+    if (name->failed || value->failed) {
+        return syntax_fail_memory(error);
+    }
+    if (name->n == 0) {
+        return syntax_fail(error, line, "a value has no name");
+    }
+    struct setting *setting = settings_add(settings, name->bytes, name->n, value->bytes, value->n);
+    if (setting == NULL) {
+        return syntax_fail_memory(error);
+    }
+    setting->line = line;
+    return true;
+}
+
+size_t syntax_line_at(const char *text, size_t offset)
+{
+    size_t line = 1;
+
+    for (size_t i = 0; i < offset; i++) {
+        line += text[i] == '\n';
+    }
+    return line;
+}
+
+void cursor_advance(struct cursor *cursor, size_t n)
+{
+    cursor->line += syntax_line_at(cursor->at, n) - 1;
+    cursor->at += n;
+}
+
+void cursor_skip(struct cursor *cursor, const char *characters)
+{
+    cursor_advance(cursor, strspn(cursor->at, characters));
+}
+
+bool cursor_take(struct cursor *cursor, const char *word)
+{
+    const size_t n = strlen(word);
+
+    if (strncmp(cursor->at, word, n) != 0) {
+        return false;
+    }
+    cursor_advance(cursor, n);
+    return true;
+}
+
+void cursor_until(struct cursor *cursor, const char *stops, struct text *out)
+{
+    const size_t n = strcspn(cursor->at, stops);
+
+    if (out != NULL && n > 0) {
+        text_add(out, cursor->at, n);
+    }
+    cursor_advance(cursor, n);
+}
+
+bool cursor_check_debris(const struct cursor *cursor)
+{
+    static const struct {
+        const char *begin, *cause;
+    } debris[] = {
+        {SYNTAX_NBSP, "a no-break space (U+00A0); replace it with a plain space"},
+        {"```", "a Markdown code fence; remove it"},
+        {"<<<<<<< ", "an unresolved merge conflict"},
+    };
+
+    for (size_t i = 0; i < sizeof(debris) / sizeof(*debris); i++) {
+        if (strncmp(cursor->at, debris[i].begin, strlen(debris[i].begin)) == 0) {
+            return syntax_fail(cursor->error, cursor->line, "found %s", debris[i].cause);
+        }
+    }
+    return true;
+}
+
+bool cursor_check_line(const struct cursor *cursor)
+{
+    const char *line = cursor->at;
+
+    if (line[0] == '[' && line[strcspn(line, "=\n")] != '=') {
+        return syntax_fail(
+            cursor->error, cursor->line,
+            "this is a [section] of INI or TOML; such files are stored as whole values");
+    }
+    struct cursor name_end = *cursor;
+    cursor_until(&name_end, "=: \t\n\xc2", NULL);
+    return cursor_check_debris(cursor) && cursor_check_debris(&name_end);
+}

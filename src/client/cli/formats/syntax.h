@@ -1,0 +1,55 @@
+/* The readers and writers behind formats.h, and what they share. Private to this folder. No I/O. */
+#ifndef TIERKV_CLIENT_CLI_FORMATS_SYNTAX_H
+#define TIERKV_CLIENT_CLI_FORMATS_SYNTAX_H
+
+#include "base/text.h"
+#include "client/cli/formats/formats.h"
+
+#define SYNTAX_DIGITS  "0123456789"
+#define SYNTAX_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define SYNTAX_NBSP    "\xc2\xa0"
+#define SYNTAX_BOM     "\xef\xbb\xbf"
+
+/* A place in a string of UTF-8 whose lines end with \n. */
+struct cursor {
+    const char *at;
+    size_t line;
+    struct format_error *error;
+};
+
+/* A reader adds settings in any order, and may repeat names. */
+typedef bool syntax_reader(struct cursor *cursor, struct settings *settings);
+/* A writer gets sorted settings in UTF-8, and no empty name. The caller checks out->failed. */
+typedef bool syntax_writer(const struct settings *settings, struct text *out,
+                           struct format_error *error);
+
+syntax_reader syntax_read_env, syntax_read_properties, syntax_read_json, syntax_read_yaml;
+syntax_writer syntax_write_env, syntax_write_properties, syntax_write_json, syntax_write_yaml;
+
+/* These fill in the error and return false. Messages never show a value, which may be a secret. */
+bool syntax_fail(struct format_error *error, size_t line, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+bool syntax_fail_memory(struct format_error *error);
+bool syntax_fail_duplicate(struct format_error *error, const char *name, size_t first_line,
+                           size_t line);
+bool syntax_fail_key(struct format_error *error, const struct setting *setting, const char *cause);
+
+/* Adds a setting, unless its name is empty or memory has run out. */
+bool syntax_add(struct settings *settings, const struct text *name, const struct text *value,
+                size_t line, struct format_error *error);
+/* The line of the byte at `offset`. */
+size_t syntax_line_at(const char *text, size_t offset);
+
+void cursor_advance(struct cursor *cursor, size_t n);
+/* Skips any run of these characters. */
+void cursor_skip(struct cursor *cursor, const char *characters);
+/* Skips `word` if it comes next. */
+bool cursor_take(struct cursor *cursor, const char *word);
+/* Moves to the first of `stops`, or to the end. Appends the bytes before it to `out`, unless that is NULL. */
+void cursor_until(struct cursor *cursor, const char *stops, struct text *out);
+/* Fails at what pasting or merging leaves behind. Call it where a name or an unquoted value begins. */
+bool cursor_check_debris(const struct cursor *cursor);
+/* Also fails at a [section], and at a no-break space after the name. Call it where an assignment begins. */
+bool cursor_check_line(const struct cursor *cursor);
+
+#endif

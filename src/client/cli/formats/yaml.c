@@ -1,0 +1,307 @@
+/* Reads YAML files from libyaml's events, with anchors and merge keys. No scalar is converted. */
+#include "client/cli/formats/outline.h"
+
+#include <search.h>
+#include <stdlib.h>
+#include <string.h>
+#include <yaml.h>
+
+#define STANDARD_TAGS "tag:yaml.org,2002:"
+
+struct anchor {
+    const char *name;
+    const struct outline_node
+        *node; /* NULL until it is complete, so that no node contains itself */
+};
+
+struct reader {
+    struct outline *outline;
+    struct cursor *cursor; /* Stays at the start, but has the line of the event */
+    yaml_parser_t parser;
+    yaml_event_t event;
+    void *anchors; /* A tree of tsearch() */
+};
+
+static bool parser_fail(const struct reader *reader)
+{
+    const yaml_parser_t *parser = &reader->parser;
+    struct cursor place = {reader->cursor->at, 1, reader->cursor->error};
+
+    if (parser->error == YAML_MEMORY_ERROR) {
+        return syntax_fail_memory(place.error);
+    }
+    if (parser->error == YAML_READER_ERROR) {
+        return syntax_fail(place.error, syntax_line_at(place.at, parser->problem_offset), "%s",
+                           parser->problem);
+    }
+    while (place.line <= parser->problem_mark.line && *place.at != '\0') {
+        cursor_advance(&place, 1);
+    }
+    if (!cursor_check_debris(&place)) {
+        return false;
+    }
+    if (place.at[strspn(place.at, " ")] == '\t') {
+        return syntax_fail(place.error, place.line,
+                           "YAML allows no tab in indentation; use spaces");
+    }
+    if (strstr(parser->problem, "cannot start any token") != NULL) {
+        return syntax_fail(place.error, place.line,
+                           "quote a value that begins with @, %%, ` or a tab");
+    }
+    if (parser->context == NULL) {
+        return syntax_fail(place.error, place.line, "%s; check the indentation, or quote the value",
+                           parser->problem);
+    }
+    return syntax_fail(place.error, place.line, "%s %s that begins in line %zu", parser->problem,
+                       parser->context, parser->context_mark.line + 1);
+}
+
+static bool event_next(struct reader *reader)
+{
+    yaml_event_delete(&reader->event);
+    if (!yaml_parser_parse(&reader->parser, &reader->event)) {
+        return parser_fail(reader);
+    }
+    reader->cursor->line = reader->event.start_mark.line + 1;
+    return true;
+}
+
+static int by_name(const void *left, const void *right)
+{
+    return strcmp(((const struct anchor *)left)->name, ((const struct anchor *)right)->name);
+}
+
+/* A name that is defined again means the later node from then on. */
+static struct anchor *anchor_define(struct reader *reader, const char *name)
+{
+    const size_t size = strlen(name) + 1;
+    struct anchor *anchor = malloc(sizeof(*anchor) + size), **found = NULL;
+
+    if (anchor != NULL) {
+        anchor->name = memcpy(anchor + 1, name, size);
+        found = tsearch(anchor, &reader->anchors, by_name);
+    }
+    if (found == NULL || *found != anchor) {
+        free(anchor);
+    }
+    if (found == NULL) {
+        syntax_fail_memory(reader->cursor->error);
+        return NULL;
+    }
+    (*found)->node = NULL;
+    return *found;
+}
+
+static const struct outline_node *alias_read(const struct reader *reader)
+{
+    const struct anchor wanted = {.name = (const char *)reader->event.data.alias.anchor};
+    struct anchor *const *found = tfind(&wanted, &reader->anchors, by_name);
+
+    if (found == NULL || (*found)->node == NULL) {
+        syntax_fail(reader->cursor->error, reader->cursor->line, "%s",
+                    found == NULL
+                        ? "this alias has no anchor before it; quote a value that begins with *"
+                        : "this alias refers to a value that contains it");
+        return NULL;
+    }
+    return (*found)->node;
+}
+
+/* Other tags, such as !include or !vault, ask for processing. To drop them would change the meaning. */
+static bool tag_check(const struct reader *reader, const char *tag)
+{
+    static const char *const known[] = {"str",       "int", "float", "bool", "null",
+                                        "timestamp", "seq", "map",   "merge"};
+    const size_t n = strlen(STANDARD_TAGS);
+
+    for (size_t i = 0; i < sizeof(known) / sizeof(*known); i++) {
+        if (strncmp(tag, STANDARD_TAGS, n) == 0 && strcmp(tag + n, known[i]) == 0) {
+            return true;
+        }
+    }
+    return syntax_fail(reader->cursor->error, reader->cursor->line,
+                       "this tag is not supported; quote a value that begins with !");
+}
+
+static bool is_marked_as_string(const yaml_event_t *scalar)
+{
+    const char *tag = (const char *)scalar->data.scalar.tag;
+
+    return tag != NULL ? strcmp(tag, YAML_STR_TAG) == 0
+                       : scalar->data.scalar.style != YAML_PLAIN_SCALAR_STYLE;
+}
+
+static enum outline_kind plain_kind(const char *text, size_t n)
+{
+    if (outline_word(text, n) != NULL) {
+        return OUTLINE_WORD;
+    }
+    return outline_literal_length(text) == n ? OUTLINE_LITERAL : OUTLINE_STRING;
+}
+
+static const struct outline_node *scalar_read(const struct reader *reader)
+{
+    const char *text = (const char *)reader->event.data.scalar.value;
+    const size_t n = reader->event.data.scalar.length;
+
+    if (is_marked_as_string(&reader->event)) {
+        return outline_node_new(reader->outline, OUTLINE_STRING, text, n);
+    }
+    /* A no-break space in the indentation, or after a colon or dash, silently changes the structure. */
+    const char *colon = strstr(text, ":" SYNTAX_NBSP);
+    struct cursor place = *reader->cursor;
+    place.at = colon != NULL ? colon + 1 : text + (*text == '-');
+    struct outline_node *node =
+        cursor_check_debris(&place)
+            ? outline_node_new(reader->outline, plain_kind(text, n), text, n)
+            : NULL;
+    if (node != NULL) {
+        node->is_bare = true;
+    }
+    return node;
+}
+
+static bool merge(const struct reader *reader, struct outline_node *object,
+                  const struct outline_node *value)
+{
+    const bool is_list = value->kind == OUTLINE_ARRAY;
+
+    for (size_t i = 0; i < (is_list ? value->n_members : 1); i++) {
+        const struct outline_node *source = is_list ? value->members[i].value : value;
+        if (source->kind != OUTLINE_OBJECT) {
+            return syntax_fail(reader->cursor->error, reader->cursor->line,
+                               "the merge key << takes a mapping or a list of mappings");
+        }
+        for (size_t k = 0; k < source->n_members; k++) {
+            struct outline_member member = source->members[k];
+            member.is_inherited = true;
+            if (!outline_add(reader->outline, object, member)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static const struct outline_node *node_read(struct reader *reader, size_t depth);
+
+static bool members_read(struct reader *reader, struct outline_node *parent, size_t depth)
+{
+    const yaml_event_t *event = &reader->event;
+    size_t merges = 0;
+
+    while (event_next(reader)) {
+        if (event->type == YAML_MAPPING_END_EVENT || event->type == YAML_SEQUENCE_END_EVENT) {
+            return outline_close(reader->outline, parent);
+        }
+        const size_t line = reader->cursor->line;
+        struct outline_member member = {0};
+        bool is_merge = false;
+        if (parent->kind == OUTLINE_OBJECT) {
+            is_merge = event->type == YAML_SCALAR_EVENT && !is_marked_as_string(event) &&
+                       strcmp((const char *)event->data.scalar.value, "<<") == 0;
+            if ((member.name = node_read(reader, depth + 1)) == NULL || !event_next(reader)) {
+                return false;
+            }
+            if (member.name->kind == OUTLINE_ARRAY || member.name->kind == OUTLINE_OBJECT) {
+                return syntax_fail(
+                    reader->cursor->error, line,
+                    "a name cannot be a list or mapping; quote a value that begins with {{");
+            }
+        }
+        if (is_merge && ++merges > 1) { /* Parsers differ on which one wins */
+            return syntax_fail(reader->cursor->error, line,
+                               "duplicate merge key; write <<: [*first, *second]");
+        }
+        member.value = node_read(reader, depth + 1);
+        if (member.value == NULL || !(is_merge ? merge(reader, parent, member.value)
+                                               : outline_add(reader->outline, parent, member))) {
+            return false;
+        }
+    }
+    return false;
+}
+
+static const struct outline_node *collection_read(struct reader *reader, size_t depth)
+{
+    const bool is_mapping = reader->event.type == YAML_MAPPING_START_EVENT;
+    struct outline_node *node =
+        outline_node_new(reader->outline, is_mapping ? OUTLINE_OBJECT : OUTLINE_ARRAY, "", 0);
+
+    return node != NULL && members_read(reader, node, depth) ? node : NULL;
+}
+
+/* Reads from the current event to the node's last one. */
+static const struct outline_node *node_read(struct reader *reader, size_t depth)
+{
+    if (reader->event.type == YAML_ALIAS_EVENT) {
+        return alias_read(reader);
+    }
+    /* The events of sequences and mappings begin with the same two fields. */
+    const char *name = (const char *)reader->event.data.scalar.anchor;
+    const char *tag = (const char *)reader->event.data.scalar.tag;
+    struct anchor *anchor = NULL;
+    if (!outline_check_depth(reader->outline, depth) || (tag != NULL && !tag_check(reader, tag)) ||
+        (name != NULL && (anchor = anchor_define(reader, name)) == NULL)) {
+        return NULL;
+    }
+    const struct outline_node *node = reader->event.type == YAML_SCALAR_EVENT
+                                          ? scalar_read(reader)
+                                          : collection_read(reader, depth);
+    if (anchor != NULL && anchor->node == NULL) {
+        anchor->node = node;
+    }
+    return node;
+}
+
+/* Empty documents, as after a last ---, do not count. */
+static const struct outline_node *stream_read(struct reader *reader)
+{
+    const struct outline_node *root = NULL;
+
+    while (event_next(reader)) {
+        if (reader->event.type == YAML_STREAM_END_EVENT) {
+            return root != NULL ? root : outline_node_new(reader->outline, OUTLINE_OBJECT, "", 0);
+        }
+        if (reader->event.type != YAML_DOCUMENT_START_EVENT) {
+            continue;
+        }
+        const size_t line = reader->cursor->line;
+        const struct outline_node *node = event_next(reader) ? node_read(reader, 0) : NULL;
+        if (node == NULL) {
+            break;
+        }
+        if (node->kind == OUTLINE_WORD && node->text_len == 0) {
+            continue;
+        }
+        if (root != NULL) {
+            syntax_fail(reader->cursor->error, line,
+                        "a second document begins; put each in a file of its own");
+            break;
+        }
+        root = node;
+    }
+    return NULL;
+}
+
+const struct outline_node *outline_parse_yaml(struct outline *outline)
+{
+    struct reader reader = {.outline = outline, .cursor = outline->cursor};
+    const char *text = reader.cursor->at;
+
+    if (!yaml_parser_initialize(&reader.parser)) {
+        syntax_fail_memory(reader.cursor->error);
+        return NULL;
+    }
+    yaml_parser_set_input_string(&reader.parser, (const unsigned char *)text, strlen(text));
+    const struct outline_node *root = stream_read(&reader);
+    tdestroy(reader.anchors, free);
+    yaml_event_delete(&reader.event);
+    yaml_parser_delete(&reader.parser);
+    return root;
+}
+
+bool syntax_read_yaml(struct cursor *cursor, struct settings *settings)
+{
+    return outline_read(outline_parse_yaml, cursor, settings);
+}

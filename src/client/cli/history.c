@@ -1,0 +1,99 @@
+/* tierkv history: one line for each version of a key. */
+#include "client/cli/options.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+/* Widths of the columns of who made a change, from where, and why. 0: no version knows it. */
+struct widths {
+    int user, from, note;
+};
+
+static int characters_count(const char *text)
+{
+    int n = 0;
+
+    for (; text != NULL && *text != '\0'; text++) {
+        n += (*text & 0xc0) != 0x80;
+    }
+    return n;
+}
+
+static int width_for(int width, const char *text)
+{
+    return characters_count(text) > width ? characters_count(text) : width;
+}
+
+/* Returns the number of columns. */
+static int cell_print(const char *text, int width)
+{
+    if (width == 0) {
+        return 0;
+    }
+    text = text != NULL && *text != '\0' ? text : "-";
+    cli_print_line(text, strlen(text), SIZE_MAX);
+    printf("%*s  ", width - characters_count(text), "");
+    return width + 2;
+}
+
+static void version_print(const struct tierkv_key_version *version, struct widths widths,
+                          size_t columns)
+{
+    char when[32] = "-";
+    time_t seconds = (time_t)(version->time_ms / 1000);
+    struct tm local;
+
+    if (version->time_ms != 0 && localtime_r(&seconds, &local) != NULL) {
+        strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &local);
+    }
+    int used = printf("%-10" PRIu64 "  %-19s  ", version->revision, when);
+    used += cell_print(version->user, widths.user);
+    used += cell_print(version->from, widths.from);
+    used += cell_print(version->note, widths.note);
+    if (version->deleted) {
+        puts("(deleted)");
+    } else {
+        cli_print_line(version->value, version->value_len,
+                       columns > (size_t)used ? columns - (size_t)used : 1);
+        putchar('\n');
+    }
+}
+
+int cli_run_history(struct cli *cli, char **arguments, int n)
+{
+    struct tierkv_versions *versions;
+    size_t columns = cli_columns();
+
+    (void)n;
+    if (cli->limit > 1000) {
+        return cli_usage_error("--limit must be a number from 1 to 1000", "");
+    }
+    int status = tierkv_history(cli->client, arguments[0], strlen(arguments[0]), cli->level,
+                                cli->before, (unsigned)cli->limit, &versions);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    int code;
+    if (cli->json) {
+        code = cli_print_text(versions->json);
+    } else {
+        struct widths widths = {0};
+        for (size_t i = 0; i < versions->n; i++) {
+            widths.user = width_for(widths.user, versions->versions[i].user);
+            widths.from = width_for(widths.from, versions->versions[i].from);
+            widths.note = width_for(widths.note, versions->versions[i].note);
+        }
+        for (size_t i = 0; i < versions->n; i++) {
+            version_print(&versions->versions[i], widths, columns);
+        }
+        code = cli_print_finish();
+        if (versions->next != 0) {
+            fprintf(stderr, "tierkv: there are older versions: --before %" PRIu64 "\n",
+                    versions->next);
+        }
+    }
+    tierkv_versions_free(versions);
+    return code;
+}

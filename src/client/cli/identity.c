@@ -1,0 +1,137 @@
+/* See identity.h. An option counts before the environment. A token and a user exclude each other, so that an
+ * option for one of them also hides the variables of the other. */
+#include "client/cli/identity.h"
+
+#include "client/cli/options.h"
+#include "client/cli/secret.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* NULL if it is not set, or empty. */
+static const char *variable(const char *name)
+{
+    const char *value = getenv(name);
+    return value != NULL && *value != '\0' ? value : NULL;
+}
+
+static void files_complete(struct tierkv_security *security)
+{
+    if (security->authority == NULL) {
+        security->authority = variable("TIERKV_AUTHORITY");
+    }
+    if (security->certificate == NULL) {
+        security->certificate = variable("TIERKV_CERTIFICATE");
+    }
+    if (security->key == NULL && security->certificate != NULL) {
+        security->key = variable("TIERKV_KEY_FILE");
+    }
+}
+
+static void names_complete(struct cli *cli)
+{
+    struct tierkv_security *security = &cli->security;
+    if (security->token == NULL && cli->token_file == NULL && security->user == NULL) {
+        security->token = variable("TIERKV_TOKEN");
+        cli->token_file = security->token == NULL ? variable("TIERKV_TOKEN_FILE") : NULL;
+        /* So the result of `tierkv login` takes over from the password. */
+        security->user =
+            security->token == NULL && cli->token_file == NULL ? variable("TIERKV_USER") : NULL;
+    }
+}
+
+static int password_complete(struct cli *cli, bool may_ask)
+{
+    struct tierkv_security *security = &cli->security;
+    if (strchr(security->user, ':') != NULL) {
+        return cli_usage_error("--user is only the name, without a colon; the password belongs "
+                               "into TIERKV_PASSWORD or a --password-file. A user whose name has a "
+                               "colon needs a token or a certificate",
+                               "");
+    }
+    const char *file = cli->password_file;
+    if (file == NULL && (security->password = variable("TIERKV_PASSWORD")) != NULL) {
+        return CLI_OK;
+    }
+    file = file != NULL ? file : variable("TIERKV_PASSWORD_FILE");
+    if (file == NULL && !(may_ask && secret_has_terminal())) {
+        return cli_usage_error("--user needs a password: set TIERKV_PASSWORD, or name a "
+                               "--password-file",
+                               "");
+    }
+    const int code = file != NULL ? secret_read(file, &cli->secret)
+                                  : secret_ask("Password of", security->user, &cli->secret);
+    security->password = cli->secret;
+    return code;
+}
+
+int identity_read(struct cli *cli, bool may_ask)
+{
+    struct tierkv_security *security = &cli->security;
+    security->size = sizeof(*security);
+    if ((security->token != NULL) + (cli->token_file != NULL) + (security->user != NULL) > 1) {
+        return cli_usage_error("give only one of --token, --token-file and --user", "");
+    }
+    if (security->token != NULL && *security->token == '\0') {
+        return cli_usage_error("--token is empty",
+                               ""); /* Or a certificate would count in its place */
+    }
+    files_complete(security);
+    names_complete(cli);
+    if (security->key != NULL && security->certificate == NULL) {
+        return cli_usage_error("--key is the key file of a --certificate, which is missing", "");
+    }
+    if (security->user != NULL && *security->user != '\0') {
+        return password_complete(cli, may_ask);
+    }
+    if (cli->password_file != NULL) {
+        return cli_usage_error(
+            "--password-file is the password of a --user; a new password comes by --password-stdin",
+            "");
+    }
+    if (cli->token_file != NULL) {
+        const int code = secret_read(cli->token_file, &cli->secret);
+        if (code != CLI_OK) {
+            return code;
+        }
+        for (size_t n = strlen(cli->secret); n > 1 && strchr(" \t", cli->secret[n - 1]) != NULL;
+             n--) {
+            cli->secret[n - 1] = '\0';
+        }
+        security->token = cli->secret;
+    }
+    for (const char *at = security->token; at != NULL && *at != '\0'; at++) {
+        if ((unsigned char)*at < ' ' || *at == 0x7f) {
+            return cli_usage_error("the token has a control character, such as a line break", "");
+        }
+    }
+    return CLI_OK;
+}
+
+void identity_close(struct cli *cli)
+{
+    secret_free(cli->secret);
+    cli->secret = NULL;
+}
+
+int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t timeout_ms,
+                         struct tierkv_client **ret_client)
+{
+    const struct tierkv_client_options options = {
+        .endpoints = endpoints, .timeout_ms = (uint32_t)timeout_ms, .long_keys = 1};
+    return tierkv_client_open_secure(&options, &cli->security, ret_client);
+}
+
+int identity_connect(struct cli *cli)
+{
+    const int code = identity_read(cli, true);
+    if (code != CLI_OK) {
+        return code;
+    }
+    const int status = identity_client_open(cli, cli->endpoints, cli->timeout_ms, &cli->client);
+    if (status == TIERKV_INVALID) {
+        return cli_usage_error("--endpoints must be HOST:PORT[,HOST:PORT]..., not ",
+                               cli->endpoints);
+    }
+    return status == 0 ? CLI_OK : cli_report(cli, status);
+}

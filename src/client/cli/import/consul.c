@@ -1,0 +1,347 @@
+/* Consul as a source.
+ *
+ * One request answers with all keys of one state. They are read as they arrive. Consul has no list of
+ * changes: a blocking query waits until something has changed, and then answers with all keys again. So a
+ * change is SOURCE_ANEW here, and the next scan reads the answer that has begun.
+ *
+ * Sessions are not copied. A key that would outlive its session arrives as it would be then: free. A key that
+ * would end with its session is left out. */
+#include "client/cli/import/retry.h"
+#include "client/cli/import/source.h"
+#include "client/cli/rows.h"
+
+#include "base/base64.h"
+#include "client/library/endpoint.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define WAIT_S 60
+/* A blocking query may take a sixteenth more. Before a long list, Consul is silent, too. */
+#define SILENCE_MS ((WAIT_S + WAIT_S / 16 + 15) * 1000)
+/* Between scans there is at least the time that the last one took, up to this. */
+#define PAUSE_MS_MAX 10000
+#define TEXT_MS      1000
+
+struct consul {
+    struct source source; /* First */
+    struct fetch *fetch;
+    struct fetch *side; /* For the sessions, while keys arrive */
+    json_t *behaviors;  /* By session. NULL: this scan has not needed them yet */
+    bool has_told_of_locks;
+    uint64_t timeout_ms;
+    char *target; /* Path of all requests */
+    char token[4096];
+    bool answered;              /* The answer under way is that of a changed state */
+    uint64_t began_ms, next_ms; /* Of the last scan; when the next request may begin */
+    struct tierkv_row row;
+};
+
+static void consul_close(struct source *source)
+{
+    struct consul *consul = (struct consul *)source;
+    fetch_close(consul->fetch);
+    fetch_close(consul->side);
+    json_decref(consul->behaviors);
+    row_close(&consul->row);
+    free(consul->target);
+    free(consul);
+}
+
+/* ---- Requests ---- */
+
+/* index 0: answer at once. */
+static enum source_status list_begin(struct consul *consul, uint64_t index)
+{
+    char query[64] = "", *path;
+    if (index != 0) {
+        snprintf(query, sizeof(query), "&index=%" PRIu64 "&wait=%ds", index, WAIT_S);
+    }
+    bool good = asprintf(&path, "%s%s", consul->target, query) >= 0;
+    if (good) {
+        good = fetch_start(
+            consul->fetch,
+            &(struct fetch_request){.path = path,
+                                    .headers = {consul->token[0] != '\0' ? consul->token : NULL},
+                                    .silence_ms = SILENCE_MS});
+        free(path);
+    }
+    return good ? SOURCE_OK : source_fail(&consul->source, SOURCE_REFUSED, "out of memory");
+}
+
+/* Whether the answer that has begun has keys, and of which index. */
+static enum source_status head_judge(struct consul *consul, uint64_t *ret_index)
+{
+    struct source *source = &consul->source;
+    long status = fetch_status(consul->fetch);
+    const char *index = fetch_header(consul->fetch, "X-Consul-Index");
+    *ret_index = index != NULL ? strtoull(index, NULL, 10) : 0;
+    if ((status == 200 || status == 404) && *ret_index != 0) {
+        const char *filtered = fetch_header(consul->fetch, "X-Consul-Results-Filtered-By-ACLs");
+        if (filtered == NULL || strcmp(filtered, "true") != 0) {
+            return SOURCE_OK;
+        }
+        return source_fail(
+            source, SOURCE_REFUSED,
+            "the token may not read all of these keys: set CONSUL_HTTP_TOKEN to another "
+            "one, or name a --prefix");
+    }
+    while (fetch_wait(consul->fetch, TEXT_MS) == FETCH_BYTES) { /* The text of the error */
+    }
+    size_t n;
+    const char *text = fetch_text(consul->fetch, &n);
+    if (status == 401 || status == 403) {
+        return source_fail(source, SOURCE_REFUSED,
+                           "%s: %.*s. Set CONSUL_HTTP_TOKEN to a token that may read the keys",
+                           fetch_endpoint(consul->fetch), (int)strcspn(text, "\n"), text);
+    }
+    if (status == 429 || status >= 500) {
+        source_fail(source, SOURCE_AGAIN, "%s answered %ld: %.*s", fetch_endpoint(consul->fetch),
+                    status, (int)strcspn(text, "\n"), text);
+        fetch_elsewhere(consul->fetch);
+        return SOURCE_AGAIN;
+    }
+    return source_strange(source, consul->fetch, "its HTTP port is 8500 by default");
+}
+
+/* ---- Sessions ---- */
+
+/* Sessions that Consul does not show stay unknown, and their keys are left out. SOURCE_ANEW: no answer. */
+static enum source_status behaviors_read(struct consul *consul)
+{
+    const struct fetch_request request = {
+        .path = "/v1/session/list",
+        .headers = {consul->token[0] != '\0' ? consul->token : NULL},
+        .silence_ms = consul->timeout_ms};
+    enum fetch_event event = FETCH_QUIET;
+    const char *text;
+    size_t n;
+    consul->behaviors = json_object();
+    if (consul->behaviors == NULL || !fetch_start(consul->side, &request)) {
+        return source_fail(&consul->source, SOURCE_REFUSED, "out of memory");
+    }
+    while (event == FETCH_QUIET || event == FETCH_BYTES) {
+        event = fetch_wait(consul->side, 200);
+        while (fetch_object(consul->side, &text, &n)) {
+            json_t *session = row_json_load(text, n);
+            (void)json_object_set(consul->behaviors, row_text(session, "ID"),
+                                  json_object_get(session, "Behavior"));
+            json_decref(session);
+        }
+    }
+    if (event == FETCH_FAILED) {
+        source_unreachable(&consul->source, consul->side);
+        return SOURCE_ANEW;
+    }
+    return SOURCE_OK;
+}
+
+/* Gives the row a holder, unless its key outlives the session. */
+static enum source_status session_judge(struct consul *consul, const char *session)
+{
+    const enum source_status status =
+        consul->behaviors == NULL ? behaviors_read(consul) : SOURCE_OK;
+    consul->row.holder = !row_says(consul->behaviors, session, "release");
+    if (consul->row.holder == 0 && !consul->has_told_of_locks) {
+        consul->has_told_of_locks = true;
+        fputs("tierkv: note: sessions are not copied, so locks such as ", stderr);
+        cli_write_line(stderr, consul->row.key, consul->row.key_len, 200);
+        fputs(" arrive free. Stop their holders before clients move\n", stderr);
+    }
+    return status;
+}
+
+/* ---- All keys ---- */
+
+static enum source_status consul_scan(struct source *source)
+{
+    struct consul *consul = (struct consul *)source;
+    uint64_t index = 0;
+    json_decref(consul->behaviors);
+    consul->behaviors = NULL;
+    consul->began_ms = cli_now_ms(CLOCK_MONOTONIC);
+    enum source_status status = SOURCE_OK;
+    enum fetch_event event = FETCH_BYTES;
+    if (!consul->answered) {
+        status = list_begin(consul, 0);
+        do {
+            event = status == SOURCE_OK ? fetch_wait(consul->fetch, 200) : FETCH_QUIET;
+        } while (status == SOURCE_OK && event == FETCH_QUIET && !import_is_ended());
+    }
+    if (status == SOURCE_OK && event == FETCH_FAILED) {
+        status = source_unreachable(source, consul->fetch);
+    }
+    status = status == SOURCE_OK ? head_judge(consul, &index) : status;
+    consul->answered = false;
+    source->revision = source->head = index;
+    return status;
+}
+
+/* Consul writes what is not UTF-8 as an escaped U+FFFD, and the character itself as it is. */
+static bool is_mangled(const char *text, size_t n)
+{
+    static const char escape[] = "\\ufffd";
+    const char *end = text + n;
+    for (const char *at = text; (at = memmem(at, (size_t)(end - at), escape, 6)) != NULL; at++) {
+        size_t slashes = 0;
+        while (at - slashes > text && at[-1 - (ptrdiff_t)slashes] == '\\') {
+            slashes++;
+        }
+        if (slashes % 2 == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum source_status entry_read(struct consul *consul, const char *text, size_t n)
+{
+    struct source *source = &consul->source;
+    struct tierkv_row *row = &consul->row;
+    json_t *entry = row_json_load(text, n);
+    const json_t *key = json_object_get(entry, "Key"), *value = json_object_get(entry, "Value");
+    size_t key_len = json_string_length(key), value_len = json_string_length(value);
+    enum source_status status = SOURCE_OK;
+
+    row_close(row);
+    *row = (struct tierkv_row){.key = malloc(key_len + 1),
+                               .key_len = key_len,
+                               .value = malloc(value_len + 1),
+                               .revision = row_number(entry, "ModifyIndex"),
+                               .flags = row_number(entry, "Flags")};
+    if (row->key == NULL || row->value == NULL) {
+        status = source_fail(source, SOURCE_REFUSED, "out of memory");
+    } else if (!json_is_string(key) ||
+               (value_len > 0 &&
+                !base64_decode(json_string_value(value), value_len, row->value, &row->value_len))) {
+        status = source_strange(source, consul->fetch, "a member of the list is no key");
+    } else {
+        memcpy(row->key, json_string_value(key), key_len);
+        row->key[key_len] = row->value[row->value_len] = '\0';
+        status = is_mangled(text, n) ? SOURCE_ILLEGIBLE : SOURCE_OK;
+    }
+    if (status == SOURCE_OK && *row_text(entry, "Session") != '\0') {
+        status = session_judge(consul, row_text(entry, "Session"));
+    }
+    json_decref(entry);
+    return status;
+}
+
+static enum source_status consul_next(struct source *source, const struct tierkv_row **ret_row)
+{
+    struct consul *consul = (struct consul *)source;
+    const char *text;
+    size_t n;
+    while (!fetch_object(consul->fetch, &text, &n)) {
+        if (!fetch_runs(consul->fetch)) {
+            uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC), took_ms = now_ms - consul->began_ms;
+            consul->next_ms = now_ms + (took_ms < PAUSE_MS_MAX ? took_ms : PAUSE_MS_MAX);
+            source->attached = true;
+            *ret_row = NULL;
+            return SOURCE_OK;
+        }
+        /* The rest would be of another state. */
+        if (fetch_wait(consul->fetch, 200) == FETCH_FAILED) {
+            source_unreachable(source, consul->fetch);
+            return SOURCE_ANEW;
+        }
+    }
+    enum source_status status = entry_read(consul, text, n);
+    *ret_row = &consul->row;
+    return status;
+}
+
+/* ---- Changes ---- */
+
+static enum source_status consul_follow(struct source *source, uint64_t wait_ms,
+                                        const struct tierkv_row **ret_rows, size_t *ret_n)
+{
+    struct consul *consul = (struct consul *)source;
+    uint64_t index = 0, now_ms = cli_now_ms(CLOCK_MONOTONIC);
+    *ret_rows = NULL;
+    *ret_n = 0;
+    if (now_ms < consul->next_ms) {
+        uint64_t left_ms = consul->next_ms - now_ms;
+        import_pause(left_ms < wait_ms ? left_ms : wait_ms);
+        return SOURCE_OK;
+    }
+    enum source_status status = SOURCE_OK;
+    /* After a failure it may be another state, whatever its index is. */
+    bool known = source->attached;
+    if (!fetch_runs(consul->fetch)) {
+        status = list_begin(consul, known ? source->revision : 0);
+    }
+    enum fetch_event event = status == SOURCE_OK ? fetch_wait(consul->fetch, wait_ms) : FETCH_QUIET;
+    if (event == FETCH_QUIET) {
+        return status;
+    }
+    status = event == FETCH_FAILED ? source_unreachable(source, consul->fetch)
+                                   : head_judge(consul, &index);
+    source->attached = status == SOURCE_OK;
+    if (status != SOURCE_OK || (known && index == source->revision)) { /* Its time was over */
+        fetch_stop(consul->fetch);
+        return status;
+    }
+    consul->answered = true;
+    return SOURCE_ANEW;
+}
+
+static const struct source_type type = {.name = "Consul",
+                                        .is_known_by_address = true,
+                                        .scan = consul_scan,
+                                        .next = consul_next,
+                                        .follow = consul_follow,
+                                        .close = consul_close};
+
+/* An exit code. */
+static int token_read(struct consul *consul)
+{
+    const char *path = source_variable("CONSUL_HTTP_TOKEN_FILE");
+    char *text = NULL;
+    size_t n;
+    int code = path != NULL ? cli_file_read(path, sizeof(consul->token), &text, &n) : CLI_OK;
+    const char *token = text != NULL ? text : source_variable("CONSUL_HTTP_TOKEN");
+    if (code == CLI_OK && token != NULL &&
+        snprintf(consul->token, sizeof(consul->token), "X-Consul-Token: %.*s",
+                 (int)strcspn(token, "\r\n"), token) >= (int)sizeof(consul->token)) {
+        code = source_open_fail("--from-consul", "needs a shorter token");
+    }
+    free(text);
+    return code;
+}
+
+int consul_open(const struct cli *cli, struct source **ret_source)
+{
+    const char *prefix = cli->only != NULL ? cli->only : "";
+    prefix += strspn(prefix, "/"); /* No key begins so, and Consul's own command drops it, too */
+    const struct fetch_options options = {.endpoints = cli->from_consul,
+                                          .port = "8500",
+                                          .authority = source_variable("CONSUL_CACERT"),
+                                          .certificate = source_variable("CONSUL_CLIENT_CERT"),
+                                          .key = source_variable("CONSUL_CLIENT_KEY"),
+                                          .authority_variable = "CONSUL_CACERT"};
+    struct consul *consul = calloc(1, sizeof(*consul));
+    if (consul == NULL) {
+        return cli_no_memory();
+    }
+    consul->source = (struct source){.type = &type,
+                                     .prefix = prefix,
+                                     .prefix_len = strlen(prefix),
+                                     .id = source_hash(cli->from_consul, strlen(cli->from_consul))};
+    consul->timeout_ms = cli->timeout_ms;
+    const char *wrong = fetch_open(&options, &consul->fetch);
+    wrong = wrong == NULL ? fetch_open(&options, &consul->side) : wrong;
+    consul->target = endpoint_key_target("/v1/kv/", prefix, strlen(prefix), "?recurse&consistent");
+    if (wrong == NULL && consul->target == NULL) {
+        wrong = "out of memory";
+    }
+    int code = wrong != NULL ? source_open_fail("--from-consul", wrong) : token_read(consul);
+    if (code != CLI_OK) {
+        consul_close(&consul->source);
+        return code;
+    }
+    *ret_source = &consul->source;
+    return CLI_OK;
+}

@@ -1,0 +1,296 @@
+/* Requests to etcd's JSON API: where the server has it, who asks, and what its errors mean. */
+#include "client/cli/import/etcd.h"
+
+#include "client/cli/import/retry.h"
+#include "client/cli/rows.h"
+
+#include "base/base64.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define PASSWORD_VARIABLE  "ETCDCTL_PASSWORD"
+#define PASSWORD_BYTES_MAX 4096
+/* Before 3.4 etcd had it elsewhere. */
+static const char *const apis[] = {"/v3/", "/v3beta/", "/v3alpha/"};
+#define APIS_N (sizeof(apis) / sizeof(apis[0]))
+
+/* ---- Errors ---- */
+
+static bool says(const char *message, const char *text)
+{
+    return strstr(message, text) != NULL;
+}
+
+enum source_status etcd_judge(struct etcd *etcd, struct fetch *fetch, const json_t *root)
+{
+    struct source *source = &etcd->source;
+    const json_t *error = json_object_get(root, "error"); /* An object in a stream, else a text */
+    const json_t *within = json_is_object(error) ? error : root;
+    const char *message = json_string_value(json_object_get(within, "message"));
+    const char *endpoint = fetch_endpoint(fetch);
+    message = message != NULL ? message : json_string_value(error);
+    if (message == NULL) {
+        return source_strange(source, fetch, "its port for clients is 2379 by default");
+    }
+    if (says(message, "compacted") || says(message, "future revision")) {
+        return source_fail(source, SOURCE_ANEW, "%s: %s", endpoint, message);
+    }
+    if (says(message, "user name is empty")) {
+        return source_fail(
+            source, SOURCE_REFUSED,
+            "%s requires a user: name one with --etcd-user, and set " PASSWORD_VARIABLE, endpoint);
+    }
+    if (says(message, "permission denied")) {
+        return source_fail(
+            source, SOURCE_REFUSED,
+            "%s: the user may not read all of these keys: name another --etcd-user, or a "
+            "--prefix",
+            endpoint);
+    }
+    if (says(message, "invalid auth token") || says(message, "revision in header is old") ||
+        says(message, "auth store is old")) {
+        etcd->token[0] = '\0'; /* The next request gets a new one */
+        return source_fail(source, SOURCE_AGAIN, "%s: %s", endpoint, message);
+    }
+    uint64_t code = row_number(within, "code");
+    code = code != 0 ? code : row_number(within, "grpc_code");
+    /* Invalid argument, no permission, precondition, not implemented, unauthenticated */
+    bool refused = code == 3 || code == 7 || code == 9 || code == 12 || code == 16;
+    if (!refused && fetch != etcd->watch) { /* Another member may have a leader */
+        fetch_elsewhere(fetch);
+    }
+    return source_fail(source, refused ? SOURCE_REFUSED : SOURCE_AGAIN, "%s: %s", endpoint,
+                       message);
+}
+
+enum source_status etcd_identify(struct etcd *etcd, const struct fetch *fetch, const json_t *answer)
+{
+    struct source *source = &etcd->source;
+    const uint64_t id = row_number(json_object_get(answer, "header"), "cluster_id");
+    source->id = source->id != 0 ? source->id : id;
+    return id == 0 || id == source->id
+               ? SOURCE_OK
+               : source_fail(source, SOURCE_REFUSED,
+                             "%s belongs to another cluster of etcd: its id is %" PRIx64
+                             ", and the import began with %" PRIx64,
+                             fetch_endpoint(fetch), id, source->id);
+}
+
+/* ---- Requests ---- */
+
+enum source_status etcd_begin(struct etcd *etcd, struct fetch *fetch, const char *path,
+                              const char *body, const char *header, uint64_t silence_ms)
+{
+    char *target;
+    bool good = asprintf(&target, "%s%s", apis[etcd->api], path) >= 0;
+    if (good) {
+        const char *token = etcd->token[0] != '\0' ? etcd->token : header;
+        good = fetch_start(
+            fetch, &(struct fetch_request){.path = target,
+                                           .body = body,
+                                           .headers = {token, token != header ? header : NULL},
+                                           .silence_ms = silence_ms});
+        free(target);
+    }
+    return good ? SOURCE_OK : source_fail(&etcd->source, SOURCE_REFUSED, "out of memory");
+}
+
+/* One request to the present endpoint. */
+static enum source_status ask_once(struct etcd *etcd, const char *path, const char *body,
+                                   size_t bytes_max, json_t **ret_root, bool *ret_long)
+{
+    struct fetch *fetch = etcd->fetch;
+    enum source_status status = etcd_begin(etcd, fetch, path, body, NULL, etcd->timeout_ms);
+    enum fetch_event event = FETCH_QUIET;
+    size_t n = 0;
+    while (status == SOURCE_OK && (event == FETCH_QUIET || event == FETCH_BYTES)) {
+        event = fetch_wait(fetch, 200);
+        (void)fetch_text(fetch, &n);
+        *ret_long = bytes_max != 0 && n > bytes_max;
+        if (*ret_long) {
+            fetch_stop(fetch);
+            return SOURCE_OK;
+        }
+    }
+    if (status != SOURCE_OK || event == FETCH_FAILED) {
+        return status != SOURCE_OK ? status : source_unreachable(&etcd->source, fetch);
+    }
+    const char *text = fetch_text(fetch, &n);
+    json_t *root = row_json_load(text, n);
+    status = fetch_status(fetch) == 200 && json_is_object(root) ? etcd_identify(etcd, fetch, root)
+                                                                : etcd_judge(etcd, fetch, root);
+    if (status == SOURCE_OK) {
+        *ret_root = root;
+        return SOURCE_OK;
+    }
+    json_decref(root);
+    return status;
+}
+
+enum source_status etcd_authenticate(struct etcd *etcd)
+{
+    if (etcd->user == NULL || etcd->token[0] != '\0') {
+        return SOURCE_OK;
+    }
+    json_t *root = NULL;
+    bool is_long;
+    json_t *request = json_pack("{s:s,s:s}", "name", etcd->user, "password", etcd->password);
+    char *body = request != NULL ? json_dumps(request, JSON_COMPACT) : NULL;
+    json_decref(request);
+    if (body == NULL) {
+        return source_fail(&etcd->source, SOURCE_REFUSED, "the user or its password is not UTF-8");
+    }
+    enum source_status status = ask_once(etcd, "auth/authenticate", body, 0, &root, &is_long);
+    free(body);
+    const char *token = json_string_value(json_object_get(root, "token"));
+    if (status == SOURCE_OK && token != NULL) {
+        snprintf(etcd->token, sizeof(etcd->token), "Authorization: %s", token);
+    }
+    json_decref(root);
+    return status;
+}
+
+enum source_status etcd_ask(struct etcd *etcd, const char *path, const char *body, size_t bytes_max,
+                            json_t **ret_root, bool *ret_long)
+{
+    const size_t first = etcd->api;
+    *ret_long = false;
+    for (;;) {
+        enum source_status status = etcd_authenticate(etcd);
+        status = status == SOURCE_OK ? ask_once(etcd, path, body, bytes_max, ret_root, ret_long)
+                                     : status;
+        if (status != SOURCE_REFUSED || fetch_status(etcd->fetch) != 404) {
+            return status;
+        }
+        etcd->api = (etcd->api + 1) % APIS_N;
+        if (etcd->api == first) {
+            return status;
+        }
+    }
+}
+
+/* ---- Keys ---- */
+
+static bool bytes_read(const json_t *object, const char *name, char **ret_bytes, size_t *ret_n)
+{
+    const json_t *text = json_object_get(object, name); /* Absent: empty */
+    size_t n = json_string_length(text);
+    *ret_bytes = calloc(1, n + 1);
+    *ret_n = 0;
+    return *ret_bytes != NULL &&
+           (n == 0 || base64_decode(json_string_value(text), n, *ret_bytes, ret_n));
+}
+
+enum source_status etcd_row_read(struct etcd *etcd, const json_t *object, struct tierkv_row *row)
+{
+    *row = (struct tierkv_row){.revision = row_number(object, "mod_revision"),
+                               .lease = row_number(object, "lease")};
+    if (bytes_read(object, "key", &row->key, &row->key_len) &&
+        bytes_read(object, "value", &row->value, &row->value_len) && row->key_len > 0) {
+        row->key[row->key_len] = row->value[row->value_len] = '\0';
+        return SOURCE_OK;
+    }
+    return source_fail(&etcd->source, SOURCE_REFUSED, "%s: an answer has no key, or no base64",
+                       fetch_endpoint(etcd->fetch));
+}
+
+static enum source_status etcd_lease_ttl(struct source *source, uint64_t lease,
+                                         uint64_t *ret_seconds)
+{
+    struct etcd *etcd = (struct etcd *)source;
+    char body[40];
+    json_t *root = NULL;
+    bool is_long;
+    snprintf(body, sizeof(body), "{\"ID\":\"%" PRId64 "\"}", (int64_t)lease);
+    enum source_status status = etcd_ask(etcd, "kv/lease/timetolive", body, 0, &root, &is_long);
+    if (status == SOURCE_OK) { /* What is left is -1 for a lease that is over */
+        *ret_seconds = row_number(root, "grantedTTL");
+    }
+    json_decref(root);
+    return status;
+}
+
+/* ---- Opening ---- */
+
+static void etcd_close(struct source *source)
+{
+    struct etcd *etcd = (struct etcd *)source;
+    etcd_rows_free(etcd);
+    json_decref(etcd->page);
+    row_close(&etcd->row);
+    fetch_close(etcd->fetch);
+    fetch_close(etcd->watch);
+    free(etcd->next);
+    free(etcd->range_end);
+    free(etcd->password);
+    free(etcd);
+}
+
+static const struct source_type type = {.name = "etcd",
+                                        .scan = etcd_scan,
+                                        .next = etcd_next,
+                                        .follow = etcd_follow,
+                                        .head_read = etcd_head_read,
+                                        .lease_ttl = etcd_lease_ttl,
+                                        .close = etcd_close};
+
+/* An exit code. */
+static int password_read(const struct cli *cli, struct etcd *etcd)
+{
+    const char *given = getenv(PASSWORD_VARIABLE);
+    size_t n;
+    etcd->user = cli->etcd_user;
+    if (cli->etcd_user == NULL) {
+        return cli->etcd_password_file == NULL
+                   ? CLI_OK
+                   : source_open_fail("--etcd-password-file", "needs --etcd-user");
+    }
+    if (strchr(cli->etcd_user, ':') != NULL) {
+        return source_open_fail("--etcd-user", "is only the name; the password belongs into "
+                                               "the environment variable " PASSWORD_VARIABLE);
+    }
+    if (cli->etcd_password_file != NULL) {
+        int code = cli_file_read(cli->etcd_password_file, PASSWORD_BYTES_MAX, &etcd->password, &n);
+        if (code == CLI_OK) {
+            etcd->password[strcspn(etcd->password, "\r\n")] = '\0';
+        }
+        return code;
+    }
+    etcd->password = given != NULL ? strdup(given) : NULL;
+    return etcd->password != NULL
+               ? CLI_OK
+               : source_open_fail(
+                     "--etcd-user",
+                     "needs a password: set the environment variable " PASSWORD_VARIABLE
+                     ", or name an --etcd-password-file");
+}
+
+int etcd_open(const struct cli *cli, struct source **ret_source)
+{
+    const char *prefix = cli->only != NULL ? cli->only : "";
+    const struct fetch_options options = {.endpoints = cli->from_etcd,
+                                          .port = "2379",
+                                          .authority = source_variable("ETCDCTL_CACERT"),
+                                          .certificate = source_variable("ETCDCTL_CERT"),
+                                          .key = source_variable("ETCDCTL_KEY"),
+                                          .authority_variable = "ETCDCTL_CACERT"};
+    struct etcd *etcd = calloc(1, sizeof(*etcd));
+    if (etcd == NULL) {
+        return cli_no_memory();
+    }
+    etcd->source = (struct source){.type = &type, .prefix = prefix, .prefix_len = strlen(prefix)};
+    etcd->timeout_ms = cli->timeout_ms;
+    int code = password_read(cli, etcd);
+    const char *wrong = code == CLI_OK ? fetch_open(&options, &etcd->fetch) : NULL;
+    wrong = code == CLI_OK && wrong == NULL ? fetch_open(&options, &etcd->watch) : wrong;
+    code = wrong != NULL ? source_open_fail("--from-etcd", wrong) : code;
+    if (code != CLI_OK) {
+        etcd_close(&etcd->source);
+        return code;
+    }
+    *ret_source = &etcd->source;
+    return CLI_OK;
+}

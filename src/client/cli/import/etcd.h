@@ -1,0 +1,54 @@
+/* The parts of etcd as a source: requests (etcd.c), all keys (etcd_scan.c), changes (etcd_watch.c). */
+#ifndef TIERKV_CLIENT_CLI_IMPORT_ETCD_H
+#define TIERKV_CLIENT_CLI_IMPORT_ETCD_H
+
+#include "client/cli/import/source.h"
+
+#include <jansson.h>
+
+struct etcd {
+    struct source source; /* First */
+    struct fetch *fetch;  /* All requests but for the watch */
+    size_t api;           /* Under which path the server has its API */
+    const char *user;     /* NULL: none */
+    char *password;
+    char token[4096]; /* A header; empty: not known */
+    uint64_t timeout_ms;
+
+    json_t *page;    /* Of the scan */
+    size_t at;       /* In its list */
+    char *next;      /* In base64: where the next page begins. NULL: there is none */
+    char *range_end; /* In base64 */
+    unsigned limit;  /* Keys in a page */
+    struct tierkv_row row;
+
+    struct fetch *watch;
+    struct tierkv_row *rows; /* Of the last message */
+    size_t n_rows;
+};
+
+/* Sends a request and reads the whole answer. `path` stands behind /v3/. Call json_decref() on *ret_root.
+ * bytes_max 0: it may have any length. Beyond that *ret_long becomes true, without an error. */
+enum source_status etcd_ask(struct etcd *etcd, const char *path, const char *body, size_t bytes_max,
+                            json_t **ret_root, bool *ret_long);
+/* Gets a token for the user, unless there is one. */
+enum source_status etcd_authenticate(struct etcd *etcd);
+/* Begins a request on another connection. */
+enum source_status etcd_begin(struct etcd *etcd, struct fetch *fetch, const char *path,
+                              const char *body, const char *header, uint64_t silence_ms);
+/* What an answer with an error means. */
+enum source_status etcd_judge(struct etcd *etcd, struct fetch *fetch, const json_t *root);
+/* Notes the cluster's id from the first answer. SOURCE_REFUSED: this answer is of another cluster. */
+enum source_status etcd_identify(struct etcd *etcd, const struct fetch *fetch,
+                                 const json_t *answer);
+/* The key, value and lease of a member of a list. The row's bytes are the caller's, also after a failure. */
+enum source_status etcd_row_read(struct etcd *etcd, const json_t *object, struct tierkv_row *row);
+
+enum source_status etcd_scan(struct source *source);
+enum source_status etcd_head_read(struct source *source);
+enum source_status etcd_next(struct source *source, const struct tierkv_row **ret_row);
+enum source_status etcd_follow(struct source *source, uint64_t wait_ms,
+                               const struct tierkv_row **ret_rows, size_t *ret_n);
+void etcd_rows_free(struct etcd *etcd);
+
+#endif

@@ -1,0 +1,407 @@
+/* See fetch.h. libcurl receives only within fetch_wait(). It pauses when more has come than the caller
+ * takes. */
+#include "client/cli/import/fetch.h"
+
+#include "base/array.h"
+#include "client/cli/cli.h"
+
+#include <curl/curl.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define ENDPOINTS_MAX 64
+/* So much may wait for the caller. One object may have more. */
+#define WAITING_BYTES ((size_t)1 << 20)
+#define CONNECT_MS    5000L
+/* How soon a watch finds that its connection is dead. */
+#define KEEPALIVE_S 10L
+
+struct fetch {
+    struct fetch_options options;
+    char *endpoints[ENDPOINTS_MAX]; /* "http://host:port" */
+    size_t n_endpoints, at_endpoint;
+    CURL *curl;
+    CURLM *multi;
+    struct curl_slist *headers;
+    char *request_body;
+
+    char *bytes; /* The answer, from `taken` on; a NUL follows */
+    size_t taken, n, capacity;
+    size_t limit; /* libcurl pauses there */
+    size_t received;
+    uint64_t silence_ms, silent_ms;
+    bool runs, paused, no_memory;
+
+    size_t looked; /* Where fetch_object() goes on */
+    unsigned depth;
+    bool in_text, escaped;
+
+    char cause[CURL_ERROR_SIZE];
+    char error[CURL_ERROR_SIZE + 512];
+};
+
+/* ---- Endpoints ---- */
+
+/* "scheme://host:port" of an address. NULL: it is none. From malloc. */
+static char *endpoint_read(const char *text, size_t n, const char *port)
+{
+    static const CURLUPart absent[] = {CURLUPART_USER, CURLUPART_PASSWORD, CURLUPART_QUERY,
+                                       CURLUPART_FRAGMENT};
+    char *given = NULL, *scheme = NULL, *host = NULL, *own_port = NULL, *path = NULL,
+         *result = NULL;
+    CURLU *url = curl_url();
+    if (url == NULL ||
+        asprintf(&given, "%s%.*s", memmem(text, n, "://", 3) ? "" : "http://", (int)n, text) < 0) {
+        given = NULL;
+        goto out;
+    }
+    if (curl_url_set(url, CURLUPART_URL, given, 0) != CURLUE_OK ||
+        curl_url_get(url, CURLUPART_SCHEME, &scheme, 0) != CURLUE_OK ||
+        curl_url_get(url, CURLUPART_HOST, &host, 0) != CURLUE_OK ||
+        curl_url_get(url, CURLUPART_PATH, &path, 0) != CURLUE_OK || strcmp(path, "/") != 0 ||
+        (strcmp(scheme, "http") != 0 && strcmp(scheme, "https") != 0)) {
+        goto out;
+    }
+    for (size_t i = 0; i < sizeof(absent) / sizeof(absent[0]); i++) {
+        char *part = NULL;
+        if (curl_url_get(url, absent[i], &part, 0) == CURLUE_OK) {
+            curl_free(part);
+            goto out;
+        }
+    }
+    bool has_port = curl_url_get(url, CURLUPART_PORT, &own_port, 0) == CURLUE_OK;
+    if (asprintf(&result, "%s://%s:%s", scheme, host, has_port ? own_port : port) < 0) {
+        result = NULL;
+    }
+out:
+    curl_free(scheme);
+    curl_free(host);
+    curl_free(own_port);
+    curl_free(path);
+    curl_url_cleanup(url);
+    free(given);
+    return result;
+}
+
+static bool endpoints_read(struct fetch *fetch)
+{
+    const char *next = fetch->options.endpoints;
+    while (next != NULL) {
+        next += strspn(next, " ");
+        size_t n = strcspn(next, ",");
+        const char *comma = next[n] == ',' ? next + n : NULL;
+        while (n > 0 && next[n - 1] == ' ') {
+            n--;
+        }
+        char *endpoint = n > 0 && fetch->n_endpoints < ENDPOINTS_MAX
+                             ? endpoint_read(next, n, fetch->options.port)
+                             : NULL;
+        if (endpoint == NULL) {
+            return false;
+        }
+        fetch->endpoints[fetch->n_endpoints++] = endpoint;
+        next = comma != NULL ? comma + 1 : NULL;
+    }
+    return true;
+}
+
+const char *fetch_open(const struct fetch_options *options, struct fetch **ret_fetch)
+{
+    struct fetch *fetch = calloc(1, sizeof(*fetch));
+    if (fetch == NULL) {
+        return "out of memory";
+    }
+    fetch->options = *options;
+    fetch->multi = curl_multi_init();
+    fetch->curl = curl_easy_init();
+    if (fetch->multi == NULL || fetch->curl == NULL) {
+        fetch_close(fetch);
+        return "out of memory";
+    }
+    if (!endpoints_read(fetch)) {
+        fetch_close(fetch);
+        return "must be http://HOST:PORT or https://HOST:PORT, or several with commas between them";
+    }
+    *ret_fetch = fetch;
+    return NULL;
+}
+
+void fetch_close(struct fetch *fetch)
+{
+    if (fetch == NULL) {
+        return;
+    }
+    fetch_stop(fetch);
+    curl_easy_cleanup(fetch->curl);
+    curl_multi_cleanup(fetch->multi);
+    curl_slist_free_all(fetch->headers);
+    for (size_t i = 0; i < fetch->n_endpoints; i++) {
+        free(fetch->endpoints[i]);
+    }
+    free(fetch->request_body);
+    free(fetch->bytes);
+    free(fetch);
+}
+
+void fetch_elsewhere(struct fetch *fetch)
+{
+    fetch_stop(fetch);
+    fetch->at_endpoint = (fetch->at_endpoint + 1) % fetch->n_endpoints;
+}
+
+const char *fetch_endpoint(const struct fetch *fetch)
+{
+    return fetch->endpoints[fetch->at_endpoint];
+}
+
+/* ---- Sending ---- */
+
+static size_t on_bytes(char *bytes, size_t unit, size_t count, void *context)
+{
+    struct fetch *fetch = context;
+    size_t n = unit * count;
+    if (fetch->n > fetch->limit) {
+        fetch->paused = true;
+        return CURL_WRITEFUNC_PAUSE;
+    }
+    if (!array_reserve(&fetch->bytes, &fetch->capacity, fetch->n + n + 1)) {
+        fetch->no_memory = true;
+        return CURL_WRITEFUNC_ERROR;
+    }
+    memcpy(fetch->bytes + fetch->n, bytes, n);
+    fetch->n += n;
+    fetch->bytes[fetch->n] = '\0';
+    fetch->received += n;
+    return n;
+}
+
+static bool header_add(struct fetch *fetch, const char *header)
+{
+    struct curl_slist *longer = curl_slist_append(fetch->headers, header);
+    fetch->headers = longer != NULL ? longer : fetch->headers;
+    return longer != NULL;
+}
+
+static bool tls_set(const struct fetch *fetch)
+{
+    const struct fetch_options *options = &fetch->options;
+    CURL *curl = fetch->curl;
+    return (options->authority == NULL ||
+            curl_easy_setopt(curl, CURLOPT_CAINFO, options->authority) == CURLE_OK) &&
+           (options->certificate == NULL ||
+            curl_easy_setopt(curl, CURLOPT_SSLCERT, options->certificate) == CURLE_OK) &&
+           (options->key == NULL ||
+            curl_easy_setopt(curl, CURLOPT_SSLKEY, options->key) == CURLE_OK);
+}
+
+static bool request_set(struct fetch *fetch, const struct fetch_request *request)
+{
+    CURL *curl = fetch->curl;
+    char *url = NULL;
+    if (asprintf(&url, "%s%s", fetch_endpoint(fetch), request->path) < 0) {
+        return false;
+    }
+    bool good = curl_easy_setopt(curl, CURLOPT_URL, url) == CURLE_OK && tls_set(fetch);
+    free(url);
+    good = good && header_add(fetch, "Expect:");
+    for (size_t i = 0; i < 3 && request->headers[i] != NULL; i++) {
+        good = good && header_add(fetch, request->headers[i]);
+    }
+    if (good && request->body != NULL) {
+        fetch->request_body = strdup(request->body);
+        good = fetch->request_body != NULL && header_add(fetch, "Content-Type: application/json") &&
+               curl_easy_setopt(curl, CURLOPT_POSTFIELDS, fetch->request_body) == CURLE_OK;
+    }
+    return good && curl_easy_setopt(curl, CURLOPT_HTTPHEADER, fetch->headers) == CURLE_OK &&
+           curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1) == CURLE_OK &&
+           curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L) == CURLE_OK &&
+           curl_easy_setopt(curl, CURLOPT_NOPROXY, "*") == CURLE_OK &&
+           curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L) == CURLE_OK &&
+           curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS) == CURLE_OK &&
+           curl_easy_setopt(curl, CURLOPT_TCP_KEEPALIVE, 1L) == CURLE_OK &&
+           curl_easy_setopt(curl, CURLOPT_TCP_KEEPIDLE, KEEPALIVE_S) == CURLE_OK &&
+           curl_easy_setopt(curl, CURLOPT_TCP_KEEPINTVL, KEEPALIVE_S) == CURLE_OK &&
+           curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, fetch->cause) == CURLE_OK &&
+           curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_bytes) == CURLE_OK &&
+           curl_easy_setopt(curl, CURLOPT_WRITEDATA, fetch) == CURLE_OK;
+}
+
+void fetch_stop(struct fetch *fetch)
+{
+    if (fetch->runs) {
+        curl_multi_remove_handle(fetch->multi, fetch->curl);
+        fetch->runs = false;
+    }
+}
+
+bool fetch_runs(const struct fetch *fetch)
+{
+    return fetch->runs;
+}
+
+bool fetch_start(struct fetch *fetch, const struct fetch_request *request)
+{
+    fetch_stop(fetch);
+    curl_easy_reset(fetch->curl); /* Keeps the connections */
+    curl_slist_free_all(fetch->headers);
+    fetch->headers = NULL;
+    free(fetch->request_body);
+    fetch->request_body = NULL;
+    fetch->taken = fetch->n = fetch->looked = fetch->received = 0;
+    fetch->depth = 0;
+    fetch->in_text = fetch->escaped = fetch->paused = fetch->no_memory = false;
+    fetch->cause[0] = '\0';
+    fetch->silence_ms = request->silence_ms;
+    fetch->silent_ms = 0;
+    fetch->runs =
+        request_set(fetch, request) && curl_multi_add_handle(fetch->multi, fetch->curl) == CURLM_OK;
+    return fetch->runs;
+}
+
+/* ---- Receiving ---- */
+
+/* What users can do about it; "": the cause says it. */
+static const char *remedy_of(const struct fetch *fetch, CURLcode code)
+{
+    bool secure = strncmp(fetch_endpoint(fetch), "https", 5) == 0;
+    if (strstr(fetch->cause, "alert") != NULL && strstr(fetch->cause, "certificate") != NULL) {
+        return ". The server wants a client certificate that it trusts: see tierkv import --help";
+    }
+    switch (code) {
+    case CURLE_SSL_CONNECT_ERROR:
+        return ". If the server speaks HTTP without TLS, write http://";
+    case CURLE_PEER_FAILED_VERIFICATION:
+        return ". Name the file with its authority's certificate in the environment variable ";
+    case CURLE_GOT_NOTHING:
+    case CURLE_RECV_ERROR:
+    case CURLE_WEIRD_SERVER_REPLY:
+    case CURLE_UNSUPPORTED_PROTOCOL:
+        return secure ? "" : ". If the server speaks TLS, write https://";
+    default:
+        return "";
+    }
+}
+
+static void error_note(struct fetch *fetch, CURLcode code)
+{
+    snprintf(fetch->error, sizeof(fetch->error), "%s: %s%s%s", fetch_endpoint(fetch),
+             fetch->no_memory          ? "out of memory"
+             : fetch->cause[0] != '\0' ? fetch->cause
+                                       : curl_easy_strerror(code),
+             remedy_of(fetch, code),
+             code == CURLE_PEER_FAILED_VERIFICATION ? fetch->options.authority_variable : "");
+}
+
+/* The caller has taken what stands before. */
+static void room_make(struct fetch *fetch)
+{
+    if (fetch->taken > 0) {
+        memmove(fetch->bytes, fetch->bytes + fetch->taken, fetch->n - fetch->taken + 1);
+        fetch->n -= fetch->taken;
+        fetch->looked -= fetch->taken;
+        fetch->taken = 0;
+    }
+    fetch->limit = fetch->n + WAITING_BYTES;
+    if (fetch->paused) {
+        fetch->paused = false;
+        curl_easy_pause(fetch->curl, CURLPAUSE_CONT);
+    }
+}
+
+static enum fetch_event fetch_finish(struct fetch *fetch)
+{
+    int left;
+    const CURLMsg *message = curl_multi_info_read(fetch->multi, &left);
+    CURLcode code = message != NULL ? message->data.result : CURLE_OUT_OF_MEMORY;
+    fetch_stop(fetch);
+    if (code == CURLE_OK) {
+        return FETCH_ENDED;
+    }
+    error_note(fetch, code);
+    return FETCH_FAILED;
+}
+
+enum fetch_event fetch_wait(struct fetch *fetch, uint64_t wait_ms)
+{
+    if (!fetch->runs) {
+        return FETCH_ENDED;
+    }
+    room_make(fetch);
+    size_t received = fetch->received;
+    long status = fetch_status(fetch);
+    uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC), now_ms;
+    for (;;) {
+        int running = 0;
+        if (curl_multi_perform(fetch->multi, &running) != CURLM_OK || running == 0) {
+            return fetch_finish(fetch);
+        }
+        if (fetch->received > received || fetch_status(fetch) != status) {
+            fetch->silent_ms = 0;
+            return FETCH_BYTES;
+        }
+        now_ms = cli_now_ms(CLOCK_MONOTONIC);
+        if (now_ms - began_ms >= wait_ms) {
+            break;
+        }
+        curl_multi_poll(fetch->multi, NULL, 0, (int)(wait_ms - (now_ms - began_ms)), NULL);
+    }
+    fetch->silent_ms += now_ms - began_ms;
+    if (fetch->silence_ms != 0 && fetch->silent_ms >= fetch->silence_ms) {
+        fetch_stop(fetch);
+        snprintf(fetch->error, sizeof(fetch->error), "%s: no answer in time",
+                 fetch_endpoint(fetch));
+        return FETCH_FAILED;
+    }
+    return FETCH_QUIET;
+}
+
+/* ---- The answer ---- */
+
+long fetch_status(const struct fetch *fetch)
+{
+    long status = 0;
+    curl_easy_getinfo(fetch->curl, CURLINFO_RESPONSE_CODE, &status);
+    return status >= 200 ? status : 0;
+}
+
+const char *fetch_header(const struct fetch *fetch, const char *name)
+{
+    struct curl_header *header = NULL;
+    return curl_easy_header(fetch->curl, name, 0, CURLH_HEADER, -1, &header) == CURLHE_OK
+               ? header->value
+               : NULL;
+}
+
+bool fetch_object(struct fetch *fetch, const char **ret_text, size_t *ret_n)
+{
+    while (fetch->looked < fetch->n) {
+        char c = fetch->bytes[fetch->looked++];
+        if (fetch->in_text) {
+            fetch->in_text = c != '"' || fetch->escaped;
+            fetch->escaped = c == '\\' && !fetch->escaped;
+        } else if (fetch->depth == 0 && c != '{') {
+            fetch->taken = fetch->looked; /* Between objects */
+        } else if (c == '"') {
+            fetch->in_text = true;
+        } else if (c == '{') {
+            fetch->depth++;
+        } else if (c == '}' && --fetch->depth == 0) {
+            *ret_text = fetch->bytes + fetch->taken;
+            *ret_n = fetch->looked - fetch->taken;
+            fetch->taken = fetch->looked;
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *fetch_text(const struct fetch *fetch, size_t *ret_n)
+{
+    *ret_n = fetch->n - fetch->taken;
+    return fetch->bytes != NULL && fetch->n > 0 ? fetch->bytes + fetch->taken : "";
+}
+
+const char *fetch_error(const struct fetch *fetch)
+{
+    return fetch->error;
+}

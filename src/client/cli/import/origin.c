@@ -1,0 +1,102 @@
+/* See origin.h. */
+#include "client/cli/import/origin.h"
+
+#include "base/progress.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define HEADER    "tierkv-by: "
+#define AUTHOR    "import "
+#define NAMED_MAX 20
+
+void origin_sign(const struct target *target)
+{
+    struct tierkv_client *client = target->cli->client;
+    snprintf(client->by, sizeof(client->by), HEADER AUTHOR "%s %016" PRIx64,
+             target->source->type->name, target->source->id);
+}
+
+static enum origin origin_read(const struct target *target, const json_t *history,
+                               uint64_t revision)
+{
+    const json_t *version = json_array_get(json_object_get(history, "versions"), 0);
+    const char *own = target->cli->client->by + strlen(HEADER), *author = row_text(version, "by");
+    if (row_number(version, "revision") != revision) {
+        return ORIGIN_UNKNOWN;
+    }
+    if (strcmp(author, own) == 0) {
+        return ORIGIN_OWN;
+    }
+    if (strncmp(author, AUTHOR, strlen(AUTHOR)) != 0) {
+        return ORIGIN_UNKNOWN;
+    }
+    const bool is_same_type = strncmp(author, own, (size_t)(strrchr(own, ' ') - own)) == 0;
+    return is_same_type && target->source->type->is_known_by_address ? ORIGIN_UNKNOWN
+                                                                     : ORIGIN_OTHER;
+}
+
+int origin_find(struct target *target, const struct tierkv_row *row, enum origin *ret_origin)
+{
+    if (target_has_written(target, row->revision)) {
+        *ret_origin = ORIGIN_OWN;
+        return CLI_OK;
+    }
+    struct tierkv_client *client = target->cli->client;
+    char query[80], *path = NULL;
+    json_t *history = NULL;
+    snprintf(query, sizeof(query), "?limit=1&values=false&before=%" PRIu64, row->revision + 1);
+    int status = call_target(client, "/history/", row->key, row->key_len, query, &path);
+    if (status != 0) {
+        return cli_report(target->cli, status);
+    }
+    do {
+        status = call_write(client, &(struct call){.method = "GET", .target = path}, &history);
+    } while (retry_helps(status) && retry_wait(&target->retry, tierkv_client_error_text(client)));
+    free(path);
+    if (status != 0 && status != TIERKV_NOT_FOUND && status != TIERKV_GONE &&
+        status != TIERKV_REFUSED) {
+        return cli_report(target->cli, status);
+    }
+    retry_reset(&target->retry);
+    *ret_origin = origin_read(target, history, row->revision);
+    json_decref(history);
+    return CLI_OK;
+}
+
+/* ---- The census ---- */
+
+int census_extra(struct census *census, struct target *target, const struct tierkv_row *row)
+{
+    enum origin origin = ORIGIN_UNKNOWN;
+    const int code = origin_find(target, row, &origin);
+    if (code != CLI_OK || origin == ORIGIN_OWN) {
+        return code;
+    }
+    progress_clear();
+    if (census->n_foreign++ == 0) {
+        fprintf(stderr,
+                "tierkv: --follow would delete keys that it is not known to have copied from this "
+                "%s, such as ",
+                target->source->type->name);
+    } else {
+        fputs("tierkv: and ", stderr);
+    }
+    cli_write_line(stderr, row->key, row->key_len, 200);
+    fputc('\n', stderr);
+    return census->n_foreign < NAMED_MAX ? CLI_OK : census_judge(census);
+}
+
+int census_judge(const struct census *census)
+{
+    if (census->n_foreign == 0) {
+        return CLI_OK;
+    }
+    fputs("tierkv: nothing was written. Name the source's keys with --prefix, or add --delete to "
+          "delete all others\n",
+          stderr);
+    return CLI_REFUSED;
+}

@@ -1,0 +1,87 @@
+/* See retry.h. */
+#include "client/cli/import/retry.h"
+
+#include "client/cli/cli.h"
+
+#include <signal.h>
+
+#define PAUSE_MS_MIN 50
+#define PAUSE_MS_MAX 1000
+/* Shorter outages are nobody's concern. */
+#define TELL_MS  1000
+#define FIRST_MS 1000
+
+static volatile sig_atomic_t ended;
+
+static void on_signal(int signal)
+{
+    (void)signal;
+    ended = 1;
+}
+
+void import_end_on_signals(void)
+{
+    /* Calls that wait return early. */
+    const struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
+    sigaction(SIGINT, &action, NULL);
+    sigaction(SIGTERM, &action, NULL);
+}
+
+bool import_is_ended(void)
+{
+    return ended != 0;
+}
+
+void import_resume(void)
+{
+    signal(SIGINT, SIG_DFL);
+    signal(SIGTERM, SIG_DFL);
+    ended = 0;
+}
+
+void import_pause(uint64_t ms)
+{
+    const struct timespec pause = {.tv_sec = (time_t)(ms / 1000),
+                                   .tv_nsec = (long)(ms % 1000) * 1000000};
+    if (!import_is_ended()) {
+        nanosleep(&pause, NULL);
+    }
+}
+
+bool retry_wait(struct retry *retry, const char *why)
+{
+    uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
+    if (retry->began_ms == 0) {
+        retry->began_ms = now_ms;
+        retry->pause_ms = PAUSE_MS_MIN;
+    }
+    uint64_t lasted_ms = now_ms - retry->began_ms;
+    uint64_t most_ms = retry->met ? retry->most_ms : FIRST_MS;
+    if (import_is_ended() || (most_ms != 0 && lasted_ms >= most_ms)) {
+        return false;
+    }
+    if (lasted_ms >= TELL_MS && !retry->told) {
+        retry->told = true;
+        fprintf(stderr, "tierkv: %s does not answer: %s; the import waits for it\n", retry->who,
+                why);
+    }
+    import_pause(retry->pause_ms);
+    retry->pause_ms = 2 * retry->pause_ms < PAUSE_MS_MAX ? 2 * retry->pause_ms : PAUSE_MS_MAX;
+    return true;
+}
+
+void retry_reset(struct retry *retry)
+{
+    if (retry->told) {
+        fprintf(stderr, "tierkv: %s answers again\n", retry->who);
+    }
+    retry->met = true;
+    retry->told = false;
+    retry->began_ms = 0;
+}
+
+bool retry_helps(int status)
+{
+    return status == TIERKV_UNREACHABLE || status == TIERKV_TIMEOUT ||
+           status == TIERKV_UNAVAILABLE || status == TIERKV_OUTCOME_UNKNOWN;
+}

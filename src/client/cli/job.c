@@ -1,0 +1,338 @@
+/* See job.h. The guard blocks all signals and takes them one by one. It prints nothing, since that may block. */
+#include "client/cli/job.h"
+
+#include "base/file.h"
+#include "base/number.h"
+#include "client/cli/cli.h"
+#include "client/cli/offspring.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+/* Tells the guard that the limits have changed, or that tierkv has died. */
+#define SIGNAL_LOOK SIGALRM
+/* Timeouts stand still while the machine is suspended. */
+#define SLEEP_MS_MAX  1000
+#define SIGNAL_STATUS 128 /* Plus the number of the signal */
+
+/* Memory of both tierkv and the guard. */
+struct job_shared {
+    _Atomic uint64_t term_ms, kill_ms;
+    atomic_bool is_overdue;
+};
+
+static const int signals_passed[] = {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
+#define SIGNALS_PASSED_N (sizeof(signals_passed) / sizeof(signals_passed[0]))
+
+static int code_of(int status)
+{
+    return WIFEXITED(status) ? WEXITSTATUS(status) : SIGNAL_STATUS + WTERMSIG(status);
+}
+
+int job_signal_wait(const sigset_t *signals, uint64_t until_ms)
+{
+    const uint64_t now_ms = cli_now_ms(JOB_CLOCK);
+    const uint64_t ms = until_ms > now_ms ? number_least(until_ms - now_ms, SLEEP_MS_MAX) : 0;
+    const struct timespec timeout = {.tv_sec = (time_t)(ms / 1000),
+                                     .tv_nsec = (long)(ms % 1000 * 1000000)};
+    return sigtimedwait(signals, NULL, &timeout);
+}
+
+/* ---- The command ---- */
+
+static _Noreturn void command_execute(char **arguments, const sigset_t *mask, pid_t guard)
+{
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != guard) {
+        _exit(CLI_FAILED);
+    }
+    sigprocmask(SIG_SETMASK, mask, NULL);
+    execvp(arguments[0], arguments);
+    const int error = errno;
+    fprintf(stderr, "tierkv: %s: %s\n", arguments[0], strerror(error));
+    _exit(error == ENOENT ? 127 : 126);
+}
+
+/* ---- The guard ---- */
+
+struct guard {
+    struct job_shared *shared;
+    pid_t parent, command;
+    int tripwire[2];
+    bool shares_group; /* The command stays in tierkv's process group */
+    uint64_t grace_ms;
+    uint64_t kill_ms;    /* UINT64_MAX until the processes have got SIGTERM */
+    int code;            /* -1 while the command runs */
+    bool is_interrupted; /* A signal has asked the job to end */
+    bool has_term;       /* guard_signal() has sent SIGTERM */
+};
+
+/* When one end of the pipe closes, as by the guard's death, the other end sends SIGKILL to the group. With the
+ * group 0 it sends nothing. */
+static void tripwire_set(const int ends[2], pid_t group)
+{
+    for (size_t i = 0; i < 2; i++) {
+        fcntl(ends[i], F_SETSIG, SIGKILL);
+        fcntl(ends[i], F_SETOWN, -group);
+        fcntl(ends[i], F_SETFL, O_ASYNC);
+    }
+}
+
+/* Returns whether processes are left. */
+static bool guard_reap(struct guard *guard)
+{
+    int status;
+    pid_t ended;
+    while ((ended = waitpid(-1, &status, WNOHANG)) > 0) {
+        if (ended == guard->command && guard->code < 0) {
+            guard->code = code_of(status);
+            /* Ctrl-C does not come by here, and a shell reports a signal by its status. */
+            guard->is_interrupted |=
+                WIFSIGNALED(status) ||
+                (guard->code > SIGNAL_STATUS && guard->code <= SIGNAL_STATUS + SIGTERM);
+        }
+    }
+    return ended == 0;
+}
+
+/* To the command's group. A shared group has other members, such as a pager, so then to all descendants. */
+static void guard_signal(const struct guard *guard, int number)
+{
+    if (!guard->shares_group) {
+        kill(-guard->command, number);
+    } else if (offspring_signal(number, 0) == 0 && guard->code < 0) {
+        kill(guard->command, number);
+    }
+}
+
+static void guard_pass(struct guard *guard, int number)
+{
+    for (size_t i = 0; i < SIGNALS_PASSED_N; i++) {
+        if (number == signals_passed[i]) {
+            guard_signal(guard, number);
+            guard->is_interrupted |= number != SIGUSR1 && number != SIGUSR2;
+            guard->has_term |= number == SIGTERM;
+        }
+    }
+}
+
+/* Many programs take a second SIGTERM as the order to skip their clean-up. */
+static void guard_terminate(struct guard *guard, uint64_t now_ms)
+{
+    guard->kill_ms = now_ms + guard->grace_ms;
+    if (!guard->has_term) {
+        guard_signal(guard, SIGTERM);
+    }
+    guard_signal(guard, SIGCONT);
+    if (!guard->shares_group) {
+        offspring_signal(SIGTERM, guard->command);
+    }
+}
+
+static void guard_watch(struct guard *guard)
+{
+    struct job_shared *shared = guard->shared;
+    sigset_t all;
+    sigfillset(&all);
+    while (guard_reap(guard)) {
+        const uint64_t now_ms = cli_now_ms(JOB_CLOCK);
+        if (now_ms >= shared->term_ms) {
+            shared->is_overdue = true;
+        }
+        const bool must_end = shared->is_overdue || getppid() != guard->parent ||
+                              (guard->code >= 0 && guard->is_interrupted);
+        if (!must_end && guard->code >= 0) {
+            return;
+        }
+        if (must_end && guard->kill_ms == UINT64_MAX) {
+            guard_terminate(guard, now_ms);
+        }
+        const uint64_t next_ms =
+            must_end ? number_least(guard->kill_ms, shared->kill_ms) : shared->term_ms;
+        if (must_end && now_ms >= next_ms) {
+            guard_signal(guard, SIGKILL);
+            offspring_signal(SIGKILL, 0);
+        }
+        /* A process that was born during the search is found after its parent's SIGCHLD. */
+        guard_pass(guard, job_signal_wait(&all, next_ms > now_ms ? next_ms : UINT64_MAX));
+    }
+}
+
+static _Noreturn void guard_run(struct guard *guard, char **arguments, const sigset_t *mask)
+{
+    prctl(PR_SET_NAME, "lock-guard");
+    prctl(PR_SET_PDEATHSIG, SIGNAL_LOOK);
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    if (cli_now_ms(JOB_CLOCK) >= guard->shared->term_ms) {
+        guard->shared->is_overdue = true;
+        _exit(CLI_UNAVAILABLE);
+    }
+    const pid_t self = getpid();
+    guard->command = fork();
+    if (guard->command < 0) {
+        fprintf(stderr, "tierkv: %s\n", strerror(errno));
+        _exit(CLI_FAILED);
+    }
+    if (guard->command == 0) {
+        if (!guard->shares_group) {
+            setpgid(0, 0);
+            tripwire_set(guard->tripwire, getpid());
+        } else if (getpgrp() == guard->parent) { /* Else the group is that of a calling script */
+            tripwire_set(guard->tripwire, guard->parent);
+        }
+        command_execute(arguments, mask, self);
+    }
+    if (!guard->shares_group) {
+        setpgid(guard->command, guard->command);
+    }
+    /* Whoever kills or stops tierkv by its process group or its name spares the guard. From another session it
+     * has no part in job control: the kernel can still tell that no shell looks after a group. */
+    setsid();
+    guard_watch(guard);
+    tripwire_set(guard->tripwire, 0);
+    _exit(guard->code);
+}
+
+/* ---- tierkv ---- */
+
+/* For the handler, which may only use this. */
+static volatile sig_atomic_t signal_target, has_control_c;
+
+static void signal_pass(int number, siginfo_t *info, void *context)
+{
+    (void)context;
+    const int error = errno;
+    /* What was typed at the terminal has reached the command, too. */
+    if (info->si_code == SI_KERNEL && (number == SIGINT || number == SIGQUIT)) {
+        has_control_c = number == SIGINT;
+    } else if (signal_target > 0) {
+        kill(signal_target, number);
+    }
+    errno = error;
+}
+
+static bool has_terminal(void)
+{
+    const int fd = file_open(AT_FDCWD, "/dev/tty", O_RDONLY | O_NONBLOCK, 0);
+    if (fd >= 0) {
+        close(fd);
+    }
+    return fd >= 0 || tcgetpgrp(STDIN_FILENO) >= 0;
+}
+
+static void tripwire_close(int ends[2])
+{
+    for (size_t i = 0; i < 2; i++) {
+        if (ends[i] >= 0) {
+            close(ends[i]);
+        }
+        ends[i] = -1;
+    }
+}
+
+bool job_start(char **arguments, struct job_limits limits, uint64_t grace_ms, struct job *ret_job)
+{
+    struct job_shared *shared =
+        mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (shared == MAP_FAILED) {
+        return false;
+    }
+    shared->term_ms = limits.term_ms;
+    shared->kill_ms = limits.kill_ms;
+    struct guard guard = {.shared = shared,
+                          .parent = getpid(),
+                          .tripwire = {-1, -1},
+                          .shares_group = has_terminal(),
+                          .grace_ms = grace_ms,
+                          .kill_ms = UINT64_MAX,
+                          .code = -1};
+    sigset_t all, mask;
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, &mask);
+    signal(SIGCHLD, SIG_DFL);
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    const pid_t pid = pipe2(guard.tripwire, O_CLOEXEC) == 0 ? fork() : -1;
+    if (pid == 0) {
+        guard_run(&guard, arguments, &mask);
+    }
+    /* In a shared group the wire would hit tierkv, so it holds until both are dead. */
+    if (pid < 0 || !guard.shares_group) {
+        tripwire_close(guard.tripwire);
+    }
+    if (pid < 0) {
+        munmap(shared, sizeof(*shared));
+        return false;
+    }
+    signal_target = pid;
+    const struct sigaction action = {.sa_sigaction = signal_pass,
+                                     .sa_flags = SA_SIGINFO | SA_RESTART};
+    for (size_t i = 0; i < SIGNALS_PASSED_N; i++) {
+        sigaction(signals_passed[i], &action, NULL);
+    }
+    sigaddset(&mask, SIGCHLD);
+    sigprocmask(SIG_SETMASK, &mask, NULL);
+    *ret_job = (struct job){
+        .guard = pid, .shared = shared, .tripwire = {guard.tripwire[0], guard.tripwire[1]}};
+    return true;
+}
+
+void job_limit(const struct job *job, struct job_limits limits)
+{
+    job->shared->kill_ms = limits.kill_ms;
+    job->shared->term_ms = limits.term_ms;
+    kill(job->guard, SIGNAL_LOOK);
+}
+
+bool job_is_overdue(const struct job *job)
+{
+    return job->shared->is_overdue;
+}
+
+bool job_wait(const struct job *job, uint64_t until_ms, int *ret_code)
+{
+    sigset_t child;
+    sigemptyset(&child);
+    sigaddset(&child, SIGCHLD);
+    int status = 0;
+    while (waitpid(job->guard, &status, WNOHANG) == 0) {
+        if (cli_now_ms(JOB_CLOCK) >= until_ms) {
+            return false;
+        }
+        job_signal_wait(&child, until_ms);
+    }
+    signal_target = 0;
+    /* The guard was killed, and this process has adopted its children. */
+    while (WIFSIGNALED(status) && offspring_signal(SIGKILL, 0) > 0 && wait(NULL) > 0) {
+    }
+    *ret_code = code_of(status);
+    if (*ret_code !=
+        SIGNAL_STATUS + SIGINT) { /* The command has dealt with it, as an editor does */
+        has_control_c = false;
+    }
+    return true;
+}
+
+void job_close(struct job *job)
+{
+    if (job->tripwire[0] >= 0) {
+        tripwire_set(job->tripwire, 0);
+        tripwire_close(job->tripwire);
+    }
+    munmap(job->shared, sizeof(*job->shared));
+    *job = (struct job){0};
+}
+
+void job_interrupt_raise(void)
+{
+    if (has_control_c) {
+        signal(SIGINT, SIG_DFL);
+        raise(SIGINT);
+    }
+}

@@ -1,0 +1,72 @@
+/* See key.h. */
+#include "client/cli/key.h"
+
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+const char *cli_key_condition(uint64_t revision, char room[static CLI_CONDITION_BYTES])
+{
+    snprintf(room, CLI_CONDITION_BYTES, "If-Match: \"%" PRIu64 "\"", revision);
+    return revision != 0 ? room : "If-None-Match: *";
+}
+
+int cli_key_write(struct cli *cli, const struct cli_key_write *write)
+{
+    char condition[CLI_CONDITION_BYTES], *target = NULL;
+    json_t *root = NULL;
+
+    int status =
+        call_target(cli->client, "/key/", write->key, strlen(write->key), write->query, &target);
+    if (status == 0) {
+        const struct call call = {
+            .method = write->is_patch ? "PATCH" : "PUT",
+            .target = target,
+            .body = write->body,
+            .body_len = write->body_len,
+            .content_type =
+                write->is_patch ? "application/merge-patch+json" : "application/octet-stream",
+            .header = write->is_conditional ? cli_key_condition(write->revision, condition) : NULL,
+            .once = true,
+            .write = true};
+        status = call_write(cli->client, &call, &root);
+    }
+    const int code = status == 0 ? cli_print_revision(row_number(root, "revision"), cli->json)
+                                 : cli_report(cli, status);
+    json_decref(root);
+    free(target);
+    return code;
+}
+
+int cli_key_print_part(struct cli *cli, const char *key)
+{
+    struct exchange_answer answer;
+    char query[32], *target;
+
+    snprintf(query, sizeof(query), "?level=%s", call_levels[cli->level]);
+    int status = call_target(cli->client, "/key/", key, strlen(key), query, &target);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    target = endpoint_parameter_add(target, "pointer", cli->pointer, strlen(cli->pointer));
+    if (target == NULL) {
+        return cli_no_memory();
+    }
+    status = call_run(cli->client,
+                      &(struct call){.method = "GET",
+                                     .target = target,
+                                     .anywhere = cli->level == TIERKV_LEVEL_STALE},
+                      &answer);
+    free(target);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    const int code =
+        cli->json ? cli_print_record(key, strlen(key), answer.body, answer.body_len, answer.etag)
+                  : cli_print_bytes(answer.body, answer.body_len);
+    exchange_answer_free(&answer);
+    return code;
+}

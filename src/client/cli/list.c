@@ -1,0 +1,154 @@
+/* tierkv list and tierkv export: keys in order. */
+#include "client/cli/files/export.h"
+#include "client/cli/options.h"
+#include "client/cli/rows.h"
+
+#include "base/progress.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* As the server has it: a text, or {"key_base64":…}. */
+static void beginning_keep(void *context, const char *text)
+{
+    json_t *one = json_string(text);
+    if (one == NULL && (one = json_object()) != NULL) {
+        (void)row_bytes_set(one, "key", text, strlen(text));
+    }
+    json_array_append_new(context, one);
+}
+
+static int keys_print(struct rows *rows)
+{
+    const struct tierkv_row *row = NULL;
+    struct tierkv_row prefix = {.key = (char *)(uintptr_t)rows->options.prefix,
+                                .key_len = rows->options.prefix_len};
+    int code = rows_next(rows, &row);
+    if (code != CLI_OK) {
+        return code;
+    }
+    printf("{\"revision\":%" PRIu64 ",\"prefix\":", rows->revision);
+    if (!row_print(stdout, &prefix, NULL)) {
+        return cli_no_memory();
+    }
+    fputs(",\"keys\":[", stdout);
+    /* Only an export peeks. On a terminal its keys show the progress. */
+    const bool shows_progress = rows->options.peek && !isatty(STDOUT_FILENO);
+    uint64_t n_keys = 0, bytes = 0;
+    for (const char *between = "\n"; row != NULL && code == CLI_OK; between = ",\n") {
+        if (shows_progress) {
+            bytes += row->key_len + row->value_len;
+            progress_show(0, 0, "export: key %" PRIu64 ", %.1f MiB", ++n_keys, PROGRESS_MIB(bytes));
+        }
+        fputs(between, stdout);
+        if (!row_print(stdout, row, NULL)) {
+            return cli_no_memory();
+        }
+        code = rows_next(rows, &row);
+    }
+    return code;
+}
+
+/* What `import` reads: one key on each line, all at one revision. With a delimiter, the beginnings of the
+ * other keys follow. */
+static int document_print(struct rows *rows)
+{
+    json_t *beginnings = json_array();
+    if (beginnings == NULL) {
+        return cli_no_memory();
+    }
+    rows->beginning = beginning_keep;
+    rows->context = beginnings;
+    int code = keys_print(rows);
+    if (code == CLI_OK && rows->options.delimiter != NULL) {
+        fputs("\n],\"prefixes\":", stdout);
+        json_dumpf(beginnings, stdout, JSON_COMPACT);
+        puts("}");
+    } else if (code == CLI_OK) {
+        puts("\n]}");
+    }
+    json_decref(beginnings);
+    return code == CLI_OK ? cli_print_finish() : code;
+}
+
+static void row_line(const struct tierkv_row *row, size_t columns)
+{
+    cli_print_line(row->key, row->key_len, SIZE_MAX);
+    if (row->value != NULL) {
+        putchar('\t');
+        /* The tab takes at most 8 columns. */
+        size_t used = row->key_len + 8;
+        cli_print_line(row->value, row->value_len,
+                       columns == SIZE_MAX ? SIZE_MAX
+                       : columns > used    ? columns - used
+                                           : 1);
+    }
+    putchar('\n');
+}
+
+#define DETAILS_FORMAT "%-4s  %4s  %9s  %10s  "
+
+static void details_print(const struct tierkv_row *row)
+{
+    printf("%-4s  %4u  %9" PRIu64 "  %10" PRIu64 "  ", row->tier != NULL ? row->tier : "-",
+           row->heat, row->size, row->revision);
+}
+
+static void beginning_print(void *context, const char *text)
+{
+    const struct cli *cli = context;
+
+    if (cli->details) {
+        printf(DETAILS_FORMAT, "-", "-", "-", "-");
+    }
+    cli_print_line(text, strlen(text), SIZE_MAX);
+    putchar('\n');
+}
+
+static int lines_print(struct rows *rows)
+{
+    size_t columns = cli_columns();
+    const struct tierkv_row *row;
+    int code;
+
+    rows->beginning = beginning_print;
+    rows->context = rows->cli;
+    if (rows->cli->details && isatty(STDOUT_FILENO)) {
+        printf(DETAILS_FORMAT "KEY\n", "TIER", "HEAT", "SIZE", "REVISION");
+    }
+    while ((code = rows_next(rows, &row)) == CLI_OK && row != NULL) {
+        if (rows->cli->details) {
+            details_print(row);
+        }
+        row_line(row, columns);
+    }
+    return code == CLI_OK ? cli_print_finish() : code;
+}
+
+static int list_print(struct cli *cli, char **arguments, int n, bool peeks)
+{
+    struct rows rows;
+    const char *prefix = n > 0 ? arguments[0] : "";
+    rows_open(&rows, cli, prefix, strlen(prefix), cli->revision);
+    rows.options.peek = peeks;
+    int code = cli->json ? document_print(&rows) : lines_print(&rows);
+    rows_close(&rows);
+    return code;
+}
+
+int cli_run_list(struct cli *cli, char **arguments, int n)
+{
+    return list_print(cli, arguments, n, false);
+}
+
+int cli_run_export(struct cli *cli, char **arguments, int n)
+{
+    if (cli->format != NULL || cli->to != NULL) {
+        return export_files(cli, n > 0 ? arguments[0] : "");
+    }
+    cli->json = true;
+    return list_print(cli, arguments, n, true);
+}

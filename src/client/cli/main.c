@@ -1,0 +1,198 @@
+/* tierkv: the command line. Reads the options, finds the verb, runs it, and turns its result into
+ * the exit code. */
+#include "client/cli/cli.h"
+
+#include "base/progress.h"
+#include "client/cli/identity.h"
+#include "client/cli/options.h"
+#include "client/cli/screen.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+int cli_no_memory(void)
+{
+    fputs("tierkv: out of memory\n", stderr);
+    return CLI_FAILED;
+}
+
+int cli_report_errno(const char *path)
+{
+    fprintf(stderr, "tierkv: %s: %s\n", path, strerror(errno));
+    return CLI_FAILED;
+}
+
+char *cli_folder(const char *prefix)
+{
+    const bool is_open = *prefix != '\0' && !ispunct((unsigned char)prefix[strlen(prefix) - 1]);
+    char *folder;
+    return asprintf(&folder, "%s%s", prefix, is_open ? "/" : "") >= 0 ? folder : NULL;
+}
+
+uint64_t cli_now_ms(clockid_t clock)
+{
+    struct timespec now;
+    clock_gettime(clock, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+static void print_usage(FILE *out)
+{
+    fputs("Usage: tierkv [OPTION]... COMMAND [ARGUMENT]...\n"
+          "Reads and writes the keys of a TierKV cluster, and manages its members.\n"
+          "\n"
+          "Commands:\n",
+          out);
+    for (const struct cli_verb *verb = cli_verbs; verb->help != NULL; verb++) {
+        char usage[64];
+        snprintf(usage, sizeof(usage), "%-8s %s", verb->name, verb->arguments);
+        fprintf(out, "  %-26s%s\n", usage, verb->help);
+    }
+    fputs("\ntierkv COMMAND --help explains a command and its options. All commands take these:\n",
+          out);
+    cli_options_print(out, NULL);
+    fputs("\n"
+          "Put -- before a key or value that begins with a hyphen.\n"
+          "\n"
+          "Exit codes:\n",
+          out);
+#define X(name, code, meaning) fprintf(out, "  %d  %s\n", code, meaning);
+    CLI_EXITS(X)
+#undef X
+}
+
+static int print_help(const struct cli_verb *verb)
+{
+    if (verb == NULL) {
+        print_usage(stdout);
+        return cli_print_finish();
+    }
+    printf("Usage: tierkv [OPTION]... %s %s\n%s\n\nOptions:\n", verb->name, verb->arguments,
+           verb->help);
+    cli_options_print(stdout, verb);
+    cli_options_print(stdout, NULL);
+    if (verb->details != NULL) {
+        printf("\n%s", verb->details);
+    }
+    return cli_print_finish();
+}
+
+const struct cli_verb *cli_verb_find(const char *name)
+{
+    for (const struct cli_verb *verb = cli_verbs; verb->name != NULL; verb++) {
+        if (strcmp(verb->name, name) == 0) {
+            return verb;
+        }
+    }
+    return NULL;
+}
+
+/* Takes the standard descriptors that are closed, lest a socket becomes one of them. Each is opened
+ * the wrong way round, so that whoever needs it still fails. */
+static bool reserve_descriptors(void)
+{
+    static const int flags[] = {
+        [STDIN_FILENO] = O_WRONLY, [STDOUT_FILENO] = O_RDONLY, [STDERR_FILENO] = O_RDONLY};
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+        if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", flags[fd]) != fd) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Where the verb's options end. If its usage has a --, that stays among its arguments. */
+static int options_end(const struct cli_verb *verb, int argc, char **argv)
+{
+    int end = strstr(verb->arguments, " -- ") != NULL ? 1 : argc;
+    while (end < argc && strcmp(argv[end], "--") != 0) {
+        end++;
+    }
+    return end;
+}
+
+/* Finds the verb and reads all options. -1: go on; else exit with this code. `argv` then has the
+ * arguments behind *ret_first. */
+static int command_line_read(struct cli *cli, int argc, char **argv,
+                             const struct cli_verb **ret_verb, int *ret_first)
+{
+    int at = cli_options_read(cli, argc, argv, NULL, true);
+    if (at < 0) {
+        return CLI_USAGE;
+    }
+    const struct cli_verb *verb = at < argc ? cli_verb_find(argv[at]) : NULL;
+    bool all_read = at > 0 && strcmp(argv[at - 1], "--") == 0;
+    const bool has_items = cli->n_items > 0;
+    *ret_verb = verb;
+    *ret_first = at + 1;
+    if (verb != NULL && !all_read) {
+        argv[at] = argv[0]; /* getopt_long begins its messages with it */
+        int first = cli_options_read(cli, options_end(verb, argc - at, argv + at), argv + at, verb,
+                                     verb->has_command);
+        if (first < 0) {
+            return CLI_USAGE;
+        }
+        *ret_first = at + first;
+    }
+    if (cli->version) {
+        puts("tierkv " TIERKV_VERSION);
+        return cli_print_finish();
+    }
+    if (cli->help) {
+        return print_help(verb);
+    }
+    if (at == argc) {
+        return cli_usage_error("no command given", "");
+    }
+    if (verb == NULL && strcmp(argv[at], "help") == 0) {
+        return print_help(at + 1 < argc ? cli_verb_find(argv[at + 1]) : NULL);
+    }
+    if (verb == NULL) {
+        return cli_usage_error("unknown command ", argv[at]);
+    }
+    /* Before the verb, nobody knew whose option it was. */
+    if (has_items && strcmp(verb->name, "user") != 0 && strcmp(verb->name, "role") != 0) {
+        return cli_usage_error("only user and role take --", cli->items[0].option);
+    }
+    if (!cli_options_hold(cli, verb)) {
+        return CLI_USAGE;
+    }
+    int n = argc - *ret_first;
+    if (n < verb->n_least || n > verb->n_most) {
+        fprintf(stderr, "tierkv: wrong number of arguments; it is: tierkv %s %s\n", verb->name,
+                verb->arguments);
+        return CLI_USAGE;
+    }
+    return -1;
+}
+
+int main(int argc, char **argv)
+{
+    if (!reserve_descriptors() || !screen_open()) {
+        return CLI_FAILED;
+    }
+    const char *endpoints = getenv("TIERKV_ENDPOINTS");
+    struct cli cli = {.endpoints = endpoints != NULL && *endpoints != '\0' ? endpoints
+                                                                           : CLI_ENDPOINTS_DEFAULT,
+                      .timeout_ms = 5000,
+                      .settle_ms = 200,
+                      .folder = "certificates"};
+    const struct cli_verb *verb = NULL;
+    int first = 0;
+    int code = command_line_read(&cli, argc, argv, &verb, &first);
+    if (code >= 0 || verb == NULL) {
+        return code;
+    }
+    code = verb->is_local ? CLI_OK : identity_connect(&cli);
+    if (code == CLI_OK) {
+        code = verb->run(&cli, argv + first, argc - first);
+    }
+    progress_clear();
+    tierkv_client_close(cli.client);
+    identity_close(&cli);
+    return code;
+}

@@ -1,0 +1,73 @@
+/* See offspring.h. */
+#include "client/cli/offspring.h"
+
+#include "base/file.h"
+
+#include <dirent.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* Numbers that are used again during the search could form a circle. */
+#define GENERATIONS_MAX 4096
+/* So many get the signal only after the search. Else it would also find what they start to clean up. */
+#define DEFERRED_MAX 4096
+
+/* 0: the process is gone. */
+static pid_t parent_of(pid_t pid)
+{
+    char path[32], text[256];
+    snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
+    const ssize_t n = file_load(AT_FDCWD, path, text, sizeof(text));
+    /* "PID (NAME) STATE PARENT …", and NAME may have any byte. */
+    const char *name_end = n > 0 ? strrchr(text, ')') : NULL;
+    return name_end != NULL && strlen(name_end) > 4 ? atoi(name_end + 4) : 0;
+}
+
+static bool descends(pid_t pid, pid_t ancestor)
+{
+    for (int i = 0; i < GENERATIONS_MAX && pid > 0; i++) {
+        pid = parent_of(pid);
+        if (pid == ancestor) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* In the /proc of another PID namespace the numbers mean other processes. */
+static bool proc_is_ours(void)
+{
+    char self[16] = "";
+    return readlink("/proc/self", self, sizeof(self) - 1) > 0 && atoi(self) == getpid();
+}
+
+size_t offspring_signal(int number, pid_t spared_group)
+{
+    DIR *folder = proc_is_ours() ? opendir("/proc") : NULL;
+    if (folder == NULL) {
+        return 0;
+    }
+    const pid_t self = getpid();
+    pid_t deferred[DEFERRED_MAX];
+    size_t n = 0;
+    for (const struct dirent *entry; (entry = readdir(folder)) != NULL;) {
+        const pid_t pid = atoi(entry->d_name);
+        if (descends(pid, self) && (spared_group == 0 || getpgid(pid) != spared_group)) {
+            if (n < DEFERRED_MAX) {
+                deferred[n] = pid;
+            } else {
+                kill(pid, number);
+            }
+            n++;
+        }
+    }
+    closedir(folder);
+    for (size_t i = 0; i < n && i < DEFERRED_MAX; i++) {
+        kill(deferred[i], number);
+    }
+    return n;
+}

@@ -1,0 +1,487 @@
+/* See options.h. One table says everything about an option. */
+#include "client/cli/options.h"
+
+#include "base/duration.h"
+#include "client/cli/formats/formats.h"
+#include "client/library/call.h"
+
+#include <errno.h>
+#include <getopt.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define HELP_COLUMN 25
+#define HELP_WIDTH  54
+
+/* How the text of an option becomes a member of struct cli. */
+enum kind {
+    KIND_TEXT,   /* const char * */
+    KIND_FLAG,   /* bool */
+    KIND_NUMBER, /* uint64_t from 1 on */
+    KIND_TIME,   /* uint64_t, in milliseconds: at most a day */
+    KIND_TTL,    /* The same: at most a year */
+    KIND_WAIT,   /* The same: at most a day. 0 becomes a millisecond, since 0 means no limit */
+    KIND_ITEM,   /* One more of `items` */
+    KIND_FORMAT, /* const char *, which format_named() knows */
+    KIND_LEVEL,
+    KIND_STALE,
+    KIND_OUTPUT,
+    KIND_HELP,
+    KIND_VERSION,
+};
+
+struct cli_option {
+    const char *name;
+    int letter; /* 0: none */
+    const char *argument;
+    enum kind kind;
+    size_t at;         /* Offset in struct cli */
+    const char *verbs; /* Who takes it; "": all */
+    const char *help;
+};
+
+#define AT(member) offsetof(struct cli, member)
+
+static const struct cli_option options[] = {
+    {"endpoints", 'e', "LIST", KIND_TEXT, AT(endpoints), "",
+     "Nodes to ask: [https://]HOST:PORT, with commas between them. Default: the environment "
+     "variable TIERKV_ENDPOINTS, "
+     "else " CLI_ENDPOINTS_DEFAULT "."},
+    {"output", 'o', "FORMAT", KIND_OUTPUT, AT(json), "", "text (default) or json."},
+    {"json", 0, NULL, KIND_FLAG, AT(json), "", "The same as -o json."},
+    {"timeout", 't', "TIME", KIND_TIME, AT(timeout_ms), "",
+     "Time for the whole command, such as 500ms, 5s (default) or 1m. For commands that go on for "
+     "long: time without an answer."},
+    {"authority", 0, "FILE", KIND_TEXT, AT(security.authority), "",
+     "Use TLS, and trust only servers with a certificate of this authority (TIERKV_AUTHORITY)."},
+    {"certificate", 0, "FILE", KIND_TEXT, AT(security.certificate), "",
+     "Use TLS, and show this certificate (TIERKV_CERTIFICATE)."},
+    {"key", 0, "FILE", KIND_TEXT, AT(security.key), "",
+     "The key of the certificate (TIERKV_KEY_FILE)."},
+    {"token", 0, "TOKEN", KIND_TEXT, AT(security.token), "",
+     "A token or a login. Other users of this machine can see an option, so prefer TIERKV_TOKEN."},
+    {"token-file", 0, "FILE", KIND_TEXT, AT(token_file), "",
+     "The same from the first line of FILE (TIERKV_TOKEN_FILE)."},
+    {"user", 'u', "NAME", KIND_TEXT, AT(security.user), "",
+     "Be this user (TIERKV_USER). The password comes from TIERKV_PASSWORD, or is asked for."},
+    {"password-file", 0, "FILE", KIND_TEXT, AT(password_file), "",
+     "Read that password from the first line of FILE (TIERKV_PASSWORD_FILE)."},
+    {"help", 'h', NULL, KIND_HELP, 0, "", "Print help, also for one command."},
+    {"version", 'V', NULL, KIND_VERSION, 0, "", "Print the version."},
+    {"level", 'l', "LEVEL", KIND_LEVEL, AT(level), "get list history backup export diff",
+     "default (the leader answers), consistent (never stale, but slower) or stale (any node "
+     "answers)."},
+    {"l", 0, "LEVEL", KIND_LEVEL, AT(level), NULL, NULL}, /* The abbreviation that 0.1 took */
+    {"stale", 0, NULL, KIND_STALE, AT(level), "get list history backup export diff",
+     "The same as --level stale."},
+    {"limit", 0, "N", KIND_NUMBER, AT(limit), "history",
+     "At most N versions, up to 1000; else 100."},
+    {"before", 0, "REVISION", KIND_NUMBER, AT(before), "history", "Only versions before this one."},
+    {"keys", 0, NULL, KIND_FLAG, AT(keys), "list", "Only the keys, without values."},
+    {"long", 0, NULL, KIND_FLAG, AT(details), "list",
+     "In place of values: tier, heat (0 to 15), size in bytes and revision. Moves no data."},
+    {"keys", 0, NULL, KIND_FLAG, AT(keys), "top", "Single keys in place of prefixes."},
+    {"node", 0, "NAME", KIND_TEXT, AT(node), "tiers top defragment",
+     "Ask this member; else the first node that answers."},
+    {"delimiter", 0, "TEXT", KIND_TEXT, AT(delimiter), "list",
+     "Name keys that have TEXT behind the prefix only once, up to it: with / as folders."},
+    {"revision", 0, "REVISION", KIND_NUMBER, AT(revision), "list export diff backup",
+     "The keys as they were at that revision, if the history still has them."},
+    {"prefix", 0, NULL, KIND_FLAG, AT(prefix), "watch rollback del",
+     "All keys that begin with KEY."},
+    {"from-etcd", 0, "URL", KIND_TEXT, AT(from_etcd), "import",
+     "Copy the keys of a running etcd: http://HOST:PORT, or several with commas between them."},
+    {"from-consul", 0, "URL", KIND_TEXT, AT(from_consul), "import", "The same for Consul."},
+    {"follow", 0, NULL, KIND_FLAG, AT(follow), "import",
+     "Go on with every change, until you end the command. Copied keys that the source lacks are "
+     "deleted."},
+    {"prefix", 0, "PREFIX", KIND_TEXT, AT(only), "import", "Only keys that begin with PREFIX."},
+    {"delete", 0, NULL, KIND_FLAG, AT(delete), "import",
+     "Delete all keys that the source lacks, except those with a lease, a lock or a TTL."},
+    {"skip", 0, NULL, KIND_FLAG, AT(skip), "import",
+     "Leave out keys and values that this cluster cannot take. Without it they end the "
+     "import."},
+    {"etcd-user", 0, "NAME", KIND_TEXT, AT(etcd_user), "import",
+     "User of etcd. The password comes from the environment variable ETCDCTL_PASSWORD."},
+    {"etcd-password-file", 0, "FILE", KIND_TEXT, AT(etcd_password_file), "import",
+     "Read the password from the first line of FILE instead."},
+    {"after", 0, "REVISION", KIND_NUMBER, AT(after), "watch",
+     "Also changes of the past: all after this revision."},
+    {"initial", 0, NULL, KIND_FLAG, AT(initial), "watch", "Begin with what is there."},
+    {"exec", 0, "COMMAND", KIND_TEXT, AT(exec), "watch",
+     "Run COMMAND with the shell for each change, one after the other."},
+    {"ttl", 0, "TIME", KIND_TTL, AT(ttl_ms), "put",
+     "The key ends after this time, such as 30s, 1h30m or 7d."},
+    {"ttl", 0, "TIME", KIND_TTL, AT(ttl_ms), "lock",
+     "How long the lock outlives a command that has lost its node (15s)."},
+    {"wait", 0, "TIME", KIND_WAIT, AT(wait_ms), "lock",
+     "Give up if the lock is not free by then; 0: at once. Default: wait for ever."},
+    {"lease", 0, "ID", KIND_NUMBER, AT(lease), "put", "The key ends with this lease."},
+    {"check", 0, NULL, KIND_FLAG, AT(check), "backup",
+     "Read FILE and verify each part of it, without a server."},
+    {"keep", 0, "N", KIND_NUMBER, AT(keep), "backup",
+     "After a backup into FOLDER/ has succeeded, remove all but the newest N there."},
+    {"cluster", 0, NULL, KIND_FLAG, AT(cluster), "defragment",
+     "All members, one after the other, and the leader last."},
+    {"force", 'f', NULL, KIND_FLAG, AT(force), "members",
+     "For remove and demote: go on even if the cluster loses its majority. For replace: go on even "
+     "if the old member is alive."},
+    {"force", 'f', NULL, KIND_FLAG, AT(force), "import",
+     "Delete keys even if the source shows none at all. For a file: let --delete cover all keys, "
+     "or trust that a list of the HTTP API is complete."},
+    {"force", 'f', NULL, KIND_FLAG, AT(force), "rollback",
+     "Bring back one key as a permanent one, although it has ended with its lease, lock or TTL. "
+     "With --prefix: take an empty one, for all keys."},
+    {"folder", 0, "FOLDER", KIND_TEXT, AT(folder), "certificates",
+     "Where the authority and all certificates are; else ./certificates."},
+    {"days", 0, "N", KIND_NUMBER, AT(days), "certificates",
+     "Lifetime; else 3650 for the authority, and 730 for nodes and clients."},
+    {"renew", 0, NULL, KIND_FLAG, AT(renew), "certificates",
+     "Replace the key and certificate of a node or client. Without HOST a node keeps its hosts."},
+    {"role", 0, "ROLE", KIND_ITEM, 0, "user",
+     "A role of the user; repeat it, or use commas. '' means none."},
+    {"no-password", 0, NULL, KIND_ITEM, 0, "user",
+     "The user has no password, only tokens or a certificate."},
+    {"password-stdin", 0, NULL, KIND_ITEM, 0, "user",
+     "Read the new password from the first line of standard input."},
+    {"label", 0, "TEXT", KIND_ITEM, 0, "user", "A note on the new token, such as who has it."},
+    {"secret-stdin", 0, NULL, KIND_ITEM, 0, "user",
+     "Keep a token that clients have already: read it from standard input."},
+    {"prefix", 0, "PREFIX", KIND_ITEM, 0, "role", "All keys that begin so; '' means all keys."},
+    {"exact", 0, "KEY", KIND_ITEM, 0, "role", "Only this key."},
+    {"from", 0, "KEY", KIND_ITEM, 0, "role", "All keys from this one on."},
+    {"to", 0, "KEY", KIND_ITEM, 0, "role", "Ends the range of --from before this key."},
+    {"service", 0, "NAME", KIND_ITEM, 0, "role", "Only this service."},
+    {"service-prefix", 0, "PREFIX", KIND_ITEM, 0, "role", "All services whose names begin so."},
+    {"into", 0, "PREFIX", KIND_TEXT, AT(into), "import diff",
+     "The names of the file or directory lie below PREFIX."},
+    {"format", 0, "FORMAT", KIND_FORMAT, AT(format), "import diff export render",
+     FORMAT_NAMES ". Not needed if a file's name tells it."},
+    {"dry-run", 0, NULL, KIND_FLAG, AT(dry_run), "import",
+     "Print what would change, and write nothing."},
+    {"in-steps", 0, NULL, KIND_FLAG, AT(in_steps), "import",
+     "Allow several transactions. Readers then see a part of the changes."},
+    {"to", 0, "DIR", KIND_TEXT, AT(to), "export",
+     "Write one file for each key into this new or empty directory."},
+    {"to", 0, "FILE", KIND_TEXT, AT(to), "render", "The file to write."},
+    {"template", 0, "FILE", KIND_TEXT, AT(template), "render",
+     "Fill in {{key}} and {{key:-default}}."},
+    {"follow", 0, NULL, KIND_FLAG, AT(follow), "sync render exec",
+     "Go on with every change, until you end the command."},
+    {"settle", 0, "TIME", KIND_WAIT, AT(settle_ms), "sync render exec",
+     "With --follow: wait so long after the first change (200ms)."},
+    {"check", 0, "COMMAND", KIND_TEXT, AT(check_command), "sync render exec",
+     "Run this first, with the new state in $TIERKV_CANDIDATE. If it fails, the old state stays."},
+    {"reload", 0, "COMMAND", KIND_TEXT, AT(reload), "sync render exec",
+     "Run this after each switch."},
+    {"command-timeout", 0, "TIME", KIND_ITEM, 0, "sync render exec",
+     "Kill a check, a reload, or a command that ignores SIGTERM, after this time (30s)."},
+    {"cache", 0, "FILE", KIND_TEXT, AT(cache), "sync render exec",
+     "Keep the last good state here, and use it if no node can serve."},
+    {"mode", 0, "OCTAL", KIND_TEXT, AT(mode), "sync render", "Permissions of the files (0600)."},
+    {"allow-empty", 0, NULL, KIND_FLAG, AT(allow_empty), "import sync render exec",
+     "Go on even if there is no key at all."},
+    {"signal", 0, "NAME", KIND_TEXT, AT(signal), "exec",
+     "With --follow: send this signal instead of restarting the command."},
+    {"allow", 0, "NAME", KIND_ITEM, 0, "render exec",
+     "Let a key set a variable that decides which code runs, such as PATH. May be repeated."},
+    {"pointer", 0, "POINTER", KIND_TEXT, AT(pointer), "get",
+     "Only this part of a JSON value, such as /db/port."},
+    {"if-revision", 0, "N", KIND_TEXT, AT(if_revision), "put patch",
+     "Only if the key is at this revision. For put, 0: only if it is new."},
+};
+
+#define OPTIONS_N (sizeof(options) / sizeof(options[0]))
+
+/* How each option was given. Like the state of getopt_long, this is of the one command line. */
+static enum { GIVEN_NOT, GIVEN_AFTER_VERB, GIVEN_BEFORE_VERB } givens[OPTIONS_N];
+
+int cli_usage_error(const char *what, const char *subject)
+{
+    fprintf(stderr, "tierkv: %s%s; see tierkv --help\n", what, subject);
+    return CLI_USAGE;
+}
+
+const char *cli_item(const struct cli *cli, const char *option)
+{
+    for (size_t i = cli->n_items; i > 0; i--) {
+        if (strcmp(cli->items[i - 1].option, option) == 0) {
+            return cli->items[i - 1].text;
+        }
+    }
+    return NULL;
+}
+
+/* ---- Values ---- */
+
+bool cli_time_read(const char *text, uint64_t most_ms, uint64_t *ret_ms)
+{
+    uint64_t ms = 0;
+
+    if (!duration_parse(DURATION_COMMAND_LINE, text, &ms) || ms == 0 || ms > most_ms) {
+        return false;
+    }
+    *ret_ms = ms;
+    return true;
+}
+
+static bool level_read(const char *text, enum tierkv_level *ret_level)
+{
+    for (size_t i = 0; i <= TIERKV_LEVEL_STALE; i++) {
+        if (strcmp(text, call_levels[i]) == 0) {
+            *ret_level = (enum tierkv_level)i;
+            return true;
+        }
+    }
+    return false;
+}
+
+bool cli_number_read(const char *text, uint64_t *ret_number)
+{
+    errno = 0;
+    uint64_t number = strtoull(text, NULL, 10);
+    if (text[strspn(text, "0123456789")] != '\0' || errno != 0 || number == 0) {
+        return false;
+    }
+    *ret_number = number;
+    return true;
+}
+
+static int value_error(const struct cli_option *option, const char *wanted, const char *text)
+{
+    fprintf(stderr, "tierkv: --%s must be %s, not %s; see tierkv --help\n", option->name, wanted,
+            text);
+    return CLI_USAGE;
+}
+
+static int option_take(struct cli *cli, const struct cli_option *option, const char *text)
+{
+    void *to = (char *)cli + option->at;
+
+    switch (option->kind) {
+    case KIND_TEXT:
+        *(const char **)to = text;
+        return 0;
+    case KIND_FLAG:
+        *(bool *)to = true;
+        return 0;
+    case KIND_NUMBER:
+        return cli_number_read(text, to) ? 0 : value_error(option, "a number from 1 on", text);
+    case KIND_TTL:
+        return cli_time_read(text, CLI_YEAR_MS, to)
+                   ? 0
+                   : value_error(option, "a time such as 30s, 5m or 48h, at most a year", text);
+    case KIND_WAIT:
+    case KIND_TIME:
+        if (option->kind == KIND_WAIT && (strcmp(text, "0") == 0 || strcmp(text, "0s") == 0)) {
+            text = "1ms";
+        }
+        return cli_time_read(text, CLI_DAY_MS, to)
+                   ? 0
+                   : value_error(option, "a time such as 500ms, 5s or 1m, at most a day", text);
+    case KIND_ITEM:
+        if (cli->n_items == CLI_ITEMS_MAX) {
+            return cli_usage_error("too many options such as --", option->name);
+        }
+        cli->items[cli->n_items++] = (struct cli_item){option->name, text != NULL ? text : ""};
+        return 0;
+    case KIND_FORMAT:
+        *(const char **)to = text;
+        return format_named(text) != NULL ? 0 : value_error(option, FORMAT_NAMES, text);
+    case KIND_LEVEL:
+        return level_read(text, to) ? 0 : value_error(option, "default, consistent or stale", text);
+    case KIND_STALE:
+        cli->level = TIERKV_LEVEL_STALE;
+        return 0;
+    case KIND_OUTPUT:
+        cli->json = strcmp(text, "json") == 0;
+        return cli->json || strcmp(text, "text") == 0 ? 0
+                                                      : value_error(option, "text or json", text);
+    case KIND_HELP:
+        cli->help = true;
+        return 0;
+    case KIND_VERSION:
+        cli->version = true;
+        return 0;
+    }
+    return CLI_FAILED;
+}
+
+/* ---- The command line ---- */
+
+static bool has_word(const char *words, const char *word)
+{
+    size_t n = strlen(word);
+    for (const char *at = words; (at = strstr(at, word)) != NULL; at += n) {
+        if ((at == words || at[-1] == ' ') && (at[n] == ' ' || at[n] == '\0')) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Release 0.1 took its options with every command, and so do all later ones. */
+static bool is_taken(const struct cli_option *option, const struct cli_verb *verb)
+{
+    static const char *const former = "level l limit before force";
+    return verb == NULL || option->verbs == NULL || *option->verbs == '\0' ||
+           has_word(former, option->name) || has_word(option->verbs, verb->name);
+}
+
+/* An option that means something else to another verb has a row for each. getopt_long would find the first. */
+static bool is_hidden(size_t row, const struct cli_verb *verb)
+{
+    for (size_t i = 0; i < OPTIONS_N && !is_taken(&options[row], verb); i++) {
+        if (strcmp(options[i].name, options[row].name) == 0 && is_taken(&options[i], verb)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool option_refuse(const struct cli_option *option, const struct cli_verb *verb)
+{
+    fprintf(stderr, "tierkv: %s takes no --%s; see tierkv %s --help\n", verb->name, option->name,
+            verb->name);
+    return false;
+}
+
+static bool taken_check(const struct cli_option *option, const struct cli_verb *verb)
+{
+    return is_taken(option, verb) || option_refuse(option, verb);
+}
+
+/* Before the verb, the first row of a name is found. The verb's own row must have the same effect. */
+static bool early_check(const struct cli_option *option, const struct cli_verb *verb)
+{
+    for (size_t i = 0; i < OPTIONS_N; i++) {
+        const struct cli_option *own = &options[i];
+        if (strcmp(own->name, option->name) != 0 || !is_taken(own, verb)) {
+            continue;
+        }
+        if (own->kind == option->kind && own->at == option->at) {
+            return true;
+        }
+        fprintf(stderr, "tierkv: --%s must stand after %s\n", option->name, verb->name);
+        return false;
+    }
+    return option_refuse(option, verb);
+}
+
+bool cli_options_hold(const struct cli *cli, const struct cli_verb *verb)
+{
+    static const char *const readers =
+        "get list watch history diff status health tiers top login whoami complete";
+    if (has_word(readers, verb->name)) {
+        return true;
+    }
+    /* Release 0.1 had none of these, and nothing limits the keys that they change. */
+    const bool changes_many = cli->prefix || has_word("rollback import", verb->name);
+    for (size_t i = 0; i < OPTIONS_N; i++) {
+        if (givens[i] == GIVEN_BEFORE_VERB && !early_check(&options[i], verb)) {
+            return false;
+        }
+        if (givens[i] != GIVEN_NOT && changes_many && has_word("limit before", options[i].name)) {
+            return option_refuse(&options[i], verb);
+        }
+    }
+    return true;
+}
+
+int cli_options_read(struct cli *cli, int argc, char **argv, const struct cli_verb *verb,
+                     bool first_only)
+{
+    struct option list[OPTIONS_N + 1] = {0};
+    char letters[2 * OPTIONS_N + 2] = "+";
+    size_t n = first_only ? 1 : 0;
+
+    for (size_t i = 0; i < OPTIONS_N; i++) {
+        int has_argument = options[i].argument != NULL ? required_argument : no_argument;
+        const char *name = is_hidden(i, verb) ? "" : options[i].name;
+        list[i] = (struct option){name, has_argument, NULL, (int)(256 + i)};
+        if (options[i].letter != 0) {
+            letters[n++] = (char)options[i].letter;
+            letters[n++] = ':';
+            n -= has_argument == no_argument;
+        }
+    }
+    letters[n] = '\0';
+    optind = 0;
+    for (;;) {
+        int found = getopt_long(argc, argv, letters, list, NULL);
+        if (found == -1) {
+            return optind;
+        }
+        size_t i = found >= 256 ? (size_t)found - 256 : 0;
+        while (found < 256 && i < OPTIONS_N && options[i].letter != found) {
+            i++;
+        }
+        if (i == OPTIONS_N) { /* getopt_long has said why */
+            return -1;
+        }
+        if (!taken_check(&options[i], verb) || option_take(cli, &options[i], optarg) != 0) {
+            return -1;
+        }
+        if (givens[i] != GIVEN_BEFORE_VERB) {
+            givens[i] = verb == NULL ? GIVEN_BEFORE_VERB : GIVEN_AFTER_VERB;
+        }
+    }
+}
+
+/* ---- Help ---- */
+
+/* Breaks the text into lines, each but the first behind the column of the help. */
+static void help_wrap(FILE *out, const char *text)
+{
+    while (*text != '\0') {
+        size_t n = strlen(text);
+        if (n > HELP_WIDTH) {
+            n = HELP_WIDTH;
+            while (n > 0 && text[n] != ' ') {
+                n--;
+            }
+            n = n == 0 ? strcspn(text, " ") : n;
+        }
+        fprintf(out, "%.*s\n", (int)n, text);
+        text += n + strspn(text + n, " ");
+        if (*text != '\0') {
+            fprintf(out, "%*s", HELP_COLUMN, "");
+        }
+    }
+}
+
+void cli_options_print(FILE *out, const struct cli_verb *verb)
+{
+    for (size_t i = 0; i < OPTIONS_N; i++) {
+        const struct cli_option *option = &options[i];
+        if (option->help == NULL ||
+            (verb == NULL ? *option->verbs != '\0' : !has_word(option->verbs, verb->name))) {
+            continue;
+        }
+        char name[64];
+        int n = option->letter != 0 ? snprintf(name, sizeof(name), "-%c, ", option->letter)
+                                    : snprintf(name, sizeof(name), "    ");
+        snprintf(name + n, sizeof(name) - (size_t)n, "--%s%s%s", option->name,
+                 option->argument != NULL ? " " : "",
+                 option->argument != NULL ? option->argument : "");
+        fprintf(out, "  %-*s ", HELP_COLUMN - 3, name);
+        if (strlen(name) > HELP_COLUMN - 3) {
+            fprintf(out, "\n%*s", HELP_COLUMN, "");
+        }
+        help_wrap(out, option->help);
+    }
+}
+
+void cli_options_list(FILE *out, const struct cli_verb *verb, const char *beginning)
+{
+    for (size_t i = 0; i < OPTIONS_N; i++) {
+        const struct cli_option *option = &options[i];
+        char name[64];
+        snprintf(name, sizeof(name), "--%s", option->name);
+        if (option->help != NULL && strncmp(name, beginning, strlen(beginning)) == 0 &&
+            (*option->verbs == '\0' || (verb != NULL && has_word(option->verbs, verb->name)))) {
+            fprintf(out, "%s\n", name);
+        }
+    }
+}

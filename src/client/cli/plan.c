@@ -1,0 +1,89 @@
+/* See plan.h. */
+#include "client/cli/plan.h"
+
+#include "base/array.h"
+#include "base/progress.h"
+#include "client/library/call.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define TRANSACTION_KEYS_MAX 4096
+/* More is not worth encoding for one transaction, if steps are allowed. */
+#define ATTEMPT_BYTES_MAX (64u << 20)
+#define STEPS_ADVICE      "tierkv: nothing was written. --in-steps allows several transactions\n"
+
+int plan_add(struct plan *plan, struct tierkv_operation operation, uint64_t present)
+{
+    const size_t key_len = operation.key_len,
+                 copied = plan->copies_values ? operation.value_len : 0;
+    const bool has_room =
+        array_reserve(&plan->conditions, &plan->conditions_capacity, plan->n + 1) &&
+        array_reserve(&plan->operations, &plan->operations_capacity, plan->n + 1);
+    char *key = has_room ? malloc(key_len + 1 + copied) : NULL;
+    if (key == NULL) {
+        return cli_no_memory();
+    }
+    operation.key = memcpy(key, operation.key, key_len);
+    key[key_len] = '\0';
+    if (plan->copies_values && operation.value != NULL) {
+        operation.value = memcpy(key + key_len + 1, operation.value, copied);
+    }
+    plan->conditions[plan->n] =
+        (struct tierkv_condition){.key = key, .key_len = key_len, .number = present};
+    plan->operations[plan->n++] = operation;
+    plan->bytes += key_len + operation.value_len;
+    return CLI_OK;
+}
+
+void plan_free(struct plan *plan)
+{
+    for (size_t i = 0; i < plan->n; i++) {
+        free((void *)(uintptr_t)plan->operations[i].key);
+    }
+    free(plan->operations);
+    free(plan->conditions);
+}
+
+static int steps_write(const struct plan *plan, struct changes *changes)
+{
+    int code = CLI_OK;
+    for (size_t i = 0; i < plan->n && code == CLI_OK; i++) {
+        progress_show(i + 1, plan->n, "key %zu of %zu", i + 1, plan->n);
+        code = changes_add(changes, &plan->operations[i], &plan->conditions[i].number);
+    }
+    return code == CLI_OK ? changes_finish(changes) : code;
+}
+
+int plan_write(const struct plan *plan)
+{
+    struct changes *changes = plan->changes;
+    const struct cli *cli = changes->cli;
+    if (plan->n > TRANSACTION_KEYS_MAX && !plan->in_steps) {
+        fprintf(stderr, "tierkv: %zu keys differ, and a transaction takes %d\n" STEPS_ADVICE,
+                plan->n, TRANSACTION_KEYS_MAX);
+        return CLI_REFUSED;
+    }
+    if (plan->n == 0 || cli->dry_run) {
+        return CLI_OK;
+    }
+    if (plan->n > TRANSACTION_KEYS_MAX || (plan->in_steps && plan->bytes > ATTEMPT_BYTES_MAX)) {
+        return steps_write(plan, changes);
+    }
+    const int status = call_txn(cli->client, plan->conditions, plan->n, plan->operations, plan->n,
+                                changes->transients.n_kept > 0, &changes->revision);
+    if (status == 0) {
+        changes->total = plan->n;
+        return CLI_OK;
+    }
+    const bool is_too_much = tierkv_client_status(cli->client) == 413 &&
+                             strcmp(cli->client->code, "value_too_large") != 0;
+    if (is_too_much && plan->in_steps) {
+        return steps_write(plan, changes);
+    }
+    const int code = changes_fail(cli, status, plan->operations, plan->n);
+    if (is_too_much) {
+        fputs(STEPS_ADVICE, stderr);
+    }
+    return code;
+}

@@ -1,0 +1,299 @@
+/* How results look: raw bytes, JSON, aligned lines and tables. */
+#include "base/file.h"
+#include "client/cli/cli.h"
+#include "client/cli/screen.h"
+#include "client/library/row.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#define COLUMNS_MAX    16
+#define PATH_BYTES_MAX 256
+
+static int report_output_failure(void)
+{
+    fprintf(stderr, "tierkv: standard output: %s\n", strerror(errno));
+    return CLI_FAILED;
+}
+
+int cli_print_finish(void)
+{
+    return fflush(stdout) == 0 && !ferror(stdout) ? CLI_OK : report_output_failure();
+}
+
+static int report_not_understood(void)
+{
+    fprintf(stderr, "tierkv: the node's answer was not understood\n");
+    return CLI_FAILED;
+}
+
+int cli_print_record(const void *key, size_t key_len, const void *value, size_t value_len,
+                     uint64_t mod_revision)
+{
+    int code = CLI_FAILED;
+    char *text = NULL;
+    json_t *object = json_object();
+
+    if (object != NULL && row_bytes_set(object, "key", key, key_len) &&
+        row_bytes_set(object, "value", value, value_len) &&
+        json_object_set_new(object, "mod_revision", json_integer((json_int_t)mod_revision)) == 0) {
+        text = json_dumps(object, JSON_COMPACT);
+    }
+    json_decref(object);
+    if (text != NULL) {
+        puts(text);
+        code = cli_print_finish();
+    } else {
+        code = cli_no_memory();
+    }
+    free(text);
+    return code;
+}
+
+int cli_print_bytes(const void *bytes, size_t length)
+{
+    if (!isatty(STDOUT_FILENO)) {
+        return file_write(STDOUT_FILENO, bytes, length, FILE_STREAM) == 0 ? CLI_OK
+                                                                          : report_output_failure();
+    }
+    fwrite(bytes, 1, length, stdout);
+    putchar('\n');
+    return cli_print_finish();
+}
+
+size_t cli_columns(void)
+{
+    struct winsize size;
+
+    return isatty(STDOUT_FILENO) && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0
+               ? size.ws_col
+               : SIZE_MAX;
+}
+
+/* Writes the next character as the terminal may see it. Returns the number of its bytes. */
+static size_t character_show(const unsigned char *bytes, size_t left, bool is_text, char out[8])
+{
+    size_t n = 1;
+
+    if (is_text && bytes[0] >= 0xc2 && !(bytes[0] == 0xc2 && bytes[1] < 0xa0)) {
+        while (n < left && (bytes[n] & 0xc0) == 0x80) {
+            n++;
+        }
+        memcpy(out, bytes, n);
+        out[n] = '\0';
+    } else if (bytes[0] == '\n' || bytes[0] == '\t' || bytes[0] == '\\') {
+        snprintf(out, 8, "\\%c", bytes[0] == '\n' ? 'n' : bytes[0] == '\t' ? 't' : '\\');
+    } else if (bytes[0] >= ' ' && bytes[0] < 0x7f) {
+        snprintf(out, 8, "%c", bytes[0]);
+    } else {
+        snprintf(out, 8, "\\x%02x", bytes[0]);
+    }
+    return n;
+}
+
+/* The width of what character_show() wrote. */
+static size_t width_of(const char *shown)
+{
+    return (unsigned char)shown[0] < 0x80 ? strlen(shown) : 1;
+}
+
+void cli_write_line(FILE *out, const void *value, size_t n, size_t columns)
+{
+    json_t *text = json_stringn(n > 0 ? value : "", n); /* NULL: it is not UTF-8 */
+    const unsigned char *bytes = value;
+    size_t used = 0, fits = 0;
+    char shown[8];
+
+    for (size_t at = 0; at < n && used <= columns;) {
+        fits =
+            used < columns ? at : fits; /* The last column may be needed to say that more follows */
+        at += character_show(bytes + at, n - at, text != NULL, shown);
+        used += width_of(shown);
+    }
+    bool whole = used <= columns;
+    for (size_t at = 0; at < (whole ? n : fits);) {
+        at += character_show(bytes + at, n - at, text != NULL, shown);
+        fputs(shown, out);
+    }
+    fputs(whole ? "" : "…", out);
+    json_decref(text);
+}
+
+void cli_print_line(const void *value, size_t n, size_t columns)
+{
+    cli_write_line(stdout, value, n, columns);
+}
+
+struct cli_size cli_size(uint64_t bytes)
+{
+    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB"};
+    struct cli_size result;
+    double size = (double)bytes;
+    size_t unit = 0;
+
+    for (; size >= 1024 && unit + 1 < sizeof(units) / sizeof(*units); unit++) {
+        size /= 1024;
+    }
+    snprintf(result.text, sizeof(result.text), "%.*f %s", unit > 0, size, units[unit]);
+    return result;
+}
+
+int cli_print_revision(uint64_t revision, bool json)
+{
+    printf(json ? "{\"revision\":%" PRIu64 "}\n" : "revision %" PRIu64 "\n", revision);
+    return cli_print_finish();
+}
+
+int cli_print_text(const char *text)
+{
+    size_t length = strlen(text);
+
+    fputs(text, stdout);
+    if (length == 0 || text[length - 1] != '\n') {
+        putchar('\n');
+    }
+    return cli_print_finish();
+}
+
+/* A value as a cell: strings without quotes, the rest as JSON. malloc'ed; NULL: out of memory. */
+static char *cell_text(const json_t *value)
+{
+    if (value == NULL || json_is_null(value)) {
+        return strdup("-");
+    }
+    if (json_is_string(value)) {
+        return strdup(json_string_length(value) > 0 ? json_string_value(value) : "-");
+    }
+    return json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY | JSON_REAL_PRECISION(6));
+}
+
+/* Calls itself for objects within; JSON's own depth limit in jansson bounds it. width 0: only
+ * measures. */
+static bool walk_properties(json_t *object, const char *path, int width, int *ret_longest)
+{
+    const char *name;
+    json_t *value;
+
+    json_object_foreach(object, name, value)
+    {
+        char inner[PATH_BYTES_MAX];
+        snprintf(inner, sizeof(inner), "%s%s%s", path, *path != '\0' ? "." : "", name);
+        if (json_is_object(value)) {
+            if (!walk_properties(value, inner, width, ret_longest)) {
+                return false;
+            }
+            continue;
+        }
+        if ((int)strlen(inner) > *ret_longest) {
+            *ret_longest = (int)strlen(inner);
+        }
+        if (width == 0) {
+            continue;
+        }
+        char *text = cell_text(value);
+        if (text == NULL) {
+            return false;
+        }
+        printf("%-*s  %s\n", width, inner, text);
+        free(text);
+    }
+    return true;
+}
+
+int cli_print_properties(const char *json)
+{
+    int longest = 0;
+    json_t *root = json_loads(json, 0, NULL);
+    if (!json_is_object(root)) {
+        json_decref(root);
+        return report_not_understood();
+    }
+    walk_properties(root, "", 0, &longest);
+    bool good = walk_properties(root, "", longest, &longest);
+    json_decref(root);
+    return good ? cli_print_finish() : cli_no_memory();
+}
+
+struct columns {
+    size_t n;
+    const char *names[COLUMNS_MAX]; /* Borrowed from the rows */
+    int widths[COLUMNS_MAX];
+};
+
+/* The names that occur in the rows, in order of appearance; later ones than COLUMNS_MAX are left
+ * out. */
+static void collect_columns(const json_t *rows, struct columns *columns)
+{
+    size_t index;
+    json_t *row, *value;
+    const char *name;
+
+    json_array_foreach(rows, index, row)
+    {
+        json_object_foreach(row, name, value)
+        {
+            size_t i = 0;
+            while (i < columns->n && strcmp(columns->names[i], name) != 0) {
+                i++;
+            }
+            if (i < columns->n || columns->n == COLUMNS_MAX) {
+                continue;
+            }
+            columns->names[columns->n] = name;
+            columns->widths[columns->n++] = (int)strlen(name);
+        }
+    }
+}
+
+/* One pass over all cells: measures them, or prints them. */
+static bool walk_rows(const json_t *rows, struct columns *columns, bool print)
+{
+    size_t index;
+    json_t *row;
+
+    json_array_foreach(rows, index, row)
+    {
+        for (size_t i = 0; i < columns->n; i++) {
+            char *text = cell_text(json_object_get(row, columns->names[i]));
+            if (text == NULL) {
+                return false;
+            }
+            if ((int)strlen(text) > columns->widths[i]) {
+                columns->widths[i] = (int)strlen(text);
+            }
+            if (print && i + 1 < columns->n) {
+                printf("%-*s  ", columns->widths[i], text);
+            } else if (print) {
+                printf("%s\n", text);
+            }
+            free(text);
+        }
+    }
+    return true;
+}
+
+int cli_print_table(const char *json, const char *name)
+{
+    struct columns columns = {.n = 0};
+    json_t *root = json_loads(json, 0, NULL);
+    const json_t *rows = json_object_get(root, name);
+
+    if (!json_is_array(rows)) {
+        json_decref(root);
+        return report_not_understood();
+    }
+    collect_columns(rows, &columns);
+    bool good = walk_rows(rows, &columns, false);
+    for (size_t i = 0; good && i < columns.n; i++) {
+        printf("%-*s%s", i + 1 < columns.n ? columns.widths[i] : 0, columns.names[i],
+               i + 1 < columns.n ? "  " : "\n");
+    }
+    good = good && walk_rows(rows, &columns, true);
+    json_decref(root);
+    return good ? cli_print_finish() : cli_no_memory();
+}

@@ -1,0 +1,224 @@
+/* See rows.h. */
+#include "client/cli/rows.h"
+
+#include "base/array.h"
+#include "base/key.h"
+#include "client/cli/formats/shape.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+void rows_open(struct rows *rows, struct cli *cli, const char *prefix, size_t prefix_len,
+               uint64_t revision)
+{
+    *rows = (struct rows){.cli = cli,
+                          .options = {.prefix = prefix,
+                                      .prefix_len = prefix_len,
+                                      .level = cli->level,
+                                      .limit = (unsigned)cli->limit,
+                                      .keys_only = cli->keys || cli->details,
+                                      .details = cli->details,
+                                      .delimiter = cli->delimiter,
+                                      .revision = revision,
+                                      .peek = 1}};
+}
+
+void rows_close(struct rows *rows)
+{
+    tierkv_rows_free(rows->page);
+    free(rows->next);
+}
+
+static int page_next(struct rows *rows)
+{
+    struct tierkv_rows *page = NULL;
+    rows->options.next = rows->next;
+    int status = tierkv_list(rows->cli->client, &rows->options, &page);
+    if (status != 0) {
+        rows->status = status;
+        return rows->silent ? CLI_UNAVAILABLE : cli_report(rows->cli, status);
+    }
+    tierkv_rows_free(rows->page);
+    free(rows->next);
+    rows->page = page;
+    rows->next = page->next;
+    page->next = NULL;
+    rows->revision = page->revision;
+    rows->at = 0;
+    for (size_t i = 0; i < page->n_prefixes && rows->beginning != NULL; i++) {
+        rows->beginning(rows->context, page->prefixes[i]);
+    }
+    return CLI_OK;
+}
+
+int rows_next(struct rows *rows, const struct tierkv_row **ret_row)
+{
+    while (rows->page == NULL || rows->at == rows->page->n) {
+        if (rows->page != NULL && rows->next == NULL) {
+            *ret_row = NULL;
+            return CLI_OK;
+        }
+        int code = page_next(rows);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    *ret_row = &rows->page->rows[rows->at++];
+    return CLI_OK;
+}
+
+bool row_to_setting(const struct tierkv_row *row, size_t skip, struct settings *settings)
+{
+    struct setting *setting =
+        settings_add(settings, row->key + skip, row->key_len - skip, row->value, row->value_len);
+    if (setting != NULL) {
+        setting->shape = shape_of_flags(row->flags);
+    }
+    return setting != NULL;
+}
+
+int rows_to_settings(struct cli *cli, const char *prefix, uint64_t *revision,
+                     struct transients *transients, struct settings *settings)
+{
+    const size_t skip = strlen(prefix);
+    const struct tierkv_row *row;
+    struct rows rows;
+    rows_open(&rows, cli, prefix, skip, *revision);
+    rows.silent = true;
+    while (rows.status == 0 && rows_next(&rows, &row) == CLI_OK && row != NULL) {
+        if (row->key_len == 0 || row->key_len < skip) {
+            rows.status = call_fail(cli->client, TIERKV_PROTOCOL, "a key lacks the prefix");
+        } else if (transients != NULL && transient_kind(row) != NULL) {
+            transients_leave(transients, row);
+        } else if ((row->value_len > 0 || row->key[row->key_len - 1] != '/') &&
+                   !row_to_setting(row, skip, settings)) {
+            rows.status = TIERKV_NO_MEMORY;
+        }
+    }
+    const int status = rows.status;
+    *revision = *revision != 0 ? *revision : rows.revision;
+    rows_close(&rows);
+    return status;
+}
+
+int row_compare(const struct tierkv_row *a, const struct tierkv_row *b)
+{
+    return key_compare(a->key, a->key_len, b->key, b->key_len);
+}
+
+bool row_equal(const struct tierkv_row *a, const struct tierkv_row *b, bool with_flags)
+{
+    return a->value_len == b->value_len && memcmp(a->value, b->value, a->value_len) == 0 &&
+           (!with_flags || a->flags == b->flags);
+}
+
+/* ---- Files ---- */
+
+int cli_file_fail(const char *path, const char *format, ...)
+{
+    va_list arguments;
+    fprintf(stderr, "tierkv: %s: ", strcmp(path, "-") == 0 ? "standard input" : path);
+    va_start(arguments, format);
+    vfprintf(stderr, format, arguments);
+    va_end(arguments);
+    fputc('\n', stderr);
+    return CLI_FAILED;
+}
+
+int cli_file_read(const char *path, size_t bytes_max, char **ret_text, size_t *ret_n)
+{
+    FILE *in = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+    size_t capacity = 0, n = 0;
+    char *text = NULL;
+    bool has_room = false;
+    if (in == NULL) {
+        return cli_file_fail(path, "%s", strerror(errno));
+    }
+    do {
+        has_room = array_reserve(&text, &capacity, n + (1 << 16));
+        n += has_room ? fread(text + n, 1, capacity - 1 - n, in) : 0;
+    } while (has_room && n == capacity - 1 && n <= bytes_max);
+    int cause = !has_room ? ENOMEM : ferror(in) ? errno : 0;
+    if (in != stdin) {
+        fclose(in);
+    }
+    if (cause != 0) {
+        free(text);
+        return cli_file_fail(path, "%s", strerror(cause));
+    }
+    if (n > bytes_max) {
+        free(text);
+        (void)cli_file_fail(path, "has more than %zu bytes", bytes_max);
+        return CLI_REFUSED;
+    }
+    text[n] = '\0';
+    *ret_text = text;
+    *ret_n = n;
+    return CLI_OK;
+}
+
+/* ---- Printing ---- */
+
+static void side_print(char sign, const struct tierkv_row *row)
+{
+    if (row == NULL) {
+        return;
+    }
+    printf("%c ", sign);
+    cli_print_line(row->key, row->key_len, SIZE_MAX);
+    putchar('\t');
+    cli_print_line(row->value, row->value_len, SIZE_MAX);
+    putchar('\n');
+}
+
+void row_difference_print(const struct tierkv_row *before, const struct tierkv_row *after)
+{
+    side_print('-', before);
+    side_print('+', after);
+}
+
+static void number_print(FILE *out, const char *name, uint64_t number)
+{
+    if (number != 0) {
+        fprintf(out, ",\"%s\":%" PRIu64, name, number);
+    }
+}
+
+bool row_print(FILE *out, const struct tierkv_row *row, const char *type)
+{
+    json_t *object = json_object();
+    bool good = object != NULL &&
+                (type == NULL || json_object_set_new(object, "type", json_string(type)) == 0) &&
+                row_bytes_set(object, "key", row->key, row->key_len) &&
+                (row->value == NULL || row_bytes_set(object, "value", row->value, row->value_len));
+    char *text = good ? json_dumps(object, JSON_COMPACT) : NULL;
+    json_decref(object);
+    if (text == NULL) {
+        return false;
+    }
+    fprintf(out, "%.*s", (int)strlen(text) - 1, text); /* Without the closing brace */
+    free(text);
+    number_print(out, "revision", row->revision);
+    number_print(out, "created", row->created);
+    number_print(out, "version", row->version);
+    number_print(out, "flags", row->flags);
+    number_print(out, "expires_ms", row->expires_ms);
+    if (row->lease != 0) { /* Ids are texts: JavaScript would round them */
+        fprintf(out, ",\"lease\":\"%" PRIu64 "\"", row->lease);
+    }
+    if (row->holder != 0) {
+        fprintf(out, ",\"lock\":{\"lease\":\"%" PRIu64 "\",\"token\":%" PRIu64 "}", row->holder,
+                row->token);
+    }
+    if (row->tier != NULL) {
+        fprintf(out, ",\"size\":%" PRIu64 ",\"tier\":\"%s\",\"heat\":%u", row->size, row->tier,
+                row->heat);
+    }
+    fputc('}', out);
+    return true;
+}

@@ -1,0 +1,131 @@
+/* See secret.h. */
+#include "client/cli/secret.h"
+
+#include "base/file.h"
+#include "base/utf8.h"
+#include "client/cli/cli.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <termios.h>
+#include <unistd.h>
+
+#define SECRET_BYTES_MAX 4096
+#define TERMINAL         "/dev/tty"
+
+void secret_free(char *secret)
+{
+    if (secret != NULL) {
+        explicit_bzero(secret, strlen(secret));
+    }
+    free(secret);
+}
+
+/* Byte by byte, so that it takes no more than its line. */
+static int line_read(int fd, const char *source, char **ret_secret)
+{
+    char line[SECRET_BYTES_MAX + 1];
+    size_t n = 0;
+    ssize_t got = 0;
+    while (n < sizeof(line) && (got = read(fd, &line[n], 1)) == 1 && line[n] != '\n') {
+        n++;
+    }
+    const bool too_long = n == sizeof(line);
+    n -= n > 0 && line[n - 1] == '\r';
+    const bool is_wide =
+        n >= 2 && (memcmp(line, "\xff\xfe", 2) == 0 || memcmp(line, "\xfe\xff", 2) == 0);
+    const size_t mark = utf8_mark_bytes(line, n);
+    const char *fault = got < 0                         ? strerror(errno)
+                        : too_long                      ? "the line is too long for a secret"
+                        : is_wide                       ? "it is UTF-16: save it as UTF-8"
+                        : n == mark                     ? "the line is empty"
+                        : memchr(line, '\0', n) != NULL ? "the line has a zero byte"
+                                                        : NULL;
+    char *secret = fault == NULL ? strndup(line + mark, n - mark) : NULL;
+    explicit_bzero(line, sizeof(line));
+    if (fault != NULL) {
+        fprintf(stderr, "tierkv: %s: %s\n", source, fault);
+        return CLI_FAILED;
+    }
+    *ret_secret = secret;
+    return secret != NULL ? CLI_OK : cli_no_memory();
+}
+
+int secret_read(const char *path, char **ret_secret)
+{
+    if (strcmp(path, "-") == 0) {
+        return line_read(STDIN_FILENO, "standard input", ret_secret);
+    }
+    const int fd = file_open(AT_FDCWD, path, O_RDONLY, 0);
+    if (fd < 0) {
+        fprintf(stderr, "tierkv: %s: %s\n", path, strerror(errno));
+        return CLI_FAILED;
+    }
+    const int code = line_read(fd, path, ret_secret);
+    close(fd);
+    return code;
+}
+
+/* ---- The terminal ---- */
+
+/* For the handler, which gives the terminal its echo back. */
+static int terminal_fd;
+static struct termios terminal_before;
+
+static void interrupted(int number)
+{
+    tcsetattr(terminal_fd, TCSAFLUSH, &terminal_before);
+    signal(number, SIG_DFL);
+    raise(number);
+}
+
+bool secret_has_terminal(void)
+{
+    const int fd = file_open(AT_FDCWD, TERMINAL, O_RDWR, 0);
+    if (fd >= 0) {
+        close(fd);
+    }
+    return fd >= 0;
+}
+
+static int unseen_read(const char *question, const char *name, char **ret_secret)
+{
+    struct termios silent = terminal_before;
+    silent.c_lflag &= ~(tcflag_t)ECHO;
+    silent.c_lflag |= ECHONL;
+    silent.c_cc[VSUSP] = _POSIX_VDISABLE; /* A shell would turn the echo on again */
+    if (tcsetattr(terminal_fd, TCSAFLUSH, &silent) != 0) {
+        fprintf(stderr, "tierkv: " TERMINAL ": %s\n", strerror(errno));
+        return CLI_FAILED;
+    }
+    dprintf(terminal_fd, "%s %s: ", question, name);
+    const int code = line_read(terminal_fd, "the password", ret_secret);
+    tcsetattr(terminal_fd, TCSAFLUSH, &terminal_before);
+    return code;
+}
+
+int secret_ask(const char *question, const char *name, char **ret_secret)
+{
+    static const int signals[] = {SIGINT, SIGQUIT, SIGTERM, SIGHUP};
+    enum { SIGNALS_N = sizeof(signals) / sizeof(signals[0]) };
+    int code = CLI_FAILED;
+    terminal_fd = file_open(AT_FDCWD, TERMINAL, O_RDWR, 0);
+    if (terminal_fd < 0 || tcgetattr(terminal_fd, &terminal_before) != 0) {
+        fprintf(stderr, "tierkv: " TERMINAL ": %s\n", strerror(errno));
+    } else {
+        struct sigaction before[SIGNALS_N];
+        for (size_t i = 0; i < SIGNALS_N; i++) {
+            sigaction(signals[i], &(struct sigaction){.sa_handler = interrupted}, &before[i]);
+        }
+        code = unseen_read(question, name, ret_secret);
+        for (size_t i = 0; i < SIGNALS_N; i++) {
+            sigaction(signals[i], &before[i], NULL);
+        }
+    }
+    if (terminal_fd >= 0) {
+        close(terminal_fd);
+    }
+    return code;
+}

@@ -1,0 +1,356 @@
+/* The table of all commands, with their help. */
+#include "client/cli/cli.h"
+
+#include <limits.h>
+
+static const char members_details[] =
+    "Changes:\n"
+    "  members add NAME HTTP RAFT [INCARNATION]\n"
+    "                         Add the node at these addresses, or store the new addresses\n"
+    "                         of a member.\n"
+    "  members remove NAME    Remove a member.\n"
+    "  members replace NAME   A node that lost its data takes its place again. Start it first,\n"
+    "                         with --join, its old addresses, and empty data-dir and cold-dir.\n"
+    "  members replace OLD NAME HTTP RAFT [INCARNATION]\n"
+    "                         Add the new node, then remove the old one. The names may be\n"
+    "                         equal. Without INCARNATION the new node is asked for it.\n"
+    "  members transfer [NAME]\n"
+    "                         Make another member the leader.\n"
+    "  members promote NAME   Give an observer a vote.\n"
+    "  members demote NAME    Make a member an observer, which has no vote.\n"
+    "\n"
+    "HTTP and RAFT are the node's HOST:PORT for clients and for other nodes.\n"
+    "replace returns when the node has the data. --timeout limits only a standstill. An\n"
+    "observer or spare joins again by itself, so replace NAME only waits for it, unless --force.\n";
+
+static const char health_details[] =
+    "Asks all members at once, each within half of --timeout. Needs the right monitor, and no\n"
+    "leader. A voter counts as working only if it answers here, with the data of this cluster.\n"
+    "\n"
+    "Each finding comes with advice:\n"
+    "  members                dead, empty, foreign, cut off, or over 1000 log entries behind\n"
+    "  disks                  under 10 % free, full, hanging, failing or corrupt\n"
+    "  tiers                  an index that takes over three quarters of warm-bytes\n"
+    "  certificates           under 14 days left, also for authorities\n"
+    "  versions               not the same on all members\n"
+    "  clocks                 over 1 s away from those of most members\n"
+    "  state hashes           different on members at the same log index\n"
+    "  two clusters           of one origin, as after a recovery while old members run\n"
+    "\n"
+    "Exit codes, and \"status\" of -o json:\n"
+    "  0  healthy: there is no finding\n"
+    "  1  warning: there are findings, but writes are safe\n"
+    "  3  critical: no leader, no working quorum, differing state hashes, or two clusters\n"
+    "\n"
+    "If no endpoint names the members, the status is unknown. The exit code is then 3, or 4 if\n"
+    "you lack the right, or 6 if TLS fails.\n";
+
+static const char tiers_details[] =
+    "Each node places its data by itself: hot is memory, warm the SSD, cold the hard disk. Reads\n"
+    "are those of the last minute, with their measured mean time. Needs the right monitor.\n"
+    "\n"
+    "With PREFIX it counts the keys that begin with it, each in its fastest tier, and their bytes\n"
+    "before compression. That needs the right read on PREFIX, and moves no data.\n";
+
+static const char top_details[] =
+    "Prints reads a second in the last minute on one node, estimated from a sample. Needs the\n"
+    "right monitor, and shows only names that you may read.\n";
+
+static const char defragment_details[] =
+    "The node rewrites the files of its SSD and its hard disk, and serves meanwhile. It also does\n"
+    "that by itself after large deletes. Needs the right admin, and no leader.\n"
+    "\n"
+    "Without --cluster or --node it takes the first endpoint that answers. The command waits for\n"
+    "as long as the node responds. If you end it, that node still finishes its work.\n"
+    "\n"
+    "If a member fails, the others still get their turn. The exit code is that of the first "
+    "failure.\n";
+
+static const char patch_details[] =
+    "JSON is a merge patch (RFC 7396): {\"db\":{\"port\":5433,\"old\":null}} sets one member and\n"
+    "removes another. All other bytes stay. Without JSON, or with -, it reads stdin.\n";
+
+static const char edit_details[] =
+    "Runs $VISUAL, $EDITOR or vi, prints the diff, and writes unless the key has changed\n"
+    "meanwhile. The editor must wait, as code --wait does. An absent key is created. JSON must\n"
+    "stay JSON, and a value of one line gets no newline. Flags, lease and expiry stay.\n"
+    "After a failure your text stays in a file, whose name is printed.\n";
+
+static const char del_details[] =
+    "--prefix deletes any number of keys. Up to 65,536 keys, or 16 MiB of key names, go in one\n"
+    "atomic request. More go in steps, and tierkv says so on standard error. Other clients then\n"
+    "see a part of the keys for a while, and keys that they write meanwhile may stay. If the\n"
+    "command fails, repeat it. With -o json the output has \"deleted\" and \"atomic\".\n";
+
+static const char list_details[] =
+    "PREFIX is the beginning of the keys; without it all are listed. With -o json the output is\n"
+    "that of export.\n";
+
+static const char watch_details[] =
+    "Each change is a line: revision, put or delete, key and value, separated by tabs. With\n"
+    "-o json it is a JSON object. Lines come until you end the command. If a node fails, another\n"
+    "one goes on, and no change is lost.\n"
+    "\n"
+    "A command of --exec finds the key in $TIERKV_KEY, put or delete in $TIERKV_EVENT and the\n"
+    "revision in $TIERKV_REVISION. The value is its standard input:\n"
+    "\n"
+    "  tierkv watch app/config --initial --exec '[ $TIERKV_EVENT = put ] || exit 0; "
+    "f=/etc/app.conf; cp -p $f $f.new; cat >$f.new && mv $f.new $f && systemctl reload app'\n"
+    "\n"
+    "This keeps the file if the key is deleted, and replaces it in one step with the same mode.\n"
+    "Write \"$TIERKV_KEY\" with its quotes. A key with a zero byte stands in\n"
+    "$TIERKV_KEY_BASE64 instead.\n";
+
+#define DELIVERY_DETAILS                                                                           \
+    "\n"                                                                                           \
+    "An empty prefix, an unfit key or a failed check keeps the old state; the exit code is 1.\n"   \
+    "--follow outlasts these and outages, unless there is no old state yet.\n"
+
+static const char sync_details[] =
+    "DIR becomes a symbolic link, which is switched to a new directory for each revision.\n"
+    "A reader that enters DIR once sees one revision.\n" DELIVERY_DETAILS;
+
+static const char render_details[] =
+    "Replaces the file of --to atomically if the result differs. In a template, {{key}} is a name\n"
+    "below PREFIX. The format env names variables as exec does.\n" DELIVERY_DETAILS;
+
+static const char exec_details[] =
+    "The key db/host below PREFIX becomes DB_HOST. Later prefixes win. The command gets tierkv's\n"
+    "signals, and tierkv exits with its code. --check gets the new variables, "
+    "too.\n" DELIVERY_DETAILS;
+
+static const char txn_details[] =
+    "Reads a transaction as JSON from FILE or standard input, and prints the server's answer:\n"
+    "\n"
+    "  {\"if\":   [{\"key\": \"mode\", \"value\": \"blue\"}],\n"
+    "   \"then\": [{\"put\": \"mode\", \"value\": \"green\"}, {\"delete\": \"old\"}],\n"
+    "   \"else\": [{\"get\": \"mode\"}]}\n"
+    "\n"
+    "The exit code is 1 if a condition does not hold. docs/api.md lists all conditions.\n";
+
+static const char lock_details[] =
+    "Waits until nobody else holds the lock KEY, then runs COMMAND, and releases the lock when\n"
+    "it ends. The exit status is that of COMMAND. Without COMMAND the lock is held until you end\n"
+    "tierkv. The wait goes on through failovers and outages, in the order of arrival.\n"
+    "\n"
+    "If tierkv is killed or cannot renew the lock, or a signal ends COMMAND, all processes of\n"
+    "COMMAND get SIGTERM, and SIGKILL before the lock passes on. $TIERKV_LOCK_TOKEN grows with\n"
+    "each holder: other systems can refuse writes with an older one.\n"
+    "\n"
+    "Options stand before KEY:\n"
+    "\n"
+    "  tierkv lock --wait 10s jobs/nightly /usr/local/bin/nightly --all\n";
+
+static const char lease_details[] =
+    "Keys that are put with --lease ID end with the lease, and it ends unless it is renewed.\n"
+    "\n"
+    "  lease grant TIME       Make a lease that lasts so long, and print its id.\n"
+    "  lease renew ID         Give it its whole time again.\n"
+    "  lease get ID           Print how much time is left, and its keys.\n"
+    "  lease end ID           End it, and its keys.\n";
+
+static const char rollback_details[] =
+    "The key gets the value that it had at REVISION: see tierkv history. With --prefix all keys\n"
+    "that begin with KEY become what they were. Nothing is changed that somebody else has changed\n"
+    "in the meantime. All earlier values are read into memory first. More than 4096 keys, or\n"
+    "max-body-bytes, are changed in several steps.\n"
+    "\n"
+    "A key keeps its lease, lock or TTL. An ended one comes back only by name, with --force.\n"
+    "--prefix changes no key that has or had a lease or a lock, and deletes none with a TTL.\n"
+    "It names the keys that it leaves out. A permanent key stays permanent.\n";
+
+static const char import_details[] =
+    "FILE is .env, .properties, JSON or YAML; - reads standard input. Nested names are joined by "
+    "/.\n"
+    "In a directory each file is one value; dot files and links are skipped. What differs is "
+    "written\n"
+    "in one transaction. Other keys stay, unless you add --delete.\n"
+    "\n"
+    "  tierkv import config/ --into shop/ --delete --dry-run\n"
+    "\n"
+    "The output of tierkv export, consul kv export and etcdctl get -w json is recognized.\n"
+    "Revisions are not restored: for that see tierkv backup. For a file of tierkv export, --into\n"
+    "replaces its prefix. Without options all its keys are written, in steps.\n"
+    "\n"
+    "Keys with a lease or a lock, in the file or in the cluster, are left out and named. A key\n"
+    "with a TTL keeps it, and is not deleted. A permanent key stays permanent.\n"
+    "\n"
+    "Keys of a running etcd or Consul are copied as they are at one moment. With --follow each\n"
+    "later change is copied, too. You can interrupt the import and repeat it at any time: it\n"
+    "compares all keys, and writes only what differs.\n"
+    "\n"
+    "  tierkv import --from-etcd http://10.0.0.1:2379,http://10.0.0.2:2379 --follow\n"
+    "  tierkv import --from-consul http://127.0.0.1:8500 --prefix app/\n"
+    "\n"
+    "--follow overwrites changes that others make to the copied keys. So end it before clients\n"
+    "write there. It then copies what is still missing: exit code 0 says that the cluster has all\n"
+    "that the source had when you ended the import, except the keys that it names as skipped.\n"
+    "It does not start if the prefix has keys of another or an unknown origin, unless --delete\n"
+    "lets it delete them.\n"
+    "\n"
+    "A key with a lease of etcd gets one with the same id and time. The import renews it while it\n"
+    "follows. Then the key ends unless its owner renews the lease in this cluster.\n"
+    "\n"
+    "Certificates and tokens come from the variables of the stores' own tools: ETCDCTL_CACERT,\n"
+    "ETCDCTL_CERT, ETCDCTL_KEY, CONSUL_CACERT, CONSUL_CLIENT_CERT, CONSUL_CLIENT_KEY,\n"
+    "CONSUL_HTTP_TOKEN and CONSUL_HTTP_TOKEN_FILE.\n";
+
+static const char diff_details[] =
+    "Compares the keys with a file or directory that import takes. Lines with - stand in the "
+    "file,\n"
+    "lines with + are in the cluster. With --revision it compares with an earlier revision "
+    "instead,\n"
+    "and the argument is a prefix. The exit code is 1 if something differs.\n";
+
+static const char backup_details[] =
+    "The file has all keys at one revision: all writes that were acknowledged before the\n"
+    "command, and none that began after it. Restore it with tierkvd --restore FILE.\n"
+    "\n"
+    "Until it is complete, the file is called FILE.partial. If the command is interrupted,\n"
+    "run it again: it goes on, unless the server has given up the snapshot (setting\n"
+    "backup-keep). Then it begins again. With - the backup goes to standard output.\n"
+    "\n"
+    "For scheduled backups name a folder, with a slash at its end. Each run starts a new file\n"
+    "there, named by the time in UTC: tierkv-20260102T030405.678Z.backup. --keep removes only\n"
+    "backups of this cluster with such names.\n"
+    "\n"
+    "  tierkv backup /var/backups/tierkv/ --keep 7\n";
+
+static const char certificates_details[] =
+    "  certificates init      Make an authority: ca.pem, and the secret ca.key.\n"
+    "  certificates node NAME [HOST]...\n"
+    "                         Make NAME.pem and NAME.key for the node with this --node-id.\n"
+    "                         HOST is each DNS name or IP address by which clients and\n"
+    "                         other nodes reach it. NAME and loopback are always included.\n"
+    "  certificates client NAME\n"
+    "                         Make NAME.pem and NAME.key for the user NAME. The client\n"
+    "                         root has all rights until the cluster has an administrator.\n"
+    "  certificates revoke NAME|FILE.pem\n"
+    "                         Add the certificate to the revocation list (CRL) in ca.pem.\n"
+    "                         Nodes refuse it for new connections once they have that file.\n"
+    "\n"
+    "No server is asked. A certificate that was replaced stays valid until its end.\n"
+    "So if a key is lost, first revoke its certificate, and then use --renew.\n";
+
+static const char user_details[] =
+    "  user add NAME          Add a user. Asks for its password, unless an option says otherwise.\n"
+    "  user set NAME          Add or change a user. What no option names stays as it is.\n"
+    "  user list              Print all users.\n"
+    "  user show NAME         Print one user, with the ids of its tokens.\n"
+    "  user remove NAME       Remove a user.\n"
+    "  user password [NAME]   Set a new password; without NAME your own.\n"
+    "  user grant NAME ROLE   Give the user one more role.\n"
+    "  user revoke NAME ROLE  Take it away.\n"
+    "  user token NAME        Make a token, and print it. It is never shown again.\n"
+    "  user remove-token NAME ID\n"
+    "                         End a token.\n"
+    "\n"
+    "Rights are checked from the first administrator on:\n"
+    "\n"
+    "  tierkv user add ann --role root\n"
+    "\n"
+    "The roles of the user anonymous hold for everybody.\n";
+
+static const char role_details[] =
+    "  role add NAME [RIGHTS] Add a role.\n"
+    "  role list              Print all roles with their rights.\n"
+    "  role show NAME         Print one of them.\n"
+    "  role remove NAME       Remove a role. Its users lose it.\n"
+    "  role grant NAME RIGHTS Add rights on the cluster, or replace those on a range.\n"
+    "  role revoke NAME [RIGHTS]\n"
+    "                         Take rights on the cluster away, or all those on a range.\n"
+    "\n"
+    "RIGHTS have commas between them. read, write, watch and lock hold on the ranges that the\n"
+    "options name. monitor, join and admin hold on the cluster. The role root has all rights.\n"
+    "\n"
+    "  tierkv role grant app read,write,watch --prefix app/\n"
+    "  tierkv role revoke app --prefix app/\n"
+    "  tierkv role add prometheus monitor\n";
+
+static const char auth_details[] =
+    "The first administrator enables the checks by itself. disable keeps all users and roles.\n";
+
+static const char login_details[] =
+    "The token ends after the servers' login-ttl. Until then commands need no password:\n"
+    "\n"
+    "  TIERKV_TOKEN=$(tierkv login ann) && export TIERKV_TOKEN\n";
+
+#define VERB(verb, usage, least, most, function, ...)                                              \
+    {                                                                                              \
+        .name = verb, .arguments = usage, .n_least = least, .n_most = most, .run = function,       \
+        .help = __VA_ARGS__                                                                        \
+    }
+
+const struct cli_verb cli_verbs[] = {
+    VERB("put", "KEY [VALUE]", 1, 2, cli_run_put,
+         "Set a key. Without VALUE, or with -, read stdin."),
+    VERB("get", "KEY", 1, 1, cli_run_get, "Print the value of a key."),
+    VERB("patch", "KEY [JSON]", 1, 2, cli_run_patch, "Change a part of a JSON value.",
+         .details = patch_details),
+    VERB("edit", "KEY", 1, 1, cli_run_edit, "Change a value in your editor.",
+         .details = edit_details),
+    VERB("del", "KEY", 1, 1, cli_run_delete, "Delete a key. An absent key is no error.",
+         .details = del_details),
+    VERB("list", "[PREFIX]", 0, 1, cli_run_list, "Print all keys that begin with PREFIX.",
+         .details = list_details),
+    VERB("watch", "KEY", 0, 1, cli_run_watch, "Print changes of a key as they happen.",
+         .details = watch_details),
+    VERB("sync", "PREFIX DIR", 2, 2, cli_run_sync, "Keep a directory with one file for each key.",
+         .details = sync_details),
+    VERB("render", "PREFIX", 1, 1, cli_run_render, "Keep one file, in a format or by a template.",
+         .details = render_details),
+    VERB("exec", "PREFIX... -- CMD", 1, INT_MAX, cli_run_exec,
+         "Run a command with keys as environment variables.", .details = exec_details),
+    VERB("txn", "[FILE]", 0, 1, cli_run_txn, "Change several keys at once if conditions hold.",
+         .details = txn_details),
+    VERB("lock", "KEY [COMMAND]...", 1, INT_MAX, cli_run_lock,
+         "Run a command while nobody else holds the lock.", .details = lock_details,
+         .has_command = true),
+    VERB("lease", "ACTION ID|TIME", 2, 2, cli_run_lease,
+         "Make or end a lease, with which keys end.", .details = lease_details,
+         .actions = "grant renew get end"),
+    VERB("history", "KEY", 1, 1, cli_run_history, "Print the versions of a key, the newest first."),
+    VERB("rollback", "KEY REVISION", 2, 2, cli_run_rollback, "Set a key to the value that it had.",
+         .details = rollback_details),
+    VERB("export", "[PREFIX]", 0, 1, cli_run_export,
+         "Print keys or write them to files, for import and diff."),
+    VERB("import", "[FILE|DIR]", 0, 1, cli_run_import, "Copy keys from files, etcd or Consul.",
+         .details = import_details),
+    VERB("diff", "[FILE|PREFIX]", 0, 1, cli_run_diff,
+         "Compare the keys with a file or an earlier revision.", .details = diff_details),
+    VERB("status", "", 0, 0, cli_run_status, "Print the state of the first node that answers."),
+    VERB("health", "", 0, 0, cli_run_health, "Say whether writes are safe, and what to repair.",
+         .details = health_details),
+    VERB("tiers", "[PREFIX]", 0, 1, cli_run_tiers, "Print where data lies and reads are answered.",
+         .details = tiers_details),
+    VERB("top", "", 0, 0, cli_run_top, "Print the most read prefixes or keys.",
+         .details = top_details),
+    VERB("defragment", "", 0, 0, cli_run_defragment, "Give unused disk space back.",
+         .details = defragment_details),
+    VERB("members", "[CHANGE]", 0, 6, cli_run_members,
+         "List the members of the cluster, or change them.", .details = members_details,
+         .actions = "add remove replace transfer promote demote"),
+    VERB("backup", "FILE|FOLDER/", 1, 1, cli_run_backup,
+         "Store the whole state of the cluster in a file.", .details = backup_details),
+    VERB("certificates", "ACTION", 1, INT_MAX, cli_run_certificates,
+         "Make an authority, and certificates for TLS.", .details = certificates_details,
+         .is_local = true, .actions = "init node client revoke"),
+    VERB("user", "ACTION", 1, 3, cli_run_user, "Manage users, their passwords and tokens.",
+         .details = user_details,
+         .actions = "add set list show remove password grant revoke token remove-token"),
+    VERB("role", "ACTION", 1, 3, cli_run_role, "Manage roles and their rights.",
+         .details = role_details, .actions = "add list show remove grant revoke"),
+    VERB("auth", "[enable|disable]", 0, 1, cli_run_auth, "Print or set whether rights are checked.",
+         .details = auth_details, .actions = "enable disable"),
+    VERB("login", "[NAME]", 0, 1, cli_run_login, "Print a short-lived token for a user's password.",
+         .details = login_details, .is_local = true),
+    VERB("whoami", "", 0, 0, cli_run_whoami, "Print who this client is, and its roles."),
+    {.name = "complete",
+     .arguments = "",
+     .n_least = 3,
+     .n_most = INT_MAX,
+     .run = cli_run_complete,
+     .is_local = true,
+     .has_command = true},
+    {.name = NULL},
+};

@@ -1,0 +1,179 @@
+/* tierkv tiers and tierkv top: where one node keeps its data, and what is read there. */
+#include "client/cli/cli.h"
+
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* In the windows of GET /tiers. */
+#define LAST_MINUTE 1
+
+/* Takes over the target, which has a query and may be NULL. An exit code; failures are reported. */
+static int page_ask(const struct cli *cli, char *target, json_t **ret_page)
+{
+    if (cli->node != NULL) {
+        target = endpoint_parameter_add(target, "node", cli->node, strlen(cli->node));
+    }
+    if (target == NULL) {
+        return cli_no_memory();
+    }
+    const int status = call_write(
+        cli->client, &(struct call){.method = "GET", .target = target, .anywhere = true}, ret_page);
+    free(target);
+    return status == 0 ? CLI_OK : cli_report(cli, status);
+}
+
+/* Prints the page unless `code` is a failure, and frees it. */
+static int page_print(const struct cli *cli, int code, json_t *page,
+                      void (*table_print)(const json_t *page))
+{
+    if (code == CLI_OK && cli->json) {
+        json_dumpf(page, stdout, JSON_COMPACT | JSON_REAL_PRECISION(6));
+        putchar('\n');
+    } else if (code == CLI_OK) {
+        table_print(page);
+    }
+    json_decref(page);
+    return code == CLI_OK ? cli_print_finish() : code;
+}
+
+static double figure(const json_t *object, const char *name)
+{
+    return json_number_value(json_object_get(object, name));
+}
+
+static void size_print(const json_t *bytes)
+{
+    printf("  %10s", bytes != NULL ? cli_size((uint64_t)json_integer_value(bytes)).text : "-");
+}
+
+/* ---- tiers ---- */
+
+#define CONTENT_HEADING "TIER        KEYS        SIZE"
+
+static void content_print(const json_t *page, const char *name)
+{
+    const json_t *tier = json_object_get(page, name);
+
+    printf("%-4s  %10" PRIu64, name, row_number(tier, "keys"));
+    size_print(json_object_get(tier, "bytes"));
+}
+
+static void warning_print(const json_t *object)
+{
+    if (!row_says(object, "warning", "")) {
+        printf("\nwarning: %s\n", row_text(object, "warning"));
+    }
+}
+
+static void tiers_print(const json_t *page)
+{
+    const json_t *reads =
+        json_array_get(json_object_get(json_object_get(page, "reads"), "recent"), LAST_MINUTE);
+    const double seconds = figure(reads, "seconds");
+    const double all = figure(reads, "hot") + figure(reads, "warm") + figure(reads, "cold");
+
+    puts(CONTENT_HEADING "      BUDGET     READS/S    SHARE    READ TIME");
+    for (size_t i = 0; i < ROW_TIERS; i++) {
+        const char *name = row_tiers[i];
+        const json_t *read_us = json_object_get(json_object_get(reads, "read_us"), name);
+        content_print(page, name);
+        size_print(json_object_get(json_object_get(page, name), "budget_bytes"));
+        printf("  %10.1f  %5.1f %%", seconds > 0 ? figure(reads, name) / seconds : 0,
+               all > 0 ? 100 * figure(reads, name) / all : 0);
+        if (read_us != NULL) {
+            printf("  %8.1f us\n", json_number_value(read_us));
+        } else {
+            printf("  %11s\n", "-");
+        }
+    }
+    warning_print(page);
+    warning_print(json_object_get(page, "keep_warm"));
+}
+
+static void usage_print(const json_t *page)
+{
+    puts(CONTENT_HEADING);
+    for (size_t i = 0; i < ROW_TIERS; i++) {
+        content_print(page, row_tiers[i]);
+        putchar('\n');
+    }
+}
+
+static void usage_add(json_t *page, const json_t *before, const char *name)
+{
+    for (size_t i = 0; i < ROW_TIERS; i++) {
+        json_t *sum = json_object_get(json_object_get(page, row_tiers[i]), name);
+        json_integer_set(sum,
+                         json_integer_value(sum) +
+                             (json_int_t)row_number(json_object_get(before, row_tiers[i]), name));
+    }
+}
+
+/* Asks for all pages. *sums, which begins as NULL, is the caller's also after a failure. */
+static int usage_ask(const struct cli *cli, const char *prefix, json_t **sums)
+{
+    const char *next = "";
+
+    do {
+        char *target = endpoint_key_target("/tiers/usage?prefix=", prefix, strlen(prefix), "");
+        json_t *page = NULL;
+        if (*next != '\0') {
+            target = endpoint_parameter_add(target, "next", next, strlen(next));
+        }
+        const int code = page_ask(cli, target, &page);
+        if (code != CLI_OK) {
+            return code;
+        }
+        usage_add(page, *sums, "keys");
+        usage_add(page, *sums, "bytes");
+        json_decref(*sums);
+        *sums = page;
+        next = row_text(page, "next");
+    } while (*next != '\0');
+    return CLI_OK;
+}
+
+int cli_run_tiers(struct cli *cli, char **arguments, int n)
+{
+    json_t *page = NULL;
+    const int code =
+        n > 0 ? usage_ask(cli, arguments[0], &page) : page_ask(cli, strdup("/tiers?"), &page);
+
+    return page_print(cli, code, page, n > 0 ? usage_print : tiers_print);
+}
+
+/* ---- top ---- */
+
+static void top_print(const json_t *page)
+{
+    const json_t *top = json_object_get(page, "top"), *one;
+    size_t i;
+
+    puts("   READS/S         HOT        WARM        COLD  NAME");
+    json_array_foreach(top, i, one)
+    {
+        struct tierkv_row row;
+        if (row_read(one, &row) == 0) {
+            printf("%10.1f  %10.1f  %10.1f  %10.1f  ", figure(one, "reads"), figure(one, "hot"),
+                   figure(one, "warm"), figure(one, "cold"));
+            cli_print_line(row.key, row.key_len, SIZE_MAX);
+            putchar('\n');
+        }
+        row_close(&row);
+    }
+}
+
+int cli_run_top(struct cli *cli, char **arguments, int n)
+{
+    json_t *page = NULL;
+    const int code =
+        page_ask(cli, strdup(cli->keys ? "/tiers/top?by=key" : "/tiers/top?by=prefix"), &page);
+
+    (void)arguments;
+    (void)n;
+    return page_print(cli, code, page, top_print);
+}

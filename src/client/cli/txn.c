@@ -1,0 +1,78 @@
+/* tierkv txn and tierkv lease: requests of which the server's answer says it all. */
+#include "client/cli/options.h"
+#include "client/cli/rows.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+int cli_run_txn(struct cli *cli, char **arguments, int n)
+{
+    char *body = NULL, *answer = NULL;
+    size_t length;
+    int code = cli_file_read(n > 0 ? arguments[0] : "-", SIZE_MAX, &body, &length);
+    if (code != CLI_OK) {
+        return code;
+    }
+    int status = tierkv_txn_json(cli->client, body, &answer);
+    free(body);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    bool succeeded = strstr(answer, "\"succeeded\":false") == NULL;
+    code = cli_print_text(answer);
+    free(answer);
+    return code == CLI_OK && !succeeded ? CLI_NO : code;
+}
+
+/* ---- lease ---- */
+
+static int lease_grant(struct cli *cli, const char *ttl)
+{
+    uint64_t ttl_ms, lease;
+    if (!cli_time_read(ttl, CLI_YEAR_MS, &ttl_ms)) {
+        return cli_usage_error("lease grant needs a time such as 30s, at most a year, not ", ttl);
+    }
+    int status = tierkv_lease_grant(cli->client, ttl_ms, &lease);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    printf(cli->json ? "{\"lease\":\"%" PRIu64 "\"}\n" : "%" PRIu64 "\n", lease);
+    return cli_print_finish();
+}
+
+static int lease_get(struct cli *cli, uint64_t lease)
+{
+    char *text = NULL;
+    int status = tierkv_lease_get(cli->client, lease, &text);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    int code = cli->json ? cli_print_text(text) : cli_print_properties(text);
+    free(text);
+    return code;
+}
+
+int cli_run_lease(struct cli *cli, char **arguments, int n)
+{
+    uint64_t lease;
+    (void)n;
+    if (strcmp(arguments[0], "grant") == 0) {
+        return lease_grant(cli, arguments[1]);
+    }
+    if (!cli_number_read(arguments[1], &lease)) {
+        return cli_usage_error("lease needs the id of a lease, not ", arguments[1]);
+    }
+    int status;
+    if (strcmp(arguments[0], "get") == 0) {
+        return lease_get(cli, lease);
+    }
+    if (strcmp(arguments[0], "renew") == 0) {
+        status = tierkv_lease_renew(cli->client, lease);
+    } else if (strcmp(arguments[0], "end") == 0) {
+        status = tierkv_lease_end(cli->client, lease);
+    } else {
+        return cli_usage_error("lease knows grant, renew, get and end, not ", arguments[0]);
+    }
+    return status == 0 ? CLI_OK : cli_report(cli, status);
+}

@@ -1,0 +1,300 @@
+/* What each verb does: one call of libtierkv and one way of printing its result. */
+#include "client/cli/cluster/replace.h"
+#include "client/cli/identity.h"
+#include "client/cli/key.h"
+#include "client/cli/options.h"
+#include "client/cli/rows.h"
+
+#include "client/library/call.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+int cli_report(const struct cli *cli, int error)
+{
+    const char *detail = cli->client != NULL ? tierkv_client_error_text(cli->client) : "";
+    const char *code = cli->client != NULL ? cli->client->code : "";
+    char what[64];
+
+    snprintf(what, sizeof(what), "%s", tierkv_strerror(error));
+    /* Such as no_such_lease: not only keys can be absent. */
+    if (error == TIERKV_NOT_FOUND && strncmp(code, "no_such_", 8) == 0) {
+        snprintf(what, sizeof(what), "no such %s", code + 8);
+    } else if (error == TIERKV_NOT_FOUND && strncmp(code, "no_", 3) == 0) { /* Such as no_user */
+        snprintf(what, sizeof(what), "no such %s", code + 3);
+    }
+    fprintf(stderr, "tierkv: %s%s%s\n", what, *detail != '\0' ? ": " : "", detail);
+    return cli_exit_of(error);
+}
+
+int cli_exit_of(int error)
+{
+    switch (error) {
+    case TIERKV_NOT_FOUND:
+    case TIERKV_CHANGED:
+    case TIERKV_LOCKED:
+        return CLI_NO;
+    case TIERKV_INVALID:
+        return CLI_USAGE;
+    case TIERKV_UNREACHABLE:
+    case TIERKV_TIMEOUT:
+    case TIERKV_UNAVAILABLE:
+        return CLI_UNAVAILABLE;
+    case TIERKV_REFUSED:
+    case TIERKV_GONE:
+        return CLI_REFUSED;
+    case TIERKV_OUTCOME_UNKNOWN:
+        return CLI_OUTCOME_UNKNOWN;
+    default:
+        return CLI_FAILED;
+    }
+}
+
+static int put_plain(struct cli *cli, const struct cli_key_write *write)
+{
+    const struct tierkv_operation operation = {.key = write->key,
+                                               .key_len = strlen(write->key),
+                                               .value = write->body,
+                                               .value_len = write->body_len,
+                                               .ttl_ms = cli->ttl_ms,
+                                               .lease = cli->lease};
+    uint64_t revision;
+
+    const int status = cli->ttl_ms != 0 || cli->lease != 0
+                           ? tierkv_txn(cli->client, NULL, 0, &operation, 1, &revision)
+                           : tierkv_put(cli->client, operation.key, operation.key_len, write->body,
+                                        write->body_len, &revision);
+    return status == 0 ? cli_print_revision(revision, cli->json) : cli_report(cli, status);
+}
+
+/* KEY [BODY], for put and patch. */
+static int write_run(struct cli *cli, char **arguments, int n, bool is_patch)
+{
+    char query[80] = "", *end = query, *input = NULL;
+    struct cli_key_write write = {.key = arguments[0],
+                                  .query = query,
+                                  .is_patch = is_patch,
+                                  .is_conditional = cli->if_revision != NULL};
+    int code = CLI_OK;
+
+    if (cli->if_revision != NULL && strcmp(cli->if_revision, "0") != 0 &&
+        !cli_number_read(cli->if_revision, &write.revision)) {
+        return cli_usage_error("--if-revision takes a revision or 0, not ", cli->if_revision);
+    }
+    if (cli->ttl_ms != 0) {
+        end += snprintf(end, sizeof(query) / 2, "?ttl=%" PRIu64 "ms", cli->ttl_ms);
+    }
+    if (cli->lease != 0) {
+        snprintf(end, sizeof(query) / 2, "%clease=%" PRIu64, end == query ? '?' : '&', cli->lease);
+    }
+    if (n == 2 && strcmp(arguments[1], "-") != 0) {
+        write.body = arguments[1];
+        write.body_len = strlen(arguments[1]);
+    } else {
+        code = cli_file_read("-", CLI_VALUE_BYTES_MAX, &input, &write.body_len);
+        write.body = input;
+    }
+    const char *text = write.body;
+    if (code == CLI_OK && is_patch && text[strspn(text, " \t\r\n\xef\xbb\xbf")] == '[') {
+        code = cli_usage_error("patch takes a merge patch such as {\"port\":80}, not a JSON Patch. "
+                               "An array would replace the whole value, as put does",
+                               "");
+    }
+    if (code == CLI_OK) {
+        code =
+            is_patch || write.is_conditional ? cli_key_write(cli, &write) : put_plain(cli, &write);
+    }
+    free(input);
+    return code;
+}
+
+int cli_run_put(struct cli *cli, char **arguments, int n)
+{
+    return write_run(cli, arguments, n, false);
+}
+
+int cli_run_patch(struct cli *cli, char **arguments, int n)
+{
+    return write_run(cli, arguments, n, true);
+}
+
+int cli_run_get(struct cli *cli, char **arguments, int n)
+{
+    size_t key_len = strlen(arguments[0]);
+    void *value;
+    size_t length;
+    uint64_t mod_revision;
+
+    (void)n;
+    if (cli->pointer != NULL) {
+        return cli_key_print_part(cli, arguments[0]);
+    }
+    int status =
+        tierkv_get(cli->client, arguments[0], key_len, cli->level, &value, &length, &mod_revision);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    int code = cli->json ? cli_print_record(arguments[0], key_len, value, length, mod_revision)
+                         : cli_print_bytes(value, length);
+    free(value);
+    return code;
+}
+
+int cli_run_status(struct cli *cli, char **arguments, int n)
+{
+    char *text;
+
+    (void)arguments;
+    (void)n;
+    int status = tierkv_status(cli->client, &text);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    int code = cli->json ? cli_print_text(text) : cli_print_properties(text);
+    free(text);
+    return code;
+}
+
+/* Only the leader knows how far the others are, and when it last heard of them. The client address
+ * of the leader if a list is not its own; empty: it is, or there is none. */
+static void leader_elsewhere(const char *members, char *ret_address, size_t size)
+{
+    json_t *root = json_loads(members, 0, NULL);
+    const json_t *list = json_object_get(root, "members"), *member;
+    size_t i;
+
+    *ret_address = '\0';
+    json_array_foreach(list, i, member)
+    {
+        const char *address = json_string_value(json_object_get(member, "httpAddr"));
+        if (json_object_get(member, "matchIndex") != NULL) {
+            *ret_address = '\0';
+            break;
+        }
+        if (address != NULL && json_is_true(json_object_get(member, "leader"))) {
+            snprintf(ret_address, size, "%s", address);
+        }
+    }
+    json_decref(root);
+}
+
+static void leader_ask(const struct cli *cli, char **text)
+{
+    char address[256], endpoint[ENDPOINT_BYTES_MAX + 8], *answer;
+    struct tierkv_client *client;
+
+    leader_elsewhere(*text, address, sizeof(address));
+    /* In the same way as the node that has answered: credentials never go on without TLS. */
+    const bool is_tls = endpoint_is_tls(cli->client->endpoints.texts[cli->client->cursor]);
+    snprintf(endpoint, sizeof(endpoint), "%s%s", is_tls ? ENDPOINT_TLS : "http://", address);
+    if (*address == '\0' || identity_client_open(cli, endpoint, cli->timeout_ms, &client) != 0) {
+        return;
+    }
+    if (tierkv_members(client, &answer) == 0) {
+        free(*text);
+        *text = answer;
+    }
+    tierkv_client_close(client);
+}
+
+static int members_list(struct cli *cli)
+{
+    char *text;
+    int status = tierkv_members(cli->client, &text);
+
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    leader_ask(cli, &text);
+    int code = cli->json ? cli_print_text(text) : cli_print_table(text, "members");
+    free(text);
+    return code;
+}
+
+/* ID HTTP-ADDRESS RAFT-ADDRESS [INCARNATION]. False: the last is not a hexadecimal number. */
+static bool node_read(char **arguments, int n, struct tierkv_node *ret_node)
+{
+    char *end = NULL;
+
+    *ret_node = (struct tierkv_node){
+        .name = arguments[0], .http_address = arguments[1], .raft_address = arguments[2]};
+    if (n < 4) {
+        return true;
+    }
+    ret_node->incarnation = strtoull(arguments[3], &end, 16);
+    return *arguments[3] != '\0' && *end == '\0' && ret_node->incarnation != 0;
+}
+
+static int members_add(struct cli *cli, char **arguments, int n)
+{
+    struct tierkv_node node;
+
+    return node_read(arguments, n, &node) ? tierkv_join(cli->client, &node) : TIERKV_INVALID;
+}
+
+static int members_remove(struct cli *cli, char **arguments, int n)
+{
+    (void)n;
+    return tierkv_member_remove(cli->client, arguments[0], cli->force);
+}
+
+static int members_promote(struct cli *cli, char **arguments, int n)
+{
+    (void)n;
+    return tierkv_member_promote(cli->client, arguments[0]);
+}
+
+static int members_demote(struct cli *cli, char **arguments, int n)
+{
+    (void)n;
+    return tierkv_member_demote(cli->client, arguments[0], cli->force);
+}
+
+static int members_transfer(struct cli *cli, char **arguments, int n)
+{
+    return tierkv_transfer(cli->client, n > 0 ? arguments[0] : NULL);
+}
+
+static const struct members_verb {
+    const char *name;
+    int n_min, n_max; /* Arguments behind the name */
+    int (*run)(struct cli *cli, char **arguments, int n);
+} members_verbs[] = {
+    {"add", 3, 4, members_add},           {"remove", 1, 1, members_remove},
+    {"transfer", 0, 1, members_transfer}, {"promote", 1, 1, members_promote},
+    {"demote", 1, 1, members_demote},
+};
+
+/* NAME alone, or OLD and a node. An exit code. */
+static int members_replace(struct cli *cli, char **arguments, int n)
+{
+    struct tierkv_node node = {.name = arguments[0]};
+
+    return n == 1 || node_read(arguments + 1, n - 1, &node)
+               ? replace_member(cli, arguments[0], &node)
+               : cli_usage_error("INCARNATION is a hexadecimal number, not ", arguments[4]);
+}
+
+int cli_run_members(struct cli *cli, char **arguments, int n)
+{
+    if (n == 0) {
+        return members_list(cli);
+    }
+    if (strcmp(arguments[0], "replace") == 0 && (n == 2 || n >= 5)) {
+        return members_replace(cli, arguments + 1, n - 1);
+    }
+    for (size_t i = 0; i < sizeof(members_verbs) / sizeof(members_verbs[0]); i++) {
+        const struct members_verb *verb = &members_verbs[i];
+        if (strcmp(arguments[0], verb->name) != 0 || n - 1 < verb->n_min || n - 1 > verb->n_max) {
+            continue;
+        }
+        int status = verb->run(cli, arguments + 1, n - 1);
+        if (status != 0) {
+            return cli_report(cli, status);
+        }
+        return cli->json ? cli_print_text(tierkv_client_change(cli->client)) : CLI_OK;
+    }
+    fputs("tierkv: wrong arguments for members; see tierkv members --help\n", stderr);
+    return CLI_USAGE;
+}

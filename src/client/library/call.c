@@ -1,0 +1,457 @@
+/* Redirects, retries and the deadline of one call.
+ *
+ * The request goes to the leader if the client remembers one, else to the endpoints in turn. A
+ * redirect names the leader. After "unavailable" or a broken connection the client tries the next
+ * endpoint. It pauses after each round, longer each time. If all endpoints refuse connections, the
+ * call goes on only if a server answered recently.
+ *
+ * Writes of keys carry an id, so that a retry does no harm. If one try of a write may have been
+ * carried out, the call ends as "outcome unknown". There are two exceptions: a later try succeeds,
+ * or a server refuses the request for its content. In the second case every server has refused it.
+ *
+ * If the answer to a write is late, the client does not send the write again. The first one may
+ * still wait in the socket of a stopped server. That try gets all the remaining time.
+ *
+ * Waiting does not mend a failure of TLS. So the call ends once TLS has failed with all endpoints, or with the
+ * leader that one of them has just named.
+ *
+ * Runs on the caller's thread.
+ */
+#include "client/library/call.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+#include <time.h>
+
+#define PAUSE_MS_MIN 25
+#define PAUSE_MS_MAX 1000
+/* How quickly a pause ends after the call was cancelled. */
+#define SLEEP_SLICE_MS 5
+/* Nodes may briefly disagree on who leads. After this number of redirects in a row comes a
+ * pause. */
+#define REDIRECTS_MAX 3
+/* The server may break the connection because of the request itself. After this number of broken
+ * connections the client uses HTTP/1.1, see exchange.c. */
+#define BROKEN_MAX 2
+/* No try begins later than this after one that may have happened. The cluster knows an id for 5 minutes. */
+#define ONCE_MS_MAX 240000
+/* The limit for tls_probe(). */
+#define PROBE_MS_MAX 2000
+
+const char *const call_levels[] = {[TIERKV_LEVEL_DEFAULT] = "default",
+                                   [TIERKV_LEVEL_CONSISTENT] = "consistent",
+                                   [TIERKV_LEVEL_STALE] = "stale"};
+
+enum verdict {
+    VERDICT_DONE,     /* The caller gets the answer */
+    VERDICT_STOP,     /* A retry would not help */
+    VERDICT_AGAIN,    /* The same node gets the request without its id */
+    VERDICT_FOLLOW,   /* The answer names the leader */
+    VERDICT_ELSEWHERE /* Try the next endpoint */
+};
+
+struct progress {
+    uint64_t deadline_ms;
+    uint64_t pause_ms;
+    uint64_t retry_after_ms; /* Longest Retry-After in this round */
+    size_t n_failures;       /* Since the last pause */
+    unsigned n_redirects;    /* Since the last pause */
+    unsigned n_broken;       /* Connections */
+    size_t n_gone;           /* Nodes that do not have what is searched */
+    uint64_t tls_failed;     /* One bit for each endpoint with which TLS has failed */
+    bool at_leader;          /* This try goes to the leader, not to an endpoint */
+    bool redirected;         /* A node has named the leader during this call */
+    bool met;                /* A server has answered or accepted a connection */
+    bool has_id;             /* The tries carry client->once */
+    bool unknown;            /* A try of a write may have been carried out */
+    int error;               /* Result of the last try */
+};
+
+static void once_make(char *header, size_t size)
+{
+    uint64_t random[2] = {0};
+    if (getrandom(random, sizeof(random), 0) < 0) {
+        random[0] = exchange_now_ms();
+        random[1] = (uint64_t)(uintptr_t)header;
+    }
+    snprintf(header, size, "Idempotency-Key: %016" PRIx64 "%016" PRIx64, random[0], random[1]);
+}
+
+int call_fail(struct tierkv_client *client, int error, const char *text)
+{
+    snprintf(client->error_text, sizeof(client->error_text), "%s", text);
+    return error;
+}
+
+int call_key_check(struct tierkv_client *client, size_t key_len)
+{
+    client->status = 0;
+    if (key_len > 0 && key_len <= TIERKV_LONG_KEY_BYTES_MAX && call_shows(client, key_len)) {
+        return 0;
+    }
+    return call_fail(client, TIERKV_INVALID,
+                     client->long_keys ? "a key has 1 to 2048 bytes"
+                                       : "a key has 1 to 511 bytes, or up to 2048 with long_keys");
+}
+
+int call_target(struct tierkv_client *client, const char *prefix, const void *key, size_t key_len,
+                const char *query, char **ret_target)
+{
+    if (call_key_check(client, key != NULL ? key_len : 0) != 0) {
+        return TIERKV_INVALID;
+    }
+    char *target = endpoint_key_target(prefix, key, key_len, query);
+    if (target == NULL) {
+        return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
+    }
+    *ret_target = target;
+    return 0;
+}
+
+void call_sleep(const struct tierkv_client *client, uint64_t ms)
+{
+    const struct timespec slice = {.tv_nsec = SLEEP_SLICE_MS * 1000000L};
+    uint64_t until = exchange_now_ms() + ms;
+
+    while (exchange_now_ms() < until && !exchange_cancelled(client->exchange)) {
+        nanosleep(&slice, NULL);
+    }
+}
+
+/* Reads code, message and outcome from {"error":{…}}. Returns true if the outcome is unknown. */
+static bool read_error(struct tierkv_client *client, const char *endpoint,
+                       const struct exchange_answer *answer)
+{
+    const char *code = "", *message = "", *outcome = "";
+    json_t *root = answer->body == NULL
+                       ? NULL
+                       : json_loadb(answer->body, answer->body_len, JSON_REJECT_DUPLICATES, NULL);
+    if (root == NULL || json_unpack(root, "{s:{s?s,s?s,s?s}}", "error", "code", &code, "message",
+                                    &message, "outcome", &outcome) != 0) {
+        message = "no explanation was given";
+    }
+    snprintf(client->error_text, sizeof(client->error_text), "%s answered %ld%s%s: %s", endpoint,
+             answer->status, *code != '\0' ? " " : "", code, message);
+    snprintf(client->code, sizeof(client->code), "%s", code);
+    bool unknown = strcmp(outcome, "unknown") == 0;
+    json_decref(root);
+    return unknown;
+}
+
+/* Whether every server refuses this request, whatever its state. Then earlier tries were refused,
+ * too. */
+static bool refuses_for_good(long status)
+{
+    return status == 400 || status == 413 || status == 414 || status == 415 || status == 431;
+}
+
+static enum verdict judge_status(struct tierkv_client *client, const struct call *call,
+                                 const char *endpoint, const struct exchange_answer *answer,
+                                 struct progress *progress)
+{
+    long status = answer->status;
+    if (status >= 200 && status < 300) {
+        return VERDICT_DONE;
+    }
+    if ((status == 307 || status == 308) && answer->redirect[0] != '\0') {
+        /* The leader's own word about its disk tells the user more. */
+        if (strcmp(client->code, "storage") != 0) {
+            snprintf(client->error_text, sizeof(client->error_text), "%s names %s as the leader",
+                     endpoint, answer->redirect);
+        }
+        progress->error = TIERKV_UNAVAILABLE;
+        return VERDICT_FOLLOW;
+    }
+    bool unknown = read_error(client, endpoint, answer);
+    /* Each further try would cost the server another hash, and prolong the wait. */
+    if (status == 429 && strcmp(client->code, "too_many_logins") == 0) {
+        progress->error = TIERKV_REFUSED;
+        return VERDICT_STOP;
+    }
+    if (strcmp(client->code, "result_forgotten") == 0) {
+        progress->unknown = true;
+        progress->error = TIERKV_UNAVAILABLE;
+        return VERDICT_STOP;
+    }
+    if (progress->has_id && call->fragile && !progress->unknown &&
+        (strcmp(client->code, "too_many_ids") == 0 || strcmp(client->code, "old_member") == 0)) {
+        progress->has_id = false;
+        progress->error = TIERKV_UNAVAILABLE;
+        return VERDICT_AGAIN;
+    }
+    switch (status) {
+    case 404:
+        progress->error = TIERKV_NOT_FOUND;
+        return VERDICT_STOP;
+    case 412:
+        progress->error = TIERKV_CHANGED;
+        return VERDICT_STOP;
+    case 410:
+        progress->error = TIERKV_GONE;
+        return call->search && ++progress->n_gone < client->endpoints.n ? VERDICT_ELSEWHERE
+                                                                        : VERDICT_STOP;
+    case 408:
+    case 429:
+    case 503:
+        progress->unknown |= call->write && unknown;
+        progress->error = TIERKV_UNAVAILABLE;
+        return VERDICT_ELSEWHERE;
+    case 502: /* From a proxy, which does not know the outcome either */
+    case 504:
+        progress->unknown |= call->write;
+        progress->error = TIERKV_UNAVAILABLE;
+        return VERDICT_ELSEWHERE;
+    case 507:
+        progress->error = TIERKV_UNAVAILABLE;
+        return VERDICT_STOP;
+    default:
+        progress->unknown |= call->write && (unknown || status >= 500);
+        progress->unknown = progress->unknown && !refuses_for_good(status);
+        progress->error = status == 501 || (status >= 400 && status < 500) ? TIERKV_REFUSED
+                          : status >= 500                                  ? TIERKV_UNAVAILABLE
+                                                                           : TIERKV_PROTOCOL;
+        return VERDICT_STOP;
+    }
+}
+
+static enum verdict judge_tls(const struct tierkv_client *client, struct progress *progress)
+{
+    _Static_assert(ENDPOINTS_MAX <= 64, "each endpoint has a bit");
+    if (!progress->at_leader) {
+        progress->tls_failed |= UINT64_C(1) << client->cursor;
+    }
+    const bool ends = progress->at_leader ? progress->redirected
+                                          : (size_t)__builtin_popcountll(progress->tls_failed) ==
+                                                client->endpoints.n;
+    progress->error = ends ? TIERKV_TLS : TIERKV_UNREACHABLE;
+    return ends ? VERDICT_STOP : VERDICT_ELSEWHERE;
+}
+
+static enum verdict call_judge(struct tierkv_client *client, const struct call *call,
+                               const char *endpoint, const struct exchange_answer *answer,
+                               struct progress *progress)
+{
+    const bool tls_failed = answer->failure == EXCHANGE_TLS ||
+                            answer->failure == EXCHANGE_NOT_TLS ||
+                            answer->failure == EXCHANGE_ONLY_TLS;
+    progress->met = progress->met || (answer->failure != EXCHANGE_UNREACHABLE && !tls_failed);
+    if (answer->failure == EXCHANGE_ANSWERED) {
+        if (answer->retry_after_ms > progress->retry_after_ms) {
+            progress->retry_after_ms = answer->retry_after_ms;
+        }
+        client->status = answer->status;
+        return judge_status(client, call, endpoint, answer, progress);
+    }
+    progress->unknown |= call->write && answer->sent;
+    /* A failure of TLS tells the user more than a node that is down. */
+    if (answer->failure != EXCHANGE_UNREACHABLE || progress->tls_failed == 0) {
+        snprintf(client->error_text, sizeof(client->error_text), "%s: %s", endpoint, answer->cause);
+    }
+    if (tls_failed) {
+        client->tls_failure = answer->failure;
+        return judge_tls(client, progress);
+    }
+    if (answer->passed_on && answer->failure != EXCHANGE_CANCELLED) {
+        progress->error =
+            answer->failure == EXCHANGE_STOPPED ? TIERKV_CANCELLED : TIERKV_UNREACHABLE;
+        return VERDICT_STOP;
+    }
+    switch (answer->failure) {
+    case EXCHANGE_NO_MEMORY:
+        progress->error = TIERKV_NO_MEMORY;
+        return VERDICT_STOP;
+    case EXCHANGE_PROTOCOL:
+        progress->error = TIERKV_PROTOCOL;
+        return VERDICT_STOP;
+    case EXCHANGE_CANCELLED:
+        progress->error = TIERKV_CANCELLED;
+        return VERDICT_STOP;
+    case EXCHANGE_TIMEOUT:
+        progress->error = TIERKV_TIMEOUT;
+        return VERDICT_ELSEWHERE;
+    case EXCHANGE_BROKEN:
+        progress->n_broken++;
+        progress->error = TIERKV_UNREACHABLE;
+        return VERDICT_ELSEWHERE;
+    default:
+        progress->error = TIERKV_UNREACHABLE;
+        return VERDICT_ELSEWHERE;
+    }
+}
+
+/* Waits before the next round. Returns false if waiting is useless, or if too little time is
+ * left. */
+static bool pause_between_rounds(const struct tierkv_client *client, struct progress *progress)
+{
+    /* No server has answered, now or recently: a short wait will not change that. */
+    if (!client->met && !progress->met) {
+        return false;
+    }
+    uint64_t wait_ms = progress->pause_ms;
+    if (wait_ms < progress->retry_after_ms) {
+        wait_ms = progress->retry_after_ms;
+    }
+    if (exchange_now_ms() + wait_ms >= progress->deadline_ms) {
+        return false;
+    }
+    call_sleep(client, wait_ms);
+    progress->pause_ms =
+        progress->pause_ms * 2 < PAUSE_MS_MAX ? progress->pause_ms * 2 : PAUSE_MS_MAX;
+    progress->retry_after_ms = 0;
+    progress->n_failures = 0;
+    progress->n_redirects = 0;
+    return true;
+}
+
+/* A port that requires TLS breaks a plain connection of HTTP/2, and gives its reason only over HTTP/1.1.
+ * Replaces the answer if it does. */
+static void tls_probe(struct tierkv_client *client, const char *endpoint, uint64_t left_ms,
+                      struct exchange_answer *answer)
+{
+    const uint64_t timeout_ms = left_ms < PROBE_MS_MAX ? left_ms : PROBE_MS_MAX;
+    struct exchange_answer probed;
+    exchange_run(client->exchange,
+                 &(struct exchange_request){.method = "GET",
+                                            .endpoint = endpoint,
+                                            .target = "/livez",
+                                            .timeout_ms = timeout_ms,
+                                            .connect_timeout_ms = timeout_ms,
+                                            .cautious = true},
+                 &probed);
+    exchange_answer_free(&probed);
+    if (probed.failure == EXCHANGE_ONLY_TLS) {
+        *answer = probed;
+    }
+}
+
+/* Sends the request once. */
+static void call_attempt(struct tierkv_client *client, const struct call *call,
+                         const char *endpoint, uint64_t left_ms, const struct progress *progress,
+                         struct exchange_answer *ret_answer)
+{
+    bool cautious = progress->n_broken >= BROKEN_MAX;
+    /* If there are other nodes to ask, a node that hangs gets only a part of the time. */
+    bool alone = client->endpoints.n == 1 && client->leader[0] == '\0';
+    uint64_t share_ms = alone || left_ms < 100 ? left_ms : (left_ms + 2) / 3;
+    struct exchange_request request = {
+        .method = call->method,
+        .endpoint = endpoint,
+        .target = call->target,
+        .body = call->body,
+        .body_len = call->body_len,
+        .content_type = call->content_type,
+        .header = call->header,
+        .once = progress->has_id ? client->once : NULL,
+        .by = call->write && client->by[0] != '\0' ? client->by : NULL,
+        .timeout_ms = call->sink != NULL ? call->silence_ms
+                                         : call->wait_ms + (call->write ? left_ms : share_ms),
+        .connect_timeout_ms = share_ms,
+        .pulse = call->pulse,
+        .cautious = cautious || call->sink != NULL,
+        .sink = call->sink,
+        .context = call->context};
+    if (call->until_ms != 0) {
+        const uint64_t now_ms = exchange_now_ms();
+        const uint64_t rest_ms = call->until_ms > now_ms ? call->until_ms - now_ms : 1;
+        request.timeout_ms = request.timeout_ms < rest_ms ? request.timeout_ms : rest_ms;
+    }
+    char waited[64];
+    if (call->queued_ms != 0) {
+        snprintf(waited, sizeof(waited), "tierkv-waited: %" PRIu64 "ms",
+                 exchange_now_ms() - call->queued_ms);
+        request.header = waited;
+        request.pulse = "/leader";
+    }
+    if (client->prefers_tls && !endpoint_is_tls(endpoint)) {
+        char with_tls[ENDPOINT_BYTES_MAX];
+        endpoint_with(endpoint, true, with_tls);
+        request.endpoint = with_tls;
+        exchange_run(client->exchange, &request, ret_answer);
+        request.endpoint = endpoint;
+        if (ret_answer->failure != EXCHANGE_NOT_TLS || ret_answer->sent) {
+            return;
+        }
+    }
+    exchange_run(client->exchange, &request, ret_answer);
+    if (ret_answer->failure == EXCHANGE_BROKEN && !request.cautious && !endpoint_is_tls(endpoint) &&
+        !client->met && !progress->met) {
+        tls_probe(client, endpoint, share_ms, ret_answer);
+    }
+}
+
+/* Prepares the next try. Returns false if the call ends here. */
+static bool move_on(struct tierkv_client *client, const char *endpoint, enum verdict verdict,
+                    const char *redirect, struct progress *progress)
+{
+    if (verdict == VERDICT_AGAIN) {
+        return true;
+    }
+    if (verdict == VERDICT_FOLLOW) {
+        /* Whatever the redirect says, nothing that went by TLS goes on without it. */
+        const bool is_tls =
+            endpoint_is_tls(endpoint) || (endpoint_is_tls(redirect) && !client->prefers_tls);
+        endpoint_with(redirect, is_tls, client->leader);
+        progress->redirected = true;
+        return ++progress->n_redirects <= REDIRECTS_MAX || pause_between_rounds(client, progress);
+    }
+    if (progress->at_leader) {
+        /* The leader is not one of the round's endpoints, so it does not count as one of them. */
+        client->leader[0] = '\0';
+        return true;
+    }
+    client->cursor = (client->cursor + 1) % client->endpoints.n;
+    return ++progress->n_failures < client->endpoints.n || pause_between_rounds(client, progress);
+}
+
+int call_run(struct tierkv_client *client, const struct call *call,
+             struct exchange_answer *ret_answer)
+{
+    struct progress progress = {.deadline_ms = exchange_now_ms() + client->timeout_ms,
+                                .pause_ms = PAUSE_MS_MIN,
+                                .has_id = call->once,
+                                .error = TIERKV_TIMEOUT};
+    if (call->until_ms != 0 && call->until_ms < progress.deadline_ms) {
+        progress.deadline_ms = call->until_ms;
+    }
+    client->status = 0;
+    client->error_text[0] = '\0';
+    client->code[0] = '\0';
+    if (!client->repeat) {
+        once_make(client->once, sizeof(client->once));
+    }
+    client->repeat = false;
+    uint64_t doubted_ms = 0; /* When the first try began that may have happened */
+    for (;;) {
+        uint64_t now = exchange_now_ms();
+        if (now >= progress.deadline_ms ||
+            (progress.has_id && progress.unknown && now - doubted_ms >= ONCE_MS_MAX)) {
+            break;
+        }
+        doubted_ms = progress.unknown ? doubted_ms : now;
+        char endpoint[ENDPOINT_BYTES_MAX];
+        struct exchange_answer answer;
+        progress.at_leader = client->leader[0] != '\0' && !call->anywhere;
+        memcpy(endpoint,
+               progress.at_leader ? client->leader : client->endpoints.texts[client->cursor],
+               sizeof(endpoint));
+        call_attempt(client, call, endpoint, progress.deadline_ms - now, &progress, &answer);
+        enum verdict verdict = call_judge(client, call, endpoint, &answer, &progress);
+        if (verdict == VERDICT_DONE) {
+            client->met = true;
+            *ret_answer = answer;
+            return 0;
+        }
+        exchange_answer_free(&answer);
+        if (verdict == VERDICT_STOP || (call->fragile && !progress.has_id && progress.unknown) ||
+            !move_on(client, endpoint, verdict, answer.redirect, &progress)) {
+            break;
+        }
+    }
+    client->met = progress.met;
+    assert(progress.error < 0);
+    return progress.unknown ? TIERKV_OUTCOME_UNKNOWN : progress.error;
+}

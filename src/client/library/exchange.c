@@ -1,0 +1,491 @@
+/* One request and its answer. Small requests use HTTP/2 (by ALPN, or without TLS by prior
+ * knowledge), requests with a large body HTTP/1.1.
+ *
+ * Over HTTP/1.1 the client first asks the server (Expect: 100-continue). The server can then refuse
+ * a body that is too large, or name the leader, before the client sends the body. Over HTTP/2 some
+ * servers reset the stream if a body is far above their limit. The client could not tell that from
+ * a broken connection: it would try again, and would not know the outcome.
+ *
+ * libcurl keeps the connections and chooses an open one. If a kept connection turns out to be dead,
+ * libcurl repeats the request on a new one. Therefore `sent` is set by libcurl's "about to send"
+ * callback, not by the result of the last try.
+ *
+ * Runs on the client's thread; blocks.
+ */
+#include "client/library/exchange.h"
+
+#include "base/array.h"
+#include "client/library/handshake.h"
+#include "tierkv/client.h"
+
+#include <assert.h>
+#include <curl/curl.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define HTTP2_BODY_BYTES_MAX ((size_t)1 << 20)
+
+/* libcurl knows when its own time limits are due. This limit is a safeguard. */
+#define POLL_MS_MAX 1000
+
+#define PULSE_EVERY_MS   1000
+#define PULSE_TIMEOUT_MS 2000
+
+struct exchange {
+    CURL *curl;
+    CURLM *multi; /* Owns the connections; another thread can wake it */
+    _Atomic bool cancelled;
+    struct exchange *_Atomic second; /* For pulses; NULL until the first */
+    bool reuse_broken;               /* libcurl before 8.0; see version_and_reuse() */
+    /* The endpoint whose HTTP/2 connection is known to work; empty if there is none */
+    char kept[ENDPOINT_BYTES_MAX];
+    const struct credentials *credentials;
+    char detail[CURL_ERROR_SIZE]; /* libcurl's text for the last failure */
+    char cause[700];              /* Ours, if TLS has failed */
+};
+
+/* Filled by the callbacks while a request runs. */
+struct reception {
+    const struct exchange_request *request;
+    CURL *curl;
+    char *body;
+    size_t length, capacity;
+    size_t received; /* Also what was passed on */
+    bool no_memory, too_long, sent, sent_on_kept, passed_on, stopped;
+};
+
+static pthread_once_t global_once = PTHREAD_ONCE_INIT;
+static CURLcode global_status;
+
+uint64_t exchange_now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+static void global_open(void)
+{
+    global_status = curl_global_init(CURL_GLOBAL_DEFAULT);
+}
+
+int exchange_open(const struct credentials *credentials, struct exchange **ret_exchange)
+{
+    pthread_once(&global_once, global_open);
+    struct exchange *exchange = calloc(1, sizeof(*exchange));
+    if (exchange == NULL) {
+        return TIERKV_NO_MEMORY;
+    }
+    exchange->curl = global_status == CURLE_OK ? curl_easy_init() : NULL;
+    exchange->multi = global_status == CURLE_OK ? curl_multi_init() : NULL;
+    if (exchange->curl == NULL || exchange->multi == NULL) {
+        exchange_close(exchange);
+        return TIERKV_NO_MEMORY;
+    }
+    exchange->reuse_broken = curl_version_info(CURLVERSION_NOW)->version_num < 0x080000;
+    exchange->credentials = credentials;
+    *ret_exchange = exchange;
+    return 0;
+}
+
+void exchange_close(struct exchange *exchange)
+{
+    if (exchange == NULL) {
+        return;
+    }
+    exchange_close(exchange->second);
+    curl_easy_cleanup(exchange->curl);
+    curl_multi_cleanup(exchange->multi);
+    free(exchange);
+}
+
+void exchange_cancel(struct exchange *exchange)
+{
+    atomic_store(&exchange->cancelled, true);
+    curl_multi_wakeup(exchange->multi); /* The only libcurl call that any thread may make */
+    if (exchange->second != NULL) {
+        exchange_cancel(exchange->second);
+    }
+}
+
+bool exchange_cancelled(const struct exchange *exchange)
+{
+    return atomic_load(&exchange->cancelled);
+}
+
+static int on_sending(void *context, char *to, char *from, int to_port, int from_port)
+{
+    struct reception *reception = context;
+    (void)to;
+    (void)from;
+    (void)to_port;
+    (void)from_port;
+    long n_new = 0;
+    curl_easy_getinfo(reception->curl, CURLINFO_NUM_CONNECTS, &n_new);
+    reception->sent = true;
+    reception->sent_on_kept |= n_new == 0;
+    return CURL_PREREQFUNC_OK;
+}
+
+static size_t on_body(char *bytes, size_t unit, size_t count, void *context)
+{
+    struct reception *reception = context;
+    size_t length = unit * count;
+    long status = 0;
+
+    reception->received += length;
+    if (reception->request->sink != NULL &&
+        curl_easy_getinfo(reception->curl, CURLINFO_RESPONSE_CODE, &status) == CURLE_OK &&
+        status / 100 == 2) {
+        reception->passed_on = true;
+        reception->stopped =
+            reception->request->sink(reception->request->context, bytes, length) != 0;
+        return reception->stopped ? CURL_WRITEFUNC_ERROR : length;
+    }
+    if (length > EXCHANGE_BODY_BYTES_MAX - reception->length) {
+        reception->too_long = true;
+        return CURL_WRITEFUNC_ERROR;
+    }
+    if (!array_reserve(&reception->body, &reception->capacity, reception->length + length + 1)) {
+        reception->no_memory = true;
+        return CURL_WRITEFUNC_ERROR;
+    }
+    if (length > 0) {
+        memcpy(reception->body + reception->length, bytes, length);
+    }
+    reception->length += length;
+    reception->body[reception->length] = '\0';
+    return length;
+}
+
+/* Translates libcurl's result. handshake.c knows the codes of TLS. Unknown codes count as a
+ * broken connection, because versions of libcurl name it differently. */
+static enum exchange_failure curl_code_translate(CURLcode code, const struct reception *reception)
+{
+    if (reception->no_memory) {
+        return EXCHANGE_NO_MEMORY;
+    }
+    if (reception->too_long) {
+        return EXCHANGE_PROTOCOL;
+    }
+    if (reception->stopped) {
+        return EXCHANGE_STOPPED;
+    }
+    switch (code) {
+    case CURLE_OK:
+        return EXCHANGE_ANSWERED;
+    case CURLE_OPERATION_TIMEDOUT:
+        return EXCHANGE_TIMEOUT;
+    case CURLE_OUT_OF_MEMORY:
+        return EXCHANGE_NO_MEMORY;
+    case CURLE_ABORTED_BY_CALLBACK:
+        return EXCHANGE_CANCELLED;
+    case CURLE_WEIRD_SERVER_REPLY:
+    case CURLE_UNSUPPORTED_PROTOCOL:
+    case CURLE_BAD_CONTENT_ENCODING:
+        return EXCHANGE_PROTOCOL;
+    case CURLE_COULDNT_RESOLVE_HOST:
+    case CURLE_COULDNT_RESOLVE_PROXY:
+    case CURLE_COULDNT_CONNECT:
+    case CURLE_INTERFACE_FAILED:
+    case CURLE_URL_MALFORMAT:
+        /* If something was sent, a kept connection broke and libcurl could not open a new one. */
+        return reception->sent ? EXCHANGE_BROKEN : EXCHANGE_UNREACHABLE;
+    default:
+        return EXCHANGE_BROKEN;
+    }
+}
+
+static const char *header_value(CURL *curl, const char *name)
+{
+    struct curl_header *header = NULL;
+    if (curl_easy_header(curl, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK) {
+        return NULL;
+    }
+    return header->value;
+}
+
+static void read_headers(CURL *curl, struct exchange_answer *answer)
+{
+    const char *etag = header_value(curl, "ETag");
+    if (etag != NULL) {
+        if (strncmp(etag, "W/", 2) == 0) {
+            etag += 2;
+        }
+        if (*etag == '"') {
+            etag++;
+        }
+        answer->etag = strtoull(etag, NULL, 10);
+    }
+    const char *retry_after = header_value(curl, "Retry-After");
+    if (retry_after != NULL) {
+        unsigned long seconds = strtoul(retry_after, NULL, 10);
+        answer->retry_after_ms = seconds < 3600 ? seconds * 1000 : 3600000;
+    }
+    const char *location = header_value(curl, "Location");
+    if (location != NULL) {
+        endpoint_of_url(location, answer->redirect);
+    }
+}
+
+static bool is_cautious(const struct exchange_request *request)
+{
+    return request->cautious || request->body_len > HTTP2_BODY_BYTES_MAX;
+}
+
+/* Chooses the version of HTTP, and whether to reuse a connection.
+ *
+ * libcurl 7.88 fails when it is asked for prior knowledge of HTTP/2 and finds a kept connection.
+ * There, CURL_HTTP_VERSION_2_0 finds the kept connection. If that connection has died, the new one
+ * begins with the upgrade from HTTP/1.1. A connection is reused only if it is known to work.
+ */
+static bool version_and_reuse(struct exchange *exchange, const struct exchange_request *request)
+{
+    /* Use a new connection: the kept ones speak HTTP/2. */
+    if (is_cautious(request)) {
+        return curl_easy_setopt(exchange->curl, CURLOPT_HTTP_VERSION,
+                                (long)CURL_HTTP_VERSION_1_1) == CURLE_OK &&
+               curl_easy_setopt(exchange->curl, CURLOPT_FRESH_CONNECT, 1L) == CURLE_OK &&
+               curl_easy_setopt(exchange->curl, CURLOPT_FORBID_REUSE, 1L) == CURLE_OK;
+    }
+    bool kept = strcmp(exchange->kept, request->endpoint) == 0;
+    long version = endpoint_is_tls(request->endpoint) ? CURL_HTTP_VERSION_2TLS
+                   : kept && exchange->reuse_broken   ? CURL_HTTP_VERSION_2_0
+                                                      : CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
+    return curl_easy_setopt(exchange->curl, CURLOPT_HTTP_VERSION, version) == CURLE_OK &&
+           curl_easy_setopt(exchange->curl, CURLOPT_FRESH_CONNECT, kept ? 0L : 1L) == CURLE_OK;
+}
+
+/* A body that is passed on may take any time, as long as something comes. */
+static bool time_limit(CURL *curl, const struct exchange_request *request)
+{
+    if (request->sink == NULL) {
+        return curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)request->timeout_ms) == CURLE_OK;
+    }
+    long seconds = (long)((request->timeout_ms + 999) / 1000);
+    return curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L) == CURLE_OK &&
+           curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, seconds) == CURLE_OK;
+}
+
+/* Sets every option that depends on the request. Returns false if out of memory. */
+static bool exchange_prepare(struct exchange *exchange, const struct exchange_request *request,
+                             const char *url, struct curl_slist *headers,
+                             struct reception *reception)
+{
+    CURL *curl = exchange->curl;
+    bool good = true;
+
+    curl_easy_reset(curl); /* Keeps the connections */
+    good &= curl_easy_setopt(curl, CURLOPT_URL, url) == CURLE_OK;
+    good &= curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method) == CURLE_OK;
+    good &= curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers) == CURLE_OK;
+    good &= version_and_reuse(exchange, request);
+    good &= curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, exchange->detail) == CURLE_OK;
+    if (endpoint_is_tls(request->endpoint)) {
+        good &= handshake_prepare(curl, exchange->credentials);
+    }
+    good &= curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L) == CURLE_OK;
+    good &= curl_easy_setopt(curl, CURLOPT_NOPROXY, "*") == CURLE_OK;
+    good &= curl_easy_setopt(curl, CURLOPT_USERAGENT, "tierkv/" TIERKV_VERSION) == CURLE_OK;
+    good &= curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L) == CURLE_OK;
+    good &= curl_easy_setopt(curl, CURLOPT_TCP_KEEPALIVE, 1L) == CURLE_OK;
+    good &= time_limit(curl, request);
+    good &= curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)request->connect_timeout_ms) ==
+            CURLE_OK;
+    good &= curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body) == CURLE_OK;
+    good &= curl_easy_setopt(curl, CURLOPT_WRITEDATA, reception) == CURLE_OK;
+    good &= curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, on_sending) == CURLE_OK;
+    good &= curl_easy_setopt(curl, CURLOPT_PREREQDATA, reception) == CURLE_OK;
+    if (request->body != NULL) {
+        good &= curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE,
+                                 (curl_off_t)request->body_len) == CURLE_OK;
+        good &= curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request->body) == CURLE_OK;
+    }
+    return good;
+}
+
+/* NULL: out of memory. */
+static struct curl_slist *make_headers(const struct exchange_request *request,
+                                       const struct credentials *credentials)
+{
+    char type[128];
+    if (request->body != NULL) {
+        snprintf(type, sizeof(type), "Content-Type: %s", request->content_type);
+    }
+    const bool asks = is_cautious(request) && request->body_len > 0;
+    /* A follower would forward a request with credentials, and the client would never learn the leader. */
+    const char *const lines[] = {asks ? "Expect: 100-continue" : "Expect:",
+                                 request->header,
+                                 request->by,
+                                 request->once,
+                                 request->body != NULL ? type : NULL,
+                                 credentials->authorization,
+                                 credentials->authorization != NULL ? "tierkv-forward: false"
+                                                                    : NULL};
+    struct curl_slist *headers = NULL;
+    for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+        struct curl_slist *longer =
+            lines[i] != NULL ? curl_slist_append(headers, lines[i]) : headers;
+        if (longer == NULL) {
+            curl_slist_free_all(headers);
+            return NULL;
+        }
+        headers = longer;
+    }
+    return headers;
+}
+
+static bool pulse_is_felt(struct exchange *exchange, const struct exchange_request *request)
+{
+    struct exchange *second = exchange->second;
+    if (second == NULL && exchange_open(exchange->credentials, &second) != 0) {
+        return true; /* The request's own time limit remains */
+    }
+    exchange->second = second;
+    struct exchange_answer answer = {0};
+    if (!exchange_cancelled(exchange)) {
+        exchange_run(second,
+                     &(struct exchange_request){.method = "GET",
+                                                .endpoint = request->endpoint,
+                                                .target = request->pulse,
+                                                .timeout_ms = PULSE_TIMEOUT_MS,
+                                                .connect_timeout_ms = PULSE_TIMEOUT_MS},
+                     &answer);
+    }
+    exchange_answer_free(&answer);
+    return answer.status == 200;
+}
+
+/* Like curl_easy_perform(), but exchange_cancel() can end it.
+ *
+ * Over HTTP/2, libcurl 7.88 may hold back the end of an answer that it has read, and then wait for the
+ * socket. So the first waits after each part are short. */
+static CURLcode perform(struct exchange *exchange, const struct reception *reception)
+{
+    CURLcode code = CURLE_ABORTED_BY_CALLBACK;
+    CURLMcode status = curl_multi_add_handle(exchange->multi, exchange->curl);
+    int running = 1, wait_ms = 1;
+    uint64_t pulse_ms = exchange_now_ms() + PULSE_EVERY_MS;
+    const uint64_t end_ms = exchange_now_ms() + reception->request->timeout_ms;
+    bool is_alive = true;
+
+    while (status == CURLM_OK && !exchange_cancelled(exchange)) {
+        size_t received = reception->received;
+        status = curl_multi_perform(exchange->multi, &running);
+        if (status != CURLM_OK || running == 0) {
+            break;
+        }
+        if (!is_alive) {
+            /* Only a closed connection surely tells the server that nobody waits. */
+            curl_easy_setopt(exchange->curl, CURLOPT_FORBID_REUSE, 1L);
+            code = CURLE_OPERATION_TIMEDOUT;
+            break;
+        }
+        /* No pulse may outlast the request. */
+        if (reception->request->pulse != NULL && exchange_now_ms() >= pulse_ms &&
+            pulse_ms + PULSE_TIMEOUT_MS <= end_ms) {
+            is_alive = pulse_is_felt(exchange, reception->request);
+            pulse_ms = exchange_now_ms() + PULSE_EVERY_MS;
+            continue; /* The answer may have come meanwhile */
+        }
+        wait_ms = reception->received > received ? 1 : 2 * wait_ms;
+        wait_ms = wait_ms < POLL_MS_MAX ? wait_ms : POLL_MS_MAX;
+        status = curl_multi_poll(exchange->multi, NULL, 0, wait_ms, NULL);
+    }
+    if (status != CURLM_OK) {
+        code = CURLE_OUT_OF_MEMORY;
+    } else if (running == 0) {
+        int left;
+        const CURLMsg *message = curl_multi_info_read(exchange->multi, &left);
+        code = message != NULL ? message->data.result : CURLE_OUT_OF_MEMORY;
+    }
+    curl_multi_remove_handle(exchange->multi, exchange->curl);
+    return code;
+}
+
+/* With TLS 1.3 the client sends its request before it learns that its certificate was refused. That try has
+ * not reached the server. An earlier one on a kept connection may have. */
+static void handshake_blame(struct exchange *exchange, CURLcode code, struct reception *reception,
+                            struct exchange_answer *answer)
+{
+    const enum handshake_fault fault = handshake_judge(
+        code, exchange->detail, exchange->credentials, exchange->cause, sizeof(exchange->cause));
+    if (fault != HANDSHAKE_NO_FAULT) {
+        answer->failure = fault == HANDSHAKE_PLAIN ? EXCHANGE_NOT_TLS : EXCHANGE_TLS;
+        answer->cause = exchange->cause;
+        reception->sent = reception->sent_on_kept;
+    }
+}
+
+static void tls_refusal_find(struct reception *reception, struct exchange_answer *answer)
+{
+    if (answer->status == 400 && answer->body != NULL &&
+        strstr(answer->body, "{\"error\":{\"code\":\"tls_required\"") == answer->body) {
+        exchange_answer_free(answer);
+        *answer = (struct exchange_answer){
+            .failure = EXCHANGE_ONLY_TLS,
+            .cause = "this port requires TLS; write https:// before the endpoint, and name the "
+                     "cluster's authority"};
+        reception->sent = reception->sent_on_kept;
+    }
+}
+
+void exchange_run(struct exchange *exchange, const struct exchange_request *request,
+                  struct exchange_answer *ret_answer)
+{
+    struct reception reception = {.request = request, .curl = exchange->curl};
+    struct exchange_answer answer = {.failure = EXCHANGE_NO_MEMORY, .cause = "out of memory"};
+    struct curl_slist *headers = make_headers(request, exchange->credentials);
+    char *url = NULL;
+    const bool is_tls = endpoint_is_tls(request->endpoint);
+
+    assert(request->timeout_ms > 0);
+    if (headers == NULL ||
+        asprintf(&url, "%s%s%s", is_tls ? "" : "http://", request->endpoint, request->target) < 0) {
+        url = NULL;
+        goto out;
+    }
+    if (!exchange_prepare(exchange, request, url, headers, &reception)) {
+        goto out;
+    }
+    exchange->detail[0] = '\0';
+    CURLcode code = perform(exchange, &reception);
+    answer.failure = curl_code_translate(code, &reception);
+    answer.cause = answer.failure == EXCHANGE_NO_MEMORY ? "out of memory"
+                   : reception.too_long                 ? "the answer is too long"
+                   : code == CURLE_UNSUPPORTED_PROTOCOL
+                       ? "the answer is not HTTP: is this a node's address for clients?"
+                       : curl_easy_strerror(code);
+    if (is_tls && answer.failure == EXCHANGE_BROKEN) {
+        handshake_blame(exchange, code, &reception, &answer);
+    }
+    if (!is_cautious(request)) {
+        snprintf(exchange->kept, sizeof(exchange->kept), "%s",
+                 answer.failure == EXCHANGE_ANSWERED ? request->endpoint : "");
+    }
+    if (answer.failure == EXCHANGE_ANSWERED) {
+        curl_easy_getinfo(exchange->curl, CURLINFO_RESPONSE_CODE, &answer.status);
+        read_headers(exchange->curl, &answer);
+        answer.body = reception.body;
+        answer.body_len = reception.length;
+        reception.body = NULL;
+        tls_refusal_find(&reception, &answer);
+    }
+out:
+    answer.sent = reception.sent;
+    answer.passed_on = reception.passed_on;
+    free(reception.body);
+    free(url);
+    curl_slist_free_all(headers);
+    *ret_answer = answer;
+}
+
+void exchange_answer_free(struct exchange_answer *answer)
+{
+    free(answer->body);
+    answer->body = NULL;
+}

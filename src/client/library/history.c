@@ -1,0 +1,145 @@
+/* The versions of a key: one call, and how its answer is read. */
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+/* Milliseconds of "2026-12-23T01:02:03.004Z", or 0. */
+static uint64_t time_read(const char *text)
+{
+    struct tm utc = {0};
+    unsigned ms = 0;
+
+    if (text == NULL || sscanf(text, "%d-%d-%dT%d:%d:%d.%3uZ", &utc.tm_year, &utc.tm_mon,
+                               &utc.tm_mday, &utc.tm_hour, &utc.tm_min, &utc.tm_sec, &ms) != 7) {
+        return 0;
+    }
+    utc.tm_year -= 1900;
+    utc.tm_mon--;
+    return (uint64_t)timegm(&utc) * 1000 + ms;
+}
+
+/* Leaves *ret_text if there is no such member. False: out of memory. */
+static bool text_copy(const json_t *object, const char *name, char **ret_text)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return text == NULL || (*ret_text = strdup(text)) != NULL;
+}
+
+/* Returns 0 or a TIERKV_ code. */
+static int version_read(const json_t *object, struct tierkv_key_version *version)
+{
+    char *value = NULL;
+    int status = row_bytes_read(object, "value", &value, &version->value_len);
+
+    version->revision = row_number(object, "revision");
+    version->time_ms = time_read(json_string_value(json_object_get(object, "time")));
+    version->deleted = json_is_true(json_object_get(object, "deleted"));
+    version->flags = row_number(object, "flags");
+    version->expires_ms = row_number(object, "expires_ms");
+    if (status == 0 && (version->revision == 0 || (value != NULL) == (version->deleted != 0))) {
+        status = TIERKV_PROTOCOL;
+    }
+    if (status == 0 && value == NULL && (value = calloc(1, 1)) == NULL) {
+        status = TIERKV_NO_MEMORY;
+    }
+    version->value = value;
+    if (status == 0 &&
+        !(text_copy(object, "user", &version->user) && text_copy(object, "from", &version->from) &&
+          text_copy(object, "note", &version->note))) {
+        status = TIERKV_NO_MEMORY;
+    }
+    return status;
+}
+
+/* Returns 0 or a TIERKV_ code. The caller frees the versions in any case. */
+static int versions_read(const json_t *root, struct tierkv_versions *versions)
+{
+    const json_t *list = json_object_get(root, "versions"), *one;
+    size_t i;
+    int status = json_is_array(list) ? 0 : TIERKV_PROTOCOL;
+
+    versions->next = row_number(root, "next");
+    versions->oldest = row_number(root, "oldest");
+    versions->versions = calloc(json_array_size(list) + 1, sizeof(*versions->versions));
+    if (versions->versions == NULL) {
+        return TIERKV_NO_MEMORY;
+    }
+    json_array_foreach(list, i, one)
+    {
+        status = status == 0 ? version_read(one, &versions->versions[versions->n++]) : status;
+    }
+    return status;
+}
+
+void tierkv_versions_free(struct tierkv_versions *versions)
+{
+    if (versions == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < versions->n; i++) {
+        free(versions->versions[i].value);
+        free(versions->versions[i].user);
+        free(versions->versions[i].from);
+        free(versions->versions[i].note);
+    }
+    free(versions->versions);
+    free(versions->json);
+    free(versions);
+}
+
+/* Takes over the answer. */
+static int answer_read(struct tierkv_client *client, struct exchange_answer *answer,
+                       struct tierkv_versions **ret_versions)
+{
+    struct tierkv_versions *versions = calloc(1, sizeof(*versions));
+    json_t *root = row_json_load(answer->body, answer->body_len);
+    int status = versions == NULL ? TIERKV_NO_MEMORY
+                 : root == NULL   ? TIERKV_PROTOCOL
+                                  : versions_read(root, versions);
+
+    json_decref(root);
+    if (status != 0) {
+        tierkv_versions_free(versions);
+        exchange_answer_free(answer);
+        return call_fail(client, status,
+                         status == TIERKV_PROTOCOL ? "the answer has no list of versions"
+                                                   : tierkv_strerror(status));
+    }
+    versions->json = answer->body;
+    *ret_versions = versions;
+    return 0;
+}
+
+int tierkv_history(struct tierkv_client *client, const void *key, size_t key_len,
+                   enum tierkv_level level, uint64_t before, unsigned limit,
+                   struct tierkv_versions **ret_versions)
+{
+    struct exchange_answer answer;
+    char query[100], *target = NULL;
+
+    if ((unsigned)level > TIERKV_LEVEL_STALE) {
+        return call_fail(client, TIERKV_INVALID, "no such level");
+    }
+    int n = snprintf(query, sizeof(query), "?level=%s", call_levels[level]);
+    if (before != 0) {
+        n += snprintf(query + n, sizeof(query) - (size_t)n, "&before=%" PRIu64, before);
+    }
+    if (limit != 0) {
+        snprintf(query + n, sizeof(query) - (size_t)n, "&limit=%u", limit);
+    }
+    int status = call_target(client, "/history/", key, key_len, query, &target);
+    if (status != 0) {
+        return status;
+    }
+    status = call_run(
+        client,
+        &(struct call){.method = "GET", .target = target, .anywhere = level == TIERKV_LEVEL_STALE},
+        &answer);
+    free(target);
+    return status != 0 ? status : answer_read(client, &answer, ret_versions);
+}

@@ -1,0 +1,75 @@
+/* Leases. */
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+static int lease_call(struct tierkv_client *client, const char *method, uint64_t lease,
+                      json_t **ret_root)
+{
+    char target[40];
+    snprintf(target, sizeof(target), "/lease/%" PRIu64, lease);
+    /* A late renewal does no harm. So a node that hangs gets only a part of the time: the lease would
+     * end otherwise. */
+    bool ends = strcmp(method, "DELETE") == 0;
+    return call_write(client, &(struct call){.method = method, .target = target, .write = ends},
+                      ret_root);
+}
+
+int tierkv_lease_grant(struct tierkv_client *client, uint64_t ttl_ms, uint64_t *ret_lease)
+{
+    char body[64];
+    json_t *root = NULL;
+    int n = snprintf(body, sizeof(body), "{\"ttl\":\"%" PRIu64 "ms\"}", ttl_ms);
+    int status = call_write(client,
+                            &(struct call){.method = "POST",
+                                           .target = "/lease",
+                                           .body = body,
+                                           .body_len = (size_t)n,
+                                           .content_type = "application/json",
+                                           .write = true,
+                                           .once = true},
+                            &root);
+    uint64_t lease = row_number(root, "lease");
+    json_decref(root);
+    if (status == 0 && lease == 0) {
+        return call_fail(client, TIERKV_PROTOCOL, "the answer names no lease");
+    }
+    if (status == 0) {
+        *ret_lease = lease;
+    }
+    return status;
+}
+
+int tierkv_lease_renew(struct tierkv_client *client, uint64_t lease)
+{
+    json_t *root = NULL;
+    int status = lease_call(client, "POST", lease, &root);
+    json_decref(root);
+    return status;
+}
+
+int tierkv_lease_end(struct tierkv_client *client, uint64_t lease)
+{
+    json_t *root = NULL;
+    int status = lease_call(client, "DELETE", lease, &root);
+    json_decref(root);
+    return status;
+}
+
+int tierkv_lease_get(struct tierkv_client *client, uint64_t lease, char **ret_json)
+{
+    struct exchange_answer answer;
+    char target[40];
+    snprintf(target, sizeof(target), "/lease/%" PRIu64, lease);
+    int status = call_run(client, &(struct call){.method = "GET", .target = target}, &answer);
+    if (status == 0 && answer.body == NULL) {
+        return call_fail(client, TIERKV_PROTOCOL, "the answer is empty");
+    }
+    if (status == 0) {
+        *ret_json = answer.body;
+    }
+    return status;
+}

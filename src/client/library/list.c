@@ -1,0 +1,193 @@
+/* Lists of keys: one call, and how its answer is read. */
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+void tierkv_row_free(struct tierkv_row *row)
+{
+    if (row != NULL) {
+        row_close(row);
+        free(row);
+    }
+}
+
+int tierkv_get_row(struct tierkv_client *client, const void *key, size_t key_len,
+                   enum tierkv_level level, uint64_t revision, struct tierkv_row **ret_row)
+{
+    struct tierkv_row *row = calloc(1, sizeof(*row));
+    char query[80], *target = NULL;
+    json_t *root = NULL;
+
+    if ((unsigned)level > TIERKV_LEVEL_STALE || row == NULL) {
+        free(row);
+        return call_fail(client, row == NULL ? TIERKV_NO_MEMORY : TIERKV_INVALID,
+                         row == NULL ? "out of memory" : "no such level");
+    }
+    int n = snprintf(query, sizeof(query), "?meta&level=%s", call_levels[level]);
+    if (revision != 0) {
+        snprintf(query + n, sizeof(query) - (size_t)n, "&revision=%" PRIu64, revision);
+    }
+    int status = call_target(client, "/key/", key, key_len, query, &target);
+    if (status == 0) {
+        status = call_write(client,
+                            &(struct call){.method = "GET",
+                                           .target = target,
+                                           .anywhere = level == TIERKV_LEVEL_STALE},
+                            &root);
+    }
+    if (status == 0 && (status = row_read(root, row)) != 0) {
+        call_fail(client, status, "the answer is no row");
+    }
+    free(target);
+    json_decref(root);
+    if (status == 0) {
+        *ret_row = row;
+    } else {
+        tierkv_row_free(row);
+    }
+    return status;
+}
+
+void tierkv_rows_free(struct tierkv_rows *rows)
+{
+    if (rows == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < rows->n; i++) {
+        row_close(&rows->rows[i]);
+    }
+    for (size_t i = 0; i < rows->n_prefixes; i++) {
+        free(rows->prefixes[i]);
+    }
+    free(rows->rows);
+    free(rows->prefixes);
+    free(rows->next);
+    free(rows->json);
+    free(rows);
+}
+
+/* Returns 0 or a TIERKV_ code. The caller frees the rows in any case. */
+static int rows_read(const struct tierkv_client *client, const json_t *root,
+                     struct tierkv_rows *rows)
+{
+    const json_t *keys = json_object_get(root, "keys"), *one;
+    const json_t *prefixes = json_object_get(root, "prefixes");
+    const char *next = json_string_value(json_object_get(root, "next"));
+    size_t i;
+    int status = json_is_array(keys) ? 0 : TIERKV_PROTOCOL;
+
+    rows->revision = row_number(root, "revision");
+    rows->rows = calloc(json_array_size(keys) + 1, sizeof(*rows->rows));
+    rows->prefixes = calloc(json_array_size(prefixes) + 1, sizeof(*rows->prefixes));
+    rows->next = next != NULL ? strdup(next) : NULL;
+    if (rows->rows == NULL || rows->prefixes == NULL || (next != NULL && rows->next == NULL)) {
+        return TIERKV_NO_MEMORY;
+    }
+    json_array_foreach(keys, i, one)
+    {
+        status = status == 0 ? row_add(client, one, rows->rows, &rows->n) : status;
+    }
+    json_array_foreach(prefixes, i, one)
+    {
+        struct tierkv_row beginning = {0};
+        const char *text = json_string_value(one);
+        if (text == NULL && row_read(one, &beginning) != 0) { /* It is not UTF-8 */
+            row_close(&beginning);
+            return TIERKV_PROTOCOL;
+        }
+        if (!call_shows(client, text != NULL ? strlen(text) : beginning.key_len)) {
+            row_close(&beginning);
+            continue;
+        }
+        char *copy = text != NULL ? strdup(text) : beginning.key;
+        if (copy == NULL) {
+            return TIERKV_NO_MEMORY;
+        }
+        rows->prefixes[rows->n_prefixes++] = copy;
+    }
+    return status;
+}
+
+/* Takes over the answer. */
+static int answer_read(struct tierkv_client *client, struct exchange_answer *answer,
+                       struct tierkv_rows **ret_rows)
+{
+    struct tierkv_rows *rows = calloc(1, sizeof(*rows));
+    json_t *root = row_json_load(answer->body, answer->body_len);
+    int status = rows == NULL   ? TIERKV_NO_MEMORY
+                 : root == NULL ? TIERKV_PROTOCOL
+                                : rows_read(client, root, rows);
+
+    json_decref(root);
+    if (status != 0) {
+        tierkv_rows_free(rows);
+        exchange_answer_free(answer);
+        return call_fail(client, status,
+                         status == TIERKV_PROTOCOL ? "the answer has no list of keys"
+                                                   : tierkv_strerror(status));
+    }
+    rows->json = answer->body;
+    *ret_rows = rows;
+    return 0;
+}
+
+/* NULL: out of memory. */
+static char *target_make(const struct tierkv_list_options *options, bool peeks)
+{
+    char query[160];
+    int n = snprintf(query, sizeof(query), "&level=%s%s%s%s", call_levels[options->level],
+                     options->keys_only ? "&values=false" : "", peeks ? "&peek" : "",
+                     options->details ? "&details" : "");
+    if (options->limit != 0) {
+        n += snprintf(query + n, sizeof(query) - (size_t)n, "&limit=%u", options->limit);
+    }
+    if (options->revision != 0 && options->next == NULL) {
+        snprintf(query + n, sizeof(query) - (size_t)n, "&revision=%" PRIu64, options->revision);
+    }
+    if (options->next != NULL) {
+        return endpoint_key_target("/key?next=", options->next, strlen(options->next), query);
+    }
+    char *target = endpoint_key_target("/key?prefix=", options->prefix, options->prefix_len, query);
+    return options->delimiter != NULL
+               ? endpoint_parameter_add(target, "delimiter", options->delimiter,
+                                        strlen(options->delimiter))
+               : target;
+}
+
+static int list_ask(struct tierkv_client *client, const struct tierkv_list_options *options,
+                    bool peeks, struct tierkv_rows **ret_rows)
+{
+    struct exchange_answer answer;
+    char *target = target_make(options, peeks);
+
+    if (target == NULL) {
+        return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
+    }
+    int status = call_run(client,
+                          &(struct call){.method = "GET",
+                                         .target = target,
+                                         .anywhere = options->level == TIERKV_LEVEL_STALE},
+                          &answer);
+    free(target);
+    return status != 0 ? status : answer_read(client, &answer, ret_rows);
+}
+
+int tierkv_list(struct tierkv_client *client, const struct tierkv_list_options *options,
+                struct tierkv_rows **ret_rows)
+{
+    if ((unsigned)options->level > TIERKV_LEVEL_STALE) {
+        return call_fail(client, TIERKV_INVALID, "no such level");
+    }
+    /* Keys alone move nothing, and later pages follow the first one. */
+    const bool peeks = options->peek && !options->keys_only && options->next == NULL;
+    const int status = list_ask(client, options, peeks, ret_rows);
+
+    /* Release 0.2 refuses the parameter, and its lists move nothing. */
+    return status != 0 && peeks && strcmp(client->code, "invalid_query") == 0
+               ? list_ask(client, options, false, ret_rows)
+               : status;
+}

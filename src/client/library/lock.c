@@ -1,0 +1,149 @@
+/* See lock.h. Each turn gets a new lease, which the server ends if the turn fails or its client is gone. If an
+ * answer is lost, such a lease may hold the lock until its time is over. */
+#include "client/library/lock.h"
+
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define TTL_MS_DEFAULT 15000
+#define TURN_MS_MAX    600000
+/* From the start of a turn to the start of the next. */
+#define TURN_MS_MIN 250
+/* For the answer that comes at the end of the wait. */
+#define ANSWER_MS 1000
+
+struct lock_turns lock_turns_begin(uint64_t wait_ms)
+{
+    return (struct lock_turns){.began_ms = exchange_now_ms(), .wait_ms = wait_ms};
+}
+
+static uint64_t left_ms(const struct lock_turns *turns)
+{
+    const uint64_t waited_ms = exchange_now_ms() - turns->began_ms;
+    return turns->wait_ms > waited_ms ? turns->wait_ms - waited_ms : 0;
+}
+
+/* When the last turn is cut off; 0: not yet in sight. A short wait still gets the time of one call. */
+static uint64_t end_ms(const struct tierkv_client *client, const struct lock_turns *turns)
+{
+    if (turns->wait_ms == 0 || left_ms(turns) > TURN_MS_MAX) {
+        return 0;
+    }
+    const uint64_t ms = turns->wait_ms + ANSWER_MS;
+    return turns->began_ms + (ms > client->timeout_ms ? ms : client->timeout_ms);
+}
+
+static char *body_make(const struct tierkv_lock_options *options, uint64_t wait_ms)
+{
+    char ttl[32], wait[32];
+    snprintf(ttl, sizeof(ttl), "%" PRIu64 "ms",
+             options->ttl_ms != 0 ? options->ttl_ms : TTL_MS_DEFAULT);
+    snprintf(wait, sizeof(wait), "%" PRIu64 "ms", wait_ms);
+    json_t *root = json_pack("{s:s,s:s}", "ttl", ttl, "wait", wait);
+    bool good =
+        root != NULL && (options->value == NULL ||
+                         row_compact_set(root, "value", options->value, options->value_len));
+    char *body = good ? json_dumps(root, JSON_COMPACT) : NULL;
+    json_decref(root);
+    return body;
+}
+
+static int turn_take(struct tierkv_client *client, const char *target,
+                     const struct tierkv_lock_options *options, const struct lock_turns *turns,
+                     uint64_t wait_ms, struct tierkv_holding *ret_lock)
+{
+    char *body = body_make(options, wait_ms);
+    if (body == NULL) {
+        return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
+    }
+    json_t *root = NULL;
+    const int status = call_write(client,
+                                  &(struct call){.method = "POST",
+                                                 .target = target,
+                                                 .body = body,
+                                                 .body_len = strlen(body),
+                                                 .content_type = "application/json",
+                                                 .write = true,
+                                                 .wait_ms = wait_ms,
+                                                 .until_ms = end_ms(client, turns),
+                                                 .queued_ms = wait_ms > 0 ? turns->began_ms : 0},
+                                  &root);
+    free(body);
+    if (status != 0) {
+        return status == TIERKV_REFUSED && strcmp(client->code, "locked") == 0 ? TIERKV_LOCKED
+                                                                               : status;
+    }
+    const struct tierkv_holding lock = {.lease = row_number(root, "lease"),
+                                        .token = row_number(root, "token")};
+    json_decref(root);
+    if (lock.lease == 0 || lock.token == 0) {
+        return call_fail(client, TIERKV_PROTOCOL, "the answer names no lock");
+    }
+    *ret_lock = lock;
+    return 0;
+}
+
+bool lock_turns_go_on(const struct tierkv_client *client, const struct lock_turns *turns,
+                      int status)
+{
+    const bool may_pass =
+        status == TIERKV_LOCKED || status == TIERKV_UNAVAILABLE || status == TIERKV_UNREACHABLE ||
+        status == TIERKV_TIMEOUT || status == TIERKV_OUTCOME_UNKNOWN ||
+        (status == TIERKV_NOT_FOUND && strcmp(client->code, "no_such_lease") == 0);
+    return may_pass && turns->met && left_ms(turns) > 0 && !exchange_cancelled(client->exchange);
+}
+
+int lock_turns_run(struct tierkv_client *client, const void *key, size_t key_len,
+                   const struct tierkv_lock_options *options, struct lock_turns *turns,
+                   struct tierkv_holding *ret_lock)
+{
+    char *target = NULL;
+    int status = call_target(client, "/lock/", key, key_len, "", &target);
+    if (status != 0) {
+        return status;
+    }
+    turns->met = turns->met || client->met;
+    for (;;) {
+        const uint64_t turn_began_ms = exchange_now_ms(), wait_ms = left_ms(turns);
+        status = turn_take(client, target, options, turns,
+                           wait_ms < TURN_MS_MAX ? wait_ms : TURN_MS_MAX, ret_lock);
+        turns->met = turns->met || client->met;
+        if (!lock_turns_go_on(client, turns, status)) {
+            break;
+        }
+        const uint64_t turn_ms = exchange_now_ms() - turn_began_ms, rest_ms = left_ms(turns);
+        const uint64_t pause_ms = turn_ms < TURN_MS_MIN ? TURN_MS_MIN - turn_ms : 0;
+        call_sleep(client, pause_ms < rest_ms ? pause_ms : rest_ms);
+    }
+    free(target);
+    return status;
+}
+
+int tierkv_lock(struct tierkv_client *client, const void *key, size_t key_len,
+                const struct tierkv_lock_options *options, struct tierkv_holding *ret_lock)
+{
+    struct lock_turns turns = lock_turns_begin(options->wait_ms);
+    return lock_turns_run(client, key, key_len, options, &turns, ret_lock);
+}
+
+int tierkv_unlock(struct tierkv_client *client, const void *key, size_t key_len,
+                  const struct tierkv_holding *lock)
+{
+    char query[40], *target = NULL;
+    json_t *root = NULL;
+    snprintf(query, sizeof(query), "?lease=%" PRIu64, lock->lease);
+    int status = call_target(client, "/lock/", key, key_len, query, &target);
+    if (status != 0) {
+        return status;
+    }
+    status = call_write(client, &(struct call){.method = "DELETE", .target = target, .write = true},
+                        &root);
+    free(target);
+    json_decref(root);
+    return status;
+}

@@ -1,0 +1,193 @@
+/* See row.h. */
+#include "client/library/row.h"
+
+#include "base/base64.h"
+#include "client/library/call.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Numbers with fewer digits fit into jansson's. */
+#define DIGITS_LARGE 19
+
+/* Puts quotes round each large whole number outside of texts. From malloc. */
+static char *large_numbers_quote(const char *text, size_t n, size_t *ret_n)
+{
+    char *quoted = malloc(n + n / DIGITS_LARGE * 2 + 3);
+    size_t out = 0;
+    bool in_text = false;
+
+    for (size_t i = 0; quoted != NULL && i < n;) {
+        size_t digits = 0;
+        while (!in_text && i + digits < n && isdigit((unsigned char)text[i + digits])) {
+            digits++;
+        }
+        bool large = digits >= DIGITS_LARGE && i > 0 && text[i - 1] != '-' && text[i - 1] != '.' &&
+                     text[i - 1] != '+' &&
+                     (i + digits == n || strchr(".eE", text[i + digits]) == NULL);
+        if (digits > 0) {
+            quoted[out] = '"';
+            out += large;
+            memcpy(quoted + out, text + i, digits);
+            out += digits;
+            quoted[out] = '"';
+            out += large;
+            i += digits;
+            continue;
+        }
+        if (in_text && text[i] == '\\' && i + 1 < n) {
+            quoted[out++] = text[i++];
+        } else if (text[i] == '"') {
+            in_text = !in_text;
+        }
+        quoted[out++] = text[i++];
+    }
+    *ret_n = out;
+    return quoted;
+}
+
+json_t *row_json_load(const char *text, size_t n)
+{
+    json_t *root = text != NULL ? json_loadb(text, n, JSON_ALLOW_NUL, NULL) : NULL;
+    if (root != NULL || text == NULL) {
+        return root;
+    }
+    char *quoted = large_numbers_quote(text, n, &n);
+    root = quoted != NULL ? json_loadb(quoted, n, JSON_ALLOW_NUL, NULL) : NULL;
+    free(quoted);
+    return root;
+}
+
+const char *row_text(const json_t *object, const char *name)
+{
+    const char *text = json_string_value(json_object_get(object, name));
+    return text != NULL ? text : "";
+}
+
+bool row_says(const json_t *object, const char *name, const char *text)
+{
+    return strcmp(row_text(object, name), text) == 0;
+}
+
+uint64_t row_number(const json_t *object, const char *name)
+{
+    const json_t *number = json_object_get(object, name);
+    return json_is_string(number) ? strtoull(json_string_value(number), NULL, 10)
+                                  : (uint64_t)json_integer_value(number);
+}
+
+int row_bytes_read(const json_t *object, const char *name, char **ret_bytes, size_t *ret_n)
+{
+    char coded_name[32];
+    snprintf(coded_name, sizeof(coded_name), "%s_base64", name);
+    const json_t *text = json_object_get(object, name);
+    const json_t *coded = json_object_get(object, coded_name);
+    const json_t *found = text != NULL ? text : coded;
+    if (found == NULL) {
+        return 0;
+    }
+    if (!json_is_string(found)) {
+        return TIERKV_PROTOCOL;
+    }
+    size_t n = json_string_length(found);
+    char *bytes = calloc(1, n + 1);
+    if (bytes == NULL) {
+        return TIERKV_NO_MEMORY;
+    }
+    if (text != NULL) {
+        memcpy(bytes, json_string_value(text), n);
+    } else if (base64_decode(json_string_value(coded), n, bytes, &n)) {
+        bytes[n] = '\0';
+    } else {
+        free(bytes);
+        return TIERKV_PROTOCOL;
+    }
+    *ret_bytes = bytes;
+    *ret_n = n;
+    return 0;
+}
+
+const char *const row_tiers[] = {"hot", "warm", "cold"};
+
+static const char *tier_read(const json_t *object)
+{
+    const char *name = row_text(object, "tier");
+    for (size_t i = 0; i < ROW_TIERS; i++) {
+        if (strcmp(name, row_tiers[i]) == 0) {
+            return row_tiers[i];
+        }
+    }
+    return NULL;
+}
+
+int row_read(const json_t *object, struct tierkv_row *row)
+{
+    const json_t *lock = json_object_get(object, "lock");
+    const char *type = json_string_value(json_object_get(object, "type"));
+
+    *row = (struct tierkv_row){.revision = row_number(object, "revision"),
+                               .created = row_number(object, "created"),
+                               .version = row_number(object, "version"),
+                               .flags = row_number(object, "flags"),
+                               .expires_ms = row_number(object, "expires_ms"),
+                               .lease = row_number(object, "lease"),
+                               .holder = row_number(lock, "lease"),
+                               .token = row_number(lock, "token"),
+                               .tier = tier_read(object),
+                               .size = row_number(object, "size"),
+                               .heat = (unsigned)row_number(object, "heat"),
+                               .deleted = type != NULL && strcmp(type, "delete") == 0};
+    int status = row_bytes_read(object, "key", &row->key, &row->key_len);
+    if (status == 0 && row->key == NULL) {
+        status = TIERKV_PROTOCOL;
+    }
+    return status == 0 ? row_bytes_read(object, "value", &row->value, &row->value_len) : status;
+}
+
+int row_add(const struct tierkv_client *client, const json_t *object, struct tierkv_row *rows,
+            size_t *n)
+{
+    const int status = row_read(object, &rows[*n]);
+    if (status == 0 && !call_shows(client, rows[*n].key_len)) {
+        row_close(&rows[*n]);
+    } else {
+        ++*n;
+    }
+    return status;
+}
+
+void row_close(struct tierkv_row *row)
+{
+    free(row->key);
+    free(row->value);
+}
+
+static bool base64_set(json_t *object, const char *name, const void *bytes, size_t n)
+{
+    char coded_name[32];
+    snprintf(coded_name, sizeof(coded_name), "%s_base64", name);
+    char *coded = base64_string(bytes, n);
+    bool good = coded != NULL && json_object_set_new(object, coded_name, json_string(coded)) == 0;
+    free(coded);
+    return good;
+}
+
+bool row_bytes_set(json_t *object, const char *name, const void *bytes, size_t n)
+{
+    json_t *text = json_stringn(n > 0 ? bytes : "", n);
+    return text != NULL ? json_object_set_new(object, name, text) == 0
+                        : base64_set(object, name, bytes, n);
+}
+
+bool row_compact_set(json_t *object, const char *name, const void *bytes, size_t n)
+{
+    const unsigned char *text = bytes;
+    for (size_t i = 0; i < n; i++) {
+        if (text[i] < ' ' && text[i] != '\t' && text[i] != '\n' && text[i] != '\r') {
+            return base64_set(object, name, bytes, n);
+        }
+    }
+    return row_bytes_set(object, name, bytes, n);
+}

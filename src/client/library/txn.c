@@ -1,0 +1,229 @@
+/* Transactions, and the return to an earlier value. */
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+int call_write(struct tierkv_client *client, const struct call *call, json_t **ret_root)
+{
+    struct exchange_answer answer;
+    int status = call_run(client, call, &answer);
+    if (status != 0) {
+        return status;
+    }
+    json_t *root = row_json_load(answer.body, answer.body_len);
+    exchange_answer_free(&answer);
+    if (root == NULL) {
+        return call_fail(client, TIERKV_PROTOCOL, "the answer is no JSON");
+    }
+    *ret_root = root;
+    return 0;
+}
+
+int tierkv_rollback(struct tierkv_client *client, const void *key, size_t key_len,
+                    uint64_t revision, uint64_t *ret_revision)
+{
+    char query[40], *target = NULL;
+    json_t *root = NULL;
+
+    snprintf(query, sizeof(query), "?from=%" PRIu64, revision);
+    int status = call_target(client, "/key/", key, key_len, query, &target);
+    if (status != 0) {
+        return status;
+    }
+    status = call_write(
+        client, &(struct call){.method = "PUT", .target = target, .write = true, .once = true},
+        &root);
+    free(target);
+    if (status == 0 && ret_revision != NULL) {
+        *ret_revision = row_number(root, "revision");
+    }
+    json_decref(root);
+    return status;
+}
+
+static bool has_member(const json_t *list, const char *name)
+{
+    const json_t *one;
+    size_t i, n = strlen(name);
+    json_array_foreach(list, i, one)
+    {
+        const char *key;
+        json_t *value;
+        json_object_foreach((json_t *)(uintptr_t)one, key, value)
+        {
+            if (strncmp(key, name, n) == 0) { /* Or NAME_base64 */
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* The server remembers the outcome only of transactions that it need not work out first. */
+static bool is_remembered(const char *body)
+{
+    json_t *root = row_json_load(body, strlen(body));
+    bool remembered = root != NULL && json_object_get(root, "else") == NULL &&
+                      !has_member(json_object_get(root, "then"), "get") &&
+                      !has_member(json_object_get(root, "if"), "value");
+    json_decref(root);
+    return remembered;
+}
+
+int tierkv_txn_json(struct tierkv_client *client, const char *body, char **ret_json)
+{
+    struct exchange_answer answer;
+    bool remembered = is_remembered(body);
+    int status = call_run(client,
+                          &(struct call){.method = "POST",
+                                         .target = "/txn",
+                                         .body = body,
+                                         .body_len = strlen(body),
+                                         .content_type = "application/json",
+                                         .write = true,
+                                         .once = remembered,
+                                         .fragile = !remembered},
+                          &answer);
+    if (status == 0 && answer.body == NULL) {
+        return call_fail(client, TIERKV_PROTOCOL, "the answer is empty");
+    }
+    if (status == 0) {
+        *ret_json = answer.body;
+    }
+    return status;
+}
+
+/* ---- The body ---- */
+
+/* Numbers go as texts: jansson has none above 2^63. */
+static bool number_set(json_t *object, const char *name, uint64_t number)
+{
+    char text[24];
+    snprintf(text, sizeof(text), "%" PRIu64, number);
+    return json_object_set_new(object, name, json_string(text)) == 0;
+}
+
+static json_t *condition_make(const struct tierkv_condition *condition)
+{
+    static const char *const names[] = {[TIERKV_FIELD_REVISION] = "revision",
+                                        [TIERKV_FIELD_CREATED] = "created",
+                                        [TIERKV_FIELD_VERSION] = "version",
+                                        [TIERKV_FIELD_LEASE] = "lease",
+                                        [TIERKV_FIELD_TOKEN] = "token"};
+    json_t *object = json_object();
+    bool good =
+        object != NULL && row_compact_set(object, "key", condition->key, condition->key_len);
+
+    if (good && condition->field == TIERKV_FIELD_VALUE) {
+        good = row_compact_set(object, "value", condition->value, condition->value_len);
+    } else if (good) {
+        good = number_set(object, names[condition->field], condition->number);
+    }
+    if (good && condition->differs) {
+        good = json_object_set_new(object, "not", json_true()) == 0;
+    }
+    if (!good) {
+        json_decref(object);
+    }
+    return good ? object : NULL;
+}
+
+static json_t *operation_make(const struct tierkv_operation *operation, bool keeps)
+{
+    bool is_put = operation->change == TIERKV_CHANGE_PUT;
+    json_t *object = json_object();
+    char ttl[32];
+    bool good = object != NULL && row_compact_set(object, is_put ? "put" : "delete", operation->key,
+                                                  operation->key_len);
+
+    if (good && is_put) {
+        good = row_compact_set(object, "value", operation->value, operation->value_len);
+    }
+    if (good && operation->change == TIERKV_CHANGE_DELETE_PREFIX) {
+        good = json_object_set_new(object, "prefix", json_true()) == 0;
+    }
+    if (good && is_put && keeps) {
+        good = json_object_set_new(object, "keep", json_true()) == 0;
+    }
+    if (good && is_put && (operation->flags != 0 || keeps)) {
+        good = number_set(object, "flags", operation->flags);
+    }
+    if (good && is_put && operation->lease != 0) {
+        good = number_set(object, "lease", operation->lease);
+    }
+    if (good && is_put && operation->ttl_ms != 0) {
+        snprintf(ttl, sizeof(ttl), "%" PRIu64 "ms", operation->ttl_ms);
+        good = json_object_set_new(object, "ttl", json_string(ttl)) == 0;
+    }
+    if (!good) {
+        json_decref(object);
+    }
+    return good ? object : NULL;
+}
+
+static char *body_make(const struct tierkv_condition *conditions, size_t n_conditions,
+                       const struct tierkv_operation *operations, size_t n_operations, bool keeps)
+{
+    json_t *all = json_array(), *then = json_array(), *root = json_object();
+    bool good = all != NULL && then != NULL && root != NULL;
+
+    for (size_t i = 0; i < n_conditions && good; i++) {
+        good = json_array_append_new(all, condition_make(&conditions[i])) == 0;
+    }
+    for (size_t i = 0; i < n_operations && good; i++) {
+        good = json_array_append_new(then, operation_make(&operations[i], keeps)) == 0;
+    }
+    good =
+        good && json_object_set(root, "if", all) == 0 && json_object_set(root, "then", then) == 0;
+    char *body = good ? json_dumps(root, JSON_COMPACT) : NULL;
+    json_decref(all);
+    json_decref(then);
+    json_decref(root);
+    return body;
+}
+
+int call_txn(struct tierkv_client *client, const struct tierkv_condition *conditions,
+             size_t n_conditions, const struct tierkv_operation *operations, size_t n_operations,
+             bool keeps, uint64_t *ret_revision)
+{
+    for (size_t i = 0; i < n_conditions + n_operations; i++) {
+        const size_t n =
+            i < n_conditions ? conditions[i].key_len : operations[i - n_conditions].key_len;
+        if (!call_shows(client, n)) {
+            return call_key_check(client, n);
+        }
+    }
+    char *answer = NULL;
+    char *body = body_make(conditions, n_conditions, operations, n_operations, keeps);
+    if (body == NULL) {
+        return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
+    }
+    int status = tierkv_txn_json(client, body, &answer);
+    free(body);
+    if (status != 0) {
+        return status;
+    }
+    json_t *root = answer != NULL ? row_json_load(answer, strlen(answer)) : NULL;
+    if (!json_is_boolean(json_object_get(root, "succeeded"))) {
+        status = call_fail(client, TIERKV_PROTOCOL, "the answer is not that of a transaction");
+    } else if (json_is_false(json_object_get(root, "succeeded"))) {
+        status = call_fail(client, TIERKV_CHANGED, tierkv_strerror(TIERKV_CHANGED));
+    } else if (ret_revision != NULL) {
+        *ret_revision = row_number(root, "revision");
+    }
+    json_decref(root);
+    free(answer);
+    return status;
+}
+
+int tierkv_txn(struct tierkv_client *client, const struct tierkv_condition *conditions,
+               size_t n_conditions, const struct tierkv_operation *operations, size_t n_operations,
+               uint64_t *ret_revision)
+{
+    return call_txn(client, conditions, n_conditions, operations, n_operations, false,
+                    ret_revision);
+}

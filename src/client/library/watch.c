@@ -1,0 +1,204 @@
+/* Watches: long polls, one after the other. Each asks for the changes after the last answer, so that
+ * none is lost or comes twice, whichever node answers.
+ *
+ * The asynchronous watch has a thread and a client of its own. */
+#include "base/thread.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define WAIT_MS 30000u
+/* After a failed poll that has already tried all nodes. */
+#define PAUSE_MS 200
+
+struct watch {
+    struct tierkv_client *client;
+    const struct tierkv_watch_options *options;
+    tierkv_changed changed;
+    void *context;
+    uint64_t after;
+    bool begun; /* `after` is known */
+    int result; /* Of `changed` */
+};
+
+static char *poll_target(const struct watch *watch)
+{
+    char query[64];
+    if (watch->begun) {
+        uint32_t quiet_ms = watch->options->quiet_ms;
+        snprintf(query, sizeof(query), "&wait=%" PRIu32 "ms&after=%" PRIu64,
+                 quiet_ms != 0 ? quiet_ms : WAIT_MS, watch->after);
+    } else { /* Only to learn the present revision */
+        snprintf(query, sizeof(query), "&wait=0ms");
+    }
+    return endpoint_key_target(watch->options->is_prefix ? "/watch?prefix=" : "/watch?key=",
+                               watch->options->key, watch->options->key_len, query);
+}
+
+static int events_tell(struct watch *watch, const json_t *events, uint64_t revision)
+{
+    size_t n = 0, i;
+    struct tierkv_row *rows = calloc(json_array_size(events) + 1, sizeof(*rows));
+    const json_t *event;
+    int status = rows != NULL ? 0 : TIERKV_NO_MEMORY;
+
+    json_array_foreach(events, i, event)
+    {
+        status = status == 0 ? row_add(watch->client, event, rows, &n) : status;
+    }
+    if (status == 0) {
+        watch->after = revision;
+        watch->begun = true;
+        watch->result = watch->changed(watch->context, rows, n, revision);
+    }
+    for (i = 0; rows != NULL && i < n; i++) {
+        row_close(&rows[i]);
+    }
+    free(rows);
+    return status;
+}
+
+/* Asks once. 0, or a TIERKV_ code. */
+static int poll_run(struct watch *watch)
+{
+    struct exchange_answer answer;
+    char *target = poll_target(watch);
+    if (target == NULL) {
+        return call_fail(watch->client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
+    }
+    int status =
+        call_run(watch->client,
+                 &(struct call){.method = "GET",
+                                .target = target,
+                                .anywhere = true,
+                                .wait_ms = watch->options->quiet_ms != 0 ? watch->options->quiet_ms
+                                                                         : WAIT_MS},
+                 &answer);
+    free(target);
+    if (status != 0) {
+        return status;
+    }
+    json_t *root = row_json_load(answer.body, answer.body_len);
+    const json_t *events = json_object_get(root, "events");
+    uint64_t revision = row_number(root, "revision");
+    status = json_is_array(events) && revision != 0 ? events_tell(watch, events, revision)
+                                                    : TIERKV_PROTOCOL;
+    json_decref(root);
+    exchange_answer_free(&answer);
+    return status == 0 ? 0
+                       : call_fail(watch->client, status,
+                                   status == TIERKV_PROTOCOL ? "the answer has no list of events"
+                                                             : tierkv_strerror(status));
+}
+
+/* Whether another node, or a later try, may help. */
+static bool is_passing(int status)
+{
+    return status == TIERKV_UNREACHABLE || status == TIERKV_TIMEOUT || status == TIERKV_UNAVAILABLE;
+}
+
+int tierkv_watch(struct tierkv_client *client, const struct tierkv_watch_options *options,
+                 tierkv_changed changed, void *context)
+{
+    const struct timespec pause = {.tv_nsec = PAUSE_MS * 1000000L};
+    struct watch watch = {.client = client,
+                          .options = options,
+                          .changed = changed,
+                          .context = context,
+                          .after = options->after,
+                          .begun = options->after != 0};
+    bool answered = false;
+
+    if (!options->is_prefix && call_key_check(client, options->key_len) != 0) {
+        return TIERKV_INVALID;
+    }
+    while (watch.result == 0) {
+        int status = poll_run(&watch);
+        answered = answered || status == 0;
+        if (status != 0 && !(answered && is_passing(status))) {
+            return status;
+        }
+        if (status != 0) {
+            nanosleep(&pause, NULL);
+        }
+    }
+    return watch.result;
+}
+
+/* ---- On a thread of its own ---- */
+
+struct tierkv_watcher {
+    struct thread thread;
+    struct tierkv_client *client;
+    struct tierkv_watch_options options;
+    tierkv_changed changed;
+    void (*ended)(void *context, int result, const char *text);
+    void *context;
+    char key[];
+};
+
+static void watcher_run(void *argument)
+{
+    struct tierkv_watcher *watcher = argument;
+    int result =
+        tierkv_watch(watcher->client, &watcher->options, watcher->changed, watcher->context);
+    if (!exchange_cancelled(watcher->client->exchange) && watcher->ended != NULL) {
+        watcher->ended(watcher->context, result, tierkv_client_error_text(watcher->client));
+    }
+}
+
+int tierkv_watch_start_secure(const struct tierkv_client_options *client_options,
+                              const struct tierkv_security *security,
+                              const struct tierkv_watch_options *options, tierkv_changed changed,
+                              void (*ended)(void *context, int result, const char *text),
+                              void *context, struct tierkv_watcher **ret_watcher)
+{
+    struct tierkv_watcher *watcher = calloc(1, sizeof(*watcher) + options->key_len + 1);
+    if (watcher == NULL) {
+        return TIERKV_NO_MEMORY;
+    }
+    watcher->options = *options;
+    watcher->changed = changed;
+    watcher->ended = ended;
+    watcher->context = context;
+    if (options->key_len > 0) {
+        memcpy(watcher->key, options->key, options->key_len);
+    }
+    watcher->options.key = watcher->key;
+    int status = tierkv_client_open_secure(client_options, security, &watcher->client);
+    if (status == 0 && thread_start(&watcher->thread, "tierkv watch", watcher_run, watcher) != 0) {
+        status = TIERKV_NO_MEMORY;
+    }
+    if (status != 0) {
+        tierkv_client_close(watcher->client);
+        free(watcher);
+        return status;
+    }
+    *ret_watcher = watcher;
+    return 0;
+}
+
+int tierkv_watch_start(const struct tierkv_client_options *client_options,
+                       const struct tierkv_watch_options *options, tierkv_changed changed,
+                       void (*ended)(void *context, int result, const char *text), void *context,
+                       struct tierkv_watcher **ret_watcher)
+{
+    return tierkv_watch_start_secure(client_options, NULL, options, changed, ended, context,
+                                     ret_watcher);
+}
+
+void tierkv_watch_stop(struct tierkv_watcher *watcher)
+{
+    if (watcher == NULL) {
+        return;
+    }
+    tierkv_client_cancel(watcher->client);
+    thread_join(&watcher->thread);
+    tierkv_client_close(watcher->client);
+    free(watcher);
+}

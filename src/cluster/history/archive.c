@@ -1,0 +1,431 @@
+/* See archive.h. search.c reads. */
+#include "cluster/history/archive.h"
+
+#include "base/array.h"
+#include "base/disk.h"
+#include "base/file.h"
+#include "cluster/history/derive.h"
+#include "cluster/history/filter.h"
+#include "cluster/log/files.h"
+#include "state/command/compression.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#define VOLUME_BYTES_MAX (64u << 20)
+#define VOLUME_BYTES_MIN (64u << 10)
+/* A volume is cut if it has so many times the usual size. Each cut copies replaced versions, so small ones gain nothing. */
+#define CUT_FACTOR 3
+/* Finished volumes whose files stay open. */
+#define OPEN_MAX 64
+
+static void volume_name(uint64_t number, char ret_name[32])
+{
+    snprintf(ret_name, 32, VOLUME_NAME, (unsigned long long)number);
+}
+
+static void volume_close(struct volume *volume)
+{
+    if (volume->fd >= 0) {
+        close(volume->fd);
+    }
+    volume->fd = -1;
+}
+
+int archive_volume_use(struct archive *archive, size_t i)
+{
+    assert(i < archive->n_volumes);
+    struct volume *volume = &archive->volumes[i];
+    char name[32];
+    if (volume->fd < 0) {
+        volume_name(volume->number, name);
+        volume->fd = file_open(archive->folder, name, O_RDONLY, 0);
+    }
+    return volume->fd >= 0 ? 0 : -errno;
+}
+
+void archive_volume_leave(struct archive *archive, size_t i)
+{
+    if (i + OPEN_MAX < archive->n_volumes) {
+        volume_close(&archive->volumes[i]);
+    }
+}
+
+/* ---- The list ---- */
+
+static int volume_add(struct archive *archive, const struct volume *volume)
+{
+    if (!array_reserve(&archive->volumes, &archive->capacity, archive->n_volumes + 1)) {
+        return -ENOMEM;
+    }
+    archive->volumes[archive->n_volumes++] = *volume;
+    if (archive->n_volumes > OPEN_MAX) {
+        archive_volume_leave(archive, archive->n_volumes - OPEN_MAX - 1);
+    }
+    return 0;
+}
+
+/* A crash may leave some of them: the next start removes what is before a gap, so the newest of them goes first,
+ * and durably. The shelves have no versions for one that comes back. */
+int archive_remove_oldest(struct archive *archive, size_t n)
+{
+    assert(n <= archive->n_volumes);
+    int error = 0;
+    if (n == 0) {
+        return 0;
+    }
+    for (size_t i = n; i > 0; i--) {
+        char name[32];
+        volume_close(&archive->volumes[i - 1]);
+        volume_name(archive->volumes[i - 1].number, name);
+        if (error == 0 && ((file_unlink(archive->folder, name) != 0 && errno != ENOENT) ||
+                           (i == n && file_sync(archive->folder) != 0))) {
+            error = -errno;
+        }
+    }
+    archive->n_volumes -= n;
+    memmove(archive->volumes, archive->volumes + n, archive->n_volumes * sizeof(*archive->volumes));
+    return error;
+}
+
+/* ---- Opening ---- */
+
+static void file_remove(const struct archive *archive, uint64_t number)
+{
+    char name[32];
+    volume_name(number, name);
+    (void)file_unlink(archive->folder, name);
+}
+
+static void draft_remove(const struct archive *archive)
+{
+    if (faccessat(archive->folder, VOLUME_DRAFT, F_OK, 0) == 0) {
+        (void)file_unlink(archive->folder, VOLUME_DRAFT);
+    }
+}
+
+/* Takes the volumes that reach the next one without a gap, and removes the others. */
+static int volumes_open(struct archive *archive, const uint64_t *numbers, size_t n)
+{
+    uint64_t next = archive->writer.volume.index;
+    size_t first = n;
+    for (; first > 0; first--) {
+        struct volume volume;
+        int error = volume_open(archive->folder, numbers[first - 1], &volume);
+        if (error != 0 && error != -EBADMSG) {
+            return error;
+        }
+        if (error != 0) {
+            break;
+        }
+        close(volume.fd);
+        if (volume.last_index != next) {
+            break;
+        }
+        next = volume.index;
+    }
+    for (size_t i = 0; i < first; i++) {
+        file_remove(archive, numbers[i]);
+    }
+    int error = 0;
+    for (size_t i = first; i < n && error == 0; i++) {
+        struct volume volume;
+        error = volume_open(archive->folder, numbers[i], &volume);
+        error = error == 0 ? volume_add(archive, &volume) : error;
+    }
+    return error;
+}
+
+/* Goes on with the newest volume that has a beginning. A crash may have left one without. *n becomes
+ * the number of volumes up to that one. */
+static int newest_open(struct archive *archive, const uint64_t *numbers, size_t *n)
+{
+    struct writer *writer = &archive->writer;
+    uint64_t next = *n > 0 ? numbers[*n - 1] + 1 : 1;
+    for (; *n > 0; --*n) {
+        int error = writer_resume(writer, numbers[*n - 1]);
+        if (error != -EBADMSG) {
+            return error;
+        }
+        file_remove(archive, numbers[*n - 1]);
+    }
+    writer->place = (struct history_place){0};
+    return writer_begin(writer, next);
+}
+
+struct history_place archive_stored_place(const char *directory, uint8_t command_type)
+{
+    struct history_place place = {0};
+    struct writer writer;
+    uint64_t *numbers = NULL;
+    size_t n = 0;
+    const int folder = file_open(AT_FDCWD, directory, O_RDONLY | O_DIRECTORY, 0);
+    if (folder < 0) {
+        return place;
+    }
+    if (writer_open(&writer, folder, command_type, VOLUME_BYTES_MAX) == 0 &&
+        log_files_list(folder, VOLUME_SUFFIX, &numbers, &n) == 0) {
+        while (n > 0 && writer_read(&writer, numbers[n - 1]) == -EBADMSG) {
+            n--;
+        }
+        place = writer.place;
+    }
+    free(numbers);
+    writer_close(&writer);
+    close(folder);
+    return place;
+}
+
+int archive_open(struct archive *archive, const struct archive_options *options)
+{
+    *archive = (struct archive){.options = *options, .writer.volume.fd = -1};
+    uint64_t volume_bytes = options->bytes_max / ARCHIVE_PARTS;
+    volume_bytes = volume_bytes < VOLUME_BYTES_MIN   ? VOLUME_BYTES_MIN
+                   : volume_bytes > VOLUME_BYTES_MAX ? VOLUME_BYTES_MAX
+                                                     : volume_bytes;
+    archive->folder = file_folder_open(options->directory);
+    if (archive->folder < 0) {
+        return -errno;
+    }
+    archive->reader.decompressor = command_decompressor_new();
+    int error = writer_open(&archive->writer, archive->folder, options->command_type, volume_bytes);
+    if (error != 0 || archive->reader.decompressor == NULL) {
+        return -ENOMEM;
+    }
+    draft_remove(archive);
+    uint64_t *numbers = NULL;
+    size_t n = 0;
+    error = log_files_list(archive->folder, VOLUME_SUFFIX, &numbers, &n);
+    error = error == 0 ? newest_open(archive, numbers, &n) : error;
+    error = error == 0 && n > 0 ? volumes_open(archive, numbers, n - 1) : error;
+    free(numbers);
+    return error;
+}
+
+void archive_close(struct archive *archive)
+{
+    for (size_t i = 0; i < archive->n_volumes; i++) {
+        volume_close(&archive->volumes[i]);
+    }
+    free(archive->volumes);
+    if (archive->folder >= 0) {
+        writer_close(&archive->writer);
+        close(archive->folder);
+    }
+    entry_reader_close(&archive->reader);
+    free(archive->derived.bytes);
+}
+
+/* ---- Writing ---- */
+
+int archive_restart(struct archive *archive, const struct history_place *place)
+{
+    uint64_t former = archive->writer.volume.number;
+    int error = archive_remove_oldest(archive, archive->n_volumes);
+    error = error == 0 ? writer_restart(&archive->writer, former + 1, place) : error;
+    file_remove(archive, former);
+    archive->reader.volume = archive->guessed = 0;
+    return error;
+}
+
+uint64_t archive_bytes(const struct archive *archive)
+{
+    uint64_t bytes = archive->writer.volume.entries_end;
+    for (size_t i = 0; i < archive->n_volumes; i++) {
+        bytes += archive->volumes[i].bytes;
+    }
+    return bytes;
+}
+
+uint64_t archive_begin(const struct archive *archive)
+{
+    return archive->n_volumes > 0 ? archive->volumes[0].tree.revision
+                                  : archive->writer.volume.tree.revision;
+}
+
+uint64_t archive_begin_ms(const struct archive *archive)
+{
+    return archive->n_volumes > 0 ? archive->volumes[0].first_ms : archive->writer.volume.first_ms;
+}
+
+uint64_t archive_end_ms(const struct archive *archive)
+{
+    return archive->writer.volume.last_ms != 0 || archive->n_volumes == 0
+               ? archive->writer.volume.last_ms
+               : archive->volumes[archive->n_volumes - 1].last_ms;
+}
+
+int archive_finish(struct archive *archive)
+{
+    struct volume finished;
+    int error = writer_finish(&archive->writer, &finished);
+    if (error != 0) {
+        return error;
+    }
+    assert(finished.last_index ==
+           archive->writer.place.index); /* The next one follows without a gap */
+    error = volume_add(archive, &finished);
+    return error == 0 ? writer_begin(&archive->writer, finished.number + 1) : error;
+}
+
+static int entry_add(struct archive *archive, uint64_t index, const struct log_entry *entry,
+                     const struct log_entry *plain, const void *outcome, size_t outcome_bytes)
+{
+    int error = writer_add(&archive->writer, index, entry, plain, outcome, outcome_bytes);
+    return error == 0 && writer_is_full(&archive->writer) ? archive_finish(archive) : error;
+}
+
+int archive_add_puts(struct archive *archive, const struct log_entry *entry,
+                     const struct log_entry *plain)
+{
+    return entry_add(archive, archive->writer.place.index + 1, entry, plain, NULL, 0);
+}
+
+int archive_add(struct archive *archive, uint64_t index, const struct log_entry *entry,
+                const void *outcome, size_t outcome_bytes)
+{
+    if (outcome == NULL && entry->type == archive->options.command_type) {
+        int error = outcome_derive(archive, entry, &archive->derived);
+        if (error != 0) {
+            return error;
+        }
+        outcome = archive->derived.bytes;
+        outcome_bytes = archive->derived.n;
+    }
+    return entry_add(archive, index, entry, entry, outcome, outcome_bytes);
+}
+
+int archive_sync(struct archive *archive)
+{
+    return writer_sync(&archive->writer);
+}
+
+static uint64_t without(uint64_t a, uint64_t b)
+{
+    return a > b ? a - b : 0;
+}
+
+struct archive_room archive_room(const struct archive *archive)
+{
+    const struct archive_options *options = &archive->options;
+    struct statvfs fs;
+    if (fstatvfs(archive->folder, &fs) != 0) {
+        return (struct archive_room){.bytes = DISK_BYTES_UNKNOWN};
+    }
+    const uint64_t free_bytes = disk_free_bytes(&fs), least = options->free_bytes_min;
+    const uint64_t for_all = without(free_bytes + archive->reusable_bytes, least);
+    const uint64_t for_log = without(free_bytes, options->log_free_bytes_min);
+    const uint64_t bytes = for_all < for_log ? for_all : for_log;
+    const uint64_t part = (uint64_t)fs.f_blocks * fs.f_frsize / 16;
+    return (struct archive_room){.bytes = bytes, .is_short = bytes < (part < least ? part : least)};
+}
+
+bool archive_is_aged(const struct archive *archive, uint64_t now_ms)
+{
+    const uint64_t begun = archive->writer.volume.first_ms;
+    return begun != 0 && begun < now_ms &&
+           now_ms - begun > archive->options.age_ms_max / ARCHIVE_PARTS;
+}
+
+size_t archive_surplus(const struct archive *archive, uint64_t oldest_ms, uint64_t other_bytes)
+{
+    uint64_t bytes = other_bytes + archive->writer.volume.entries_end;
+    size_t n = archive->n_volumes;
+    for (; n > 0; n--) {
+        bytes += archive->volumes[n - 1].bytes;
+        if (bytes > archive->options.bytes_max || archive->volumes[n - 1].last_ms < oldest_ms) {
+            break;
+        }
+    }
+    return n;
+}
+
+/* ---- Cutting ---- */
+
+/* The first change from that position on. False: there is none, or it cannot be read. */
+static bool change_from(const struct volume *volume, uint64_t position, struct tree_row *ret_row)
+{
+    struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
+    int error = tree_seek(&cursor, "", 0, UINT64_MAX);
+    *ret_row = (struct tree_row){.revision = UINT64_MAX};
+    for (; error == 0; error = tree_next(&cursor)) {
+        if (cursor.row.position >= position && cursor.row.revision < ret_row->revision) {
+            ret_row->revision = cursor.row.revision;
+            ret_row->position = cursor.row.position;
+        }
+    }
+    return error == -ENOENT && ret_row->revision != UINT64_MAX;
+}
+
+/* About what one version of each of its keys takes. */
+static uint64_t keys_bytes(const struct volume *volume)
+{
+    struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
+    uint64_t n_rows = 0, n_keys = 0, last = 0;
+    for (int error = tree_seek(&cursor, "", 0, UINT64_MAX); error == 0;
+         error = tree_next(&cursor)) {
+        const uint64_t hash = filter_hash(cursor.row.key, cursor.row.key_len);
+        n_rows++;
+        n_keys += hash != last;
+        last = hash;
+    }
+    return n_rows > 0 ? volume->bytes * n_keys / n_rows : 0;
+}
+
+/* It leaves room for one more volume, for quiet keys, and for the versions that the rest replaces. Another cut would free none of
+ * those copies. */
+bool archive_cut_prepare(struct archive *archive, size_t i, uint64_t other_bytes,
+                         struct volume *ret_draft)
+{
+    const struct volume *volume = &archive->volumes[i];
+    const uint64_t usual = archive->writer.bytes_max;
+    if (volume->entries_end <= CUT_FACTOR * usual || archive_volume_use(archive, i) != 0) {
+        return false;
+    }
+    uint64_t taken = other_bytes + 2 * usual + archive->writer.volume.entries_end;
+    for (size_t k = i + 1; k < archive->n_volumes; k++) {
+        taken += archive->volumes[k].bytes;
+    }
+    const uint64_t room = without(archive->options.bytes_max, taken), copies = keys_bytes(volume);
+    const uint64_t excess = without(volume->bytes, copies < room / 2 ? room - copies : room / 2);
+    const double share = (double)(excess > usual ? excess : usual) / (double)volume->bytes;
+    const uint64_t position =
+        BLOCK_BYTES + (uint64_t)(share * (double)volume->entries_end); /* Behind the origin */
+    struct tree_row first;
+    if (!change_from(volume, position, &first)) {
+        return false;
+    }
+    struct history_place place = archive->writer.place;
+    struct writer writer;
+    place.revision = first.revision - 1;
+    int error = writer_open(&writer, archive->folder, archive->options.command_type, UINT64_MAX);
+    writer.is_draft = true;
+    error = error == 0 ? writer_copy(&writer, volume, first.position, place) : error;
+    error = error == 0 ? writer_finish(&writer, ret_draft) : error;
+    writer_close(&writer);
+    if (error != 0) {
+        draft_remove(archive);
+        return false;
+    }
+    volume_close(ret_draft);
+    return true;
+}
+
+/* The draft leaves a gap before it, so its new name alone decides. */
+int archive_cut(struct archive *archive, size_t i, const struct volume *draft)
+{
+    char name[32];
+    volume_name(draft->number, name);
+    if (file_rename(archive->folder, VOLUME_DRAFT, name) != 0 || file_sync(archive->folder) != 0) {
+        return -errno;
+    }
+    volume_close(&archive->volumes[i]);
+    archive->volumes[i] = *draft;
+    archive->reader.volume = 0;
+    return archive_remove_oldest(archive, i);
+}

@@ -1,0 +1,59 @@
+/* See block.h. */
+#include "cluster/history/block.h"
+
+#include "base/file.h"
+
+#include <assert.h>
+#include <endian.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+#define BUFFER_BYTES (16u * BLOCK_BYTES)
+
+/* The number of the block tells it from a valid one that was written elsewhere. */
+static uint64_t check(const void *contents, uint64_t volume, uint64_t number)
+{
+    uint64_t place[2] = {htole64(volume), htole64(number)};
+    return htole64(XXH3_64bits_withSeed(contents, BLOCK_ROOM, XXH3_64bits(place, sizeof(place))));
+}
+
+int block_flush(struct block_writer *writer)
+{
+    assert(writer->used % BLOCK_BYTES == 0);
+    uint64_t first = writer->next - writer->used / BLOCK_BYTES;
+    int result = file_write(writer->fd, writer->buffer, writer->used, first * BLOCK_BYTES);
+    writer->used = 0;
+    return result == 0 ? 0 : -errno;
+}
+
+int block_put(struct block_writer *writer, const void *contents)
+{
+    if (writer->buffer == NULL) {
+        writer->buffer = malloc(BUFFER_BYTES);
+        writer->capacity = BUFFER_BYTES;
+        if (writer->buffer == NULL) {
+            return -ENOMEM;
+        }
+    }
+    assert(writer->used + BLOCK_BYTES <= writer->capacity);
+    unsigned char *block = writer->buffer + writer->used;
+    uint64_t sum = check(contents, writer->volume, writer->next);
+    memcpy(block, contents, BLOCK_ROOM);
+    memcpy(block + BLOCK_ROOM, &sum, sizeof(sum));
+    writer->used += BLOCK_BYTES;
+    writer->next++;
+    return writer->used == writer->capacity ? block_flush(writer) : 0;
+}
+
+int block_read(int fd, uint64_t volume, uint64_t number, void *ret_block)
+{
+    const ssize_t n = file_read(fd, ret_block, BLOCK_BYTES, number * BLOCK_BYTES);
+    if (n < 0) {
+        return -errno;
+    }
+    uint64_t sum;
+    memcpy(&sum, (unsigned char *)ret_block + BLOCK_ROOM, sizeof(sum));
+    return n == BLOCK_BYTES && sum == check(ret_block, volume, number) ? 0 : -EBADMSG;
+}

@@ -1,0 +1,29 @@
+/* Checked blocks of 4 KiB: what a volume of the history has behind its entries. */
+#ifndef TIERKV_CLUSTER_HISTORY_BLOCK_H
+#define TIERKV_CLUSTER_HISTORY_BLOCK_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define BLOCK_BYTES 4096u
+/* The check lies behind the contents. */
+#define BLOCK_ROOM (BLOCK_BYTES - sizeof(uint64_t))
+
+/* Appends blocks to a file. The owner opens and closes the file, and frees the buffer. */
+struct block_writer {
+    int fd;
+    uint64_t volume; /* The volume's number is part of each check */
+    uint64_t next;   /* Number of the next block: its position in the file / BLOCK_BYTES */
+    unsigned char *buffer;
+    size_t used, capacity;
+};
+
+/* Both return 0 or a negative errno number. block_put uses the first BLOCK_ROOM bytes. */
+int block_put(struct block_writer *writer, const void *contents);
+int block_flush(struct block_writer *writer);
+
+/* 0. -EBADMSG: damaged. Or another negative errno number. */
+int block_read(int fd, uint64_t volume, uint64_t number, void *ret_block);
+
+#endif

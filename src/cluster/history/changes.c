@@ -1,0 +1,266 @@
+/* See changes.h. Runs on the history's thread. */
+#include "base/array.h"
+#include "base/key.h"
+#include "cluster/history/history.h"
+#include "cluster/history/past.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Of the versions before the changes of one revision. Beyond it, they count as missing. */
+#define PREVIOUS_BYTES_MAX (64u << 20)
+/* The versions before so few changes of one revision are read in any order. */
+#define UNSORTED_MAX 8
+
+struct search {
+    struct history_changes *changes;
+    size_t capacity, bytes;
+    uint64_t revision; /* Later changes do not count yet */
+    uint64_t last;     /* Of the last change that was found */
+};
+
+int history_change_copy(const struct archive_change *found, struct history_change *ret_change)
+{
+    const struct command_op *op = &found->entry.op;
+    unsigned char *memory = malloc(found->key_len + op->value_len);
+    if (memory == NULL) {
+        return -ENOMEM;
+    }
+    memcpy(memory, found->key, found->key_len);
+    if (op->value_len > 0) {
+        memcpy(memory + found->key_len, op->value, op->value_len);
+    }
+    *ret_change = (struct history_change){.key = memory,
+                                          .key_len = found->key_len,
+                                          .value = memory + found->key_len,
+                                          .value_len = op->value_len,
+                                          .deleted = op->type == COMMAND_OP_DELETE,
+                                          .existed = !found->entry.is_new,
+                                          .revision = found->revision,
+                                          .number = found->entry.number,
+                                          .created = found->entry.put.created,
+                                          .version = found->entry.put.version,
+                                          .flags = op->flags,
+                                          .expires_ms = op->expires_ms,
+                                          .claims = found->entry.put.claims};
+    return 0;
+}
+
+static size_t bytes_of(const struct history_change *change)
+{
+    return sizeof(*change) + change->key_len + change->value_len;
+}
+
+/* Beyond the limit the search goes on, only to learn the size. */
+static bool may_hold(struct history_changes *changes, size_t bytes)
+{
+    if (changes->held_bytes_max != 0 && bytes > changes->held_bytes_max) {
+        changes->lacked_bytes = bytes;
+    }
+    return changes->lacked_bytes == 0;
+}
+
+static int change_add(void *context, const struct archive_change *found)
+{
+    struct search *search = context;
+    struct history_changes *changes = search->changes;
+    if (found->revision > search->revision) {
+        return 1;
+    }
+    if (search->bytes >= changes->bytes_max && found->revision != search->last) {
+        changes->upto = search->last;
+        return 1;
+    }
+    search->last = found->revision;
+    search->bytes += sizeof(struct history_change) + found->key_len + found->entry.op.value_len;
+    if (!may_hold(changes, search->bytes)) {
+        return 0;
+    }
+    if (!array_reserve(&changes->changes, &search->capacity, changes->n + 1)) {
+        return -ENOMEM;
+    }
+    int error = history_change_copy(found, &changes->changes[changes->n]);
+    changes->n += error == 0;
+    return error;
+}
+
+/* The keys of one operation come in their own order. */
+static int changes_compare(const void *a, const void *b)
+{
+    const struct history_change *x = a, *y = b;
+    if (x->revision != y->revision) {
+        return x->revision < y->revision ? -1 : 1;
+    }
+    if (x->number != y->number) {
+        return x->number < y->number ? -1 : 1;
+    }
+    return key_compare(x->key, x->key_len, y->key, y->key_len);
+}
+
+/* ---- The versions before ---- */
+
+/* The newest one is enough. */
+static int previous_take(void *context, const struct archive_change *found)
+{
+    struct history_change **ret_previous = context;
+    if (found->entry.op.type == COMMAND_OP_DELETE) {
+        return 1;
+    }
+    struct history_change *previous = malloc(sizeof(*previous));
+    if (previous == NULL || history_change_copy(found, previous) != 0) {
+        free(previous);
+        return -ENOMEM;
+    }
+    *ret_previous = previous;
+    return 1;
+}
+
+static void previous_drop(struct history_change *change)
+{
+    if (change->previous != NULL) {
+        free((void *)(uintptr_t)change->previous->key);
+        free(change->previous);
+        change->previous = NULL;
+    }
+}
+
+static void changes_cut(struct history_changes *changes, size_t n)
+{
+    assert(n <= changes->n);
+    while (changes->n > n) {
+        struct history_change *change = &changes->changes[--changes->n];
+        free((void *)(uintptr_t)change->key);
+        previous_drop(change);
+    }
+}
+
+static bool has_surely_replaced(const struct history_change *change)
+{
+    return change->existed && (change->deleted || change->created != 0);
+}
+
+/* Ends the answer before the revision of that change. If nothing is left, the history begins after it. */
+static void changes_end_before(struct history_changes *changes, size_t i)
+{
+    const uint64_t revision = changes->changes[i].revision;
+    while (i > 0 && changes->changes[i - 1].revision == revision) {
+        i--;
+    }
+    changes->upto = i > 0 ? changes->changes[i - 1].revision : changes->after;
+    changes->oldest = i > 0 ? changes->oldest : revision + 1;
+    changes_cut(changes, i);
+}
+
+/* A change that may have a version before it. */
+struct wanted {
+    uint64_t revision; /* Of that version; 0: not known */
+    struct history_change *change;
+};
+
+static int wanted_compare(const void *a, const void *b)
+{
+    const struct wanted *x = a, *y = b;
+    return x->revision != y->revision ? (x->revision < y->revision ? -1 : 1)
+                                      : (x->change > y->change) - (x->change < y->change);
+}
+
+/* Lists those among n changes. Many come in the order of these versions, so that each entry is read once. */
+static size_t wanted_list(struct past *past, struct history_change *changes, size_t n,
+                          struct wanted *ret_wanted)
+{
+    size_t n_wanted = 0;
+    for (struct history_change *change = changes; change < changes + n; change++) {
+        if (change->existed && change->created != change->revision) {
+            ret_wanted[n_wanted++] = (struct wanted){
+                n > UNSORTED_MAX ? archive_revision_before(&past->archive, change->key,
+                                                           change->key_len, change->revision)
+                                 : 0,
+                change};
+        }
+    }
+    qsort(ret_wanted, n_wanted, sizeof(*ret_wanted), wanted_compare);
+    return n_wanted;
+}
+
+/* For the changes of one revision. *bytes counts the versions. 1: one is missing. */
+static int wanted_find(struct past *past, struct history_changes *changes,
+                       const struct wanted *wanted, size_t n, size_t held_bytes, size_t *bytes)
+{
+    for (size_t i = 0; i < n; i++) {
+        struct history_change *change = wanted[i].change;
+        const int error = *bytes >= PREVIOUS_BYTES_MAX
+                              ? 1
+                              : past_versions(past, change->key, change->key_len, change->revision,
+                                              false, previous_take, &change->previous);
+        if (error != 0 || (change->previous == NULL && has_surely_replaced(change))) {
+            return error != 0 ? error : 1;
+        }
+        *bytes += change->previous != NULL ? bytes_of(change->previous) : 0;
+        if (!may_hold(changes, held_bytes + *bytes)) {
+            previous_drop(change);
+        }
+    }
+    return 0;
+}
+
+static int previous_find(struct past *past, struct history_changes *changes, size_t held_bytes)
+{
+    struct wanted *wanted = malloc((changes->n + 1) * sizeof(*wanted));
+    size_t bytes = 0;
+    int error = wanted != NULL ? 0 : -ENOMEM;
+    for (size_t first = 0, end = 0; first < changes->n && error == 0; first = end) {
+        struct history_change *all = changes->changes;
+        while (end < changes->n && all[end].revision == all[first].revision) {
+            end++;
+        }
+        error = first > 0 && bytes >= changes->bytes_max
+                    ? 1
+                    : wanted_find(past, changes, wanted,
+                                  wanted_list(past, all + first, end - first, wanted), held_bytes,
+                                  &bytes);
+        if (error > 0) {
+            changes_end_before(changes, first);
+        }
+    }
+    free(wanted);
+    changes->lacked_bytes = changes->n > 0 ? changes->lacked_bytes : 0;
+    return error < 0 ? error : 0;
+}
+
+int history_changes_find(struct past *past, struct history_changes *changes, uint64_t revision)
+{
+    struct search search = {.changes = changes, .revision = revision};
+    changes->upto = changes->after;
+    changes->oldest = archive_begin(&past->archive) + 1;
+    if (changes->after + 1 < changes->oldest) {
+        changes->oldest = past_oldest(past);
+        return 0;
+    }
+    changes->upto = revision;
+    int error = archive_changes(&past->archive, changes->from, changes->from_len, changes->to,
+                                changes->to_len, changes->after, change_add, &search);
+    if (changes->n > 1) {
+        qsort(changes->changes, changes->n, sizeof(*changes->changes), changes_compare);
+    }
+    if (error == 0 && changes->with_previous && changes->lacked_bytes == 0) {
+        error = previous_find(past, changes, search.bytes);
+    }
+    if (changes->lacked_bytes != 0) {
+        history_changes_free(changes);
+    }
+    return error;
+}
+
+void history_changes_free(struct history_changes *changes)
+{
+    changes_cut(changes, 0);
+    free(changes->changes);
+    changes->changes = NULL;
+    if (changes->back != NULL) {
+        free(changes->back->revisions);
+        free(changes->back);
+        changes->back = NULL;
+    }
+}

@@ -1,0 +1,101 @@
+/* See derive.h. */
+#include "cluster/history/derive.h"
+
+#include "base/array.h"
+#include "state/command/compression.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+/* A key before or after a put. Version 0: there is none. */
+struct known {
+    bool known;
+    bool is_found; /* In the archive or in the entry */
+    struct tiers_meta meta;
+};
+
+/* What the entry has made so far. The numbers of rows are those of `keys`. */
+struct made {
+    struct rows rows;
+    struct known *keys;
+    size_t capacity;
+};
+
+static int newest_seen(void *context, const struct archive_change *change)
+{
+    struct known *key = context;
+    const struct outcome_put *put = &change->entry.put;
+    bool deleted = change->entry.op.type == COMMAND_OP_DELETE;
+    *key = (struct known){
+        .is_found = true,
+        .known = deleted || (put->version != 0 && put->claims.holder == 0),
+        .meta = {.create_revision = put->created, .version = put->version},
+    };
+    return 1;
+}
+
+static struct known known_before(struct archive *archive, const struct made *made,
+                                 const struct command_op *op)
+{
+    struct known key = {.known = archive_begin(archive) == 0};
+    size_t at = rows_find(&made->rows, op->key, op->key_len, made->rows.n);
+    if (made->keys != NULL && at != SIZE_MAX) {
+        return made->keys[at];
+    }
+    int error = archive_versions(archive, op->key, op->key_len, UINT64_MAX, newest_seen, &key);
+    return error == 0 ? key : (struct known){0};
+}
+
+static int put_derive(struct archive *archive, struct made *made, const struct command_op *op,
+                      uint64_t revision, struct outcome *outcome)
+{
+    struct known key = known_before(archive, made, op);
+    const struct tree_row row = {.key = op->key, .key_len = op->key_len, .revision = revision};
+    if (!array_reserve(&made->keys, &made->capacity, made->rows.n + 1) ||
+        rows_add(&made->rows, &row) != 0) {
+        return -ENOMEM;
+    }
+    archive->guessed = key.known || key.is_found ? archive->guessed : revision;
+    key.is_found = true;
+    struct tiers_meta *meta = &key.meta;
+    meta->create_revision = meta->version == 0 ? revision : meta->create_revision;
+    meta->mod_revision = revision;
+    meta->version = key.known ? meta->version + 1 : 0;
+    meta->flags = op->flags;
+    made->keys[made->rows.n - 1] = key;
+    outcome_add_put(outcome, meta, NULL);
+    return 0;
+}
+
+int outcome_derive(struct archive *archive, const struct log_entry *entry,
+                   struct outcome *ret_outcome)
+{
+    const void *plain;
+    size_t bytes;
+    struct command_entry_view view;
+    struct made made = {0};
+    uint64_t revision = archive->writer.place.revision;
+    int error = command_entry_decompress(archive->writer.decompressor, entry->payload, entry->bytes,
+                                         &plain, &bytes);
+    error = error == 0 ? command_entry_decode(plain, bytes, &view) : error;
+    if (error != 0) {
+        return error == TIERS_NO_MEMORY ? -ENOMEM : -EBADMSG;
+    }
+    if (outcome_is_needed(view)) {
+        return -ENODATA;
+    }
+    outcome_begin(ret_outcome);
+    for (size_t i = 0; i < view.count && error == 0; i++) {
+        struct command_view command;
+        command_entry_view_next(&view, &command);
+        revision++;
+        for (size_t k = 0; k < command.n_ops && error == 0; k++) {
+            struct command_op op;
+            command_view_next(&command, &op);
+            error = put_derive(archive, &made, &op, revision, ret_outcome);
+        }
+    }
+    rows_free(&made.rows);
+    free(made.keys);
+    return error == 0 && !outcome_end(ret_outcome, revision) ? -ENOMEM : error;
+}

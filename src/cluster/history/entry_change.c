@@ -1,0 +1,336 @@
+/* Finds one change in the entry that a reader holds: see volume.h.
+ *
+ * Going through an entry costs time in proportion to its size, in any order. The reader marks where each command
+ * begins. A large command that is asked for again and again gets a sorted table of its keys. */
+#include "cluster/history/volume.h"
+
+#include "base/array.h"
+#include "base/key.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+/* A command with more operations gets its table when it is asked for this often. */
+#define TABLE_OPS  8
+#define TABLE_ASKS 3
+/* Request, author and note come first. */
+#define HEAD_OPS 3
+
+struct entry_mark {
+    const unsigned char *command, *outcome;
+};
+
+/* What a command does to a key. */
+struct entry_key {
+    const void *key;
+    const unsigned char *put_op; /* The last put; NULL: there is none */
+    uint32_t key_len;
+    uint32_t put_number, end_number; /* Of that put, and of the first delete after it */
+    bool is_gone;
+    bool is_changed, is_new; /* So far; by its first change */
+    struct outcome_put put;
+};
+
+static bool is_put(const struct command_op *op)
+{
+    return op->type == COMMAND_OP_PUT || op->type == COMMAND_OP_LOCK ||
+           op->type == COMMAND_OP_UNLOCK;
+}
+
+/* ---- Commands ---- */
+
+/* A place in the entry. */
+struct cursor {
+    uint64_t number;
+    struct command_view command;
+    struct outcome_reader outcome;
+};
+
+/* Returns where the next command begins. */
+static const unsigned char *cursor_set(const struct entry_reader *reader, size_t number,
+                                       struct cursor *ret_cursor)
+{
+    struct command_entry_view entry = {.next = reader->marks[number].command};
+    command_entry_view_next(&entry, &ret_cursor->command);
+    ret_cursor->number = number;
+    ret_cursor->outcome = reader->outcome;
+    ret_cursor->outcome.rest.at = reader->marks[number].outcome;
+    return entry.next;
+}
+
+/* The command's next change, in an entry that is not of puts alone. As outcome_next. */
+static int change_next(struct entry_reader *reader, struct cursor *cursor,
+                       struct outcome_change *ret_change)
+{
+    struct outcome_reader outcome = cursor->outcome;
+    const int error = outcome_next(&outcome, ret_change);
+    reader->n_steps++;
+    if (error != 0 || ret_change->command != cursor->number) {
+        return error != 0 ? error : TIERS_NOT_FOUND;
+    }
+    cursor->outcome = outcome;
+    return 0;
+}
+
+/* Marks the commands up to that one. */
+static int marks_extend(struct entry_reader *reader, size_t number)
+{
+    if (!array_reserve(&reader->marks, &reader->marks_capacity, number + 1)) {
+        return -ENOMEM;
+    }
+    if (reader->n_marks == 0) {
+        reader->marks[reader->n_marks++] =
+            (struct entry_mark){reader->entry.next, reader->outcome.rest.at};
+    }
+    while (reader->n_marks <= number) {
+        struct cursor cursor;
+        struct outcome_change change;
+        const unsigned char *next = cursor_set(reader, reader->n_marks - 1, &cursor);
+        int error = 0;
+        for (size_t i = 0; error == 0 && (!reader->is_puts || i < cursor.command.n_ops); i++) {
+            error = reader->is_puts ? outcome_next_put(&cursor.outcome, UINT64_MAX, &change.put)
+                                    : change_next(reader, &cursor, &change);
+        }
+        if (error == TIERS_CORRUPT) {
+            return -EBADMSG;
+        }
+        reader->n_steps++;
+        reader->marks[reader->n_marks++] = (struct entry_mark){next, cursor.outcome.rest.at};
+    }
+    return 0;
+}
+
+/* ---- Keys ---- */
+
+/* Sorted, and each one once. */
+struct keys {
+    struct entry_key *keys;
+    size_t n;
+};
+
+static int order_of(const struct entry_key *key, const void *other, size_t other_len)
+{
+    return key_compare(key->key, key->key_len, other, other_len);
+}
+
+static size_t keys_before(struct keys keys, const void *key, size_t key_len)
+{
+    size_t low = 0;
+    for (size_t high = keys.n; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (order_of(&keys.keys[middle], key, key_len) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static struct entry_key *key_find(struct keys keys, const void *key, size_t key_len)
+{
+    const size_t i = keys.n > 1 ? keys_before(keys, key, key_len) : 0;
+    return i < keys.n && order_of(&keys.keys[i], key, key_len) == 0 ? &keys.keys[i] : NULL;
+}
+
+static void delete_note(struct entry_key *key, uint32_t number)
+{
+    key->end_number = key->is_gone ? key->end_number : number;
+    key->is_gone = true;
+}
+
+/* A delete has no version. */
+static void change_note(struct entry_key *key, const struct outcome_put *put)
+{
+    key->is_new = key->is_changed ? key->is_new : put->version == 1;
+    key->is_changed = true;
+    key->put = *put;
+}
+
+static void range_note(struct keys keys, const struct command_op *op, uint32_t number)
+{
+    for (size_t i = keys_before(keys, op->key, op->key_len);
+         i < keys.n &&
+         (op->value_len == 0 || order_of(&keys.keys[i], op->value, op->value_len) < 0);
+         i++) {
+        delete_note(&keys.keys[i], number);
+    }
+}
+
+/* Notes what the command does to these keys. It has made that revision. The last operation on a key counts. */
+static int keys_follow(struct entry_reader *reader, struct cursor cursor, uint64_t revision,
+                       struct keys keys)
+{
+    struct outcome_change change = {0};
+    bool has_puts = false;
+    int error = 0;
+    reader->n_steps += cursor.command.n_ops;
+    for (uint32_t i = 0; i < cursor.command.n_ops && error != TIERS_CORRUPT; i++) {
+        const unsigned char *at = cursor.command.next_op;
+        struct command_op op;
+        command_view_next(&cursor.command, &op);
+        struct entry_key *key = key_find(keys, op.key, op.key_len);
+        error = reader->is_puts ? outcome_next_put(&cursor.outcome, revision, &change.put) : 0;
+        if (op.type == COMMAND_OP_DELETE_RANGE) {
+            range_note(keys, &op, i);
+        } else if (key != NULL && op.type == COMMAND_OP_DELETE) {
+            delete_note(key, i);
+        } else if (key != NULL && is_put(&op)) {
+            key->put_op = at;
+            key->put_number = key->end_number = i;
+            key->is_gone = false;
+            has_puts = true;
+            if (reader->is_puts) {
+                change_note(key, &change.put);
+            }
+        }
+    }
+    while (!reader->is_puts && has_puts && (error = change_next(reader, &cursor, &change)) == 0) {
+        struct entry_key *key = key_find(keys, change.key, change.key_len);
+        if (key != NULL) {
+            change_note(key, &change.put);
+        }
+    }
+    return error == TIERS_CORRUPT ? -EBADMSG : 0;
+}
+
+/* ---- The table ---- */
+
+static int table_add(struct entry_reader *reader, const void *key, size_t key_len)
+{
+    if (!array_reserve(&reader->keys, &reader->keys_capacity, reader->n_keys + 1)) {
+        return -ENOMEM;
+    }
+    reader->keys[reader->n_keys++] = (struct entry_key){.key = key, .key_len = (uint32_t)key_len};
+    return 0;
+}
+
+static int keys_compare(const void *a, const void *b)
+{
+    const struct entry_key *other = b;
+    return order_of(a, other->key, other->key_len);
+}
+
+/* The outcome also has the keys of ranges. Without one, the operations name them. */
+static int table_collect(struct entry_reader *reader, struct cursor cursor)
+{
+    struct outcome_change change;
+    int error = 0;
+    while (error == 0 && !reader->is_puts && change_next(reader, &cursor, &change) == 0) {
+        error = table_add(reader, change.key, change.key_len);
+    }
+    const size_t n_ops = reader->n_keys == 0 ? cursor.command.n_ops : 0;
+    for (size_t i = 0; i < n_ops && error == 0; i++) {
+        struct command_op op;
+        command_view_next(&cursor.command, &op);
+        error = table_add(reader, op.key, op.key_len);
+    }
+    return error;
+}
+
+static int table_make(struct entry_reader *reader, const struct cursor *cursor, uint64_t revision)
+{
+    int error = table_collect(reader, *cursor);
+    struct keys keys = {.keys = reader->keys};
+    if (error == 0) {
+        qsort(keys.keys, reader->n_keys, sizeof(*keys.keys), keys_compare);
+        for (size_t i = 0; i < reader->n_keys; i++) {
+            if (i == 0 || keys_compare(&keys.keys[keys.n - 1], &keys.keys[i]) != 0) {
+                keys.keys[keys.n++] = keys.keys[i];
+            }
+        }
+        error = keys_follow(reader, *cursor, revision, keys);
+    }
+    reader->n_keys = error == 0 ? keys.n : 0;
+    return error;
+}
+
+static void table_drop(struct entry_reader *reader)
+{
+    free(reader->keys);
+    reader->keys = NULL;
+    reader->n_keys = reader->keys_capacity = 0;
+    reader->n_asks = 0;
+}
+
+static int key_get(struct entry_reader *reader, const struct cursor *cursor,
+                   const struct tree_row *row, struct entry_key *ret_key)
+{
+    if (reader->asked != cursor->number) {
+        reader->asked = cursor->number;
+        table_drop(reader);
+    }
+    if (cursor->command.n_ops > TABLE_OPS && ++reader->n_asks == TABLE_ASKS) {
+        const int error = table_make(reader, cursor, row->revision);
+        if (error != 0) {
+            return error;
+        }
+    }
+    const struct entry_key *known =
+        key_find((struct keys){reader->keys, reader->n_keys}, row->key, row->key_len);
+    if (known != NULL) {
+        *ret_key = *known;
+        return 0;
+    }
+    *ret_key = (struct entry_key){.key = row->key, .key_len = (uint32_t)row->key_len};
+    return keys_follow(reader, *cursor, row->revision, (struct keys){ret_key, 1});
+}
+
+/* ---- Changes ---- */
+
+static void head_read(struct command_view command, struct entry_change *change)
+{
+    (void)command_signature_read(&command, &change->signature);
+    for (size_t i = 0; command.type == COMMAND_TXN && i < command.n_ops && i < HEAD_OPS; i++) {
+        struct command_op op;
+        command_view_next(&command, &op);
+        if (op.type == COMMAND_OP_AUTHOR) {
+            change->author = op.key;
+            change->author_len = op.key_len;
+        } else if (op.type == COMMAND_OP_NOTE) {
+            change->note = op.key;
+            change->note_len = op.key_len;
+        }
+    }
+}
+
+int entry_change(struct entry_reader *reader, const struct volume *volume,
+                 const struct tree_row *row, struct entry_change *ret_change)
+{
+    const bool deleted = row->command % 2 != 0;
+    struct cursor cursor;
+    struct entry_key key;
+    int error = entry_load(reader, volume, row->position);
+    if (error != 0 || row->command / 2 >= reader->entry.count) {
+        return error != 0 ? error : -EBADMSG;
+    }
+    if (reader->n_marks == 0) { /* Another entry */
+        table_drop(reader);
+    }
+    if ((error = marks_extend(reader, row->command / 2)) != 0) {
+        return error;
+    }
+    (void)cursor_set(reader, row->command / 2, &cursor);
+    error = key_get(reader, &cursor, row, &key);
+    if (error != 0 || (!deleted && key.put_op == NULL)) {
+        return error != 0 ? error : -EBADMSG;
+    }
+    *ret_change = (struct entry_change){
+        .op = {.type = COMMAND_OP_DELETE, .key = row->key, .key_len = row->key_len},
+        .number = deleted ? key.end_number : key.put_number,
+        .is_new = key.is_new,
+        .time_ms = cursor.command.time_ms,
+        .command = cursor.command};
+    head_read(cursor.command, ret_change);
+    if (!deleted) {
+        command_view_next(&(struct command_view){.next_op = key.put_op}, &ret_change->op);
+    }
+    if (!deleted && reader->outcome.has_puts) {
+        ret_change->put = key.put;
+        ret_change->op.flags = key.put.flags;
+        if ((ret_change->op.options & COMMAND_KEEP_EXPIRY) != 0) {
+            ret_change->op.expires_ms = key.put.expires_ms;
+        }
+    }
+    return 0;
+}

@@ -1,0 +1,170 @@
+/* See eras.h. */
+#include "cluster/history/eras.h"
+
+#include "cluster/history/folder.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Eras whose changes have gone keep the versions of their quiet keys, together in this part of the limit. */
+#define QUIET_SHARE 6
+
+struct era {
+    struct past past; /* First */
+    char directory[PATH_MAX];
+};
+
+static int era_remove(struct past **link)
+{
+    struct era *era = (struct era *)*link;
+    *link = era->past.older;
+    past_close(&era->past);
+    const int error = history_folder_remove(era->directory);
+    free(era);
+    return error;
+}
+
+static int smallest_remove(struct past *past)
+{
+    struct past **smallest = &past->older;
+    for (struct past **link = smallest; *link != NULL; link = &(*link)->older) {
+        smallest = past_bytes(*link) <= past_bytes(*smallest) ? link : smallest;
+    }
+    return *smallest != NULL ? era_remove(smallest) : 0;
+}
+
+/* It becomes the newest era. */
+static int era_open(struct past *past, uint64_t number)
+{
+    struct archive_options options = past->archive.options;
+    struct era *era = malloc(sizeof(*era));
+    if (era == NULL) {
+        return -ENOMEM;
+    }
+    snprintf(era->directory, sizeof(era->directory), HISTORY_ERA_PATH, options.directory,
+             (unsigned long long)number);
+    options.directory = era->directory;
+    options.free_bytes_min = options.log_free_bytes_min =
+        0; /* The present past looks after the disk */
+    const int error = past_open(&era->past, &options);
+    era->past.older = past->older;
+    past->older = &era->past;
+    return error;
+}
+
+static int all_open(struct past *past, const struct archive_options *options, bool sets_aside)
+{
+    uint64_t *numbers = NULL;
+    size_t n = 0;
+    *past = (struct past){.archive.folder = -1};
+    int error = sets_aside ? history_folder_set_aside(options->directory) : 0;
+    error = error == 0 ? past_open(past, options) : error;
+    error = error == 0 ? history_folder_eras(options->directory, &numbers, &n) : error;
+    for (size_t i = 0; i < n && error == 0; i++) {
+        error = era_open(past, numbers[i]);
+        error = error == 0 && i >= PAST_ERAS_MAX ? smallest_remove(past) : error;
+    }
+    free(numbers);
+    return error;
+}
+
+int eras_open(struct past *past, const struct archive_options *options)
+{
+    return all_open(past, options, history_folder_is_torn(options->directory));
+}
+
+void eras_close(struct past *past)
+{
+    for (struct past *era; (era = past->older) != NULL; free(era)) {
+        past->older = era->older;
+        past_close(era);
+    }
+    past_close(past);
+}
+
+int eras_restart(struct past *past, const struct history_place *place)
+{
+    int error = 0;
+    while (error == 0 && past->older != NULL) {
+        error = era_remove(&past->older);
+    }
+    return error == 0 ? past_restart(past, place) : error;
+}
+
+/* Finished volumes need no memory for their rows. */
+static int volumes_finish(struct past *past)
+{
+    int error = past->archive.writer.rows.n > 0 ? archive_finish(&past->archive) : 0;
+    error = error == 0 ? shelf_sync(&past->replaced, true) : error;
+    return error == 0 ? shelf_sync(past->quiet.kept, true) : error;
+}
+
+int eras_skip(struct past *past, const struct history_place *place)
+{
+    const struct archive_options options = past->archive.options;
+    int error = volumes_finish(past);
+    if (error == 0 && (past->archive.n_volumes > 0 || quiet_bytes(&past->quiet) > 0)) {
+        eras_close(past);
+        error = all_open(past, &options, true);
+    }
+    return error == 0 ? past_restart(past, place) : error;
+}
+
+uint64_t eras_bytes(const struct past *past)
+{
+    uint64_t bytes = 0;
+    for (; past != NULL; past = past->older) {
+        bytes += past_bytes(past);
+    }
+    return bytes;
+}
+
+/* One volume at a time, as past_trim does it. */
+static int space_make(struct past *past)
+{
+    struct past **link = &past->older;
+    while ((*link)->older != NULL) {
+        link = &(*link)->older;
+    }
+    return (*link)->archive.n_volumes > 0 ? archive_remove_oldest(&(*link)->archive, 1)
+                                          : era_remove(link);
+}
+
+/* Each era has the room that the newer ones leave. */
+static int older_trim(struct past *past, uint64_t now_ms)
+{
+    uint64_t taken = past_bytes(past) + past->other_bytes, unused;
+    int error = 0;
+    past->other_bytes = 0;
+    for (struct past **link = &past->older, *era; error == 0 && (era = *link) != NULL;) {
+        era->other_bytes = taken;
+        if ((error = past_trim(era, now_ms, UINT64_MAX, &unused)) != 0) {
+            break;
+        }
+        const uint64_t bytes = past_bytes(era);
+        if (era->archive.n_volumes > 0) {
+            taken += bytes;
+        } else if (quiet_bytes(&era->quiet) > 0 &&
+                   past->other_bytes + bytes <= past->archive.options.bytes_max / QUIET_SHARE) {
+            past->other_bytes += bytes;
+        } else {
+            error = era_remove(link);
+            continue;
+        }
+        link = &era->older;
+    }
+    return error;
+}
+
+int eras_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *ret_wanted)
+{
+    const bool is_short = past->older != NULL && archive_room(&past->archive).is_short;
+    *ret_wanted = 0;
+    if (is_short && eras_bytes(past) > past->least_bytes) {
+        return space_make(past);
+    }
+    const int error = is_short ? 0 : older_trim(past, now_ms);
+    return error == 0 ? past_trim(past, now_ms, horizon, ret_wanted) : error;
+}

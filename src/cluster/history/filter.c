@@ -1,0 +1,77 @@
+/* See filter.h. */
+#include "cluster/history/filter.h"
+
+#include <endian.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+#define BITS_PER_KEY 10
+#define LINE_WORDS   8 /* Of 32 bits; each key has one bit in each */
+#define LINE_BYTES   (LINE_WORDS * sizeof(uint32_t))
+#define LINES        (BLOCK_ROOM / LINE_BYTES)
+
+uint64_t filter_hash(const void *key, size_t key_len)
+{
+    return XXH3_64bits(key, key_len);
+}
+
+bool filter_open(struct filter *filter, size_t n_keys)
+{
+    size_t per_block = LINES * LINE_BYTES * 8 / BITS_PER_KEY;
+    filter->n_blocks = n_keys / per_block + 1;
+    filter->blocks = calloc(filter->n_blocks, BLOCK_BYTES);
+    return filter->blocks != NULL;
+}
+
+/* The upper half of the hash chooses the block, the lower half the line. */
+uint64_t filter_block(uint64_t n_blocks, uint64_t hash)
+{
+    return ((hash >> 32) * n_blocks) >> 32;
+}
+
+static size_t line_of(uint64_t hash)
+{
+    return (size_t)(((hash & UINT32_MAX) * LINES) >> 32) * LINE_BYTES;
+}
+
+/* The bit in the i-th word of the line: five bits of another hash. */
+static uint32_t bit_of(uint64_t hash, unsigned i)
+{
+    uint64_t mixed = (hash ^ (hash >> 29)) * UINT64_C(0x9e3779b97f4a7c15);
+    return UINT32_C(1) << ((mixed >> (24 + 5 * i)) & 31);
+}
+
+void filter_add(struct filter *filter, uint64_t hash)
+{
+    unsigned char *line =
+        filter->blocks + filter_block(filter->n_blocks, hash) * BLOCK_BYTES + line_of(hash);
+    for (unsigned i = 0; i < LINE_WORDS; i++) {
+        uint32_t word;
+        memcpy(&word, line + i * sizeof(word), sizeof(word));
+        word |= htole32(bit_of(hash, i));
+        memcpy(line + i * sizeof(word), &word, sizeof(word));
+    }
+}
+
+bool filter_has(const void *block, uint64_t hash)
+{
+    const unsigned char *line = (const unsigned char *)block + line_of(hash);
+    for (unsigned i = 0; i < LINE_WORDS; i++) {
+        uint32_t word;
+        memcpy(&word, line + i * sizeof(word), sizeof(word));
+        if ((word & htole32(bit_of(hash, i))) == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+int filter_write(const struct filter *filter, struct block_writer *writer)
+{
+    int error = 0;
+    for (size_t i = 0; i < filter->n_blocks && error == 0; i++) {
+        error = block_put(writer, filter->blocks + i * BLOCK_BYTES);
+    }
+    return error;
+}

@@ -1,0 +1,123 @@
+/* See folder.h. */
+#include "cluster/history/folder.h"
+
+#include "base/file.h"
+#include "base/named_files.h"
+#include "cluster/history/volume.h"
+#include "cluster/log/files.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define NEXT "/next.era"
+
+/* The folders with volumes. */
+static const char *const parts[] = {"", "/replaced", "/quiet-1", "/quiet-2"};
+#define PARTS (sizeof(parts) / sizeof(parts[0]))
+
+/* A path that is too long names no file. */
+#define PATH_MAKE(path, ...) (snprintf(path, PATH_MAX, __VA_ARGS__) < PATH_MAX ? (path) : "")
+
+static int numbers_list(const char *path, const char *suffix, uint64_t **ret_numbers, size_t *ret_n)
+{
+    const int folder = file_open(AT_FDCWD, path, O_RDONLY | O_DIRECTORY, 0);
+    *ret_numbers = NULL;
+    *ret_n = 0;
+    if (folder < 0) {
+        return errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
+    }
+    const int error = log_files_list(folder, suffix, ret_numbers, ret_n);
+    close(folder);
+    return error;
+}
+
+int history_folder_eras(const char *directory, uint64_t **ret_numbers, size_t *ret_n)
+{
+    return numbers_list(directory, ".era", ret_numbers, ret_n);
+}
+
+/* ---- Moving ---- */
+
+static int volumes_move(const char *from, const char *to)
+{
+    char source[PATH_MAX], target[PATH_MAX];
+    uint64_t *numbers;
+    size_t n;
+    if (access(from, F_OK) != 0) {
+        return errno == ENOENT ? 0 : -errno;
+    }
+    const int folder = file_folder_open(to);
+    if (folder < 0) {
+        return -errno;
+    }
+    int error = numbers_list(from, VOLUME_SUFFIX, &numbers, &n);
+    for (size_t i = 0; i < n && error == 0; i++) {
+        const unsigned long long number = numbers[i];
+        error = file_rename(AT_FDCWD, PATH_MAKE(source, "%s/" VOLUME_NAME, from, number),
+                            PATH_MAKE(target, "%s/" VOLUME_NAME, to, number)) == 0
+                    ? 0
+                    : -errno;
+    }
+    if (error == 0 && (file_sync(folder) != 0 || file_path_sync(from) != 0)) {
+        error = -errno;
+    }
+    free(numbers);
+    close(folder);
+    return error;
+}
+
+int history_folder_set_aside(const char *directory)
+{
+    char from[PATH_MAX], to[PATH_MAX];
+    uint64_t *eras;
+    size_t n;
+    int error = history_folder_eras(directory, &eras, &n);
+    const unsigned long long number = n > 0 ? eras[n - 1] + 1 : 1;
+    free(eras);
+    for (size_t i = 0; i < PARTS && error == 0; i++) {
+        error = volumes_move(PATH_MAKE(from, "%s%s", directory, parts[i]),
+                             PATH_MAKE(to, "%s" NEXT "%s", directory, parts[i]));
+    }
+    return error != 0 || file_publish(PATH_MAKE(from, "%s" NEXT, directory),
+                                      PATH_MAKE(to, HISTORY_ERA_PATH, directory, number)) == 0
+               ? error
+               : -errno;
+}
+
+bool history_folder_is_torn(const char *directory)
+{
+    char path[PATH_MAX];
+    return access(PATH_MAKE(path, "%s" NEXT, directory), F_OK) == 0;
+}
+
+/* ---- Removing ---- */
+
+/* The archive goes last: it tells whose history this is. */
+static int past_remove(const char *directory)
+{
+    char path[PATH_MAX];
+    int result = named_files_remove(directory, HISTORY_LACKS_NAME "(\\.new)?");
+    for (size_t i = PARTS; i > 0 && result == 0; i--) {
+        result = named_files_remove(PATH_MAKE(path, "%s%s", directory, parts[i - 1]),
+                                    HISTORY_VOLUME_NAMES);
+    }
+    return result == 0 ? 0 : -errno;
+}
+
+int history_folder_remove(const char *directory)
+{
+    char path[PATH_MAX];
+    uint64_t *eras;
+    size_t n;
+    int error = history_folder_eras(directory, &eras, &n);
+    for (size_t i = 0; i < n && error == 0; i++) {
+        error =
+            past_remove(PATH_MAKE(path, HISTORY_ERA_PATH, directory, (unsigned long long)eras[i]));
+    }
+    free(eras);
+    error = error == 0 ? past_remove(PATH_MAKE(path, "%s" NEXT, directory)) : error;
+    return error == 0 ? past_remove(directory) : error;
+}

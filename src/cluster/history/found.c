@@ -1,0 +1,76 @@
+/* See found.h. */
+#include "cluster/history/found.h"
+
+#include "base/array.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+int found_add(struct found *found, const struct tree_row *row)
+{
+    if (!array_reserve(&found->rows, &found->capacity, found->n + 1) ||
+        !array_reserve(&found->keys, &found->keys_capacity, found->keys_used + row->key_len + 1)) {
+        return -ENOMEM;
+    }
+    memcpy(found->keys + found->keys_used, row->key, row->key_len);
+    found->keys_used += row->key_len;
+    found->rows[found->n] = (struct found_row){.row = *row, .number = found->n};
+    found->n++;
+    return 0;
+}
+
+static int compare_changes(const struct tree_row *x, const struct tree_row *y)
+{
+    if (x->revision != y->revision) {
+        return x->revision < y->revision ? -1 : 1;
+    }
+    return tree_compare(x, y->key, y->key_len, y->revision);
+}
+
+static int compare(const void *a, const void *b)
+{
+    const struct found_row *x = a;
+    const struct found_row *y = b;
+    int order = compare_changes(&x->row, &y->row);
+    return order != 0 ? order : x->number < y->number ? -1 : 1;
+}
+
+int found_collect(struct found *found, const struct volume *volume, const struct history_span *span,
+                  uint64_t after, uint64_t before)
+{
+    struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
+    int error = tree_seek(&cursor, span->from, span->from_len, UINT64_MAX);
+    while (error == 0 && span_ends_after(span, &cursor.row)) {
+        if (cursor.row.revision > after && cursor.row.revision < before) {
+            error = found_add(found, &cursor.row);
+        }
+        error = error == 0 ? tree_next(&cursor) : error;
+    }
+    return error == -ENOENT ? 0 : error;
+}
+
+void found_sort(struct found *found)
+{
+    const unsigned char *key = found->keys;
+    for (size_t i = 0; i < found->n; i++) {
+        found->rows[i].row.key = key;
+        key += found->rows[i].row.key_len;
+    }
+    if (found->n > 0) {
+        qsort(found->rows, found->n, sizeof(*found->rows), compare);
+    }
+    size_t n = 0;
+    for (size_t i = 0; i < found->n; i++) { /* A command may have changed a key twice */
+        if (n == 0 || compare_changes(&found->rows[n - 1].row, &found->rows[i].row) != 0) {
+            found->rows[n++] = found->rows[i];
+        }
+    }
+    found->n = n;
+}
+
+void found_free(struct found *found)
+{
+    free(found->rows);
+    free(found->keys);
+}

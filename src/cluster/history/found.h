@@ -1,0 +1,42 @@
+/* Collects rows of a volume, whose tree is ordered by key, and orders them by revision. One thread. The functions
+ * return 0 or a negative errno number. */
+#ifndef TIERKV_CLUSTER_HISTORY_FOUND_H
+#define TIERKV_CLUSTER_HISTORY_FOUND_H
+
+#include "cluster/history/revisions.h"
+#include "cluster/history/volume.h"
+
+struct found_row {
+    struct tree_row row; /* Its `key` is set last, when `keys` no longer moves */
+    size_t number;       /* In the order in which they were found */
+};
+
+/* Rows of one volume, with copies of their keys. Of several rows with the same key and revision the
+ * first one counts. Begins as zeros. */
+struct found {
+    struct found_row *rows;
+    size_t n, capacity;
+    unsigned char *keys;
+    size_t keys_used, keys_capacity;
+};
+
+static inline bool span_ends_after(const struct history_span *span, const struct tree_row *row)
+{
+    return span->to_len == 0 || tree_compare(row, span->to, span->to_len, UINT64_MAX) < 0;
+}
+
+static inline bool span_has(const struct history_span *span, const struct tree_row *row)
+{
+    return tree_compare(row, span->from, span->from_len, UINT64_MAX) >= 0 &&
+           span_ends_after(span, row);
+}
+
+int found_add(struct found *found, const struct tree_row *row);
+/* Adds the rows of a finished volume that lie between the two revisions. Its file is open. */
+int found_collect(struct found *found, const struct volume *volume, const struct history_span *span,
+                  uint64_t after, uint64_t before);
+/* By revision, then by key. Nothing can be added afterwards. */
+void found_sort(struct found *found);
+void found_free(struct found *found);
+
+#endif

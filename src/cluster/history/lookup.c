@@ -1,0 +1,125 @@
+/* Finds the versions of one key: see past_versions in past.h.
+ *
+ * The present archive has the newest ones. The others lie on its shelves and in the eras, and are merged by revision.
+ * Of several copies of a version, one may know its author, and another that it has lasted longer. */
+#include "cluster/history/past.h"
+
+#include <assert.h>
+
+#define SOURCES_MAX ((PAST_ERAS_MAX + 1) * (2 + QUIET_SHELVES))
+
+struct source {
+    struct archive *archive; /* Of an era. NULL: it is a shelf */
+    struct shelf *shelf;
+    uint64_t place; /* See shelf_find */
+    /* Of its newest version that is yet to come. Revision 0: there is none */
+    uint64_t revision, until;
+    bool has_origin;
+};
+
+struct lookup {
+    const void *key;
+    size_t key_len;
+    uint64_t before; /* Moves to each version that is visited */
+    uint64_t until;  /* Of the next version */
+    bool gaps, is_over;
+    archive_visit visit;
+    void *context;
+};
+
+static int version_visit(void *context, const struct archive_change *found)
+{
+    struct lookup *lookup = context;
+    struct archive_change version = *found;
+    version.until = lookup->until;
+    const int result = lookup->gaps || version.until >= lookup->before
+                           ? lookup->visit(lookup->context, &version)
+                           : 1;
+    lookup->before = version.revision;
+    lookup->is_over = result != 0;
+    return result;
+}
+
+static int first_visit(void *context, const struct archive_change *found)
+{
+    const int result = version_visit(context, found);
+    return result < 0 ? result : 1;
+}
+
+static int source_note(void *context, const struct archive_change *version)
+{
+    struct source *source = context;
+    source->revision = version->revision;
+    source->until =
+        source->archive != NULL ? source->archive->writer.place.revision + 1 : version->until;
+    source->has_origin = version->entry.time_ms != 0;
+    return 1;
+}
+
+static int source_find(struct source *source, const struct lookup *lookup, archive_visit visit,
+                       void *context)
+{
+    return source->archive != NULL ? archive_versions(source->archive, lookup->key, lookup->key_len,
+                                                      lookup->before, visit, context)
+                                   : shelf_find(source->shelf, lookup->key, lookup->key_len,
+                                                lookup->before, &source->place, visit, context);
+}
+
+static size_t sources_list(struct past *present, struct source ret_sources[SOURCES_MAX])
+{
+    size_t n = 0;
+    for (struct past *past = present; past != NULL; past = past->older) {
+        struct shelf *shelves[] = {&past->replaced, past->quiet.kept, past->quiet.next};
+        assert(n + 2 + QUIET_SHELVES <= SOURCES_MAX);
+        for (size_t i = 0; i < 1 + QUIET_SHELVES; i++) {
+            ret_sources[n++] =
+                (struct source){.shelf = shelves[i], .place = UINT64_MAX, .revision = UINT64_MAX};
+        }
+        if (past != present) {
+            ret_sources[n++] = (struct source){.archive = &past->archive, .revision = UINT64_MAX};
+        }
+    }
+    return n;
+}
+
+static int next_visit(struct lookup *lookup, struct source *sources, size_t n)
+{
+    struct source *best = NULL;
+    for (struct source *source = sources; source < sources + n; source++) {
+        if (source->revision >= lookup->before) {
+            source->revision = 0;
+            const int error = source_find(source, lookup, source_note, source);
+            if (error != 0) {
+                return error;
+            }
+        }
+        if (source->revision > (best != NULL ? best->revision : 0)) {
+            best = source;
+            lookup->until = source->until;
+        } else if (best != NULL && source->revision == best->revision) {
+            best = best->has_origin ? best : source;
+            lookup->until = source->until > lookup->until ? source->until : lookup->until;
+        }
+    }
+    lookup->is_over = true;
+    return best != NULL ? source_find(best, lookup, first_visit, lookup) : 0;
+}
+
+int past_versions(struct past *past, const void *key, size_t key_len, uint64_t before, bool gaps,
+                  archive_visit visit, void *context)
+{
+    struct lookup lookup = {.key = key,
+                            .key_len = key_len,
+                            .before = before,
+                            .until = UINT64_MAX,
+                            .gaps = gaps,
+                            .visit = visit,
+                            .context = context};
+    struct source sources[SOURCES_MAX];
+    int error = archive_versions(&past->archive, key, key_len, before, version_visit, &lookup);
+    const size_t n = sources_list(past, sources);
+    while (error == 0 && !lookup.is_over) {
+        error = next_visit(&lookup, sources, n);
+    }
+    return error;
+}

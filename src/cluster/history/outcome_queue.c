@@ -1,0 +1,64 @@
+/* See outcome_queue.h. */
+#include "cluster/history/outcome_queue.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct told_outcome *told_outcome_new(uint64_t index, const void *outcome, size_t bytes)
+{
+    struct told_outcome *told = malloc(sizeof(*told) + bytes);
+    if (told != NULL) {
+        *told = (struct told_outcome){.index = index, .bytes = bytes};
+        memcpy(told->outcome, outcome, bytes);
+    }
+    return told;
+}
+
+void outcome_queue_init(struct outcome_queue *queue)
+{
+    *queue = (struct outcome_queue){.end = &queue->first};
+}
+
+void outcome_queue_clear(struct outcome_queue *queue)
+{
+    for (struct told_outcome *at = queue->first, *next; at != NULL; at = next) {
+        next = at->next;
+        free(at);
+    }
+    outcome_queue_init(queue);
+}
+
+bool outcome_queue_add(struct outcome_queue *queue, struct told_outcome *told, bool needed)
+{
+    assert(queue->first == NULL ? queue->end == &queue->first : queue->first->index < told->index);
+    size_t bytes = queue->bytes + sizeof(*told) + told->bytes;
+    if (bytes > (needed ? OUTCOME_QUEUE_BYTES_MAX : OUTCOME_QUEUE_BYTES_MAX / 2)) {
+        return false;
+    }
+    *queue->end = told;
+    queue->end = &told->next;
+    queue->bytes = bytes;
+    return true;
+}
+
+struct told_outcome *outcome_queue_take(struct outcome_queue *queue, uint64_t index)
+{
+    while (queue->first != NULL && queue->first->index <= index) {
+        struct told_outcome *first = queue->first;
+        queue->first = first->next;
+        queue->end = first->next == NULL ? &queue->first : queue->end;
+        queue->bytes -= sizeof(*first) + first->bytes;
+        assert((queue->first == NULL) == (queue->bytes == 0));
+        if (first->index == index) {
+            return first;
+        }
+        free(first);
+    }
+    return NULL;
+}
+
+uint64_t outcome_queue_first_index(const struct outcome_queue *queue)
+{
+    return queue->first != NULL ? queue->first->index : UINT64_MAX;
+}

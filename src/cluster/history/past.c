@@ -1,0 +1,207 @@
+/* See past.h. */
+#include "cluster/history/past.h"
+
+#include "base/file.h"
+#include "cluster/history/folder.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+
+/* The file of past_lack. */
+#define LACKS_TEXT "tierkv-lacks 1\n%" PRIu64 "\n"
+
+/* A damaged note could have named any revision. */
+static int lacks_read(struct past *past)
+{
+    char text[64];
+    if (file_load(past->archive.folder, HISTORY_LACKS_NAME, text, sizeof(text)) < 0) {
+        return errno == ENOENT ? 0 : -errno;
+    }
+    return sscanf(text, LACKS_TEXT, &past->lacks) == 1
+               ? 0
+               : past_lack(past, past->archive.writer.place.revision);
+}
+
+static int lacks_write(struct past *past, uint64_t revision)
+{
+    char path[PATH_MAX], text[64];
+    const int n = snprintf(text, sizeof(text), LACKS_TEXT, revision);
+    snprintf(path, sizeof(path), "%s/" HISTORY_LACKS_NAME, past->archive.options.directory);
+    past->lacks = revision;
+    return file_replace(path, text, (size_t)n) == 0 ? 0 : -errno;
+}
+
+int past_open(struct past *past, const struct archive_options *options)
+{
+    *past = (struct past){.least_bytes = PAST_LEAST_BYTES};
+    int error = archive_open(&past->archive, options);
+    error = error == 0 ? lacks_read(past) : error;
+    error = error == 0 ? shelf_open(&past->replaced, options, "replaced") : error;
+    return error == 0 ? quiet_open(&past->quiet, &past->archive) : error;
+}
+
+void past_close(struct past *past)
+{
+    archive_close(&past->archive);
+    shelf_close(&past->replaced);
+    quiet_close(&past->quiet);
+}
+
+static uint64_t shelves_bytes(const struct past *past)
+{
+    return shelf_bytes(&past->replaced) + quiet_bytes(&past->quiet);
+}
+
+int past_restart(struct past *past, const struct history_place *place)
+{
+    int error = shelf_expire(&past->replaced, UINT64_MAX);
+    error = error == 0 ? quiet_expire(&past->quiet, UINT64_MAX) : error;
+    error = error == 0 && past->lacks > place->revision ? lacks_write(past, 0) : error;
+    past->overflow = 0;
+    return error == 0 ? archive_restart(&past->archive, place) : error;
+}
+
+uint64_t past_bytes(const struct past *past)
+{
+    return archive_bytes(&past->archive) + shelves_bytes(past);
+}
+
+uint64_t past_oldest(const struct past *past)
+{
+    const uint64_t begin = archive_begin(&past->archive);
+    return (past->lacks > begin ? past->lacks : begin) + 1;
+}
+
+uint64_t past_oldest_ms(const struct past *past)
+{
+    return past->lacks > archive_begin(&past->archive) ? 0 : archive_begin_ms(&past->archive);
+}
+
+/* ---- Keeping ---- */
+
+int past_lack(struct past *past, uint64_t revision)
+{
+    return revision >= past_oldest(past) ? lacks_write(past, revision) : 0;
+}
+
+int past_keep_replaced(struct past *past, const struct archive_change *version)
+{
+    return shelf_add(&past->replaced, version, version->until, 0);
+}
+
+int past_sync(struct past *past)
+{
+    const int error = shelf_sync(&past->replaced, false);
+    return error == 0 ? shelf_sync(past->quiet.kept, false) : error;
+}
+
+/* ---- Removing ---- */
+
+/* What counts beside the archive once volumes have gone. The shelf of replaced versions shrinks with them, so it counts
+ * only up to its usual size. */
+static uint64_t lasting_bytes(const struct past *past)
+{
+    const uint64_t replaced = shelf_bytes(&past->replaced),
+                   usual = past->archive.options.bytes_max / 2;
+    return past->other_bytes + quiet_bytes(&past->quiet) + (replaced < usual ? replaced : usual);
+}
+
+/* The shelves are durable before the volumes go. Damage costs versions, and must not keep a volume. */
+static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t oldest_ms)
+{
+    const struct volume *last = &past->archive.volumes[n - 1];
+    struct volume rest;
+    const bool cuts = last->last_ms >= oldest_ms && last->tree.revision >= past->overflow &&
+                      archive_cut_prepare(&past->archive, n - 1, lasting_bytes(past), &rest);
+    const uint64_t begin = cuts ? rest.tree.revision : last->last_revision;
+    int error = 0;
+    for (size_t i = 0; i < n && error == 0; i++) {
+        if ((error = quiet_sift(&past->quiet, now_ms, true)) == 0) {
+            error = past_retire(past, i, begin, oldest_ms);
+            error = error == -EBADMSG ? 0 : error;
+        }
+    }
+    error = error == 0 ? shelf_sync(&past->replaced, true) : error;
+    error = error == 0 ? past_sync(past) : error;
+    if (error == 0) {
+        error = cuts ? archive_cut(&past->archive, n - 1, &rest)
+                     : archive_remove_oldest(&past->archive, n);
+    }
+    return error == 0 ? shelf_expire(&past->replaced, archive_begin(&past->archive)) : error;
+}
+
+/* Nothing is copied then. One volume at a time: the disk may be short for a moment. */
+static int space_make(struct past *past)
+{
+    struct archive *archive = &past->archive;
+    if (quiet_bytes(&past->quiet) > 0) {
+        return quiet_expire(&past->quiet, UINT64_MAX);
+    }
+    if (archive->n_volumes == 0) {
+        const struct history_place place = archive->writer.place;
+        return past_restart(past, &place);
+    }
+    const int error = archive_remove_oldest(archive, 1);
+    return error == 0 ? shelf_expire(&past->replaced, archive_begin(archive)) : error;
+}
+
+/* How many of the archive's finished volumes are to go. */
+static size_t surplus(const struct past *past, uint64_t oldest_ms)
+{
+    const struct archive *archive = &past->archive;
+    size_t n = archive_surplus(archive, oldest_ms, past->other_bytes + shelves_bytes(past));
+    while (n < archive->n_volumes && archive->volumes[n].tree.revision < past->overflow) {
+        n++;
+    }
+    return n;
+}
+
+/* How many of them go together, so that a version that one of them replaces is not copied. */
+static size_t batch(const struct past *past, uint64_t oldest_ms, uint64_t horizon)
+{
+    const struct archive *archive = &past->archive;
+    size_t n = archive_surplus(archive, oldest_ms, lasting_bytes(past));
+    while (n > 1 && archive->volumes[n - 1].last_revision > horizon) {
+        n--;
+    }
+    return n > 1 ? n : 1;
+}
+
+/* Whether the volume that is being written is to go, too. Replaced versions go only with their changes. The newest
+ * changes may be undone while those alone fit. */
+static bool is_crowded(const struct past *past)
+{
+    const struct archive *archive = &past->archive;
+    return archive->writer.rows.n > 0 &&
+           (archive->writer.volume.tree.revision < past->overflow ||
+            (archive->n_volumes == 0 && shelf_bytes(&past->replaced) > archive->options.bytes_max));
+}
+
+int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *ret_wanted)
+{
+    struct archive *archive = &past->archive;
+    const struct archive_options *options = &archive->options;
+    const uint64_t oldest_ms = now_ms > options->age_ms_max ? now_ms - options->age_ms_max : 0;
+    *ret_wanted = 0;
+    int error = quiet_expire(&past->quiet, oldest_ms);
+    const struct archive_room room = archive_room(archive);
+    if (error == 0 && room.is_short && past_bytes(past) > past->least_bytes) {
+        return space_make(past);
+    }
+    error = error == 0 && room.is_short && room.bytes == 0 ? -ENOSPC : error;
+    error = error == 0 ? quiet_sift(&past->quiet, now_ms, false) : error;
+    if (error == 0 && (is_crowded(past) || archive_is_aged(archive, now_ms))) {
+        error = archive_finish(archive);
+    }
+    for (size_t n; error == 0 && (n = surplus(past, oldest_ms)) > 0;) {
+        if (archive->volumes[0].last_revision > horizon) {
+            *ret_wanted = archive->volumes[n - 1].last_revision;
+            break;
+        }
+        error = oldest_retire(past, batch(past, oldest_ms, horizon), now_ms, oldest_ms);
+        error = error == 0 ? quiet_sift(&past->quiet, now_ms, false) : error;
+    }
+    return error;
+}

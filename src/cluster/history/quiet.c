@@ -1,0 +1,327 @@
+/* See quiet.h. */
+#include "cluster/history/quiet.h"
+
+#define SHARE 8
+/* Times the limit, while versions wait for a move. */
+#define EXCESS_MAX 3
+/* A move must free this part. */
+#define WORTH 8
+
+#define RANK_BUSIEST  (QUIET_RANKS - 2)
+#define RANK_OUTDATED (QUIET_RANKS - 1) /* Not among the last versions of its key */
+#define RISING_WRITES 50
+#define SPARED_SHARE  8
+
+/* Of one call. Each version may cost a read of the SSD. */
+#define STEP_VERSIONS 8192
+#define STEP_BYTES    (8u << 20)
+/* Between two siftings: so many times what the last one took, and without a hurry this time more. */
+#define REST_MS     5000
+#define REST_FACTOR 10
+
+static uint64_t limit_of(const struct quiet *quiet)
+{
+    return quiet->archive->options.bytes_max / SHARE;
+}
+
+static uint64_t present_of(const struct quiet *quiet)
+{
+    return quiet->archive->writer.place.revision;
+}
+
+/* How many revisions the archive has. */
+static uint64_t span_of(const struct quiet *quiet)
+{
+    return present_of(quiet) - archive_begin(quiet->archive);
+}
+
+static uint64_t without(uint64_t a, uint64_t b)
+{
+    return a > b ? a - b : 0;
+}
+
+static void shelves_swap(struct quiet *quiet)
+{
+    struct shelf *kept = quiet->kept;
+    quiet->kept = quiet->next;
+    quiet->next = kept;
+}
+
+int quiet_open(struct quiet *quiet, const struct archive *archive)
+{
+    struct archive_options options = archive->options;
+    options.bytes_max /= SHARE;
+    quiet->archive = archive;
+    quiet->kept = &quiet->shelves[0];
+    quiet->next = &quiet->shelves[1];
+    quiet->kept->is_dense = quiet->next->is_dense = true;
+    int error = shelf_open(quiet->kept, &options, "quiet-1");
+    error = error == 0 ? shelf_open(quiet->next, &options, "quiet-2") : error;
+    if (error != 0) {
+        return error;
+    }
+    if (shelf_bytes(quiet->next) > 0 &&
+        (shelf_bytes(quiet->kept) == 0 || shelf_follows(quiet->kept, quiet->next))) {
+        shelves_swap(quiet);
+    }
+    /* A move that was cut short goes on. It repeats a part of a volume, which does no harm. */
+    quiet->phase = shelf_bytes(quiet->next) > 0 ? QUIET_MOVES : QUIET_RESTS;
+    for (unsigned rank = 0; rank < RANK_OUTDATED; rank++) {
+        quiet->quotas[rank] = UINT64_MAX;
+    }
+    quiet->tally.bytes[RANK_BUSIEST] = quiet_bytes(quiet);
+    return 0;
+}
+
+void quiet_close(struct quiet *quiet)
+{
+    shelf_close(&quiet->shelves[0]);
+    shelf_close(&quiet->shelves[1]);
+}
+
+uint64_t quiet_bytes(const struct quiet *quiet)
+{
+    return shelf_bytes(quiet->kept) + shelf_bytes(quiet->next);
+}
+
+int quiet_expire(struct quiet *quiet, uint64_t ended_ms)
+{
+    int error = shelf_expire(quiet->next, ended_ms);
+    error = error == 0 ? shelf_expire(quiet->kept, ended_ms) : error;
+    if (quiet_bytes(quiet) == 0) {
+        quiet->tally = (struct quiet_tally){0};
+        quiet->phase = QUIET_RESTS;
+    }
+    return error;
+}
+
+/* ---- Ranks ---- */
+
+/* The writes of a key within the age of the history, if they are spread evenly over its life. */
+static uint64_t writes_within_age(const struct quiet *quiet, const struct tiers_meta *key)
+{
+    const struct archive *archive = quiet->archive;
+    const struct volume *newest = archive->writer.rows.n > 0 || archive->n_volumes == 0
+                                      ? &archive->writer.volume
+                                      : &archive->volumes[archive->n_volumes - 1];
+    const double life_ms = (double)without(present_of(quiet), key->create_revision) *
+                           (double)without(newest->last_ms, archive_begin_ms(archive)) /
+                           (double)(span_of(quiet) + 1);
+    const double age_ms = (double)archive->options.age_ms_max;
+    return life_ms > age_ms ? (uint64_t)((double)key->version * age_ms / life_ms) : key->version;
+}
+
+/* Whether a key is written more than once in the span of the archive, and has not paused. */
+static bool is_rising(const struct quiet *quiet, const struct tiers_meta *key)
+{
+    if (key->version < 3) {
+        return false;
+    }
+    const uint64_t interval = (key->mod_revision - key->create_revision) / (key->version - 1);
+    return interval < span_of(quiet) && present_of(quiet) <= key->mod_revision + 2 * interval;
+}
+
+/* Four ranks for each doubling. */
+static unsigned rank_of_writes(uint64_t writes)
+{
+    unsigned rank = 0;
+    for (; writes >= 8; writes /= 2) {
+        rank += 4;
+    }
+    rank += (unsigned)writes;
+    return rank < RANK_BUSIEST ? rank : RANK_BUSIEST;
+}
+
+/* Many rising keys would push out the quiet ones, for versions that are soon outdated. So beyond the first ones of
+ * a rank, they are taken to go on for a while. */
+static unsigned rank_of(const struct quiet *quiet, struct quiet_tally *tally,
+                        const struct tiers_meta *key, uint64_t bytes)
+{
+    const uint64_t writes = writes_within_age(quiet, key);
+    const unsigned rank = rank_of_writes(writes);
+    if (!is_rising(quiet, key)) {
+        return rank;
+    }
+    if (tally->spared[rank] + bytes > limit_of(quiet) / SPARED_SHARE) {
+        return rank_of_writes(writes + RISING_WRITES);
+    }
+    tally->spared[rank] += bytes;
+    return rank;
+}
+
+/* The versions of a key that was deleted keep their last rank. */
+static unsigned rank_renewed(struct quiet *quiet, const struct shelf_item *item)
+{
+    const struct archive_change *version = &item->version;
+    const struct outcome_put *put = &version->entry.put;
+    struct tiers_meta key;
+    if (quiet->find == NULL || !quiet->find(quiet->context, version->key, version->key_len, &key) ||
+        key.create_revision != put->created || key.version <= put->version) {
+        return item->rank < RANK_BUSIEST ? item->rank : RANK_BUSIEST;
+    }
+    return key.version - put->version >= QUIET_VERSIONS
+               ? RANK_OUTDATED
+               : rank_of(quiet, &quiet->seen, &key, item->bytes);
+}
+
+static inline uint64_t bytes_before(const struct quiet_tally *tally, unsigned rank)
+{
+    uint64_t bytes = 0;
+    for (unsigned i = 0; i < rank; i++) {
+        bytes += tally->bytes[i];
+    }
+    return bytes;
+}
+
+/* What the ranks behind this one would free, with their share of what the files take beyond the items. */
+static uint64_t busier_bytes(const struct quiet *quiet, unsigned rank, uint64_t files_bytes)
+{
+    const uint64_t all = bytes_before(&quiet->tally, QUIET_RANKS);
+    const uint64_t busier = all - bytes_before(&quiet->tally, rank + 1);
+    return busier +
+           (uint64_t)((double)without(files_bytes, all) * (double)busier / (double)(all + 1));
+}
+
+int quiet_keep(struct quiet *quiet, const struct archive_change *version,
+               const struct quiet_sequel *sequel, uint64_t ended_ms)
+{
+    const struct outcome_put *put = &version->entry.put;
+    const struct tiers_meta key = {.create_revision = put->created,
+                                   .mod_revision = sequel->last,
+                                   .version = put->version + sequel->n};
+    const uint64_t bytes = SHELF_ITEM_BYTES + version->key_len + version->entry.op.value_len;
+    /* Locks and jobs would seem quiet, since each delete resets their count. */
+    const bool is_short_lived =
+        sequel->is_deleted && present_of(quiet) - put->created < 2 * span_of(quiet);
+    const unsigned rank = put->version == 0 || is_short_lived
+                              ? RANK_BUSIEST
+                              : rank_of(quiet, &quiet->tally, &key, bytes);
+    const uint64_t then = quiet_bytes(quiet) + bytes;
+    if (then > limit_of(quiet) + busier_bytes(quiet, rank, then - bytes) ||
+        then > EXCESS_MAX * limit_of(quiet)) {
+        return 0;
+    }
+    quiet->tally.bytes[rank] += bytes;
+    return shelf_add(quiet->kept, version, ended_ms, rank);
+}
+
+/* ---- Sifting ---- */
+
+struct step {
+    struct quiet *quiet;
+    size_t n, bytes;
+};
+
+static bool is_spent(const struct step *step)
+{
+    return step->n >= STEP_VERSIONS || step->bytes >= STEP_BYTES;
+}
+
+/* Whole volumes expire, so each one has versions of about the same age. */
+static int item_move(struct quiet *quiet, const struct shelf_item *item, unsigned rank)
+{
+    int error = 0;
+    if (item->stamp > quiet->volume_ms + quiet->archive->options.age_ms_max / ARCHIVE_PARTS) {
+        quiet->volume_ms = item->stamp;
+        error = shelf_sync(quiet->next, true);
+    }
+    return error == 0 ? shelf_add(quiet->next, &item->version, item->stamp, rank) : error;
+}
+
+static int item_visit(void *context, const struct shelf_item *item)
+{
+    struct step *step = context;
+    struct quiet *quiet = step->quiet;
+    const unsigned rank = rank_renewed(quiet, item);
+    int error = 0;
+    if (quiet->phase == QUIET_COUNTS) {
+        quiet->seen.bytes[rank] += item->bytes;
+    } else if (quiet->seen.bytes[rank] + item->bytes <= quiet->quotas[rank]) {
+        quiet->seen.bytes[rank] += item->bytes;
+        error = item_move(quiet, item, rank);
+    } else {
+        quiet->tally.bytes[rank] = without(quiet->tally.bytes[rank], item->bytes);
+    }
+    step->n++;
+    step->bytes += item->version.entry.op.value_len;
+    return error != 0 ? error : is_spent(step);
+}
+
+static bool is_overfull(const struct quiet *quiet)
+{
+    return quiet_bytes(quiet) > limit_of(quiet) + limit_of(quiet) / WORTH;
+}
+
+/* An overfull shelf rests, too, while it can take another flood. Each move copies all that stays. */
+static bool is_due(const struct quiet *quiet, uint64_t now_ms, bool hurries)
+{
+    if (is_overfull(quiet)) {
+        return now_ms >= quiet->rests_until_ms ||
+               quiet_bytes(quiet) > (EXCESS_MAX - 1) * limit_of(quiet);
+    }
+    return quiet_bytes(quiet) > limit_of(quiet) / 2 &&
+           now_ms >= quiet->rests_until_ms + (hurries ? 0 : REST_MS) &&
+           present_of(quiet) != quiet->begun_revision;
+}
+
+/* Gives the room to the ranks in their order. A small one stays all the same: it would free next to nothing.
+ * The items share what the files take beyond them. */
+static void move_plan(struct quiet *quiet)
+{
+    const struct quiet_tally *tally = &quiet->tally;
+    uint64_t room = (uint64_t)((double)bytes_before(tally, QUIET_RANKS) * (double)limit_of(quiet) /
+                               (double)quiet_bytes(quiet));
+    uint64_t spare = limit_of(quiet) / WORTH / 2;
+    for (unsigned rank = 0; rank < RANK_OUTDATED; rank++) {
+        const uint64_t beyond = without(tally->bytes[rank], room);
+        const bool fits = beyond <= spare;
+        quiet->quotas[rank] = !fits ? room : room > 0 ? UINT64_MAX : beyond;
+        spare -= fits ? beyond : 0;
+        room = without(room, tally->bytes[rank]);
+    }
+    quiet->volume_ms = 0;
+}
+
+static void pass_begin(struct quiet *quiet)
+{
+    quiet->phase = quiet->phase == QUIET_RESTS ? QUIET_COUNTS : QUIET_MOVES;
+    quiet->place = 0;
+    quiet->seen = (struct quiet_tally){0};
+}
+
+static int pass_end(struct quiet *quiet, uint64_t now_ms)
+{
+    quiet->tally = quiet->seen;
+    if (quiet->phase == QUIET_MOVES) {
+        shelves_swap(quiet);
+    } else if (is_overfull(quiet) || quiet->tally.bytes[RANK_OUTDATED] > limit_of(quiet) / WORTH) {
+        move_plan(quiet);
+        pass_begin(quiet);
+        return shelf_follow(quiet->next, quiet->kept);
+    }
+    const uint64_t took_ms = quiet->begun_ms != 0 ? without(now_ms, quiet->begun_ms) : 0;
+    quiet->phase = QUIET_RESTS;
+    quiet->rests_until_ms = now_ms + REST_FACTOR * took_ms;
+    return 0;
+}
+
+int quiet_sift(struct quiet *quiet, uint64_t now_ms, bool hurries)
+{
+    struct shelf *kept = quiet->kept;
+    struct step step = {.quiet = quiet};
+    int error = shelf_sync(kept, kept->is_open && archive_is_aged(&kept->archive, now_ms));
+    if (quiet->phase == QUIET_RESTS && is_due(quiet, now_ms, hurries)) {
+        quiet->begun_ms = now_ms;
+        quiet->begun_revision = present_of(quiet);
+        pass_begin(quiet);
+    }
+    while (error == 0 && quiet->phase != QUIET_RESTS && !is_spent(&step)) {
+        error = shelf_walk(kept, &quiet->place, item_visit, &step);
+        if (error == 0 && quiet->phase == QUIET_MOVES) {
+            error = shelf_sync(quiet->next, false);
+            error = error == 0 ? shelf_remove_upto(kept, quiet->place) : error;
+        }
+        error = error == 0 && !is_spent(&step) ? pass_end(quiet, now_ms) : error;
+    }
+    return error;
+}

@@ -1,0 +1,187 @@
+/* See revisions.h. Walks the volumes from the newest to the oldest. Their directories tell which entries have
+ * changed the ranges, so no other entry is read.
+ *
+ * Runs on the history's thread, for which watches and the engine wait. So a walk counts its work, and ends at the
+ * next revision or volume once that is used up. */
+#include "base/array.h"
+#include "cluster/history/found.h"
+#include "cluster/history/history.h"
+#include "cluster/history/past.h"
+
+#include <errno.h>
+
+/* Work counts in bytes of entries. */
+#define WORK_MAX    (32u << 20)
+#define WORK_SEEK   (WORK_MAX / 64)
+#define WORK_CHANGE (WORK_MAX / 2048)
+#define WORK_ROW    (WORK_MAX / WRITER_ROWS_MAX / 2)
+
+struct walk {
+    struct archive *archive;
+    struct history_changes *changes;
+    struct history_revisions *back;
+    uint64_t before; /* All revisions from this one on are done */
+    size_t work, bytes;
+    size_t changes_capacity, revisions_capacity;
+};
+
+/* ---- Rows ---- */
+
+static bool is_asked(const struct history_revisions *back, const struct tree_row *row)
+{
+    size_t low = 0, high = back->n_spans;
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+        if (span_ends_after(&back->spans[middle], row)) {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+    }
+    return low < back->n_spans && span_has(&back->spans[low], row);
+}
+
+/* Of the volume that is being written. One row beyond the limit shows that there are more. */
+static int newest_collect(const struct walk *walk, struct found *found)
+{
+    const struct rows *rows = &walk->archive->writer.rows;
+    uint64_t last = 0;
+    int error = 0;
+    for (size_t i = rows_before(rows, walk->before), n = 0;
+         i > 0 && n <= walk->back->n_max && error == 0; i--) {
+        struct tree_row row;
+        rows_get(rows, i - 1, &row);
+        if (is_asked(walk->back, &row)) {
+            n += row.revision != last;
+            last = row.revision;
+            error = found_add(found, &row);
+        }
+    }
+    return error;
+}
+
+static int finished_collect(struct walk *walk, size_t i, struct found *found)
+{
+    int error = archive_volume_use(walk->archive, i);
+    for (size_t k = 0; k < walk->back->n_spans && error == 0; k++) {
+        error = found_collect(found, &walk->archive->volumes[i], &walk->back->spans[k], 0,
+                              walk->before);
+    }
+    return error;
+}
+
+/* ---- Revisions ---- */
+
+static int change_add(struct walk *walk, const struct volume *volume, const struct tree_row *row,
+                      struct history_revision *revision)
+{
+    struct history_changes *changes = walk->changes;
+    struct entry_reader *reader = &walk->archive->reader;
+    struct archive_change change = {
+        .key = row->key, .key_len = row->key_len, .revision = row->revision};
+    const bool is_loaded = reader->volume == volume->number && reader->position == row->position;
+    int error = entry_change(reader, volume, row, &change.entry);
+    if (error != 0) {
+        return error;
+    }
+    walk->work += WORK_CHANGE + (is_loaded ? 0 : reader->entry_bytes);
+    if (revision->n++ == 0) {
+        revision->time_ms = change.entry.time_ms;
+        history_origin_copy(&change.entry, &revision->origin);
+    }
+    if (!walk->back->with_values) {
+        change.entry.op.value_len = 0;
+    }
+    walk->bytes += sizeof(*changes->changes) + row->key_len + change.entry.op.value_len;
+    error = array_reserve(&changes->changes, &walk->changes_capacity, changes->n + 1)
+                ? history_change_copy(&change, &changes->changes[changes->n])
+                : -ENOMEM;
+    changes->n += error == 0;
+    return error;
+}
+
+static int revision_add(struct walk *walk, const struct volume *volume,
+                        const struct found_row *rows, size_t n)
+{
+    struct history_revisions *back = walk->back;
+    struct history_revision revision = {.revision = rows[0].row.revision,
+                                        .first = walk->changes->n};
+    const size_t bytes_end = walk->bytes + walk->changes->bytes_max;
+    int error =
+        array_reserve(&back->revisions, &walk->revisions_capacity, back->n + 1) ? 0 : -ENOMEM;
+    while (error == 0 && revision.n < n && revision.n < HISTORY_REVISION_CHANGES_MAX &&
+           walk->bytes < bytes_end) {
+        error = change_add(walk, volume, &rows[revision.n].row, &revision);
+    }
+    if (error == 0) {
+        revision.n_left_out = n - revision.n;
+        back->revisions[back->n++] = revision;
+        walk->before = revision.revision;
+    }
+    return error;
+}
+
+/* Sets `next` if the answer cannot take all rows. */
+static int rows_take(struct walk *walk, const struct volume *volume, const struct found *found)
+{
+    int error = 0;
+    for (size_t end = found->n, first = end; end > 0 && error == 0; end = first) {
+        if (walk->back->n == walk->back->n_max || walk->bytes >= walk->changes->bytes_max ||
+            walk->work >= WORK_MAX) {
+            walk->back->next = walk->before;
+            break;
+        }
+        while (first > 0 &&
+               found->rows[first - 1].row.revision == found->rows[end - 1].row.revision) {
+            first--;
+        }
+        error = revision_add(walk, volume, &found->rows[first], end - first);
+    }
+    return error;
+}
+
+/* ---- Volumes ---- */
+
+/* The search counts as work only afterwards, so that every walk gets further. */
+static int volume_walk(struct walk *walk, size_t i)
+{
+    struct archive *archive = walk->archive;
+    const bool is_finished = i < archive->n_volumes;
+    const struct volume *volume = is_finished ? &archive->volumes[i] : &archive->writer.volume;
+    struct found found = {0};
+    if (volume->tree.revision + 1 >= walk->before) {
+        return 0;
+    }
+    if (walk->work >= WORK_MAX) {
+        walk->back->next = walk->before;
+        return 0;
+    }
+    int error = is_finished ? finished_collect(walk, i, &found) : newest_collect(walk, &found);
+    found_sort(&found);
+    error = error == 0 ? rows_take(walk, volume, &found) : error;
+    walk->before = volume->tree.revision + 1;
+    if (is_finished) {
+        walk->work += walk->back->n_spans * WORK_SEEK + found.n * WORK_ROW;
+        archive_volume_leave(archive, i);
+    }
+    found_free(&found);
+    return error;
+}
+
+int history_revisions_find(struct past *past, struct history_changes *changes, uint64_t revision)
+{
+    struct history_revisions *back = changes->back;
+    struct walk walk = {.changes = changes,
+                        .back = back,
+                        .before = back->before <= revision ? back->before : revision + 1};
+    int error = 0;
+    changes->oldest = past_oldest(past);
+    back->oldest_ms = past_oldest_ms(past);
+    for (; past != NULL; past = past->older) {
+        walk.archive = &past->archive;
+        for (size_t i = walk.archive->n_volumes + 1; i > 0 && error == 0 && back->next == 0; i--) {
+            error = volume_walk(&walk, i - 1);
+        }
+    }
+    return error;
+}

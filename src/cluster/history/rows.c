@@ -1,0 +1,223 @@
+/* See rows.h. Adding only appends, since most rows are never asked for. */
+#include "cluster/history/rows.h"
+
+#include "base/array.h"
+#include "base/key.h"
+#include "cluster/history/filter.h"
+
+#include <assert.h>
+#include <endian.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+void rows_clear(struct rows *rows)
+{
+    rows->n = rows->keys_used = 0;
+}
+
+void rows_free(struct rows *rows)
+{
+    free(rows->rows);
+    free(rows->hashes);
+    free(rows->keys);
+}
+
+int rows_add(struct rows *rows, const struct tree_row *row)
+{
+    if (!array_reserve(&rows->rows, &rows->capacity, rows->n + 1) ||
+        !array_reserve(&rows->hashes, &rows->hashes_capacity, rows->n + 1) ||
+        !array_reserve(&rows->keys, &rows->keys_capacity, rows->keys_used + row->key_len)) {
+        return -ENOMEM;
+    }
+    rows->hashes[rows->n] = (uint32_t)filter_hash(row->key, row->key_len);
+    rows->rows[rows->n] = (struct row){.revision = row->revision,
+                                       .key = (uint32_t)rows->keys_used,
+                                       .key_len = (uint32_t)row->key_len,
+                                       .position = (uint32_t)row->position,
+                                       .command = (uint32_t)row->command};
+    memcpy(rows->keys + rows->keys_used, row->key, row->key_len);
+    rows->keys_used += row->key_len;
+    size_t most = rows->n == 0 || row->key_len < rows->common ? row->key_len : rows->common;
+    rows->common = key_shared(rows->keys, row->key, most); /* The first key lies at the beginning */
+    rows->n++;
+    return 0;
+}
+
+/* ---- Finding ---- */
+
+void rows_get(const struct rows *rows, size_t i, struct tree_row *ret_row)
+{
+    assert(i < rows->n);
+    const struct row *row = &rows->rows[i];
+    *ret_row = (struct tree_row){.key = rows->keys + row->key,
+                                 .key_len = row->key_len,
+                                 .revision = row->revision,
+                                 .position = row->position,
+                                 .command = row->command};
+}
+
+size_t rows_before(const struct rows *rows, uint64_t revision)
+{
+    size_t low = 0;
+    size_t high = rows->n;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (rows->rows[middle].revision < revision) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static bool has_key(const struct rows *rows, size_t i, const void *key, size_t key_len)
+{
+    const struct row *row = &rows->rows[i];
+    return row->key_len == key_len && memcmp(rows->keys + row->key, key, key_len) == 0;
+}
+
+#define STRIDE 64
+
+/* With a constant number of turns the compiler uses vector instructions. */
+static bool stride_has(const uint32_t hashes[static STRIDE], uint32_t hash)
+{
+    uint32_t equal = 0;
+    for (size_t i = 0; i < STRIDE; i++) {
+        equal += hashes[i] == hash;
+    }
+    return equal > 0;
+}
+
+size_t rows_find(const struct rows *rows, const void *key, size_t key_len, size_t n)
+{
+    assert(n <= rows->n);
+    uint32_t hash = (uint32_t)filter_hash(key, key_len);
+    while (n > 0) {
+        size_t first = n > STRIDE ? n - STRIDE : 0;
+        bool may_have = n < STRIDE || stride_has(rows->hashes + first, hash);
+        for (size_t i = n; may_have && i > first; i--) {
+            if (rows->hashes[i - 1] == hash && has_key(rows, i - 1, key, key_len)) {
+                return i - 1;
+            }
+        }
+        n = first;
+    }
+    return SIZE_MAX;
+}
+
+/* ---- Sorting ---- */
+
+/* A radix sort, by PART_BYTES of the keys at a time. It is stable, so that the changes of one key need
+ * no comparison. */
+#define PART_BYTES    7
+#define PART_GOES_ON  (PART_BYTES + 1)
+#define INSERTION_MAX 48
+
+struct sorted {
+    uint64_t part; /* Bytes of the key, filled up with zeros; then their number, or PART_GOES_ON */
+    uint32_t row;
+    bool is_first; /* Of its key */
+};
+
+static uint64_t part_of(const struct rows *rows, const struct row *row, size_t at)
+{
+    assert(at <= row->key_len);
+    size_t left = row->key_len - at;
+    uint64_t bytes = 0;
+    memcpy(&bytes, rows->keys + row->key + at, left < PART_BYTES ? left : PART_BYTES);
+    return be64toh(bytes) | (left < PART_GOES_ON ? left : PART_GOES_ON);
+}
+
+static void parts_insert(struct sorted *sorted, size_t n)
+{
+    for (size_t i = 1; i < n; i++) {
+        struct sorted next = sorted[i];
+        size_t k = i;
+        for (; k > 0 && sorted[k - 1].part > next.part; k--) {
+            sorted[k] = sorted[k - 1];
+        }
+        sorted[k] = next;
+    }
+}
+
+/* `differing`: the bits that are not the same in all parts. */
+static void parts_distribute(struct sorted *sorted, struct sorted *spare, size_t n,
+                             uint64_t differing)
+{
+    struct sorted *from = sorted;
+    for (unsigned shift = 0; shift < 64; shift += 8) {
+        if ((uint8_t)(differing >> shift) == 0) {
+            continue;
+        }
+        struct sorted *to = from == sorted ? spare : sorted;
+        uint32_t places[UINT8_MAX + 2] = {0};
+        for (size_t i = 0; i < n; i++) {
+            places[(uint8_t)(from[i].part >> shift) + 1]++;
+        }
+        for (size_t byte = 0; byte < UINT8_MAX; byte++) {
+            places[byte + 1] += places[byte];
+        }
+        for (size_t i = 0; i < n; i++) {
+            to[places[(uint8_t)(from[i].part >> shift)]++] = from[i];
+        }
+        from = to;
+    }
+    if (from != sorted) {
+        memcpy(sorted, from, n * sizeof(*sorted));
+    }
+}
+
+/* Sorts rows whose keys share the first `at` bytes. The length of keys bounds the recursion. */
+static void keys_sort(const struct rows *rows, struct sorted *sorted, struct sorted *spare,
+                      size_t n, size_t at)
+{
+    uint64_t differing = 0;
+    for (size_t i = 0; i < n; i++) {
+        sorted[i].part = part_of(rows, &rows->rows[sorted[i].row], at);
+        differing |= sorted[i].part ^ sorted[0].part;
+    }
+    if (n <= INSERTION_MAX) {
+        parts_insert(sorted, n);
+    } else {
+        parts_distribute(sorted, spare, n, differing);
+    }
+    for (size_t first = 0, end = 0; first < n; first = end) {
+        while (end < n && sorted[end].part == sorted[first].part) {
+            end++;
+        }
+        if (end - first > 1 && (uint8_t)sorted[first].part == PART_GOES_ON) {
+            keys_sort(rows, sorted + first, spare, end - first, at + PART_BYTES);
+        } else {
+            sorted[first].is_first = true;
+        }
+    }
+}
+
+uint32_t *rows_order(const struct rows *rows, size_t *ret_n, size_t *ret_n_keys)
+{
+    const size_t n = rows->n;
+    struct sorted *sorted = malloc((2 * n + 1) * sizeof(*sorted));
+    uint32_t *order = malloc((n + 1) * sizeof(*order));
+    if (sorted == NULL || order == NULL) {
+        free(sorted);
+        free(order);
+        return NULL;
+    }
+    for (size_t i = 0; i < n; i++) {
+        sorted[i] = (struct sorted){.row = (uint32_t)(n - 1 - i)}; /* The newest first */
+    }
+    keys_sort(rows, sorted, sorted + n, n, rows->common);
+    *ret_n = *ret_n_keys = 0;
+    uint64_t revision = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (sorted[i].is_first || rows->rows[sorted[i].row].revision != revision) {
+            *ret_n_keys += sorted[i].is_first;
+            order[(*ret_n)++] = sorted[i].row;
+        }
+        revision = rows->rows[sorted[i].row].revision;
+    }
+    free(sorted);
+    return order;
+}

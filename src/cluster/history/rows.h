@@ -1,0 +1,39 @@
+/* The directory of the volume that is being written, in memory: one row for each change. */
+#ifndef TIERKV_CLUSTER_HISTORY_ROWS_H
+#define TIERKV_CLUSTER_HISTORY_ROWS_H
+
+#include "cluster/history/tree.h"
+
+struct row {
+    uint64_t revision;
+    uint32_t key, key_len;      /* Where it lies in `keys` */
+    uint32_t position, command; /* See struct tree_row */
+};
+
+/* Begins as zeros. */
+struct rows {
+    struct row *rows; /* By revision */
+    uint32_t *hashes; /* Of their keys */
+    size_t n, capacity, hashes_capacity;
+    unsigned char *keys;
+    size_t keys_used, keys_capacity;
+    size_t common; /* So many first bytes all keys share */
+};
+
+void rows_clear(struct rows *rows);
+void rows_free(struct rows *rows);
+
+/* Adds a change that comes after all others. 0 or -ENOMEM. */
+int rows_add(struct rows *rows, const struct tree_row *row);
+
+/* The last change of a key among the first `n` rows. Returns its number; SIZE_MAX: there is none. */
+size_t rows_find(const struct rows *rows, const void *key, size_t key_len, size_t n);
+/* How many rows come before that revision. */
+size_t rows_before(const struct rows *rows, uint64_t revision);
+void rows_get(const struct rows *rows, size_t i, struct tree_row *ret_row);
+
+/* The numbers of the rows in the order of the tree, from malloc. A command that changes a key twice
+ * has one there. *ret_n_keys: the number of keys. NULL: out of memory. */
+uint32_t *rows_order(const struct rows *rows, size_t *ret_n, size_t *ret_n_keys);
+
+#endif

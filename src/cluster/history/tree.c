@@ -1,0 +1,218 @@
+/* See tree.h. */
+#include "cluster/history/tree.h"
+
+#include "base/array.h"
+#include "base/bytes.h"
+#include "base/key.h"
+#include "base/number.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define HEAD_BYTES 2
+
+int tree_compare(const struct tree_row *row, const void *key, size_t key_len, uint64_t revision)
+{
+    const int order = key_compare(row->key, row->key_len, key, key_len);
+    if (order != 0) {
+        return order;
+    }
+    return row->revision == revision ? 0 : row->revision > revision ? -1 : 1;
+}
+
+/* ---- Writing ---- */
+
+/* A block that is being filled. */
+struct page {
+    unsigned char bytes[BLOCK_ROOM];
+    size_t used;
+    struct tree_row last;
+};
+
+/* False: the row does not fit. */
+static bool page_add(struct page *page, const struct tree_row *row, uint64_t revision)
+{
+    unsigned char encoded[TREE_KEY_BYTES_MAX + 5 * VARINT_BYTES_MAX];
+    const size_t most =
+        page->used > HEAD_BYTES ? number_least(page->last.key_len, row->key_len) : 0;
+    const size_t shared = key_shared(page->last.key, row->key, most);
+    unsigned char *end = varint_put(encoded, shared);
+    end = varint_put(end, row->key_len - shared);
+    memcpy(end, row->key + shared, row->key_len - shared);
+    end = varint_put(end + row->key_len - shared, row->revision - revision);
+    end = varint_put(end, row->position);
+    end = varint_put(end, row->command);
+    size_t bytes = (size_t)(end - encoded);
+    if (page->used + bytes > sizeof(page->bytes)) {
+        return false;
+    }
+    memcpy(page->bytes + page->used, encoded, bytes);
+    page->used += bytes;
+    page->last = *row;
+    return true;
+}
+
+static void page_begin(struct page *page)
+{
+    memset(page, 0, sizeof(*page));
+    page->used = HEAD_BYTES;
+}
+
+static int page_put(struct page *page, struct block_writer *writer)
+{
+    little_endian_put(page->bytes, page->used, HEAD_BYTES);
+    return block_put(writer, page->bytes);
+}
+
+/* The blocks of a level, which are the rows of the next one. */
+struct level {
+    struct child {
+        size_t row; /* The first below it */
+        uint64_t block;
+    } * children;
+    size_t n, capacity;
+};
+
+static int level_add(struct level *level, size_t row, uint64_t block)
+{
+    if (!array_reserve(&level->children, &level->capacity, level->n + 1)) {
+        return -ENOMEM;
+    }
+    level->children[level->n++] = (struct child){row, block};
+    return 0;
+}
+
+struct rows {
+    void (*row)(void *context, size_t i, struct tree_row *ret_row);
+    void *context;
+    size_t n;
+    const struct level *below; /* NULL: these are the leaves' rows */
+};
+
+static void row_get(const struct rows *rows, size_t i, struct tree_row *ret_row)
+{
+    rows->row(rows->context, rows->below != NULL ? rows->below->children[i].row : i, ret_row);
+    if (rows->below != NULL) {
+        ret_row->position = rows->below->children[i].block;
+        ret_row->command = 0;
+    }
+}
+
+static int level_write(const struct rows *rows, uint64_t revision, struct block_writer *writer,
+                       struct level *ret_level)
+{
+    struct page page;
+    int error = 0;
+    size_t i = 0;
+    do {
+        size_t first = rows->below != NULL && i < rows->n ? rows->below->children[i].row : i;
+        page_begin(&page);
+        for (; i < rows->n; i++) {
+            struct tree_row row;
+            row_get(rows, i, &row);
+            if (rows->below != NULL && page.used == HEAD_BYTES && row.key_len > BLOCK_ROOM / 4) {
+                row.key_len = 0;
+            }
+            if (!page_add(&page, &row, revision)) {
+                break;
+            }
+        }
+        error = level_add(ret_level, first, writer->next);
+        error = error == 0 ? page_put(&page, writer) : error;
+    } while (i < rows->n && error == 0);
+    return error;
+}
+
+int tree_write(struct tree *tree, struct block_writer *writer,
+               void (*row)(void *context, size_t i, struct tree_row *ret_row), void *context,
+               size_t n)
+{
+    struct rows rows = {.row = row, .context = context, .n = n};
+    struct level below = {0};
+    tree->leaves = writer->next;
+    int error = level_write(&rows, tree->revision, writer, &below);
+    tree->leaves_end = writer->next;
+    for (tree->height = 0; below.n > 1 && error == 0; tree->height++) {
+        struct level level = {0};
+        rows.below = &below;
+        rows.n = below.n;
+        error = level_write(&rows, tree->revision, writer, &level);
+        free(below.children);
+        below = level;
+    }
+    tree->root = writer->next - 1;
+    free(below.children);
+    return error;
+}
+
+/* ---- Reading ---- */
+
+static int block_load(struct tree_cursor *cursor, uint64_t number)
+{
+    int error = block_read(cursor->fd, cursor->volume, number, cursor->block);
+    cursor->number = number;
+    cursor->at = HEAD_BYTES;
+    cursor->used = little_endian_get(cursor->block, HEAD_BYTES);
+    cursor->row.key_len = 0;
+    return error == 0 && (cursor->used < HEAD_BYTES || cursor->used > BLOCK_ROOM) ? -EBADMSG
+                                                                                  : error;
+}
+
+/* Reads the next row of the block. -ENOENT: there is none. */
+static int row_next(struct tree_cursor *cursor)
+{
+    if (cursor->at >= cursor->used) {
+        return -ENOENT;
+    }
+    struct bytes_reader in = {.at = cursor->block + cursor->at,
+                              .end = cursor->block + cursor->used};
+    uint64_t shared = bytes_get_varint_lax(&in);
+    uint64_t own = bytes_get_varint_lax(&in);
+    const void *rest = bytes_take(&in, own);
+    if (rest == NULL || shared > cursor->row.key_len || own > TREE_KEY_BYTES_MAX - shared) {
+        return -EBADMSG;
+    }
+    memcpy(cursor->key + shared, rest, own);
+    cursor->row.key = cursor->key;
+    cursor->row.key_len = (size_t)(shared + own);
+    cursor->row.revision = cursor->tree->revision + bytes_get_varint_lax(&in);
+    cursor->row.position = bytes_get_varint_lax(&in);
+    cursor->row.command = bytes_get_varint_lax(&in);
+    cursor->at = (size_t)(in.at - cursor->block);
+    return 0;
+}
+
+int tree_next(struct tree_cursor *cursor)
+{
+    int error = row_next(cursor);
+    while (error == -ENOENT && cursor->number + 1 < cursor->tree->leaves_end) {
+        error = block_load(cursor, cursor->number + 1);
+        error = error == 0 ? row_next(cursor) : error;
+    }
+    return error;
+}
+
+int tree_seek(struct tree_cursor *cursor, const void *key, size_t key_len, uint64_t revision)
+{
+    uint64_t number = cursor->tree->root;
+    int error = 0;
+    for (uint64_t level = cursor->tree->height; level > 0 && error == 0; level--) {
+        error = block_load(cursor, number);
+        error = error == 0 ? row_next(cursor) : error;
+        while (error == 0) { /* The last child that begins before the place, or else the first */
+            number = cursor->row.position;
+            error = row_next(cursor);
+            if (error == 0 && tree_compare(&cursor->row, key, key_len, revision) > 0) {
+                break;
+            }
+        }
+        error = error == -ENOENT ? 0 : error;
+    }
+    error = error == 0 ? block_load(cursor, number) : error;
+    error = error == 0 ? tree_next(cursor) : error;
+    while (error == 0 && tree_compare(&cursor->row, key, key_len, revision) < 0) {
+        error = tree_next(cursor);
+    }
+    return error;
+}

@@ -1,0 +1,92 @@
+/* See versions.h. Copies the versions of a key from the archive into the answer to a query. Runs on the
+ * history's thread. */
+#include "base/array.h"
+#include "cluster/history/history.h"
+#include "cluster/history/past.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Values are read even if the answer leaves them out. It then ends after so many. */
+#define SKIPPED_BYTES_MAX (64u << 20)
+
+static size_t text_copy(char *to, const void *text, size_t n)
+{
+    if (n > 0) {
+        memcpy(to, text, n);
+    }
+    return n;
+}
+
+void history_origin_copy(const struct entry_change *change, struct history_origin *origin)
+{
+    _Static_assert(sizeof(origin->author) == COMMAND_AUTHOR_BYTES_MAX &&
+                       sizeof(origin->note) == COMMAND_NOTE_BYTES_MAX &&
+                       sizeof(origin->user) == COMMAND_USER_BYTES_MAX,
+                   "every text fits");
+    origin->author_len = text_copy(origin->author, change->author, change->author_len);
+    origin->note_len = text_copy(origin->note, change->note, change->note_len);
+    origin->user_len = text_copy(origin->user, change->signature.user, change->signature.user_len);
+    if (change->signature.address != NULL) {
+        memcpy(origin->source.bytes, change->signature.address, COMMAND_ADDRESS_BYTES);
+    }
+}
+
+static int version_add(void *context, const struct archive_change *change)
+{
+    struct history_query *query = context;
+    struct history_versions *found = &query->versions;
+    const struct command_op *op = &change->entry.op;
+    const bool with_value = query->bytes_max > 0;
+    size_t bytes = op->value_len;
+    for (size_t i = 0; i < found->n; i++) {
+        bytes += found->versions[i].value_len;
+    }
+    if (found->n == query->n_max ||
+        (found->n > 0 && bytes > (with_value ? query->bytes_max : SKIPPED_BYTES_MAX))) {
+        found->more = true;
+        return 1;
+    }
+    if (found->n == 0) {
+        found->may_lack_newest = change->until < query->before;
+    }
+    void *value = with_value ? malloc(op->value_len + 1) : NULL;
+    if ((with_value && value == NULL) || !array_resize(&found->versions, found->n + 1)) {
+        free(value);
+        return -ENOMEM;
+    }
+    if (with_value && op->value_len > 0) {
+        memcpy(value, op->value, op->value_len);
+    }
+    struct history_version *version = &found->versions[found->n++];
+    *version = (struct history_version){.revision = change->revision,
+                                        .time_ms = change->entry.time_ms,
+                                        .deleted = op->type == COMMAND_OP_DELETE,
+                                        .created = change->entry.put.created,
+                                        .version = change->entry.put.version,
+                                        .flags = op->flags,
+                                        .expires_ms = op->expires_ms,
+                                        .claims = change->entry.put.claims,
+                                        .value_len = op->value_len,
+                                        .value = value};
+    history_origin_copy(&change->entry, &version->origin);
+    return 0;
+}
+
+int history_versions_find(struct past *past, struct history_query *query)
+{
+    query->versions.oldest = past_oldest(past);
+    query->versions.oldest_ms = past_oldest_ms(past);
+    return past_versions(past, query->key, query->key_len, query->before, query->gaps, version_add,
+                         query);
+}
+
+void history_versions_free(struct history_versions *versions)
+{
+    for (size_t i = 0; i < versions->n; i++) {
+        free(versions->versions[i].value);
+    }
+    free(versions->versions);
+    *versions = (struct history_versions){0};
+}

@@ -1,0 +1,39 @@
+/* Earlier versions of a key, as the history answers. */
+#ifndef TIERKV_CLUSTER_HISTORY_VERSIONS_H
+#define TIERKV_CLUSTER_HISTORY_VERSIONS_H
+
+#include "runtime/source.h"
+#include "tiers/tiers.h"
+
+/* Who has made a change, and why. Each text may be empty. */
+struct history_origin {
+    char author[64], note[200]; /* As the client says */
+    char user[128];             /* As the node that took the write has found */
+    size_t author_len, note_len, user_len;
+    struct source source;
+};
+
+struct history_version {
+    uint64_t revision;
+    uint64_t time_ms;          /* By the wall clock of the node that took the write */
+    bool deleted;              /* Then the rest is 0 */
+    uint64_t created, version; /* 0: not known */
+    uint64_t flags, expires_ms;
+    struct tiers_claims claims;
+    struct history_origin origin;
+    size_t value_len;
+    void *value; /* From malloc. NULL: no values were asked for */
+};
+
+struct history_versions {
+    struct history_version *versions; /* The newest first */
+    size_t n;
+    bool may_lack_newest; /* Only with gaps: the engine may have a later version */
+    bool more;            /* There are older ones, which did not fit */
+    uint64_t oldest;      /* The history has all changes from this revision on */
+    uint64_t oldest_ms;   /* And from this time on; 0: not known */
+};
+
+void history_versions_free(struct history_versions *versions);
+
+#endif

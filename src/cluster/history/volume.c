@@ -1,0 +1,219 @@
+/* See volume.h. */
+#include "cluster/history/volume.h"
+
+#include "base/file.h"
+#include "cluster/log/format.h"
+#include "state/command/compression.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define MAGIC   UINT64_C(0x454d554c4f564b54) /* "TKVOLUME" */
+#define VERSION 1
+
+/* An entry is read with so much at first. */
+#define ENTRY_BYTES (64u << 10)
+
+/* ---- The last block ---- */
+
+/* The order in the block. */
+enum { FIELDS = 15 };
+
+static void fields_of(struct volume *volume, uint64_t *ret_fields[FIELDS])
+{
+    uint64_t *fields[FIELDS] = {
+        &volume->index,         &volume->last_index,  &volume->tree.revision,
+        &volume->last_revision, &volume->first_ms,    &volume->last_ms,
+        &volume->entries_end,   &volume->tree.leaves, &volume->tree.leaves_end,
+        &volume->tree.root,     &volume->tree.height, &volume->filter,
+        &volume->filter_blocks, &volume->bytes,       &volume->number,
+    };
+    memcpy(ret_fields, fields, sizeof(fields));
+}
+
+int volume_seal(const struct volume *volume, struct block_writer *writer)
+{
+    uint64_t contents[BLOCK_BYTES / sizeof(uint64_t)] = {htole64(MAGIC), htole64(VERSION)};
+    struct volume copy = *volume;
+    uint64_t *fields[FIELDS];
+    copy.bytes = (writer->next + 1) * BLOCK_BYTES;
+    fields_of(&copy, fields);
+    for (size_t i = 0; i < FIELDS; i++) {
+        contents[2 + i] = htole64(*fields[i]);
+    }
+    int error = block_put(writer, contents);
+    error = error == 0 ? block_flush(writer) : error;
+    return error != 0 || file_sync_data(writer->fd) == 0 ? error : -errno;
+}
+
+int volume_open(int folder, uint64_t number, struct volume *ret_volume)
+{
+    char name[32];
+    struct stat status;
+    uint64_t contents[BLOCK_BYTES / sizeof(uint64_t)];
+    snprintf(name, sizeof(name), VOLUME_NAME, (unsigned long long)number);
+    int fd = file_open(folder, name, O_RDONLY, 0);
+    if (fd < 0) {
+        return -errno;
+    }
+    int error = fstat(fd, &status) == 0 ? 0 : -errno;
+    uint64_t blocks = error == 0 ? (uint64_t)status.st_size / BLOCK_BYTES : 0;
+    if (error == 0) {
+        error = blocks > 0 ? block_read(fd, number, blocks - 1, contents) : -EBADMSG;
+    }
+    if (error == 0 && (contents[0] != htole64(MAGIC) || contents[1] != htole64(VERSION))) {
+        error = -EBADMSG;
+    }
+    if (error != 0) {
+        close(fd);
+        return error;
+    }
+    uint64_t *fields[FIELDS];
+    *ret_volume = (struct volume){.fd = fd};
+    fields_of(ret_volume, fields);
+    for (size_t i = 0; i < FIELDS; i++) {
+        *fields[i] = le64toh(contents[2 + i]);
+    }
+    ret_volume->unsaved_offset = UINT64_MAX;
+    return 0;
+}
+
+/* ---- Entries ---- */
+
+/* Reads from the file, and from what is not there yet. */
+static int volume_read(const struct volume *volume, uint64_t offset, unsigned char *buffer,
+                       size_t bytes, size_t *ret_n)
+{
+    uint64_t left = volume->entries_end - offset;
+    bytes = left < bytes ? (size_t)left : bytes;
+    *ret_n = 0;
+    if (offset < volume->unsaved_offset) {
+        uint64_t saved = volume->unsaved_offset - offset;
+        size_t part = saved < bytes ? (size_t)saved : bytes;
+        const ssize_t n = file_read(volume->fd, buffer, part, offset);
+        *ret_n = n > 0 ? (size_t)n : 0;
+        if (*ret_n < part) {
+            return n < 0 ? -errno : 0;
+        }
+        offset += part;
+    }
+    if (*ret_n < bytes) {
+        memcpy(buffer + *ret_n, volume->unsaved + (offset - volume->unsaved_offset),
+               bytes - *ret_n);
+        *ret_n = bytes;
+    }
+    return 0;
+}
+
+static int memory_reserve(struct entry_reader *reader, size_t bytes)
+{
+    if (bytes <= reader->capacity) {
+        return 0;
+    }
+    free(reader->memory);
+    reader->memory = malloc(bytes);
+    reader->capacity = reader->memory != NULL ? bytes : 0;
+    return reader->memory != NULL ? 0 : -ENOMEM;
+}
+
+/* Decodes an entry with its outcome, which begins there or is missing. *ret_needed: see
+ * log_group_decode. */
+static bool entry_decode(const struct volume *volume, const unsigned char *bytes, size_t n,
+                         struct log_entry *ret_outcome, struct log_entry *ret_entry,
+                         size_t *ret_needed)
+{
+    struct log_group group;
+    if (!log_group_decode(volume->number, bytes, n, &group, ret_needed)) {
+        return false;
+    }
+    *ret_outcome = (struct log_entry){0};
+    if (group.entry.type == VOLUME_OUTCOME) {
+        size_t at = log_group_bytes(group.entry.bytes);
+        *ret_outcome = group.entry;
+        if (!log_group_decode(volume->number, bytes + at, n - at, &group, ret_needed)) {
+            size_t needed = n - at < LOG_HEADER_BYTES ? LOG_HEADER_BYTES : *ret_needed;
+            *ret_needed = needed != 0 ? at + needed : 0;
+            return false;
+        }
+    }
+    *ret_entry = group.entry;
+    return true;
+}
+
+static int entry_read(struct entry_reader *reader, const struct volume *volume, uint64_t position,
+                      struct log_entry *ret_outcome, struct log_entry *ret_entry)
+{
+    const uint64_t ahead = position - reader->memory_position;
+    size_t needed;
+    const bool is_there = reader->volume == volume->number && ahead < reader->memory_bytes &&
+                          entry_decode(volume, reader->memory + ahead, reader->memory_bytes - ahead,
+                                       ret_outcome, ret_entry, &needed);
+    reader->volume = 0;
+    if (is_there) {
+        return 0;
+    }
+    for (size_t wanted = ENTRY_BYTES;;) {
+        size_t n;
+        int error = position < volume->entries_end ? memory_reserve(reader, wanted) : -EBADMSG;
+        error = error == 0 ? volume_read(volume, position, reader->memory, wanted, &n) : error;
+        if (error != 0) {
+            return error;
+        }
+        if (entry_decode(volume, reader->memory, n, ret_outcome, ret_entry, &needed)) {
+            reader->memory_position = position;
+            reader->memory_bytes = n;
+            return 0;
+        }
+        if (needed <= wanted) {
+            return -EBADMSG;
+        }
+        wanted = needed;
+    }
+}
+
+int entry_load(struct entry_reader *reader, const struct volume *volume, uint64_t position)
+{
+    if (reader->volume == volume->number && reader->position == position) {
+        return 0;
+    }
+    struct log_entry outcome;
+    struct log_entry stored;
+    int error = entry_read(reader, volume, position, &outcome, &stored);
+    if (error != 0) {
+        return error;
+    }
+    const void *entry;
+    size_t bytes;
+    error = command_entry_decompress(reader->decompressor, stored.payload, stored.bytes, &entry,
+                                     &bytes);
+    error = error == 0 ? command_entry_decode(entry, bytes, &reader->entry) : error;
+    reader->outcome = (struct outcome_reader){0};
+    reader->is_puts = true;
+    reader->n_marks = 0;
+    reader->n_loads++;
+    if (error == 0 && outcome.bytes > 0) {
+        reader->is_puts = !outcome_is_needed(reader->entry);
+        error = outcome_open(outcome.payload, outcome.bytes, &reader->outcome);
+    }
+    if (error != 0) {
+        return error == TIERS_NO_MEMORY ? -ENOMEM : -EBADMSG;
+    }
+    reader->volume = volume->number;
+    reader->position = position;
+    reader->entry_bytes = bytes + outcome.bytes;
+    reader->stored_bytes = stored.bytes;
+    return 0;
+}
+
+void entry_reader_close(struct entry_reader *reader)
+{
+    command_decompressor_free(reader->decompressor);
+    free(reader->memory);
+    free(reader->marks);
+    free(reader->keys);
+}

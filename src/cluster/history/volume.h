@@ -1,0 +1,95 @@
+/* A file of the history, named NUMBER.history. Integers are little-endian.
+ *
+ *   origin    as a segment of the log begins (log/format.h). Its contents: u64 revision before the
+ *             first entry, cluster id, and the id before the last reset
+ *   entries   the log's own, as groups of log/format.h, without padding. Before an entry comes its
+ *             outcome (command/outcome.h), as a group of type VOLUME_OUTCOME with the same index.
+ *             Entries of puts alone may be without
+ *   tree      of the keys (tree.h), from the next block on
+ *   filter    of the keys (filter.h)
+ *   the last block says where all of that is
+ *
+ * Only the origin and the entries exist while a volume is written (writer.h). */
+#ifndef TIERKV_CLUSTER_HISTORY_VOLUME_H
+#define TIERKV_CLUSTER_HISTORY_VOLUME_H
+
+#include "cluster/history/tree.h"
+#include "state/command/outcome.h"
+#include "state/command/signature.h"
+
+struct command_decompressor;
+
+struct volume {
+    uint64_t number;
+    int fd;                      /* -1: to be opened at need */
+    uint64_t index, last_index;  /* Of the last entry before, and of the last one here */
+    uint64_t last_revision;      /* The one before is tree.revision */
+    uint64_t first_ms, last_ms;  /* Times of the first and the last command */
+    uint64_t entries_end, bytes; /* Of the entries and of the file */
+    struct tree tree;
+    uint64_t filter, filter_blocks;
+    const unsigned char *unsaved; /* The entries from here on are still in memory */
+    uint64_t unsaved_offset;
+};
+
+#define VOLUME_OUTCOME 255 /* No type of Raft's */
+
+/* The name of a volume, from its number as unsigned long long. */
+#define VOLUME_SUFFIX ".history"
+#define VOLUME_NAME   "%016llu" VOLUME_SUFFIX
+/* Of one that is to take the place of another. */
+#define VOLUME_DRAFT "draft" VOLUME_SUFFIX
+
+/* Opens the file and reads where its parts are. 0. -EBADMSG: damaged, or not complete. Or another
+ * negative errno number. The caller closes volume->fd. */
+int volume_open(int folder, uint64_t number, struct volume *ret_volume);
+/* Writes the last block, and syncs the file. 0 or a negative errno number. */
+int volume_seal(const struct volume *volume, struct block_writer *writer);
+
+/* Reads entries, and keeps the last one in memory. Zero it, and set the decompressor. */
+struct entry_reader {
+    struct command_decompressor *decompressor;
+    uint64_t volume, position; /* Of the entry in memory; volume 0: there is none */
+    unsigned char *memory;
+    size_t capacity;
+    uint64_t memory_position; /* With an entry in memory: what `memory` has of its volume */
+    size_t memory_bytes;
+    struct command_entry_view entry;
+    size_t entry_bytes;            /* Decompressed, with its outcome */
+    size_t stored_bytes;           /* As in the file, without that */
+    struct outcome_reader outcome; /* At its first change. Zeros: there is none */
+    bool is_puts; /* The outcome names no keys: the entry is of puts alone, or has none */
+
+    /* For entry_change.c */
+    struct entry_mark *marks; /* Where the first commands begin */
+    size_t n_marks, marks_capacity;
+    uint64_t asked, n_asks; /* The command of the last call, and how often in a row */
+    struct entry_key *keys; /* Its table, if it has one */
+    size_t n_keys, keys_capacity;
+
+    uint64_t n_loads, n_steps; /* The work so far: entries read; operations and changes looked at */
+};
+
+void entry_reader_close(struct entry_reader *reader);
+/* Brings the entry at that position into memory. Results as for entry_change. */
+int entry_load(struct entry_reader *reader, const struct volume *volume, uint64_t position);
+
+struct entry_change {
+    struct command_op op; /* A put, a lock, an unlock, or a delete */
+    size_t
+        number;  /* Of that operation in its command; 0 if the end of a lease has deleted the key */
+    bool is_new; /* The key is known not to have existed before the command */
+    uint64_t time_ms;
+    const void *author, *note; /* Length 0: there is none */
+    size_t author_len, note_len;
+    struct command_signature signature; /* Zeros: there is none */
+    struct command_view command;        /* At its first operation */
+    struct outcome_put put;             /* Zeros: it is a delete, or not known */
+};
+
+/* Finds what a row tells of. The change is valid until the next call. 0. -EBADMSG: damaged. Or
+ * another negative errno number. */
+int entry_change(struct entry_reader *reader, const struct volume *volume,
+                 const struct tree_row *row, struct entry_change *ret_change);
+
+#endif

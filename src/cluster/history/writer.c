@@ -1,0 +1,503 @@
+/* See writer.h. Entries are collected in memory first, so that a quiet node leaves its cold disk
+ * asleep. The log keeps what is not durable here. Few will ask for old values, so writes go past the
+ * page cache. The directory goes through it. */
+#include "cluster/history/writer.h"
+
+#include "base/file.h"
+#include "base/key.h"
+#include "cluster/history/filter.h"
+#include "cluster/log/format.h"
+#include "state/command/compression.h"
+#include "state/command/outcome.h"
+
+#include <assert.h>
+#include <endian.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define BUFFER_BYTES   (1u << 20)
+#define KEYS_BYTES_MAX (8u << 20)
+
+int writer_open(struct writer *writer, int folder, uint8_t command_type, uint64_t bytes_max)
+{
+    *writer = (struct writer){.folder = folder,
+                              .command_type = command_type,
+                              .bytes_max = bytes_max,
+                              .volume = {.fd = -1},
+                              .direct_fd = -1,
+                              .decompressor = command_decompressor_new()};
+    return writer->decompressor != NULL ? 0 : -ENOMEM;
+}
+
+static void volume_forget(struct writer *writer)
+{
+    if (writer->volume.fd >= 0) {
+        close(writer->volume.fd);
+    }
+    if (writer->direct_fd >= 0) {
+        close(writer->direct_fd);
+    }
+    writer->volume = (struct volume){.fd = -1, .unsaved = writer->buffer};
+    writer->direct_fd = -1;
+    writer->used = 0;
+    rows_clear(&writer->rows);
+    if (writer->rows.keys_capacity > KEYS_BYTES_MAX) {
+        rows_free(&writer->rows);
+        writer->rows = (struct rows){0};
+    }
+}
+
+void writer_close(struct writer *writer)
+{
+    volume_forget(writer);
+    free(writer->buffer);
+    rows_free(&writer->rows);
+    command_decompressor_free(writer->decompressor);
+}
+
+static int buffer_reserve(struct writer *writer, size_t bytes)
+{
+    size_t wanted = log_round_up(writer->used + bytes, BLOCK_BYTES);
+    void *grown;
+    if (wanted <= writer->capacity) {
+        return 0;
+    }
+    wanted = wanted > 2 * writer->capacity ? wanted : 2 * writer->capacity;
+    if (posix_memalign(&grown, BLOCK_BYTES, wanted) != 0) {
+        return -ENOMEM;
+    }
+    if (writer->used > 0) {
+        memcpy(grown, writer->buffer, writer->used);
+    }
+    free(writer->buffer);
+    writer->buffer = grown;
+    writer->capacity = wanted;
+    writer->volume.unsaved = grown;
+    return 0;
+}
+
+/* Writes the whole blocks, with `all` the last one, too. A crash that tears a block which is written
+ * again does no harm: what it had stays as it was. */
+static int save(struct writer *writer, bool all)
+{
+    struct volume *volume = &writer->volume;
+    size_t whole = writer->used / BLOCK_BYTES * BLOCK_BYTES;
+    size_t bytes = all ? log_round_up(writer->used, BLOCK_BYTES) : whole;
+    assert(bytes <= writer->capacity && volume->unsaved_offset % BLOCK_BYTES == 0);
+    if (bytes == 0) {
+        return 0;
+    }
+    memset(writer->buffer + writer->used, 0, bytes > writer->used ? bytes - writer->used : 0);
+    if (file_write(writer->direct_fd, writer->buffer, bytes, volume->unsaved_offset) != 0) {
+        return -errno;
+    }
+    writer->used -= whole;
+    memmove(writer->buffer, writer->buffer + whole, writer->used);
+    volume->unsaved_offset += whole;
+    return 0;
+}
+
+/* ---- Entries ---- */
+
+/* Follows the cluster's id, by which a history is recognised. */
+static void cluster_follow(struct history_place *place, struct command_view command)
+{
+    struct command_op op;
+    command_view_next(&command, &op);
+    uint64_t id = command_id_decode(op.key);
+    if (command.type == COMMAND_CLUSTER_INIT && place->cluster_id == 0) {
+        place->cluster_id = id;
+    } else if (command.type == COMMAND_CLUSTER_RESET && place->cluster_id != id) {
+        place->cluster_id_before = place->cluster_id;
+        place->cluster_id = id;
+    }
+}
+
+static void time_note(struct volume *volume, uint64_t time_ms)
+{
+    if (time_ms != 0) {
+        volume->first_ms = volume->first_ms == 0 ? time_ms : volume->first_ms;
+        volume->last_ms = time_ms > volume->last_ms ? time_ms : volume->last_ms;
+    }
+}
+
+/* Puts alone: each command takes a revision. */
+static int puts_follow(struct writer *writer, struct command_view *command, uint64_t position,
+                       size_t i)
+{
+    writer->place.revision++;
+    struct command_op op = {0};
+    int error = 0;
+    for (size_t k = 0; k < command->n_ops && error == 0; k++) {
+        const struct command_op before = op;
+        command_view_next(command, &op);
+        if (k > 0 && key_compare(op.key, op.key_len, before.key, before.key_len) == 0) {
+            continue; /* As each version on a shelf. One row is enough */
+        }
+        struct tree_row row = {.key = op.key,
+                               .key_len = op.key_len,
+                               .revision = writer->place.revision,
+                               .position = position,
+                               .command = 2 * i};
+        error = rows_add(&writer->rows, &row);
+    }
+    return error;
+}
+
+static int outcome_follow(struct writer *writer, const void *bytes, size_t n, uint64_t position)
+{
+    struct outcome_reader outcome;
+    struct outcome_change change;
+    int error = outcome_open(bytes, n, &outcome);
+    while (error == 0 && (error = outcome_next(&outcome, &change)) == 0) {
+        struct tree_row row = {.key = change.key,
+                               .key_len = change.key_len,
+                               .revision = change.revision,
+                               .position = position,
+                               .command = 2 * (uint64_t)change.command + change.deleted};
+        error = rows_add(&writer->rows, &row);
+    }
+    if (error == TIERS_NOT_FOUND) {
+        writer->place.revision = outcome.revision;
+        return 0;
+    }
+    return error;
+}
+
+/* Notes what the entry has changed. `outcome` may be NULL. `position` is where both lie. */
+static int entry_follow(struct writer *writer, const struct log_entry *entry, const void *outcome,
+                        size_t outcome_bytes, uint64_t position)
+{
+    const void *plain;
+    size_t bytes;
+    struct command_entry_view view;
+    int error = command_entry_decompress(writer->decompressor, entry->payload, entry->bytes, &plain,
+                                         &bytes);
+    error = error == 0 ? command_entry_decode(plain, bytes, &view) : error;
+    bool needed = error == 0 && outcome_is_needed(view);
+    if (needed && outcome == NULL) {
+        return -ENODATA;
+    }
+    for (size_t i = 0; error == 0 && i < view.count; i++) {
+        struct command_view command;
+        command_entry_view_next(&view, &command);
+        time_note(&writer->volume, command.time_ms);
+        if (!needed) {
+            error = puts_follow(writer, &command, position, i);
+        } else if (command.type == COMMAND_CLUSTER_INIT || command.type == COMMAND_CLUSTER_RESET) {
+            cluster_follow(&writer->place, command);
+        }
+    }
+    error = error == 0 && needed ? outcome_follow(writer, outcome, outcome_bytes, position) : error;
+    return error == 0 ? 0 : error == TIERS_NO_MEMORY || error == -ENOMEM ? -ENOMEM : -EBADMSG;
+}
+
+/* In pieces: the buffer must not grow to the size of the largest entry. */
+static int bytes_add(struct writer *writer, const void *bytes, size_t n)
+{
+    int error = 0;
+    for (size_t at = 0; at < n && error == 0;) {
+        const size_t piece = n - at < BUFFER_BYTES ? n - at : BUFFER_BYTES;
+        error = buffer_reserve(writer, piece);
+        if (error == 0) {
+            memcpy(writer->buffer + writer->used, (const unsigned char *)bytes + at, piece);
+            writer->used += piece;
+            at += piece;
+            error = writer->used >= BUFFER_BYTES ? save(writer, false) : 0;
+        }
+    }
+    return error;
+}
+
+static int group_add(struct writer *writer, uint64_t index, const struct log_entry *entry)
+{
+    static const uint64_t zeros;
+    const struct log_group group = {.index = index, .write_first = index, .entry = *entry};
+    const size_t bytes = log_group_bytes(entry->bytes);
+    unsigned char header[LOG_HEADER_BYTES];
+    log_group_header_encode(writer->volume.number, &group, header);
+    writer->volume.entries_end += bytes;
+    int error = bytes_add(writer, header, sizeof(header));
+    error = error == 0 ? bytes_add(writer, entry->payload, entry->bytes) : error;
+    return error == 0 ? bytes_add(writer, &zeros, bytes - sizeof(header) - entry->bytes) : error;
+}
+
+int writer_add(struct writer *writer, uint64_t index, const struct log_entry *entry,
+               const struct log_entry *plain, const void *outcome, size_t outcome_bytes)
+{
+    assert(writer->volume.fd >= 0 && index == writer->place.index + 1);
+    struct volume *volume = &writer->volume;
+    if (entry->type == writer->command_type) {
+        const struct log_entry before = {
+            .type = VOLUME_OUTCOME, .payload = outcome, .bytes = outcome_bytes};
+        int error = entry_follow(writer, plain, outcome, outcome_bytes, volume->entries_end);
+        error = error == 0 && outcome != NULL ? group_add(writer, index, &before) : error;
+        error = error == 0 ? group_add(writer, index, entry) : error;
+        if (error != 0) {
+            return error;
+        }
+        assert(volume->entries_end == volume->unsaved_offset + writer->used);
+        volume->last_revision = writer->place.revision;
+    }
+    writer->place.index = volume->last_index = index;
+    return 0;
+}
+
+bool writer_is_full(const struct writer *writer)
+{
+    return writer->rows.n >= WRITER_ROWS_MAX || writer->rows.keys_used >= KEYS_BYTES_MAX ||
+           writer->volume.entries_end >= writer->bytes_max;
+}
+
+int writer_sync(struct writer *writer)
+{
+    int error = save(writer, true);
+    if (error == 0 && file_sync_data(writer->volume.fd) != 0) {
+        error = -errno;
+    }
+    writer->synced = error == 0 ? writer->place.index : writer->synced;
+    return error;
+}
+
+/* ---- Volumes ---- */
+
+static int volume_attach(struct writer *writer, uint64_t number, int flags)
+{
+    char name[32] = VOLUME_DRAFT;
+    volume_forget(writer);
+    if (!writer->is_draft) {
+        snprintf(name, sizeof(name), VOLUME_NAME, (unsigned long long)number);
+    }
+    int fd = file_open(writer->folder, name, O_RDWR | flags, 0600);
+    if (fd < 0) {
+        return -errno;
+    }
+    writer->volume = (struct volume){.number = number, .fd = fd, .unsaved = writer->buffer};
+    writer->direct_fd = file_open_direct(writer->folder, name, O_WRONLY, BLOCK_BYTES);
+    if (writer->direct_fd < 0) {
+        return -errno;
+    }
+    return flags == 0 || file_sync(writer->folder) == 0 ? 0 : -errno;
+}
+
+#define ORIGIN_WORDS 3 /* Revision, cluster id, and the id before */
+
+int writer_begin(struct writer *writer, uint64_t number)
+{
+    const struct history_place *place = &writer->place;
+    const uint64_t words[ORIGIN_WORDS] = {htole64(place->revision), htole64(place->cluster_id),
+                                          htole64(place->cluster_id_before)};
+    struct log_origin origin = {.index = place->index, .contents = words, .bytes = sizeof(words)};
+    int error = volume_attach(writer, number, O_CREAT | O_TRUNC);
+    error = error == 0 ? buffer_reserve(writer, log_origin_bytes(origin.bytes)) : error;
+    if (error == 0) {
+        log_origin_encode(number, &origin, writer->buffer);
+        writer->used = log_origin_bytes(origin.bytes);
+    }
+    struct volume *volume = &writer->volume;
+    volume->entries_end = writer->used;
+    volume->index = volume->last_index = place->index;
+    volume->tree.revision = volume->last_revision = place->revision;
+    return error == 0 ? writer_sync(writer) : error;
+}
+
+int writer_restart(struct writer *writer, uint64_t number, const struct history_place *place)
+{
+    volume_forget(writer);
+    writer->place = *place;
+    return writer_begin(writer, number);
+}
+
+static int origin_follow(struct writer *writer, const struct log_origin *origin)
+{
+    uint64_t words[ORIGIN_WORDS];
+    if (origin->bytes != sizeof(words)) {
+        return -EBADMSG;
+    }
+    memcpy(words, origin->contents, sizeof(words));
+    writer->place = (struct history_place){.index = origin->index,
+                                           .revision = le64toh(words[0]),
+                                           .cluster_id = le64toh(words[1]),
+                                           .cluster_id_before = le64toh(words[2])};
+    writer->volume.index = origin->index;
+    writer->volume.tree.revision = writer->place.revision;
+    return 0;
+}
+
+/* Follows the entries in `bytes`, whose place in the volume is entries_end, from *at on. *at moves to their end. */
+static int entries_resume(struct writer *writer, const unsigned char *bytes, size_t n, size_t *at)
+{
+    uint64_t number = writer->volume.number;
+    const void *outcome = NULL;
+    size_t outcome_bytes = 0, next = *at, needed;
+    struct log_group group;
+    int error = 0;
+    while (error == 0 && log_group_decode(number, bytes + next, n - next, &group, &needed) &&
+           group.index > writer->place.index) {
+        next += log_group_bytes(group.entry.bytes);
+        if (group.entry.type == VOLUME_OUTCOME) {
+            outcome = group.entry.payload;
+            outcome_bytes = group.entry.bytes;
+            continue;
+        }
+        error = entry_follow(writer, &group.entry, outcome, outcome_bytes,
+                             writer->volume.entries_end + *at);
+        outcome = NULL;
+        writer->place.index = group.index;
+        *at = next;
+    }
+    return error;
+}
+
+/* Reads the whole volume: it is not larger than bytes_max and one entry. */
+static int volume_load(const struct writer *writer, unsigned char **ret_bytes, size_t *ret_n)
+{
+    off_t end = lseek(writer->volume.fd, 0, SEEK_END);
+    *ret_bytes = end > 0 ? malloc((size_t)end) : NULL;
+    if (*ret_bytes == NULL) {
+        return end > 0 ? -ENOMEM : -EBADMSG;
+    }
+    const ssize_t n = file_read(writer->volume.fd, *ret_bytes, (size_t)end, 0);
+    *ret_n = n > 0 ? (size_t)n : 0;
+    return n < 0 ? -errno : 0;
+}
+
+int writer_read(struct writer *writer, uint64_t number)
+{
+    struct volume *volume = &writer->volume;
+    unsigned char *bytes = NULL;
+    size_t n = 0;
+    struct log_origin origin;
+    int error = volume_attach(writer, number, 0);
+    error = error == 0 ? volume_load(writer, &bytes, &n) : error;
+    if (error == 0 && log_origin_decode(number, bytes, n, &origin) != 0) {
+        error = -EBADMSG;
+    }
+    error = error == 0 ? origin_follow(writer, &origin) : error;
+    size_t at = error == 0 ? log_origin_bytes(origin.bytes) : 0;
+    error = error == 0 ? entries_resume(writer, bytes, n, &at) : error;
+    size_t tail = at % BLOCK_BYTES;
+    error = error == 0 ? buffer_reserve(writer, BLOCK_BYTES) : error;
+    if (error == 0) {
+        memcpy(writer->buffer, bytes + at - tail, tail);
+        writer->used = tail;
+        volume->unsaved_offset = at - tail;
+    }
+    free(bytes);
+    volume->last_index = writer->place.index;
+    volume->last_revision = writer->place.revision;
+    volume->entries_end = at;
+    return error;
+}
+
+int writer_resume(struct writer *writer, uint64_t number)
+{
+    int error = writer_read(writer, number);
+    /* A directory may follow that was not complete. And what was not durable must be so now. */
+    if (error == 0 && file_truncate(writer->volume.fd, writer->volume.entries_end) != 0) {
+        error = -errno;
+    }
+    return error == 0 ? writer_sync(writer) : error;
+}
+
+int writer_copy(struct writer *writer, const struct volume *volume, uint64_t position,
+                struct history_place place)
+{
+    const size_t n = (size_t)(volume->entries_end - position);
+    unsigned char *bytes = malloc(n);
+    struct log_group first;
+    size_t at = 0, needed;
+    if (bytes == NULL || file_read(volume->fd, bytes, n, position) != (ssize_t)n ||
+        !log_group_decode(volume->number, bytes, n, &first, &needed)) {
+        free(bytes);
+        return -EBADMSG;
+    }
+    place.index = first.index - 1;
+    int error = writer_restart(writer, volume->number, &place);
+    error = error == 0 ? entries_resume(writer, bytes, n, &at) : error;
+    error = error == 0 ? bytes_add(writer, bytes, n) : error;
+    free(bytes);
+    writer->volume.entries_end += n;
+    writer->volume.last_index = volume->last_index;
+    writer->volume.last_revision = volume->last_revision;
+    return error == 0 && (at != n || writer->place.revision != volume->last_revision) ? -EBADMSG
+                                                                                      : error;
+}
+
+/* ---- The directory ---- */
+
+struct order {
+    const struct rows *rows;
+    const uint32_t *numbers;
+    size_t n;
+};
+
+/* Neighbours in this order lie far from each other. */
+static void row_of(void *context, size_t i, struct tree_row *ret_row)
+{
+    const struct order *order = context;
+    const struct rows *rows = order->rows;
+    if (i + 16 < order->n) {
+        __builtin_prefetch(&rows->rows[order->numbers[i + 16]]);
+        __builtin_prefetch(rows->keys + rows->rows[order->numbers[i + 8]].key);
+    }
+    rows_get(rows, order->numbers[i], ret_row);
+}
+
+static int filter_put(const struct rows *rows, size_t n_keys, struct block_writer *blocks)
+{
+    struct filter filter;
+    if (!filter_open(&filter, n_keys)) {
+        return -ENOMEM;
+    }
+    for (size_t i = 0; i < rows->n; i++) {
+        const struct row *row = &rows->rows[i];
+        filter_add(&filter, filter_hash(rows->keys + row->key, row->key_len));
+    }
+    int error = filter_write(&filter, blocks);
+    free(filter.blocks);
+    return error;
+}
+
+static int directory_put(struct writer *writer, struct block_writer *blocks)
+{
+    struct volume *volume = &writer->volume;
+    size_t n_keys;
+    struct order order = {.rows = &writer->rows};
+    uint32_t *numbers = rows_order(&writer->rows, &order.n, &n_keys);
+    order.numbers = numbers;
+    int error =
+        numbers != NULL ? tree_write(&volume->tree, blocks, row_of, &order, order.n) : -ENOMEM;
+    free(numbers);
+    volume->filter = blocks->next;
+    error = error == 0 ? filter_put(&writer->rows, n_keys, blocks) : error;
+    volume->filter_blocks = blocks->next - volume->filter;
+    return error;
+}
+
+int writer_finish(struct writer *writer, struct volume *ret_volume)
+{
+    assert(writer->volume.fd >= 0);
+    struct volume *volume = &writer->volume;
+    struct block_writer blocks = {.fd = volume->fd,
+                                  .volume = volume->number,
+                                  .next =
+                                      log_round_up(volume->entries_end, BLOCK_BYTES) / BLOCK_BYTES};
+    int error = save(writer, true);
+    error = error == 0 ? directory_put(writer, &blocks) : error;
+    error = error == 0 ? volume_seal(volume, &blocks) : error;
+    free(blocks.buffer);
+    if (error != 0) {
+        return error;
+    }
+    volume->bytes = blocks.next * BLOCK_BYTES;
+    volume->unsaved_offset = UINT64_MAX;
+    writer->synced = writer->place.index;
+    *ret_volume = *volume;
+    volume->fd = -1;
+    volume_forget(writer);
+    return 0;
+}

@@ -1,0 +1,392 @@
+/* See disk.h. Segments are named NUMBER.log. A thread prepares and removes them; the owner's thread
+ * reads, and gives synced writes to the writer.
+ *
+ * Writes go past the page cache where the file system allows that. So an error belongs to its
+ * write, and no later one can hide it. */
+#include "cluster/log/disk.h"
+
+#include "base/disk.h"
+#include "base/file.h"
+#include "base/worker.h"
+#include "cluster/log/files.h"
+#include "cluster/log/writer.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#define NAME_BYTES      24 /* 16 digits and the suffix */
+#define RECORD_NAME     "vote"
+#define ZEROS_BYTES     (1u << 20)
+#define XFS_SUPER_MAGIC 0x58465342
+/* Segments that were given up, and wait to be used again. */
+#define GIVEN_UP_MIN 2
+/* A flush frees several at once, and a new segment costs a write of its size in zeros. So more of them
+ * wait while writes come, and while the disk has that much room. */
+#define GIVEN_UP_MAX 8
+#define PLENTY_BYTES (1ull << 30)
+/* That wait for the worker: far more than a log has segments. */
+#define REMOVALS_MAX (1u << 20)
+
+struct log_disk {
+    int folder;
+    struct worker *worker;
+    struct log_writer *writer;
+    bool overwrites; /* The file system writes a block again in its place */
+
+    int write_fd; /* -1: none */
+    uint64_t write_segment;
+    int read_fd; /* -1: none */
+    uint64_t read_segment;
+
+    struct worker_job prepare;
+    uint64_t segment; /* To be prepared */
+    uint64_t bytes;
+    bool preparing;
+    bool has_removed; /* Since the last log_disk_rest */
+
+    /* Only for the worker */
+    uint64_t given_up[GIVEN_UP_MAX + 1];
+    unsigned n_given_up;
+};
+
+struct removal {
+    struct worker_job job;
+    struct log_disk *disk;
+    uint64_t segment;
+};
+
+static void segment_name(uint64_t segment, char ret_name[NAME_BYTES])
+{
+    snprintf(ret_name, NAME_BYTES, LOG_DISK_SEGMENT_NAME,
+             (unsigned long long)segment % 10000000000000000);
+}
+
+/* ---- On the worker: preparing and removing ---- */
+
+static int write_zeros(int fd, uint64_t bytes)
+{
+    void *zeros;
+    if (posix_memalign(&zeros, LOG_BLOCK_BYTES, ZEROS_BYTES) != 0) {
+        return -ENOMEM;
+    }
+    memset(zeros, 0, ZEROS_BYTES);
+    int error = 0;
+    for (uint64_t at = 0; at < bytes && error == 0; at += ZEROS_BYTES) {
+        size_t part = bytes - at < ZEROS_BYTES ? (size_t)(bytes - at) : ZEROS_BYTES;
+        error = file_write(fd, zeros, part, at) == 0 ? 0 : -errno;
+    }
+    free(zeros);
+    return error;
+}
+
+static int segment_make(const struct log_disk *disk, const char *name, uint64_t bytes)
+{
+    int fd = file_open_direct(disk->folder, name, O_WRONLY | O_CREAT | O_TRUNC, LOG_BLOCK_BYTES);
+    if (fd < 0) {
+        return -errno;
+    }
+    int error = file_allocate(fd, 0, 0, bytes) == 0 ? 0 : -errno;
+    if (error == -EOPNOTSUPP) {
+        error = file_truncate(fd, bytes) == 0 ? 0 : -errno;
+    }
+    if (error == 0 && disk->overwrites) {
+        error = write_zeros(fd, bytes);
+    }
+    if (error == 0 && file_sync(fd) != 0) {
+        error = -errno;
+    }
+    close(fd);
+    if (error == 0 && file_sync(disk->folder) != 0) {
+        error = -errno;
+    }
+    if (error != 0) {
+        file_unlink(disk->folder, name);
+    }
+    return error;
+}
+
+/* Uses a segment that was given up, if it is large enough. Its first block names another segment, and all its groups
+ * belong to that one. False: there is none. */
+static bool segment_reuse(struct log_disk *disk, const char *name, uint64_t bytes)
+{
+    while (disk->n_given_up > 0) {
+        char old[NAME_BYTES];
+        struct stat status;
+        segment_name(disk->given_up[--disk->n_given_up], old);
+        if (fstatat(disk->folder, old, &status, 0) == 0 && (uint64_t)status.st_size >= bytes &&
+            file_rename(disk->folder, old, name) == 0) {
+            if (file_sync(disk->folder) == 0) {
+                return true;
+            }
+            file_unlink(disk->folder, name);
+        } else {
+            file_unlink(disk->folder, old);
+        }
+    }
+    return false;
+}
+
+static unsigned given_up_max(const struct log_disk *disk)
+{
+    struct statvfs fs;
+    return disk->overwrites && fstatvfs(disk->folder, &fs) == 0 &&
+                   disk_free_bytes(&fs) >= PLENTY_BYTES
+               ? GIVEN_UP_MAX
+               : GIVEN_UP_MIN;
+}
+
+static void given_up_limit(struct log_disk *disk, unsigned n_max)
+{
+    while (disk->n_given_up > n_max) {
+        char name[NAME_BYTES];
+        segment_name(disk->given_up[--disk->n_given_up], name);
+        file_unlink(disk->folder, name);
+    }
+}
+
+static int prepare(struct worker_job *job)
+{
+    struct log_disk *disk = (struct log_disk *)((char *)job - offsetof(struct log_disk, prepare));
+    char name[NAME_BYTES];
+    segment_name(disk->segment, name);
+    return segment_reuse(disk, name, disk->bytes) ? 0 : segment_make(disk, name, disk->bytes);
+}
+
+static int remove_segment(struct worker_job *job)
+{
+    struct removal *removal = (struct removal *)job;
+    struct log_disk *disk = removal->disk;
+    disk->given_up[disk->n_given_up++] = removal->segment;
+    given_up_limit(disk, given_up_max(disk));
+    free(removal);
+    return 0;
+}
+
+static int remove_surplus(struct worker_job *job)
+{
+    given_up_limit(((struct removal *)job)->disk, GIVEN_UP_MIN);
+    free(job);
+    return 0;
+}
+
+/* ---- Open and close ---- */
+
+int log_disk_open(const char *directory, int event_fd, struct log_disk **ret_disk)
+{
+    struct log_disk *disk = calloc(1, sizeof(*disk));
+    if (disk == NULL) {
+        return -ENOMEM;
+    }
+    disk->read_fd = disk->write_fd = -1;
+    disk->prepare.run = prepare;
+    disk->folder = file_folder_open(directory);
+    if (disk->folder < 0) {
+        int error = -errno;
+        free(disk);
+        return error;
+    }
+    struct statfs status;
+    disk->overwrites = fstatfs(disk->folder, &status) == 0 &&
+                       (status.f_type == EXT4_SUPER_MAGIC || status.f_type == XFS_SUPER_MAGIC);
+    disk->worker = worker_new("log files", event_fd, REMOVALS_MAX);
+    disk->writer = log_writer_new(event_fd);
+    if (disk->worker == NULL || disk->writer == NULL) {
+        log_disk_close(disk);
+        return -ENOMEM;
+    }
+    *ret_disk = disk;
+    return 0;
+}
+
+static void close_if_open(int *fd)
+{
+    if (*fd >= 0) {
+        close(*fd);
+    }
+    *fd = -1;
+}
+
+void log_disk_close(struct log_disk *disk)
+{
+    log_writer_free(disk->writer);
+    worker_free(disk->worker);
+    close_if_open(&disk->write_fd);
+    close_if_open(&disk->read_fd);
+    close(disk->folder);
+    free(disk);
+}
+
+/* ---- Reading ---- */
+
+int log_disk_list(struct log_disk *disk, uint64_t **ret_numbers, size_t *ret_n)
+{
+    return log_files_list(disk->folder, ".log", ret_numbers, ret_n);
+}
+
+static int reader(struct log_disk *disk, uint64_t segment)
+{
+    if (disk->read_fd >= 0 && disk->read_segment == segment) {
+        return 0;
+    }
+    char name[NAME_BYTES];
+    close_if_open(&disk->read_fd);
+    segment_name(segment, name);
+    disk->read_fd = file_open(disk->folder, name, O_RDONLY, 0);
+    disk->read_segment = segment;
+    return disk->read_fd < 0 ? -errno : 0;
+}
+
+int log_disk_size(struct log_disk *disk, uint64_t segment, uint64_t *ret_bytes)
+{
+    struct stat status;
+    int error = reader(disk, segment);
+    if (error == 0 && fstat(disk->read_fd, &status) != 0) {
+        error = -errno;
+    }
+    if (error == 0) {
+        *ret_bytes = (uint64_t)status.st_size;
+    }
+    return error;
+}
+
+int log_disk_read(struct log_disk *disk, uint64_t segment, uint64_t offset, void *buffer,
+                  size_t bytes, size_t *ret_n)
+{
+    int error = reader(disk, segment);
+    if (error != 0) {
+        return error;
+    }
+    const ssize_t n = file_read(disk->read_fd, buffer, bytes, offset);
+    *ret_n = n > 0 ? (size_t)n : 0;
+    return n < 0 ? -errno : 0;
+}
+
+int log_disk_sync(struct log_disk *disk, uint64_t segment)
+{
+    int error = reader(disk, segment);
+    return error != 0 || file_sync_data(disk->read_fd) == 0 ? error : -errno;
+}
+
+/* ---- Writing ---- */
+
+int log_disk_shrink(struct log_disk *disk, uint64_t segment, uint64_t bytes)
+{
+    char name[NAME_BYTES];
+    segment_name(segment, name);
+    const int fd = file_open(disk->folder, name, O_WRONLY, 0);
+    return fd >= 0 && file_close(fd, file_truncate(fd, bytes)) == 0 ? 0 : -errno;
+}
+
+int log_disk_write(struct log_disk *disk, uint64_t segment, uint64_t offset, const void *buffer,
+                   size_t bytes)
+{
+    if (disk->write_fd < 0 || disk->write_segment != segment) {
+        char name[NAME_BYTES];
+        close_if_open(&disk->write_fd);
+        segment_name(segment, name);
+        int fd = file_open_direct(disk->folder, name, O_WRONLY | O_DSYNC, LOG_BLOCK_BYTES);
+        if (fd < 0) {
+            return -errno;
+        }
+        disk->write_fd = fd;
+        disk->write_segment = segment;
+    }
+    return log_writer_begin(disk->writer, disk->write_fd, offset, buffer, bytes);
+}
+
+int log_disk_written(struct log_disk *disk, bool wait)
+{
+    return log_writer_result(disk->writer, wait);
+}
+
+int log_disk_prepare(struct log_disk *disk, uint64_t segment, uint64_t bytes)
+{
+    assert(!disk->preparing);
+    disk->segment = segment;
+    disk->bytes = bytes;
+    disk->preparing = true;
+    worker_begin(disk->worker, &disk->prepare);
+    return 0;
+}
+
+int log_disk_prepared(struct log_disk *disk, bool wait)
+{
+    assert(disk->preparing);
+    int error = worker_result(disk->worker, &disk->prepare, wait);
+    disk->preparing = error == -EINPROGRESS;
+    return error;
+}
+
+/* Without memory or room in the queue, the segments stay until the next start. */
+static void removal_begin(struct log_disk *disk, int (*run)(struct worker_job *job),
+                          uint64_t segment)
+{
+    struct removal *removal = calloc(1, sizeof(*removal));
+    if (removal == NULL) {
+        return;
+    }
+    removal->job.run = run;
+    removal->disk = disk;
+    removal->segment = segment;
+    if (!worker_give(disk->worker, &removal->job)) {
+        free(removal);
+    }
+}
+
+void log_disk_remove(struct log_disk *disk, uint64_t segment)
+{
+    if (disk->read_segment == segment) {
+        close_if_open(&disk->read_fd);
+    }
+    disk->has_removed = true;
+    removal_begin(disk, remove_segment, segment);
+}
+
+void log_disk_rest(struct log_disk *disk)
+{
+    if (disk->has_removed) {
+        disk->has_removed = false;
+        removal_begin(disk, remove_surplus, 0);
+    }
+}
+
+/* ---- Term and vote ---- */
+
+int log_disk_record_read(struct log_disk *disk, unsigned copy, void *ret_block)
+{
+    assert(copy < LOG_DISK_COPIES);
+    memset(ret_block, 0, LOG_BLOCK_BYTES);
+    int fd = file_open(disk->folder, RECORD_NAME, O_RDONLY, 0);
+    if (fd < 0) {
+        return errno == ENOENT ? 0 : -errno;
+    }
+    ssize_t n = file_read(fd, ret_block, LOG_BLOCK_BYTES, (uint64_t)copy * LOG_BLOCK_BYTES);
+    int error = n < 0 ? -errno : 0;
+    close(fd);
+    return error;
+}
+
+int log_disk_record_write(struct log_disk *disk, unsigned copy, const void *block)
+{
+    assert(copy < LOG_DISK_COPIES);
+    bool is_new = faccessat(disk->folder, RECORD_NAME, F_OK, 0) != 0;
+    int fd = file_open(disk->folder, RECORD_NAME, O_WRONLY | O_CREAT | O_DSYNC, 0600);
+    if (fd < 0) {
+        return -errno;
+    }
+    int error =
+        file_write(fd, block, LOG_BLOCK_BYTES, (uint64_t)copy * LOG_BLOCK_BYTES) == 0 ? 0 : -errno;
+    if (error == 0 && is_new && file_sync(disk->folder) != 0) {
+        error = -errno;
+    }
+    close(fd);
+    return error;
+}

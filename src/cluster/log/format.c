@@ -1,0 +1,168 @@
+/* See format.h. */
+#include "cluster/log/format.h"
+
+#include <assert.h>
+#include <endian.h>
+#include <errno.h>
+#include <string.h>
+#include <xxhash.h>
+
+#define GROUP_MAGIC    0x474b5654u /* "TVKG" */
+#define ORIGIN_MAGIC   0x4f4b5654u /* "TVKO" */
+#define ORIGIN_VERSION 1u
+
+struct group_header {
+    uint32_t magic, bytes;
+    uint64_t index, term, write_first;
+    uint32_t type, zero;
+    uint64_t check;
+};
+_Static_assert(sizeof(struct group_header) == LOG_HEADER_BYTES, "stored on disk");
+
+struct origin_header {
+    uint32_t magic, version;
+    uint64_t segment, index, term, settled;
+    uint32_t bytes, zero;
+    uint64_t check;
+};
+_Static_assert(sizeof(struct origin_header) == LOG_ORIGIN_HEADER_BYTES, "stored on disk");
+
+/* The check covers all of a header but its last field, and what follows the header. */
+static uint64_t check(uint64_t segment, const void *header, size_t header_bytes,
+                      const void *payload, size_t bytes)
+{
+    uint64_t seed = XXH3_64bits_withSeed(payload, bytes, segment);
+    return XXH3_64bits_withSeed(header, header_bytes - sizeof(uint64_t), seed);
+}
+
+size_t log_group_bytes(size_t payload_bytes)
+{
+    return LOG_HEADER_BYTES + log_round_up(payload_bytes, 8);
+}
+
+void log_group_header_encode(uint64_t segment, const struct log_group *group, void *ret_bytes)
+{
+    const struct log_entry *entry = &group->entry;
+    struct group_header header = {.magic = htole32(GROUP_MAGIC),
+                                  .bytes = htole32((uint32_t)entry->bytes),
+                                  .index = htole64(group->index),
+                                  .term = htole64(entry->term),
+                                  .write_first = htole64(group->write_first),
+                                  .type = htole32(entry->type)};
+    assert(entry->bytes <= UINT32_MAX - LOG_HEADER_BYTES);
+    header.check = htole64(check(segment, &header, sizeof(header), entry->payload, entry->bytes));
+    memcpy(ret_bytes, &header, sizeof(header));
+}
+
+void log_group_encode(uint64_t segment, const struct log_group *group, void *ret_bytes)
+{
+    const struct log_entry *entry = &group->entry;
+    unsigned char *payload = (unsigned char *)ret_bytes + LOG_HEADER_BYTES;
+    if (entry->bytes > 0) {
+        memcpy(payload, entry->payload, entry->bytes);
+    }
+    memset(payload + entry->bytes, 0, log_round_up(entry->bytes, 8) - entry->bytes);
+    log_group_header_encode(segment, group, ret_bytes);
+}
+
+bool log_group_decode(uint64_t segment, const void *bytes, size_t available,
+                      struct log_group *ret_group, size_t *ret_needed)
+{
+    struct group_header header;
+    *ret_needed = 0;
+    if (available < sizeof(header)) {
+        return false;
+    }
+    memcpy(&header, bytes, sizeof(header));
+    size_t payload_bytes = le32toh(header.bytes);
+    if (header.magic != htole32(GROUP_MAGIC)) {
+        return false;
+    }
+    if (log_group_bytes(payload_bytes) > available) {
+        *ret_needed = log_group_bytes(payload_bytes);
+        return false;
+    }
+    const unsigned char *payload = (const unsigned char *)bytes + LOG_HEADER_BYTES;
+    if (le64toh(header.check) != check(segment, &header, sizeof(header), payload, payload_bytes)) {
+        return false;
+    }
+    *ret_group = (struct log_group){.index = le64toh(header.index),
+                                    .write_first = le64toh(header.write_first),
+                                    .entry = {.term = le64toh(header.term),
+                                              .type = (uint8_t)le32toh(header.type),
+                                              .payload = payload,
+                                              .bytes = payload_bytes}};
+    return true;
+}
+
+bool log_group_find(uint64_t segment, uint64_t offset, const void *bytes, size_t available,
+                    size_t *at, struct log_group *ret_group, size_t *ret_needed)
+{
+    size_t block = log_round_up(offset + *at, LOG_BLOCK_BYTES) - offset;
+    *ret_needed = 0;
+    for (size_t from = *at; from < available; from = block) {
+        size_t needed;
+        if (log_group_decode(segment, (const unsigned char *)bytes + from, available - from,
+                             ret_group, &needed)) {
+            *at = from;
+            return true;
+        }
+        *ret_needed = needed > 0 ? from - *at + needed : *ret_needed;
+        if (from == block) {
+            break;
+        }
+    }
+    return false;
+}
+
+size_t log_origin_bytes(size_t contents_bytes)
+{
+    return log_round_up(LOG_ORIGIN_HEADER_BYTES + contents_bytes, LOG_BLOCK_BYTES);
+}
+
+void log_origin_encode(uint64_t segment, const struct log_origin *origin, void *ret_bytes)
+{
+    unsigned char *contents = (unsigned char *)ret_bytes + LOG_ORIGIN_HEADER_BYTES;
+    struct origin_header header = {.magic = htole32(ORIGIN_MAGIC),
+                                   .version = htole32(ORIGIN_VERSION),
+                                   .segment = htole64(segment),
+                                   .index = htole64(origin->index),
+                                   .term = htole64(origin->term),
+                                   .settled = htole64(origin->settled),
+                                   .bytes = htole32((uint32_t)origin->bytes)};
+    assert(origin->bytes <= LOG_ORIGIN_BYTES_MAX);
+    if (origin->bytes > 0) {
+        memmove(contents, origin->contents, origin->bytes);
+    }
+    memset(contents + origin->bytes, 0,
+           log_origin_bytes(origin->bytes) - LOG_ORIGIN_HEADER_BYTES - origin->bytes);
+    header.check = htole64(check(segment, &header, sizeof(header), contents, origin->bytes));
+    memcpy(ret_bytes, &header, sizeof(header));
+}
+
+int log_origin_decode(uint64_t segment, const void *bytes, size_t available,
+                      struct log_origin *ret_origin)
+{
+    struct origin_header header;
+    if (available < sizeof(header)) {
+        return -ENOENT;
+    }
+    memcpy(&header, bytes, sizeof(header));
+    size_t contents_bytes = le32toh(header.bytes);
+    const unsigned char *contents = (const unsigned char *)bytes + LOG_ORIGIN_HEADER_BYTES;
+    if (header.magic != htole32(ORIGIN_MAGIC) || le64toh(header.segment) != segment ||
+        contents_bytes > LOG_ORIGIN_BYTES_MAX || log_origin_bytes(contents_bytes) > available ||
+        le64toh(header.check) !=
+            check(segment, &header, sizeof(header), contents, contents_bytes)) {
+        return -ENOENT;
+    }
+    if (le32toh(header.version) != ORIGIN_VERSION) {
+        return -EPROTO;
+    }
+    *ret_origin = (struct log_origin){.index = le64toh(header.index),
+                                      .term = le64toh(header.term),
+                                      .settled = le64toh(header.settled),
+                                      .contents = contents,
+                                      .bytes = contents_bytes};
+    return 0;
+}

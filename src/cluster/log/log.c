@@ -1,0 +1,505 @@
+/* Appending and completion. See log.h.
+ *
+ * log_append encodes entries into the write that is being filled. When the disk is free, that write
+ * begins, and the next entries fill the other one. log_reap moves the end of the durable log on.
+ *
+ * A new segment is prepared as soon as the last one is taken. Where that fails, for example because
+ * the disk is full, writes wait and the preparation is repeated. A failed write is final: nobody
+ * knows what the disk has of it. */
+#include "cluster/log/private.h"
+
+#include "base/array.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* A write takes no more entries from this size on. */
+#define WRITE_BYTES_MAX (1u << 20)
+
+/* ---- Segments ---- */
+
+struct log_segment *log_segment_add(struct log *log, uint64_t number, uint64_t first,
+                                    uint64_t bytes)
+{
+    if (!array_reserve(&log->segments, &log->segments_capacity, log->n_segments + 1)) {
+        return NULL;
+    }
+    struct log_segment *segment = &log->segments[log->n_segments++];
+    *segment = (struct log_segment){.number = number, .first = first, .bytes = bytes};
+    return segment;
+}
+
+void log_segments_remove(struct log *log, size_t from, size_t to)
+{
+    for (size_t i = from; i < to; i++) {
+        free(log->segments[i].marks);
+        log_disk_remove(log->disk, log->segments[i].number);
+    }
+    if (to > from) {
+        memmove(&log->segments[from], &log->segments[to],
+                (log->n_segments - to) * sizeof(*log->segments));
+        log->n_segments -= to - from;
+    }
+}
+
+int log_mark(struct log_segment *segment, uint64_t index, uint64_t offset)
+{
+    if (segment->n_marks > 0 &&
+        offset < segment->marks[segment->n_marks - 1].offset + LOG_MARK_BYTES) {
+        return 0;
+    }
+    if (!array_reserve(&segment->marks, &segment->marks_capacity, segment->n_marks + 1)) {
+        return -ENOMEM;
+    }
+    segment->marks[segment->n_marks++] = (struct log_mark){index, offset};
+    return 0;
+}
+
+uint64_t log_first(const struct log *log)
+{
+    return log->n_segments > 0 ? log->segments[0].first : log->last + 1;
+}
+
+uint64_t log_last(const struct log *log)
+{
+    return log->last;
+}
+
+uint64_t log_bytes_from(const struct log *log, uint64_t index)
+{
+    uint64_t bytes = 0;
+    for (size_t i = log->n_segments; i > 0; i--) {
+        bytes += log->segments[i - 1].bytes;
+        if (log->segments[i - 1].first <= index) {
+            break;
+        }
+    }
+    return bytes;
+}
+
+uint64_t log_bytes(const struct log *log)
+{
+    return log_bytes_from(log, 0) + (log->next_state == LOG_NEXT_READY ? log->next_bytes : 0);
+}
+
+int log_trouble(const struct log *log)
+{
+    return log->trouble;
+}
+
+/* A crash may bring a segment back that was given up. So only those go that the next start will not
+ * look at, by what the disk says. */
+static void segments_trim(struct log *log)
+{
+    uint64_t first =
+        log->first_wanted < log->settled_stored + 1 ? log->first_wanted : log->settled_stored + 1;
+    size_t n = 0;
+    while (n + 1 < log->n_segments && log->segments[n + 1].first <= first) {
+        n++;
+    }
+    log_segments_remove(log, 0, n);
+}
+
+void log_trim(struct log *log, uint64_t settled, uint64_t first)
+{
+    log->settled = settled > log->settled ? settled : log->settled;
+    log->first_wanted = first;
+    segments_trim(log);
+}
+
+/* ---- The next segment ---- */
+
+/* Sees to it that a segment of this size is ready. After a failure only log_retry tries again. */
+static bool next_ready(struct log *log, uint64_t bytes)
+{
+    if (log->next_state == LOG_NEXT_READY && log->next_bytes >= bytes) {
+        return true;
+    }
+    if (log->next_state != LOG_NEXT_PREPARING && log->trouble == 0) {
+        log->next_bytes = bytes > log->options.segment_bytes ? bytes : log->options.segment_bytes;
+        log->trouble = log_disk_prepare(log->disk, log->next, log->next_bytes);
+        if (log->trouble == 0) {
+            log->next_state = LOG_NEXT_PREPARING;
+        }
+    }
+    return false;
+}
+
+static void next_reap(struct log *log, bool wait)
+{
+    if (log->next_state != LOG_NEXT_PREPARING) {
+        return;
+    }
+    int error = log_disk_prepared(log->disk, wait);
+    if (error != -EINPROGRESS) {
+        log->trouble = error;
+        log->next_state = error == 0 ? LOG_NEXT_READY : LOG_NEXT_NONE;
+    }
+}
+
+void log_retry(struct log *log)
+{
+    if (log->writes_seen == log->writes_begun) {
+        log_disk_rest(log->disk);
+    }
+    log->writes_seen = log->writes_begun;
+    if (log->trouble != 0) {
+        log->trouble = 0;
+        (void)next_ready(log, log->options.segment_bytes);
+    }
+}
+
+/* ---- Filling a write ---- */
+
+static int write_reserve(struct log_write *write, size_t bytes)
+{
+    size_t wanted = log_round_up(write->used + bytes, LOG_BLOCK_BYTES);
+    if (wanted <= write->capacity) {
+        return 0;
+    }
+    /* Room for a usual write at once, and no more than needed for a large entry. */
+    size_t usual = WRITE_BYTES_MAX + LOG_BLOCK_BYTES;
+    wanted = wanted < usual ? usual : wanted;
+    void *grown;
+    if (posix_memalign(&grown, LOG_BLOCK_BYTES, wanted) != 0) {
+        return -ENOMEM;
+    }
+    if (write->used > 0) {
+        memcpy(grown, write->buffer, write->used);
+    }
+    free(write->buffer);
+    write->buffer = grown;
+    write->capacity = wanted;
+    return 0;
+}
+
+/* Begins the write with the origin of a new segment. */
+static int origin_add(struct log *log, struct log_write *write, const struct log_origin *origin)
+{
+    int error = write_reserve(write, log_origin_bytes(origin->bytes));
+    if (error != 0) {
+        return error;
+    }
+    log_origin_encode(log->next, origin, write->buffer);
+    write->begins = true;
+    write->segment = log->next;
+    write->used = write->groups = log_origin_bytes(origin->bytes);
+    return 0;
+}
+
+static int write_begin(struct log *log, struct log_write *write, uint64_t index, size_t bytes)
+{
+    write->first = index;
+    write->begins = false;
+    write->groups = 0;
+    if (index == log->encoded + 1 && log->position + bytes <= log->room) {
+        write->segment = log->segment;
+        return 0;
+    }
+    struct log_origin origin = {.index = index - 1};
+    log->options.describe(log->options.context, index - 1, &origin);
+    origin.index = index - 1;
+    origin.settled = write->settled = log->settled;
+    write->term_before = origin.term;
+    return origin_add(log, write, &origin);
+}
+
+/* Whether the write takes one more entry. */
+static bool write_continues(const struct log *log, const struct log_write *write, uint64_t index,
+                            size_t bytes)
+{
+    uint64_t position = write->begins ? 0 : log->position;
+    uint64_t room = write->begins ? log->options.segment_bytes : log->room;
+    return index == log->encoded + 1 && write->used + bytes <= WRITE_BYTES_MAX &&
+           position + log_round_up(write->used + bytes, LOG_BLOCK_BYTES) <= room;
+}
+
+/* Encodes waiting entries until the write is full or must end. */
+static int fill(struct log *log)
+{
+    struct log_write *write = &log->writes[log->filling];
+    while (log->encoding != NULL) {
+        struct log_append *append = log->encoding;
+        if (append->n_encoded >= append->n) {
+            log->encoding = append->next;
+            continue;
+        }
+        const struct log_entry *entry = &append->entries[append->n_encoded];
+        uint64_t index = append->index + append->n_encoded;
+        size_t bytes = log_group_bytes(entry->bytes);
+        /* A new segment may begin only once the last write of the one before is under way. */
+        if (write->used == 0) {
+            int error = write_begin(log, write, index, log_round_up(bytes, LOG_BLOCK_BYTES));
+            if (error != 0) {
+                return error;
+            }
+        } else if (!write_continues(log, write, index, bytes)) {
+            return 0;
+        }
+        int error = write_reserve(write, bytes);
+        if (error != 0) {
+            return error;
+        }
+        struct log_group group = {.index = index, .write_first = write->first, .entry = *entry};
+        log_group_encode(write->segment, &group, write->buffer + write->used);
+        write->used += bytes;
+        write->last = log->encoded = index;
+        append->n_encoded++;
+        append->write = log->writes_begun + 1;
+    }
+    return 0;
+}
+
+/* ---- Writing ---- */
+
+/* Begins the write that was filled, if the disk is free. */
+static int submit(struct log *log)
+{
+    struct log_write *write = &log->writes[log->filling];
+    if (log->writing || write->used == 0) {
+        return 0;
+    }
+    size_t bytes = log_round_up(write->used, LOG_BLOCK_BYTES);
+    if (write->begins && !next_ready(log, bytes)) {
+        return 0;
+    }
+    memset(write->buffer + write->used, 0, bytes - write->used);
+    write->used = bytes;
+    if (write->begins) {
+        log->position = 0;
+        log->room = log->next_bytes;
+        log->segment = log->next++;
+        log->next_state = LOG_NEXT_NONE;
+    }
+    write->offset = log->position;
+    int error = log_disk_write(log->disk, write->segment, write->offset, write->buffer, bytes);
+    if (error != 0) {
+        return error;
+    }
+    log->position += bytes;
+    log->writing = true;
+    log->writes_begun++;
+    log->filling = 1 - log->filling;
+    if (write->begins) {
+        (void)next_ready(log, log->options.segment_bytes);
+    }
+    return 0;
+}
+
+/* The write is durable: its entries count from now on. */
+static int write_finish(struct log *log, struct log_write *write)
+{
+    if (write->begins) {
+        size_t kept = log->n_segments;
+        while (kept > 0 && log->segments[kept - 1].first >= write->first) {
+            kept--;
+        }
+        log_segments_remove(log, kept, log->n_segments);
+        struct log_segment *begun = log_segment_add(log, write->segment, write->first, log->room);
+        if (begun == NULL) {
+            return -ENOMEM;
+        }
+        begun->term_before = write->term_before;
+        log->settled_stored = write->settled;
+        segments_trim(log);
+    }
+    struct log_segment *segment = &log->segments[log->n_segments - 1];
+    int error = log_mark(segment, write->first, write->offset + write->groups);
+    segment->end = write->offset + write->used;
+    log->last = write->last;
+    write->used = 0;
+    if (write->capacity > 4 * (size_t)WRITE_BYTES_MAX) { /* It had a large entry */
+        free(write->buffer);
+        write->buffer = NULL;
+        write->capacity = 0;
+    }
+    return error;
+}
+
+/* Tells the owners of requests that are done; with an error all of them. */
+static void tell(struct log *log, int error)
+{
+    while (log->first != NULL) {
+        struct log_append *append = log->first;
+        if (error == 0 && (append->n_encoded < append->n || append->write > log->writes_done)) {
+            return;
+        }
+        log->first = append->next;
+        if (log->first == NULL) {
+            log->end = &log->first;
+        }
+        if (log->encoding == append) {
+            log->encoding = append->next;
+        }
+        append->done(append, error);
+    }
+}
+
+static int advance(struct log *log, bool wait)
+{
+    int error = 0;
+    /* A write that begins a segment waits for that first. */
+    next_reap(log, wait && !log->writing && log->writes[log->filling].used > 0);
+    if (log->writing) {
+        error = log_disk_written(log->disk, wait);
+        if (error == -EINPROGRESS) {
+            return 0;
+        }
+        log->writing = false;
+        log->writes_done++;
+        if (error == 0) {
+            error = write_finish(log, &log->writes[1 - log->filling]);
+        }
+    }
+    if (error == 0) {
+        error = fill(log);
+    }
+    return error == 0 ? submit(log) : error;
+}
+
+void log_reap(struct log *log, bool wait)
+{
+    if (log->error == 0) {
+        log->error = advance(log, wait);
+    }
+    if (log->error == 0) { /* The other write can be filled while this one is under way */
+        log->error = fill(log);
+    }
+    tell(log, log->error);
+}
+
+bool log_waits(const struct log *log)
+{
+    return log->first != NULL;
+}
+
+void log_abandon(struct log *log, int error)
+{
+    log->error = log->error != 0 ? log->error : error;
+    tell(log, log->error);
+}
+
+/* Drops entries that are in no write yet and are replaced now: they would come after their
+ * replacement's origin. */
+static void queue_cut(struct log *log, uint64_t from)
+{
+    for (struct log_append *append = log->encoding; append != NULL; append = append->next) {
+        size_t kept = from > append->index ? (size_t)(from - append->index) : 0;
+        if (kept < append->n_encoded) {
+            kept = append->n_encoded;
+        }
+        if (kept < append->n) {
+            append->n = kept;
+        }
+    }
+}
+
+void log_append(struct log *log, struct log_append *append)
+{
+    assert(append->n > 0 && append->index > 0);
+    queue_cut(log, append->index);
+    append->next = NULL;
+    append->n_encoded = 0;
+    append->write = 0;
+    *log->end = append;
+    log->end = &append->next;
+    if (log->encoding == NULL) {
+        log->encoding = append;
+    }
+    if (log->error == 0) {
+        log->error = fill(log);
+    }
+    if (log->error == 0) {
+        log->error = submit(log);
+    }
+    if (log->error != 0) { /* No write will end that makes the owner call log_reap */
+        uint64_t one = 1;
+        ssize_t written = write(log->options.event_fd, &one, sizeof(one));
+        (void)written; /* Only fails if the descriptor is readable anyway */
+    }
+}
+
+/* ---- Open, begin anew, close ---- */
+
+int log_restart(struct log *log, const struct log_origin *origin)
+{
+    struct log_write *write = &log->writes[log->filling];
+    assert(log->first == NULL && !log->writing && write->used == 0);
+    struct log_origin settled = *origin;
+    settled.settled = write->settled = log->settled = origin->index;
+    write->term_before = origin->term;
+    int error = log->error != 0 ? log->error : origin_add(log, write, &settled);
+    if (error != 0) {
+        return error;
+    }
+    write->first = origin->index + 1;
+    write->last = origin->index;
+    while (!log->writing && error == 0) {
+        next_reap(log, true);
+        error = log->trouble != 0 ? log->trouble : submit(log);
+    }
+    if (error == 0) {
+        error = log_disk_written(log->disk, true);
+        log->writing = false;
+        log->writes_done++;
+    }
+    if (error == 0) {
+        error = write_finish(log, write);
+        log->encoded = log->last;
+    }
+    if (error == 0) {
+        log_segments_remove(log, 0, log->n_segments - 1);
+    }
+    if (error != 0) {
+        log->error = error;
+    }
+    return error;
+}
+
+int log_open(const struct log_options *options, struct log **ret_log, char *error_text,
+             size_t error_text_size)
+{
+    struct log *log = calloc(1, sizeof(*log));
+    if (log == NULL) {
+        return -ENOMEM;
+    }
+    log->options = *options;
+    log->options.segment_bytes = log_round_up(options->segment_bytes, LOG_BLOCK_BYTES);
+    log->end = &log->first;
+    int error = log_disk_open(options->directory, options->event_fd, &log->disk);
+    if (error != 0) {
+        snprintf(error_text, error_text_size, "%s: %s", options->directory, strerror(-error));
+        free(log);
+        return error;
+    }
+    error = log_recover(log, error_text, error_text_size);
+    if (error != 0) {
+        log_close(log);
+        return error;
+    }
+    log->encoded = log->last;
+    (void)next_ready(log, options->segment_bytes);
+    *ret_log = log;
+    return 0;
+}
+
+void log_close(struct log *log)
+{
+    if (log->writing && log->error == 0 && log_disk_written(log->disk, true) == 0) {
+        log->writes_done++;
+        tell(log, 0);
+    }
+    tell(log, -ECANCELED);
+    log_disk_close(log->disk);
+    for (size_t i = 0; i < log->n_segments; i++) {
+        free(log->segments[i].marks);
+    }
+    free(log->segments);
+    free(log->writes[0].buffer);
+    free(log->writes[1].buffer);
+    free(log);
+}

@@ -1,0 +1,131 @@
+/* The log of one node: entries in the order of their index, kept on disk.
+ *
+ * Entries that wait go to the disk together, in one synced write, and there is one write at a time.
+ * So whatever follows a write on the disk proves that the write was complete. Nothing that is
+ * stored is overwritten. An entry with an index that the log already has replaces that entry and
+ * all later ones: it begins a new segment, and from that index on only the new segment counts.
+ *
+ * The owner says which entries are settled: the state has them, and Raft will not replace them. A
+ * start reads the others. It refuses a damaged log, and drops only a write at the very end that a
+ * crash has cut off. Damage to the last write looks the same.
+ *
+ * The functions return 0 or a negative errno number, unless marked otherwise. One thread calls
+ * them. Only disk.h touches files. */
+#ifndef TIERKV_CLUSTER_LOG_LOG_H
+#define TIERKV_CLUSTER_LOG_LOG_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* What the owner stores at the beginning of each segment. */
+#define LOG_ORIGIN_BYTES_MAX 65536
+
+struct log;
+
+struct log_entry {
+    uint64_t term;
+    uint8_t type; /* Of the owner's choice */
+    const void *payload;
+    size_t bytes;
+};
+
+/* Where entries begin: after this one. */
+struct log_origin {
+    uint64_t index; /* 0: the first entry of all follows */
+    uint64_t term;
+    uint64_t settled;     /* Only for the log: see log_trim */
+    const void *contents; /* The owner's, for example the cluster's configuration at that index */
+    size_t bytes;
+};
+
+struct log_options {
+    const char *directory;
+    uint64_t segment_bytes; /* At least 64 KiB; whole blocks are used */
+    int event_fd;           /* Becomes readable when log_reap has something to do */
+    /* The state contains all entries up to here. A log that begins later is damaged. */
+    uint64_t applied;
+    void *context;
+    /* Called by log_open, once, before the entries: what lies before the first. Not called for a
+     * log without entries. */
+    int (*load_origin)(void *context, const struct log_origin *origin);
+    /* Called by log_open for each entry in order. The payload is valid during the call. */
+    int (*load_entry)(void *context, uint64_t index, const struct log_entry *entry);
+    /* Says what lies before a new segment: sets the term of the entry `index`, and the contents,
+     * which stay valid until the next call. */
+    void (*describe)(void *context, uint64_t index, struct log_origin *ret_origin);
+};
+
+/* Entries to append. Request, entries and payloads are borrowed until `done`. */
+struct log_append {
+    uint64_t index; /* Of the first entry: the last one plus 1, or an earlier one */
+    const struct log_entry *entries;
+    size_t n; /* Becomes less if a later request replaces entries before they are written */
+    /* Called by log_reap or log_close, in the order of the requests. 0: the first `n` entries are
+     * durable. Not 0: a write has failed, or -ECANCELED: the log was closed first. */
+    void (*done)(struct log_append *append, int error);
+
+    /* Only for the log */
+    struct log_append *next;
+    size_t n_encoded;
+    uint64_t write; /* The last write that has a part of it */
+};
+
+/* `options` is copied, its texts are borrowed. On failure error_text gets a sentence that names the
+ * file and the cause: -EBADMSG for damage, else from the system. */
+int log_open(const struct log_options *options, struct log **ret_log, char *error_text,
+             size_t error_text_size);
+/* Waits for a write under way, and cancels what was not begun. */
+void log_close(struct log *log);
+
+/* Queues entries, and begins to write them if the disk is free. The request may be done with an
+ * error during a later log_reap. */
+void log_append(struct log *log, struct log_append *append);
+/* Whether a request has not ended yet. */
+bool log_waits(const struct log *log);
+/* Gives up what waits: requests end with this error. The log takes nothing any more. */
+void log_abandon(struct log *log, int error);
+/* Handles what the disk has done, and begins the next write. With `wait` it first waits for what the
+ * next entries need: the write under way, or a new segment. */
+void log_reap(struct log *log, bool wait);
+
+/* Begins the log anew after the origin, durably, and gives all entries up. Nothing may wait. */
+int log_restart(struct log *log, const struct log_origin *origin);
+/* The state has all entries up to `settled` durably, and none of them will be replaced: a start need
+ * not read them. Gives up segments that have no entry from `first` on. */
+void log_trim(struct log *log, uint64_t settled, uint64_t first);
+
+/* The first entry on disk, and the last durable one. last = first - 1: there are none. */
+uint64_t log_first(const struct log *log);
+uint64_t log_last(const struct log *log);
+/* The bytes of all segments, and of those that have entries from `index` on. */
+uint64_t log_bytes(const struct log *log);
+uint64_t log_bytes_from(const struct log *log, uint64_t index);
+/* Why no new segment can be prepared, for example -ENOSPC. Writes wait once the present one is
+ * full. 0: all is well. */
+int log_trouble(const struct log *log);
+/* Tries again to prepare a segment, if that failed. Frees spare segments if nothing was written since
+ * the last call. To be called now and then. */
+void log_retry(struct log *log);
+
+/* Reads entries that are durable, from `index` on: at least one, then while they fit `bytes_max`,
+ * at most `n_max`. *ret_memory, from malloc, holds the payloads and belongs to the caller. -ENOENT:
+ * the log does not have the entry. -EBADMSG: it is damaged. */
+int log_read(struct log *log, uint64_t index, size_t bytes_max, size_t n_max,
+             struct log_entry *ret_entries, size_t *ret_n, void **ret_memory);
+
+/* Where durable entries lie, for a reader on another thread (reader.h). They stay there until
+ * log_trim gives them up, or Raft replaces them. */
+struct log_place {
+    uint64_t segment;
+    uint64_t first, offset; /* An entry, and where it begins */
+    uint64_t last, end;     /* The last entry of the segment, and where it ends */
+};
+/* Finds an entry: first <= index <= last. -ENOENT: the log does not have it. */
+int log_locate(struct log *log, uint64_t index, struct log_place *ret_place);
+
+/* Term and vote. They are stored twice, so that damage to one copy loses nothing. */
+int log_vote_load(struct log *log, uint64_t *ret_term, uint64_t *ret_vote);
+int log_vote_store(struct log *log, uint64_t term, uint64_t vote);
+
+#endif

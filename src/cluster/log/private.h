@@ -1,0 +1,103 @@
+/* What the files of the log share.
+ *
+ *   log.c        appending, completion, giving segments up
+ *   recover.c    the start
+ *   read.c       reading by index
+ *   reader.c     the same on another thread
+ *   vote.c       term and vote */
+#ifndef TIERKV_CLUSTER_LOG_PRIVATE_H
+#define TIERKV_CLUSTER_LOG_PRIVATE_H
+
+#include "cluster/log/disk.h"
+#include "cluster/log/format.h"
+#include "cluster/log/log.h"
+
+/* One position in memory for so much of a segment. */
+#define LOG_MARK_BYTES (64u << 10)
+
+struct log_mark {
+    uint64_t index;
+    uint64_t offset;
+};
+
+struct log_segment {
+    uint64_t number;
+    uint64_t first;
+    uint64_t term_before; /* Of the entry before the first */
+    uint64_t end;         /* Of the durable groups */
+    uint64_t bytes;       /* Of the file */
+    struct log_mark *marks;
+    size_t n_marks, marks_capacity;
+};
+
+/* Entries that go to the disk together. */
+struct log_write {
+    unsigned char *buffer; /* Aligned to blocks */
+    size_t capacity, used;
+    uint64_t first, last;
+    bool begins;          /* It begins a segment, with its origin */
+    uint64_t term_before; /* As in the origin, like the next one */
+    uint64_t settled;
+    size_t groups; /* Where the first group lies: after the origin, if there is one */
+    uint64_t segment, offset;
+};
+
+enum log_next { LOG_NEXT_NONE, LOG_NEXT_PREPARING, LOG_NEXT_READY };
+
+struct log {
+    struct log_options options;
+    struct log_disk *disk;
+    struct log_segment *segments; /* By first entry */
+    size_t n_segments, segments_capacity;
+    uint64_t last;           /* Durable */
+    uint64_t settled;        /* See log_trim */
+    uint64_t settled_stored; /* As the newest origin on disk says */
+    uint64_t first_wanted;   /* Earlier entries can go */
+
+    struct log_write writes[2]; /* One is under way, the other is being filled */
+    unsigned filling;
+    bool writing;
+    uint64_t writes_begun, writes_done;
+    uint64_t writes_seen; /* By the last log_retry */
+    uint64_t encoded;     /* The last entry in a write */
+    uint64_t segment;     /* The one that the next write may continue */
+    uint64_t position;    /* End of all its writes */
+    uint64_t room;        /* Its size. 0: there is none */
+
+    /* The next segment */
+    uint64_t next;
+    uint64_t next_bytes;
+    enum log_next next_state;
+    int trouble;
+
+    struct log_append *first, **end; /* Requests that are not done */
+    struct log_append *encoding;     /* The first with entries that are in no write yet; or NULL */
+    int error;                       /* A write has failed: the log takes nothing any more */
+    uint64_t vote_serial;
+
+    struct log_place cursor; /* Where the last log_read ended */
+};
+
+/* log.c */
+struct log_segment *log_segment_add(struct log *log, uint64_t number, uint64_t first,
+                                    uint64_t bytes);
+/* Gives up the segments [from, to). */
+void log_segments_remove(struct log *log, size_t from, size_t to);
+/* Notes where a group lies, if it is far enough from the last one noted. */
+int log_mark(struct log_segment *segment, uint64_t index, uint64_t offset);
+
+/* read.c */
+/* Reads what a segment has there, as log_disk_read does. *ret_bytes is valid until the next call. */
+typedef int (*log_bytes_read)(void *context, uint64_t segment, uint64_t offset, size_t bytes,
+                              const void **ret_bytes, size_t *ret_n);
+/* See log_read. The entries lie in what was read last. *place moves on to the next entry. */
+int log_place_read(log_bytes_read read, void *context, struct log_place *place, uint64_t index,
+                   size_t bytes_max, size_t n_max, struct log_entry *ret_entries, size_t *ret_n);
+
+/* recover.c */
+int log_recover(struct log *log, char *error_text, size_t error_text_size);
+/* Finds the groups of a segment that the start has not read. -ENOENT: it does not belong to the log:
+ * it is damaged, or a crash has brought it back. */
+int log_segment_read(struct log *log, size_t i);
+
+#endif

@@ -1,0 +1,163 @@
+/* Reading by index: from the nearest mark on, or from where the last read ended. */
+#include "cluster/log/private.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+struct cut {
+    uint64_t offset; /* Of the piece in its segment */
+    uint64_t index;  /* The next entry wanted */
+    size_t bytes_max, n_max;
+    struct log_entry *entries;
+    size_t n, bytes;
+    size_t at;     /* Where the search ended */
+    size_t needed; /* The group there is larger than the buffer: its size */
+};
+
+/* Collects the wanted entries from a piece of a segment. False: the first of them is not there. The
+ * search can go on at cut->at, unless that did not move. */
+static bool entries_cut(const struct log_place *place, const void *buffer, size_t n,
+                        struct cut *cut)
+{
+    struct log_group group;
+    while (cut->n < cut->n_max && cut->index <= place->last &&
+           log_group_find(place->segment, cut->offset, buffer, n, &cut->at, &group, &cut->needed)) {
+        if (group.index > cut->index ||
+            (cut->n > 0 && cut->bytes + group.entry.bytes > cut->bytes_max)) {
+            break;
+        }
+        if (group.index == cut->index) {
+            cut->entries[cut->n++] = group.entry;
+            cut->bytes += group.entry.bytes;
+            cut->index++;
+        }
+        cut->at += log_group_bytes(group.entry.bytes);
+    }
+    return cut->n > 0;
+}
+
+int log_place_read(log_bytes_read read, void *context, struct log_place *place, uint64_t index,
+                   size_t bytes_max, size_t n_max, struct log_entry *ret_entries, size_t *ret_n)
+{
+    size_t wanted = bytes_max + 2 * (size_t)LOG_MARK_BYTES;
+    while (place->offset < place->end) {
+        size_t left = (size_t)(place->end - place->offset);
+        size_t bytes = left < wanted ? left : wanted;
+        const void *buffer = NULL;
+        size_t n = 0;
+        int error = read(context, place->segment, place->offset, bytes, &buffer, &n);
+        struct cut cut = {.offset = place->offset,
+                          .index = index,
+                          .bytes_max = bytes_max,
+                          .n_max = n_max,
+                          .entries = ret_entries};
+        if (error == 0 && entries_cut(place, buffer, n, &cut)) {
+            place->first = cut.index;
+            place->offset += cut.at;
+            *ret_n = cut.n;
+            return 0;
+        }
+        if (error != 0) {
+            return error;
+        }
+        if (cut.needed > wanted) {
+            wanted = cut.needed; /* One large entry, whose size its header tells */
+        } else if (cut.at == 0) {
+            break;
+        }
+        place->offset += cut.at;
+    }
+    return -EBADMSG;
+}
+
+/* NULL: the log does not have the entry. *ret_last: the last one of its segment. */
+static const struct log_segment *segment_of(struct log *log, uint64_t index, uint64_t *ret_last)
+{
+    size_t i = log->n_segments;
+    *ret_last = log->last;
+    while (i > 0 && log->segments[i - 1].first > index) {
+        i--;
+        *ret_last = log->segments[i].first - 1;
+    }
+    if (i == 0 || index > *ret_last) {
+        return NULL;
+    }
+    i--;
+    if (log->segments[i].n_marks == 0 && log_segment_read(log, i) != 0) {
+        log_segments_remove(log, 0, i + 1);
+        return NULL;
+    }
+    return &log->segments[i];
+}
+
+static const struct log_mark *mark_before(const struct log_segment *segment, uint64_t index)
+{
+    size_t low = 0;
+    size_t high = segment->n_marks;
+    while (high - low > 1) {
+        size_t middle = low + (high - low) / 2;
+        if (segment->marks[middle].index <= index) {
+            low = middle;
+        } else {
+            high = middle;
+        }
+    }
+    return &segment->marks[low];
+}
+
+int log_locate(struct log *log, uint64_t index, struct log_place *ret_place)
+{
+    uint64_t last;
+    const struct log_segment *segment = segment_of(log, index, &last);
+    if (segment == NULL) {
+        return -ENOENT;
+    }
+    const struct log_mark *mark = mark_before(segment, index);
+    *ret_place = (struct log_place){.segment = segment->number,
+                                    .first = mark->index,
+                                    .offset = mark->offset,
+                                    .last = last,
+                                    .end = segment->end};
+    return 0;
+}
+
+struct reading {
+    struct log_disk *disk;
+    void *memory;
+};
+
+static int read_here(void *context, uint64_t segment, uint64_t offset, size_t bytes,
+                     const void **ret_bytes, size_t *ret_n)
+{
+    struct reading *reading = context;
+    free(reading->memory);
+    *ret_bytes = reading->memory = malloc(bytes);
+    return reading->memory != NULL
+               ? log_disk_read(reading->disk, segment, offset, reading->memory, bytes, ret_n)
+               : -ENOMEM;
+}
+
+int log_read(struct log *log, uint64_t index, size_t bytes_max, size_t n_max,
+             struct log_entry *ret_entries, size_t *ret_n, void **ret_memory)
+{
+    struct log_place place;
+    if (n_max == 0 || log_locate(log, index, &place) != 0) {
+        return -ENOENT;
+    }
+    const struct log_place *cursor = &log->cursor;
+    if (cursor->segment == place.segment && cursor->first <= index &&
+        cursor->first >= place.first) {
+        place.first = cursor->first;
+        place.offset = cursor->offset;
+    }
+    struct reading reading = {.disk = log->disk};
+    int error =
+        log_place_read(read_here, &reading, &place, index, bytes_max, n_max, ret_entries, ret_n);
+    if (error != 0) {
+        free(reading.memory);
+        return error;
+    }
+    log->cursor = place;
+    *ret_memory = reading.memory;
+    return 0;
+}

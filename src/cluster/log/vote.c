@@ -1,0 +1,90 @@
+/* Term and vote. Each change is written to two blocks, one after the other, and each write is
+ * durable before the next begins. So a crash, or damage to one block, leaves the last change that was
+ * reported stored in the other. A start makes them equal again, so that the
+ * next crash cannot damage the only good one. */
+#include "cluster/log/private.h"
+
+#include <endian.h>
+#include <errno.h>
+#include <string.h>
+#include <xxhash.h>
+
+#define VOTE_MAGIC   0x564b5654u /* "TVKV" */
+#define VOTE_VERSION 1u
+
+struct record {
+    uint32_t magic, version;
+    uint64_t serial, term, vote;
+    uint64_t check;
+};
+
+static uint64_t check(const struct record *record)
+{
+    return XXH3_64bits(record, offsetof(struct record, check));
+}
+
+/* Writes the record to the copies that differ from it. `copies`: what they have; NULL: unknown. */
+static int write_copies(struct log *log, const struct record *record, const struct record *copies)
+{
+    _Alignas(LOG_BLOCK_BYTES) unsigned char block[LOG_BLOCK_BYTES] = {0};
+    int error = 0;
+    memcpy(block, record, sizeof(*record));
+    for (unsigned copy = 0; copy < LOG_DISK_COPIES && error == 0; copy++) {
+        if (copies == NULL || memcmp(&copies[copy], record, sizeof(*record)) != 0) {
+            error = log_disk_record_write(log->disk, copy, block);
+        }
+    }
+    return error;
+}
+
+int log_vote_load(struct log *log, uint64_t *ret_term, uint64_t *ret_vote)
+{
+    _Alignas(LOG_BLOCK_BYTES) unsigned char block[LOG_BLOCK_BYTES];
+    struct record copies[LOG_DISK_COPIES];
+    struct record newest = {0};
+    bool damaged = true; /* Until a copy is intact, or was never written */
+    for (unsigned copy = 0; copy < LOG_DISK_COPIES; copy++) {
+        struct record record;
+        int error = log_disk_record_read(log->disk, copy, block);
+        if (error != 0) {
+            return error;
+        }
+        memcpy(&record, block, sizeof(record));
+        copies[copy] = record;
+        if (record.magic == 0 && record.check == 0) {
+            damaged = false; /* If it is the second copy, nobody was told of the first */
+            continue;
+        }
+        if (record.magic != htole32(VOTE_MAGIC) || record.check != htole64(check(&record))) {
+            continue;
+        }
+        damaged = false;
+        if (record.version != htole32(VOTE_VERSION)) {
+            return -EPROTO;
+        } else if (le64toh(record.serial) > le64toh(newest.serial)) {
+            newest = record;
+        }
+    }
+    if (damaged) {
+        return -EBADMSG;
+    }
+    log->vote_serial = le64toh(newest.serial);
+    *ret_term = le64toh(newest.term);
+    *ret_vote = le64toh(newest.vote);
+    return newest.serial != 0 ? write_copies(log, &newest, copies) : 0;
+}
+
+int log_vote_store(struct log *log, uint64_t term, uint64_t vote)
+{
+    struct record record = {.magic = htole32(VOTE_MAGIC),
+                            .version = htole32(VOTE_VERSION),
+                            .serial = htole64(log->vote_serial + 1),
+                            .term = htole64(term),
+                            .vote = htole64(vote)};
+    record.check = htole64(check(&record));
+    int error = write_copies(log, &record, NULL);
+    if (error == 0) {
+        log->vote_serial++;
+    }
+    return error;
+}

@@ -1,0 +1,160 @@
+/* See backlog.h. */
+#include "cluster/peer/backlog.h"
+
+#include <assert.h>
+
+#define SLICES_PER_WINDOW 4
+
+static size_t slice_bytes(const struct backlog *backlog, uint64_t now_ms)
+{
+    const size_t bytes = window_bytes(&backlog->window, now_ms) / SLICES_PER_WINDOW;
+    return bytes < SLICE_BYTES_MAX ? bytes : SLICE_BYTES_MAX;
+}
+
+static bool is_full(const struct backlog *backlog, uint64_t now_ms)
+{
+    return backlog->n_open == SLICES_OPEN_MAX ||
+           backlog->open_bytes >= window_bytes(&backlog->window, now_ms);
+}
+
+static struct sending *pop(struct backlog *backlog)
+{
+    struct sending *sending = backlog->first;
+    backlog->first = sending->next;
+    sending->next = NULL;
+    return sending;
+}
+
+/* Messages that do not fill a slice in the window's time are too few to queue anywhere, and need no receipt. */
+static void whole_expire(struct backlog *backlog, uint64_t now_ms)
+{
+    if (now_ms - backlog->whole_ms > window_span_ms(&backlog->window)) {
+        backlog->whole_ms = now_ms;
+        backlog->whole_bytes = 0;
+    }
+}
+
+static void whole_count(struct backlog *backlog, const struct sending *sending, uint64_t now_ms)
+{
+    whole_expire(backlog, now_ms);
+    backlog->whole_bytes += sending->bytes;
+}
+
+/* Term 0 is that of no leader: the entries are no part of the log, and their order does not matter. */
+static bool is_batch(const struct raft_message *message)
+{
+    return message->type == RAFT_APPEND_ENTRIES && message->append_entries.term == 0;
+}
+
+bool backlog_add(struct backlog *backlog, const struct raft_message *message,
+                 struct sending *sending, uint64_t now_ms)
+{
+    if (message_payloads(message) == 0) {
+        return false;
+    }
+    const size_t most = slice_bytes(backlog, now_ms);
+    if (backlog->first == NULL && sending->bytes <= most && !is_full(backlog, now_ms)) {
+        whole_count(backlog, sending, now_ms);
+        return false;
+    }
+    if (is_batch(message) && backlog->passed_bytes + sending->bytes <= most) {
+        backlog->passed_bytes += sending->bytes;
+        whole_count(backlog, sending, now_ms);
+        return false;
+    }
+    *(backlog->first != NULL ? &backlog->last->next : &backlog->first) = sending;
+    backlog->last = sending;
+    return true;
+}
+
+static struct sending *slice_open(struct backlog *backlog, struct sending *whole, size_t bytes,
+                                  uint64_t now_ms)
+{
+    assert(backlog->n_open < SLICES_OPEN_MAX);
+    struct sending *slice = sending_slice(whole, bytes);
+    if (slice == NULL) {
+        return NULL;
+    }
+    if (whole != NULL && whole->bytes == 0) {
+        pop(backlog);
+    }
+    whole_expire(backlog, now_ms);
+    const unsigned place = (backlog->open_first + backlog->n_open++) % SLICES_OPEN_MAX;
+    backlog->open[place].bytes = backlog->whole_bytes + bytes;
+    backlog->open[place].sent_ms = now_ms;
+    backlog->open_bytes += backlog->open[place].bytes;
+    backlog->whole_bytes = 0;
+    backlog->whole_ms = now_ms;
+    return slice;
+}
+
+struct sending *backlog_next(struct backlog *backlog, uint64_t now_ms)
+{
+    struct sending *first = backlog->first;
+    if (backlog->peer != BACKLOG_PEER_SLICES) {
+        return first != NULL && backlog->peer == BACKLOG_PEER_EARLIER ? pop(backlog) : NULL;
+    }
+    if (first == NULL && backlog->whole_bytes < WINDOW_BYTES_MIN / SLICES_PER_WINDOW) {
+        return NULL;
+    }
+    const size_t most = slice_bytes(backlog, now_ms);
+    if (backlog->whole_bytes >= most && backlog->n_open < SLICES_OPEN_MAX &&
+        now_ms - backlog->whole_ms <= window_span_ms(&backlog->window)) {
+        return slice_open(backlog, NULL, 0, now_ms);
+    }
+    if (first == NULL || is_full(backlog, now_ms)) {
+        return NULL;
+    }
+    if (!first->is_cut && first->bytes <= most) {
+        whole_count(backlog, first, now_ms);
+        return pop(backlog);
+    }
+    return slice_open(backlog, first, first->bytes < most ? first->bytes : most, now_ms);
+}
+
+static bool receipt_take(struct backlog *backlog, uint64_t now_ms)
+{
+    backlog->passed_bytes = 0;
+    if (backlog->peer != BACKLOG_PEER_SLICES) {
+        backlog->peer = BACKLOG_PEER_SLICES;
+        backlog->whole_bytes = 0;
+        return true;
+    }
+    if (backlog->n_open == 0) {
+        return false;
+    }
+    const unsigned place = backlog->open_first;
+    window_arrived(&backlog->window, backlog->open[place].bytes,
+                   now_ms - backlog->open[place].sent_ms, now_ms);
+    backlog->open_bytes -= backlog->open[place].bytes;
+    backlog->open_first = (place + 1) % SLICES_OPEN_MAX;
+    backlog->n_open--;
+    return true;
+}
+
+bool backlog_receive(struct backlog *backlog, const char *bytes, size_t n, uint64_t now_ms)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (bytes[i] != SLICE_RECEIPT[backlog->receipt_at]) {
+            return false;
+        }
+        backlog->receipt_at = (backlog->receipt_at + 1) % SLICE_RECEIPT_BYTES;
+        if (backlog->receipt_at == 0 && !receipt_take(backlog, now_ms)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void backlog_expire(struct backlog *backlog, uint64_t since_ms)
+{
+    while (backlog->first != NULL && backlog->first->since_ms <= since_ms) {
+        sending_end(pop(backlog));
+    }
+}
+
+void backlog_clear(struct backlog *backlog)
+{
+    backlog_expire(backlog, UINT64_MAX);
+    *backlog = (struct backlog){0};
+}

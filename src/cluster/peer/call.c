@@ -1,0 +1,183 @@
+/* See call.h. */
+#include "cluster/peer/call.h"
+
+#include "cluster/peer/connect.h"
+#include "cluster/peer/greeting.h"
+#include "cluster/peer/stream.h"
+
+#include <stdlib.h>
+
+#define GREETING_MS_MAX 5000
+
+struct call {
+    struct calls *calls;
+    raft_id peer;
+    const char *address;
+    unsigned first;
+    call_done done; /* NULL: cancelled */
+    void *owner;
+    bool is_plain;
+    struct connect *connect; /* NULL: not connecting */
+    uv_tcp_t *stream;        /* During the greeting */
+    uv_timer_t timer;
+    struct greeting greeting;
+    bool has_answered; /* The peer has sent a byte */
+    char input[4096];
+};
+
+static void on_timer_closed(uv_handle_t *handle)
+{
+    free(handle->data);
+}
+
+static void greeting_drop(struct call *call)
+{
+    if (call->stream != NULL) {
+        stream_close(call->stream);
+        call->stream = NULL;
+    }
+    channel_free(call->greeting.channel);
+    call->greeting.channel = NULL;
+    uv_timer_stop(&call->timer);
+}
+
+static void finish(struct call *call, uv_tcp_t *stream, struct channel *channel, bool try_other)
+{
+    uv_close((uv_handle_t *)&call->timer, on_timer_closed);
+    if (call->done != NULL) {
+        call->done(call->owner, stream, channel, try_other);
+    }
+}
+
+static void fail(struct call *call, const char *reason)
+{
+    notices_log(&call->calls->notices, uv_now(call->calls->loop), NOTICE_NOT_CALLED, call->address,
+                reason);
+    greeting_drop(call);
+    finish(call, NULL, NULL, true);
+}
+
+static void on_connected(void *owner, uv_tcp_t *stream, bool late);
+
+static bool connect_to_peer(struct call *call)
+{
+    call->connect =
+        connect_begin(call->calls->loop, call->address, call->first, on_connected, call);
+    return call->connect != NULL;
+}
+
+/* ---- The greeting ---- */
+
+static void step(struct call *call, size_t n)
+{
+    const enum greeting_result result = greeting_step(&call->greeting, call->input, n);
+    stream_send_output(call->stream, call->greeting.channel);
+    if (result == GREETING_REFUSED) {
+        fail(call, call->greeting.refusal);
+    } else if (result == GREETING_DONE) {
+        uv_read_stop((uv_stream_t *)call->stream);
+        channel_feed(call->greeting.channel, NULL, 0);
+        finish(call, call->stream, call->greeting.channel, false);
+    }
+}
+
+static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
+{
+    struct call *call = handle->data;
+    (void)suggested;
+    *buffer = uv_buf_init(call->input, sizeof(call->input));
+}
+
+static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
+{
+    struct call *call = stream->data;
+    (void)buffer;
+    if (n > 0) {
+        call->has_answered = true;
+        step(call, (size_t)n);
+    } else if (n == 0) {
+        return;
+    } else if (call->has_answered || (n != UV_EOF && n != UV_ECONNRESET)) {
+        fail(call, "the connection has ended during the handshake");
+    } else if (tls_mode(call->calls->tls, TLS_PEERS) == TLS_REQUIRED) {
+        fail(call, GREETING_UNANSWERED);
+    } else {
+        greeting_drop(call);
+        call->is_plain = true;
+        if (!connect_to_peer(call)) {
+            finish(call, NULL, NULL, false);
+        }
+    }
+}
+
+static void on_time_out(uv_timer_t *timer)
+{
+    fail(timer->data, "it has not finished the handshake in time");
+}
+
+static void greet(struct call *call, uv_tcp_t *stream)
+{
+    struct calls *calls = call->calls;
+    struct preamble preamble = {.kind = PREAMBLE_RAFT, .destination = call->peer};
+    calls->introduce(calls->context, call->peer, &preamble);
+    call->stream = stream;
+    stream->data = call;
+    if (greeting_call(&call->greeting, calls->tls, &preamble) != 0 ||
+        uv_read_start((uv_stream_t *)stream, on_room, on_read) != 0) {
+        fail(call, "out of memory");
+        return;
+    }
+    uv_timer_start(&call->timer, on_time_out, GREETING_MS_MAX, 0);
+    step(call, 0);
+}
+
+/* ---- Beginning and end ---- */
+
+static void on_connected(void *owner, uv_tcp_t *stream, bool late)
+{
+    struct call *call = owner;
+    struct calls *calls = call->calls;
+    call->connect = NULL;
+    if (stream != NULL && !call->is_plain) {
+        greet(call, stream);
+        return;
+    }
+    if (stream != NULL && tls_mode(calls->tls, TLS_PEERS) != TLS_OFF) {
+        notices_log(&calls->notices, uv_now(calls->loop), NOTICE_PLAIN, call->address,
+                    "it does not speak TLS, and tls-peers is optional");
+    }
+    finish(call, stream, NULL, late);
+}
+
+struct call *call_begin(struct calls *calls, raft_id peer, const char *address, unsigned first,
+                        call_done done, void *owner)
+{
+    struct call *call = malloc(sizeof(*call));
+    if (call == NULL) {
+        return NULL;
+    }
+    *call = (struct call){.calls = calls,
+                          .peer = peer,
+                          .address = address,
+                          .first = first,
+                          .done = done,
+                          .owner = owner,
+                          .is_plain = tls_mode(calls->tls, TLS_PEERS) == TLS_OFF};
+    if (!connect_to_peer(call)) {
+        free(call);
+        return NULL;
+    }
+    uv_timer_init(calls->loop, &call->timer);
+    call->timer.data = call;
+    return call;
+}
+
+void call_cancel(struct call *call)
+{
+    call->done = NULL;
+    if (call->connect != NULL) {
+        connect_cancel(call->connect);
+    }
+    greeting_drop(call);
+    finish(call, NULL, NULL, false);
+}

@@ -1,0 +1,183 @@
+/* See connect.h. The object frees itself after libuv's last callback, which may come long after the
+ * end of the attempt: a resolver cannot be interrupted. */
+#include "cluster/peer/connect.h"
+
+#include "cluster/peer/stream.h"
+#include "runtime/address.h"
+
+#include <netinet/in.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define CONNECT_MS_MAX 2000
+
+struct connect {
+    uv_loop_t *loop;
+    connect_done done; /* NULL: cancelled */
+    void *owner;
+    uv_tcp_t *stream; /* NULL: the attempt has ended */
+    uv_timer_t timer;
+    uv_getaddrinfo_t resolve;
+    uv_connect_t request;
+    bool resolving;
+    unsigned first;
+    struct addrinfo *addresses;       /* NULL: not resolved yet */
+    const struct addrinfo *first_try; /* The first address that was tried */
+    const struct addrinfo *last_try;  /* The last address that was tried */
+    unsigned uses;                    /* Callbacks that are still to come */
+};
+
+static void release(struct connect *connect)
+{
+    if (--connect->uses > 0) {
+        return;
+    }
+    if (connect->addresses != NULL) {
+        uv_freeaddrinfo(connect->addresses);
+    }
+    free(connect);
+}
+
+static void on_timer_closed(uv_handle_t *handle)
+{
+    release(handle->data);
+}
+
+/* Ends the attempt. */
+static void finish(struct connect *connect, bool connected, bool late)
+{
+    uv_tcp_t *stream = connect->stream;
+    if (stream == NULL) {
+        return;
+    }
+    connect->stream = NULL;
+    if (connect->resolving) {
+        uv_cancel((uv_req_t *)&connect->resolve);
+    }
+    uv_close((uv_handle_t *)&connect->timer, on_timer_closed);
+    if (!connected) {
+        stream_close(stream);
+        stream = NULL;
+    }
+    if (connect->done != NULL) {
+        connect->done(connect->owner, stream, late);
+    }
+}
+
+static void on_time_out(uv_timer_t *timer)
+{
+    finish(timer->data, false, true);
+}
+
+static const struct addrinfo *address_after(const struct connect *connect,
+                                            const struct addrinfo *address)
+{
+    return address->ai_next != NULL ? address->ai_next : connect->addresses;
+}
+
+static void on_connected(uv_connect_t *request, int status);
+
+/* 0: on_connected will be called. */
+static int address_try(struct connect *connect, const struct addrinfo *address)
+{
+    connect->last_try = address;
+    return uv_tcp_connect(&connect->request, connect->stream, address->ai_addr, on_connected);
+}
+
+/* Tries the other addresses after one has refused. libuv needs a new stream for each. 0: an attempt
+ * is under way. */
+static int other_addresses_try(struct connect *connect, int status)
+{
+    const struct addrinfo *next = address_after(connect, connect->last_try);
+    while (status != 0 && next != connect->first_try) {
+        uv_tcp_t *stream = stream_new(connect->loop);
+        if (stream == NULL) {
+            return UV_ENOMEM;
+        }
+        stream_close(connect->stream);
+        connect->stream = stream;
+        status = address_try(connect, next);
+        next = address_after(connect, next);
+    }
+    return status;
+}
+
+static void on_connected(uv_connect_t *request, int status)
+{
+    struct connect *connect = request->data;
+    if (connect->stream != NULL && status != 0) {
+        status = other_addresses_try(connect, status);
+        if (status == 0) {
+            return;
+        }
+    }
+    if (status == 0 && connect->stream != NULL) {
+        stream_configure(connect->stream);
+    }
+    finish(connect, status == 0, false);
+    release(connect);
+}
+
+static void on_resolved(uv_getaddrinfo_t *resolve, int status, struct addrinfo *addresses)
+{
+    struct connect *connect = resolve->data;
+    connect->resolving = false;
+    connect->addresses = addresses;
+    if (connect->stream != NULL && status == 0) {
+        connect->uses++;
+        connect->first_try = addresses;
+        for (unsigned i = connect->first; i > 0; i--) {
+            connect->first_try = address_after(connect, connect->first_try);
+        }
+        status = address_try(connect, connect->first_try);
+        if (status != 0) {
+            status = other_addresses_try(connect, status);
+        }
+        if (status != 0) {
+            connect->uses--;
+        }
+    }
+    if (status != 0) {
+        finish(connect, false, false);
+    }
+    release(connect);
+}
+
+struct connect *connect_begin(uv_loop_t *loop, const char *address, unsigned first,
+                              connect_done done, void *owner)
+{
+    struct address parsed;
+    if (!address_parse(address, &parsed)) {
+        return NULL;
+    }
+    struct connect *connect = calloc(1, sizeof(*connect));
+    if (connect == NULL || (connect->stream = stream_new(loop)) == NULL) {
+        free(connect);
+        return NULL;
+    }
+    connect->loop = loop;
+    connect->first = first;
+    uv_timer_init(loop, &connect->timer);
+    connect->timer.data = connect->resolve.data = connect->request.data = connect;
+    connect->uses = 1; /* The timer */
+    char port[8];
+    snprintf(port, sizeof(port), "%u", parsed.port);
+    const struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_protocol = IPPROTO_TCP};
+    if (uv_getaddrinfo(loop, &connect->resolve, on_resolved, parsed.host, port, &hints) != 0) {
+        stream_close(connect->stream);
+        uv_close((uv_handle_t *)&connect->timer, on_timer_closed);
+        return NULL;
+    }
+    connect->uses++;
+    connect->resolving = true;
+    connect->done = done;
+    connect->owner = owner;
+    uv_timer_start(&connect->timer, on_time_out, CONNECT_MS_MAX, 0);
+    return connect;
+}
+
+void connect_cancel(struct connect *connect)
+{
+    connect->done = NULL;
+    finish(connect, false, false);
+}

@@ -1,0 +1,205 @@
+/* See receiver.h. */
+#include "cluster/peer/receiver.h"
+
+#include "cluster/peer/slices.h"
+#include "cluster/peer/stream.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* Several for each member, because the end of old ones may be noticed late. */
+#define RECEIVERS_MAX 128
+/* Between two calls of stream_delay_acks. */
+#define DELAY_READS 32
+
+struct receiver {
+    struct receivers *receivers;
+    struct receiver *next;
+    uv_tcp_t *stream;
+    struct channel *channel; /* NULL: the connection is plain */
+    raft_id peer;
+    uint64_t connected_ms;
+    unsigned n_reads;
+    struct slices_decoder decoder;
+    char address[PREAMBLE_ADDRESS_BYTES];
+};
+
+static void on_closed(uv_handle_t *handle)
+{
+    struct receiver *receiver = handle->data;
+    slices_decoder_close(&receiver->decoder);
+    channel_free(receiver->channel);
+    free(receiver->stream);
+    free(receiver);
+}
+
+/* The object stays until libuv's callback, because the caller may be reading. */
+static void receiver_close(struct receiver *receiver)
+{
+    struct receivers *receivers = receiver->receivers;
+    struct receiver **link = &receivers->first;
+    while (*link != receiver) {
+        link = &(*link)->next;
+    }
+    *link = receiver->next;
+    receivers->n--;
+    uv_close((uv_handle_t *)receiver->stream, on_closed);
+}
+
+/* Long parts of a plain message are read to where they belong. */
+static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
+{
+    struct receiver *receiver = handle->data;
+    struct receivers *receivers = receiver->receivers;
+    size_t bytes;
+    unsigned char *room = slices_decoder_room(&receiver->decoder, &bytes);
+    (void)suggested;
+    *buffer = bytes >= sizeof(receivers->buffer) && receiver->channel == NULL
+                  ? uv_buf_init((char *)room, (unsigned)bytes)
+                  : uv_buf_init(receivers->buffer, sizeof(receivers->buffer));
+}
+
+/* The first n bytes of the decoder's room are filled. */
+static int room_filled(struct receiver *receiver, size_t n)
+{
+    struct raft_message message;
+    bool complete;
+    int error = slices_decoder_filled(&receiver->decoder, n, &complete, &message);
+    if (complete) {
+        message.server_id = receiver->peer;
+        message.server_address = receiver->address;
+        receiver->receivers->received(receiver->receivers->context, &message);
+    }
+    return error;
+}
+
+static bool is_open(const struct receiver *receiver)
+{
+    return !uv_is_closing((const uv_handle_t *)receiver->stream);
+}
+
+static int plain_decode(struct receiver *receiver, const unsigned char *bytes, size_t n)
+{
+    int error = 0;
+    while (n > 0 && error == 0 && is_open(receiver)) {
+        size_t piece;
+        unsigned char *room = slices_decoder_room(&receiver->decoder, &piece);
+        piece = piece < n ? piece : n;
+        if (room != bytes) {
+            memcpy(room, bytes, piece);
+        }
+        bytes += piece;
+        n -= piece;
+        error = room_filled(receiver, piece);
+    }
+    return error;
+}
+
+static int encrypted_decode(struct receiver *receiver, const unsigned char *bytes, size_t n)
+{
+    int error = 0;
+    channel_feed(receiver->channel, bytes, n);
+    while (error == 0 && is_open(receiver)) {
+        size_t room_bytes;
+        unsigned char *room = slices_decoder_room(&receiver->decoder, &room_bytes);
+        const ssize_t piece = channel_read(receiver->channel, room, room_bytes);
+        if (piece <= 0) {
+            return piece == 0 ? 0 : RAFT_CORRUPT;
+        }
+        error = room_filled(receiver, (size_t)piece);
+    }
+    return error;
+}
+
+/* The socket has room for the receipts of all slices that a peer may have open. If it has failed, reading tells. */
+static int receipts_send(struct receiver *receiver)
+{
+    char receipts[(SLICES_OPEN_MAX + 1) * SLICE_RECEIPT_BYTES];
+    uv_buf_t output = {.base = receipts, .len = receiver->decoder.n_ended * SLICE_RECEIPT_BYTES};
+    receiver->decoder.n_ended = 0;
+    if (output.len > sizeof(receipts)) {
+        return RAFT_MALFORMED;
+    }
+    for (size_t i = 0; i < output.len; i++) {
+        receipts[i] = SLICE_RECEIPT[i % SLICE_RECEIPT_BYTES];
+    }
+    struct channel *channel = receiver->channel;
+    if (channel != NULL) {
+        if (channel_write(channel, receipts, output.len) != 0 || channel_flush(channel) != 0) {
+            return RAFT_NOMEM;
+        }
+        output.base = channel_take(channel, &output.len);
+    }
+    const int written = uv_try_write((uv_stream_t *)receiver->stream, &output, 1);
+    if (channel != NULL) {
+        free(output.base);
+    }
+    return written == UV_EAGAIN || (written >= 0 && (size_t)written < output.len) ? RAFT_IOERR : 0;
+}
+
+static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
+{
+    struct receiver *receiver = stream->data;
+    const unsigned char *bytes = (const unsigned char *)buffer->base;
+    if (++receiver->n_reads % DELAY_READS == 0) {
+        stream_delay_acks(receiver->stream);
+    }
+    int error = n < 0                       ? RAFT_IOERR
+                : receiver->channel != NULL ? encrypted_decode(receiver, bytes, (size_t)n)
+                                            : plain_decode(receiver, bytes, (size_t)n);
+    if (error == 0 && n > 0 && receiver->decoder.n_ended > 0 && is_open(receiver)) {
+        error = receipts_send(receiver);
+    }
+    if (error == RAFT_CORRUPT || error == RAFT_MALFORMED) {
+        notices_log(
+            &receiver->receivers->notices, uv_now(stream->loop), NOTICE_DAMAGED, receiver->address,
+            error == RAFT_CORRUPT ? "a message has a wrong checksum" : "they are no message");
+    }
+    if (error != 0 && is_open(receiver)) {
+        receiver_close(receiver);
+    }
+}
+
+void receivers_add(struct receivers *receivers, const struct preamble *preamble, uv_tcp_t *stream,
+                   struct channel *channel)
+{
+    struct receiver *receiver = receivers->n < RECEIVERS_MAX ? calloc(1, sizeof(*receiver)) : NULL;
+    if (receiver == NULL) {
+        stream_close(stream);
+        channel_free(channel);
+        return;
+    }
+    receiver->receivers = receivers;
+    receiver->next = receivers->first;
+    receivers->first = receiver;
+    receivers->n++;
+    receiver->stream = stream;
+    receiver->channel = channel;
+    receiver->peer = preamble->source;
+    memcpy(receiver->address, preamble->address, sizeof(receiver->address));
+    stream->data = receiver;
+    receiver->connected_ms = uv_now(stream->loop);
+    receiver->decoder.whole.is_sealed = preamble->is_sealed;
+    /* The first receipt. With TLS it waits for a message: the caller drops what comes with the greeting. */
+    receiver->decoder.n_ended = preamble->is_sealed;
+    if (uv_read_start((uv_stream_t *)stream, on_room, on_read) != 0 ||
+        (preamble->is_sealed && channel == NULL && receipts_send(receiver) != 0)) {
+        receiver_close(receiver);
+    }
+}
+
+uint64_t receivers_connected_ms(const struct receivers *receivers, raft_id peer)
+{
+    const struct receiver *receiver = receivers->first;
+    while (receiver != NULL && receiver->peer != peer) {
+        receiver = receiver->next;
+    }
+    return receiver != NULL ? receiver->connected_ms : UINT64_MAX;
+}
+
+void receivers_close(struct receivers *receivers)
+{
+    while (receivers->first != NULL) {
+        receiver_close(receivers->first);
+    }
+}

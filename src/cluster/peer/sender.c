@@ -1,0 +1,533 @@
+/* See sender.h. */
+#include "cluster/peer/sender.h"
+
+#include "cluster/peer/backlog.h"
+#include "cluster/peer/stream.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The time between the beginnings of two attempts. */
+#define PAUSE_MS 100
+/* How long a message waits for a connection. */
+#define WAIT_MS_MAX 1000
+/* How long large messages wait for the first receipt, beside three times what connecting took. Then the peer
+ * counts as an earlier release, until one comes. */
+#define RECEIPT_MS_MAX 250
+/* The same if it has sent receipts before. */
+#define RECEIPT_AGAIN_MS_MAX 2000
+/* How many addresses of a peer's name attempts begin with in turn. */
+#define ADDRESSES_MAX 16
+/* With TLS, a longer message takes several writes. A piece also waits while libuv has this much. */
+#define PIECE_BYTES_MAX (1u << 20)
+
+/* Of messages that share a write. */
+#define SHARED_BUFFERS_MAX 16
+
+/* One write of encrypted bytes. It remains until libuv has done with it. */
+struct piece {
+    uv_write_t write;
+    uv_buf_t bytes;
+    bool ends_message;
+};
+
+struct sender {
+    struct senders *senders;
+    struct sender *next;
+    uv_loop_t *loop;
+    raft_id peer;
+    char *address;
+    bool names_no_incarnation; /* The last preamble did not */
+    struct call *call;         /* The attempt that is under way */
+    uv_tcp_t *stream;          /* NULL: not connected */
+    struct channel *channel;   /* NULL: not connected by TLS */
+    char input[512];
+    uv_timer_t pause; /* Before an attempt, or until the first receipt */
+    uint64_t connected_ms;
+    bool had_receipts; /* When that was last known */
+    struct backlog backlog;
+    uint64_t attempted_ms; /* When the last attempt began; 0: never */
+    unsigned n_passed;     /* How often an attempt has given up one of the name's addresses */
+    /* What has left the backlog, in order. Without a connection all wait; with a plain one, libuv has those before
+     * `unwritten`. Each then ends a write, or shares that of a later one. After it was given up, it remains until
+     * libuv has done with it. */
+    struct sending *first;
+    struct sending **end;
+    struct sending *unwritten;
+    struct sending *unencrypted; /* With TLS: the first one that libuv does not have whole */
+    size_t pieces_bytes;         /* Of the connection's pieces that libuv has */
+};
+
+/* ---- The queue ---- */
+
+static void push(struct sender *sender, struct sending *sending)
+{
+    sending->sender = sender;
+    *sender->end = sending;
+    sender->end = &sending->next;
+    struct sending **next = sender->channel != NULL ? &sender->unencrypted : &sender->unwritten;
+    if (sender->stream != NULL && *next == NULL) {
+        *next = sending;
+    }
+}
+
+static void first_give_up(struct sender *sender)
+{
+    struct sending *sending = sender->first;
+    sender->first = sending->next;
+    if (sender->first == NULL) {
+        sender->end = &sender->first;
+    }
+    sending_end(sending);
+}
+
+/* ---- The connection ---- */
+
+static void disconnect(struct sender *sender)
+{
+    if (sender->stream != NULL) {
+        stream_close(sender->stream);
+        sender->stream = NULL;
+        if (sender->backlog.peer != BACKLOG_PEER_UNKNOWN) {
+            sender->had_receipts = sender->backlog.peer == BACKLOG_PEER_SLICES;
+        }
+        uv_timer_stop(&sender->pause);
+    }
+    channel_free(sender->channel);
+    sender->channel = NULL;
+    sender->unencrypted = sender->unwritten = NULL;
+    sender->pieces_bytes = 0;
+    while (sender->first != NULL) {
+        first_give_up(sender);
+    }
+    backlog_clear(&sender->backlog);
+}
+
+static void on_written(uv_write_t *write, int status)
+{
+    struct sending *sending = write->data;
+    struct sender *sender = sending->sender;
+    if (sender != NULL) {
+        while (sender->first != sending) {
+            assert(!sender->first->written);
+            first_give_up(sender);
+        }
+        sending->written = false;
+        first_give_up(sender);
+        if (status != 0) {
+            disconnect(sender);
+        }
+        return;
+    }
+    free(sending);
+}
+
+/* Writes what the socket takes now, and removes that from the buffers. True: it took all. This saves the two
+ * system calls with which libuv ends a write. */
+static bool buffers_try(uv_stream_t *stream, uv_buf_t *buffers, size_t n)
+{
+    assert(buffers[n - 1].len > 0);
+    const int written = uv_try_write(stream, buffers, (unsigned)n);
+    size_t left = written > 0 ? (size_t)written : 0;
+    for (size_t i = 0; i < n; i++) {
+        const size_t part = buffers[i].len < left ? buffers[i].len : left;
+        buffers[i].base += part;
+        buffers[i].len -= part;
+        left -= part;
+    }
+    return buffers[n - 1].len == 0;
+}
+
+/* A failure ends the connection through on_read, as in pieces_write. */
+static void plain_write(struct sender *sender)
+{
+    uv_stream_t *stream = (uv_stream_t *)sender->stream;
+    while (sender->unwritten != NULL) {
+        const bool is_first = sender->unwritten == sender->first;
+        struct sending *last = sender->unwritten;
+        uv_buf_t shared[SHARED_BUFFERS_MAX];
+        size_t n = 0;
+        for (struct sending *at = last; at != NULL && n + at->n_buffers <= SHARED_BUFFERS_MAX;
+             at = at->next) {
+            memcpy(shared + n, at->buffers, at->n_buffers * sizeof(*shared));
+            n += at->n_buffers;
+            last = at;
+        }
+        sender->unwritten = last->next;
+        if (is_first && n > 0 && buffers_try(stream, shared, n)) {
+            while (sender->first != NULL && sender->first != sender->unwritten) {
+                first_give_up(sender);
+            }
+            continue;
+        }
+        last->written = uv_write(&last->write, stream, n > 0 ? shared : last->buffers,
+                                 (unsigned)(n > 0 ? n : last->n_buffers), on_written) == 0;
+        if (!last->written) {
+            stream_break(sender->stream);
+        }
+    }
+}
+
+/* Encrypts the next part of the message. NULL: out of memory. */
+static struct piece *piece_new(struct channel *channel, struct sending *sending)
+{
+    size_t left = 0;
+    for (size_t i = sending->n_used; i < sending->n_buffers && left < PIECE_BYTES_MAX; i++) {
+        left += sending->buffers[i].len;
+    }
+    left = left < PIECE_BYTES_MAX ? left : PIECE_BYTES_MAX;
+    int error = channel_reserve(channel, left);
+    while (left > 0 && error == 0) {
+        uv_buf_t *buffer = &sending->buffers[sending->n_used];
+        const size_t n = buffer->len < left ? buffer->len : left;
+        error = channel_write(channel, buffer->base, n);
+        buffer->base += n;
+        buffer->len -= n;
+        left -= n;
+        sending->n_used += buffer->len == 0;
+    }
+    struct piece *piece = error == 0 && channel_flush(channel) == 0 ? malloc(sizeof(*piece)) : NULL;
+    if (piece != NULL) {
+        piece->write.data = piece;
+        piece->bytes.base = channel_take(channel, &piece->bytes.len);
+        piece->ends_message = sending->n_used == sending->n_buffers;
+    }
+    return piece;
+}
+
+static void piece_free(struct piece *piece)
+{
+    free(piece->bytes.base);
+    free(piece);
+}
+
+static void on_piece_written(uv_write_t *write, int status);
+
+/* Encrypts and writes as long as the socket takes all. After a failure the connection cannot go on. Its end
+ * then comes through on_read. */
+static void pieces_write(struct sender *sender)
+{
+    uv_stream_t *stream = (uv_stream_t *)sender->stream;
+    while (sender->unencrypted != NULL && sender->pieces_bytes < PIECE_BYTES_MAX &&
+           uv_stream_get_write_queue_size(stream) == 0) {
+        struct piece *piece = piece_new(sender->channel, sender->unencrypted);
+        if (piece == NULL ||
+            uv_write(&piece->write, stream, &piece->bytes, 1, on_piece_written) != 0) {
+            if (piece != NULL) {
+                piece_free(piece);
+            }
+            stream_break(sender->stream);
+            return;
+        }
+        sender->pieces_bytes += piece->bytes.len;
+        if (piece->ends_message) {
+            sender->unencrypted = sender->unencrypted->next;
+        }
+    }
+}
+
+static void on_piece_written(uv_write_t *write, int status)
+{
+    struct piece *piece = write->data;
+    /* The sender of a closed stream may be gone. */
+    struct sender *sender =
+        uv_is_closing((uv_handle_t *)write->handle) ? NULL : write->handle->data;
+    const bool ends_message = piece->ends_message;
+    const size_t bytes = piece->bytes.len;
+    piece_free(piece);
+    if (sender == NULL) {
+        return;
+    }
+    if (status != 0) {
+        disconnect(sender);
+        return;
+    }
+    sender->pieces_bytes -= bytes;
+    if (ends_message) {
+        first_give_up(sender);
+    }
+    pieces_write(sender);
+}
+
+/* Writes what the backlog lets go. */
+static void flush(struct sender *sender)
+{
+    const uint64_t now = uv_now(sender->loop);
+    for (struct sending *next; (next = backlog_next(&sender->backlog, now)) != NULL;) {
+        push(sender, next);
+    }
+    if (sender->channel != NULL) {
+        pieces_write(sender);
+    } else if (!sender->senders->is_corked) {
+        plain_write(sender);
+    }
+}
+
+static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buffer)
+{
+    struct sender *sender = handle->data;
+    (void)suggested;
+    *buffer = uv_buf_init(sender->input, sizeof(sender->input));
+}
+
+/* False: the bytes in `input` are no receipts. */
+static bool receipts_read(struct sender *sender, size_t n)
+{
+    const uint64_t now = uv_now(sender->loop);
+    if (sender->channel == NULL) {
+        return backlog_receive(&sender->backlog, sender->input, n, now);
+    }
+    channel_feed(sender->channel, sender->input, n);
+    for (;;) {
+        char bytes[64];
+        const ssize_t part = channel_read(sender->channel, bytes, sizeof(bytes));
+        if (part <= 0 || !backlog_receive(&sender->backlog, bytes, (size_t)part, now)) {
+            return part == 0;
+        }
+    }
+}
+
+static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
+{
+    struct sender *sender = stream->data;
+    (void)buffer;
+    if (n >= 0 && receipts_read(sender, (size_t)n)) {
+        flush(sender);
+        return;
+    }
+    /* Other first bytes come from a program that is no peer, or turn the connection away. */
+    if (n == SLICE_RECEIPT_BYTES || (n > 0 && sender->backlog.peer == BACKLOG_PEER_SLICES)) {
+        notices_log(&sender->senders->calls.notices, uv_now(sender->loop), NOTICE_DAMAGED,
+                    sender->address, "they are no receipt");
+    }
+    disconnect(sender);
+}
+
+static void on_receipt_late(uv_timer_t *timer)
+{
+    struct sender *sender = timer->data;
+    if (sender->backlog.peer == BACKLOG_PEER_UNKNOWN) {
+        sender->backlog.peer = BACKLOG_PEER_EARLIER;
+        flush(sender);
+    }
+}
+
+/* Writes the preamble, and then the messages that wait. */
+static int plain_begin(struct sender *sender)
+{
+    unsigned char *head;
+    struct sending *sending = sending_new(1, PREAMBLE_BYTES, &head);
+    if (sending == NULL) {
+        return UV_ENOMEM;
+    }
+    struct preamble preamble = {.kind = PREAMBLE_RAFT, .destination = sender->peer};
+    sender->senders->calls.introduce(sender->senders->calls.context, sender->peer, &preamble);
+    preamble_encode(&preamble, head);
+    sending->sender = sender;
+    sending->next = sender->first;
+    if (sender->first == NULL) {
+        sender->end = &sending->next;
+    }
+    sender->first = sender->unwritten = sending;
+    plain_write(sender);
+    return 0;
+}
+
+static int connection_begin(struct sender *sender)
+{
+    sender->stream->data = sender;
+    int error = uv_read_start((uv_stream_t *)sender->stream, on_room, on_read);
+    if (error != 0) {
+        return error;
+    }
+    sender->connected_ms = uv_now(sender->loop);
+    uv_timer_start(&sender->pause, on_receipt_late,
+                   (sender->had_receipts ? RECEIPT_AGAIN_MS_MAX : RECEIPT_MS_MAX) +
+                       3 * (sender->connected_ms - sender->attempted_ms),
+                   0);
+    if (sender->channel == NULL) {
+        return plain_begin(sender);
+    }
+    sender->unencrypted = sender->first;
+    pieces_write(sender);
+    return 0;
+}
+
+static void attempt(struct sender *sender);
+
+static void on_attempted(void *owner, uv_tcp_t *stream, struct channel *channel, bool try_other)
+{
+    struct sender *sender = owner;
+    sender->call = NULL;
+    sender->stream = stream;
+    sender->channel = channel;
+    if (stream != NULL) {
+        if (connection_begin(sender) != 0) {
+            disconnect(sender);
+        }
+        return;
+    }
+    sender->n_passed += try_other;
+    const uint64_t now = uv_now(sender->loop);
+    const uint64_t expired_ms = now > WAIT_MS_MAX ? now - WAIT_MS_MAX : 0;
+    while (sender->first != NULL && sender->first->since_ms <= expired_ms) {
+        first_give_up(sender);
+    }
+    backlog_expire(&sender->backlog, expired_ms);
+    if (sender->first != NULL || sender->backlog.first != NULL) {
+        attempt(sender);
+    }
+}
+
+static void on_pause_over(uv_timer_t *timer)
+{
+    attempt(timer->data);
+}
+
+/* Connects now, or when the pause is over. Does nothing if there is a connection or an attempt:
+ * libuv stops all timers that are due before it calls the first one. So a message may be sent after
+ * the pause has ended, and before on_pause_over. */
+static void attempt(struct sender *sender)
+{
+    if (sender->stream != NULL || sender->call != NULL) {
+        return;
+    }
+    uint64_t now = uv_now(sender->loop);
+    uint64_t next_ms = sender->attempted_ms + PAUSE_MS;
+    if (now < next_ms && sender->attempted_ms != 0) {
+        uv_timer_start(&sender->pause, on_pause_over, next_ms - now, 0);
+        return;
+    }
+    sender->attempted_ms = now;
+    sender->call = call_begin(&sender->senders->calls, sender->peer, sender->address,
+                              sender->n_passed % ADDRESSES_MAX, on_attempted, sender);
+    if (sender->call == NULL) {
+        on_attempted(sender, NULL, NULL, false);
+    }
+}
+
+/* ---- Senders ---- */
+
+/* NULL: out of memory. */
+static struct sender *sender_new(struct senders *senders, raft_id peer, const char *address)
+{
+    struct sender *sender = calloc(1, sizeof(*sender));
+    if (sender == NULL || (sender->address = strdup(address)) == NULL) {
+        free(sender);
+        return NULL;
+    }
+    sender->senders = senders;
+    sender->next = senders->first;
+    senders->first = sender;
+    sender->loop = senders->calls.loop;
+    sender->peer = peer;
+    sender->end = &sender->first;
+    uv_timer_init(sender->loop, &sender->pause);
+    sender->pause.data = sender;
+    return sender;
+}
+
+static void on_pause_closed(uv_handle_t *handle)
+{
+    struct sender *sender = handle->data;
+    free(sender->address);
+    free(sender);
+}
+
+/* Gives up all messages, and takes the sender from the list that *link belongs to. */
+static void sender_close(struct sender **link)
+{
+    struct sender *sender = *link;
+    *link = sender->next;
+    if (sender->call != NULL) {
+        call_cancel(sender->call);
+    }
+    disconnect(sender);
+    uv_close((uv_handle_t *)&sender->pause, on_pause_closed);
+}
+
+static struct sender **sender_find(struct senders *senders, raft_id peer)
+{
+    struct sender **link = &senders->first;
+    while (*link != NULL && (*link)->peer != peer) {
+        link = &(*link)->next;
+    }
+    return link;
+}
+
+void senders_introduced(struct senders *senders, const struct preamble *preamble)
+{
+    struct sender *sender = *sender_find(senders, preamble->destination);
+    if (sender != NULL) {
+        sender->names_no_incarnation = preamble->incarnation == 0;
+    }
+}
+
+/* Any directory admits a preamble that names no incarnation, even an empty one in the place of a voter's. So such a
+ * connection is good only while a new one would name none either. */
+static bool is_outdated(struct sender *sender)
+{
+    if (!sender->names_no_incarnation) {
+        return false;
+    }
+    struct preamble preamble = {.kind = PREAMBLE_RAFT, .destination = sender->peer};
+    sender->senders->calls.introduce(sender->senders->calls.context, sender->peer, &preamble);
+    return preamble.incarnation != 0;
+}
+
+/* A peer at another address gets another sender. */
+static struct sender *sender_for(struct senders *senders, raft_id peer, const char *address)
+{
+    struct sender **link = sender_find(senders, peer);
+    if (*link != NULL && strcmp((*link)->address, address) == 0 && !is_outdated(*link)) {
+        return *link;
+    }
+    if (*link != NULL) {
+        sender_close(link);
+    }
+    return sender_new(senders, peer, address);
+}
+
+int senders_send(struct senders *senders, const struct raft_message *message, wire_done done,
+                 void *owner)
+{
+    struct sender *sender = sender_for(senders, message->server_id, message->server_address);
+    struct sending *sending = sender != NULL ? sending_of_message(message) : NULL;
+    if (sending == NULL) {
+        return RAFT_NOMEM;
+    }
+    sending->done = done;
+    sending->owner = owner;
+    sending->since_ms = uv_now(sender->loop);
+    if (!backlog_add(&sender->backlog, message, sending, sending->since_ms)) {
+        push(sender, sending);
+    }
+    flush(sender);
+    if (!uv_is_active((uv_handle_t *)&sender->pause)) {
+        attempt(sender);
+    }
+    return 0;
+}
+
+uint64_t senders_connected_ms(struct senders *senders, raft_id peer)
+{
+    const struct sender *sender = *sender_find(senders, peer);
+    return sender != NULL && sender->stream != NULL ? sender->connected_ms : UINT64_MAX;
+}
+
+void senders_cork(struct senders *senders, bool is_corked)
+{
+    senders->is_corked = is_corked;
+    for (struct sender *sender = senders->first; sender != NULL && !is_corked;
+         sender = sender->next) {
+        plain_write(sender);
+    }
+}
+
+void senders_close(struct senders *senders)
+{
+    while (senders->first != NULL) {
+        sender_close(&senders->first);
+    }
+}

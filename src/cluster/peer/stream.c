@@ -1,0 +1,82 @@
+/* See stream.h. */
+#include "cluster/peer/stream.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+
+/* A peer that confirms nothing for this long counts as gone. Otherwise a connection would stay open
+ * after a network failure. Messages into it would be lost, even many minutes after the network
+ * works again. */
+#define UNANSWERED_MS_MAX 10000u
+/* Finds idle connections whose peer vanished without closing them. */
+#define KEEPALIVE_SECONDS 30u
+
+uv_tcp_t *stream_new(uv_loop_t *loop)
+{
+    uv_tcp_t *stream = malloc(sizeof(*stream));
+    if (stream != NULL && uv_tcp_init(loop, stream) != 0) {
+        free(stream);
+        return NULL;
+    }
+    return stream;
+}
+
+void stream_configure(uv_tcp_t *stream)
+{
+    /* A failure of these settings only makes the connection slower. */
+    uv_tcp_nodelay(stream, 1);
+    uv_tcp_keepalive(stream, 1, KEEPALIVE_SECONDS);
+    uv_os_fd_t fd;
+    if (uv_fileno((uv_handle_t *)stream, &fd) == 0) {
+        const unsigned unanswered_ms = UNANSWERED_MS_MAX;
+        setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &unanswered_ms, sizeof(unanswered_ms));
+    }
+}
+
+void stream_delay_acks(uv_tcp_t *stream)
+{
+    uv_os_fd_t fd;
+    if (uv_fileno((uv_handle_t *)stream, &fd) == 0) {
+        setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &(int){0}, sizeof(int));
+    }
+}
+
+static void on_output_sent(uv_write_t *write, int status)
+{
+    (void)status;
+    free(write->data);
+    free(write);
+}
+
+void stream_send_output(uv_tcp_t *stream, struct channel *channel)
+{
+    uv_buf_t output = {0};
+    output.base = channel_take(channel, &output.len);
+    uv_write_t *write = output.base != NULL ? malloc(sizeof(*write)) : NULL;
+    if (write == NULL || uv_write(write, (uv_stream_t *)stream, &output, 1, on_output_sent) != 0) {
+        free(output.base);
+        free(write);
+        return;
+    }
+    write->data = output.base;
+}
+
+void stream_break(uv_tcp_t *stream)
+{
+    uv_os_fd_t fd;
+    if (uv_fileno((uv_handle_t *)stream, &fd) == 0) {
+        shutdown(fd, SHUT_RDWR);
+    }
+}
+
+static void stream_free(uv_handle_t *handle)
+{
+    free(handle);
+}
+
+void stream_close(uv_tcp_t *stream)
+{
+    uv_close((uv_handle_t *)stream, stream_free);
+}

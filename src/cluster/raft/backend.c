@@ -1,0 +1,566 @@
+/* See backend.h. When the log's descriptor becomes readable, log_reap reports the writes that are
+ * done. */
+#include "cluster/raft/backend.h"
+
+#include "cluster/raft/driver/driver.h"
+#include "state/machine/state.h"
+
+#include <assert.h>
+#include <endian.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+/* Throughput does not grow beyond the maximum. */
+#define SEGMENT_BYTES_MIN (256u << 10)
+#define SEGMENT_BYTES_MAX (8u << 20)
+/* Entries that are read at the start share memory of this size. */
+#define BATCH_BYTES (1u << 20)
+#define RETRY_MS    1000
+
+#define CONTENTS_MAGIC   0x4d564b54u /* "TKVM" */
+#define CONTENTS_VERSION 1
+
+/* The contents of a snapshot: the engine holds the state of this index. Little-endian. */
+struct contents {
+    uint32_t magic;
+    uint32_t version;
+    uint64_t cluster_id;
+    uint64_t index;
+};
+_Static_assert(sizeof(struct contents) == BACKEND_SNAPSHOT_BYTES, "as declared");
+
+void backend_snapshot_contents(uint64_t cluster_id, raft_index index,
+                               unsigned char ret_bytes[BACKEND_SNAPSHOT_BYTES])
+{
+    struct contents contents = {.magic = htole32(CONTENTS_MAGIC),
+                                .version = htole32(CONTENTS_VERSION),
+                                .cluster_id = htole64(cluster_id),
+                                .index = htole64(index)};
+    memcpy(ret_bytes, &contents, sizeof(contents));
+}
+
+bool backend_snapshot_check(const void *bytes, size_t n, raft_index index,
+                            const struct state *state, char *error_text, size_t error_text_size)
+{
+    struct contents manifest;
+    if (n < sizeof(manifest)) {
+        goto damaged;
+    }
+    memcpy(&manifest, bytes, sizeof(manifest));
+    if (le32toh(manifest.magic) != CONTENTS_MAGIC) {
+        goto damaged;
+    }
+    if (le32toh(manifest.version) != CONTENTS_VERSION) {
+        snprintf(error_text, error_text_size,
+                 "the log's snapshot has version %u, which is not known",
+                 le32toh(manifest.version));
+        return false;
+    }
+    if (le64toh(manifest.index) != index) {
+        goto damaged;
+    }
+    if (le64toh(manifest.cluster_id) != state_cluster_id(state) &&
+        le64toh(manifest.cluster_id) != state_cluster_id_before(state)) {
+        snprintf(error_text, error_text_size, "the log and the state belong to different clusters");
+        return false;
+    }
+    return true;
+damaged:
+    snprintf(error_text, error_text_size, "the log's snapshot is damaged");
+    return false;
+}
+
+static struct backend *backend_of(struct raft_io *io)
+{
+    return (struct backend *)io;
+}
+
+/* Keeps the cause for the driver's message. */
+static int io_status(struct raft_io *io, int error)
+{
+    if (error == 0) {
+        return 0;
+    }
+    snprintf(io->errmsg, sizeof(io->errmsg), "%s: %s", backend_of(io)->directory, strerror(-error));
+    return error == -ENOMEM ? RAFT_NOMEM : error == -ENOSPC ? RAFT_NOSPACE : RAFT_IOERR;
+}
+
+/* ---- Reading the log at the start ---- */
+
+static void loaded_free(struct backend_loaded *loaded)
+{
+    void *batch = NULL;
+    for (size_t i = 0; i < loaded->n; i++) {
+        if (loaded->entries[i].batch != batch) {
+            raft_free(loaded->entries[i].batch);
+        }
+        batch = loaded->entries[i].batch;
+    }
+    raft_free(loaded->entries);
+    raft_configuration_close(&loaded->base.configuration);
+    *loaded = (struct backend_loaded){0};
+}
+
+static int load_origin(void *context, const struct log_origin *origin)
+{
+    struct backend *backend = context;
+    loaded_free(&backend->loaded);
+    backend->last = origin->index;
+    if (origin->index == 0) {
+        return 0;
+    }
+    int rv = segment_bases_decode(origin, &backend->loaded.base);
+    if (rv == 0) {
+        rv = segment_bases_begin(&backend->bases, &backend->loaded.base);
+    }
+    return rv == 0 ? 0 : rv == RAFT_NOMEM ? -ENOMEM : -EBADMSG;
+}
+
+/* Copies the payload behind the one before, or into a new batch. */
+static int payload_copy(struct backend_loaded *loaded, const void *payload, size_t bytes,
+                        struct raft_entry *entry)
+{
+    struct raft_entry *before = loaded->n > 0 ? &loaded->entries[loaded->n - 1] : NULL;
+    if (before != NULL && loaded->batch_left >= bytes) {
+        entry->batch = before->batch;
+        entry->buf.base = (char *)before->buf.base + before->buf.len;
+    } else {
+        loaded->batch_left = bytes > BATCH_BYTES ? bytes : BATCH_BYTES;
+        entry->batch = entry->buf.base = raft_malloc(loaded->batch_left);
+        if (entry->batch == NULL) {
+            return -ENOMEM;
+        }
+    }
+    loaded->batch_left -= bytes;
+    memcpy(entry->buf.base, payload, bytes);
+    entry->buf.len = bytes;
+    return 0;
+}
+
+static int load_entry(void *context, uint64_t index, const struct log_entry *entry)
+{
+    struct backend *backend = context;
+    struct backend_loaded *loaded = &backend->loaded;
+    if (loaded->n == loaded->capacity) {
+        size_t capacity = loaded->capacity == 0 ? 1024 : 2 * loaded->capacity;
+        struct raft_entry *grown = raft_realloc(loaded->entries, capacity * sizeof(*grown));
+        if (grown == NULL) {
+            return -ENOMEM;
+        }
+        loaded->entries = grown;
+        loaded->capacity = capacity;
+    }
+    struct raft_entry *copy = &loaded->entries[loaded->n];
+    *copy = (struct raft_entry){.term = entry->term, .type = (enum raft_entry_type)entry->type};
+    int error = payload_copy(loaded, entry->payload, entry->bytes, copy);
+    if (error == 0 &&
+        segment_bases_add(&backend->bases, index, copy->term, copy->type, &copy->buf) != 0) {
+        error = -ENOMEM;
+    }
+    loaded->n++;
+    backend->last = index;
+    return error;
+}
+
+static void describe(void *context, uint64_t index, struct log_origin *ret_origin)
+{
+    struct backend *backend = context;
+    segment_bases_describe(&backend->bases, index, state_cluster_id(backend->state), ret_origin);
+}
+
+/* The term of an entry that the start has read. 0: there is none. */
+static raft_term loaded_term(const struct backend *backend, raft_index index)
+{
+    raft_index first = backend->loaded.base.index + 1;
+    if (index + 1 == first) {
+        return backend->loaded.base.term;
+    }
+    return index >= first && index - first < backend->loaded.n
+               ? backend->loaded.entries[index - first].term
+               : 0;
+}
+
+bool backend_knows(const struct backend *backend, raft_index index, raft_term term)
+{
+    return backend->loaded.base.index >= index || loaded_term(backend, index) == term;
+}
+
+/* ---- struct raft_io ---- */
+
+static int snapshot_copy(struct backend *backend, struct raft_snapshot **ret_snapshot)
+{
+    struct raft_snapshot *snapshot = raft_calloc(1, sizeof(*snapshot));
+    struct raft_buffer *contents = raft_calloc(1, sizeof(*contents));
+    if (contents != NULL) {
+        *contents = (struct raft_buffer){.base = raft_malloc(BACKEND_SNAPSHOT_BYTES),
+                                         .len = BACKEND_SNAPSHOT_BYTES};
+    }
+    const struct segment_base *known = &backend->snapshot;
+    if (snapshot == NULL || contents == NULL || contents->base == NULL ||
+        driver_configuration_copy(&known->configuration, &snapshot->configuration) != 0) {
+        raft_free(contents != NULL ? contents->base : NULL);
+        raft_free(contents);
+        raft_free(snapshot);
+        return RAFT_NOMEM;
+    }
+    backend_snapshot_contents(known->cluster_id, known->index, contents->base);
+    snapshot->index = known->index;
+    snapshot->term = known->term;
+    snapshot->configuration_index = known->configuration_index;
+    snapshot->bufs = contents;
+    snapshot->n_bufs = 1;
+    *ret_snapshot = snapshot;
+    return 0;
+}
+
+static int io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
+                   struct raft_snapshot **snapshot, raft_index *start_index,
+                   struct raft_entry *entries[], size_t *n_entries)
+{
+    struct backend *backend = backend_of(io);
+    struct backend_loaded *loaded = &backend->loaded;
+    *snapshot = NULL;
+    backend->snapshot = loaded->base; /* With its configuration */
+    loaded->base = (struct segment_base){0};
+    if (backend->snapshot.index > 0) {
+        int rv = snapshot_copy(backend, snapshot);
+        if (rv != 0) {
+            return rv;
+        }
+    }
+    *term = backend->term;
+    *voted_for = backend->vote;
+    *start_index = backend->snapshot.index + 1;
+    *entries = loaded->entries;
+    *n_entries = loaded->n;
+    *loaded = (struct backend_loaded){0};
+    return 0;
+}
+
+static int io_set_term(struct raft_io *io, raft_term term)
+{
+    struct backend *backend = backend_of(io);
+    backend->term = term;
+    backend->vote = 0;
+    return io_status(io, log_vote_store(backend->log, term, 0));
+}
+
+static int io_set_vote(struct raft_io *io, raft_id vote)
+{
+    struct backend *backend = backend_of(io);
+    backend->vote = vote;
+    return io_status(io, log_vote_store(backend->log, backend->term, vote));
+}
+
+struct append {
+    struct log_append request;
+    struct backend *backend;
+    struct raft_io_append *raft;
+    struct log_entry entries[];
+};
+
+static void appended(struct log_append *request, int error)
+{
+    struct append *append = (struct append *)request;
+    struct raft_io_append *raft = append->raft;
+    int status = error == -ECANCELED ? RAFT_CANCELED : io_status(&append->backend->io, error);
+    free(append);
+    raft->cb(raft, status);
+}
+
+static int io_append(struct raft_io *io, struct raft_io_append *request,
+                     const struct raft_entry entries[], unsigned n, raft_io_append_cb done)
+{
+    struct append *append = calloc(1, sizeof(*append) + n * sizeof(append->entries[0]));
+    if (append == NULL) {
+        return RAFT_NOMEM;
+    }
+    struct backend *backend = backend_of(io);
+    for (unsigned i = 0; i < n; i++) {
+        const struct raft_entry *entry = &entries[i];
+        int rv = segment_bases_add(&backend->bases, backend->last + 1 + i, entry->term, entry->type,
+                                   &entry->buf);
+        if (rv != 0) {
+            free(append);
+            return rv;
+        }
+        append->entries[i] = (struct log_entry){.term = entry->term,
+                                                .type = (uint8_t)entry->type,
+                                                .payload = entry->buf.base,
+                                                .bytes = entry->buf.len};
+    }
+    append->request = (struct log_append){
+        .index = backend->last + 1, .entries = append->entries, .n = n, .done = appended};
+    append->backend = backend;
+    append->raft = request;
+    request->cb = done;
+    backend->last += n;
+    log_append(backend->log, &append->request);
+    return 0;
+}
+
+/* The next append replaces the entries. */
+static int io_truncate(struct raft_io *io, raft_index index)
+{
+    struct backend *backend = backend_of(io);
+    segment_bases_truncate(&backend->bases, index);
+    backend->last = index - 1;
+    return 0;
+}
+
+static int io_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put *put,
+                           const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb done)
+{
+    struct raft_configuration configuration;
+    int rv = driver_configuration_copy(&snapshot->configuration, &configuration);
+    if (rv != 0) {
+        return rv;
+    }
+    struct backend *backend = backend_of(io);
+    raft_configuration_close(&backend->snapshot.configuration);
+    backend->snapshot = (struct segment_base){.index = snapshot->index,
+                                              .term = snapshot->term,
+                                              .configuration = configuration,
+                                              .configuration_index = snapshot->configuration_index,
+                                              .cluster_id = state_cluster_id(backend->state)};
+    segment_bases_settle(&backend->bases, snapshot->index);
+    log_trim(backend->log, snapshot->index,
+             snapshot->index > trailing ? snapshot->index + 1 - trailing : 1);
+    done(put, 0);
+    return 0;
+}
+
+static int io_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *get,
+                           raft_io_snapshot_get_cb done)
+{
+    struct backend *backend = backend_of(io);
+    struct raft_snapshot *snapshot;
+    int rv = backend->snapshot.index > 0 ? snapshot_copy(backend, &snapshot) : RAFT_NOTFOUND;
+    if (rv == 0) {
+        done(get, snapshot, 0);
+    }
+    return rv;
+}
+
+/* ---- Reading entries again ---- */
+
+#define READ_ENTRIES_MAX 1024
+
+int backend_read(struct backend *backend, raft_index index, size_t bytes_max, unsigned n_max,
+                 struct raft_entry *entries, unsigned *ret_n, void **ret_base)
+{
+    n_max = n_max < READ_ENTRIES_MAX ? n_max : READ_ENTRIES_MAX;
+    struct log_entry read[READ_ENTRIES_MAX];
+    size_t n = 0;
+    int error = log_read(backend->log, index, bytes_max, n_max, read, &n, ret_base);
+    if (error != 0) {
+        return error == -ENOMEM    ? RAFT_NOMEM
+               : error == -ENOENT  ? RAFT_NOTFOUND
+               : error == -EBADMSG ? RAFT_CORRUPT
+                                   : RAFT_IOERR;
+    }
+    for (size_t i = 0; i < n; i++) {
+        char *payload = (char *)*ret_base + ((const char *)read[i].payload - (char *)*ret_base);
+        entries[i] = (struct raft_entry){.term = read[i].term,
+                                         .type = (enum raft_entry_type)read[i].type,
+                                         .buf = {.base = payload, .len = read[i].bytes},
+                                         .batch = *ret_base};
+    }
+    *ret_n = (unsigned)n;
+    return 0;
+}
+
+/* ---- Before the driver loads the log ---- */
+
+bool backend_is_new(const struct backend *backend)
+{
+    /* A crash while the node founds its cluster leaves the first term. */
+    return backend->last == 0 && backend->vote == 0 && backend->term <= 1;
+}
+
+int backend_configuration(const struct backend *backend,
+                          struct raft_configuration *ret_configuration)
+{
+    const struct backend_loaded *loaded = &backend->loaded;
+    for (size_t i = loaded->n; i > 0; i--) {
+        if (loaded->entries[i - 1].type == RAFT_CHANGE) {
+            return raft_configuration_decode(&loaded->entries[i - 1].buf, ret_configuration);
+        }
+    }
+    return driver_configuration_copy(&loaded->base.configuration, ret_configuration);
+}
+
+static void stored(struct raft_io_append *request, int status)
+{
+    *(int *)request->data = status;
+}
+
+void backend_settle(struct backend *backend)
+{
+    while (log_waits(backend->log)) {
+        log_reap(backend->log, true);
+        if (log_trouble(backend->log) != 0) {
+            log_abandon(backend->log, log_trouble(backend->log));
+        }
+    }
+}
+
+int backend_configure(struct backend *backend, const struct raft_configuration *configuration)
+{
+    raft_index index = backend->last + 1;
+    struct raft_entry entry = {.type = RAFT_CHANGE};
+    int status = -1;
+    struct raft_io_append request = {.data = &status};
+    entry.term = loaded_term(backend, backend->last);
+    entry.term = entry.term == 0 ? 1 : entry.term;
+    int rv = raft_configuration_encode(configuration, &entry.buf);
+    if (rv == 0 && backend->term < entry.term) {
+        rv = io_set_term(&backend->io, entry.term);
+    }
+    if (rv == 0) {
+        rv = io_append(&backend->io, &request, &entry, 1, stored);
+    }
+    if (rv == 0) {
+        backend_settle(backend);
+        rv = status;
+    }
+    if (rv == 0) {
+        struct log_entry loaded = {.term = entry.term,
+                                   .type = RAFT_CHANGE,
+                                   .payload = entry.buf.base,
+                                   .bytes = entry.buf.len};
+        segment_bases_truncate(&backend->bases, index); /* load_entry adds it again */
+        rv = io_status(&backend->io, load_entry(backend, index, &loaded));
+    }
+    raft_free(entry.buf.base);
+    return rv;
+}
+
+int backend_restart(struct backend *backend, const struct segment_base *base)
+{
+    struct raft_configuration configuration;
+    int rv = driver_configuration_copy(&base->configuration, &configuration);
+    if (rv != 0) {
+        return rv;
+    }
+    if (backend->term < base->term && (rv = io_set_term(&backend->io, base->term)) != 0) {
+        raft_configuration_close(&configuration);
+        return rv;
+    }
+    loaded_free(&backend->loaded);
+    backend->loaded.base = *base;
+    backend->loaded.base.configuration = configuration;
+    rv = segment_bases_begin(&backend->bases, base);
+    if (rv != 0) {
+        return rv;
+    }
+    struct log_origin described = {.index = base->index};
+    segment_bases_describe(&backend->bases, base->index, base->cluster_id, &described);
+    described.term = base->term;
+    backend->last = base->index;
+    return io_status(&backend->io, log_restart(backend->log, &described));
+}
+
+/* ---- Open and close ---- */
+
+static void on_readable(uv_poll_t *readable, int status, int events)
+{
+    struct backend *backend = readable->data;
+    uint64_t n;
+    ssize_t got = read(backend->event_fd, &n, sizeof(n));
+    (void)got;
+    (void)status;
+    (void)events;
+    log_reap(backend->log, false);
+}
+
+int backend_trouble(struct backend *backend, uint64_t now_ms)
+{
+    int error = log_trouble(backend->log);
+    if (now_ms - backend->retried_ms >= RETRY_MS) {
+        backend->retried_ms = now_ms;
+        log_retry(backend->log);
+    }
+    return -error;
+}
+
+static uint64_t segment_size(uint64_t cache_bytes)
+{
+    if (cache_bytes / 2 < SEGMENT_BYTES_MIN) {
+        return SEGMENT_BYTES_MIN;
+    }
+    return cache_bytes / 2 < SEGMENT_BYTES_MAX ? cache_bytes / 2 : SEGMENT_BYTES_MAX;
+}
+
+int backend_open(struct backend *backend, uv_loop_t *loop, const char *directory,
+                 const struct state *state, raft_index applied, uint64_t cache_bytes,
+                 char *error_text, size_t error_text_size)
+{
+    struct log_options options = {.directory = directory,
+                                  .segment_bytes = segment_size(cache_bytes),
+                                  .applied = applied,
+                                  .context = backend,
+                                  .load_origin = load_origin,
+                                  .load_entry = load_entry,
+                                  .describe = describe};
+    *backend = (struct backend){.directory = directory, .state = state};
+    backend->io = (struct raft_io){.version = 2,
+                                   .load = io_load,
+                                   .set_term = io_set_term,
+                                   .set_vote = io_set_vote,
+                                   .append = io_append,
+                                   .truncate = io_truncate,
+                                   .snapshot_put = io_snapshot_put,
+                                   .snapshot_get = io_snapshot_get};
+    backend->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (backend->event_fd < 0 || segment_bases_open(&backend->bases) != 0) {
+        snprintf(error_text, error_text_size, "%s: no memory or no descriptor", directory);
+        goto fail;
+    }
+    options.event_fd = backend->event_fd;
+    if (log_open(&options, &backend->log, error_text, error_text_size) != 0) {
+        goto fail;
+    }
+    uint64_t term = 0;
+    uint64_t vote = 0;
+    int error = log_vote_load(backend->log, &term, &vote);
+    if (error != 0) {
+        snprintf(error_text, error_text_size, "%s/vote: %s", directory,
+                 error == -EBADMSG ? "both copies are damaged" : strerror(-error));
+        goto fail;
+    }
+    backend->term = term;
+    backend->vote = vote;
+    int rv = uv_poll_init(loop, &backend->readable, backend->event_fd);
+    if (rv != 0) {
+        snprintf(error_text, error_text_size, "event loop: %s", uv_strerror(rv));
+        goto fail;
+    }
+    backend->readable.data = backend;
+    uv_poll_start(&backend->readable, UV_READABLE, on_readable);
+    return 0;
+fail:
+    if (backend->log != NULL) {
+        log_close(backend->log);
+    }
+    loaded_free(&backend->loaded);
+    segment_bases_close(&backend->bases);
+    if (backend->event_fd >= 0) {
+        close(backend->event_fd);
+    }
+    return -1;
+}
+
+void backend_close(struct backend *backend)
+{
+    log_close(backend->log);
+    loaded_free(&backend->loaded);
+    raft_configuration_close(&backend->snapshot.configuration);
+    segment_bases_close(&backend->bases);
+    uv_close((uv_handle_t *)&backend->readable, NULL);
+    close(backend->event_fd);
+}

@@ -1,0 +1,115 @@
+/* Committed entries: the core learns of configurations, and the application receives all entries.
+ *
+ * There are two positions, because after a restart the state may be ahead of the log. Entries that
+ * the state already contains are not applied again, but their configurations are still reported. */
+#include "cluster/raft/driver/driver.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Work per call, so that heartbeats do not wait for a long backlog. */
+#define ENTRIES_PER_CALL 64
+#define BYTES_PER_CALL   (4u << 20)
+
+/* Tells the core that the configuration of entry `index` is committed. */
+static void report_configuration(struct driver *driver, raft_index index,
+                                 const struct raft_buffer *payload)
+{
+    struct raft_configuration configuration;
+    int rv = raft_configuration_decode(payload, &configuration);
+    if (rv != 0) {
+        goto fail;
+    }
+    struct raft_configuration copy;
+    rv = driver_configuration_copy(&configuration, &copy);
+    if (rv != 0) {
+        raft_configuration_close(&configuration);
+        goto fail;
+    }
+    raft_configuration_close(&driver->configuration);
+    driver->configuration = configuration;
+    driver->configuration_index = index;
+    struct raft *raft = &driver->raft;
+    if (raft->configuration_uncommitted_index > index &&
+        raft->configuration_committed_index < index) {
+        /* A newer change is pending. The core would ignore this one, and then go back too far if
+         * the newer one is truncated. */
+        raft_configuration_close(&raft->configuration_committed);
+        raft->configuration_committed = copy;
+        raft->configuration_committed_index = index;
+        return;
+    }
+    /* The core owns the copy in any case. */
+    struct raft_event event = {.type = RAFT_CONFIGURATION,
+                               .configuration = {.index = index, .conf = copy}};
+    rv = driver_step(driver, &event);
+    if (rv == 0) {
+        return;
+    }
+fail:
+    driver_fail(driver, "the configuration of entry %llu was refused: %s", index,
+                raft_strerror(rv));
+}
+
+static size_t apply_bytes(const struct driver *driver, const struct log_slot *slot)
+{
+    if (slot->type != RAFT_COMMAND || driver->callbacks->apply_bytes == NULL) {
+        return slot->payload.len;
+    }
+    return driver->callbacks->apply_bytes(driver->context, &slot->payload);
+}
+
+/* False: nothing can be applied now. Otherwise adds the size of the applied entry to *bytes. */
+static bool commit_one(struct driver *driver, size_t *bytes)
+{
+    raft_index index = driver->committed_seen + 1;
+    if (index > driver->applied && !driver->callbacks->apply_ready(driver->context)) {
+        return false;
+    }
+    /* A copy: a nested step may move the slots. */
+    struct log_slot slot = *log_cache_at(&driver->log, index);
+    driver->committed_seen = index;
+    *bytes += apply_bytes(driver, &slot);
+    slot.batch->references++;
+    if (slot.type == RAFT_CHANGE) {
+        report_configuration(driver, index, &slot.payload);
+    }
+    if (index > driver->applied && !driver->failed) {
+        int rv =
+            driver->callbacks->apply(driver->context, index, slot.term, slot.type, &slot.payload);
+        driver->applied = index;
+        if (rv != 0) {
+            driver_fail(driver, "entry %llu cannot be applied", index);
+        }
+    }
+    log_batch_release(slot.batch);
+    return true;
+}
+
+bool driver_resume(struct driver *driver)
+{
+    if (driver->committing || driver->closing || driver->failed) {
+        return false;
+    }
+    driver->committing = true;
+    bool progress = true;
+    size_t bytes = 0;
+    for (unsigned i = 0;
+         i < ENTRIES_PER_CALL && bytes < BYTES_PER_CALL && progress && !driver->failed &&
+         !driver->closing && driver->committed_seen < raft_commit_index(&driver->raft);
+         i++) {
+        progress = commit_one(driver, &bytes);
+    }
+    driver->committing = false;
+    if (driver->closing || driver->failed) {
+        return false;
+    }
+    driver_reads_serve(driver);
+    return progress && driver->committed_seen < raft_commit_index(&driver->raft);
+}
+
+void driver_commit(struct driver *driver)
+{
+    driver_resume(driver);
+}

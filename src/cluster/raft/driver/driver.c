@@ -1,0 +1,544 @@
+/* The step: gives one event to the core and carries out the answer, in an order that safety depends
+ * on. First come the term and the vote (synchronously), then entries into the log and to the disk,
+ * then messages. State changes and commits come last, because they may cause another step.
+ *
+ * Any failure of the log's disk is final: driver_fail. The driver then sends and applies nothing
+ * more. */
+#include "cluster/raft/driver/driver.h"
+
+#include "runtime/log.h"
+
+#include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define BARRIER_BYTES 8 /* The minimum of the backend's format */
+/* An unhealthy node does not stand for this many election timeouts without a leader. Other nodes stand
+ * after one or two, and can try again once or twice. */
+#define UNHEALTHY_TIMEOUTS 4
+
+void driver_fail(struct driver *driver, const char *format, ...)
+{
+    if (driver->failed) {
+        return;
+    }
+    driver->failed = true;
+    char reason[512];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(reason, sizeof(reason), format, arguments);
+    va_end(arguments);
+    driver_reads_fail(driver, RAFT_IOERR);
+    driver->callbacks->failed(driver->context, reason);
+}
+
+int driver_configuration_copy(const struct raft_configuration *from, struct raft_configuration *to)
+{
+    raft_configuration_init(to);
+    for (unsigned i = 0; i < from->n; i++) {
+        const struct raft_server *server = &from->servers[i];
+        int rv = raft_configuration_add(to, server->id, server->address, server->role);
+        if (rv != 0) {
+            raft_configuration_close(to);
+            return rv;
+        }
+    }
+    return 0;
+}
+
+struct driver_peer *driver_peer(struct driver *driver, raft_id id)
+{
+    for (size_t i = 0; i < driver->n_peers; i++) {
+        if (driver->peers[i].id == id) {
+            return &driver->peers[i];
+        }
+    }
+    if (driver->n_peers == DRIVER_PEERS_MAX) {
+        /* A server that has left makes room once no message to it is queued. */
+        for (size_t i = 0; i < driver->n_peers; i++) {
+            if (driver_server_find(driver, driver->peers[i].id) == NULL &&
+                driver->peers[i].queued == 0) {
+                driver->peers[i] = (struct driver_peer){.id = id};
+                return &driver->peers[i];
+            }
+        }
+        return NULL;
+    }
+    driver->peers[driver->n_peers] = (struct driver_peer){.id = id};
+    return &driver->peers[driver->n_peers++];
+}
+
+static const struct driver_peer *peer_find(const struct driver *driver, raft_id id)
+{
+    for (size_t i = 0; i < driver->n_peers; i++) {
+        if (driver->peers[i].id == id) {
+            return &driver->peers[i];
+        }
+    }
+    return NULL;
+}
+
+bool driver_peer_answers(const struct driver *driver, raft_id id)
+{
+    const struct driver_peer *peer = peer_find(driver, id);
+    return id == driver->raft.id || (peer != NULL && peer->heard_ms != 0 &&
+                                     driver->callbacks->now_ms(driver->context) - peer->heard_ms <
+                                         driver->raft.election_timeout);
+}
+
+/* Number of voters that have followed this node since then, including this node. */
+static unsigned followers_since(const struct driver *driver, uint64_t since_ms)
+{
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    unsigned n = 0;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const struct raft_server *server = &configuration->servers[i];
+        const struct driver_peer *peer = peer_find(driver, server->id);
+        n += server->role == RAFT_VOTER &&
+             (server->id == driver->raft.id || (peer != NULL && peer->followed_ms >= since_ms));
+    }
+    return n;
+}
+
+uint64_t driver_majority_followed_ms(const struct driver *driver)
+{
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    unsigned n_voters = 0;
+    uint64_t latest_ms = 0;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        n_voters += configuration->servers[i].role == RAFT_VOTER;
+    }
+    for (size_t i = 0; i < driver->n_peers; i++) {
+        uint64_t followed_ms = driver->peers[i].followed_ms;
+        if (followed_ms > latest_ms && followers_since(driver, followed_ms) > n_voters / 2) {
+            latest_ms = followed_ms;
+        }
+    }
+    return latest_ms;
+}
+
+enum driver_health driver_peer_health(const struct driver *driver, raft_id id)
+{
+    if (id == driver->raft.id) {
+        return driver->health;
+    }
+    const struct driver_peer *peer = peer_find(driver, id);
+    return peer != NULL ? peer->health : DRIVER_HEALTH_UNKNOWN;
+}
+
+void driver_set_health(struct driver *driver, enum driver_health health)
+{
+    driver->health = health;
+}
+
+bool driver_newly_elected(const struct driver *driver)
+{
+    return driver_is_leader(driver) &&
+           driver->callbacks->now_ms(driver->context) - driver->elected_ms <
+               driver->raft.election_timeout;
+}
+
+bool driver_is_leader(const struct driver *driver)
+{
+    return driver->raft.state == RAFT_LEADER && !driver->closing && !driver->failed;
+}
+
+/* ---- Entries to the disk ---- */
+
+struct append_request {
+    struct raft_io_append request;
+    struct driver *driver;
+    raft_index index;
+    unsigned n;
+    uint64_t serial; /* Serial of the first entry */
+    struct log_batch *batch;
+    struct raft_entry entries[];
+};
+
+/* How many entries of the request are still in the log. Later truncations may have removed the
+ * rest. */
+static unsigned still_logged(const struct append_request *append)
+{
+    const struct log_cache *log = &append->driver->log;
+    unsigned n = append->n;
+    while (n > 0 && (!log_cache_has(log, append->index + n - 1) ||
+                     log_cache_at(log, append->index + n - 1)->serial != append->serial + n - 1)) {
+        n--;
+    }
+    return n;
+}
+
+static void append_done(struct raft_io_append *request, int status)
+{
+    struct append_request *append = request->data;
+    struct driver *driver = append->driver;
+    driver->appends_done++;
+    if (status != 0 && !driver->closing) {
+        driver_fail(driver, "writing the log failed: %s (%s)", raft_strerror(status),
+                    driver->io->errmsg);
+    }
+    if (status == 0 && !driver->failed) {
+        unsigned n = still_logged(append);
+        if (n > 0 && append->index + n - 1 > driver->persisted) {
+            driver->persisted = append->index + n - 1;
+        }
+    }
+    log_batch_release(append->batch);
+    free(append);
+}
+
+static int truncate_log(struct driver *driver, raft_index from)
+{
+    log_cache_truncate(&driver->log, from);
+    if (driver->persisted >= from) {
+        driver->persisted = from - 1;
+    }
+    return driver->io->truncate(driver->io, from);
+}
+
+/* If a change of the configuration is truncated away, the core returns to the newest one reported
+ * as committed. But the log may contain a later one that is committed and not yet applied here.
+ * That one is in force, and the core would ignore a report of it. */
+static int adopt_logged_configuration(struct driver *driver)
+{
+    struct raft *raft = &driver->raft;
+    if (raft->configuration_uncommitted_index != 0) {
+        return 0; /* Not truncated, or replaced by a newer one */
+    }
+    raft_index index = driver->log.last;
+    while (index > raft->configuration_committed_index && log_cache_has(&driver->log, index) &&
+           log_cache_at(&driver->log, index)->type != RAFT_CHANGE) {
+        index--;
+    }
+    if (index <= raft->configuration_committed_index || !log_cache_has(&driver->log, index)) {
+        return 0;
+    }
+    struct raft_configuration configuration;
+    int rv = raft_configuration_decode(&log_cache_at(&driver->log, index)->payload, &configuration);
+    if (rv != 0) {
+        return rv;
+    }
+    raft_configuration_close(&raft->configuration);
+    raft->configuration = configuration;
+    raft->configuration_uncommitted_index = index;
+    return 0;
+}
+
+/* Adds entries to the log in memory. NULL: the driver has failed. */
+static struct append_request *log_entries(struct driver *driver, raft_index index,
+                                          struct raft_entry *entries, unsigned n)
+{
+    struct append_request *append = calloc(1, sizeof(*append) + n * sizeof(*entries));
+    int rv = RAFT_NOMEM;
+    if (append == NULL || (append->batch = log_batch_new(entries[0].batch)) == NULL) {
+        goto fail;
+    }
+    if (index <= driver->log.last && ((rv = truncate_log(driver, index)) != 0 ||
+                                      (rv = adopt_logged_configuration(driver)) != 0)) {
+        goto fail;
+    }
+    assert(index == driver->log.last + 1);
+    if ((rv = log_cache_reserve(&driver->log, n)) != 0) {
+        goto fail;
+    }
+    append->request.data = append;
+    append->driver = driver;
+    append->index = index;
+    append->n = n;
+    append->serial = driver->log.serial + 1;
+    memcpy(append->entries, entries, n * sizeof(*entries));
+    for (unsigned i = 0; i < n; i++) {
+        assert(entries[i].batch == entries[0].batch);
+        log_cache_push(&driver->log, &entries[i], append->batch);
+        /* For a change, the core records the index of the first new entry in the message instead.
+         * The change would then never commit here. */
+        if (entries[i].type == RAFT_CHANGE) {
+            driver->raft.configuration_uncommitted_index = index + i;
+        }
+    }
+    return append;
+fail:
+    if (append != NULL && append->batch != NULL) {
+        log_batch_release(append->batch);
+    } else {
+        raft_free(entries[0].batch);
+    }
+    free(append);
+    driver_fail(driver, "appending to the log failed: %s", raft_strerror(rv));
+    return NULL;
+}
+
+static void store_entries(struct driver *driver, struct append_request *append)
+{
+    int rv = RAFT_CANCELED;
+    if (!driver->failed) {
+        driver->appends_begun++;
+        rv = driver->io->append(driver->io, &append->request, append->entries, append->n,
+                                append_done);
+    }
+    if (rv != 0) {
+        log_batch_release(append->batch);
+        free(append);
+        driver_fail(driver, "writing the log failed: %s", driver->io->errmsg);
+    }
+}
+
+/* ---- The step ---- */
+
+/* The backend's set_term deletes the vote, and the core raises both flags on each vote. So this
+ * stores only what has changed, the term first. */
+static void store_term_and_vote(struct driver *driver)
+{
+    struct raft *raft = &driver->raft;
+    if (raft->current_term != driver->disk_term) {
+        if (driver->io->set_term(driver->io, raft->current_term) != 0) {
+            driver_fail(driver, "storing the term failed: %s", driver->io->errmsg);
+            return;
+        }
+        driver->disk_term = raft->current_term;
+        driver->disk_vote = 0;
+    }
+    if (raft->voted_for != driver->disk_vote) {
+        if (driver->io->set_vote(driver->io, raft->voted_for) != 0) {
+            driver_fail(driver, "storing the vote failed: %s", driver->io->errmsg);
+            return;
+        }
+        driver->disk_vote = raft->voted_for;
+    }
+}
+
+/* Makes sure that each leader commits an entry of its own term before it changes the configuration.
+ * Otherwise a change by an earlier leader, unknown here, could be committed beside this leader's,
+ * by disjoint majorities. The core adds such an entry only if it has uncommitted ones. */
+static void begin_term(struct driver *driver)
+{
+    raft_index last = driver->log.last;
+    driver->barrier_due = !log_cache_has(&driver->log, last) ||
+                          log_cache_at(&driver->log, last)->term != driver->raft.current_term;
+    driver->election_index = raft_last_index(&driver->raft) + (driver->barrier_due ? 1 : 0);
+    driver->elections++;
+    driver->elected_ms = driver->callbacks->now_ms(driver->context);
+    if (driver->applied > raft_last_index(&driver->raft)) {
+        driver_fail(driver,
+                    "the state is at index %llu, but the log ends at %llu: one of the two "
+                    "was replaced",
+                    driver->applied, raft_last_index(&driver->raft));
+    }
+}
+
+static void role_changed(struct driver *driver)
+{
+    driver->barrier_due = false;
+    driver_gather_forget(driver);
+    driver_flight_forget(driver);
+    if (driver->raft.state == RAFT_LEADER) {
+        begin_term(driver);
+        if (driver->failed) {
+            return;
+        }
+        for (size_t i = 0; i < driver->n_peers; i++) {
+            driver->peers[i].nonce_acked = 0;
+            driver->peers[i].offered_ms = 0;
+            driver->peers[i].too_far_behind = false;
+            driver->peers[i].snapshot_due = false;
+        }
+    } else {
+        driver->promoting = 0;
+        driver->successor = 0;
+        driver_reads_fail(driver, RAFT_LEADERSHIPLOST);
+    }
+    driver->callbacks->state_changed(driver->context);
+}
+
+/* At each timeout the leader's core sends heartbeats to the servers that are due for one. A server
+ * that was silent since the last timeout then receives entries only with heartbeats. So a timeout
+ * waits until all servers are due, if that is soon: each can then answer before the next timeout. A
+ * server that is sent nothing stays due for ever. */
+static uint64_t next_timeout(const struct driver *driver)
+{
+    uint64_t at = raft_timeout(&driver->raft);
+    if (driver->raft.state != RAFT_LEADER) {
+        return at;
+    }
+    uint64_t earliest = driver->last_timeout_ms + driver->raft.heartbeat_timeout;
+    at = at < earliest ? earliest : at;
+    uint64_t all_due = driver->last_append_ms + driver->raft.heartbeat_timeout;
+    if (at < all_due && all_due <= at + driver->raft.heartbeat_timeout) {
+        at = all_due;
+    }
+    return at;
+}
+
+void driver_timer_arm(struct driver *driver)
+{
+    uint64_t now = driver->callbacks->now_ms(driver->context);
+    uint64_t at = next_timeout(driver);
+    uint64_t gathered_at = driver_gather_due_ms(driver);
+    uint64_t reads_at = driver_reads_due_ms(driver);
+    at = gathered_at < at ? gathered_at : at;
+    at = reads_at < at ? reads_at : at;
+    at = at <= now ? now + 1 : at;
+    if (driver->timer_ms != 0 && (driver->timer_ms == at || driver->timer_ms <= now)) {
+        return;
+    }
+    driver->timer_ms = at;
+    driver->callbacks->set_timer(driver->context, at);
+}
+
+int driver_step(struct driver *driver, struct raft_event *event)
+{
+    assert(!driver->closing && !driver->failed);
+    event->time = driver->callbacks->now_ms(driver->context);
+    event->capacity = (unsigned short)driver->health;
+    struct raft *raft = &driver->raft;
+    raft_term term = raft->current_term;
+    struct raft_update update;
+    int rv = raft_step(raft, event, &update);
+    if (rv != 0) {
+        return rv;
+    }
+    if ((update.flags & (RAFT_UPDATE_CURRENT_TERM | RAFT_UPDATE_VOTED_FOR)) != 0) {
+        store_term_and_vote(driver);
+    }
+    struct append_request *append = NULL;
+    if ((update.flags & (RAFT_UPDATE_ENTRIES)) != 0 && !driver->failed) {
+        append = log_entries(driver, update.entries.index, update.entries.batch, update.entries.n);
+    }
+    /* The array belongs to the core and is valid until the next step. */
+    if ((update.flags & (RAFT_UPDATE_MESSAGES)) != 0) {
+        for (unsigned i = 0; i < update.messages.n && !driver->failed; i++) {
+            driver_send(driver, &update.messages.batch[i]);
+        }
+    }
+    /* After the messages: the other nodes store the entries at the same time. */
+    if (append != NULL) {
+        store_entries(driver, append);
+    }
+    if (driver->failed) {
+        return 0;
+    }
+    if ((update.flags & (RAFT_UPDATE_STATE)) != 0) {
+        role_changed(driver);
+    } else if (raft->current_term != term) {
+        driver->callbacks->state_changed(driver->context);
+    }
+    if ((update.flags & (RAFT_UPDATE_COMMIT_INDEX)) != 0) {
+        if (driver_is_leader(driver)) {
+            driver_gather_committed(driver);
+        }
+        driver_commit(driver);
+    }
+    if (driver->failed) {
+        return 0;
+    }
+    driver_promotion_check(driver);
+    if (!driver->failed) {
+        driver_transfer_check(driver);
+    }
+    if (!driver->failed) {
+        driver_timer_arm(driver);
+    }
+    return 0;
+}
+
+int driver_mark_log(struct driver *driver)
+{
+    int rv = 0;
+    /* The core does not learn of this term. The next one that it stores is not lower. */
+    if (driver->disk_term == 0 && !driver->closing && !driver->failed) {
+        rv = driver->io->set_term(driver->io, 1);
+    }
+    if (rv != 0) {
+        driver_fail(driver, "writing the term failed: %s", driver->io->errmsg);
+    }
+    return rv;
+}
+
+/* An unhealthy follower forgets its leader after the timeout, as a candidate would. Otherwise it would
+ * refuse its vote to others. */
+static void hold_back(struct driver *driver, uint64_t now)
+{
+    struct raft *raft = &driver->raft;
+    if (driver->health == DRIVER_HEALTHY || now < raft_timeout(raft) ||
+        now - driver->leader_heard_ms >= (uint64_t)UNHEALTHY_TIMEOUTS * raft->election_timeout) {
+        return;
+    }
+    raft->follower_state.current_leader.id = 0;
+    raft->election_timer_start = now;
+}
+
+void driver_timeout(struct driver *driver)
+{
+    driver->timer_ms = 0;
+    if (driver->closing || driver->failed) {
+        return;
+    }
+    uint64_t now = driver->callbacks->now_ms(driver->context);
+    if (driver->raft.state == RAFT_FOLLOWER && !driver->callbacks->may_stand(driver->context)) {
+        driver->raft.election_timer_start = now;
+    }
+    if (driver->raft.state == RAFT_FOLLOWER) {
+        hold_back(driver, now);
+    }
+    driver_gather_timeout(driver);
+    if (now >= next_timeout(driver)) {
+        driver->last_timeout_ms = now;
+        struct raft_event event = {.type = RAFT_TIMEOUT};
+        int rv = driver_step(driver, &event);
+        if (rv != 0) {
+            driver_fail(driver, "raft refused a timeout: %s", raft_strerror(rv));
+        }
+    }
+    if (driver->failed) {
+        return;
+    }
+    driver_reads_retry(driver);
+    driver_timer_arm(driver);
+}
+
+static void submit_barrier(struct driver *driver)
+{
+    struct raft_buffer payload = {.len = BARRIER_BYTES, .base = raft_calloc(1, BARRIER_BYTES)};
+    if (payload.base == NULL) {
+        return; /* barrier_due stays set */
+    }
+    driver->barrier_due = false;
+    if (driver_submit(driver, RAFT_BARRIER, payload, NULL) != 0) {
+        raft_free(payload.base);
+        driver->barrier_due = driver_is_leader(driver);
+    }
+}
+
+void driver_flush(struct driver *driver)
+{
+    if (driver->barrier_due && driver_is_leader(driver) && !driver_transferring(driver)) {
+        submit_barrier(driver);
+    }
+    if (driver->closing || driver->failed || driver->persisted <= driver->raft.last_stored) {
+        return;
+    }
+    struct raft_event event = {.type = RAFT_PERSISTED_ENTRIES,
+                               .persisted_entries.index = driver->persisted};
+    int rv = driver_step(driver, &event);
+    if (rv != 0) {
+        driver_fail(driver, "raft refused stored entries: %s", raft_strerror(rv));
+    }
+}
+
+int driver_submit(struct driver *driver, enum raft_entry_type type, struct raft_buffer payload,
+                  raft_index *ret_index)
+{
+    if (!driver_is_leader(driver) || driver_transferring(driver)) {
+        return RAFT_NOTLEADER;
+    }
+    if (ret_index != NULL) {
+        /* Before the step, which may commit and apply the entry */
+        *ret_index = raft_last_index(&driver->raft) + 1;
+    }
+    struct raft_entry entry = {
+        .term = driver->raft.current_term, .type = type, .buf = payload, .batch = payload.base};
+    struct raft_event event = {.type = RAFT_SUBMIT, .submit = {.entries = &entry, .n = 1}};
+    return driver_step(driver, &event);
+}

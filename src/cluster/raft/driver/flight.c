@@ -1,0 +1,139 @@
+/* The entries that are under way to a follower, so that each is sent once.
+ *
+ * The core repeats all unconfirmed entries with each heartbeat, unless the follower has answered since the last
+ * one. But a connection loses nothing unless it breaks, and it keeps the order. So this file takes the entries
+ * that were sent already out of the core's messages. A heartbeat names the last entry that has left, and
+ * overtakes those that wait for the connection (peer/backlog.h). If entries were lost, the follower rejects it.
+ * The flight then ends, and the next one begins where the core says.
+ *
+ * Rejections of the former flight may still come. So a probe follows its last message, and rejections count
+ * again only after the answer to that. It has an impossible previous index, as in read_index.c.
+ *
+ * Safety does not depend on any of this: each message tells the truth about the leader's log. */
+#include "cluster/raft/driver/driver.h"
+
+/* Above the rounds of reads, and above the probe of replica/members/join.c. */
+#define PROBE_BASE (UINT64_C(7) << 60)
+
+static void flight_begin(struct driver_flight *flight, const struct raft_append_entries *append)
+{
+    const struct driver_position from = {append->prev_log_index, append->prev_log_term};
+    flight->is_doubted = flight->is_doubted || flight->is_alive;
+    flight->is_alive = true;
+    flight->number++;
+    flight->from = from.index;
+    flight->sent = flight->left = from;
+    flight->n_former += flight->n_waiting;
+    flight->n_waiting = 0;
+    flight->probed_ms = 0;
+}
+
+static void probe_send(struct driver *driver, struct driver_flight *flight,
+                       const struct raft_message *message)
+{
+    const uint64_t now = driver->callbacks->now_ms(driver->context);
+    if (!flight->is_doubted || flight->n_former > 0 ||
+        (flight->probed_ms != 0 && now < flight->probed_ms + driver->raft.heartbeat_timeout)) {
+        return;
+    }
+    flight->probed_ms = now;
+    const struct raft_message probe = {
+        .type = RAFT_APPEND_ENTRIES,
+        .server_id = message->server_id,
+        .server_address = message->server_address,
+        .append_entries = {.term = driver->raft.current_term,
+                           .prev_log_index = PROBE_BASE + flight->number,
+                           .prev_log_term = driver->raft.current_term}};
+    driver_send_plain(driver, &probe);
+}
+
+/* Whether the message can go on where the flight ends. It begins later if the peer's queue was full. */
+static bool continues(struct driver *driver, const struct driver_peer *peer, raft_index previous)
+{
+    const struct driver_flight *flight = &peer->flight;
+    raft_index match = 0;
+    if (!flight->is_alive || previous < flight->from) {
+        return false;
+    }
+    return previous <= flight->sent.index ||
+           (log_cache_has(&driver->log, flight->sent.index + 1) &&
+            raft_match_index(&driver->raft, peer->id, &match) == 0 && match <= flight->sent.index);
+}
+
+void driver_flight_trim(struct driver *driver, struct driver_peer *peer,
+                        struct raft_message *message)
+{
+    struct driver_flight *flight = &peer->flight;
+    struct raft_append_entries *append = &message->append_entries;
+    const raft_index last = append->prev_log_index + append->n_entries;
+    if (continues(driver, peer, append->prev_log_index)) {
+        append->prev_log_index = flight->sent.index;
+        append->prev_log_term = flight->sent.term;
+        append->n_entries = last > flight->sent.index ? (unsigned)(last - flight->sent.index) : 0;
+    } else if (append->n_entries > 0) {
+        flight_begin(flight, append);
+    }
+    if (flight->is_doubted && flight->is_alive) {
+        probe_send(driver, flight, message);
+    }
+}
+
+bool driver_flight_overtake(const struct driver_peer *peer, struct raft_append_entries *append)
+{
+    const struct driver_flight *flight = &peer->flight;
+    const bool overtakes =
+        flight->is_alive && flight->n_waiting > 0 && append->prev_log_index > flight->left.index;
+    if (overtakes) {
+        append->prev_log_index = flight->left.index;
+        append->prev_log_term = flight->left.term;
+    }
+    /* The follower's core would go back to the previous entry. */
+    if (flight->is_alive && append->leader_commit > append->prev_log_index) {
+        append->leader_commit = append->prev_log_index;
+    }
+    return overtakes;
+}
+
+void driver_flight_sent(struct driver_flight *flight, struct driver_position last)
+{
+    flight->sent = last;
+    flight->n_waiting++;
+}
+
+void driver_flight_left(struct driver_flight *flight, uint64_t number, struct driver_position last)
+{
+    if (number != flight->number) {
+        flight->n_former--;
+        return;
+    }
+    flight->n_waiting--;
+    if (last.index > flight->left.index) {
+        flight->left = last;
+    }
+}
+
+void driver_flight_answered(struct driver *driver, const struct raft_message *message)
+{
+    const struct raft_append_entries_result *result = &message->append_entries_result;
+    struct driver_peer *peer = result->rejected != 0 && result->term == driver->raft.current_term &&
+                                       driver_server_find(driver, message->server_id) != NULL
+                                   ? driver_peer(driver, message->server_id)
+                                   : NULL;
+    if (peer == NULL || !peer->flight.is_alive) {
+        return;
+    }
+    struct driver_flight *flight = &peer->flight;
+    if (result->rejected == PROBE_BASE + flight->number) {
+        flight->is_doubted = false;
+    } else if (result->rejected < DRIVER_NONCE_BASE && !flight->is_doubted) {
+        flight->is_alive = false;
+        flight->is_doubted = true;
+    }
+}
+
+void driver_flight_forget(struct driver *driver)
+{
+    for (size_t i = 0; i < driver->n_peers; i++) {
+        driver->peers[i].flight.is_alive = driver->peers[i].flight.is_doubted = false;
+    }
+}

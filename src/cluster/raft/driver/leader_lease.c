@@ -1,0 +1,91 @@
+/* See leader_lease.h. */
+#include "cluster/raft/driver/leader_lease.h"
+
+#include "cluster/raft/driver/driver.h"
+
+#include <time.h>
+
+/* The coarse clock may be late by one tick of the kernel. */
+#define CLOCK_LATE_MS 10
+/* Voters answer each heartbeat, which may itself be late by one interval. */
+#define HEARTBEATS 3
+
+/* Called for each request. This clock costs a few nanoseconds. */
+uint64_t leader_lease_clock_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+/* Returns ms, or the longest time that a leader may wait for a majority's answer, if that is
+ * longer. */
+static uint64_t at_least(const struct driver *driver, uint64_t ms)
+{
+    uint64_t least = HEARTBEATS * (uint64_t)driver->raft.heartbeat_timeout;
+    return ms > least ? ms : least;
+}
+
+void leader_lease_turn(struct leader_lease *lease, const struct driver *driver, uint64_t now_ms)
+{
+    if (lease->turned_ms != 0 &&
+        now_ms - lease->turned_ms > at_least(driver, driver->raft.election_timeout / 2)) {
+        lease->doubts++;
+    }
+    lease->turned_ms = now_ms;
+}
+
+static void answered(void *owner, int status, raft_index index)
+{
+    struct leader_lease *lease = owner;
+    (void)index;
+    if (status == 0 && lease->settled < lease->asked) {
+        lease->settled = lease->asked;
+    }
+    lease->asked = 0;
+}
+
+void leader_lease_settle(struct leader_lease *lease, struct driver *driver)
+{
+    if (!driver_is_leader(driver)) {
+        lease->settled = lease->doubts; /* A later election asks all voters anyway */
+        return;
+    }
+    if (lease->settled == lease->doubts || lease->asked != 0) {
+        return;
+    }
+    lease->asked = lease->doubts;
+    if (driver_read(driver, answered, lease) != 0) {
+        lease->asked = 0; /* The next turn tries again */
+    }
+}
+
+static bool is_only_voter(const struct driver *driver)
+{
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        if (configuration->servers[i].role == RAFT_VOTER &&
+            configuration->servers[i].id != driver->raft.id) {
+            return false;
+        }
+    }
+    return true;
+}
+
+uint64_t leader_lease_until_ms(const struct leader_lease *lease, const struct driver *driver)
+{
+    if (!driver_is_leader(driver) || driver->applied < driver->election_index) {
+        return 0;
+    }
+    if (is_only_voter(driver)) {
+        return LEADER_LEASE_FOR_EVER;
+    }
+    if (lease->settled != lease->doubts || driver_transferring(driver) ||
+        driver->applied < driver->handover_index) {
+        return 0;
+    }
+    const uint64_t followed_ms = driver_majority_followed_ms(driver);
+    return followed_ms != 0
+               ? followed_ms + at_least(driver, driver->raft.election_timeout) - CLOCK_LATE_MS
+               : 0;
+}

@@ -1,0 +1,241 @@
+/* Linearizable reads without a log entry: ReadIndex (Ongaro's thesis, section 6.4) by a probe.
+ *
+ * Results of ordinary AppendEntries carry no request id. So they prove nothing about a read that
+ * arrived after they were sent. Instead the leader sends an empty AppendEntries with an impossible
+ * previous index, 2^62 + nonce. The follower checks the term, rejects the message, and repeats the
+ * index. This proves that the voter knew no newer term at some time after the round began. The
+ * driver keeps such a result from the core, unless its term is newer.
+ *
+ * All reads that wait when a round begins share it. A read that arrives later needs the next one,
+ * which begins when the last has ended, or beside it if the voters are far. A read is served under two
+ * conditions. A majority of the voters has confirmed its round or a later one, and the entries up to the
+ * commit index of its arrival are applied. A new leader serves no read before an entry of its own term
+ * is committed: only then does it know which entries are.
+ *
+ * A voter that passes a read on names its term, which proves as much as its answer to a probe. Among
+ * three voters that is the majority, and the read needs no round.
+ *
+ * While entries flow, a round first asks only the majority of the last commit. */
+#include "cluster/raft/driver/driver.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+/* A round without an answer for this long counts as lost. */
+#define ROUND_MS_MAX 50
+/* The same for one that has left voters out. */
+#define PARTIAL_ROUND_MS_MAX 4
+/* Rounds overlap at this distance, or at this part of the time that the oldest read has waited. So few are
+ * under way, however far or silent the voters are. */
+#define OVERLAP_MS_MIN  2
+#define OVERLAP_DIVISOR 8
+
+static void begin_round(struct driver *driver, bool asks_all)
+{
+    driver->round_is_partial = false;
+    driver->nonce++;
+    driver->nonce_ms = driver->callbacks->now_ms(driver->context);
+    driver->read_rounds++;
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const struct raft_server *server = &configuration->servers[i];
+        if (server->id == driver->raft.id || server->role != RAFT_VOTER) {
+            continue;
+        }
+        if (!asks_all && driver_gather_spares(driver, server->id)) {
+            driver->round_is_partial = true;
+            continue;
+        }
+        struct raft_message message = {
+            .type = RAFT_APPEND_ENTRIES,
+            .server_id = server->id,
+            .server_address = server->address,
+            .append_entries = {.term = driver->raft.current_term,
+                               .prev_log_index = DRIVER_NONCE_BASE + driver->nonce,
+                               .prev_log_term = driver->raft.current_term}};
+        driver_send_plain(driver, &message);
+    }
+    driver_timer_arm(driver);
+}
+
+bool driver_round_is_confirmed(struct driver *driver, uint64_t nonce)
+{
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    unsigned voters = 0;
+    unsigned confirmations = 0;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const struct raft_server *server = &configuration->servers[i];
+        if (server->role != RAFT_VOTER) {
+            continue;
+        }
+        voters++;
+        if (server->id == driver->raft.id) {
+            confirmations++;
+            continue;
+        }
+        struct driver_peer *peer = driver_peer(driver, server->id);
+        confirmations += peer != NULL && peer->nonce_acked >= nonce;
+    }
+    return confirmations > voters / 2;
+}
+
+static bool term_established(const struct driver *driver)
+{
+    return raft_commit_index(&driver->raft) >= driver->election_index;
+}
+
+static void reads_append(struct driver_reads *reads, struct driver_read *read)
+{
+    read->next = NULL;
+    *(reads->first != NULL ? &reads->last->next : &reads->first) = read;
+    reads->last = read;
+}
+
+static struct driver_read *reads_take(struct driver_reads *reads)
+{
+    struct driver_read *read = reads->first;
+    reads->first = read->next;
+    return read;
+}
+
+static void read_end(struct driver_read *read, int status)
+{
+    read->done(read->owner, status, status == 0 ? read->index : 0);
+    free(read);
+}
+
+static bool is_applied(const struct driver *driver, const struct driver_read *read)
+{
+    return term_established(driver) && driver->applied >= read->index;
+}
+
+static void read_confirm(struct driver *driver, struct driver_read *read)
+{
+    if (is_applied(driver, read)) {
+        read_end(read, 0);
+    } else {
+        reads_append(&driver->confirmed, read);
+    }
+}
+
+void driver_reads_serve(struct driver *driver)
+{
+    if (!driver_is_leader(driver)) {
+        return;
+    }
+    while (driver->confirmed.first != NULL && is_applied(driver, driver->confirmed.first)) {
+        read_end(reads_take(&driver->confirmed), 0);
+    }
+    const struct driver_read *oldest;
+    while ((oldest = driver->unconfirmed.first) != NULL &&
+           driver_round_is_confirmed(driver, oldest->nonce)) {
+        read_confirm(driver, reads_take(&driver->unconfirmed));
+    }
+    if (oldest != NULL && oldest->nonce > driver->nonce) {
+        begin_round(driver, false);
+    }
+}
+
+void driver_reads_fail(struct driver *driver, int status)
+{
+    struct driver_reads lists[] = {driver->confirmed, driver->unconfirmed};
+    driver->confirmed = driver->unconfirmed = (struct driver_reads){0};
+    for (size_t i = 0; i < sizeof(lists) / sizeof(*lists); i++) {
+        while (lists[i].first != NULL) {
+            read_end(reads_take(&lists[i]), status);
+        }
+    }
+}
+
+uint64_t driver_reads_due_ms(const struct driver *driver)
+{
+    const struct driver_read *oldest = driver->unconfirmed.first;
+    if (oldest == NULL || !driver_is_leader(driver)) {
+        return UINT64_MAX;
+    }
+    const uint64_t lost_ms = driver->round_is_partial ? PARTIAL_ROUND_MS_MAX : ROUND_MS_MAX;
+    if (driver->unconfirmed.last->nonce <= driver->nonce) {
+        return driver->nonce_ms + lost_ms;
+    }
+    const uint64_t waited_ms =
+        driver->nonce_ms > oldest->came_ms ? driver->nonce_ms - oldest->came_ms : 0;
+    const uint64_t overlap_ms = OVERLAP_MS_MIN + waited_ms / OVERLAP_DIVISOR;
+    return driver->nonce_ms + (overlap_ms < lost_ms ? overlap_ms : lost_ms);
+}
+
+void driver_reads_retry(struct driver *driver)
+{
+    const uint64_t now = driver->callbacks->now_ms(driver->context);
+    if (now >= driver_reads_due_ms(driver)) {
+        begin_round(driver, now >= driver->unconfirmed.first->came_ms + PARTIAL_ROUND_MS_MAX);
+    }
+}
+
+bool driver_read_result(struct driver *driver, const struct raft_message *message)
+{
+    const struct raft_append_entries_result *result = &message->append_entries_result;
+    if (result->rejected < DRIVER_NONCE_BASE) {
+        return false;
+    }
+    if (result->term > driver->raft.current_term) {
+        return false; /* The core has to step down */
+    }
+    uint64_t nonce = result->rejected - DRIVER_NONCE_BASE;
+    struct driver_peer *peer = driver_peer(driver, message->server_id);
+    if (peer != NULL && driver_is_leader(driver) && result->term == driver->raft.current_term &&
+        nonce <= driver->nonce && nonce > peer->nonce_acked) {
+        peer->nonce_acked = nonce;
+        driver_reads_serve(driver);
+        driver_timer_arm(driver);
+    }
+    return true; /* The core would take it for a conflict between the logs */
+}
+
+/* Whether the witness and this node are a majority of the voters, in the same term. */
+static bool witness_confirms(const struct driver *driver, struct driver_witness witness)
+{
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    unsigned voters = 0;
+    unsigned confirmations = 0;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const struct raft_server *server = &configuration->servers[i];
+        if (server->role == RAFT_VOTER) {
+            voters++;
+            confirmations += server->id == driver->raft.id || server->id == witness.id;
+        }
+    }
+    return witness.term == driver->raft.current_term && term_established(driver) &&
+           confirmations > voters / 2;
+}
+
+int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
+                          driver_read_done done, void *owner)
+{
+    if (!driver_is_leader(driver)) {
+        return RAFT_NOTLEADER;
+    }
+    struct driver_read *read = malloc(sizeof(*read));
+    if (read == NULL) {
+        return RAFT_NOMEM;
+    }
+    const raft_index commit = raft_commit_index(&driver->raft);
+    *read = (struct driver_read){.done = done,
+                                 .owner = owner,
+                                 .index = commit > driver->election_index ? commit
+                                                                          : driver->election_index,
+                                 .came_ms = driver->callbacks->now_ms(driver->context),
+                                 .nonce = driver->nonce + 1};
+    if (witness_confirms(driver, witness)) {
+        read_confirm(driver, read);
+        return 0;
+    }
+    const bool round_is_due =
+        driver->unconfirmed.first != NULL && driver->unconfirmed.last->nonce > driver->nonce;
+    reads_append(&driver->unconfirmed, read);
+    if (!round_is_due) {
+        driver_reads_serve(driver);
+        driver_reads_retry(driver);
+        driver_timer_arm(driver);
+    }
+    return 0;
+}

@@ -1,0 +1,263 @@
+/* Filters messages from peers before the core sees them. It removes what the core would
+ * misunderstand or does not need. It drops entries for which there is no room; the leader repeats
+ * them.
+ *
+ * Raft loop. Only the step that follows can fail: driver_fail. */
+#include "cluster/raft/driver/driver.h"
+
+#include "cluster/peer/messages.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+/* A rejection that arrives late, for example after a new connection: the peer has confirmed more
+ * since. The core would go back before the confirmed entries, and never send the peer an entry
+ * again. */
+static bool is_stale_rejection(const struct driver *driver, const struct raft_message *message)
+{
+    const struct raft_append_entries_result *result = &message->append_entries_result;
+    raft_index match = 0;
+    return driver_is_leader(driver) && result->rejected > 0 &&
+           result->term == driver->raft.current_term &&
+           raft_match_index(&driver->raft, message->server_id, &match) == 0 &&
+           result->last_log_index < match;
+}
+
+static void note_address(struct driver_peer *peer, const char *configured, const char *said)
+{
+    peer->moved_to[0] = '\0';
+    if (said == NULL || strcmp(said, configured) == 0 || strlen(said) >= DRIVER_ADDRESS_BYTES ||
+        strlen(configured) >= DRIVER_ADDRESS_BYTES) {
+        return;
+    }
+    snprintf(peer->moved_to, sizeof(peer->moved_to), "%s", said);
+    snprintf(peer->moved_from, sizeof(peer->moved_from), "%s", configured);
+}
+
+/* Only for servers of the configuration: others must not take up places among the peers. */
+static void note_heard(struct driver *driver, const struct raft_message *message)
+{
+    const struct raft_server *server = driver_server_find(driver, message->server_id);
+    struct driver_peer *peer = server != NULL ? driver_peer(driver, server->id) : NULL;
+    if (peer == NULL) {
+        return;
+    }
+    peer->heard_ms = driver->callbacks->now_ms(driver->context);
+    if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
+        peer->health = message->append_entries_result.capacity < DRIVER_HEALTH_N
+                           ? (enum driver_health)message->append_entries_result.capacity
+                           : DRIVER_HEALTH_UNKNOWN;
+        if (driver_is_leader(driver) &&
+            message->append_entries_result.term == driver->raft.current_term) {
+            peer->followed_ms = peer->heard_ms;
+        }
+    } else if (message->type == RAFT_APPEND_ENTRIES &&
+               message->append_entries.term >= driver->raft.current_term) {
+        driver->leader_heard_ms = peer->heard_ms;
+    }
+    note_address(peer, server->address, message->server_address);
+}
+
+/* Removes entries that the snapshot covers. They are committed, so every leader has them, but the
+ * leader may not know that this node has them too. The core would reject a message that begins
+ * before its log. */
+static void skip_known_entries(struct driver *driver, struct raft_message *message)
+{
+    struct raft_append_entries *append = &message->append_entries;
+    raft_index known = driver->snapshot_index;
+    if (append->prev_log_index >= known) {
+        return;
+    }
+    if (append->prev_log_index + append->n_entries <= known) {
+        message_free(message);
+        append->entries = NULL;
+        append->n_entries = 0;
+    } else {
+        unsigned skip = (unsigned)(known - append->prev_log_index);
+        assert(append->entries != NULL);
+        append->n_entries -= skip;
+        memmove(append->entries, append->entries + skip,
+                append->n_entries * sizeof(append->entries[0]));
+    }
+    append->prev_log_index = known;
+    append->prev_log_term = driver->snapshot_term;
+}
+
+/* *ret_upto: the last entry in which this log agrees with the leader's, as far as the message
+ * tells. False: the core will reject the message. */
+static bool agrees(const struct driver *driver, const struct raft_append_entries *append,
+                   raft_index *ret_upto)
+{
+    const struct log_cache *log = &driver->log;
+    raft_index index = append->prev_log_index;
+    if (append->term < driver->raft.current_term ||
+        (log_cache_has(log, index) ? log_cache_at(log, index)->term != append->prev_log_term
+                                   : index != log->first - 1)) {
+        return false;
+    }
+    while (index < append->prev_log_index + append->n_entries && log_cache_has(log, index + 1) &&
+           log_cache_at(log, index + 1)->term ==
+               append->entries[index - append->prev_log_index].term) {
+        index++;
+    }
+    *ret_upto = index;
+    return true;
+}
+
+static size_t slot_bytes(const struct log_cache *log, raft_index index)
+{
+    return log_cache_at(log, index)->payload.len + sizeof(struct log_slot);
+}
+
+/* Size of the committed entries in the log in memory, if the log agrees with the leader's up to
+ * `agreed`. The first entry does not count, because a truncation keeps it. */
+static size_t held_bytes(const struct driver *driver, raft_index agreed, raft_index leader_commit)
+{
+    const struct log_cache *log = &driver->log;
+    raft_index upto = leader_commit < agreed ? leader_commit : agreed;
+    upto = upto > driver->raft.commit_index ? upto : driver->raft.commit_index;
+    size_t bytes = log->bytes;
+    for (raft_index index = log->last; index > upto && index > log->first; index--) {
+        bytes -= slot_bytes(log, index);
+    }
+    return log_cache_has(log, log->first) ? bytes - slot_bytes(log, log->first) : 0;
+}
+
+/* Removes the first command for which there is no room, and all entries after it. The leader
+ * repeats them. Other entries are small and always pass. The first entry of a leader's term must
+ * pass: without it nothing is committed, and so nothing is truncated. */
+static void leave_out_what_has_no_room(struct driver *driver, struct raft_message *message)
+{
+    struct raft_append_entries *append = &message->append_entries;
+    raft_index agreed;
+    if (append->n_entries == 0 || !agrees(driver, append, &agreed)) {
+        return;
+    }
+    size_t held = held_bytes(driver, agreed, append->leader_commit);
+    unsigned n = (unsigned)(agreed - append->prev_log_index);
+    for (; n < append->n_entries; n++) {
+        const struct raft_entry *entry = &append->entries[n];
+        if (entry->type == RAFT_COMMAND &&
+            !driver->callbacks->log_takes(driver->context, held, &entry->buf,
+                                          entry->term < append->term)) {
+            break;
+        }
+    }
+    if (n == 0) {
+        message_free(message);
+        append->entries = NULL;
+    }
+    append->n_entries = n;
+}
+
+/* Whether this node already has the offered state, for example after a transfer that has just
+ * ended. The core then only answers that it has it. */
+static bool has_snapshot(const struct driver *driver, const struct raft_message *message)
+{
+    const struct raft_install_snapshot *install = &message->install_snapshot;
+    return install->last_index <= driver->snapshot_index ||
+           (log_cache_has(&driver->log, install->last_index) &&
+            log_cache_at(&driver->log, install->last_index)->term == install->last_term);
+}
+
+/* Notes when a peer no longer needs a state transfer, because the log can continue its own. */
+static void note_caught_up(struct driver *driver, raft_id id)
+{
+    struct driver_peer *peer = driver_peer(driver, id);
+    raft_index match = 0;
+    if (peer != NULL && peer->too_far_behind && driver_is_leader(driver) &&
+        raft_match_index(&driver->raft, id, &match) == 0 && match + 1 >= driver_log_first(driver)) {
+        peer->too_far_behind = false;
+        peer->offered_ms = 0;
+    }
+}
+
+static struct raft_server *own_server(struct driver *driver)
+{
+    struct raft_configuration *configuration = &driver->raft.configuration;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        if (configuration->servers[i].id == driver->raft.id) {
+            return &configuration->servers[i];
+        }
+    }
+    return NULL;
+}
+
+/* Lets the core see this node as a voter while it considers a vote. A vote counts by the
+ * candidate's configuration, not by the voter's (Ongaro, "Consensus: Bridging Theory and Practice",
+ * 2014, 4.1). An entry that this node does not have yet may have made it a voter, and a majority
+ * may need its vote. The core refuses unless its own configuration lists the node as a voter. */
+static int step_as_voter(struct driver *driver, struct raft_event *event)
+{
+    struct raft_server *own = own_server(driver);
+    if (own == NULL || own->role == RAFT_VOTER || !driver->callbacks->may_stand(driver->context)) {
+        return driver_step(driver, event);
+    }
+    struct raft *raft = &driver->raft;
+    if (raft->state == RAFT_FOLLOWER &&
+        !driver_peer_answers(driver, raft->follower_state.current_leader.id)) {
+        raft->follower_state.current_leader.id = 0;
+    }
+    int role = own->role;
+    own->role = RAFT_VOTER;
+    int rv = driver_step(driver, event);
+    own = own_server(driver);
+    if (own != NULL) {
+        own->role = role;
+    }
+    return rv;
+}
+
+/* Only a candidate needs votes. To recognise the answer to a pre-vote, whose term nobody has
+ * reached, the core reads its memory as a candidate. In another role that memory holds other data,
+ * and the core may take the term for a real one. */
+static bool is_vote_of_no_use(const struct driver *driver, const struct raft_message *message)
+{
+    return message->type == RAFT_REQUEST_VOTE_RESULT && driver->raft.state != RAFT_CANDIDATE;
+}
+
+void driver_receive(struct driver *driver, struct raft_message *message)
+{
+    if (driver->closing || driver->failed) {
+        message_free(message);
+        return;
+    }
+    note_heard(driver, message);
+    if (is_vote_of_no_use(driver, message)) {
+        return;
+    }
+    if (message->type == RAFT_APPEND_ENTRIES_RESULT) {
+        driver_pressure_take(driver, message);
+        driver_gather_rejected(driver, message->server_id, message->append_entries_result.rejected);
+        driver_flight_answered(driver, message);
+        if (driver_read_result(driver, message) || is_stale_rejection(driver, message)) {
+            return;
+        }
+    }
+    if (message->type == RAFT_INSTALL_SNAPSHOT && !has_snapshot(driver, message)) {
+        /* The message is a manifest without the state, so the core cannot install it. */
+        driver->callbacks->snapshot_offered(driver->context, message->install_snapshot.last_index);
+        message_free(message);
+        return;
+    }
+    if (message->type == RAFT_APPEND_ENTRIES) {
+        skip_known_entries(driver, message);
+        leave_out_what_has_no_room(driver, message);
+    }
+    struct raft_event event = {.type = RAFT_RECEIVE, .receive.message = message};
+    int rv = message->type == RAFT_REQUEST_VOTE ? step_as_voter(driver, &event)
+                                                : driver_step(driver, &event);
+    if (rv != 0) {
+        driver_fail(driver, "raft refused a message: %s", raft_strerror(rv));
+    }
+    if (message->type == RAFT_APPEND_ENTRIES_RESULT && !driver->failed) {
+        note_caught_up(driver, message->server_id);
+        driver_answered(driver, message->server_id, &message->append_entries_result);
+    }
+    /* The log owns the payload now, or the core has freed it. The array always belongs to this
+     * function. */
+    if (message->type == RAFT_APPEND_ENTRIES && message->append_entries.n_entries > 0) {
+        raft_free(message->append_entries.entries);
+    }
+}

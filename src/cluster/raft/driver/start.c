@@ -1,0 +1,282 @@
+/* Start and stop of the driver. The start loads the log, checks that it fits the state, and starts
+ * the core. */
+#include "cluster/raft/driver/driver.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define INFLIGHT_ENTRIES_MAX  65536
+#define CATCH_UP_ROUND_MS_MAX 30000
+
+int driver_init(struct driver *driver, struct raft_io *io, const struct driver_options *options,
+                const struct driver_callbacks *callbacks, void *context)
+{
+    memset(driver, 0, sizeof(*driver));
+    driver->io = io;
+    driver->callbacks = callbacks;
+    driver->context = context;
+    driver->applied = options->applied;
+    driver->health = DRIVER_HEALTHY;
+    log_cache_open(&driver->log, 1);
+    raft_configuration_init(&driver->configuration);
+    struct raft *raft = &driver->raft;
+    int rv = raft_init(raft, NULL, NULL, options->id, options->address);
+    if (rv != 0) {
+        return rv;
+    }
+    raft->tracer = NULL; /* Otherwise the core formats each message for nobody */
+    raft_seed(raft, options->seed);
+    raft_set_pre_vote(raft, true);
+    raft_set_election_timeout(raft, options->election_timeout_ms);
+    raft_set_heartbeat_timeout(raft, options->heartbeat_ms);
+    raft_set_max_inflight_entries(raft, INFLIGHT_ENTRIES_MAX);
+    raft_set_max_catch_up_round_duration(raft, CATCH_UP_ROUND_MS_MAX);
+    raft_set_install_snapshot_timeout(raft, DRIVER_SNAPSHOT_OFFER_MS);
+    return 0;
+}
+
+static int cache_loaded(struct driver *driver, raft_index start, struct raft_entry *entries,
+                        size_t n)
+{
+    log_cache_open(&driver->log, start);
+    int rv = log_cache_reserve(&driver->log, n);
+    struct log_batch *batch = NULL;
+    for (size_t i = 0; i < n && rv == 0; i++) {
+        if (batch == NULL || batch->base != entries[i].batch) {
+            if (batch != NULL) {
+                log_batch_release(batch);
+            }
+            batch = log_batch_new(entries[i].batch);
+            if (batch == NULL) {
+                return RAFT_NOMEM;
+            }
+        }
+        log_cache_push(&driver->log, &entries[i], batch);
+    }
+    if (batch != NULL) {
+        log_batch_release(batch);
+    }
+    return rv;
+}
+
+static void snapshot_release(struct raft_snapshot *snapshot)
+{
+    for (unsigned i = 0; i < snapshot->n_bufs; i++) {
+        raft_free(snapshot->bufs[i].base);
+    }
+    raft_free(snapshot->bufs);
+    raft_free(snapshot);
+}
+
+/* Checks that log and state belong together. The state must contain all entries that the snapshot
+ * replaces. A state with entries needs a log that knows of them. */
+static int check_loaded(const struct driver *driver, const struct raft_snapshot *snapshot,
+                        char *error_text, size_t error_text_size)
+{
+    if (snapshot == NULL && driver->disk_term == 0 && driver->applied > 0) {
+        snprintf(error_text, error_text_size,
+                 "the state is at index %llu, but there is no log: the log was removed or replaced",
+                 driver->applied);
+        return -1;
+    }
+    if (snapshot == NULL) {
+        return 0;
+    }
+    if (driver->applied < snapshot->index) {
+        snprintf(error_text, error_text_size,
+                 "the log begins after index %llu, but the state is only at index %llu: the state "
+                 "was removed or replaced",
+                 snapshot->index, driver->applied);
+        return -1;
+    }
+    if (snapshot->n_bufs != 1) {
+        snprintf(error_text, error_text_size, "the snapshot of the log is damaged");
+        return -1;
+    }
+    return driver->callbacks->manifest_fits(driver->context, snapshot->bufs[0].base,
+                                            snapshot->bufs[0].len, snapshot->index, error_text,
+                                            error_text_size)
+               ? 0
+               : -1;
+}
+
+/* Moves the snapshot's configuration into the metadata, for the core. Frees the rest. */
+static int take_snapshot_metadata(struct driver *driver, struct raft_snapshot *snapshot,
+                                  struct raft_snapshot_metadata *ret_metadata)
+{
+    int rv = driver_configuration_copy(&snapshot->configuration, &driver->configuration);
+    if (rv != 0) {
+        raft_configuration_close(&snapshot->configuration);
+        snapshot_release(snapshot);
+        return rv;
+    }
+    *ret_metadata =
+        (struct raft_snapshot_metadata){.index = snapshot->index,
+                                        .term = snapshot->term,
+                                        .configuration = snapshot->configuration,
+                                        .configuration_index = snapshot->configuration_index};
+    driver->configuration_index = snapshot->configuration_index;
+    driver->snapshot_index = driver->committed_seen = snapshot->index;
+    driver->snapshot_term = snapshot->term;
+    snapshot_release(snapshot);
+    return 0;
+}
+
+static bool is_sole_voter(const struct raft_configuration *configuration, raft_id id)
+{
+    bool self = false;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        if (configuration->servers[i].role != RAFT_VOTER) {
+            continue;
+        }
+        if (configuration->servers[i].id != id) {
+            return false;
+        }
+        self = true;
+    }
+    return self;
+}
+
+/* The newest stored configuration. *ret_change is its entry, or NULL if it comes from the snapshot.
+ * If there is none, the configuration has no servers. */
+static int newest_configuration(const struct raft_snapshot *snapshot, struct raft_entry *entries,
+                                size_t n, struct raft_configuration *ret_configuration,
+                                struct raft_entry **ret_change)
+{
+    size_t i = n;
+    while (i > 0 && entries[i - 1].type != RAFT_CHANGE) {
+        i--;
+    }
+    *ret_change = i > 0 ? &entries[i - 1] : NULL;
+    if (i > 0) {
+        return raft_configuration_decode(&entries[i - 1].buf, ret_configuration);
+    }
+    raft_configuration_init(ret_configuration);
+    return snapshot != NULL ? driver_configuration_copy(&snapshot->configuration, ret_configuration)
+                            : 0;
+}
+
+static void make_spare(struct raft_configuration *configuration, raft_id id)
+{
+    for (unsigned i = 0; i < configuration->n; i++) {
+        if (configuration->servers[i].id == id) {
+            configuration->servers[i].role = RAFT_SPARE;
+        }
+    }
+}
+
+/* Begins a new term if this node is the only voter. The core makes it leader at once, in the term
+ * on disk. In that term the node may have sent entries to a joining server, and lost them itself in
+ * a crash. New entries with the same index and term would then be taken for the old ones.
+ *
+ * If such a node may not stand for election, the core must see it as a spare. *ret_shown is then
+ * the configuration to show. It replaces the payload of *ret_change, or the snapshot's
+ * configuration if that is NULL. */
+static int sole_voter_begin(struct driver *driver, const struct raft_snapshot *snapshot,
+                            struct raft_entry *entries, size_t n, struct raft_buffer *ret_shown,
+                            struct raft_entry **ret_change)
+{
+    struct raft_configuration configuration;
+    int rv = newest_configuration(snapshot, entries, n, &configuration, ret_change);
+    if (rv != 0) {
+        return rv;
+    }
+    bool sole = is_sole_voter(&configuration, driver->raft.id);
+    if (sole && !driver->callbacks->may_stand(driver->context)) {
+        make_spare(&configuration, driver->raft.id);
+        rv = raft_configuration_encode(&configuration, ret_shown);
+        sole = false;
+    }
+    raft_configuration_close(&configuration);
+    if (!sole) {
+        return rv;
+    }
+    rv = driver->io->set_term(driver->io, driver->disk_term + 1);
+    if (rv != 0) {
+        return rv;
+    }
+    driver->disk_term++;
+    rv = driver->io->set_vote(driver->io, driver->raft.id);
+    driver->disk_vote = driver->raft.id;
+    return rv;
+}
+
+int driver_start(struct driver *driver, char *error_text, size_t error_text_size)
+{
+    driver->leader_heard_ms = driver->callbacks->now_ms(driver->context);
+    struct raft_snapshot *snapshot = NULL;
+    raft_index start;
+    struct raft_entry *entries = NULL;
+    size_t n;
+    int rv = driver->io->load(driver->io, &driver->disk_term, &driver->disk_vote, &snapshot, &start,
+                              &entries, &n);
+    if (rv != 0) {
+        snprintf(error_text, error_text_size, "%s (%s)", raft_strerror(rv), driver->io->errmsg);
+        return -1;
+    }
+    rv = cache_loaded(driver, start, entries, n);
+    if (rv == 0 && check_loaded(driver, snapshot, error_text, error_text_size) != 0) {
+        if (snapshot != NULL) {
+            raft_configuration_close(&snapshot->configuration);
+            snapshot_release(snapshot);
+        }
+        raft_free(entries);
+        return -1;
+    }
+    struct raft_buffer shown = {0};
+    struct raft_entry *change = NULL;
+    if (rv == 0) {
+        rv = sole_voter_begin(driver, snapshot, entries, n, &shown, &change);
+    }
+    if (rv != 0 && snapshot != NULL) {
+        raft_configuration_close(&snapshot->configuration);
+        snapshot_release(snapshot);
+        snapshot = NULL;
+    }
+    struct raft_event event = {.type = RAFT_START};
+    struct raft_snapshot_metadata metadata;
+    if (rv == 0 && snapshot != NULL) {
+        rv = take_snapshot_metadata(driver, snapshot, &metadata);
+        event.start.metadata = &metadata;
+        if (rv == 0 && shown.base != NULL && change == NULL) {
+            make_spare(&metadata.configuration, driver->raft.id);
+        }
+    }
+    if (shown.base != NULL && change != NULL) {
+        change->buf = shown;
+    }
+    if (rv == 0) {
+        event.start.term = driver->disk_term;
+        event.start.voted_for = driver->disk_vote;
+        event.start.start_index = start;
+        event.start.entries = entries;
+        event.start.n_entries = (unsigned)n;
+        rv = driver_step(driver, &event);
+    }
+    raft_free(shown.base);
+    raft_free(entries); /* Only the array; the log owns the batches */
+    if (rv != 0) {
+        snprintf(error_text, error_text_size, "%s", raft_strerror(rv));
+    }
+    return rv == 0 ? 0 : -1;
+}
+
+void driver_stop(struct driver *driver)
+{
+    if (driver->closing) {
+        return;
+    }
+    driver->closing = true;
+    driver_reads_fail(driver, RAFT_SHUTDOWN);
+}
+
+void driver_close(struct driver *driver)
+{
+    assert(driver->unconfirmed.first == NULL && driver->confirmed.first == NULL);
+    log_cache_close(&driver->log);
+    free(driver->message_entries);
+    raft_configuration_close(&driver->configuration);
+    raft_close(&driver->raft, NULL);
+}

@@ -1,0 +1,275 @@
+/* See takeover.h.
+ *
+ *   1. libraft's backend loads the former log, after the repair of an interrupted truncation.
+ *   2. The entries that the state lacks are written to DIRECTORY.new, with term and vote.
+ *   3. The caller makes release 0.1 refuse the data. A node that went back to it after step 4 would
+ *      add entries to the former log, and the next start would remove them.
+ *   4. DIRECTORY.new becomes DIRECTORY. From now on that one counts.
+ *   5. The former log is removed. */
+#include "cluster/raft/takeover/takeover.h"
+
+#include "base/file.h"
+#include "base/named_files.h"
+#include "cluster/log/files.h"
+#include "cluster/raft/backend.h"
+#include "cluster/raft/driver/driver.h"
+#include "cluster/raft/takeover/segments.h"
+#include "runtime/log.h"
+#include "state/machine/state.h"
+
+#include <errno.h>
+#include <raft/uv.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PATH_BYTES 4096
+
+struct former {
+    uv_loop_t loop;
+    struct raft_io io;
+    struct raft_uv_transport transport; /* Connects to nobody */
+    bool closed;
+
+    raft_term term;
+    raft_id vote;
+    struct raft_snapshot *snapshot; /* NULL: none */
+    raft_index start;
+    struct raft_entry *entries;
+    size_t n;
+};
+
+/* ---- Loading the former log ---- */
+
+static int transport_init(struct raft_uv_transport *transport, raft_id id, const char *address)
+{
+    (void)transport;
+    (void)id;
+    (void)address;
+    return 0;
+}
+
+static int transport_listen(struct raft_uv_transport *transport, raft_uv_accept_cb accept)
+{
+    (void)transport;
+    (void)accept;
+    return 0;
+}
+
+static int transport_connect(struct raft_uv_transport *transport, struct raft_uv_connect *request,
+                             raft_id id, const char *address, raft_uv_connect_cb done)
+{
+    (void)transport;
+    (void)request;
+    (void)id;
+    (void)address;
+    (void)done;
+    return RAFT_NOCONNECTION;
+}
+
+static void transport_close(struct raft_uv_transport *transport, raft_uv_transport_close_cb closed)
+{
+    closed(transport);
+}
+
+static void io_closed(struct raft_io *io)
+{
+    struct former *former = (struct former *)((char *)io - offsetof(struct former, io));
+    former->closed = true;
+}
+
+static int former_load(struct former *former, const char *directory)
+{
+    struct raft_io *io = &former->io;
+    former->transport = (struct raft_uv_transport){.version = 1,
+                                                   .init = transport_init,
+                                                   .listen = transport_listen,
+                                                   .connect = transport_connect,
+                                                   .close = transport_close};
+    if (uv_loop_init(&former->loop) != 0) {
+        return RAFT_NOMEM;
+    }
+    int rv = raft_uv_init(io, &former->loop, directory, &former->transport);
+    if (rv == 0) {
+        raft_uv_set_tracer(io, NULL);
+        raft_uv_set_auto_recovery(io, false); /* It would move damaged segments aside */
+        rv = io->init(io, 1, "");
+        if (rv == 0) {
+            rv = io->load(io, &former->term, &former->vote, &former->snapshot, &former->start,
+                          &former->entries, &former->n);
+            io->close(io, io_closed);
+            while (!former->closed) {
+                uv_run(&former->loop, UV_RUN_ONCE);
+            }
+        }
+        raft_uv_close(io);
+    }
+    uv_run(&former->loop, UV_RUN_DEFAULT);
+    uv_loop_close(&former->loop);
+    return rv;
+}
+
+static void former_free(struct former *former)
+{
+    void *batch = NULL;
+    for (size_t i = 0; i < former->n; i++) {
+        if (former->entries[i].batch != batch) {
+            raft_free(former->entries[i].batch);
+        }
+        batch = former->entries[i].batch;
+    }
+    raft_free(former->entries);
+    if (former->snapshot != NULL) {
+        raft_configuration_close(&former->snapshot->configuration);
+        for (unsigned i = 0; i < former->snapshot->n_bufs; i++) {
+            raft_free(former->snapshot->bufs[i].base);
+        }
+        raft_free(former->snapshot->bufs);
+        raft_free(former->snapshot);
+    }
+}
+
+/* ---- Writing the new log ---- */
+
+static void written(struct raft_io_append *request, int status)
+{
+    *(int *)request->data = status;
+}
+
+static int entries_write(struct backend *backend, const struct raft_entry *entries, size_t n)
+{
+    struct raft_io *io = &backend->io;
+    int rv = 0;
+    for (size_t i = 0; i < n && rv == 0;) {
+        int status = -1;
+        struct raft_io_append request = {.data = &status};
+        unsigned part = n - i < 1024 ? (unsigned)(n - i) : 1024;
+        rv = io->append(io, &request, &entries[i], part, written);
+        if (rv == 0) {
+            backend_settle(backend);
+        }
+        rv = rv == 0 ? status : rv;
+        i += part;
+    }
+    return rv;
+}
+
+/* Begins after the former snapshot, since the state has what lies before. */
+static int former_write(struct backend *backend, const struct former *former,
+                        const struct state *state)
+{
+    size_t from = 0;
+    int rv = 0;
+    if (former->snapshot != NULL) {
+        struct segment_base base = {.index = former->snapshot->index,
+                                    .term = former->snapshot->term,
+                                    .configuration = former->snapshot->configuration,
+                                    .configuration_index = former->snapshot->configuration_index,
+                                    .cluster_id = state_cluster_id(state)};
+        rv = backend_restart(backend, &base);
+        from = (size_t)(base.index + 1 - former->start);
+    }
+    if (rv == 0 && former->term > 0) {
+        rv = backend->io.set_term(&backend->io, former->term);
+    }
+    if (rv == 0 && former->vote > 0) {
+        rv = backend->io.set_vote(&backend->io, former->vote);
+    }
+    if (rv == 0 && from < former->n) {
+        rv = entries_write(backend, former->entries + from, former->n - from);
+    }
+    return rv;
+}
+
+/* ---- Folders ---- */
+
+static void new_path_of(const char *directory, char ret_path[PATH_BYTES])
+{
+    snprintf(ret_path, PATH_BYTES, "%s.new", directory);
+}
+
+static int new_log_write(const struct former *former, const char *directory,
+                         const struct state *state, raft_index applied, uint64_t cache_bytes,
+                         char *error_text, size_t error_text_size)
+{
+    char new_path[PATH_BYTES];
+    new_path_of(directory, new_path);
+    uv_loop_t loop;
+    if (named_files_remove(new_path, LOG_FILE_NAMES) != 0 || uv_loop_init(&loop) != 0) {
+        snprintf(error_text, error_text_size, "%s: %s", new_path, strerror(errno));
+        return -1;
+    }
+    struct backend backend;
+    int rv = backend_open(&backend, &loop, new_path, state, applied, cache_bytes, error_text,
+                          error_text_size);
+    if (rv == 0) {
+        rv = former_write(&backend, former, state);
+        if (rv != 0) {
+            snprintf(error_text, error_text_size, "%s: %s (%s)", new_path, raft_strerror(rv),
+                     backend.io.errmsg);
+        }
+        backend_close(&backend);
+    }
+    uv_run(&loop, UV_RUN_DEFAULT);
+    uv_loop_close(&loop);
+    return rv;
+}
+
+int takeover_write(const char *former_path, const char *directory, const struct state *state,
+                   raft_index applied, uint64_t cache_bytes, char *error_text,
+                   size_t error_text_size)
+{
+    int found = file_exists(former_path, error_text, error_text_size);
+    if (found <= 0) {
+        return found;
+    }
+    found = file_exists(directory, error_text, error_text_size);
+    if (found != 0) {
+        return found < 0 ? -1 : 0;
+    }
+    unsigned repaired = 0;
+    if (segments_repair(former_path, &repaired, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    struct former former = {0};
+    int rv = former_load(&former, former_path);
+    if (rv != 0) {
+        snprintf(error_text, error_text_size, "%s: %s (%s)", former_path, raft_strerror(rv),
+                 former.io.errmsg);
+        return -1;
+    }
+    rv =
+        new_log_write(&former, directory, state, applied, cache_bytes, error_text, error_text_size);
+    if (rv == 0) {
+        log_info("the log gets a new format", LOG_TEXT("directory", directory),
+                 LOG_U64("entries", former.n));
+    }
+    former_free(&former);
+    return rv == 0 ? 0 : -1;
+}
+
+int takeover_finish(const char *former_path, const char *directory, char *error_text,
+                    size_t error_text_size)
+{
+    int found = file_exists(former_path, error_text, error_text_size);
+    if (found <= 0) {
+        return found;
+    }
+    found = file_exists(directory, error_text, error_text_size);
+    if (found < 0) {
+        return -1;
+    }
+    char new_path[PATH_BYTES];
+    new_path_of(directory, new_path);
+    /* A start that was killed may have left a new name that is not durable yet. */
+    if ((found == 0 && file_rename(AT_FDCWD, new_path, directory) != 0) ||
+        file_parent_sync(directory) != 0) {
+        snprintf(error_text, error_text_size, "%s: %s", directory, strerror(errno));
+        return -1;
+    }
+    (void)named_files_remove(
+        former_path, LOG_FORMER_FILE_NAMES); /* What is left after a failure is in nobody's way */
+    return 0;
+}

@@ -1,0 +1,382 @@
+/* Sends requests to the leader in the place of clients.
+ *
+ * The leader proposes the command, and answers with its result and log index. This node returns the
+ * operation once it has applied that index itself. So whoever got the response finds the write in a
+ * `stale` read here. Answers about a lease return at once: it would end while a slow node catches up.
+ *
+ * Each write carries a request id. After a loss of the leader or of a message the request is sent
+ * again, and a command that is in the log twice is carried out once. The id names this node's commit
+ * index, so the state machine knows whether it may have forgotten the first try: the outcome is then
+ * unknown. Commands that cannot carry an id are not repeated, and return with an unknown outcome.
+ *
+ * Failure: after REQUEST_TIMEOUTS a request returns as REPLICA_NO_LEADER if the leader surely does not
+ * have it, and as REPLICA_UNKNOWN otherwise. */
+#include "cluster/replica/forward/client.h"
+
+#include "base/bytes.h"
+#include "cluster/replica/replica_private.h"
+
+#include "cluster/replica/forward/codec.h"
+#include "cluster/replica/forward/forward.h"
+#include "state/command/request.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* How long a request waits for a response, in election timeouts. By default that is less than
+ * request-timeout, after which the client would not learn that nothing has happened. */
+#define REQUEST_TIMEOUTS 8
+/* The pause before the same leader is asked again. */
+#define AGAIN_MS 50
+/* There and back at 1 Mbit/s. */
+#define NARROW_BYTES_PER_MS 60
+/* Writes fill a batch with reads or renewals only up to this size, so that it overtakes others (peer/backlog.h). */
+#define MIXED_BYTES_MAX 2048
+
+struct request {
+    struct request *next;
+    struct replica_operation *operation;
+    uint64_t number;
+    uint64_t began_ms, sent_ms;
+    uint64_t travel_ms; /* What it and the messages before it would take on a narrow link */
+    bool added;         /* The id was added to the command, as its first operation */
+    bool may_be;        /* The leader may have it in the log */
+    bool is_final;      /* It cannot be sent twice */
+};
+
+/* How long the leader may still hold the request back by its requester's wish, if it is sent then. */
+static uint64_t wait_ms(const struct request *request, uint64_t then_ms)
+{
+    const struct replica_operation *operation = request->operation;
+    uint64_t wait_ms = operation->type == REPLICA_WRITE ? operation->wait_ms : 0;
+    uint64_t waited_ms = then_ms - request->began_ms;
+    return wait_ms > waited_ms ? wait_ms - waited_ms : 0;
+}
+
+static bool is_late(const struct replica *replica, const struct request *request, uint64_t more_ms)
+{
+    return replica_now_ms(replica) - request->began_ms >=
+           more_ms + REQUEST_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms +
+               wait_ms(request, request->began_ms);
+}
+
+static void requests_open(struct request_list *requests)
+{
+    requests->first = NULL;
+    requests->end = &requests->first;
+}
+
+static void request_append(struct request_list *requests, struct request *request)
+{
+    request->next = NULL;
+    *requests->end = request;
+    requests->end = &request->next;
+}
+
+/* Reads and renewals go before writes, which may be large. */
+static void request_wait(struct request_list *waiting, struct request *request)
+{
+    if (request->operation->type == REPLICA_WRITE || waiting->first == NULL) {
+        request_append(waiting, request);
+        return;
+    }
+    request->next = waiting->first;
+    waiting->first = request;
+}
+
+static struct request *request_remove(struct request_list *requests, struct request **link)
+{
+    struct request *request = *link;
+    *link = request->next;
+    if (*link == NULL) {
+        requests->end = link;
+    }
+    return request;
+}
+
+void forward_client_open(struct replica *replica)
+{
+    requests_open(&replica->client.waiting);
+    requests_open(&replica->client.sent);
+    requests_open(&replica->client.answered);
+}
+
+void forward_client_close(struct replica *replica)
+{
+    forward_batch_free(&replica->client.batch);
+}
+
+/* ---- Operations ---- */
+
+static void request_return(struct replica *replica, struct request *request, int status)
+{
+    struct replica_operation *operation = request->operation;
+    free(request);
+    operation->forward = false; /* The status is final */
+    queue_return(replica, operation, status);
+}
+
+/* The first half of the id differs between requests; the state machine relies on that. */
+static bool request_id_add(struct replica *replica, struct request *request)
+{
+    struct replica_operation *operation = request->operation;
+    unsigned char id[COMMAND_REQUEST_BYTES];
+    little_endian_put(id, replica->run + request->number * UINT64_C(0x9e3779b97f4a7c15), 8);
+    little_endian_put(id + 8, replica->run, 8);
+    size_t bytes;
+    void *command = command_with_request(operation->command, operation->command_bytes, id, &bytes);
+    if (command == NULL) {
+        return false;
+    }
+    atomic_fetch_add(&replica->queue.waiting_bytes, bytes - operation->command_bytes);
+    free(operation->command);
+    operation->command = command;
+    operation->command_bytes = bytes;
+    request->added = true;
+    if (state_cluster_version(replica->state) >= COMMAND_VERSION_OF_STRICT_IDS) {
+        command_request_since_set(command, raft_commit_index(&replica->driver.raft));
+    }
+    return true;
+}
+
+bool forward_client_take(struct replica *replica, struct replica_operation *operation, int status)
+{
+    bool write = operation->type == REPLICA_WRITE;
+    bool open = status == REPLICA_UNKNOWN;
+    if ((status != REPLICA_NOT_LEADER && status != REPLICA_NO_LEADER && !open) ||
+        !forward_is_possible(operation->type) ||
+        (write && open && !command_has_request(operation->command)) ||
+        state_cluster_version(replica->state) == 0 || replica->driver.closing ||
+        replica->driver.failed) {
+        return false;
+    }
+    struct forward_client *client = &replica->client;
+    struct request *request = calloc(1, sizeof(*request));
+    if (request == NULL) {
+        return false;
+    }
+    request->operation = operation;
+    request->number = ++client->number;
+    request->began_ms = replica_now_ms(replica);
+    request->may_be = write && open;
+    /* A write that waits for a lock is proposed several times. With an id it would get the first response
+     * each time: the lock is held. */
+    if (write && operation->wait_ms == 0 && command_takes_request(operation->command) &&
+        !request_id_add(replica, request)) {
+        free(request);
+        return false;
+    }
+    request->is_final = write && !command_has_request(operation->command);
+    request_wait(&client->waiting, request);
+    return true;
+}
+
+/* ---- Sending ---- */
+
+/* The request is to be sent again, unless that could do harm or takes too long. */
+static void request_repeat(struct replica *replica, struct request *request)
+{
+    bool late = is_late(replica, request, 0);
+    if (request->may_be && (request->is_final || late)) {
+        request_return(replica, request, REPLICA_UNKNOWN);
+    } else if (late) {
+        request_return(replica, request, REPLICA_NO_LEADER);
+    } else {
+        request_wait(&replica->client.waiting, request);
+    }
+}
+
+/* Whether the write or its response can only be slow, not lost. On a narrow link another copy would be slower still. */
+static bool is_under_way(struct replica *replica, const struct request *request)
+{
+    return request->operation->type == REPLICA_WRITE &&
+           !is_late(replica, request, request->travel_ms) &&
+           wire_is_unbroken(replica->wire, replica->client.leader, request->sent_ms);
+}
+
+/* Repeats requests without a response: all of them, or those that are due. */
+static void sent_repeat(struct replica *replica, bool all)
+{
+    struct request_list *sent = &replica->client.sent;
+    struct request **link = &sent->first;
+    uint64_t retry_ms = replica->options.election_timeout_ms;
+    while (*link != NULL) {
+        struct request *request = *link;
+        if (!all && (replica_now_ms(replica) - request->sent_ms <
+                         retry_ms + wait_ms(request, request->sent_ms) ||
+                     is_under_way(replica, request))) {
+            link = &request->next;
+            continue;
+        }
+        request_remove(sent, link);
+        request->may_be = request->operation->type == REPLICA_WRITE;
+        request_repeat(replica, request);
+    }
+}
+
+static void waiting_expire(struct replica *replica)
+{
+    struct request_list waiting = replica->client.waiting;
+    requests_open(&replica->client.waiting);
+    while (waiting.first != NULL) {
+        struct request *request = waiting.first;
+        waiting.first = request->next;
+        request_repeat(replica, request);
+    }
+}
+
+static bool batch_takes(const struct forward_client *client, const struct request *request)
+{
+    const struct replica_operation *operation = request->operation;
+    return !forward_batch_is_full(&client->batch) &&
+           (operation->type != REPLICA_WRITE ||
+            client->waiting.first->operation->type == REPLICA_WRITE ||
+            client->batch.bytes + operation->command_bytes <= MIXED_BYTES_MAX);
+}
+
+/* Sends the next requests. False: they have to wait. */
+static bool requests_send(struct replica *replica)
+{
+    struct forward_client *client = &replica->client;
+    uint64_t now = replica_now_ms(replica);
+    const struct request *last = NULL;
+    forward_batch_begin(&client->batch, FORWARD_REQUESTS, replica->run);
+    for (const struct request *request = client->waiting.first;
+         request != NULL && batch_takes(client, request) &&
+         forward_request_encode(&client->batch, request->number, request->operation,
+                                wait_ms(request, now));
+         request = request->next) {
+        last = request;
+    }
+    if (last == NULL || !forward_deliver(replica, &client->batch, client->leader)) {
+        return false;
+    }
+    const struct driver_peer *peer = client->leader != replica->identity.raft_id
+                                         ? driver_peer(&replica->driver, client->leader)
+                                         : NULL;
+    struct request *request;
+    do {
+        assert(client->waiting.first != NULL);
+        request = request_remove(&client->waiting, &client->waiting.first);
+        request->sent_ms = now;
+        request->travel_ms = peer != NULL ? peer->queued_bytes / NARROW_BYTES_PER_MS : 0;
+        request_append(&client->sent, request);
+    } while (request != last);
+    return true;
+}
+
+/* A response may wait for an earlier one with a higher index. Both are committed, so this is short. */
+static void answered_return(struct replica *replica)
+{
+    struct request_list *answered = &replica->client.answered;
+    while (answered->first != NULL &&
+           answered->first->operation->index <= replica->driver.applied) {
+        struct request *request = request_remove(answered, &answered->first);
+        request_return(replica, request, request->operation->status);
+    }
+}
+
+void forward_client_turn(struct replica *replica)
+{
+    struct forward_client *client = &replica->client;
+    answered_return(replica);
+    if (client->waiting.first == NULL && client->sent.first == NULL) {
+        return;
+    }
+    raft_id leader = status_leader(replica);
+    uint64_t now = replica_now_ms(replica);
+    if (leader != client->leader || replica->driver.raft.current_term != client->term) {
+        sent_repeat(replica, true);
+        client->leader = leader;
+        client->term = replica->driver.raft.current_term;
+        client->again_ms = 0;
+    }
+    if (now - client->looked_ms >= AGAIN_MS) {
+        client->looked_ms = now;
+        sent_repeat(replica, false);
+        waiting_expire(replica);
+    }
+    while (leader != 0 && now >= client->again_ms && client->waiting.first != NULL) {
+        if (!requests_send(replica)) {
+            client->again_ms = now + AGAIN_MS;
+        }
+    }
+}
+
+/* ---- Responses ---- */
+
+/* The leader has not carried the command out. */
+static void request_refused(struct replica *replica, struct request *request)
+{
+    int status = request->operation->status;
+    bool elsewhere =
+        status == REPLICA_NOT_LEADER || status == REPLICA_NO_LEADER || status == REPLICA_SHUTDOWN;
+    bool lost = status == REPLICA_UNKNOWN || status == REPLICA_STOPPED;
+    if (!elsewhere && !lost && !request->may_be) {
+        request_return(replica, request, status);
+        return;
+    }
+    request->may_be = request->may_be || (lost && request->operation->type == REPLICA_WRITE);
+    replica->client.again_ms = replica_now_ms(replica) + AGAIN_MS;
+    request_repeat(replica, request);
+}
+
+/* The state machine has not carried this try out, because of its id. False: the response is final as it is. */
+static bool request_id_refused(struct replica *replica, struct request *request)
+{
+    struct replica_operation *operation = request->operation;
+    const bool is_too_old = request->added && operation->status == REPLICA_FORGOTTEN;
+    if (!is_too_old && (operation->status != REPLICA_TOO_MANY_IDS || !request->may_be)) {
+        return false;
+    }
+    if (request->may_be) {
+        request_return(replica, request, REPLICA_UNKNOWN);
+        return true;
+    }
+    /* There was no other try: this node only lags. */
+    command_request_since_set(operation->command, operation->index);
+    operation->index = 0;
+    request_repeat(replica, request);
+    return true;
+}
+
+void forward_client_receive(struct replica *replica, uint64_t number, const unsigned char *frame,
+                            size_t bytes)
+{
+    struct forward_client *client = &replica->client;
+    struct request **link = &client->sent.first;
+    while (*link != NULL && (*link)->number != number) {
+        link = &(*link)->next;
+    }
+    if (*link == NULL) {
+        return; /* The second response to a request that was repeated */
+    }
+    struct request *request = request_remove(&client->sent, link);
+    if (!forward_response_decode(frame, bytes, request->added, request->operation)) {
+        request->may_be = request->operation->type == REPLICA_WRITE;
+        request_repeat(replica, request);
+        return;
+    }
+    if (request->operation->index == 0) {
+        request_refused(replica, request);
+    } else if (request->operation->type == REPLICA_LEASE_RENEW ||
+               request->operation->type == REPLICA_LEASE_GET) {
+        request_return(replica, request, request->operation->status);
+    } else if (!request_id_refused(replica, request)) {
+        request_append(&client->answered, request);
+    }
+}
+
+void forward_client_abandon(struct replica *replica, int status)
+{
+    struct forward_client *client = &replica->client;
+    struct request_list *all[] = {&client->waiting, &client->sent, &client->answered};
+    for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
+        while (all[i]->first != NULL) {
+            struct request *request = request_remove(all[i], &all[i]->first);
+            bool open = request->operation->type == REPLICA_WRITE && (request->may_be || i > 0);
+            request_return(replica, request, open ? REPLICA_UNKNOWN : status);
+        }
+    }
+}

@@ -1,0 +1,282 @@
+/* See codec.h. */
+#include "cluster/replica/forward/codec.h"
+
+#include "base/bytes.h"
+#include "state/command/codec.h"
+#include "state/command/request.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define REQUEST_BYTES  24 /* Without the command */
+#define WAITED_BYTES   8
+#define CONTENDS_BYTES 16 /* With the former */
+#define RESPONSE_BYTES 36 /* Without what follows the number of counts */
+
+enum request_type {
+    REQUEST_WRITE,   /* Or a read index, if there is no command */
+    REQUEST_DELETES, /* A write that only deletes */
+    REQUEST_LEASE_RENEW,
+    REQUEST_LEASE_GET
+};
+
+static bool is_lease(enum replica_operation_type type)
+{
+    return type == REPLICA_LEASE_RENEW || type == REPLICA_LEASE_GET;
+}
+
+bool forward_is_possible(enum replica_operation_type type)
+{
+    return type == REPLICA_WRITE || type == REPLICA_READ_INDEX || is_lease(type);
+}
+
+/* ---- Requests ---- */
+
+bool forward_request_encode(struct forward_batch *batch, uint64_t number,
+                            const struct replica_operation *operation, uint64_t wait_ms)
+{
+    bool write = operation->type == REPLICA_WRITE;
+    size_t bytes = write ? operation->command_bytes : 0;
+    bool waits = write && operation->wait_ms > 0, contends = write && operation->contender != 0;
+    size_t tail = contends ? CONTENDS_BYTES : waits ? WAITED_BYTES : 0;
+    unsigned char *frame = forward_batch_add(batch, number, REQUEST_BYTES + bytes + tail);
+    if (frame == NULL) {
+        return false;
+    }
+    little_endian_put(frame, bytes, 4);
+    little_endian_put(frame + 16, operation->allowed_by, 8);
+    if (write) {
+        little_endian_put(frame + 4, operation->deletes ? REQUEST_DELETES : REQUEST_WRITE, 4);
+        little_endian_put(frame + 8, wait_ms, 8);
+        memcpy(frame + REQUEST_BYTES, operation->command, bytes);
+        if (waits) {
+            little_endian_put(frame + REQUEST_BYTES + bytes,
+                              operation->waited_ms + (operation->wait_ms - wait_ms), WAITED_BYTES);
+        }
+        if (contends) {
+            little_endian_put(frame + REQUEST_BYTES + bytes + WAITED_BYTES, operation->contender,
+                              8);
+        }
+    } else if (is_lease(operation->type)) {
+        bool renews = operation->type == REPLICA_LEASE_RENEW;
+        little_endian_put(frame + 4, renews ? REQUEST_LEASE_RENEW : REQUEST_LEASE_GET, 4);
+        little_endian_put(frame + 8, operation->lease->id, 8);
+    }
+    return true;
+}
+
+/* A damaged command in the log would stop all nodes. */
+static bool is_for_clients(const void *command, size_t bytes)
+{
+    struct command_view view;
+    if (command_decode(command, bytes, &view) != 0) {
+        return false;
+    }
+    switch (view.type) {
+    case COMMAND_MEMBER_SET:
+    case COMMAND_MEMBER_REMOVE:
+    case COMMAND_CLUSTER_INIT:
+    case COMMAND_CLUSTER_RESET:
+    case COMMAND_CLUSTER_VERSION:
+        return false;
+    default:
+        return true;
+    }
+}
+
+static bool command_read(const unsigned char *command, size_t bytes,
+                         struct replica_operation *operation)
+{
+    if (!is_for_clients(command, bytes)) {
+        return false;
+    }
+    operation->command = malloc(bytes);
+    if (operation->command != NULL) {
+        memcpy(operation->command, command, bytes);
+        operation->command_bytes = bytes;
+    }
+    return operation->command != NULL;
+}
+
+bool forward_request_decode(const unsigned char *frame, size_t bytes,
+                            struct replica_operation *operation)
+{
+    operation->type = REPLICA_READ_INDEX;
+    if (bytes < REQUEST_BYTES) {
+        return false;
+    }
+    size_t command_bytes = little_endian_get(frame, 4);
+    operation->allowed_by = little_endian_get(frame + 16, 8);
+    uint64_t type = little_endian_get(frame + 4, 4), number = little_endian_get(frame + 8, 8);
+    if (type == REQUEST_LEASE_RENEW || type == REQUEST_LEASE_GET) {
+        struct replica_lease *lease = calloc(1, sizeof(*lease));
+        if (lease == NULL) {
+            return false;
+        }
+        lease->id = number;
+        operation->type = type == REQUEST_LEASE_RENEW ? REPLICA_LEASE_RENEW : REPLICA_LEASE_GET;
+        operation->lease = lease;
+        return true;
+    }
+    if (command_bytes == 0) {
+        return true;
+    }
+    if (command_bytes > bytes - REQUEST_BYTES) {
+        return false;
+    }
+    operation->type = REPLICA_WRITE;
+    operation->deletes = type == REQUEST_DELETES;
+    operation->wait_ms = number;
+    if (bytes - REQUEST_BYTES - command_bytes >= WAITED_BYTES) {
+        operation->waited_ms =
+            little_endian_get(frame + REQUEST_BYTES + command_bytes, WAITED_BYTES);
+    }
+    if (bytes - REQUEST_BYTES - command_bytes >= CONTENDS_BYTES) {
+        operation->contender =
+            little_endian_get(frame + REQUEST_BYTES + command_bytes + WAITED_BYTES, 8);
+    }
+    return command_read(frame + REQUEST_BYTES, command_bytes, operation);
+}
+
+/* ---- Responses ---- */
+
+static void text_write(struct bytes_writer *out, const void *text, size_t n)
+{
+    bytes_put(out, n, 4);
+    bytes_put_string(out, text, n);
+}
+
+static bool lease_write(struct forward_batch *batch, uint64_t number,
+                        const struct replica_operation *operation)
+{
+    const struct replica_lease *lease = operation->lease;
+    size_t bytes = 4 + lease->text_len;
+    for (size_t i = 0; i < lease->n_keys; i++) {
+        bytes += 4 + lease->keys[i].len;
+    }
+    unsigned char *frame = forward_batch_add(batch, number, RESPONSE_BYTES + bytes);
+    if (frame == NULL) {
+        return false;
+    }
+    little_endian_put(frame, (uint32_t)-operation->status, 4);
+    little_endian_put(frame + 4, lease->more_keys, 4);
+    little_endian_put(frame + 8, operation->index, 8);
+    little_endian_put(frame + 16, lease->ttl_ms, 8);
+    little_endian_put(frame + 24, lease->left_ms, 8);
+    little_endian_put(frame + 32, lease->n_keys, 4);
+    struct bytes_writer out = bytes_writer_of(frame + RESPONSE_BYTES, bytes);
+    text_write(&out, lease->text, lease->text_len);
+    for (size_t i = 0; i < lease->n_keys; i++) {
+        text_write(&out, lease->keys[i].bytes, lease->keys[i].len);
+    }
+    return true;
+}
+
+bool forward_response_encode(struct forward_batch *batch, uint64_t number,
+                             const struct replica_operation *operation)
+{
+    if (is_lease(operation->type)) {
+        return lease_write(batch, number, operation);
+    }
+    bool write = operation->type == REPLICA_WRITE;
+    size_t n_counts = write && operation->counts != NULL ? command_ops(operation->command) : 0;
+    unsigned char *frame =
+        forward_batch_add(batch, number, RESPONSE_BYTES + n_counts * sizeof(uint32_t));
+    if (frame == NULL) {
+        return false;
+    }
+    little_endian_put(frame, (uint32_t)-operation->status, 4);
+    little_endian_put(frame + 8, operation->index, 8);
+    if (!write) {
+        return true;
+    }
+    little_endian_put(frame + 4, operation->refused_at, 4);
+    little_endian_put(frame + 16, operation->revision, 8);
+    little_endian_put(frame + 24, operation->present, 8);
+    little_endian_put(frame + 32, n_counts, 4);
+    for (size_t i = 0; i < n_counts; i++) {
+        little_endian_put(frame + RESPONSE_BYTES + 4 * i, operation->counts[i], 4);
+    }
+    return true;
+}
+
+/* A copy with a zero byte behind it, from malloc. NULL: the frame is damaged, or memory is short. */
+static char *text_read(struct bytes_reader *rest, size_t *ret_n)
+{
+    const size_t n = bytes_get(rest, 4);
+    const void *bytes = bytes_take(rest, n);
+    char *text = !rest->failed ? malloc(n + 1) : NULL;
+    if (text != NULL) {
+        *(char *)mempcpy(text, bytes, n) = '\0';
+        *ret_n = n;
+    }
+    return text;
+}
+
+static bool lease_read(const unsigned char *frame, size_t bytes, struct replica_lease *lease)
+{
+    struct bytes_reader rest = bytes_reader_of(frame + RESPONSE_BYTES, bytes - RESPONSE_BYTES);
+    size_t n_keys = little_endian_get(frame + 32, 4);
+    lease->ttl_ms = little_endian_get(frame + 16, 8);
+    lease->left_ms = little_endian_get(frame + 24, 8);
+    lease->more_keys = little_endian_get(frame + 4, 4) != 0;
+    lease->text = text_read(&rest, &lease->text_len);
+    lease->keys =
+        n_keys <= REPLICA_LEASE_KEYS_MAX ? calloc(n_keys + 1, sizeof(*lease->keys)) : NULL;
+    if (lease->text == NULL || lease->keys == NULL) {
+        return false;
+    }
+    while (lease->n_keys < n_keys) {
+        struct tiers_key *key = &lease->keys[lease->n_keys];
+        key->bytes = text_read(&rest, &key->len);
+        if (key->bytes == NULL) {
+            return false;
+        }
+        lease->n_keys++;
+    }
+    return true;
+}
+
+static bool counts_read(const unsigned char *frame, size_t bytes, bool added,
+                        struct replica_operation *operation)
+{
+    size_t n = little_endian_get(frame + 32, 4);
+    if (n > (bytes - RESPONSE_BYTES) / 4) {
+        return false;
+    }
+    if (n == 0) {
+        return true;
+    }
+    operation->counts = malloc(n * sizeof(uint32_t));
+    for (size_t i = added; i < n && operation->counts != NULL; i++) {
+        operation->counts[i - added] =
+            (uint32_t)little_endian_get(frame + RESPONSE_BYTES + 4 * i, 4);
+    }
+    return operation->counts != NULL;
+}
+
+bool forward_response_decode(const unsigned char *frame, size_t bytes, bool added,
+                             struct replica_operation *operation)
+{
+    if (bytes < RESPONSE_BYTES) {
+        return false;
+    }
+    operation->status = -(int)little_endian_get(frame, 4);
+    operation->index = little_endian_get(frame + 8, 8);
+    if (is_lease(operation->type)) {
+        const bool is_refusal =
+            operation->status != 0 && operation->index == 0; /* May be repeated */
+        if (!is_refusal && !lease_read(frame, bytes, operation->lease)) {
+            operation->status = REPLICA_NO_MEMORY; /* Final, since the lease has a part of them */
+        }
+        return true;
+    }
+    if (operation->type == REPLICA_READ_INDEX) {
+        return true;
+    }
+    operation->refused_at = (uint32_t)little_endian_get(frame + 4, 4);
+    operation->refused_at -= added && operation->refused_at > 0;
+    operation->revision = little_endian_get(frame + 16, 8);
+    operation->present = little_endian_get(frame + 24, 8);
+    return counts_read(frame, bytes, added, operation);
+}

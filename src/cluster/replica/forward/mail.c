@@ -1,0 +1,298 @@
+/* See mail.h. */
+#include "cluster/replica/forward/mail.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include "cluster/replica/forward/mail_codec.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define QUESTION_MS 2000
+/* How long a change waits for a leader that was replaced, or for its successor. In election timeouts. */
+#define PATIENCE_TIMEOUTS 8
+/* Beyond these: REPLICA_BUSY. */
+#define LETTERS_MAX 64 /* To one member, so that a silent one leaves room for the others */
+#define ERRANDS_MAX 64
+
+struct letter {
+    struct letter *next;
+    struct replica_operation *operation;
+    uint64_t number, deadline_ms;
+    raft_id to;
+    raft_term term;
+    bool is_declined; /* The receiver does not lead, and has dropped the change */
+};
+
+/* A letter as its receiver has it. */
+struct errand {
+    struct replica_operation operation; /* First: replica_operation_free frees the whole */
+    struct replica_change change;
+    raft_id from;
+    char address[256];
+    uint64_t run, number;
+};
+
+int mail_open(struct mail *mail)
+{
+    mail->questions = inbox_new();
+    mail->check_questions = inbox_new();
+    return mail->questions != NULL && mail->check_questions != NULL ? 0 : -1;
+}
+
+static void questions_free(struct inbox *questions)
+{
+    struct inbox_item *item = questions != NULL ? inbox_take(questions) : NULL;
+    for (struct inbox_item *next; item != NULL; item = next) {
+        next = item->next;
+        replica_operation_free((struct replica_operation *)item);
+    }
+    inbox_free(questions);
+}
+
+void mail_close(struct mail *mail)
+{
+    questions_free(mail->questions);
+    questions_free(mail->check_questions);
+    forward_batch_free(&mail->batch);
+}
+
+struct inbox *replica_questions(const struct replica *replica)
+{
+    return replica->mail.questions;
+}
+
+struct inbox *replica_check_questions(const struct replica *replica)
+{
+    return replica->mail.check_questions;
+}
+
+/* ---- The sender ---- */
+
+static uint64_t patience_ms(const struct replica *replica)
+{
+    return PATIENCE_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
+}
+
+static bool has_release(const struct command_member *member, const char *release)
+{
+    return member != NULL &&
+           cluster_version_of_release(member->version) >= cluster_version_of_release(release);
+}
+
+static bool has_room(const struct mail *mail, raft_id to)
+{
+    size_t n = 0;
+    for (const struct letter *letter = mail->letters; letter != NULL; letter = letter->next) {
+        n += letter->to == to;
+    }
+    return n < LETTERS_MAX;
+}
+
+/* 0, or a REPLICA_ code: nothing was sent. */
+static int letter_send(struct replica *replica, struct replica_operation *operation, raft_id to,
+                       uint64_t wait_ms)
+{
+    struct mail *mail = &replica->mail;
+    struct letter *letter = has_room(mail, to) ? malloc(sizeof(*letter)) : NULL;
+    forward_batch_begin(&mail->batch, FORWARD_LETTER, replica->run);
+    if (letter == NULL || !mail_encode(&mail->batch, ++mail->number, operation) ||
+        !forward_batch_send(&mail->batch, &replica->driver, to)) {
+        const bool is_clogged = letter != NULL && operation->type == REPLICA_ASK;
+        free(letter);
+        return is_clogged ? REPLICA_UNREACHABLE : REPLICA_BUSY;
+    }
+    *letter = (struct letter){.next = mail->letters,
+                              .operation = operation,
+                              .number = mail->number,
+                              .deadline_ms = replica_now_ms(replica) + wait_ms,
+                              .to = to,
+                              .term = replica->driver.raft.current_term};
+    mail->letters = letter;
+    return 0;
+}
+
+static struct replica_operation *letter_remove(struct letter **link)
+{
+    struct letter *letter = *link;
+    struct replica_operation *operation = letter->operation;
+    *link = letter->next;
+    free(letter);
+    return operation;
+}
+
+void mail_ask(struct replica *replica, struct replica_operation *operation)
+{
+    const struct command_member *member = state_member_find(replica->state, operation->asked);
+    const int status = member == NULL ? REPLICA_NO_MEMBER
+                       : has_release(member, operation->is_about_checks ? "0.4" : "0.3")
+                           ? letter_send(replica, operation, member->raft_id, QUESTION_MS)
+                           : REPLICA_TOO_EARLY;
+    if (status != 0) {
+        queue_return(replica, operation, status);
+    }
+}
+
+/* The last leader's answer does not tell what an earlier one has done. */
+static int status_overall(const struct replica_operation *operation, int status)
+{
+    if (operation->type == REPLICA_ASK || !operation->change->forward ||
+        !operation->change->is_begun) {
+        return status;
+    }
+    switch (status) {
+    case REPLICA_NO_MEMBER:
+        return operation->type == REPLICA_REMOVE ? 0 : status;
+    case REPLICA_NO_LEADER:
+    case REPLICA_BUSY:
+    case REPLICA_NO_MEMORY:
+    case REPLICA_SHUTDOWN:
+        return REPLICA_UNKNOWN;
+    default:
+        return status;
+    }
+}
+
+void mail_change_return(struct replica *replica, struct replica_operation *operation, int status)
+{
+    const raft_id leader =
+        status == REPLICA_NOT_LEADER && operation->change->forward ? status_leader(replica) : 0;
+    if (leader != 0 && has_release(state_member_find(replica->state, leader), "0.3")) {
+        status = letter_send(replica, operation, leader,
+                             change_ms_max(replica, operation) + patience_ms(replica));
+        if (status == 0) {
+            return;
+        }
+    }
+    queue_return(replica, operation, status_overall(operation, status));
+}
+
+static void letter_return(struct replica *replica, struct letter **link, int status)
+{
+    struct replica_operation *operation = letter_remove(link);
+    queue_return(replica, operation, status_overall(operation, status));
+}
+
+static void letter_give_up(struct replica *replica, struct letter **link)
+{
+    letter_return(replica, link,
+                  (*link)->operation->type == REPLICA_ASK ? REPLICA_UNREACHABLE
+                  : (*link)->is_declined                  ? REPLICA_NO_LEADER
+                                                          : REPLICA_UNKNOWN);
+}
+
+static void reply_receive(struct replica *replica, raft_id from, const struct raft_entry *frame)
+{
+    struct letter **link = &replica->mail.letters;
+    while (*link != NULL && ((*link)->number != frame->term || (*link)->to != from)) {
+        link = &(*link)->next;
+    }
+    if (*link == NULL || !mail_reply_decode(&frame->buf, (*link)->operation)) {
+        return;
+    }
+    const int status = (*link)->operation->status;
+    const bool is_elsewhere =
+        status == REPLICA_NOT_LEADER || status == REPLICA_NO_LEADER || status == REPLICA_SHUTDOWN;
+    if (is_elsewhere && (*link)->operation->type != REPLICA_ASK) {
+        (*link)->is_declined = true;
+    } else if (is_elsewhere || status == REPLICA_STOPPED) {
+        letter_give_up(replica, link);
+    } else {
+        letter_return(replica, link, status);
+    }
+}
+
+void mail_turn(struct replica *replica)
+{
+    struct letter **link = &replica->mail.letters;
+    for (struct letter *letter; (letter = *link) != NULL;) {
+        const uint64_t now = replica_now_ms(replica);
+        const raft_id leader = status_leader(replica);
+        const bool is_replaced =
+            leader != letter->to || replica->driver.raft.current_term != letter->term;
+        if (letter->operation->type != REPLICA_ASK && (is_replaced || letter->is_declined) &&
+            letter->deadline_ms > now + patience_ms(replica)) {
+            letter->deadline_ms = now + patience_ms(replica);
+        }
+        if (letter->is_declined && is_replaced && leader != 0) {
+            change_take(replica, letter_remove(link));
+            link = &replica->mail.letters; /* That may have changed the list */
+        } else if (now >= letter->deadline_ms) {
+            letter_give_up(replica, link);
+        } else {
+            link = &letter->next;
+        }
+    }
+}
+
+void mail_abandon(struct replica *replica)
+{
+    while (replica->mail.letters != NULL) {
+        letter_give_up(replica, &replica->mail.letters);
+    }
+}
+
+/* ---- The receiver ---- */
+
+static void errand_reply(struct replica *replica, struct replica_operation *operation)
+{
+    const struct errand *errand = (struct errand *)(void *)operation;
+    struct mail *mail = &replica->mail;
+    forward_batch_begin(&mail->batch, FORWARD_REPLY, errand->run);
+    if (!replica->driver.closing && mail_encode(&mail->batch, errand->number, operation)) {
+        forward_batch_send_at(&mail->batch, &replica->driver, errand->from, errand->address);
+    }
+    mail->n_errands--;
+    replica_operation_free(operation);
+}
+
+/* A node that was removed, or lags far behind, no longer knows who may do what. */
+static int errand_admit(struct replica *replica, const struct errand *errand)
+{
+    const struct replica_operation *operation = &errand->operation;
+    if (driver_server_find(&replica->driver, errand->from) == NULL) {
+        return REPLICA_NO_LEADER;
+    }
+    if (replica->mail.n_errands > ERRANDS_MAX ||
+        (operation->type != REPLICA_ANSWER && confirm_is_outdated(replica, operation))) {
+        return REPLICA_BUSY;
+    }
+    return replica_admit(replica, operation);
+}
+
+static void letter_receive(struct replica *replica, const struct raft_message *message)
+{
+    const struct raft_entry *frame = &message->append_entries.entries[0];
+    struct errand *errand = calloc(1, sizeof(*errand));
+    if (errand == NULL || !mail_letter_decode(&frame->buf, &errand->operation, &errand->change)) {
+        free(errand);
+        return;
+    }
+    errand->from = message->server_id;
+    snprintf(errand->address, sizeof(errand->address), "%s", message->server_address);
+    errand->run = message->append_entries.prev_log_term;
+    errand->number = frame->term;
+    replica->mail.n_errands++;
+
+    struct replica_operation *operation = &errand->operation;
+    operation->returned = errand_reply;
+    operation->status = errand_admit(replica, errand);
+    if (operation->status != 0) {
+        errand_reply(replica, operation);
+    } else if (operation->type == REPLICA_ANSWER) {
+        inbox_put_chain(operation->is_about_checks ? replica->mail.check_questions
+                                                   : replica->mail.questions,
+                        &operation->item, &operation->item);
+    } else {
+        replica_loop_take(replica, operation);
+    }
+}
+
+void mail_receive(struct replica *replica, const struct raft_message *message)
+{
+    if (forward_kind(message) == FORWARD_LETTER) {
+        letter_receive(replica, message);
+    } else if (message->append_entries.prev_log_term == replica->run) {
+        reply_receive(replica, message->server_id, &message->append_entries.entries[0]);
+    }
+}

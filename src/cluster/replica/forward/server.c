@@ -1,0 +1,113 @@
+/* The leader's side of client.c.
+ *
+ * Each request becomes an operation of this node, under the same limits as those of its clients. Its
+ * result goes back with the log index. The asking node is also told at once that this index is
+ * committed. Otherwise it would wait for the next heartbeat.
+ *
+ * Failure: without memory a request or a response is lost, and the node asks again. */
+#include "cluster/replica/forward/server.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include "cluster/replica/forward/codec.h"
+#include "cluster/replica/forward/forward.h"
+
+#include <stdlib.h>
+
+struct response {
+    struct replica_operation operation; /* First: replica_operation_free frees the whole */
+    struct response *next;
+    raft_id from;
+    uint64_t run, number;
+};
+
+void forward_server_open(struct replica *replica)
+{
+    replica->server.done_end = &replica->server.done;
+}
+
+static void done_append(struct replica *replica, struct response *response)
+{
+    response->next = NULL;
+    *replica->server.done_end = response;
+    replica->server.done_end = &response->next;
+}
+
+static struct response *done_remove(struct replica *replica)
+{
+    struct response *response = replica->server.done;
+    replica->server.done = response->next;
+    if (replica->server.done == NULL) {
+        replica->server.done_end = &replica->server.done;
+    }
+    return response;
+}
+
+void forward_server_close(struct replica *replica)
+{
+    while (replica->server.done != NULL) {
+        replica_operation_free(&done_remove(replica)->operation);
+    }
+    forward_batch_free(&replica->server.batch);
+}
+
+static void operation_returned(struct replica *replica, struct replica_operation *operation)
+{
+    done_append(replica, (struct response *)(void *)operation);
+}
+
+void forward_server_take(struct replica *replica, struct driver_witness from, uint64_t run,
+                         uint64_t number, const unsigned char *frame, size_t bytes)
+{
+    struct response *response = calloc(1, sizeof(*response));
+    if (response == NULL) {
+        return;
+    }
+    response->from = from.id;
+    response->run = run;
+    response->number = number;
+    struct replica_operation *operation = &response->operation;
+    operation->returned = operation_returned;
+    if (!forward_request_decode(frame, bytes, operation)) {
+        replica_operation_free(operation);
+        return;
+    }
+    operation->status =
+        confirm_is_outdated(replica, operation) ? REPLICA_BUSY : replica_admit(replica, operation);
+    if (operation->status != 0) {
+        done_append(replica, response);
+    } else if (operation->type == REPLICA_READ_INDEX && replica_loop_ended(&replica->loop) == 0) {
+        replica_loop_read(replica, operation, from);
+    } else {
+        if (operation->type == REPLICA_WRITE) {
+            driver_prefer(&replica->driver, from.id);
+        }
+        replica_loop_take(replica, operation);
+    }
+}
+
+void forward_server_turn(struct replica *replica)
+{
+    struct forward_server *server = &replica->server;
+    while (server->done != NULL) {
+        raft_id from = server->done->from;
+        uint64_t run = server->done->run;
+        raft_index index = 0;
+        bool client_waits = false;
+        forward_batch_begin(&server->batch, FORWARD_RESPONSES, run);
+        while (server->done != NULL && server->done->from == from && server->done->run == run &&
+               !forward_batch_is_full(&server->batch)) {
+            struct response *response = done_remove(replica);
+            forward_response_encode(&server->batch, response->number, &response->operation);
+            index = response->operation.index > index ? response->operation.index : index;
+            client_waits = client_waits || !catch_up_is_probe(&response->operation);
+            replica_operation_free(&response->operation);
+        }
+        if (server->batch.n > 0) {
+            forward_deliver(replica, &server->batch, from);
+        }
+        if (client_waits) {
+            driver_hurry(&replica->driver, from, index);
+        }
+    }
+}

@@ -1,0 +1,483 @@
+/* Whether this node can take writes: the room on its disks, and whether the disks answer. Raft
+ * loop, about ten times a second.
+ *
+ * An unhealthy node tells its peers (driver_set_health). It does not stand for election as long as
+ * others may. An unhealthy leader hands over to a healthy voter. Writes wait for that, so that no client is
+ * refused while another node could take its write. Without a healthy voter the leader stays, serves
+ * reads and deletes, and refuses other writes. It also refuses them if no majority has room,
+ * because nothing could be committed.
+ *
+ * A cold disk that does not work makes a node unhealthy, too. But such a leader refuses no write.
+ *
+ * Deletes make room, but need some first: in the log, and for pages of the warm tier. disk_room.h
+ * keeps a reserve for them on every node. */
+#include "cluster/replica/health/health.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include "base/disk.h"
+#include "runtime/log.h"
+#include "runtime/metrics_system.h"
+#include "state/command/codec.h"
+#include "tiers/defragment.h"
+#include "tiers/room.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+
+#define DISK_CHECK_MS 1000
+/* The interval while a write waits to learn how much room there is. */
+#define DISK_CHECK_AGAIN_MS 10
+/* Room for one log segment that a received state must leave. */
+#define STATE_LEAVES_BYTES (8u << 20)
+#define MIB                (1u << 20)
+#define FILES_FREE_MIN     8
+/* Number of entries that are measured to estimate the size of all. */
+#define ENTRIES_SAMPLED 1024
+/* In election timeouts: after how long a waiting write counts as hanging; how long writes wait for
+ * a successor, and when the next one is tried. */
+#define STALL_TIMEOUTS    3
+#define HANDOVER_TIMEOUTS 3
+/* Longer than a large flush takes, and than the engine waits for the history or the cold disk. */
+#define FLUSH_STALL_MS 20000
+/* How long a follower has no room for the next entries before it asks for the whole state, and the
+ * longest pause between two attempts. */
+#define LACKS_MS_MIN       5000
+#define FETCH_PAUSE_MS_MAX 600000
+
+/* ---- Other nodes ---- */
+
+static bool peer_is_short(const struct driver *driver, raft_id id)
+{
+    return id != driver->raft.id && driver_peer_answers(driver, id) &&
+           driver_peer_health(driver, id) == DRIVER_SHORT_OF_SPACE;
+}
+
+/* Whether no other voter is short of space, or the rest are a majority that answers and has the log up to `index`.
+ * A voter that is short takes only a few more writes. If they were committed with its help, it would soon take none,
+ * and the deletes would wait behind them. */
+static bool majority_has_room(const struct driver *driver, raft_index index)
+{
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    unsigned n_voters = 0, n_short = 0, n_ready = 0;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const raft_id id = configuration->servers[i].id;
+        raft_index match = 0;
+        if (configuration->servers[i].role != RAFT_VOTER) {
+            continue;
+        }
+        n_voters++;
+        if (peer_is_short(driver, id)) {
+            n_short++;
+        } else if (driver_peer_answers(driver, id) || driver_newly_elected(driver)) {
+            (void)raft_match_index(&driver->raft, id, &match);
+            n_ready += id == driver->raft.id || match >= index;
+        }
+    }
+    return n_short == 0 || n_ready > n_voters / 2;
+}
+
+static void short_voters_name(const struct replica *replica, char *names, size_t size)
+{
+    const struct raft_configuration *configuration = &replica->driver.raft.configuration;
+    size_t used = 0;
+    *names = '\0';
+    for (unsigned i = 0; i < configuration->n && used < size; i++) {
+        const struct raft_server *server = &configuration->servers[i];
+        const struct command_member *row = state_member_find(replica->state, server->id);
+        if (server->role == RAFT_VOTER && peer_is_short(&replica->driver, server->id)) {
+            used += (size_t)snprintf(names + used, size - used, "%s%s", used > 0 ? ", " : "",
+                                     row != NULL ? row->name : "?");
+        }
+    }
+}
+
+/* ---- Room on the disks ---- */
+
+/* Bytes that the warm tier has yet to store: dirty records, and log entries to be applied. */
+static uint64_t unflushed_bytes(const struct replica *replica)
+{
+    struct tiers_stats stats;
+    tiers_stats(replica->tiers, &stats);
+    const struct log_cache *log = &replica->driver.log;
+    raft_index from = replica->driver.applied + 1;
+    uint64_t bytes = 0;
+    uint64_t n = 0;
+    while (n < ENTRIES_SAMPLED && log_cache_has(log, from + n)) {
+        const struct raft_buffer *payload = &log_cache_at(log, from + n)->payload;
+        bytes += command_entry_bytes(payload->base, payload->len);
+        n++;
+    }
+    if (n == ENTRIES_SAMPLED) {
+        bytes = bytes / n * (log->last - from + 1);
+    }
+    return stats.dirty_bytes + bytes;
+}
+
+static void disk_look(struct replica *replica, uint64_t every_ms)
+{
+    struct health *health = &replica->health;
+    uint64_t now_ms = replica_now_ms(replica);
+    if (health->looked_ms != 0 && now_ms - health->looked_ms < every_ms) {
+        return;
+    }
+    if (health->looked_ms == 0) {
+        disk_room_open(&health->room, replica->options.disk_free_bytes_min);
+    }
+    health->looked_ms = now_ms;
+    tiers_room_keep(replica->tiers, health->room.least_bytes);
+    struct disk_room_look look = {.now_ms = now_ms + 1};
+    struct statvfs fs;
+    const bool tells = statvfs(replica->options.directory, &fs) == 0;
+    metrics_disk_set(METRICS_DISK_DATA, tells ? &fs : NULL);
+    if (!tells) {
+        look.free_bytes =
+            DISK_BYTES_UNKNOWN; /* If the disk does not tell, it does not count as full */
+    } else if ((fs.f_files == 0 || fs.f_favail >= FILES_FREE_MIN) &&
+               backend_trouble(&replica->backend, now_ms) == 0) {
+        /* Each segment is a file, and must fit into the quota. */
+        look.free_bytes = disk_free_bytes(&fs);
+    }
+    look.reusable_bytes = tiers_reusable_bytes(replica->tiers, TIERS_TIER_WARM);
+    look.unflushed_bytes = unflushed_bytes(replica);
+    disk_room_look(&health->room, &look);
+}
+
+static void tiers_pack(struct replica *replica)
+{
+    struct health *health = &replica->health;
+    const bool is_packing =
+        health->room.is_short &&
+        tiers_defragment_status(replica->tiers, health->packing_ticket) == TIERS_PENDING;
+    if (disk_room_wants_packing(&health->room, replica_now_ms(replica) + 1,
+                                tiers_revision_deleted(replica->tiers), is_packing)) {
+        health->packing_ticket = tiers_defragment(replica->tiers);
+    }
+}
+
+/* When space runs low, writes wait until earlier ones are flushed. Only then is it known how much
+ * space is left. */
+static bool room_take(struct replica *replica, uint64_t bytes)
+{
+    struct disk_room *room = &replica->health.room;
+    /* Values that move to the cold tier need room too. */
+    if (!room->is_short && (bytes > room->left_bytes || room->taken_bytes > room->left_bytes / 8)) {
+        disk_look(replica, DISK_CHECK_AGAIN_MS);
+    }
+    if (disk_room_take(room, bytes)) {
+        return true;
+    }
+    if (room->is_short) {
+        driver_set_health(&replica->driver, DRIVER_SHORT_OF_SPACE); /* Tells the leader soon */
+    } else {
+        truncate_flush_ask(replica, &replica->health.flush_asked);
+    }
+    return false;
+}
+
+bool health_reserve(struct replica *replica, size_t bytes, bool needed)
+{
+    /* If followers cannot store this entry, they cannot get the deletes after it either. */
+    if (!needed && !majority_has_room(&replica->driver, replica->driver.raft.commit_index)) {
+        return false;
+    }
+    /* Twice: for the log and for the warm tier. */
+    return room_take(replica, 2 * (uint64_t)bytes) ||
+           (needed && disk_room_reserve(&replica->health.room, bytes, true));
+}
+
+/* Notes that there is no room for the entry after the log's last. */
+static void note_lack(struct replica *replica)
+{
+    struct health *health = &replica->health;
+    if (health->lacks_ms == 0 || health->lacks_behind != replica->driver.log.last) {
+        health->lacks_ms = replica_now_ms(replica) + 1;
+        health->lacks_behind = replica->driver.log.last;
+    }
+}
+
+bool health_log_takes(struct replica *replica, const struct raft_buffer *payload, bool former)
+{
+    if (room_take(replica, payload->len + command_entry_bytes(payload->base, payload->len))) {
+        return true;
+    }
+    struct disk_room *room = &replica->health.room;
+    bool needed = former || !command_entry_puts_keys(payload->base, payload->len);
+    if ((needed || room->is_short) && disk_room_reserve(room, payload->len, needed)) {
+        return true;
+    }
+    if (room->is_short) {
+        note_lack(replica);
+    }
+    return false;
+}
+
+bool health_takes_state(const struct replica *replica)
+{
+    struct statvfs fs;
+    return statvfs(replica->options.directory, &fs) != 0 ||
+           disk_free_bytes(&fs) >= STATE_LEAVES_BYTES;
+}
+
+bool health_refuses(const struct replica *replica, bool deletes)
+{
+    const struct health *health = &replica->health;
+    return tiers_no_space(replica->tiers) ||
+           atomic_load_explicit(deletes ? &health->no_space_at_all : &health->no_space,
+                                memory_order_relaxed);
+}
+
+bool health_deletes_apart(const struct replica *replica)
+{
+    return atomic_load_explicit(&replica->health.no_space, memory_order_relaxed) ||
+           replica->health.room.is_short;
+}
+
+/* Asks for the whole state when there is no room for the next entries. These hold the puts, and the
+ * deletes that make room come after them. The current state may be small enough to fit beside the
+ * old one, which is deleted afterwards. */
+static void state_ask(struct replica *replica)
+{
+    struct health *health = &replica->health;
+    uint64_t now_ms = replica_now_ms(replica);
+    if (!health->room.is_short || driver_is_leader(&replica->driver) ||
+        replica->driver.log.last != health->lacks_behind) {
+        health->lacks_ms = 0;
+        health->fetch_after_ms = health->fetch_pause_ms = 0;
+    }
+    if (health->lacks_ms == 0 || now_ms < health->lacks_ms + LACKS_MS_MIN ||
+        now_ms < health->fetch_after_ms || replica->fetching.fetch != NULL) {
+        return;
+    }
+    health->fetch_pause_ms =
+        health->fetch_pause_ms == 0 ? LACKS_MS_MIN : 2 * health->fetch_pause_ms;
+    if (health->fetch_pause_ms > FETCH_PAUSE_MS_MAX) {
+        health->fetch_pause_ms = FETCH_PAUSE_MS_MAX;
+    }
+    health->fetch_after_ms = now_ms + health->fetch_pause_ms;
+    transfer_fetch(replica);
+}
+
+/* ---- Disks that hang, what is refused, and who leads ---- */
+
+/* Counts checks, not time: after a pause of the process, the clock would show a wait that never
+ * was. */
+static bool disk_hangs(struct replica *replica)
+{
+    struct health *health = &replica->health;
+    const struct driver *driver = &replica->driver;
+    if (driver->appends_begun == driver->appends_done ||
+        driver->appends_done != health->appends_done) {
+        health->appends_done = driver->appends_done;
+        health->looks_without_append = 0;
+    }
+    health->looks_without_append++;
+    return health->looks_without_append * REPLICA_HOUSEKEEPING_MS >
+           STALL_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
+}
+
+/* A leader that waits for a flush begins no write to its log, which could show that the disk hangs. */
+static bool flush_hangs(struct replica *replica)
+{
+    struct health *health = &replica->health;
+    struct tiers_position durable;
+    tiers_position_durable(replica->tiers, &durable);
+    if (durable.index != health->durable_index || durable.index >= replica->driver.applied ||
+        !throttle_waits_for_flush(replica) || tiers_no_space(replica->tiers) ||
+        health->cold_disk.state != REPLICA_COLD_WORKS) {
+        health->durable_index = durable.index;
+        health->looks_without_flush = 0;
+    }
+    return ++health->looks_without_flush * REPLICA_HOUSEKEEPING_MS > FLUSH_STALL_MS;
+}
+
+/* The loop does not wait for the pages of the index, so heartbeats go on while their disk hangs. */
+static bool preload_hangs(struct replica *replica)
+{
+    struct health *health = &replica->health;
+    const uint64_t progress = state_preload_progress(replica->state);
+    if (progress == 0 || progress != health->preload_progress) {
+        health->preload_progress = progress;
+        health->looks_without_preload = 0;
+    }
+    return health->looks_without_preload++ * REPLICA_HOUSEKEEPING_MS >
+           STALL_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
+}
+
+static void disk_refusal(const struct replica *replica, char ret_text[REPLICA_REFUSAL_BYTES])
+{
+    const struct disk_room *room = &replica->health.room;
+    const char *name = replica->identity.name;
+    const char *directory = replica->options.directory;
+    /* The log may lack space even if the warm tier can reuse pages. */
+    bool log_lacks =
+        room->usable_bytes >= room->least_bytes && room->free_bytes < room->log_least_bytes;
+    uint64_t has_bytes = log_lacks ? room->free_bytes : room->usable_bytes;
+    uint64_t wants_bytes = log_lacks ? room->log_least_bytes : room->least_bytes;
+    if (room->free_bytes == 0) {
+        snprintf(ret_text, REPLICA_REFUSAL_BYTES,
+                 "node %s cannot create log files: the disk of %s has no space, no inodes or no "
+                 "quota left. Deletes need room too",
+                 name, directory);
+    } else if (room->reserve_bytes == 0) {
+        snprintf(ret_text, REPLICA_REFUSAL_BYTES,
+                 "node %s has too little disk space even for deletes: free space on the disk of %s",
+                 name, directory);
+    } else if (replica->health.lacks_ms != 0) {
+        snprintf(ret_text, REPLICA_REFUSAL_BYTES,
+                 "node %s has %" PRIu64
+                 " MiB of disk space left and lacks writes that others have: free space on the "
+                 "disk of %s, or delete keys until the leader's state fits there",
+                 name, has_bytes / MIB, directory);
+    } else if (room->enough_ms != 0) {
+        snprintf(ret_text, REPLICA_REFUSAL_BYTES,
+                 "node %s has only just enough disk space (disk_free_bytes_min), and takes writes "
+                 "if that lasts: "
+                 "delete keys, or free space on the disk of %s",
+                 name, directory);
+    } else {
+        snprintf(ret_text, REPLICA_REFUSAL_BYTES,
+                 "node %s has %" PRIu64 " MiB of disk space left and needs %" PRIu64
+                 " MiB to take writes (disk_free_bytes_min): delete keys, or free space on the "
+                 "disk of %s",
+                 name, has_bytes / MIB, wants_bytes / MIB + 1, directory);
+    }
+}
+
+/* A voter that has lacked this entry for an election timeout is not waited for. */
+static raft_index index_overdue(struct replica *replica)
+{
+    struct health *health = &replica->health;
+    if (replica_now_ms(replica) - health->commit_ms >= replica->options.election_timeout_ms) {
+        health->commit_ms = replica_now_ms(replica);
+        health->commit_before = health->commit_since;
+        health->commit_since = replica->driver.raft.commit_index;
+    }
+    return driver_newly_elected(&replica->driver) ? 0 : health->commit_before;
+}
+
+/* Finds why writes are refused. Empty: they are not refused. */
+static void refusal_find(struct replica *replica, char ret_text[REPLICA_REFUSAL_BYTES])
+{
+    const struct disk_room *room = &replica->health.room;
+    *ret_text = '\0';
+    if (room->is_short) {
+        disk_refusal(replica, ret_text);
+        return;
+    }
+    if (tiers_no_space(replica->tiers)) {
+        snprintf(ret_text, REPLICA_REFUSAL_BYTES,
+                 "the warm tier of node %s cannot grow: its disk has %" PRIu64
+                 " MiB left, or warm_map_bytes is too small",
+                 replica->identity.name, room->free_bytes / MIB);
+        return;
+    }
+    if (!driver_is_leader(&replica->driver)) {
+        return;
+    }
+    char names[REPLICA_REFUSAL_BYTES / 2];
+    if (!majority_has_room(&replica->driver, index_overdue(replica))) {
+        short_voters_name(replica, names, sizeof(names));
+        snprintf(ret_text, REPLICA_REFUSAL_BYTES,
+                 "no majority of the nodes has disk space for writes: delete keys, or free disk "
+                 "space on %s",
+                 names);
+    }
+}
+
+/* True: a successor is expected soon. */
+static bool leader_hand_over(struct replica *replica, uint64_t now_ms)
+{
+    struct health *health = &replica->health;
+    if (!driver_is_leader(&replica->driver) || replica->driver.health == DRIVER_HEALTHY) {
+        health->handovers = 0;
+        return false;
+    }
+    uint64_t wait_ms = HANDOVER_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
+    if (health->handovers > 0 && now_ms - health->handed_over_ms < wait_ms) {
+        return health->handovers == 1;
+    }
+    if (driver_transferring(&replica->driver) ||
+        (!change_term_established(replica) && !health->preload_hangs)) {
+        return false;
+    }
+    raft_id successor = handover_to_healthy(replica);
+    if (successor == 0) {
+        return false;
+    }
+    const struct command_member *row = state_member_find(replica->state, successor);
+    log_warning(health->cold_disk.state != REPLICA_COLD_WORKS
+                    ? "this node lacks its cold disk and hands leadership over"
+                    : "this node cannot take writes and hands leadership over",
+                LOG_TEXT("successor", row != NULL ? row->name : "?"));
+    health->handed_over_ms = now_ms;
+    return ++health->handovers == 1; /* Writes wait only for the first attempt */
+}
+
+/* Whether there is no room even for an entry of deletes. */
+static bool no_room_for_deletes(const struct replica *replica)
+{
+    return tiers_no_space(replica->tiers) ||
+           (replica->health.room.is_short &&
+            replica->health.room.reserve_bytes < replica->options.entry_bytes_max);
+}
+
+static void refusal_tell(struct replica *replica, const char *refusal)
+{
+    bool refuses = *refusal != '\0';
+    bool deletes_too = refuses && no_room_for_deletes(replica);
+    if (refuses != atomic_load(&replica->health.no_space)) {
+        if (refuses) {
+            log_error(replica->health.room.is_short
+                          ? "disk of the raft log is full: writes are refused"
+                          : "writes are refused",
+                      LOG_TEXT("reason", refusal));
+        } else {
+            log_info("writes are taken again");
+        }
+    }
+    atomic_store(&replica->health.no_space, refuses);
+    atomic_store(&replica->health.no_space_at_all, deletes_too);
+    snprintf(replica->health.refusal, sizeof(replica->health.refusal), "%s", refusal);
+    /* Also refuses admitted writes that are not proposed yet: nobody knows how long they would
+     * wait. Those of a former leader wait only for the name of the next. */
+    if (refuses && driver_is_leader(&replica->driver)) {
+        propose_refuse(replica, deletes_too, REPLICA_NO_SPACE);
+    }
+}
+
+void health_check(struct replica *replica)
+{
+    const bool log_hangs = disk_hangs(replica);
+    replica->health.preload_hangs = preload_hangs(replica);
+    const bool hangs = flush_hangs(replica) || log_hangs || replica->health.preload_hangs;
+    disk_look(replica, DISK_CHECK_MS);
+    tiers_pack(replica);
+    state_ask(replica);
+    if (hangs != replica->health.disk_hangs) {
+        if (hangs) {
+            log_error(replica->health.preload_hangs
+                          ? "the disk of the warm tier does not complete reads"
+                          : "the disk of the raft log does not complete writes",
+                      LOG_TEXT("directory", replica->options.directory));
+        } else {
+            log_info("the disk of the raft log completes writes again");
+        }
+    }
+    replica->health.disk_hangs = hangs;
+    status_cold_disk(&replica->status, &replica->health.cold_disk);
+    bool cold_works = replica->health.cold_disk.state == REPLICA_COLD_WORKS;
+    driver_set_health(&replica->driver,
+                      replica->health.room.is_short || tiers_no_space(replica->tiers)
+                          ? DRIVER_SHORT_OF_SPACE
+                      : hangs || !cold_works ? DRIVER_DISK_HANGS
+                                             : DRIVER_HEALTHY);
+    char refusal[REPLICA_REFUSAL_BYTES];
+    refusal_find(replica, refusal);
+    if (leader_hand_over(replica, replica_now_ms(replica))) {
+        *refusal = '\0';
+    }
+    refusal_tell(replica, refusal);
+}

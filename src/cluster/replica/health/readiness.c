@@ -1,0 +1,77 @@
+/* Whether a node is ready, and if not, why. Uses only the published status. Any thread. */
+#include "cluster/replica/replica.h"
+
+#include <assert.h>
+
+bool replica_is_held_up(const struct replica_status *status, enum replica_obstacle obstacle)
+{
+    switch (obstacle) {
+    case REPLICA_OBSTACLE_WRONG_DATA:
+        return status->wrong_data;
+    case REPLICA_OBSTACLE_RAFT_SILENT:
+        return status->raft_silent;
+    case REPLICA_OBSTACLE_DISK_HANGS:
+        return status->disk_hangs;
+    case REPLICA_OBSTACLE_REMOVED:
+        return status->removed &&
+               status->leader_id == 0; /* With a leader, the node was added again */
+    case REPLICA_OBSTACLE_REFUSED:
+        return *status->join_refusal != '\0' && status->leader_id == 0;
+    case REPLICA_OBSTACLE_COLD_DISK:
+        return status->cold_disk.state != REPLICA_COLD_WORKS;
+    case REPLICA_OBSTACLE_TOO_FAR_BEHIND:
+        return status->too_far_behind;
+    case REPLICA_OBSTACLE_NO_LEADER:
+        return status->leader_id == 0;
+    case REPLICA_OBSTACLE_NO_VOTER:
+        return status->role == REPLICA_JOINING;
+    case REPLICA_OBSTACLE_CATCHING_UP:
+        return !status->caught_up;
+    case REPLICA_OBSTACLE_UNHEARD:
+        return status->unheard;
+    case REPLICA_OBSTACLE_LAGGING: /* A probe that excludes a disk's trouble also excludes its result */
+        return status->lags && !status->no_space && status->cold_disk.state == REPLICA_COLD_WORKS;
+    case REPLICA_OBSTACLE_NO_ADDRESS:
+        return status->leader_id != 0 && status->leader_http_address[0] == '\0';
+    case REPLICA_OBSTACLE_UNCONFIRMED:
+        return status->role == REPLICA_LEADER && !status->leads;
+    case REPLICA_OBSTACLE_NO_SPACE:
+        return status->no_space;
+    case REPLICA_OBSTACLES_N:
+        break;
+    }
+    assert(false);
+    return true;
+}
+
+const char *replica_obstacle_name(enum replica_obstacle obstacle)
+{
+    static const char *const names[] = {
+#define X(id, name, sentence) [id] = (name),
+        REPLICA_OBSTACLES(X)
+#undef X
+    };
+    assert(obstacle < REPLICA_OBSTACLES_N);
+    return names[obstacle];
+}
+
+const char *replica_obstacle_sentence(enum replica_obstacle obstacle)
+{
+    static const char *const sentences[] = {
+#define X(id, name, sentence) [id] = (sentence),
+        REPLICA_OBSTACLES(X)
+#undef X
+    };
+    assert(obstacle < REPLICA_OBSTACLES_N);
+    return sentences[obstacle];
+}
+
+const char *replica_obstacle_cause(const struct replica_status *status,
+                                   enum replica_obstacle obstacle)
+{
+    const char *cause = obstacle == REPLICA_OBSTACLE_NO_SPACE    ? status->refusal
+                        : obstacle == REPLICA_OBSTACLE_COLD_DISK ? status->cold_disk.cause
+                        : obstacle == REPLICA_OBSTACLE_REFUSED   ? status->join_refusal
+                                                                 : "";
+    return *cause != '\0' ? cause : replica_obstacle_sentence(obstacle);
+}

@@ -1,0 +1,158 @@
+/* See hint_relay.h. If a member is new, has restarted or has missed hints, the leader's engine names the
+ * keys of its hot tier again. */
+#include "cluster/replica/hint_relay.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include "cluster/replica/forward/transport.h"
+#include "tiers/hints.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define CLUSTER_VERSION_MIN 2
+
+/* With one batch in each turn, a member gets at most 320 KiB a second. */
+#define BATCH_BYTES_MAX (32u << 10)
+/* A member gets none while more of Raft's messages wait for its socket. */
+#define BACKLOG_BYTES_MAX (128u << 10)
+
+/* A question or its answer may be lost, so it is repeated. */
+#define ASK_AGAIN_MS 2000
+/* The leader forgets a member that has not asked for this long. */
+#define SILENT_MS_MAX 5000
+/* The others wait this long for a member that has not asked yet. */
+#define WAIT_MS_MAX 400
+/* A member whose state is this much older than a heartbeat has more urgent work, and may lack the keys. */
+#define LAG_MS_MAX 5000
+
+static bool frame_post(struct replica *replica, enum forward_kind kind, raft_id to, uint64_t number,
+                       const void *payload, size_t bytes)
+{
+    struct forward_batch *batch = calloc(1, sizeof(*batch));
+    if (batch == NULL) {
+        return false;
+    }
+    forward_batch_begin(batch, kind, replica->run);
+    unsigned char *room = forward_batch_add(batch, number, bytes);
+    if (room != NULL) {
+        memcpy(room, payload, bytes);
+    }
+    const bool sent = room != NULL && forward_batch_send(batch, &replica->driver, to);
+    free(batch);
+    return sent;
+}
+
+/* ---- As the leader ---- */
+
+static bool is_present(const struct hint_receiver *receiver, uint64_t now_ms)
+{
+    return receiver->asked_ms != 0 && now_ms - receiver->asked_ms < SILENT_MS_MAX;
+}
+
+void hint_relay_asked(struct replica *replica, raft_id from, uint64_t run, uint64_t losses)
+{
+    struct hint_receiver *receivers = replica->hint_relay.receivers, *place = NULL;
+    const uint64_t now_ms = replica_now_ms(replica);
+    if (!driver_is_leader(&replica->driver) || driver_server_find(&replica->driver, from) == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < REPLICA_MEMBERS_MAX && (place == NULL || place->id != from); i++) {
+        if (receivers[i].id == from || !is_present(&receivers[i], now_ms)) {
+            place = &receivers[i];
+        }
+    }
+    if (place == NULL) {
+        return;
+    }
+    if (!is_present(place, now_ms) || place->run != run || place->losses != losses) {
+        tiers_hints_repeat(replica->tiers);
+    }
+    *place = (struct hint_receiver){
+        .id = from, .run = run, .losses = losses, .asked_ms = now_ms, .waits = true};
+}
+
+static bool is_ready(struct replica *replica, const struct hint_receiver *receiver)
+{
+    const struct driver_peer *peer = driver_server_find(&replica->driver, receiver->id) != NULL
+                                         ? driver_peer(&replica->driver, receiver->id)
+                                         : NULL;
+    return receiver->waits && peer != NULL && peer->queued_bytes <= BACKLOG_BYTES_MAX;
+}
+
+static void hints_send(struct replica *replica, uint64_t now_ms)
+{
+    struct hint_relay *relay = &replica->hint_relay;
+    size_t n_present = 0, n_ready = 0;
+    for (size_t i = 0; i < REPLICA_MEMBERS_MAX; i++) {
+        if (is_present(&relay->receivers[i], now_ms)) {
+            n_present++;
+            n_ready += is_ready(replica, &relay->receivers[i]);
+        }
+    }
+    if (n_ready == 0 || (n_ready < n_present && now_ms - relay->taken_ms < WAIT_MS_MAX)) {
+        return;
+    }
+    unsigned char batch[BATCH_BYTES_MAX];
+    const size_t bytes = tiers_hints_take(replica->tiers, batch, sizeof(batch));
+    relay->taken_ms = now_ms;
+    for (size_t i = 0; bytes > 0 && i < REPLICA_MEMBERS_MAX; i++) {
+        struct hint_receiver *receiver = &relay->receivers[i];
+        if (!is_present(receiver, now_ms)) {
+            continue;
+        }
+        if (is_ready(replica, receiver) &&
+            frame_post(replica, FORWARD_HINTS, receiver->id, bytes, batch, bytes)) {
+            receiver->waits = false;
+        } else {
+            receiver->losses = UINT64_MAX; /* Its next question brings a repetition */
+        }
+    }
+}
+
+/* ---- As another member ---- */
+
+static void hints_ask(struct replica *replica, uint64_t now_ms)
+{
+    static const uint64_t zeros = 0;
+    struct hint_relay *relay = &replica->hint_relay;
+    const raft_id leader = status_leader(replica);
+    const uint64_t current_ms = atomic_load(&replica->catch_up.current_ms);
+    if (leader == 0 || current_ms == 0 ||
+        now_ms > current_ms + replica->options.heartbeat_ms + LAG_MS_MAX) {
+        relay->ask_ms = 0;
+    } else if (now_ms >= relay->ask_ms || leader != relay->asked) {
+        (void)frame_post(replica, FORWARD_HINTS_WANTED, leader, relay->losses, &zeros,
+                         sizeof(zeros));
+        relay->asked = leader;
+        relay->ask_ms = now_ms + ASK_AGAIN_MS;
+    }
+}
+
+void hint_relay_receive(struct replica *replica, raft_id from, uint64_t batch_bytes,
+                        const unsigned char *frame, size_t frame_bytes)
+{
+    struct hint_relay *relay = &replica->hint_relay;
+    if (from != relay->asked) {
+        return;
+    }
+    /* The engine checks the batch, and counts an empty one as invalid. */
+    const size_t bytes = batch_bytes <= frame_bytes ? (size_t)batch_bytes : 0;
+    relay->losses += tiers_hints_put(replica->tiers, frame, bytes) == TIERS_BUSY;
+    relay->ask_ms = 0;
+    hints_ask(replica, replica_now_ms(replica));
+}
+
+void hint_relay_turn(struct replica *replica)
+{
+    if (state_cluster_version(replica->state) < CLUSTER_VERSION_MIN) {
+        return;
+    }
+    if (driver_is_leader(&replica->driver)) {
+        replica->hint_relay.asked = 0;
+        hints_send(replica, replica_now_ms(replica));
+    } else {
+        memset(replica->hint_relay.receivers, 0, sizeof(replica->hint_relay.receivers));
+        hints_ask(replica, replica_now_ms(replica));
+    }
+}

@@ -1,0 +1,390 @@
+/* See history_feed.h. */
+#include "cluster/replica/history_feed.h"
+
+#include "cluster/history/folder.h"
+#include "cluster/history/history.h"
+#include "cluster/replica/replica_private.h"
+#include "runtime/log.h"
+#include "tiers/replaced.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Entries are read together: so many bytes of the log, or after this time. */
+#define PIECE_BYTES (512u << 10)
+#define PIECE_MS    500
+/* How often the log is asked whether a piece is full. */
+#define LOOK_MS 10
+/* The engine waits for the history at most this long. */
+#define LIMIT_MS_MAX 10000
+/* Writes wait at most this long for an engine that waits for the history. */
+#define PRESSED_MS_MAX 3000
+
+static void ask(void *context)
+{
+    replica_loop_wake(context);
+}
+
+int history_feed_open(struct replica *replica)
+{
+    const struct replica_options *options = &replica->options;
+    if (options->history_directory == NULL) {
+        return 0;
+    }
+    if (options->history_bytes == 0) {
+        const int error = history_folder_remove(options->history_directory);
+        if (error != 0) {
+            log_warning("history not removed", LOG_TEXT("directory", options->history_directory),
+                        LOG_TEXT("cause", strerror(-error)));
+        }
+        return 0;
+    }
+    struct disk_room room;
+    disk_room_open(&room, options->disk_free_bytes_min);
+    const struct history_options history = {.directory = options->history_directory,
+                                            .log_directory = options->directory,
+                                            .tiers = replica->tiers,
+                                            .bytes_max = options->history_bytes,
+                                            .age_ms_max = options->history_age_ms,
+                                            .free_bytes_min = room.least_bytes,
+                                            .log_free_bytes_min = room.log_least_bytes,
+                                            .command_type = RAFT_COMMAND,
+                                            .cluster_id = state_cluster_id(replica->state),
+                                            .cluster_id_before =
+                                                state_cluster_id_before(replica->state),
+                                            .ask = ask,
+                                            .context = replica};
+    replica->history_feed.limit = replica->history_feed.told = UINT64_MAX;
+    replica->history_feed.history = history_start(&history);
+    return replica->history_feed.history != NULL ? 0 : -1;
+}
+
+void history_feed_stop(struct replica *replica, uint64_t wait_ms)
+{
+    if (replica->history_feed.history != NULL) {
+        history_stop(replica->history_feed.history, wait_ms);
+        tiers_flush_limit_abandon(replica->tiers); /* A backup or a transfer may wait for a flush */
+    }
+}
+
+void history_feed_close(struct replica *replica)
+{
+    struct history *history = replica->history_feed.history;
+    if (history != NULL) {
+        tiers_flush_limit(replica->tiers, history_needs(history));
+        tiers_apply_observe_replaced(replica->tiers, 0, NULL, NULL);
+        history_free(history);
+    }
+}
+
+static bool is_urgent(const struct history_feed *feed)
+{
+    return feed->limit <= feed->urgent || feed->pressed_ms != 0;
+}
+
+/* The last entry that the log's files have as it was committed. Behind it they may have entries that a later
+ * leader has replaced: in memory already, or in the state alone, if a crash came before the write. A log that
+ * ends in the present term has none of the second kind. */
+static raft_index last_readable(const struct driver *driver)
+{
+    const struct log_cache *log = &driver->log;
+    const bool follows = log_cache_has(log, log->last) &&
+                         log_cache_at(log, log->last)->term == driver->raft.current_term;
+    const raft_index committed = follows || driver->committed_seen > driver->applied
+                                     ? driver->applied
+                                     : driver->committed_seen;
+    return committed < driver->raft.last_stored ? committed : driver->raft.last_stored;
+}
+
+static void limit_tell(struct replica *replica, uint64_t limit)
+{
+    if (limit != replica->history_feed.told) {
+        replica->history_feed.told = limit;
+        tiers_flush_limit(replica->tiers, limit);
+    }
+}
+
+/* What an entry has done is known only until the engine holds it durably. So the history comes first:
+ * after a crash the log then brings the entry again. If the engine has no room for more, the history syncs at
+ * once. Only a cold disk that hangs makes the engine go on without it.
+ *
+ * The history can do without the outcomes of puts alone. So the engine waits for those only while it has room,
+ * and few entries depend on it: the log keeps in memory what is not flushed. */
+static void flush_limit(struct replica *replica)
+{
+    struct history_feed *feed = &replica->history_feed;
+    uint64_t limit = history_needs(feed->history);
+    uint64_t now = replica_now_ms(replica);
+    bool pressed = limit != UINT64_MAX && throttle_engine_is_short(replica);
+    bool needed = limit <= feed->needed;
+    if (limit != feed->limit) {
+        feed->limited_ms = now;
+        feed->limited_bytes = 0;
+        feed->pressed_ms = 0;
+    }
+    if (feed->progress !=
+        history_progress(feed->history)) { /* Many replaced values take their time */
+        feed->progress = history_progress(feed->history);
+        feed->limited_ms = now;
+    }
+    if (feed->limit <= feed->large && limit > feed->large) {
+        replica_loop_wake(replica); /* Entries may wait */
+    }
+    feed->limit = limit;
+    if (limit > last_readable(&replica->driver)) { /* It waits for the log, not for its own disk */
+        feed->limited_ms = now;
+        feed->pressed_ms = 0;
+    }
+    if (pressed && needed && feed->pressed_ms == 0) {
+        feed->pressed_ms = now;
+    }
+    if (is_urgent(feed) || replica->throttle.pressure > 0) {
+        (void)history_durable(feed->history, true);
+    }
+    bool waits = needed ? feed->pressed_ms == 0 || now - feed->pressed_ms < PRESSED_MS_MAX
+                        : !pressed && feed->limited_bytes < replica->options.log_cache_bytes / 2;
+    waits = waits && now - feed->limited_ms < LIMIT_MS_MAX &&
+            replica->health.cold_disk.state != REPLICA_COLD_HANGS;
+    feed->gave_up = needed && !waits;
+    limit_tell(replica, waits ? limit : UINT64_MAX);
+}
+
+void history_feed_applying(struct replica *replica, raft_index index)
+{
+    const struct history_feed *feed = &replica->history_feed;
+    if (feed->told > index && !feed->gave_up) {
+        limit_tell(replica, index);
+    }
+}
+
+/* The next entry waits until the history has this one. */
+static void large_note(struct replica *replica, raft_index index)
+{
+    struct history_feed *feed = &replica->history_feed;
+    feed->urgent = feed->large = index;
+    feed->large_ms = replica_now_ms(replica);
+}
+
+/* The engine has the replaced version until it flushes this entry. After a wait in vain, entries wait again only
+ * once the history has got that far: a slow disk must not hold up each of them. */
+static void replaced(void *context, const struct tiers_record *by, uint64_t revision,
+                     const struct tiers_record *record, bool is_durable)
+{
+    struct replica *replica = context;
+    struct history_feed *feed = &replica->history_feed;
+    history_feed_applying(replica, feed->applying);
+    feed->needed = feed->applying;
+    if (history_replaced(feed->history, feed->applying, by, revision, record, is_durable) &&
+        feed->limit > feed->large) {
+        large_note(replica, feed->applying);
+    }
+}
+
+void history_feed_begin(struct replica *replica, raft_index index)
+{
+    struct history_feed *feed = &replica->history_feed;
+    if (feed->history != NULL) {
+        feed->applying = index;
+        tiers_apply_observe_replaced(replica->tiers, history_horizon(feed->history, index),
+                                     replaced, replica);
+    }
+}
+
+/* Whether there is little to read, and the history can wait for more. */
+static bool can_wait(struct replica *replica, const struct log_place *place)
+{
+    struct history_feed *feed = &replica->history_feed;
+    uint64_t now = replica_now_ms(replica);
+    feed->waits_ms = feed->waits_ms == 0 ? now : feed->waits_ms;
+    return !history_hurries(feed->history) && !is_urgent(feed) &&
+           place->end - place->offset < PIECE_BYTES &&
+           place->last == log_last(replica->backend.log) && now - feed->waits_ms < PIECE_MS;
+}
+
+void history_feed_applied(struct replica *replica, raft_index index, size_t bytes,
+                          const struct state_effects *effects)
+{
+    struct history_feed *feed = &replica->history_feed;
+    if (effects->outcome_needed) {
+        feed->needed = index;
+    }
+    if (feed->history == NULL || (effects->outcome == NULL && feed->needed != index)) {
+        return;
+    }
+    feed->limited_bytes += bytes;
+    if (effects->outcome_bytes > HISTORY_FEED_LARGE_BYTES) {
+        large_note(replica, index);
+    }
+    if (effects->members_changed) { /* A start should know the members */
+        feed->urgent = index;
+    }
+    history_outcome(feed->history, index, effects->outcome, effects->outcome_bytes,
+                    feed->needed == index);
+    flush_limit(replica);
+}
+
+bool history_feed_is_busy(const struct replica *replica)
+{
+    const struct history_feed *feed = &replica->history_feed;
+    return feed->limit <= feed->large && feed->history != NULL && !feed->gave_up &&
+           replica_now_ms(replica) - feed->large_ms < PRESSED_MS_MAX;
+}
+
+bool history_feed_hurry(struct replica *replica, raft_index index)
+{
+    struct history_feed *feed = &replica->history_feed;
+    if (feed->history == NULL) {
+        return true;
+    }
+    feed->urgent = index > feed->urgent ? index : feed->urgent;
+    flush_limit(replica);
+    return feed->told > index;
+}
+
+void history_feed_turn(struct replica *replica)
+{
+    struct history *history = replica->history_feed.history;
+    uint64_t index = history != NULL ? history_asks(history) : 0;
+    if (history != NULL && replica->history_feed.limit != UINT64_MAX) {
+        flush_limit(replica);
+    }
+    if (index == 0 || (replica_now_ms(replica) < replica->history_feed.looked_ms + LOOK_MS &&
+                       !history_hurries(history) && !is_urgent(&replica->history_feed))) {
+        return;
+    }
+    struct log *log = replica->backend.log;
+    struct tiers_position applied;
+    tiers_position_applied(replica->tiers, &applied);
+    /* A history that is ahead of both the log and the state has seen another log, which was lost. */
+    const raft_index readable = last_readable(&replica->driver);
+    if (index > readable && (index <= log_last(log) + 1 || index <= applied.index + 1)) {
+        return;
+    }
+    struct log_place place;
+    if (index != HISTORY_LOST && log_locate(log, index, &place) == 0) {
+        if (can_wait(replica, &place)) {
+            replica->history_feed.looked_ms = replica_now_ms(replica);
+            return;
+        }
+        replica->history_feed.waits_ms = 0;
+        uint64_t upto = place.last < readable ? place.last : readable;
+        history_tell(history, &place, upto, applied.index, applied.revision);
+        return;
+    }
+    const struct history_place from = {.index = applied.index,
+                                       .revision = applied.revision,
+                                       .cluster_id = state_cluster_id(replica->state),
+                                       .cluster_id_before =
+                                           state_cluster_id_before(replica->state)};
+    history_begin(history, &from);
+}
+
+raft_index history_feed_wants(struct replica *replica, bool soon)
+{
+    if (replica->history_feed.history == NULL) {
+        return UINT64_MAX;
+    }
+    raft_index first = history_durable(replica->history_feed.history, soon) + 1;
+    const struct replica_options *options = &replica->options;
+    return log_bytes_from(replica->backend.log, first) <
+                   options->log_retained_bytes + options->log_cache_bytes
+               ? first
+               : UINT64_MAX;
+}
+
+void history_feed_status(const struct replica *replica, struct replica_status *status)
+{
+    if (replica->history_feed.history == NULL) {
+        return;
+    }
+    struct history_status history;
+    history_status(replica->history_feed.history, &history);
+    status->history_bytes = history.bytes;
+    status->history_oldest = history.oldest;
+    status->history_failing = history.failing;
+}
+
+/* ---- Queries ---- */
+
+struct query {
+    struct history_query query;
+    struct replica *replica;
+    struct replica_operation *operation;
+};
+
+static void answered(struct history_query *query, int error)
+{
+    struct query *own = (struct query *)query;
+    if (own->operation->type == REPLICA_HISTORY) {
+        own->operation->history->versions = query->versions;
+    }
+    queue_return_now(own->replica, own->operation,
+                     error == 0            ? 0
+                     : error == -ECANCELED ? REPLICA_SHUTDOWN
+                     : error == -ENOMEM    ? REPLICA_NO_MEMORY
+                                           : REPLICA_HISTORY_FAILED);
+    free(own);
+}
+
+static void query_set(struct history_query *query, const struct replica_operation *operation,
+                      uint64_t applied)
+{
+    if (operation->type == REPLICA_CHANGES) {
+        query->changes = operation->changes;
+        query->before = applied;
+        return;
+    }
+    const struct replica_history *wanted = operation->history;
+    query->key = wanted->key;
+    query->key_len = wanted->key_len;
+    /* After a crash the history may be ahead of the state. */
+    query->before = wanted->before <= applied ? wanted->before : applied + 1;
+    query->gaps = wanted->gaps;
+    query->n_max = wanted->n_max;
+    query->bytes_max = wanted->bytes_max;
+}
+
+/* Whether the cold disk would keep a query waiting, or is the reason why it fails. */
+static bool is_out_of_reach(const struct replica *replica)
+{
+    struct history_status history;
+    history_status(replica->history_feed.history, &history);
+    return replica->health.cold_disk.state == REPLICA_COLD_HANGS ||
+           (replica->health.cold_disk.state != REPLICA_COLD_WORKS && history.failing);
+}
+
+void history_feed_take(struct replica *replica, struct replica_operation *operation)
+{
+    assert(operation->type == REPLICA_HISTORY || operation->type == REPLICA_CHANGES);
+    struct tiers_position applied;
+    tiers_position_applied(replica->tiers, &applied);
+    if (operation->type == REPLICA_CHANGES && operation->changes->after >= applied.revision) {
+        operation->changes->upto = applied.revision;
+        queue_return(replica, operation, 0);
+        return;
+    }
+    if (operation->type == REPLICA_CHANGES &&
+        state_revision_is_lost(replica->state, operation->changes->after,
+                               &operation->changes->oldest)) {
+        queue_return(replica, operation, 0);
+        return;
+    }
+    if (replica->history_feed.history != NULL && is_out_of_reach(replica)) {
+        queue_return(replica, operation, REPLICA_COLD_DISK);
+        return;
+    }
+    struct query *own = replica->history_feed.history != NULL ? calloc(1, sizeof(*own)) : NULL;
+    if (own == NULL) {
+        queue_return(replica, operation,
+                     replica->history_feed.history != NULL ? REPLICA_NO_MEMORY
+                                                           : REPLICA_NO_HISTORY);
+        return;
+    }
+    own->replica = replica;
+    own->operation = operation;
+    own->query = (struct history_query){.index = applied.index, .done = answered};
+    query_set(&own->query, operation, applied.revision);
+    history_submit(replica->history_feed.history, &own->query);
+}

@@ -1,0 +1,558 @@
+/* See leases.h. The leases lie in a hash table with open addressing. Each turn compares the time
+ * with the first end, and looks through the table only when a lease may be over. */
+#include "cluster/replica/lease/leases.h"
+
+#include "base/array.h"
+#include "cluster/replica/replica_private.h"
+
+#include "state/command/codec.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define CAPACITY_MIN 64
+/* Leases that last longer are noted. */
+#define NOTED_TTL_MS  120000
+#define NOTE_EVERY_MS 60000
+/* A new leader notes them soon. Otherwise leases would never end if leaders change often. */
+#define NOTE_FIRST_MS 5000
+#define NOTE_LESS_MS  1000 /* A smaller difference is not worth a note */
+#define ENDS_AT_ONCE  1024
+/* When a proposed end has not been applied by then, it is proposed again. */
+#define END_AGAIN_MS 1000
+/* A turn counts for as much time at most. */
+#define TURN_MS_MAX (UINT64_C(2) * REPLICA_HOUSEKEEPING_MS)
+
+/* ---- The table ---- */
+
+static size_t place_of(const struct leases *leases, uint64_t id)
+{
+    return (size_t)((id * UINT64_C(0x9E3779B97F4A7C15)) >> 32) & (leases->capacity - 1);
+}
+
+/* The lease's entry, or the free one where it would be. */
+static struct leases_entry *entry_find(const struct leases *leases, uint64_t id)
+{
+    size_t i = place_of(leases, id);
+    while (leases->entries[i].id != 0 && leases->entries[i].id != id) {
+        i = (i + 1) & (leases->capacity - 1);
+    }
+    return &leases->entries[i];
+}
+
+static int table_make(struct leases *leases, size_t capacity)
+{
+    struct leases_entry *before = leases->entries;
+    size_t n = leases->capacity;
+    struct leases_entry *entries = calloc(capacity, sizeof(*entries));
+    if (entries == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    leases->entries = entries;
+    leases->capacity = capacity;
+    assert(before != NULL || n == 0);
+    for (size_t i = 0; i < n; i++) {
+        if (before[i].id != 0) {
+            *entry_find(leases, before[i].id) = before[i];
+        }
+    }
+    free(before);
+    return 0;
+}
+
+static int entry_add(struct leases *leases, const struct leases_entry *entry)
+{
+    if (2 * (leases->n + 1) > leases->capacity && table_make(leases, 2 * leases->capacity) != 0) {
+        return TIERS_NO_MEMORY;
+    }
+    struct leases_entry *place = entry_find(leases, entry->id);
+    leases->n += place->id == 0;
+    *place = *entry;
+    if (entry->ends_ms < leases->first_ms) {
+        leases->first_ms = entry->ends_ms;
+    }
+    return 0;
+}
+
+static void entry_remove(struct leases *leases, struct leases_entry *entry)
+{
+    size_t mask = leases->capacity - 1;
+    size_t gap = (size_t)(entry - leases->entries);
+    leases->n--;
+    for (size_t i = (gap + 1) & mask; leases->entries[i].id != 0; i = (i + 1) & mask) {
+        /* An entry may move into the gap if its own place does not lie behind the gap. */
+        if (((i - place_of(leases, leases->entries[i].id)) & mask) >= ((i - gap) & mask)) {
+            leases->entries[gap] = leases->entries[i];
+            gap = i;
+        }
+    }
+    leases->entries[gap] = (struct leases_entry){0};
+}
+
+/* ---- Commands ---- */
+
+static void command_propose(struct replica *replica, enum command_type type,
+                            const struct command_op *ops, size_t n)
+{
+    size_t bytes = command_size(type, ops, n);
+    void *command = malloc(bytes);
+    assert(bytes > 0);
+    if (command != NULL) {
+        command_encode(type, ops, n, change_wall_clock_ms(), command);
+    }
+    propose_internal(replica, command, bytes);
+}
+
+static void end_propose(struct replica *replica, uint64_t lease)
+{
+    unsigned char id[COMMAND_ID_BYTES];
+    command_id_encode(lease, id);
+    struct command_op op = {.type = COMMAND_OP_DELETE, .key = id, .key_len = sizeof(id)};
+    command_propose(replica, COMMAND_LEASE_END, &op, 1);
+}
+
+/* Notes of several leases. */
+struct notes {
+    size_t n;
+    struct command_op ops[COMMAND_OPS_MAX];
+    unsigned char ids[COMMAND_OPS_MAX][COMMAND_ID_BYTES];
+};
+
+static void note_add(struct notes *notes, struct leases_entry *entry, uint64_t left_ms)
+{
+    size_t i = notes->n++;
+    entry->noted_ms = left_ms;
+    command_id_encode(entry->id, notes->ids[i]);
+    notes->ops[i] = (struct command_op){.type = COMMAND_OP_PUT,
+                                        .key = notes->ids[i],
+                                        .key_len = COMMAND_ID_BYTES,
+                                        .flags = left_ms};
+}
+
+/* ---- Turns ---- */
+
+/* When a lease ends that gets this time now. The clock may be behind by a turn. */
+static uint64_t end_after(const struct leases *leases, uint64_t ms)
+{
+    return leases->clock_ms + TURN_MS_MAX + ms;
+}
+
+static int entry_load(void *context, const struct state_lease *lease)
+{
+    struct replica *replica = context;
+    return entry_add(
+        &replica->leases,
+        &(struct leases_entry){
+            .id = lease->id,
+            .ttl_ms = lease->ttl_ms,
+            .ends_ms =
+                end_after(&replica->leases, lease->left_ms + replica->options.election_timeout_ms),
+            .noted_ms = lease->left_ms,
+            .ending = lease->left_ms == STATE_LEASE_ENDS});
+}
+
+/* Begins to measure time, if this node leads and has applied what earlier leaders have done. */
+static bool leases_begin(struct replica *replica)
+{
+    struct leases *leases = &replica->leases;
+    if (leases->entries != NULL || !change_term_established(replica)) {
+        return leases->entries != NULL;
+    }
+    leases->is_reading = !state_leases_preload(replica->state, 0, 0);
+    if (leases->is_reading) {
+        return false;
+    }
+    leases->first_ms = UINT64_MAX;
+    leases->note_ms = leases->clock_ms + NOTE_FIRST_MS;
+    leases->expiring = 0;
+    if (table_make(leases, CAPACITY_MIN) != 0 ||
+        state_leases(replica->state, entry_load, replica) != 0) {
+        leases_forget(replica, REPLICA_NO_MEMORY);
+        return false;
+    }
+    return true;
+}
+
+/* A proposal may be applied at once, which changes the table. So it follows the search. */
+static void leases_end(struct replica *replica)
+{
+    struct leases *leases = &replica->leases;
+    uint64_t now = leases->clock_ms;
+    uint64_t over[ENDS_AT_ONCE];
+    size_t n = 0;
+    leases->first_ms = UINT64_MAX;
+    for (size_t i = 0; i < leases->capacity; i++) {
+        struct leases_entry *entry = &leases->entries[i];
+        if (entry->id != 0 && entry->ends_ms <= now && n < ENDS_AT_ONCE) {
+            over[n++] = entry->id;
+            entry->ending = true;
+            entry->ends_ms = now + END_AGAIN_MS;
+        }
+        if (entry->id != 0 && entry->ends_ms < leases->first_ms) {
+            leases->first_ms = entry->ends_ms;
+        }
+    }
+    for (size_t i = 0; i < n; i++) {
+        end_propose(replica, over[i]);
+    }
+}
+
+static void leases_note(struct replica *replica)
+{
+    struct leases *leases = &replica->leases;
+    uint64_t now = leases->clock_ms;
+    struct notes *notes = malloc(sizeof(*notes));
+    if (notes == NULL) {
+        return;
+    }
+    notes->n = 0;
+    for (size_t i = 0; i < leases->capacity && notes->n < COMMAND_OPS_MAX; i++) {
+        struct leases_entry *entry = &leases->entries[i];
+        uint64_t left_ms = entry->ends_ms - now;
+        if (entry->ttl_ms > NOTED_TTL_MS && !entry->ending &&
+            left_ms + NOTE_LESS_MS <= entry->noted_ms) {
+            note_add(notes, entry, left_ms);
+        }
+    }
+    /* If there are more, the next turn notes them. */
+    leases->note_ms = notes->n < COMMAND_OPS_MAX ? now + NOTE_EVERY_MS : now;
+    if (notes->n > 0) {
+        command_propose(replica, COMMAND_LEASE_LEFT, notes->ops, notes->n);
+    }
+    free(notes);
+}
+
+/* ---- Keys that end at a time ---- */
+
+struct expired {
+    size_t n, used;
+    struct command_op ops[COMMAND_OPS_MAX];
+    unsigned char
+        keys[COMMAND_OPS_MAX * TIERS_KEY_BYTES_MAX]; /* If full, the others wait for a turn */
+};
+
+static int expired_add(void *context, const void *key, size_t key_len, uint64_t mod_revision,
+                       uint64_t expires_ms)
+{
+    struct expired *expired = context;
+    if (key_len > sizeof(expired->keys) - expired->used) {
+        return 1;
+    }
+    unsigned char *copy = expired->keys + expired->used;
+    memcpy(copy, key, key_len);
+    expired->used += key_len;
+    expired->ops[expired->n++] = (struct command_op){.type = COMMAND_OP_DELETE,
+                                                     .key = copy,
+                                                     .key_len = key_len,
+                                                     .flags = mod_revision,
+                                                     .expires_ms = expires_ms};
+    return 0;
+}
+
+static void keys_expire(struct replica *replica)
+{
+    struct leases *leases = &replica->leases;
+    if (!timekeeper_is_ready(replica)) {
+        return;
+    }
+    uint64_t now_ms = timekeeper_now(replica).time_ms;
+    if (replica->driver.applied < leases->expiring ||
+        now_ms < state_expires_first_ms(replica->state)) {
+        return;
+    }
+    leases->is_preloading = !state_expiring_preload(replica->state, &now_ms, COMMAND_OPS_MAX);
+    struct expired *expired = leases->is_preloading ? NULL : malloc(sizeof(*expired));
+    if (expired == NULL) {
+        return;
+    }
+    expired->n = expired->used = 0;
+    int error = state_expiring(replica->state, now_ms, COMMAND_OPS_MAX, expired_add, expired);
+    if (error >= 0 && expired->n > 0) {
+        command_propose(replica, COMMAND_EXPIRE, expired->ops, expired->n);
+        leases->expiring =
+            raft_last_index(&replica->driver.raft) + (replica->propose.pending != NULL);
+    }
+    free(expired);
+}
+
+/* ---- Renewals ---- */
+
+/* NULL: the lease is over, or unknown. */
+static struct leases_entry *entry_lasting(const struct leases *leases, uint64_t id)
+{
+    struct leases_entry *entry = entry_find(leases, id);
+    return entry->id != 0 && !entry->ending ? entry : NULL;
+}
+
+bool leases_renew(struct replica *replica, uint64_t id)
+{
+    const struct leases *leases = &replica->leases;
+    struct leases_entry *entry = leases->entries != NULL ? entry_lasting(leases, id) : NULL;
+    if (entry != NULL) {
+        entry->ends_ms = end_after(leases, entry->ttl_ms);
+    }
+    return entry != NULL;
+}
+
+bool leases_last(const struct replica *replica, uint64_t id)
+{
+    return replica->leases.entries == NULL || entry_find(&replica->leases, id)->id != 0;
+}
+
+/* The index tells a node that has asked for a client how far it must be. */
+static void lease_return(struct replica *replica, struct replica_operation *operation, int status)
+{
+    operation->index = status == 0 ? replica->driver.applied : 0;
+    queue_return(replica, operation, status);
+}
+
+static void renew_take(struct replica *replica, struct replica_operation *operation)
+{
+    struct leases *leases = &replica->leases;
+    struct replica_lease *lease = operation->lease;
+    struct leases_entry *entry = entry_lasting(leases, lease->id);
+    if (entry == NULL) {
+        lease_return(replica, operation, REPLICA_NO_LEASE);
+        return;
+    }
+    entry->ends_ms = end_after(leases, entry->ttl_ms);
+    lease->ttl_ms = lease->left_ms = entry->ttl_ms;
+    if (entry->noted_ms == entry->ttl_ms) {
+        lease_return(replica, operation, 0);
+        return;
+    }
+    operation->item.next = (struct inbox_item *)leases->renewing;
+    leases->renewing = operation;
+    unsigned char id[COMMAND_ID_BYTES];
+    command_id_encode(entry->id, id);
+    struct command_op op = {
+        .type = COMMAND_OP_PUT, .key = id, .key_len = sizeof(id), .flags = entry->ttl_ms};
+    command_propose(replica, COMMAND_LEASE_LEFT, &op, 1);
+}
+
+/* Returns the renewals of this lease that wait (0: all). */
+static void renewals_return(struct replica *replica, uint64_t id, int status)
+{
+    struct replica_operation *operation = replica->leases.renewing;
+    replica->leases.renewing = NULL;
+    while (operation != NULL) {
+        struct replica_operation *next = (struct replica_operation *)operation->item.next;
+        if (id == 0 || operation->lease->id == id) {
+            lease_return(replica, operation, status);
+        } else {
+            operation->item.next = (struct inbox_item *)replica->leases.renewing;
+            replica->leases.renewing = operation;
+        }
+        operation = next;
+    }
+}
+
+static int key_add(void *context, const void *key, size_t key_len)
+{
+    struct replica_lease *lease = context;
+    if (lease->n_keys == REPLICA_LEASE_KEYS_MAX) {
+        lease->more_keys = true;
+        return 1;
+    }
+    void *copy = array_resize(&lease->keys, lease->n_keys + 1) ? malloc(key_len) : NULL;
+    if (copy == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    memcpy(copy, key, key_len);
+    lease->keys[lease->n_keys++] = (struct tiers_key){.bytes = copy, .len = key_len};
+    return 0;
+}
+
+static int text_copy(void *context, const struct state_lease *found)
+{
+    struct replica_lease *lease = context;
+    lease->text = malloc(found->text_len + 1);
+    if (lease->text == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    memcpy(lease->text, found->text, found->text_len);
+    lease->text[found->text_len] = '\0';
+    lease->text_len = found->text_len;
+    return 0;
+}
+
+static void get_take(struct replica *replica, struct replica_operation *operation)
+{
+    struct replica_lease *lease = operation->lease;
+    const struct leases_entry *entry = entry_lasting(&replica->leases, lease->id);
+    if (entry == NULL) {
+        lease_return(replica, operation, REPLICA_NO_LEASE);
+        return;
+    }
+    uint64_t now = replica->leases.clock_ms;
+    uint64_t left_ms = entry->ends_ms > now ? entry->ends_ms - now : 0;
+    lease->ttl_ms = entry->ttl_ms;
+    lease->left_ms = left_ms < entry->ttl_ms ? left_ms : entry->ttl_ms;
+    int error = state_lease_find(replica->state, lease->id, text_copy, lease);
+    error = error == 0 ? state_lease_keys(replica->state, lease->id, key_add, lease) : error;
+    lease_return(replica, operation,
+                 error >= 0                 ? 0
+                 : error == TIERS_NO_MEMORY ? REPLICA_NO_MEMORY
+                                            : REPLICA_STOPPED);
+}
+
+static struct replica_operation *question_pop(struct leases *leases)
+{
+    struct replica_operation *operation = leases->questions;
+    leases->questions = (struct replica_operation *)operation->item.next;
+    return operation;
+}
+
+static void questions_answer(struct replica *replica)
+{
+    struct leases *leases = &replica->leases;
+    while (leases->questions != NULL && leases->entries != NULL) {
+        const bool renews = leases->questions->type == REPLICA_LEASE_RENEW;
+        const uint64_t id = leases->questions->lease->id;
+        leases->is_reading = !renews && entry_lasting(leases, id) != NULL &&
+                             !state_leases_preload(replica->state, id, REPLICA_LEASE_KEYS_MAX + 1);
+        if (leases->is_reading) {
+            return;
+        }
+        (renews ? renew_take : get_take)(replica, question_pop(leases));
+    }
+}
+
+/* A renewal waits only for the table. */
+static void question_answer(struct replica *replica, struct replica_operation *operation)
+{
+    struct leases *leases = &replica->leases;
+    if (operation->type == REPLICA_LEASE_RENEW && leases->entries != NULL) {
+        renew_take(replica, operation);
+        return;
+    }
+    operation->item.next = NULL;
+    if (leases->questions == NULL) {
+        leases->questions = operation;
+    } else {
+        leases->last_question->item.next = &operation->item;
+    }
+    leases->last_question = operation;
+    questions_answer(replica);
+}
+
+static void question_confirmed(void *owner, int status, raft_index index)
+{
+    struct replica_operation *operation = owner;
+    struct replica *replica = operation->replica_;
+    (void)index;
+    if (status == 0 && (leases_begin(replica) || replica->leases.is_reading)) {
+        question_answer(replica, operation);
+    } else {
+        queue_return(replica, operation, replica_not_leader_status(replica));
+    }
+}
+
+/* A client that hears of the end of its lease gives up its keys and locks. So a majority first confirms that no
+ * other leader has granted it. */
+void leases_take(struct replica *replica, struct replica_operation *operation)
+{
+    const uint64_t id = operation->lease->id;
+    replica_time_update(
+        replica); /* The question may be younger than the end of the leader's lease */
+    if (leases_begin(replica) && status_leads(replica) &&
+        entry_lasting(&replica->leases, id) != NULL) {
+        question_answer(replica, operation);
+        return;
+    }
+    if (operation->type == REPLICA_LEASE_RENEW) {
+        (void)leases_renew(replica, id); /* It must not end during the wait */
+    }
+    operation->replica_ = replica;
+    int rv = driver_read(&replica->driver, question_confirmed, operation);
+    if (rv != 0) {
+        queue_return(replica, operation,
+                     rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : replica_not_leader_status(replica));
+    }
+}
+
+/* ---- Called by others ---- */
+
+void leases_changed(struct replica *replica, const struct state_lease *lease)
+{
+    struct leases *leases = &replica->leases;
+    if (leases->entries == NULL) {
+        return;
+    }
+    struct leases_entry *entry = entry_find(leases, lease->id);
+    if (lease->left_ms == 0) {
+        if (entry->id != 0) {
+            entry_remove(leases, entry);
+        }
+        renewals_return(replica, lease->id, REPLICA_NO_LEASE);
+    } else if (lease->left_ms == STATE_LEASE_ENDS) {
+        if (entry->id != 0) {
+            entry->ending = true;
+            entry->ends_ms = leases->first_ms = leases->clock_ms;
+        }
+    } else if (entry->id == 0) {
+        struct leases_entry added = {.id = lease->id,
+                                     .ttl_ms = lease->ttl_ms,
+                                     .ends_ms = end_after(leases, lease->ttl_ms),
+                                     .noted_ms = lease->ttl_ms};
+        if (entry_add(leases, &added) != 0) { /* Then the next turn loads all of them */
+            leases_forget(replica, REPLICA_NO_MEMORY);
+        }
+    } else if (lease->left_ms == entry->ttl_ms) {
+        entry->noted_ms = entry->ttl_ms;
+        renewals_return(replica, lease->id, 0);
+    }
+}
+
+void leases_postponed(struct replica *replica, const struct replica_operation *write)
+{
+    const struct leases *leases = &replica->leases;
+    struct command_view command;
+    struct command_op op = {0};
+    if (leases->entries == NULL ||
+        command_decode(write->command, write->command_bytes, &command) != 0 ||
+        command.type != COMMAND_LEASE_END) {
+        return;
+    }
+    for (size_t i = 0; i < command.n_ops; i++) { /* The lease is the last one */
+        command_view_next(&command, &op);
+    }
+    struct leases_entry *entry = entry_find(leases, command_id_decode(op.key));
+    if (entry->id != 0 && entry->ending) {
+        entry->ends_ms = leases->clock_ms + END_AGAIN_MS;
+    }
+}
+
+void leases_forget(struct replica *replica, int status)
+{
+    struct leases *leases = &replica->leases;
+    free(leases->entries);
+    leases->entries = NULL;
+    leases->n = leases->capacity = 0;
+    leases->is_preloading = leases->is_reading = false;
+    while (leases->questions != NULL) {
+        lease_return(replica, question_pop(leases), status);
+    }
+    renewals_return(replica, 0, status);
+}
+
+void leases_turn(struct replica *replica)
+{
+    struct leases *leases = &replica->leases;
+    uint64_t now = replica_now_ms(replica);
+    uint64_t since_ms = now - leases->turned_ms;
+    leases->turned_ms = now;
+    leases->clock_ms += since_ms < TURN_MS_MAX ? since_ms : TURN_MS_MAX;
+    if (!leases_begin(replica)) {
+        return;
+    }
+    questions_answer(replica);
+    if (leases->clock_ms >= leases->first_ms) {
+        leases_end(replica);
+    }
+    if (leases->clock_ms >= leases->note_ms) {
+        leases_note(replica);
+    }
+    keys_expire(replica);
+}

@@ -1,0 +1,48 @@
+/* Writes that wait for a lock, in the order of their arrival.
+ *
+ * The first one is proposed like any write. If another lease holds the lock, the state machine
+ * refuses it, and it waits here. The leader proposes it again when the lock becomes free. Later ones
+ * queue behind it. The leases of all that wait are renewed meanwhile.
+ *
+ * The queues are in the leader's memory. If it loses leadership, the writes return, and their
+ * requesters ask the next leader. They tell it how long they have waited, which restores the order.
+ * Raft loop. */
+#ifndef TIERKV_CLUSTER_REPLICA_LEASE_LOCKS_H
+#define TIERKV_CLUSTER_REPLICA_LEASE_LOCKS_H
+
+#include "tiers/tiers.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct replica;
+struct replica_operation;
+struct lock_queue;
+
+#define LOCKS_BUCKETS 1024
+
+/* Begins as zeros. Only locks.c writes it. */
+struct locks {
+    struct lock_queue *buckets[LOCKS_BUCKETS]; /* By the hash of the key */
+    size_t n;                                  /* Writes that wait */
+    uint64_t arrival;                          /* The latest */
+    uint64_t check_ms;                         /* When to look at all queues next */
+};
+
+/* Takes a write with wait_ms that has just arrived. True: others wait for its lock, and it queues
+ * behind them. False: it is to be proposed. */
+bool locks_take(struct replica *replica, struct replica_operation *operation);
+/* Takes the result of a write with wait_ms. True: it waits here, and its requester gets no answer
+ * yet. */
+bool locks_result(struct replica *replica, struct replica_operation *operation, int status);
+/* What an entry has changed. Must be called while `n` is not 0. */
+void locks_changed(struct replica *replica, const struct tiers_record *const *records, size_t n);
+/* A lease has ended, and so its locks. */
+void locks_lease_ended(struct replica *replica, uint64_t lease);
+/* Every REPLICA_HOUSEKEEPING_MS. */
+void locks_turn(struct replica *replica);
+/* This node does not lead, or ends: hands all writes back to propose.c, which returns them. */
+void locks_forget(struct replica *replica);
+
+#endif

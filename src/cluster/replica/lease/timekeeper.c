@@ -1,0 +1,318 @@
+/* See timekeeper.h. A frame's number is the leader's machine clock when it asked. Its payload, little-endian:
+ *
+ *   u64   the time; 0: the sender does not know it
+ *   u64   only in an answer: the wall clock */
+#include "cluster/replica/lease/timekeeper.h"
+
+#include "base/bytes.h"
+#include "cluster/replica/replica_private.h"
+
+#include "base/clock.h"
+#include "runtime/expiry_time.h"
+#include "runtime/log.h"
+#include "state/command/codec.h"
+
+#include <stdlib.h>
+
+#define VERSION_OF_CLOCK 3
+#define QUESTION_BYTES   8
+#define ANSWER_BYTES     16
+#define TELL_EVERY_MS    1000
+#define ANSWER_LASTS_MS  (3 * TELL_EVERY_MS)
+#define NOTE_AGAIN_MS    1000
+#define READING_MS       10
+#define READING_TRIES    8
+/* If all nodes start with clocks that are behind, the cluster goes on from the last note. */
+#define NOTE_EVERY_MS 60000
+
+/* CLOCK_BOOTTIME also counts while the machine sleeps. */
+static uint64_t machine_now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+/* A thread that is held up between the two clocks would take that for a step of the wall clock. */
+static struct expiry_reading clocks_read(void)
+{
+    struct expiry_reading now;
+    unsigned tries = 0;
+    do {
+        now.machine_ms = machine_now_ms();
+        now.wall_ms = clock_wall_ms();
+    } while (machine_now_ms() - now.machine_ms > READING_MS && ++tries < READING_TRIES);
+    return now;
+}
+
+/* 0: unknown. Clones of a virtual machine share the id of their boot, but not their clocks. */
+static uint64_t machine_of(const struct replica *replica)
+{
+    const uint64_t boot_id = replica->options.boot_id;
+    return boot_id != 0 ? (boot_id ^ replica->identity.raft_id) | 2 : 0;
+}
+
+static bool is_shared(const struct replica *replica)
+{
+    return state_cluster_version(replica->state) >= VERSION_OF_CLOCK;
+}
+
+/* 0: this node does not know the time. */
+static uint64_t time_of(struct replica *replica, struct expiry_reading now)
+{
+    struct expiry_clock *clock = &replica->timekeeper.clock;
+    expiry_clock_recall(clock, now, state_clock(replica->state), machine_of(replica));
+    return clock->runs ? expiry_clock_now(clock, now) : 0;
+}
+
+void timekeeper_publish(struct replica *replica)
+{
+    const struct state_clock *note = state_clock(replica->state);
+    const uint64_t time_ms = time_of(replica, clocks_read());
+    const uint64_t reached_ms = time_ms != 0 ? time_ms : note->time_ms;
+    expiry_time_unix_ahead_set(note->unix_ahead_ms);
+    expiry_time_reached_set(note->time_ms != 0 ? reached_ms + (uint64_t)note->unix_ahead_ms
+                                               : UINT64_MAX);
+}
+
+void timekeeper_close(struct timekeeper *timekeeper)
+{
+    forward_batch_free(&timekeeper->batch);
+}
+
+/* ---- Messages ---- */
+
+static void frame_send(struct replica *replica, raft_id to, uint64_t run, uint64_t number,
+                       size_t bytes)
+{
+    struct forward_batch *batch = &replica->timekeeper.batch;
+    const struct expiry_reading now = clocks_read();
+    forward_batch_begin(batch, FORWARD_CLOCK, run);
+    unsigned char *frame = forward_batch_add(batch, number, bytes);
+    if (frame == NULL) {
+        return;
+    }
+    little_endian_put(frame, time_of(replica, now), 8);
+    if (bytes == ANSWER_BYTES) {
+        little_endian_put(frame + 8, now.wall_ms, 8);
+    }
+    (void)forward_batch_send(batch, &replica->driver, to);
+}
+
+static void members_tell(struct replica *replica, struct expiry_reading now)
+{
+    const struct raft_configuration *configuration = &replica->driver.raft.configuration;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const struct raft_server *server = &configuration->servers[i];
+        if (server->id != replica->identity.raft_id && server->role != RAFT_SPARE) {
+            frame_send(replica, server->id, replica->run, now.machine_ms, QUESTION_BYTES);
+        }
+    }
+}
+
+/* The member's last answer, or else the oldest. */
+static struct timekeeper_answer *answer_place(struct timekeeper *timekeeper, raft_id from)
+{
+    struct timekeeper_answer *place = timekeeper->answers;
+    for (size_t i = 1; i < STATE_MEMBERS_MAX && place->from != from; i++) {
+        struct timekeeper_answer *answer = &timekeeper->answers[i];
+        place = answer->from == from || answer->heard_ms < place->heard_ms ? answer : place;
+    }
+    return place;
+}
+
+void timekeeper_receive(struct replica *replica, struct driver_witness from, uint64_t run,
+                        uint64_t number, const unsigned char *frame, size_t bytes)
+{
+    struct timekeeper *timekeeper = &replica->timekeeper;
+    const struct expiry_reading now = clocks_read();
+    const uint64_t time_ms = bytes >= QUESTION_BYTES ? little_endian_get(frame, 8) : 0;
+    if (bytes == QUESTION_BYTES && from.term >= replica->driver.raft.current_term) {
+        if (time_ms != 0) {
+            expiry_clock_told(&timekeeper->clock, now, from.term, time_ms);
+        }
+        frame_send(replica, from.id, run, number, ANSWER_BYTES);
+    } else if (bytes == ANSWER_BYTES && run == replica->run) {
+        const uint64_t wall_ms = little_endian_get(frame + 8, 8);
+        *answer_place(timekeeper, from.id) = (struct timekeeper_answer){
+            from.id,
+            replica_now_ms(replica),
+            {(int64_t)(wall_ms - now.machine_ms), (int64_t)(wall_ms - number)}};
+        if (time_ms != 0 && !timekeeper->clock.runs) {
+            expiry_clock_set(&timekeeper->clock, now, time_ms);
+        }
+        if (!timekeeper->has_begun) {
+            timekeeper->turn_ms = 0;
+        }
+    }
+}
+
+/* ---- The leader ---- */
+
+struct voters {
+    size_t n, n_witnesses; /* This node counts as a voter, and is no witness */
+    struct expiry_witness witnesses[STATE_MEMBERS_MAX];
+};
+
+static void voters_find(struct replica *replica, struct voters *ret_voters)
+{
+    const struct raft_configuration *configuration = &replica->driver.raft.configuration;
+    *ret_voters = (struct voters){.n = 1};
+    for (unsigned i = 0; i < configuration->n && ret_voters->n < STATE_MEMBERS_MAX; i++) {
+        const struct raft_server *server = &configuration->servers[i];
+        if (server->role != RAFT_VOTER || server->id == replica->identity.raft_id) {
+            continue;
+        }
+        const struct timekeeper_answer *answer = answer_place(&replica->timekeeper, server->id);
+        ret_voters->n++;
+        if (answer->from == server->id &&
+            replica_now_ms(replica) - answer->heard_ms <= ANSWER_LASTS_MS) {
+            ret_voters->witnesses[ret_voters->n_witnesses++] = answer->wall;
+        }
+    }
+}
+
+static void leading_begin(struct replica *replica, struct expiry_reading now,
+                          const struct voters *voters)
+{
+    struct timekeeper *timekeeper = &replica->timekeeper;
+    const size_t n_heard = voters->n_witnesses + 1;
+    const bool has_waited =
+        replica_now_ms(replica) - timekeeper->term_ms >= replica->options.election_timeout_ms;
+    if (!is_shared(replica)) {
+        expiry_clock_set(&timekeeper->clock, now, now.wall_ms);
+    }
+    const bool knows_time = time_of(replica, now) != 0;
+    if (knows_time || n_heard == voters->n || (has_waited && 2 * n_heard > voters->n)) {
+        const struct state_clock *note = state_clock(replica->state);
+        expiry_clock_lead(&timekeeper->clock, now, note, voters->witnesses, voters->n_witnesses);
+        if (!knows_time && note->time_ms != 0) {
+            log_info("no member has kept the time: the voters' wall clocks tell how much has "
+                     "passed for keys with a "
+                     "time to live",
+                     LOG_U64("passed_s", (timekeeper_now(replica).time_ms - note->time_ms) / 1000));
+        }
+        timekeeper->has_begun = true;
+        timekeeper->tell_ms = 0;
+    }
+}
+
+static void note_propose(struct replica *replica, struct expiry_reading now, uint64_t time_ms,
+                         int64_t unix_ahead_ms)
+{
+    const uint64_t machine = machine_of(replica);
+    unsigned char id[COMMAND_ID_BYTES];
+    command_id_encode(machine != 0 ? machine : 1, id);
+    const struct command_op op = {.type = COMMAND_OP_PUT,
+                                  .key = id,
+                                  .key_len = sizeof(id),
+                                  .flags = time_ms,
+                                  .expires_ms = now.machine_ms};
+    const size_t bytes = command_size(COMMAND_CLOCK, &op, 1);
+    void *command = malloc(bytes);
+    if (command != NULL) {
+        command_encode(COMMAND_CLOCK, &op, 1, time_ms + (uint64_t)unix_ahead_ms, command);
+    }
+    propose_internal(replica, command, bytes);
+}
+
+static void note_if_due(struct replica *replica, struct expiry_reading now,
+                        const struct voters *voters)
+{
+    struct timekeeper *timekeeper = &replica->timekeeper;
+    struct expiry_clock *clock = &timekeeper->clock;
+    const struct state_clock *note = state_clock(replica->state);
+    const uint64_t time_ms = expiry_clock_now(clock, now), machine = machine_of(replica);
+    const int64_t ahead_ms =
+        expiry_clock_unix_ahead(clock, now, voters->witnesses, voters->n_witnesses, voters->n);
+    const bool is_old = time_ms >= note->time_ms + NOTE_EVERY_MS &&
+                        state_expires_first_ms(replica->state) > time_ms &&
+                        state_expires_first_ms(replica->state) != UINT64_MAX;
+    if (replica->driver.applied < timekeeper->noting ||
+        replica_now_ms(replica) < timekeeper->note_ms ||
+        !(ahead_ms != note->unix_ahead_ms || ahead_ms != clock->unix_ahead_ms || is_old ||
+          (machine != 0 && machine != note->machine))) {
+        return;
+    }
+    if (ahead_ms != clock->unix_ahead_ms) {
+        log_info("most voters' clocks differ from the cluster's time of day: it follows them, and "
+                 "keys keep their time to live",
+                 LOG_I64("step_ms", ahead_ms - clock->unix_ahead_ms));
+    }
+    expiry_clock_set(clock, now, time_ms);
+    timekeeper->note_ms = replica_now_ms(replica) + NOTE_AGAIN_MS;
+    note_propose(replica, now, time_ms, ahead_ms);
+    timekeeper->noting =
+        raft_last_index(&replica->driver.raft) + (replica->propose.pending != NULL);
+}
+
+static void leader_turn(struct replica *replica)
+{
+    struct timekeeper *timekeeper = &replica->timekeeper;
+    const struct expiry_reading now = clocks_read();
+    struct voters voters;
+    voters_find(replica, &voters);
+    if (!timekeeper->has_begun) {
+        leading_begin(replica, now, &voters);
+    }
+    if (!is_shared(replica)) {
+        expiry_clock_follow(&timekeeper->clock, now);
+        return;
+    }
+    if (replica_now_ms(replica) >= timekeeper->tell_ms) {
+        timekeeper->tell_ms = replica_now_ms(replica) +
+                              (timekeeper->has_begun ? TELL_EVERY_MS : REPLICA_HOUSEKEEPING_MS);
+        members_tell(replica, now);
+    }
+    if (timekeeper->has_begun) {
+        note_if_due(replica, now, &voters);
+    }
+}
+
+void timekeeper_turn(struct replica *replica)
+{
+    struct timekeeper *timekeeper = &replica->timekeeper;
+    const uint64_t now_ms = replica_now_ms(replica);
+    if (timekeeper->term != replica->driver.raft.current_term && change_term_established(replica)) {
+        timekeeper->term = replica->driver.raft.current_term;
+        timekeeper->has_begun = false;
+        timekeeper->term_ms = now_ms;
+        timekeeper->tell_ms = timekeeper->note_ms = timekeeper->noting = 0;
+    } else if (now_ms < timekeeper->turn_ms) {
+        return;
+    }
+    timekeeper->turn_ms = now_ms + REPLICA_HOUSEKEEPING_MS;
+    if (change_term_established(replica)) {
+        leader_turn(replica);
+    }
+    timekeeper_publish(replica);
+}
+
+/* ---- Commands ---- */
+
+bool timekeeper_is_ready(const struct replica *replica)
+{
+    return replica->timekeeper.has_begun &&
+           replica->timekeeper.term == replica->driver.raft.current_term;
+}
+
+struct timekeeper_time timekeeper_now(const struct replica *replica)
+{
+    const struct expiry_clock *clock = &replica->timekeeper.clock;
+    const uint64_t time_ms = expiry_clock_now(clock, clocks_read());
+    return (struct timekeeper_time){time_ms, time_ms + (uint64_t)clock->unix_ahead_ms};
+}
+
+void timekeeper_stamp(struct timekeeper *timekeeper, struct timekeeper_time *time, void *command,
+                      size_t bytes)
+{
+    struct command_view note;
+    struct command_op op;
+    if (*(const unsigned char *)command != COMMAND_CLOCK) {
+        command_time_set(command, time->unix_ms, time->time_ms);
+    } else if (command_decode(command, bytes, &note) == 0) {
+        command_view_next(&note, &op);
+        timekeeper->clock.unix_ahead_ms = (int64_t)(note.time_ms - op.flags);
+        time->unix_ms = time->time_ms + (uint64_t)timekeeper->clock.unix_ahead_ms;
+    }
+}

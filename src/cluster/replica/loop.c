@@ -1,0 +1,700 @@
+/* The Raft loop: everything here runs on its thread, called by the driver, the wire or libuv.
+ *
+ * The loop works before and after each wait for I/O (uv_prepare, uv_check). It reports stored
+ * entries and applies committed ones. It turns waiting writes into entries, and publishes the status
+ * if it changed. Other threads reach the loop through the inbox. Signals without data use atomics
+ * and one uv_async.
+ *
+ * Failure: driver_failed returns all operations and tells the owner once. The loop then stays idle
+ * until replica_stop. */
+#include "cluster/replica/loop.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include "cluster/replica/forward/forward.h"
+#include "runtime/access_trace/trace.h"
+#include "runtime/log.h"
+#include "security/audit.h"
+
+#include <string.h>
+
+/* A turn that has taken this long begins no further entry, so that timers and messages get theirs. */
+#define APPLY_TURN_MS 10
+/* Entries that are preloaded together. Each is decompressed for that. */
+#define PRELOAD_BYTES (1u << 20)
+
+uint64_t replica_now_ms(const struct replica *replica)
+{
+    return uv_now(&replica->loop.uv);
+}
+
+void replica_time_update(struct replica *replica)
+{
+    uv_update_time(&replica->loop.uv);
+}
+
+int replica_not_leader_status(struct replica *replica)
+{
+    if (atomic_load(&replica->loop.stopped) || replica->driver.failed) {
+        return REPLICA_STOPPED;
+    }
+    raft_id leader = status_leader(replica);
+    return leader != 0 && leader != replica->driver.raft.id ? REPLICA_NOT_LEADER
+                                                            : REPLICA_NO_LEADER;
+}
+
+void replica_loop_wake(struct replica *replica)
+{
+    uv_async_send(&replica->loop.wake);
+}
+
+void replica_loop_stop(struct replica *replica)
+{
+    atomic_store(&replica->loop.stopping, true);
+    replica_loop_wake(replica);
+}
+
+/* ---- Called by the driver ---- */
+
+static uint64_t now_ms(void *context)
+{
+    return replica_now_ms(context);
+}
+
+static void raft_timer_fired(uv_timer_t *timer)
+{
+    struct replica *replica = timer->data;
+    driver_timeout(&replica->driver);
+}
+
+static void set_timer(void *context, uint64_t at_ms)
+{
+    struct replica *replica = context;
+    uint64_t now = replica_now_ms(replica);
+    uv_timer_start(&replica->loop.raft_timer, raft_timer_fired, at_ms > now ? at_ms - now : 0, 0);
+}
+
+static bool is_watched(const struct replica *replica)
+{
+    return atomic_load_explicit(&replica->loop.watched, memory_order_relaxed);
+}
+
+/* Whether somebody wants to know which keys change. A watcher may come while an entry is applied, and without a
+ * history nothing else could tell it of that entry. */
+static bool is_observed(const struct replica *replica)
+{
+    return is_watched(replica) || replica->locks.n > 0 || replica->history_feed.history == NULL;
+}
+
+static void lease_changed(void *context, const struct state_lease *lease)
+{
+    struct replica *replica = context;
+    leases_changed(replica, lease);
+    if (lease->left_ms == 0) {
+        locks_lease_ended(replica, lease->id);
+    }
+    if (lease->is_session && lease->left_ms <= STATE_LEASE_ENDS) {
+        session_orphans_wake(&replica->orphans);
+    }
+}
+
+static void compacted(void *context, uint64_t revision)
+{
+    const struct replica_options *options = &((struct replica *)context)->options;
+    if (options->on_compacted != NULL) {
+        options->on_compacted(options->context, revision);
+    }
+}
+
+static void carried_out(void *context, uint64_t index, uint32_t number,
+                        const struct command_view *command, uint64_t revision)
+{
+    const struct replica *replica = context;
+    const struct audit_change change = {state_cluster_id(replica->state), index, number, revision};
+    audit_change(replica->options.audit, &change, *command);
+}
+
+static void key_changed(void *context, const struct tiers_record *record, uint64_t time_ms)
+{
+    const struct replica_loop *loop = &((struct replica *)context)->loop;
+    if (!loop->replays) {
+        access_lane_change(loop->trace, record, time_ms);
+    }
+}
+
+static void outcome_due(void *context, uint64_t index)
+{
+    history_feed_applying(context, index);
+}
+
+void replica_loop_hooks_set(struct replica *replica)
+{
+    struct replica_loop *loop = &replica->loop;
+    loop->observed = is_observed(replica);
+    const struct state_hooks hooks = {
+        .outcomes = replica->history_feed.history != NULL,
+        .outcome_due = outcome_due,
+        .changes = loop->observed,
+        .formers = loop->observed && replica->history_feed.history != NULL,
+        .lease = lease_changed,
+        .compacted = compacted,
+        .carried_out = replica->options.audit != NULL ? carried_out : NULL,
+        .key_changed = loop->trace != NULL ? key_changed : NULL,
+        .context = replica};
+    state_hooks_set(replica->state, &hooks);
+}
+
+bool replica_loop_trace(struct replica *replica)
+{
+    struct replica_loop *loop = &replica->loop;
+    if (replica->options.trace == NULL) {
+        return true;
+    }
+    loop->replayed_index = raft_last_index(&replica->driver.raft);
+    loop->replayed_term = replica->driver.disk_term;
+    loop->trace = access_lane_open(replica->options.trace);
+    replica_loop_hooks_set(replica);
+    return loop->trace != NULL;
+}
+
+void replica_watch(struct replica *replica, bool watch)
+{
+    atomic_store(&replica->loop.watched, watch);
+}
+
+/* Watchers learn of each revision, also of one that has changed no key. */
+static void changes_tell(struct replica *replica, const struct state_effects *effects)
+{
+    static const struct tiers_record *const none[1];
+    struct replica_loop *loop = &replica->loop;
+    if (effects->revision <= loop->revision) {
+        return;
+    }
+    loop->revision = effects->revision;
+    /* A new watcher either has seen this revision as applied, or is seen here. */
+    atomic_thread_fence(memory_order_seq_cst);
+    if (loop->observed && is_watched(replica)) {
+        replica->options.on_changes(replica->options.context,
+                                    effects->changes_lost    ? NULL
+                                    : effects->n_changes > 0 ? effects->changes
+                                                             : none,
+                                    effects->n_changes, effects->revision, effects->formers,
+                                    effects->n_formers);
+    }
+}
+
+static int entry_apply(void *context, raft_index index, raft_term term, enum raft_entry_type type,
+                       const struct raft_buffer *payload)
+{
+    struct replica *replica = context;
+    struct state_effects effects = {0};
+    if (is_observed(replica) != replica->loop.observed) {
+        replica_loop_hooks_set(replica);
+    }
+    /* A later leader may have put another entry in the place of one that the log had. */
+    replica->loop.replays =
+        index <= replica->loop.replayed_index && term <= replica->loop.replayed_term;
+    history_feed_begin(replica, index);
+    int rv = type == RAFT_COMMAND ? propose_apply(replica, index, term, payload, &effects)
+                                  : state_apply_empty(replica->state, index);
+    if (rv != 0) {
+        log_error("entry cannot be applied", LOG_U64("index", index),
+                  LOG_TEXT("cause", tiers_strerror(rv)));
+        return rv;
+    }
+    replica->loop.has_applied = true;
+    if (type == RAFT_COMMAND) {
+        const size_t bytes = command_entry_bytes(payload->base, payload->len);
+        brake_charge(&replica->throttle.applying, bytes);
+        truncate_applied(replica, bytes);
+    }
+    if (index % PULSE_MARK_ENTRIES == 0) {
+        pulse_mark(replica);
+    }
+    history_feed_applied(replica, index, payload->len, &effects);
+    if (replica->locks.n > 0) {
+        locks_changed(replica, effects.changes, effects.n_changes);
+    }
+    changes_tell(replica, &effects);
+    if (effects.outcome_bytes > HISTORY_FEED_LARGE_BYTES) {
+        state_effects_release(replica->state);
+    }
+    if (effects.members_changed) {
+        change_rows_changed(replica);
+        admission_cluster_applied(replica);
+    }
+    if (effects.members_changed || type == RAFT_CHANGE) {
+        status_publish(replica);
+    }
+    return 0;
+}
+
+/* A compressed entry is more work than its size in the log suggests. */
+static size_t apply_bytes(void *context, const struct raft_buffer *payload)
+{
+    (void)context;
+    return command_entry_bytes(payload->base, payload->len);
+}
+
+/* Whether the next entry can be applied without waiting for the SSD. If not, the engine reads for it, and for
+ * some committed entries behind it. */
+static bool entry_is_preloaded(struct replica *replica)
+{
+    struct driver *driver = &replica->driver;
+    raft_index index = driver->applied + 1;
+    if (!state_preload_run(replica->state)) {
+        return false;
+    }
+    if (index <= state_preloaded(replica->state)) {
+        return true;
+    }
+    bool has_room = true;
+    for (size_t bytes = 0;
+         has_room && bytes < PRELOAD_BYTES && index <= raft_commit_index(&driver->raft); index++) {
+        const struct log_slot *slot = log_cache_at(&driver->log, index);
+        const void *entry = slot->type == RAFT_COMMAND ? slot->payload.base : NULL;
+        bytes += command_entry_bytes(slot->payload.base, slot->payload.len);
+        has_room = state_preload_entry(replica->state, index, entry, slot->payload.len);
+    }
+    return state_preload_run(replica->state);
+}
+
+static bool apply_ready(void *context)
+{
+    struct replica *replica = context;
+    struct replica_loop *loop = &replica->loop;
+    if (loop->has_applied && uv_hrtime() / 1000000 >= replica_now_ms(replica) + APPLY_TURN_MS) {
+        loop->yields = true;
+        return false;
+    }
+    return tiers_apply_ready(replica->tiers) && brake_until_ms(&replica->throttle.applying) == 0 &&
+           !history_feed_is_busy(replica) && entry_is_preloaded(replica);
+}
+
+static bool may_stand(void *context)
+{
+    return own_member_is_known(context);
+}
+
+/* The leader holds writes back much earlier (throttle.c). So only a follower whose engine
+ * is slower than those of a majority reaches this limit.
+ *
+ * Only entries known to be committed count. Otherwise a follower could refuse an entry that needs
+ * its vote to be committed, and then nothing would ever be applied and truncated. So the log takes
+ * at most truncate_follower_bytes_max, one message, and the leader's uncommitted
+ * entries. The leader holds no more of those than its own log in memory.
+ *
+ * On a disk that is nearly full, the reserve is the limit: see health.c. */
+static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer *payload,
+                      bool former)
+{
+    struct replica *replica = context;
+    if (held_bytes > truncate_follower_bytes_max(replica)) {
+        return false;
+    }
+    return health_log_takes(replica, payload, former);
+}
+
+static raft_index stored_first(void *context)
+{
+    return log_first(((struct replica *)context)->backend.log);
+}
+
+static int stored_read(void *context, raft_index index, size_t bytes_max, unsigned n_max,
+                       struct raft_entry *entries, unsigned *ret_n, void **ret_base)
+{
+    return backend_read(&((struct replica *)context)->backend, index, bytes_max, n_max, entries,
+                        ret_n, ret_base);
+}
+
+static bool manifest_fits(void *context, const void *manifest, size_t bytes, raft_index index,
+                          char *error_text, size_t error_text_size)
+{
+    const struct replica *replica = context;
+    return backend_snapshot_check(manifest, bytes, index, replica->state, error_text,
+                                  error_text_size);
+}
+
+static void state_changed(void *context)
+{
+    struct replica *replica = context;
+    enum raft_state state = replica->driver.raft.state;
+    log_info("raft state changed", LOG_TEXT("state", raft_state_name(state)),
+             LOG_U64("term", replica->driver.raft.current_term),
+             LOG_U64("last_index", replica->driver.log.last),
+             LOG_U64("commit_index", replica->driver.raft.commit_index));
+    if (state != RAFT_LEADER) {
+        leases_forget(replica, replica_not_leader_status(replica));
+        locks_forget(replica);
+        precedence_forget(replica);
+        propose_suspend(replica);
+        change_suspend(replica);
+    }
+    status_publish(replica);
+}
+
+static void snapshot_offered(void *context, raft_index index)
+{
+    catch_up_snapshot_offered(context, index);
+    status_publish(context);
+    transfer_fetch(context);
+}
+
+static void peer_too_far_behind(void *context, raft_id id, raft_index first_index)
+{
+    struct replica *replica = context;
+    const struct command_member *member = state_member_find(replica->state, id);
+    log_warning("a member is too far behind and needs the whole state",
+                LOG_TEXT("name", member != NULL ? member->name : "?"), LOG_HEX("raft_id", id),
+                LOG_U64("first_log_index", first_index));
+}
+
+static void driver_failed(void *context, const char *reason)
+{
+    struct replica *replica = context;
+    atomic_store(&replica->loop.stopped, true);
+    leases_forget(replica, REPLICA_STOPPED);
+    locks_forget(replica);
+    precedence_forget(replica);
+    propose_abandon(replica, REPLICA_STOPPED);
+    forward_client_abandon(replica, REPLICA_STOPPED);
+    confirm_abandon(replica);
+    change_abandon(replica, REPLICA_STOPPED);
+    mail_abandon(replica);
+    status_publish(replica);
+    log_error("raft stopped", LOG_TEXT("reason", reason));
+    if (replica->options.on_failed != NULL) {
+        replica->options.on_failed(replica->options.context, reason);
+    }
+}
+
+static int message_send(void *context, const struct raft_message *message, driver_sent done,
+                        void *owner)
+{
+    struct replica *replica = context;
+    if (message->type == RAFT_TIMEOUT_NOW) {
+        status_refresh(replica); /* Other threads must lose the lease first */
+    }
+    return wire_send(replica->wire, message, done, owner);
+}
+
+const struct driver_callbacks replica_loop_driver_callbacks = {
+    .send = message_send,
+    .now_ms = now_ms,
+    .set_timer = set_timer,
+    .apply = entry_apply,
+    .apply_bytes = apply_bytes,
+    .apply_ready = apply_ready,
+    .may_stand = may_stand,
+    .log_takes = log_takes,
+    .stored_first = stored_first,
+    .stored_read = stored_read,
+    .manifest_fits = manifest_fits,
+    .state_changed = state_changed,
+    .snapshot_offered = snapshot_offered,
+    .peer_too_far_behind = peer_too_far_behind,
+    .failed = driver_failed,
+};
+
+/* ---- Callbacks of the wire ---- */
+
+static void message_received(void *context, struct raft_message *message)
+{
+    struct replica *replica = context;
+    if (forward_receive(replica, message)) {
+        return;
+    }
+    catch_up_received(replica, message);
+    driver_receive(&replica->driver, message);
+}
+
+static void state_serve(void *context, const struct preamble *preamble, int fd)
+{
+    transfer_serve(context, preamble, fd);
+}
+
+const struct wire_callbacks replica_loop_wire_callbacks = {.admit = admission_admit,
+                                                           .introduce = admission_introduce,
+                                                           .serve_state = state_serve,
+                                                           .received = message_received};
+
+/* ---- The loop's phases ---- */
+
+static void read_done(void *owner, int status, raft_index index)
+{
+    struct replica_operation *operation = owner;
+    struct replica *replica = operation->replica_;
+    operation->index = index;
+    if (status == RAFT_SHUTDOWN) {
+        status = REPLICA_SHUTDOWN;
+    } else if (status != 0) {
+        status = replica_not_leader_status(replica);
+    }
+    queue_return(replica, operation, status);
+}
+
+void replica_loop_read(struct replica *replica, struct replica_operation *operation,
+                       struct driver_witness witness)
+{
+    operation->replica_ = replica;
+    int rv = driver_read_witnessed(&replica->driver, witness, read_done, operation);
+    if (rv != 0) {
+        queue_return(replica, operation,
+                     rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : replica_not_leader_status(replica));
+    }
+}
+
+void replica_loop_take(struct replica *replica, struct replica_operation *operation)
+{
+    if (replica_loop_ended(&replica->loop) != 0) {
+        queue_return(replica, operation, replica_loop_ended(&replica->loop));
+        return;
+    }
+    switch (operation->type) {
+    case REPLICA_WRITE:
+        cluster_version_adapt(replica, operation);
+        if (replica->recovery.due) { /* It would get a revision of the old cluster */
+            queue_return(replica, operation, REPLICA_NO_LEADER);
+        } else if (cluster_version_check(replica, operation) != 0) {
+            queue_return(replica, operation, cluster_version_check(replica, operation));
+        } else if (operation->wait_ms == 0) {
+            precedence_take(replica, operation);
+        } else if (!locks_take(replica, operation)) {
+            propose_take(replica, operation);
+        }
+        break;
+    case REPLICA_READ_INDEX:
+        replica_loop_read(replica, operation, (struct driver_witness){0});
+        break;
+    case REPLICA_HISTORY:
+    case REPLICA_CHANGES:
+        history_feed_take(replica, operation);
+        break;
+    case REPLICA_LEASE_RENEW:
+    case REPLICA_LEASE_GET:
+        leases_take(replica, operation);
+        break;
+    case REPLICA_ASK:
+        mail_ask(replica, operation);
+        break;
+    case REPLICA_ANSWER:
+        queue_return(replica, operation, 0);
+        break;
+    case REPLICA_JOIN:
+    case REPLICA_REMOVE:
+    case REPLICA_REPLACE:
+    case REPLICA_TRANSFER:
+    case REPLICA_PROMOTE:
+    case REPLICA_DEMOTE:
+        change_take(replica, operation);
+        break;
+    }
+}
+
+static void take_operations(struct replica *replica)
+{
+    struct inbox_item *item = inbox_take(replica->queue.inbox);
+    while (item != NULL) {
+        struct replica_operation *operation = (struct replica_operation *)item;
+        item = item->next;
+        replica_loop_take(replica, operation);
+    }
+}
+
+static void idle_spins(uv_idle_t *idle)
+{
+    (void)idle; /* Active only to keep the loop from sleeping */
+}
+
+static void linger_ends(uv_timer_t *timer)
+{
+    (void)timer; /* A turn follows */
+}
+
+/* One packet takes a response, the news of its commit, and the few writes that have waited for that. */
+static void writes_turn(struct replica *replica)
+{
+    const struct propose *propose = &replica->propose;
+    wire_cork(replica->wire, true);
+    const bool responds = replica->server.done != NULL;
+    forward_turn(replica);
+    wire_cork(replica->wire, responds && propose->lingers_until_ms != 0);
+    session_orphans_turn(replica);
+    propose_pump(replica);
+    wire_cork(replica->wire, false);
+    const uint64_t until_ms =
+        propose->lingers_until_ms != 0 ? propose->lingers_until_ms : throttle_until_ms(replica);
+    const uint64_t now = replica_now_ms(replica);
+    if (until_ms != 0) {
+        uv_timer_start(&replica->loop.linger, linger_ends, until_ms > now ? until_ms - now : 0, 0);
+    } else {
+        uv_timer_stop(&replica->loop.linger);
+    }
+}
+
+/* Handles the results of the last wait. */
+static void turn_settle(struct replica *replica)
+{
+    queue_flush(&replica->queue);
+    leader_lease_turn(&replica->leader_lease, &replica->driver, replica_now_ms(replica));
+    if (replica->driver.closing || replica->driver.failed) {
+        return;
+    }
+    truncate_turn(replica);
+    throttle_update(replica);
+    driver_flush(&replica->driver);
+    bool more = driver_resume(&replica->driver);
+    if (replica->driver.failed) {
+        return;
+    }
+    timekeeper_turn(replica);
+    own_member_register(replica);
+    cluster_version_turn(replica);
+    change_advance(replica);
+    propose_resume(replica);
+    pulse_follow(replica);
+    catch_up_turn(replica);
+    writes_turn(replica);
+    leader_lease_settle(&replica->leader_lease, &replica->driver);
+    history_feed_turn(replica);
+    status_refresh(replica);
+    queue_flush(&replica->queue);
+    struct replica_loop *loop = &replica->loop;
+    const bool spins = more || loop->yields;
+    loop->has_applied = loop->yields = false;
+    if (spins) {
+        uv_idle_start(&loop->idle, idle_spins);
+    } else {
+        uv_idle_stop(&loop->idle);
+    }
+}
+
+static void on_prepare(uv_prepare_t *handle)
+{
+    turn_settle(handle->data);
+}
+
+static void on_check(uv_check_t *handle)
+{
+    turn_settle(handle->data);
+}
+
+static void on_inbox(uv_poll_t *handle, int status, int events)
+{
+    (void)status;
+    (void)events;
+    take_operations(handle->data);
+}
+
+static void on_housekeeping(uv_timer_t *timer)
+{
+    struct replica *replica = timer->data;
+    if (replica->driver.closing || replica->driver.failed) {
+        return;
+    }
+    health_check(replica);
+    pulse_turn(replica);
+    rival_turn(replica);
+    roll_call_turn(&replica->roll_call, &replica->status.published,
+                   replica->options.election_timeout_ms);
+    leases_turn(replica);
+    locks_turn(replica);
+    precedence_turn(replica);
+    hint_relay_turn(replica);
+    transfer_serve_poll(replica);
+    transfer_fetch_poll(replica);
+    truncate_log_if_long(replica);
+    status_publish(replica);
+}
+
+/* ---- Starting and stopping ---- */
+
+void replica_loop_close(struct replica *replica)
+{
+    struct replica_loop *loop = &replica->loop;
+    uv_close((uv_handle_t *)&loop->inbox_readable, NULL);
+    uv_close((uv_handle_t *)&loop->wake, NULL);
+    uv_close((uv_handle_t *)&loop->raft_timer, NULL);
+    uv_close((uv_handle_t *)&loop->housekeeping, NULL);
+    uv_close((uv_handle_t *)&loop->linger, NULL);
+    uv_close((uv_handle_t *)&loop->prepare, NULL);
+    uv_close((uv_handle_t *)&loop->check, NULL);
+    uv_close((uv_handle_t *)&loop->idle, NULL);
+}
+
+static void begin_stop(struct replica *replica)
+{
+    if (replica->driver.closing) {
+        return;
+    }
+    take_operations(replica);
+    leases_forget(replica, REPLICA_SHUTDOWN);
+    session_orphans_close(&replica->orphans);
+    locks_forget(replica);
+    precedence_forget(replica);
+    propose_abandon(replica, REPLICA_SHUTDOWN);
+    forward_client_abandon(replica, REPLICA_SHUTDOWN);
+    confirm_abandon(replica);
+    change_abandon(replica, REPLICA_SHUTDOWN);
+    mail_abandon(replica);
+    transfer_serve_stop(replica);
+    transfer_fetch_stop(replica);
+    driver_stop(&replica->driver);
+    wire_close(replica->wire);
+    backend_close(&replica->backend);
+    driver_close(&replica->driver);
+    replica_loop_close(replica);
+}
+
+static void on_wake(uv_async_t *handle)
+{
+    struct replica *replica = handle->data;
+    if (atomic_load(&replica->loop.stopping)) {
+        begin_stop(replica);
+    } else if (!replica->driver.failed) {
+        if (replica->leases.is_preloading || replica->leases.is_reading) {
+            leases_turn(replica);
+        }
+        transfer_serve_poll(replica);
+        transfer_fetch_poll(replica);
+        truncate_log_if_long(replica);
+    }
+}
+
+int replica_loop_open(struct replica *replica)
+{
+    struct replica_loop *loop = &replica->loop;
+    int rv = uv_async_init(&loop->uv, &loop->wake, on_wake);
+    if (rv != 0) {
+        return rv;
+    }
+    rv = uv_poll_init(&loop->uv, &loop->inbox_readable, inbox_fd(replica->queue.inbox));
+    if (rv != 0) {
+        uv_close((uv_handle_t *)&loop->wake, NULL);
+        uv_run(&loop->uv, UV_RUN_NOWAIT);
+        return rv;
+    }
+    uv_timer_init(&loop->uv, &loop->raft_timer);
+    uv_timer_init(&loop->uv, &loop->housekeeping);
+    uv_timer_init(&loop->uv, &loop->linger);
+    uv_prepare_init(&loop->uv, &loop->prepare);
+    uv_check_init(&loop->uv, &loop->check);
+    uv_idle_init(&loop->uv, &loop->idle);
+    loop->raft_timer.data = loop->housekeeping.data = loop->prepare.data = replica;
+    loop->check.data = loop->idle.data = loop->inbox_readable.data = loop->wake.data = replica;
+    uv_prepare_start(&loop->prepare, on_prepare);
+    uv_check_start(&loop->check, on_check);
+    uv_timer_start(&loop->housekeeping, on_housekeeping, REPLICA_HOUSEKEEPING_MS,
+                   REPLICA_HOUSEKEEPING_MS);
+    uv_poll_start(&loop->inbox_readable, UV_READABLE, on_inbox);
+    return 0;
+}
+
+void replica_loop_run(void *argument)
+{
+    struct replica *replica = argument;
+    uv_run(&replica->loop.uv, UV_RUN_DEFAULT);
+    /* Operations that arrived after the inbox was closed and emptied. */
+    take_operations(replica);
+    queue_flush(&replica->queue);
+}

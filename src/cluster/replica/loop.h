@@ -1,0 +1,81 @@
+/* The Raft loop and its handles. */
+#ifndef TIERKV_CLUSTER_REPLICA_LOOP_H
+#define TIERKV_CLUSTER_REPLICA_LOOP_H
+
+#include "cluster/peer/wire.h"
+#include "cluster/raft/driver/driver.h"
+#include "cluster/replica/replica.h"
+
+#include <stdatomic.h>
+#include <uv.h>
+
+struct access_lane;
+
+/* Only loop.c writes it. */
+struct replica_loop {
+    uv_loop_t uv; /* replica.c initialises and closes it */
+    uv_poll_t inbox_readable;
+    uv_async_t wake;
+    uv_timer_t raft_timer;
+    uv_timer_t housekeeping;
+    uv_timer_t linger; /* Ends the wait of pending writes, or of entries that a brake holds back */
+    uv_prepare_t prepare;
+    uv_check_t check;
+    uv_idle_t idle;   /* Active while more entries can be applied: keeps the loop from sleeping */
+    bool has_applied; /* An entry, in this turn */
+    bool yields;      /* The turn's time for applying is over, and entries are left */
+    _Atomic bool stopping;
+    _Atomic bool stopped;      /* The node has failed and accepts nothing */
+    _Atomic bool watched;      /* See replica_watch */
+    bool observed;             /* What the state machine was last told of that */
+    uint64_t revision;         /* The store's after the last command */
+    struct access_lane *trace; /* NULL: changes are not traced */
+    /* The log reached this far at the start. Such entries are not traced */
+    raft_index replayed_index;
+    raft_term replayed_term;
+    bool replays; /* The present entry is one of them */
+};
+
+/* How often the loop calls health_check and similar checks. */
+#define REPLICA_HOUSEKEEPING_MS 100
+
+extern const struct driver_callbacks replica_loop_driver_callbacks;
+extern const struct wire_callbacks replica_loop_wire_callbacks;
+/* Opens the handles that the loop needs. 0, or a UV_ code and nothing stays open. After
+ * replica_loop_close the loop ends. */
+int replica_loop_open(struct replica *replica);
+void replica_loop_close(struct replica *replica);
+/* The function of the Raft thread; its argument is the replica. */
+void replica_loop_run(void *argument);
+
+/* Raft loop. Tells the state machine what is to be observed. */
+void replica_loop_hooks_set(struct replica *replica);
+/* Once the driver has started: traces the changes of all entries that the log does not have yet, if there is
+ * an access trace. False: out of memory. */
+bool replica_loop_trace(struct replica *replica);
+/* Raft loop. Takes an admitted operation. */
+void replica_loop_take(struct replica *replica, struct replica_operation *operation);
+/* The same for a REPLICA_READ_INDEX, which that node may have passed on. */
+void replica_loop_read(struct replica *replica, struct replica_operation *operation,
+                       struct driver_witness witness);
+/* Any thread. The loop then looks for state transfers, a longer durable log and a stop. */
+void replica_loop_wake(struct replica *replica);
+/* Any thread. The loop returns all operations and ends. */
+void replica_loop_stop(struct replica *replica);
+/* Any thread. Why the replica takes no operations: REPLICA_STOPPED or REPLICA_SHUTDOWN. 0: it takes
+ * them. */
+static inline int replica_loop_ended(const struct replica_loop *loop)
+{
+    return atomic_load_explicit(&loop->stopped, memory_order_relaxed)    ? REPLICA_STOPPED
+           : atomic_load_explicit(&loop->stopping, memory_order_relaxed) ? REPLICA_SHUTDOWN
+                                                                         : 0;
+}
+
+/* Raft loop. The time at which its turn began. */
+uint64_t replica_now_ms(const struct replica *replica);
+/* Raft loop. That time is of the beginning of the turn, in which the loop may have stood still. This renews it. */
+void replica_time_update(struct replica *replica);
+/* Raft loop. The status for a request that needs the leader, when this node does not lead. */
+int replica_not_leader_status(struct replica *replica);
+
+#endif

@@ -1,0 +1,249 @@
+/* Which peers may connect to this node, and which cluster it belongs to.
+ *
+ * A node without a cluster joins the first one whose member calls it by its id. It stores the
+ * cluster's id before it accepts the connection. From then on it refuses connections from other
+ * clusters. Otherwise a moved directory or a reused address could mix two logs. */
+#include "cluster/replica/members/admission.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include "runtime/log.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define REFUSAL_LOG_MS 1000
+
+/* Joins the cluster, or follows this node's cluster to a new id. */
+static void cluster_set(struct replica *replica, uint64_t cluster_id)
+{
+    const char *path = replica->options.identity_path;
+    struct identity *own = &replica->identity;
+    enum identity_recovery recovery = own->recovery;
+    if (recovery == IDENTITY_RECOVERY_BEGUN) { /* A restore does not use up force_new_cluster */
+        recovery = own->cluster_id != 0 ? IDENTITY_RECOVERY_DONE : IDENTITY_RECOVERY_ARMED;
+    }
+    /* At the next start, a log without a term means that the log was lost. */
+    if (!replica->driver.failed && driver_mark_log(&replica->driver) == 0 &&
+        identity_change(path, own, cluster_id, recovery) != 0) {
+        driver_fail(&replica->driver, "%s: %s", path, strerror(errno));
+    }
+}
+
+void admission_cluster_applied(struct replica *replica)
+{
+    uint64_t own_id = replica->identity.cluster_id;
+    uint64_t cluster_id = state_cluster_id(replica->state);
+    /* A restored state has the id of the backup's cluster until the reset is applied. */
+    if (cluster_id != 0 && cluster_id != replica->options.restored_cluster_id &&
+        (own_id == 0 || own_id == state_cluster_id_before(replica->state))) {
+        cluster_set(replica, cluster_id);
+    }
+}
+
+static const char *refusal_of(const struct replica *replica, const struct preamble *preamble)
+{
+    const struct identity *own = &replica->identity;
+    if (preamble->destination != own->raft_id) {
+        return "it is meant for another node";
+    }
+    if (preamble->incarnation != 0 && preamble->incarnation != own->incarnation) {
+        return "it expects another incarnation of this node's directory";
+    }
+    if (preamble->cluster_id == 0) {
+        return "it names no cluster";
+    }
+    if (own->cluster_id != 0 && own->cluster_id != preamble->cluster_id) {
+        return "it belongs to another cluster";
+    }
+    /* This node has just founded its own cluster, whose id is not committed yet. */
+    if (own->cluster_id == 0 && replica->driver.raft.configuration.n > 0) {
+        return "this node is about to form a cluster of its own";
+    }
+    return NULL;
+}
+
+/* Whether this node founded its cluster, has no other members, and has never truncated its log. The log of
+ * a restored state begins with a snapshot, at the index of its configuration. */
+static bool is_alone_and_new(const struct replica *replica)
+{
+    const struct driver *driver = &replica->driver;
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    const raft_index beginning =
+        replica->options.restored_cluster_id != 0 ? driver->configuration_index : 0;
+    for (unsigned i = 0; i < configuration->n; i++) { /* A spare has only asked to join */
+        const struct raft_server *server = &configuration->servers[i];
+        if ((server->id == replica->identity.raft_id) == (server->role == RAFT_SPARE)) {
+            return false;
+        }
+    }
+    return driver_server_find(driver, replica->identity.raft_id) != NULL &&
+           driver->snapshot_index <= beginning;
+}
+
+/* Whether the peer is left over from the cluster whose backup this node has restored. If it leads, that
+ * cluster still takes writes. */
+static bool is_left_over(const struct replica *replica, const struct preamble *preamble)
+{
+    return preamble->cluster_id == replica->options.restored_cluster_id &&
+           preamble->confirmed_term == 0;
+}
+
+/* Another cluster knows this node as a member, but with another directory. So that directory was
+ * lost, and the node then founded a cluster of its own. There it would answer for the old cluster.
+ * A peer's word must not stop a node that has other members or was in use for long. */
+static bool is_known_elsewhere(const struct replica *replica, const struct preamble *preamble)
+{
+    const struct identity *own = &replica->identity;
+    return preamble->destination == own->raft_id && preamble->incarnation != 0 &&
+           preamble->incarnation != own->incarnation && preamble->cluster_id != 0 &&
+           preamble->cluster_id != own->cluster_id && is_alone_and_new(replica) &&
+           !is_left_over(replica, preamble);
+}
+
+/* The leader says that this node has confirmed more entries than its log has. No later leader has
+ * removed them, because the term here is not newer. So the directory comes from a backup or a copy.
+ * Clients may have got answers because this node had the missing entries. Its vote could now elect
+ * a node that lacks them too. */
+static bool is_rolled_back(const struct replica *replica, const struct preamble *preamble)
+{
+    const struct identity *own = &replica->identity;
+    const struct driver *driver = &replica->driver;
+    return preamble->destination == own->raft_id && preamble->incarnation == own->incarnation &&
+           preamble->cluster_id == own->cluster_id &&
+           preamble->confirmed_term >= driver->raft.current_term &&
+           preamble->confirmed_index > driver->log.last;
+}
+
+/* Stops the node for good if the peer shows that this directory is not the member's. */
+static void data_judge(struct replica *replica, const struct preamble *preamble)
+{
+    char reason[1024];
+    int n;
+    if (is_known_elsewhere(replica, preamble)) {
+        n = snprintf(reason, sizeof(reason),
+                     "this node's data was lost and it formed a new cluster, but %s knows it as a "
+                     "member of cluster %" PRIx64,
+                     preamble->address, preamble->cluster_id);
+    } else if (is_rolled_back(replica, preamble)) {
+        n = snprintf(reason, sizeof(reason),
+                     "this data directory is too old: the node has confirmed log entry %" PRIu64
+                     ", but the log ends at %llu. It comes from a backup, or another node runs "
+                     "with a copy of it",
+                     preamble->confirmed_index, replica->driver.log.last);
+    } else {
+        return;
+    }
+    snprintf(reason + n, sizeof(reason) - (size_t)n,
+             ". First check data-dir: if it is another store's, keep it, and remove only its file "
+             "node.wrong. Otherwise start the node with --join%s and with data-dir and cold-dir "
+             "empty, then run "
+             "tierkv members replace %s. With --rejoin, the next start does that for an old copy",
+             replica->options.restored_cluster_id != 0 ? " instead of --restore" : "",
+             replica->identity.name);
+    replica_wrong_data_found(replica, reason);
+    driver_fail(&replica->driver, "%s", reason);
+}
+
+/* An empty node that is called as a member must not found a cluster: see cluster_found in node/joining.c. */
+static void claim_note(struct replica *replica, const struct preamble *preamble)
+{
+    const struct identity *own = &replica->identity;
+    if (own->cluster_id == 0 && preamble->cluster_id != 0 &&
+        preamble->destination == own->raft_id && *replica->status.published.join_refusal == '\0') {
+        char reason[REPLICA_REFUSAL_BYTES];
+        snprintf(reason, sizeof(reason), "%s knows this node as a member with other data",
+                 preamble->address);
+        replica_join_refused(replica, reason);
+    }
+}
+
+bool admission_admit(void *context, const struct preamble *preamble)
+{
+    struct replica *replica = context;
+    if (!replica->driver.closing && !replica->driver.failed) {
+        data_judge(replica, preamble);
+    }
+    const char *refusal = refusal_of(replica, preamble);
+    if (refusal == NULL) {
+        if (replica->identity.cluster_id == 0) {
+            cluster_set(replica, preamble->cluster_id);
+        }
+        return replica_loop_ended(&replica->loop) == 0 && !replica->driver.closing;
+    }
+    claim_note(replica, preamble);
+    rival_called(replica, preamble);
+    uint64_t now = replica_now_ms(replica);
+    /* The peer will soon try again, and others too. */
+    if (now - replica->admission.refusal_logged_ms >= REFUSAL_LOG_MS ||
+        replica->admission.refusal_logged_ms == 0) {
+        log_warning("peer connection refused", LOG_TEXT("reason", refusal),
+                    LOG_TEXT("peer", preamble->address), LOG_HEX("raft_id", preamble->source));
+    }
+    replica->admission.refusal_logged_ms = now;
+    return false;
+}
+
+static struct admission_row *row_of(struct replica *replica, raft_id id)
+{
+    struct admission *admission = &replica->admission;
+    for (size_t i = 0; i < STATE_MEMBERS_MAX; i++) {
+        if (admission->rows[i].id == id) {
+            return &admission->rows[i];
+        }
+    }
+    struct admission_row *row = &admission->rows[admission->n_rows++ % STATE_MEMBERS_MAX];
+    *row = (struct admission_row){.id = id};
+    return row;
+}
+
+/* Uses the newest row, committed or not. After a start this node does not know which entries are
+ * committed, and the voters that could tell may have been replaced in them. A row that is never
+ * committed does no harm: it is proposed only when the server that it replaces has no vote any
+ * more. */
+static uint64_t incarnation_of(struct replica *replica, raft_id id)
+{
+    const struct log_cache *log = &replica->driver.log;
+    raft_index applied = replica->driver.applied;
+    struct admission_row *row = row_of(replica, id);
+    if (row->upto <= applied || !log_cache_has(log, row->upto) ||
+        log_cache_at(log, row->upto)->serial != row->serial) {
+        *row = (struct admission_row){.id = id, .upto = applied};
+    }
+    for (raft_index i = row->upto + 1; log_cache_has(log, i); i++) {
+        const struct log_slot *slot = log_cache_at(log, i);
+        row->upto = i;
+        row->serial = slot->serial;
+        struct command_member set;
+        if (slot->type == RAFT_COMMAND &&
+            state_entry_member(replica->state, slot->payload.base, slot->payload.len, id, &set)) {
+            row->index = i;
+            row->incarnation = set.incarnation;
+        }
+    }
+    if (row->index > applied) {
+        return row->incarnation;
+    }
+    const struct command_member *member = state_member_find(replica->state, id);
+    return member != NULL ? member->incarnation : 0;
+}
+
+void admission_introduce(void *context, raft_id destination, struct preamble *preamble)
+{
+    struct replica *replica = context;
+    preamble->cluster_id = replica->identity.cluster_id;
+    raft_id leader = 0;
+    const char *leader_address;
+    /* Trusts the leader of this term even if the local table does not know its directory. The
+     * leader may need this answer to send the missing entries. A leader receives only answers. */
+    raft_leader(&replica->driver.raft, &leader, &leader_address);
+    preamble->incarnation = leader == destination ? 0 : incarnation_of(replica, destination);
+    raft_index match = 0;
+    if (driver_is_leader(&replica->driver) &&
+        raft_match_index(&replica->driver.raft, destination, &match) == 0) {
+        preamble->confirmed_term = replica->driver.raft.current_term;
+        preamble->confirmed_index = match;
+    }
+}

@@ -1,0 +1,535 @@
+/* Changes of the membership: join, removal, replacement, another role, transfer of leadership. Raft
+ * loop.
+ *
+ * A change names a goal. Each look at it does the next missing step, as told by the committed
+ * member table and Raft's configuration. So a repeated request continues where the last one ended,
+ * even on another leader.
+ *
+ * The oldest change has its turn first. Catching up a server may take long. A removal does not wait
+ * for it, and a join does not wait if that server makes no progress.
+ *
+ * Failure: if leadership is lost, the change returns and its requester is sent to the new leader. A
+ * change that takes too long ends as REPLICA_UNREACHABLE, and may be repeated. */
+#include "cluster/replica/members/change.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include "runtime/log.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#define CHANGE_MS_MAX 30000
+/* Other changes stop waiting for a server that confirms nothing for this long. */
+#define PROMOTION_STALL_MS 2000
+/* A transfer takes a round trip and an election. */
+#define TRANSFER_ELECTION_TIMEOUTS 3
+
+uint64_t change_wall_clock_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
+bool change_term_established(const struct replica *replica)
+{
+    return driver_is_leader(&replica->driver) &&
+           replica->driver.applied >= replica->driver.election_index;
+}
+
+uint64_t change_ms_max(const struct replica *replica, const struct replica_operation *operation)
+{
+    return operation->type == REPLICA_TRANSFER
+               ? TRANSFER_ELECTION_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms
+               : CHANGE_MS_MAX;
+}
+
+void change_explain(struct change *change, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(change->operation->change->detail, REPLICA_DETAIL_BYTES, format, arguments);
+    va_end(arguments);
+}
+
+int change_propose_row(struct replica *replica, struct change *change, void *command, size_t bytes)
+{
+    change->row_proposed = command != NULL;
+    change->logged = change->logged || change->row_proposed;
+    propose_internal(replica, command, bytes);
+    return CHANGE_WAITS;
+}
+
+int change_configuration_result(struct change *change, int rv)
+{
+    change->logged = change->logged || rv == 0;
+    if (rv == 0 || rv == RAFT_CANTCHANGE || rv == RAFT_NOTLEADER) {
+        return CHANGE_WAITS;
+    }
+    return rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : REPLICA_CONFLICT;
+}
+
+void change_rows_changed(struct replica *replica)
+{
+    for (size_t i = 0; i < CHANGES_MAX; i++) {
+        replica->changes.slots[i].row_proposed = false;
+    }
+}
+
+/* The name of the node that the operation is about. It tells whether two changes concern one
+ * node. */
+static const char *subject_of(const struct replica_operation *operation)
+{
+    return operation->type == REPLICA_JOIN ? operation->change->join.name : operation->change->name;
+}
+
+static const char *change_name(enum replica_operation_type type)
+{
+    switch (type) {
+    case REPLICA_JOIN:
+        return "join";
+    case REPLICA_REMOVE:
+        return "removal";
+    case REPLICA_REPLACE:
+        return "replacement";
+    case REPLICA_PROMOTE:
+        return "promotion";
+    case REPLICA_DEMOTE:
+        return "demotion";
+    default:
+        return "transfer of leadership";
+    }
+}
+
+/* If the log has a part of the change, the next leader may still commit it. */
+static int status_told(const struct change *change, int status)
+{
+    bool ended =
+        status == REPLICA_NO_LEADER || status == REPLICA_SHUTDOWN || status == REPLICA_NO_MEMORY;
+    return ended && (change->logged || change->handover_to != 0) ? REPLICA_UNKNOWN : status;
+}
+
+static void change_finish(struct replica *replica, struct change *change, int status)
+{
+    struct replica_operation *operation = change->operation;
+    const char *detail = operation->change->detail;
+    log_info("membership change finished", LOG_TEXT("change", change_name(operation->type)),
+             LOG_TEXT("name", subject_of(operation)),
+             LOG_TEXT("result", status == 0 ? "done" : replica_strerror(status)),
+             LOG_TEXT("detail", detail));
+    operation->change->is_begun |= change->logged;
+    operation->change->leader_id = status_leader(replica);
+    change->operation = NULL;
+    mail_change_return(replica, operation, status_told(change, status));
+}
+
+/* The node that the change takes in, or gives a vote; NULL: none. */
+static const char *joiner_of(const struct replica_operation *operation)
+{
+    switch (operation->type) {
+    case REPLICA_JOIN:
+    case REPLICA_REPLACE:
+        return operation->change->join.name;
+    case REPLICA_PROMOTE:
+        return operation->change->name;
+    default:
+        return NULL;
+    }
+}
+
+/* Whether a later replacement names another new node. One without an incarnation is refused anyway. */
+static bool corrects(const struct replica_join *later, const struct replica_join *earlier)
+{
+    return later->incarnation != 0 && (later->incarnation != earlier->incarnation ||
+                                       strcmp(later->raft_address, earlier->raft_address) != 0 ||
+                                       strcmp(later->http_address, earlier->http_address) != 0);
+}
+
+/* Whether the removal ends this join of the same node. Otherwise the two would undo each other's
+ * work for ever. A repeated replacement does not end itself, but a corrected one does. A node's own
+ * request ends none: it may come from another node with that name. */
+static bool ends_join(const struct replica_operation *removal, const struct replica_operation *join)
+{
+    if ((removal->type != REPLICA_REMOVE && removal->type != REPLICA_REPLACE) ||
+        removal->change->is_own || joiner_of(join) == NULL ||
+        strcmp(joiner_of(join), removal->change->name) != 0) {
+        return false;
+    }
+    return join->type != removal->type || strcmp(subject_of(join), subject_of(removal)) != 0 ||
+           corrects(&removal->change->join, &join->change->join);
+}
+
+/* The removal also takes back the row that the join has proposed, once the table shows it. */
+static void joins_end(struct replica *replica, struct change *removal)
+{
+    for (size_t i = 0; i < CHANGES_MAX; i++) {
+        struct change *join = &replica->changes.slots[i];
+        if (join == removal || join->operation == NULL ||
+            !ends_join(removal->operation, join->operation)) {
+            continue;
+        }
+        removal->join_ended = true;
+        removal->row_proposed = removal->row_proposed || join->row_proposed;
+        const char *name = removal->operation->change->name;
+        if (join->operation->type == removal->operation->type &&
+            strcmp(subject_of(join->operation), name) == 0) {
+            change_explain(join, "a later replacement of %s names another incarnation or address",
+                           name);
+        } else {
+            change_explain(join, "the member %s is being removed", name);
+        }
+        change_finish(replica, join, REPLICA_CONFLICT);
+    }
+}
+
+/* Whether another change of the same node is under way, and does not end for this one. */
+static bool contradicts_another(const struct replica *replica,
+                                const struct replica_operation *operation)
+{
+    if (operation->type == REPLICA_TRANSFER) {
+        return false;
+    }
+    for (size_t i = 0; i < CHANGES_MAX; i++) {
+        const struct replica_operation *other = replica->changes.slots[i].operation;
+        if (other != NULL && other->type != REPLICA_TRANSFER && other->type != operation->type &&
+            strcmp(subject_of(other), subject_of(operation)) == 0 && !ends_join(operation, other)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void read_ignore(void *owner, int status, raft_index index)
+{
+    (void)owner;
+    (void)status;
+    (void)index;
+}
+
+void change_take(struct replica *replica, struct replica_operation *operation)
+{
+    if (!driver_is_leader(&replica->driver)) {
+        mail_change_return(replica, operation, replica_not_leader_status(replica));
+        return;
+    }
+    struct changes *changes = &replica->changes;
+    struct change *change = NULL;
+    for (size_t i = 0; i < CHANGES_MAX && change == NULL; i++) {
+        if (changes->slots[i].operation == NULL) {
+            change = &changes->slots[i];
+        }
+    }
+    if (change == NULL) {
+        mail_change_return(replica, operation, REPLICA_BUSY);
+        return;
+    }
+    if (contradicts_another(replica, operation)) {
+        snprintf(operation->change->detail, REPLICA_DETAIL_BYTES,
+                 "another change of the same member is under way");
+        mail_change_return(replica, operation, REPLICA_CONFLICT);
+        return;
+    }
+    *change = (struct change){
+        .operation = operation,
+        .turn = ++changes->turns,
+        .observes = joiner_of(operation) != NULL && operation->change->join.observer,
+        .began_ms = replica_now_ms(replica),
+        .deadline_ms = replica_now_ms(replica) + change_ms_max(replica, operation),
+        .nonce = replica->driver.nonce + 1};
+    driver_read(&replica->driver, read_ignore, NULL);
+    joins_end(replica, change);
+    change_advance(replica);
+}
+
+/* ---- Who is alive ---- */
+
+static bool is_voter(const struct driver *driver, raft_id id)
+{
+    const struct raft_server *server = driver_server_find(driver, id);
+    return server != NULL && server->role == RAFT_VOTER;
+}
+
+/* Asks with the numbered rounds of consistent reads. Answers from before the change do not count:
+ * the member may have died since, and its successor may be the one that asks. */
+int change_ask_alive(struct replica *replica, struct change *change, raft_id id, bool *ret_alive)
+{
+    struct driver *driver = &replica->driver;
+    const struct driver_peer *peer = driver_peer(driver, id);
+    const struct raft_server *server = driver_server_find(driver, id);
+    bool observes = server != NULL && server->role == RAFT_STANDBY;
+    *ret_alive = id == driver->raft.id || (observes && driver_peer_answers(driver, id));
+    if (*ret_alive || !is_voter(driver, id) || change->found_dead) {
+        return 0;
+    }
+    uint64_t now = replica_now_ms(replica);
+    if (change->asked_nonce == 0) {
+        change->asked_nonce = driver->nonce + 1;
+        change->asked_ms = now;
+    }
+    if (peer != NULL && peer->nonce_acked >= change->asked_nonce) {
+        *ret_alive = true;
+        return 0;
+    }
+    if (now - change->asked_ms >= driver->raft.election_timeout) {
+        change->found_dead = true;
+        return 0;
+    }
+    /* The driver does not repeat a round that a majority has answered, so this begins another
+     * one. */
+    if (change->asked_again_ms == 0 ||
+        now - change->asked_again_ms >= driver->raft.heartbeat_timeout) {
+        change->asked_again_ms = now;
+        driver_read(driver, read_ignore, NULL);
+    }
+    return CHANGE_WAITS;
+}
+
+/* Whether the member can be replaced without force. It must be dead, or the new node has its
+ * address and so waits until it stops (join.c). 0, CHANGE_WAITS or REPLICA_CONFLICT. */
+static int may_be_replaced(struct replica *replica, struct change *change,
+                           const struct command_member *row)
+{
+    const struct replica_change *request = change->operation->change;
+    const struct raft_server *holder = claims_holder(replica, request->join.raft_address);
+    bool leaves_by_itself = strcmp(request->join.name, request->name) != 0 && holder != NULL &&
+                            holder->id == row->raft_id;
+    if (request->force || leaves_by_itself) {
+        return 0;
+    }
+    bool alive;
+    int result = change_ask_alive(replica, change, row->raft_id, &alive);
+    if (result != 0 || !alive) {
+        return result;
+    }
+    change_explain(change,
+                   "%s is alive at %s: choose another name for the new node, or use force=true to "
+                   "replace %s anyway",
+                   row->name, row->http_address, row->name);
+    return REPLICA_CONFLICT;
+}
+
+/* Joins the new node before it removes the old one, so that the cluster never gets smaller. Only a
+ * node that returns under its own name leaves first: it has lost its log, and must not count as the
+ * old voter. */
+static int replace_step(struct replica *replica, struct change *change)
+{
+    const struct replica_change *request = change->operation->change;
+    uint64_t new_id = identity_raft_id(request->join.name);
+    uint64_t old_id = identity_raft_id(request->name);
+    const struct command_member *row = state_member_find(replica->state, old_id);
+    const struct raft_server *old = driver_server_find(&replica->driver, old_id);
+    change->observes = change->observes || (old != NULL && old->role == RAFT_STANDBY);
+    if (new_id == old_id) {
+        if (request->join.incarnation == 0) {
+            change_explain(change, "a node that replaces itself must give its incarnation, which "
+                                   "GET /status shows on it; or give the node another name");
+            return REPLICA_CONFLICT;
+        }
+        if (row != NULL && row->incarnation != request->join.incarnation) {
+            int result = may_be_replaced(replica, change, row);
+            if (result != 0) {
+                return result;
+            }
+            result = removal_step(replica, change, request->name);
+            if (result != 0) {
+                return result;
+            }
+        }
+        return join_step(replica, change);
+    }
+    if (row == NULL && old == NULL && driver_server_find(&replica->driver, new_id) == NULL) {
+        change_explain(change, "there is no member %s to be replaced", request->name);
+        return REPLICA_NO_MEMBER;
+    }
+    int result = row != NULL ? may_be_replaced(replica, change, row) : 0;
+    if (result == 0) {
+        result = join_step(replica, change);
+    }
+    if (result != 0) {
+        return result;
+    }
+    result = removal_step(replica, change, request->name);
+    /* An earlier request has already removed it. */
+    return result == REPLICA_NO_MEMBER ? 0 : result;
+}
+
+static int change_step(struct replica *replica, struct change *change)
+{
+    const struct replica_operation *operation = change->operation;
+    /* A node that cannot take a member's place must not clear it. */
+    const bool clears_place =
+        operation->type == REPLICA_REPLACE ||
+        (operation->change->is_own && operation->change->join.incarnation == 0);
+    if (clears_place && join_is_too_old(replica, change)) {
+        return REPLICA_CONFLICT;
+    }
+    switch (operation->type) {
+    case REPLICA_JOIN:
+        return join_step(replica, change);
+    case REPLICA_REMOVE:
+        return operation->change->is_own ? leave_step(replica, change)
+                                         : removal_step(replica, change, operation->change->name);
+    case REPLICA_REPLACE:
+        return replace_step(replica, change);
+    case REPLICA_PROMOTE:
+        return promotion_step(replica, change, operation->change->name);
+    case REPLICA_DEMOTE:
+        return demotion_step(replica, change, operation->change->name);
+    default:
+        return handover_step(replica, change, operation->change->name);
+    }
+}
+
+/* Another leader may have changed the members. So "nothing to do" and "no such member" wait for a majority. */
+static int change_step_here(struct replica *replica, struct change *change)
+{
+    const int result = change_step(replica, change);
+    const bool is_in_doubt = (result == 0 || result == REPLICA_NO_MEMBER) && !change->logged &&
+                             !driver_round_is_confirmed(&replica->driver, change->nonce);
+    return is_in_doubt ? CHANGE_WAITS : result;
+}
+
+/* For a node that does not lead. The requester is sent to the new leader once it is known. Only a
+ * transfer continues: the loss of leadership is its goal. */
+static int change_step_elsewhere(struct replica *replica, struct change *change)
+{
+    if (change->operation->type == REPLICA_TRANSFER) {
+        return handover_step(replica, change, change->operation->change->name);
+    }
+    int status = replica_not_leader_status(replica);
+    if (status != REPLICA_NO_LEADER) {
+        return status;
+    }
+    return replica_now_ms(replica) < change->deadline_ms ? CHANGE_WAITS : status;
+}
+
+/* ---- Catching up ---- */
+
+/* Notes the progress of the server that is being caught up. */
+static void promotion_watch(struct replica *replica)
+{
+    struct promotion *promotion = &replica->changes.promotion;
+    struct driver *driver = &replica->driver;
+    raft_id id = driver->promoting;
+    if (id == 0 && promotion->round_ms_max != 0) {
+        raft_set_max_catch_up_round_duration(&driver->raft, promotion->round_ms_max);
+    }
+    if (id == 0) {
+        *promotion = (struct promotion){0};
+        return;
+    }
+    raft_index match = 0;
+    if (raft_match_index(&driver->raft, id, &match) != 0 ||
+        (id == promotion->id && match == promotion->match)) {
+        return;
+    }
+    promotion->id = id;
+    promotion->match = match;
+    promotion->advanced_ms = replica_now_ms(replica);
+}
+
+bool change_promotion_stalls(const struct replica *replica)
+{
+    const struct promotion *promotion = &replica->changes.promotion;
+    return promotion->id != 0 && promotion->id == replica->driver.promoting &&
+           replica_now_ms(replica) - promotion->advanced_ms >= PROMOTION_STALL_MS;
+}
+
+void change_promotion_give_up(struct replica *replica)
+{
+    struct changes *changes = &replica->changes;
+    struct promotion *promotion = &changes->promotion;
+    if (promotion->round_ms_max != 0) {
+        return;
+    }
+    struct raft *raft = &replica->driver.raft;
+    /* The core ends a catching up only if a round takes longer than allowed. */
+    promotion->round_ms_max = raft->max_catch_up_round_duration;
+    raft_set_max_catch_up_round_duration(raft, 0);
+    for (size_t i = 0; i < CHANGES_MAX; i++) {
+        struct change *change = &changes->slots[i];
+        if (change->operation != NULL && joiner_of(change->operation) != NULL &&
+            identity_raft_id(joiner_of(change->operation)) == replica->driver.promoting) {
+            change->turn = ++changes->turns;
+        }
+    }
+}
+
+/* ---- Turns ---- */
+
+/* The change with the next turn; NULL: all have had theirs. */
+static struct change *next_change(struct replica *replica, uint64_t turn)
+{
+    struct change *next = NULL;
+    for (size_t i = 0; i < CHANGES_MAX; i++) {
+        struct change *change = &replica->changes.slots[i];
+        if (change->operation != NULL && change->turn > turn &&
+            (next == NULL || change->turn < next->turn)) {
+            next = change;
+        }
+    }
+    return next;
+}
+
+void change_advance(struct replica *replica)
+{
+    moved_take(replica);
+    promotion_watch(replica);
+    struct change *change;
+    uint64_t turn = 0;
+    while ((change = next_change(replica, turn)) != NULL) {
+        turn = change->turn;
+        int result = CHANGE_WAITS;
+        if (!driver_is_leader(&replica->driver)) {
+            result = change_step_elsewhere(replica, change);
+        } else if (change_term_established(replica)) {
+            result = change_step_here(replica, change);
+        }
+        if (change->operation == NULL) {
+            continue; /* The driver has failed and has returned all changes */
+        }
+        if (result == CHANGE_WAITS && replica_now_ms(replica) >= change->deadline_ms) {
+            result = REPLICA_UNREACHABLE;
+        }
+        if (result != CHANGE_WAITS) {
+            change_finish(replica, change, result);
+        }
+    }
+}
+
+void change_suspend(struct replica *replica)
+{
+    uint64_t deadline_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
+    for (size_t i = 0; i < CHANGES_MAX; i++) {
+        struct change *change = &replica->changes.slots[i];
+        /* If this node leads again, the row is proposed again. */
+        change->row_proposed = false;
+        if (change->operation != NULL && change->operation->type != REPLICA_TRANSFER &&
+            change->deadline_ms > deadline_ms) {
+            change->deadline_ms = deadline_ms;
+        }
+    }
+}
+
+void change_abandon(struct replica *replica, int status)
+{
+    struct changes *changes = &replica->changes;
+    for (size_t i = 0; i < CHANGES_MAX; i++) {
+        if (changes->slots[i].operation != NULL) {
+            change_finish(replica, &changes->slots[i], status);
+        }
+    }
+}
+
+bool change_is_under_way(const struct replica *replica)
+{
+    for (size_t i = 0; i < CHANGES_MAX; i++) {
+        if (replica->changes.slots[i].operation != NULL) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,224 @@
+/* See cluster_version.h. */
+#include "cluster/replica/members/cluster_version.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include "runtime/log.h"
+#include "state/command/signature.h"
+#include "state/grants/change.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define VERSION_OF_LONG_KEYS 2 /* Also of notes and `keep` */
+
+unsigned cluster_version_of_release(const char *release)
+{
+    unsigned major, minor;
+    bool read = sscanf(release, "%u.%u", &major, &minor) == 2;
+    return !read || (major == 0 && minor < 2) ? 0 : major > 0 || minor >= 4 ? 3 : minor - 1;
+}
+
+const char *cluster_version_first_release(unsigned version)
+{
+    return version >= 3 ? "0.4.0" : version == 2 ? "0.3.0" : version == 1 ? "0.2.0" : "0.1.0";
+}
+
+/* The highest cluster version that all members know, by their rows. Servers without a row are joining: their
+ * release is not known yet. */
+static unsigned version_of_all(const struct replica *replica)
+{
+    const struct raft_configuration *configuration = &replica->driver.raft.configuration;
+    unsigned lowest = COMMAND_CLUSTER_VERSION_NOW;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const struct command_member *row =
+            state_member_find(replica->state, configuration->servers[i].id);
+        const unsigned version = row != NULL ? cluster_version_of_release(row->version) : 0;
+        lowest = version < lowest ? version : lowest;
+    }
+    return lowest;
+}
+
+/* What the leader proposes from now on follows the command that raises the cluster version. */
+static unsigned version_ahead(const struct replica *replica)
+{
+    const bool raised = replica->cluster_version.proposed_term != 0 &&
+                        replica->cluster_version.proposed_term == replica->driver.raft.current_term;
+    return raised ? replica->cluster_version.proposed : state_cluster_version(replica->state);
+}
+
+static void version_propose(struct replica *replica, unsigned version)
+{
+    if (version <= version_ahead(replica)) {
+        return;
+    }
+    replica->cluster_version.proposed_term = replica->driver.raft.current_term;
+    replica->cluster_version.proposed = version;
+    size_t bytes = 0;
+    void *command = command_cluster_version(version, change_wall_clock_ms(), &bytes);
+    propose_internal(replica, command, bytes);
+}
+
+static void upgrade_tell(struct replica *replica)
+{
+    const struct replica_options *options = &replica->options;
+    const unsigned version = state_cluster_version(replica->state);
+    if (version > replica->cluster_version.told && options->on_upgraded != NULL &&
+        replica->fetching.fetch == NULL && !replica->fetching.done) {
+        replica->cluster_version.told = version;
+        options->on_upgraded(options->context, version);
+    }
+}
+
+/* An earlier release refuses the data only if the state on disk has the new cluster version. Otherwise it would
+ * start, vote, and stop at the entry. */
+static void raise_store(struct replica *replica)
+{
+    const unsigned version = state_cluster_version(replica->state);
+    if (version != replica->cluster_version.applied && replica->cluster_version.applied != 0) {
+        confirm_flush_want(replica, replica->driver.applied);
+    }
+    replica->cluster_version.applied = version;
+}
+
+/* Once a round, since the row changes only when the command is applied. */
+static void row_correct(struct replica *replica, const struct command_member *row,
+                        const char *release)
+{
+    if (replica->cluster_version.corrected_round == replica->releases.round) {
+        return;
+    }
+    replica->cluster_version.corrected_round = replica->releases.round;
+    log_warning("a member has gone back to an earlier version", LOG_TEXT("name", row->name),
+                LOG_TEXT("listed", row->version));
+    struct command_member member = *row;
+    snprintf(member.version, sizeof(member.version), "%s", release);
+    size_t bytes = 0;
+    void *command = command_member_set(&member, change_wall_clock_ms(), &bytes);
+    propose_internal(replica, command, bytes);
+}
+
+/* Whether the member's running process confirms its row. One of a release before 0.4 cannot, so it is not asked. */
+static bool row_is_confirmed(struct replica *replica, raft_id id)
+{
+    const struct command_member *row = state_member_find(replica->state, id);
+    const unsigned listed = row != NULL ? cluster_version_of_release(row->version) : 0;
+    const char *release =
+        listed >= cluster_version_of_release("0.4") ? releases_ask(replica, id) : NULL;
+    if (release != NULL && cluster_version_of_release(release) < listed) {
+        row_correct(replica, row, release);
+        return false;
+    }
+    return release != NULL;
+}
+
+void cluster_version_turn(struct replica *replica)
+{
+    upgrade_tell(replica);
+    raise_store(replica);
+    if (version_ahead(replica) >= COMMAND_CLUSTER_VERSION_NOW ||
+        !change_term_established(replica) || change_is_under_way(replica)) {
+        return;
+    }
+    const unsigned listed = version_of_all(replica);
+    /* Only answers from after the last member's upgrade count. */
+    if (listed != replica->cluster_version.listed) {
+        replica->cluster_version.listed = listed;
+        releases_forget(&replica->releases);
+    }
+    const struct raft_configuration *configuration = &replica->driver.raft.configuration;
+    bool is_confirmed = true;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const raft_id id = configuration->servers[i].id;
+        is_confirmed &= id == replica->identity.raft_id || row_is_confirmed(replica, id);
+    }
+    if (is_confirmed) {
+        version_propose(replica, listed);
+    }
+}
+
+void cluster_version_raise(struct replica *replica)
+{
+    version_propose(replica, cluster_version_of_release(replica->options.version));
+}
+
+const char *cluster_version_release_needed(const struct replica *replica)
+{
+    return cluster_version_first_release(version_ahead(replica));
+}
+
+bool cluster_version_refuses(const struct replica *replica, const char *release)
+{
+    return release[0] != '\0' && cluster_version_of_release(release) < version_ahead(replica);
+}
+
+void cluster_version_adapt(struct replica *replica, struct replica_operation *write)
+{
+    if (version_ahead(replica) == 0) {
+        const size_t bytes = command_unsign(write->command, write->command_bytes);
+        atomic_fetch_sub(&replica->queue.waiting_bytes, write->command_bytes - bytes);
+        write->command_bytes = bytes;
+    }
+}
+
+static bool grant_has_long_key(const struct command_op *op)
+{
+    struct grants_change *change = grants_change_decode(op->value, op->value_len);
+    bool has = false;
+    for (size_t i = 0; change != NULL && i < change->n_grants; i++) {
+        has = has || change->grants[i].from_len > TIERS_KEY_BYTES_MAX ||
+              change->grants[i].to_len > TIERS_KEY_BYTES_MAX + 1;
+    }
+    free(change);
+    return has;
+}
+
+static bool has_long_key(const struct replica_operation *write)
+{
+    struct command_view command;
+    if (write->command_bytes <= TIERS_KEY_BYTES_MAX ||
+        command_decode(write->command, write->command_bytes, &command) != 0) {
+        return false;
+    }
+    for (size_t i = 0; i < command.n_ops; i++) {
+        struct command_op op;
+        command_view_next(&command, &op);
+        const bool is_range =
+            op.type == COMMAND_OP_DELETE_RANGE || op.type == COMMAND_OP_GUARD_RANGE;
+        if (op.key_len > TIERS_KEY_BYTES_MAX || (is_range && op.value_len > TIERS_KEY_BYTES_MAX) ||
+            (command.type == COMMAND_GRANT && op.type == COMMAND_OP_PUT &&
+             grant_has_long_key(&op))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A follower leaves the decision to its leader, unless that may be too old to read the command. At
+ * cluster version 0 it passes nothing on. */
+static int early_check(const struct replica *replica, int refusal)
+{
+    if (!driver_is_leader(&replica->driver)) {
+        const bool may_be_old = version_of_all(replica) < VERSION_OF_LONG_KEYS;
+        return may_be_old && state_cluster_version(replica->state) > 0 ? refusal : 0;
+    }
+    return change_term_established(replica) ? refusal : REPLICA_NO_LEADER;
+}
+
+int cluster_version_check(const struct replica *replica, const struct replica_operation *write)
+{
+    if (version_ahead(replica) < VERSION_OF_LONG_KEYS && has_long_key(write)) {
+        return early_check(replica, REPLICA_KEY_TOO_EARLY);
+    }
+    if (version_ahead(replica) < VERSION_OF_LONG_KEYS &&
+        command_notes_or_keeps(write->command, write->command_bytes)) {
+        return early_check(replica, REPLICA_TOO_EARLY);
+    }
+    unsigned type = *(const unsigned char *)write->command;
+    if (type <= COMMAND_CLUSTER_VERSION || version_ahead(replica) > 0 ||
+        !driver_is_leader(&replica->driver)) {
+        return 0;
+    }
+    /* The cluster version may stand in an entry of an earlier leader, which is not yet applied. */
+    return change_term_established(replica) ? REPLICA_TOO_EARLY : REPLICA_NO_LEADER;
+}

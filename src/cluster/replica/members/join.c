@@ -1,0 +1,334 @@
+/* Makes a node a voter or an observer, or changes a member's addresses. Raft loop; see change.c.
+ *
+ *   missing                         next step
+ *   member's row                    propose MEMBER_SET
+ *   its address free for it         take the address from the member that had it: claims.h
+ *   server in the configuration     add it as a spare
+ *   the server's address            change the configuration to one with it
+ *   an answer from the server       send it a probe: a server out of reach cannot catch up
+ *   vote                            catch it up; the driver then makes it a voter
+ *   place as an observer            give it that role: it catches up on its own
+ *   nothing, change committed       done
+ *
+ * An observer that joins with an empty directory leaves first. It has no vote that could be lost.
+ *
+ * A new node may have the address of the member that it replaces. The old member then leaves first,
+ * unless it still answers. */
+#include "cluster/replica/replica_private.h"
+
+#include "runtime/log.h"
+
+#include <string.h>
+
+/* Previous index of a probe: an AppendEntries that no log can continue. read_index.c confirms its
+ * rounds in the same way, but never with this index. The server answers, and nothing changes. */
+#define PROBE_INDEX (UINT64_C(3) << 61)
+
+static void member_of(const struct replica_join *join, uint64_t raft_id,
+                      const struct command_member *present, struct command_member *ret_member)
+{
+    *ret_member = (struct command_member){.raft_id = raft_id, .incarnation = join->incarnation};
+    memcpy(ret_member->name, join->name, sizeof(ret_member->name));
+    memcpy(ret_member->http_address, join->http_address, sizeof(ret_member->http_address));
+    memcpy(ret_member->raft_address, join->raft_address, sizeof(ret_member->raft_address));
+    memcpy(ret_member->etcd_address, join->etcd_address, sizeof(ret_member->etcd_address));
+    memcpy(ret_member->version, join->version, sizeof(ret_member->version));
+    /* The request may leave these out; then they stay as they are. */
+    if (present != NULL && join->incarnation == 0) {
+        ret_member->incarnation = present->incarnation;
+    }
+    if (present != NULL && join->version[0] == '\0') {
+        memcpy(ret_member->etcd_address, present->etcd_address, sizeof(ret_member->etcd_address));
+        memcpy(ret_member->version, present->version, sizeof(ret_member->version));
+    }
+}
+
+/* Version 0.1.0 does not know this address. It would take a row that changes nothing else for the same row, and
+ * its state would then differ. So that change waits until all members are newer. */
+static bool etcd_address_fits(const struct replica *replica, const struct command_member *row,
+                              const struct replica_join *join)
+{
+    return join->version[0] == '\0' || state_cluster_version(replica->state) == 0 ||
+           strcmp(row->etcd_address, join->etcd_address) == 0;
+}
+
+bool join_row_equals(const struct replica *replica, const struct command_member *row,
+                     const struct replica_join *join)
+{
+    return row != NULL && strcmp(row->http_address, join->http_address) == 0 &&
+           strcmp(row->raft_address, join->raft_address) == 0 &&
+           etcd_address_fits(replica, row, join) &&
+           (join->version[0] == '\0' || strcmp(row->version, join->version) == 0) &&
+           (join->incarnation == 0 || row->incarnation == join->incarnation);
+}
+
+/* The member that the node replaces, which may be itself; 0: none. */
+static uint64_t replaced_by(const struct change *change)
+{
+    const struct replica_operation *operation = change->operation;
+    return operation->type == REPLICA_REPLACE ? identity_raft_id(operation->change->name) : 0;
+}
+
+/* A node joins under a member's name, but with another directory. Perhaps it lost its disk, and
+ * with it its vote and its log. Then it must not count as the voter that it was. Or it is another
+ * node without a name of its own; then the member is alive. */
+static int name_is_taken(struct replica *replica, struct change *change,
+                         const struct command_member *present)
+{
+    bool alive;
+    int result = change_ask_alive(replica, change, present->raft_id, &alive);
+    if (result != 0) {
+        return result;
+    }
+    if (alive) {
+        change_explain(change,
+                       "%s is alive at %s: choose another name for this node (--node-id), with an "
+                       "empty data directory",
+                       present->name, present->http_address);
+    } else {
+        change_explain(change,
+                       "the node was the member %s but has lost its data: replace that member "
+                       "(tierkv members replace %.64s), or join under another name",
+                       present->name, present->name);
+    }
+    return REPLICA_CONFLICT;
+}
+
+/* An observer lost its data and joins again. It has no vote, so that nothing depends on what it had
+ * confirmed. It leaves first: the core then forgets how far its log was. Also for a member that has
+ * left, except for its row. 0: the row can be replaced. */
+static int observer_return(struct replica *replica, struct change *change,
+                           const struct command_member *present)
+{
+    const struct driver *driver = &replica->driver;
+    const struct raft_server *server = driver_server_find(driver, present->raft_id);
+    if (server == NULL) {
+        return driver->raft.configuration_uncommitted_index != 0 ? CHANGE_WAITS : 0;
+    }
+    if (server->role != RAFT_STANDBY || driver_peer_answers(driver, server->id)) {
+        return name_is_taken(replica, change, present);
+    }
+    change->observes = true;
+    return driver_newly_elected(driver)
+               ? CHANGE_WAITS
+               : removal_server_step(replica, change, server, present->name);
+}
+
+/* A leader of release 0.1 would make an observer a voter when it tells its new address. */
+bool observers_known(const struct replica *replica, struct change *change)
+{
+    size_t n;
+    const struct command_member *members = state_members(replica->state, &n);
+    for (size_t i = 0; i < n && state_cluster_version(replica->state) == 0; i++) {
+        if (cluster_version_of_release(members[i].version) == 0) {
+            change_explain(change, "an observer needs version 0.2.0 on every member: %s has %s",
+                           members[i].name,
+                           *members[i].version != '\0' ? members[i].version : "another");
+            return false;
+        }
+    }
+    return true;
+}
+
+bool join_is_too_old(const struct replica *replica, struct change *change)
+{
+    const char *release = change->operation->change->join.version;
+    if (!cluster_version_refuses(replica, release)) {
+        return false;
+    }
+    change_explain(change, "the node runs version %s; this cluster needs %s or later", release,
+                   cluster_version_release_needed(replica));
+    return true;
+}
+
+/* Whether the member table forbids the join. */
+static bool conflicts_with_table(const struct replica *replica, struct change *change,
+                                 const struct command_member *present)
+{
+    const struct replica_join *join = &change->operation->change->join;
+    if (present != NULL && strcmp(present->name, join->name) != 0) {
+        change_explain(change, "the name has the same id as %s: choose another", present->name);
+        return true;
+    }
+    size_t n;
+    (void)state_members(replica->state, &n);
+    if (join_is_too_old(replica, change)) {
+        return true;
+    }
+    if (present == NULL && n >= state_members_max(replica->state)) {
+        change_explain(change, "the cluster has %zu members and cannot have more", n);
+        return true;
+    }
+    return false;
+}
+
+static int row_step(struct replica *replica, struct change *change, uint64_t raft_id,
+                    const struct command_member *present)
+{
+    if (change->row_proposed) {
+        return CHANGE_WAITS;
+    }
+    struct command_member member;
+    member_of(&change->operation->change->join, raft_id, present, &member);
+    size_t bytes = 0;
+    void *command = command_member_set(&member, change_wall_clock_ms(), &bytes);
+    return change_propose_row(replica, change, command, bytes);
+}
+
+static int leave_first(struct replica *replica, struct change *change,
+                       const struct raft_server *server)
+{
+    struct replica_change *request = change->operation->change;
+    if (driver_peer_answers(&replica->driver, server->id)) {
+        change_explain(change, "%s still answers at that address: stop it first", request->name);
+        return CHANGE_WAITS;
+    }
+    request->detail[0] = '\0';
+    return removal_server_step(replica, change, server, request->name);
+}
+
+/* Makes a spare answer: the core sends it nothing before it catches it up. */
+static void probe_send(struct driver *driver, struct change *change,
+                       const struct raft_server *server)
+{
+    uint64_t now = driver->callbacks->now_ms(driver->context);
+    if (change->probed_ms != 0 && now - change->probed_ms < driver->raft.heartbeat_timeout) {
+        return;
+    }
+    change->probed_ms = now;
+    struct raft_message message = {.type = RAFT_APPEND_ENTRIES,
+                                   .server_id = server->id,
+                                   .server_address = server->address,
+                                   .append_entries = {.term = driver->raft.current_term,
+                                                      .prev_log_index = PROBE_INDEX,
+                                                      .prev_log_term = driver->raft.current_term}};
+    driver_send_plain(driver, &message);
+}
+
+/* For a spare that answers, if the request does not name its release. An earlier release would get its vote
+ * and then stop. 0: it may be caught up. */
+static int release_fits(struct replica *replica, struct change *change, uint64_t raft_id)
+{
+    if (!cluster_version_refuses(replica, "0.3")) {
+        return 0; /* An earlier release may be right, and cannot tell which it is */
+    }
+    const char *release = releases_ask(replica, raft_id);
+    if (release == NULL) {
+        return CHANGE_WAITS;
+    }
+    if (!cluster_version_refuses(replica, release)) {
+        return 0;
+    }
+    change_explain(change, "the node runs an earlier version; this cluster needs %s or later",
+                   cluster_version_release_needed(replica));
+    return REPLICA_CONFLICT;
+}
+
+/* Whether the change has to wait for another one of the configuration. */
+static bool configuration_busy(struct replica *replica, uint64_t raft_id)
+{
+    const struct driver *driver = &replica->driver;
+    if (driver->promoting != 0 && driver->promoting != raft_id &&
+        change_promotion_stalls(replica)) {
+        change_promotion_give_up(replica);
+    }
+    return driver->raft.configuration_uncommitted_index != 0 || driver->promoting != 0 ||
+           driver_transferring(driver);
+}
+
+static int server_step(struct replica *replica, struct change *change, uint64_t raft_id)
+{
+    struct driver *driver = &replica->driver;
+    if (configuration_busy(replica, raft_id)) {
+        return CHANGE_WAITS;
+    }
+    const struct replica_join *join = &change->operation->change->join;
+    const struct raft_server *server = driver_server_find(driver, raft_id);
+    const struct raft_server *holder = claims_holder(replica, join->raft_address);
+    int rv;
+    if (holder != NULL && holder != server) {
+        if (holder->id == replaced_by(change)) {
+            return leave_first(replica, change, holder);
+        }
+        rv = claims_vacate(replica, holder);
+    } else if (server == NULL) {
+        rv = driver_server_add(driver, raft_id, join->raft_address, RAFT_SPARE);
+    } else if (strcmp(server->address, join->raft_address) != 0) {
+        rv = driver_server_readdress(driver, raft_id, join->raft_address);
+    } else if (server->role != RAFT_SPARE) {
+        return 0;
+    } else if (!driver_peer_answers(driver, raft_id)) {
+        probe_send(driver, change, server);
+        return CHANGE_WAITS;
+    } else {
+        const int fits = join->version[0] == '\0' ? release_fits(replica, change, raft_id) : 0;
+        if (fits != 0) {
+            return fits;
+        }
+        rv = change->observes ? driver_server_assign(driver, raft_id, RAFT_STANDBY)
+                              : driver_server_promote(driver, raft_id);
+    }
+    int result = change_configuration_result(change, rv);
+    if (result != CHANGE_WAITS) {
+        log_warning("change of the configuration refused", LOG_TEXT("name", join->name),
+                    LOG_TEXT("cause", raft_strerror(rv)));
+    }
+    return result;
+}
+
+int join_step(struct replica *replica, struct change *change)
+{
+    const struct replica_join *join = &change->operation->change->join;
+    uint64_t raft_id = identity_raft_id(join->name);
+    const struct command_member *present = state_member_find(replica->state, raft_id);
+    const struct raft_server *server = driver_server_find(&replica->driver, raft_id);
+    if (change->operation->type == REPLICA_JOIN && join->if_member && present == NULL &&
+        server == NULL) {
+        change_explain(change, "there is no member %s", join->name);
+        return REPLICA_NO_MEMBER;
+    }
+    if (conflicts_with_table(replica, change, present)) {
+        return REPLICA_CONFLICT;
+    }
+    const int claimed = claims_judge(replica, change, replaced_by(change));
+    if (claimed != 0) {
+        return claimed;
+    }
+    if (present != NULL && present->incarnation != 0 && join->incarnation != 0 &&
+        present->incarnation != join->incarnation) {
+        int result = observer_return(replica, change, present);
+        return result != 0 ? result : row_step(replica, change, raft_id, present);
+    }
+    if (change->observes && (server == NULL || server->role == RAFT_SPARE) &&
+        !observers_known(replica, change)) {
+        return REPLICA_CONFLICT;
+    }
+    if (!join_row_equals(replica, present, join)) {
+        return row_step(replica, change, raft_id, present);
+    }
+    return server_step(replica, change, raft_id);
+}
+
+int promotion_step(struct replica *replica, struct change *change, const char *name)
+{
+    struct driver *driver = &replica->driver;
+    uint64_t raft_id = identity_raft_id(name);
+    const struct raft_server *server = driver_server_find(driver, raft_id);
+    if (server == NULL) {
+        change_explain(change, "there is no member %s", name);
+        return REPLICA_NO_MEMBER;
+    }
+    if (configuration_busy(replica, raft_id)) {
+        return CHANGE_WAITS;
+    }
+    if (server->role == RAFT_VOTER) {
+        return 0;
+    }
+    if (!driver_peer_answers(driver, raft_id)) {
+        probe_send(driver, change, server);
+        return CHANGE_WAITS;
+    }
+    const int fits = server->role == RAFT_SPARE ? release_fits(replica, change, raft_id) : 0;
+    return fits != 0 ? fits
+                     : change_configuration_result(change, driver_server_promote(driver, raft_id));
+}

@@ -1,0 +1,208 @@
+/* This node's own row in the member table: its addresses and its version. Raft loop.
+ *
+ * Once a term, a leader sets its own row, and the cluster's id if there is none. It asks for its addresses until
+ * it has them. Other nodes join
+ * again (node/joiner.c) until their row is up to date. */
+#include "cluster/replica/members/own_member.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include "runtime/log.h"
+
+#include <stdio.h>
+#include <string.h>
+
+void own_member_open(struct replica *replica)
+{
+    struct replica_join *join = &replica->own_member.row.join;
+    join->incarnation = replica->identity.incarnation;
+    snprintf(join->name, sizeof(join->name), "%s", replica->identity.name);
+    snprintf(join->http_address, sizeof(join->http_address), "%s", replica->options.http_address);
+    snprintf(join->raft_address, sizeof(join->raft_address), "%s", replica->options.raft_address);
+    memcpy(join->etcd_address, replica->options.etcd_address, sizeof(join->etcd_address));
+    snprintf(join->version, sizeof(join->version), "%s", replica->options.version);
+}
+
+/* Whether this entry of the log sets this node's row. *ret_row is the last one that it sets. */
+static bool logged_row(const struct replica *replica, raft_index index,
+                       struct command_member *ret_row)
+{
+    const struct log_slot *slot = log_cache_at(&replica->driver.log, index);
+    return slot->type == RAFT_COMMAND &&
+           state_entry_member(replica->state, slot->payload.base, slot->payload.len,
+                              replica->identity.raft_id, ret_row);
+}
+
+/* This node's newest row: a node that was stopped right after it joined has it only in the log. */
+static bool newest_row(const struct replica *replica, struct command_member *ret_row)
+{
+    const struct command_member *applied =
+        state_member_find(replica->state, replica->identity.raft_id);
+    bool found = applied != NULL;
+    if (found) {
+        *ret_row = *applied;
+    }
+    for (raft_index i = replica->driver.applied + 1; log_cache_has(&replica->driver.log, i); i++) {
+        found = logged_row(replica, i, ret_row) || found;
+    }
+    return found;
+}
+
+/* A copied directory comes from a cloned machine or a backup, for example. If both copies run, two
+ * nodes vote and confirm entries as one. Only a copy can have this incarnation here, since this
+ * node does not answer clients yet. */
+int own_member_check_copy(struct replica *replica, char *error_text, size_t error_text_size)
+{
+    const struct replica_options *options = &replica->options;
+    const struct identity *identity = &replica->identity;
+    struct command_member row;
+    if (replica->own_member.copy_checked || identity->cluster_id == 0 ||
+        options->neighbour_ask == NULL || !newest_row(replica, &row)) {
+        return 0;
+    }
+    replica->own_member.copy_checked = true;
+    struct replica_neighbour neighbour;
+    if (!options->neighbour_ask(options->context, row.http_address, &neighbour) ||
+        neighbour.incarnation != identity->incarnation) {
+        return 0;
+    }
+    snprintf(error_text, error_text_size,
+             "%s runs at %s with the data directory of which this is a copy: give this node an "
+             "empty data directory and another --node-id",
+             identity->name, row.http_address);
+    return -1;
+}
+
+/* Looks at the committed configuration: another leader may take back a newer one. */
+static const struct raft_server *own_server(const struct replica *replica)
+{
+    const struct raft_configuration *configuration = &replica->driver.configuration;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        if (configuration->servers[i].id == replica->identity.raft_id) {
+            return &configuration->servers[i];
+        }
+    }
+    return NULL;
+}
+
+bool own_member_is_registered(const struct replica *replica)
+{
+    const struct own_member *own = &replica->own_member;
+    const struct raft_server *server = own_server(replica);
+    return server != NULL && server->role != RAFT_SPARE &&
+           strcmp(server->address, own->row.join.raft_address) == 0 &&
+           join_row_equals(replica, state_member_find(replica->state, replica->identity.raft_id),
+                           &own->row.join);
+}
+
+static uint64_t new_cluster_id(const struct replica *replica)
+{
+    /* Random enough to tell clusters apart, and never 0. */
+    return (replica->identity.incarnation ^ (change_wall_clock_ms() << 20)) | 1;
+}
+
+/* Nobody waits for this operation. It is freed when it ends. */
+static void row_set(struct replica *replica)
+{
+    struct replica_operation *operation =
+        replica_change_new(REPLICA_JOIN, &replica->own_member.row);
+    if (operation != NULL) {
+        change_take(replica, operation);
+    }
+}
+
+static void row_propose(struct replica *replica)
+{
+    const struct replica_join *join = &replica->own_member.row.join;
+    struct command_member member = {.raft_id = replica->identity.raft_id,
+                                    .incarnation = join->incarnation};
+    size_t bytes = 0;
+    snprintf(member.name, sizeof(member.name), "%s", join->name);
+    snprintf(member.http_address, sizeof(member.http_address), "%s", join->http_address);
+    snprintf(member.raft_address, sizeof(member.raft_address), "%s", join->raft_address);
+    memcpy(member.etcd_address, join->etcd_address, sizeof(member.etcd_address));
+    snprintf(member.version, sizeof(member.version), "%s", join->version);
+    void *command = command_member_set(&member, change_wall_clock_ms(), &bytes);
+    propose_internal(replica, command, bytes);
+}
+
+/* A restored state has the members of another cluster. One of them may have this node's name, and
+ * still run: so the row is not set by a join. Returns whether it was necessary to set it. */
+static bool cluster_recover(struct replica *replica)
+{
+    const struct identity *own = &replica->identity;
+    const struct command_member *row = state_member_find(replica->state, own->raft_id);
+    bool has_row = row != NULL && (row->incarnation == own->incarnation || row->incarnation == 0);
+    if (!has_row) {
+        row_propose(replica);
+    }
+    recovery_propose(replica, new_cluster_id(replica));
+    if (!has_row) { /* The table may have been full */
+        row_propose(replica);
+    }
+    return !has_row;
+}
+
+/* The leader is refused an address that another member has yet to give up. Its joiner cannot ask again: the table
+ * leads it to the former address. */
+static void row_set_again(struct replica *replica)
+{
+    struct own_member *own = &replica->own_member;
+    if (replica_now_ms(replica) < own->again_ms) {
+        return;
+    }
+    own->again_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
+    const struct command_member *row = state_member_find(replica->state, replica->identity.raft_id);
+    const struct raft_server *server = own_server(replica);
+    if (row != NULL && server != NULL && server->role == RAFT_VOTER && !replica->recovery.due &&
+        !change_is_under_way(replica) &&
+        (strcmp(row->http_address, own->row.join.http_address) != 0 ||
+         strcmp(server->address, own->row.join.raft_address) != 0)) {
+        row_set(replica);
+    }
+}
+
+void own_member_register(struct replica *replica)
+{
+    struct own_member *own = &replica->own_member;
+    if (!change_term_established(replica)) {
+        return;
+    }
+    if (own->proposed_term == replica->driver.raft.current_term) {
+        row_set_again(replica);
+        return;
+    }
+    own->again_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
+    own->proposed_term = replica->driver.raft.current_term;
+    bool row_is_set = replica->recovery.due && cluster_recover(replica);
+    /* The row comes before the cluster's id: own_member_is_known relies on that. */
+    if (!row_is_set && !own_member_is_registered(replica)) {
+        row_set(replica);
+    }
+    if (state_cluster_id(replica->state) == 0) {
+        size_t bytes = 0;
+        void *command =
+            command_cluster_init(new_cluster_id(replica), change_wall_clock_ms(), &bytes);
+        propose_internal(replica, command, bytes);
+    }
+}
+
+bool own_member_is_known(struct replica *replica)
+{
+    const struct identity *own = &replica->identity;
+    /* In no cluster yet, except one that this node is about to form. */
+    if (own->cluster_id == 0) {
+        return true;
+    }
+    bool *known = &replica->own_member.known;
+    const struct command_member *row = state_member_find(replica->state, own->raft_id);
+    if (row != NULL) {
+        *known = *known || row->incarnation == own->incarnation || row->incarnation == 0;
+    }
+    const struct log_cache *log = &replica->driver.log;
+    for (raft_index i = replica->driver.applied + 1; !*known && log_cache_has(log, i); i++) {
+        struct command_member set;
+        *known = logged_row(replica, i, &set) && set.incarnation == own->incarnation;
+    }
+    return *known;
+}

@@ -1,0 +1,91 @@
+/* See releases.h. */
+#include "cluster/replica/members/releases.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Both kinds of frame have the sender's release. A lost one delays the answer by a round. `address` is for a
+ * node that joins, and has no configuration yet. */
+static void frame_send(struct replica *replica, enum forward_kind kind, raft_id to,
+                       const char *address, uint64_t run, uint64_t round)
+{
+    struct forward_batch *batch = calloc(1, sizeof(*batch));
+    if (batch == NULL) {
+        return;
+    }
+    const size_t bytes = strlen(replica->options.version) + 1;
+    forward_batch_begin(batch, kind, run);
+    unsigned char *frame = forward_batch_add(batch, round, bytes);
+    if (frame != NULL) {
+        memcpy(frame, replica->options.version, bytes);
+        forward_batch_send_at(batch, &replica->driver, to, address);
+    }
+    free(batch);
+}
+
+static struct release_asked *asked_find(struct releases *releases, raft_id id)
+{
+    for (size_t i = 0; i < releases->n_asked; i++) {
+        if (releases->asked[i].id == id) {
+            return &releases->asked[i];
+        }
+    }
+    return NULL;
+}
+
+void releases_forget(struct releases *releases)
+{
+    releases->until_ms = 0;
+}
+
+const char *releases_ask(struct replica *replica, raft_id id)
+{
+    struct releases *releases = &replica->releases;
+    if (replica_now_ms(replica) >= releases->until_ms) {
+        releases->round++;
+        releases->until_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
+        releases->n_asked = 0;
+    }
+    const struct release_asked *asked = asked_find(releases, id);
+    if (asked == NULL && releases->n_asked < STATE_MEMBERS_MAX) {
+        releases->asked[releases->n_asked++] = (struct release_asked){.id = id};
+        frame_send(replica, FORWARD_RELEASE_WANTED, id, NULL, replica->run, releases->round);
+    }
+    return asked != NULL && asked->release[0] != '\0' ? asked->release : NULL;
+}
+
+/* The oldest release that could be a member, among those that reject the question. */
+static const char *release_that_rejects(const struct replica *replica)
+{
+    const unsigned version = state_cluster_version(replica->state);
+    const unsigned last = cluster_version_of_release("0.3");
+    return cluster_version_first_release(version < last ? version : last);
+}
+
+void releases_receive(struct replica *replica, const struct raft_message *message)
+{
+    struct release_asked *asked = asked_find(&replica->releases, message->server_id);
+    if (replica_loop_ended(&replica->loop) != 0) {
+        return;
+    }
+    if (message->type != RAFT_APPEND_ENTRIES) {
+        if (asked != NULL) {
+            snprintf(asked->release, sizeof(asked->release), "%s", release_that_rejects(replica));
+        }
+        return;
+    }
+    const struct raft_entry *frame = &message->append_entries.entries[0];
+    const uint64_t run = message->append_entries.prev_log_term;
+    if (forward_kind(message) == FORWARD_RELEASE_WANTED) {
+        frame_send(replica, FORWARD_RELEASE, message->server_id, message->server_address, run,
+                   frame->term);
+    } else if (asked != NULL && run == replica->run && frame->term == replica->releases.round) {
+        const size_t length =
+            frame->buf.len < sizeof(asked->release) ? frame->buf.len : sizeof(asked->release) - 1;
+        snprintf(asked->release, sizeof(asked->release), "%.*s", (int)length,
+                 (const char *)frame->buf.base);
+    }
+}

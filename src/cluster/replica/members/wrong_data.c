@@ -1,0 +1,49 @@
+/* See wrong_data.h. */
+#include "cluster/replica/members/wrong_data.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include "base/file.h"
+#include "runtime/log.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#define REASON_BYTES 1024
+
+static void path_make(const struct replica *replica, char ret_path[static PATH_MAX])
+{
+    snprintf(ret_path, PATH_MAX, "%s.wrong", replica->options.identity_path);
+}
+
+void replica_wrong_data_found(const struct replica *replica, const char *reason)
+{
+    char path[PATH_MAX];
+    path_make(replica, path);
+    if (file_replace(path, reason, strlen(reason)) != 0) {
+        log_error("the next start will not know that the data is wrong", LOG_TEXT("file", path),
+                  LOG_TEXT("reason", strerror(errno)));
+    }
+}
+
+int wrong_data_open(struct replica *replica, char *error_text, size_t error_text_size)
+{
+    char path[PATH_MAX], reason[REASON_BYTES];
+    path_make(replica, path);
+    if (file_load(AT_FDCWD, path, reason, sizeof(reason)) < 0) {
+        return errno == ENOENT ? 0 : file_explain("read", path, error_text, error_text_size);
+    }
+    replica->has_wrong_data = true;
+    log_error("this node serves nothing", LOG_TEXT("reason", reason),
+              LOG_TEXT("otherwise", "to go on with this node's data, stop the other nodes for "
+                                    "good, remove the file, and restart this node"),
+              LOG_TEXT("file", path));
+    return 0;
+}
+
+bool replica_has_wrong_data(const struct replica *replica)
+{
+    return replica->has_wrong_data;
+}

@@ -1,0 +1,16 @@
+/* Remembers that this data directory is not the one of the member whose name it has: the member's was lost,
+ * or this one is a copy. Otherwise the node would serve at each start, until a peer tells it again.
+ *
+ * The file DIR/node.wrong has the reason as text. While it exists, the replica starts as one that has
+ * failed: it neither leads nor votes, and talks to no peer. */
+#ifndef TIERKV_CLUSTER_REPLICA_MEMBERS_WRONG_DATA_H
+#define TIERKV_CLUSTER_REPLICA_MEMBERS_WRONG_DATA_H
+
+#include <stddef.h>
+
+struct replica;
+
+/* At the start: sets replica.has_wrong_data, and logs the reason. 0, or -1: error_text says why. */
+int wrong_data_open(struct replica *replica, char *error_text, size_t error_text_size);
+
+#endif

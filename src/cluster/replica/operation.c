@@ -1,0 +1,372 @@
+/* Creates operations on the requester's thread, so that the Raft loop only copies bytes. */
+#include "cluster/replica/operation_private.h"
+
+#include "base/bytes.h"
+#include "base/clock.h"
+#include "cluster/peer/identity.h"
+#include "cluster/replica/replica.h"
+#include "runtime/address.h"
+#include "state/command/request.h"
+#include "state/command/signature.h"
+#include "state/grants/change.h"
+#include "state/machine/state.h"
+#include "state/machine/store.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static struct replica_operation *operation_new(enum replica_operation_type type)
+{
+    struct replica_operation *operation = calloc(1, sizeof(*operation));
+    if (operation != NULL) {
+        operation->type = type;
+    }
+    return operation;
+}
+
+/* Whether the command needs no space for keys. */
+static bool only_deletes(const struct command_op *ops, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (ops[i].type == COMMAND_OP_PUT || ops[i].type == COMMAND_OP_LOCK ||
+            ops[i].type == COMMAND_OP_UNLOCK) {
+            return false;
+        }
+    }
+    return true;
+}
+
+struct replica_operation *replica_command_new(enum command_type type, const struct command_op *ops,
+                                              size_t n)
+{
+    size_t bytes = command_size(type, ops, n);
+    struct replica_operation *operation = bytes > 0 ? operation_new(REPLICA_WRITE) : NULL;
+    if (operation == NULL) {
+        return NULL;
+    }
+    operation->command = malloc(bytes);
+    if (operation->command == NULL) {
+        free(operation);
+        return NULL;
+    }
+    operation->command_bytes = bytes;
+    command_encode(type, ops, n, clock_wall_ms(), operation->command);
+    operation->deletes = only_deletes(ops, n);
+    return operation;
+}
+
+static struct command_op put_op(const struct replica_put *put)
+{
+    return (struct command_op){.type = COMMAND_OP_PUT,
+                               .key = put->key,
+                               .key_len = put->key_len,
+                               .value = put->value,
+                               .value_len = put->value_len};
+}
+
+struct replica_operation *replica_put_new(const struct replica_put *puts, size_t n)
+{
+    if (n == 0 || n > COMMAND_OPS_MAX) {
+        return NULL;
+    }
+    struct command_op one;
+    struct command_op *ops = &one;
+    if (n > 1 && (ops = malloc(n * sizeof(*ops))) == NULL) {
+        return NULL;
+    }
+    for (size_t i = 0; i < n; i++) {
+        ops[i] = put_op(&puts[i]);
+    }
+    struct replica_operation *operation = replica_command_new(COMMAND_WRITE, ops, n);
+    if (ops != &one) {
+        free(ops);
+    }
+    return operation;
+}
+
+struct replica_operation *replica_delete_new(const void *key, size_t key_len)
+{
+    struct command_op op = {.type = COMMAND_OP_DELETE, .key = key, .key_len = key_len};
+    return replica_command_new(COMMAND_WRITE, &op, 1);
+}
+
+struct replica_operation *replica_history_new(const void *key, size_t key_len, uint64_t before,
+                                              size_t n_max, size_t bytes_max)
+{
+    if (key_len == 0 || key_len > TIERS_LONG_KEY_BYTES_MAX) {
+        return NULL;
+    }
+    struct replica_operation *operation = operation_new(REPLICA_HISTORY);
+    struct replica_history *history = calloc(1, sizeof(*history));
+    if (operation == NULL || history == NULL) {
+        free(operation);
+        free(history);
+        return NULL;
+    }
+    memcpy(history->key, key, key_len);
+    history->key_len = key_len;
+    history->before = before;
+    history->n_max = n_max;
+    history->bytes_max = bytes_max;
+    operation->history = history;
+    return operation;
+}
+
+struct replica_operation *replica_changes_new(const void *from, size_t from_len, const void *to,
+                                              size_t to_len, uint64_t after, size_t bytes_max)
+{
+    struct history_changes *changes = NULL;
+    struct replica_operation *operation = NULL;
+    if (from_len <= sizeof(changes->from) && to_len <= sizeof(changes->to)) {
+        changes = calloc(1, sizeof(*changes));
+        operation = operation_new(REPLICA_CHANGES);
+    }
+    if (operation == NULL || changes == NULL) {
+        free(operation);
+        free(changes);
+        return NULL;
+    }
+    memcpy(changes->from, from_len > 0 ? from : "", from_len);
+    memcpy(changes->to, to_len > 0 ? to : "", to_len);
+    changes->from_len = from_len;
+    changes->to_len = to_len;
+    changes->after = after;
+    changes->bytes_max = bytes_max;
+    operation->changes = changes;
+    return operation;
+}
+
+struct replica_operation *replica_read_index_new(void)
+{
+    struct replica_operation *operation = operation_new(REPLICA_READ_INDEX);
+    if (operation != NULL) {
+        operation->forward = true;
+    }
+    return operation;
+}
+
+static bool join_valid(const struct replica_join *join)
+{
+    struct address address;
+    return identity_name_valid(join->name) && address_parse(join->http_address, &address) &&
+           address_parse(join->raft_address, &address);
+}
+
+bool operation_change_is_valid(enum replica_operation_type type,
+                               const struct replica_change *change)
+{
+    bool joins = type == REPLICA_JOIN || type == REPLICA_REPLACE;
+    bool may_be_empty = type == REPLICA_TRANSFER && change->name[0] == '\0';
+    return (!joins || join_valid(&change->join)) &&
+           (type == REPLICA_JOIN || may_be_empty || identity_name_valid(change->name));
+}
+
+struct replica_operation *replica_change_new(enum replica_operation_type type,
+                                             struct replica_change *change)
+{
+    if (!operation_change_is_valid(type, change)) {
+        return NULL;
+    }
+    struct replica_operation *operation = operation_new(type);
+    if (operation != NULL) {
+        operation->change = change;
+    }
+    change->detail[0] = '\0';
+    return operation;
+}
+
+struct replica_operation *replica_ask_new(const char *member, const void *question, size_t bytes)
+{
+    struct replica_operation *operation = operation_new(REPLICA_ASK);
+    if (operation == NULL || (operation->message = malloc(bytes)) == NULL) {
+        free(operation);
+        return NULL;
+    }
+    memcpy(operation->message, question, bytes);
+    operation->message_bytes = bytes;
+    operation->asked = identity_raft_id(member);
+    return operation;
+}
+
+/* A command that has only a number. */
+static struct replica_operation *number_new(enum command_type type, uint64_t number)
+{
+    unsigned char key[COMMAND_ID_BYTES];
+    const struct command_op op = {.type = COMMAND_OP_DELETE, .key = key, .key_len = sizeof(key)};
+    command_id_encode(number, key);
+    return replica_command_new(type, &op, 1);
+}
+
+struct replica_operation *replica_lease_end_new(uint64_t id)
+{
+    return number_new(COMMAND_LEASE_END, id);
+}
+
+struct replica_operation *replica_compact_new(uint64_t revision)
+{
+    return number_new(COMMAND_COMPACT, revision);
+}
+
+struct replica_operation *replica_grant_new(const struct grants_change *change)
+{
+    char *text = grants_change_encode(change);
+    if (text == NULL) {
+        return NULL;
+    }
+    const struct command_op op = {
+        .type = COMMAND_OP_PUT, .key = "G", .key_len = 1, .value = text, .value_len = strlen(text)};
+    struct replica_operation *operation = replica_command_new(COMMAND_GRANT, &op, 1);
+    free(text);
+    if (operation != NULL) {
+        operation->forward = operation->everywhere = true;
+        operation->deletes = true; /* A full disk must not keep anybody from taking a right away */
+    }
+    return operation;
+}
+
+bool replica_operation_sign(struct replica_operation *operation, const char *user,
+                            const unsigned char address[static 16])
+{
+    const struct command_signature signature = {address, user, strlen(user)};
+    void *grown = realloc(operation->command,
+                          operation->command_bytes + COMMAND_ADDRESS_BYTES + signature.user_len);
+    if (grown == NULL) {
+        return false;
+    }
+    operation->command = grown;
+    operation->command_bytes = command_sign(grown, operation->command_bytes, &signature);
+    return true;
+}
+
+int replica_operation_id_add(struct replica_operation *operation,
+                             const unsigned char id[static COMMAND_REQUEST_BYTES],
+                             uint64_t n_refused)
+{
+    if (operation->type != REPLICA_WRITE || !command_takes_client_request(operation->command)) {
+        return 0;
+    }
+    unsigned char own[COMMAND_REQUEST_BYTES];
+    memcpy(own, id, sizeof(own));
+    little_endian_put(own, little_endian_get(id, 8) ^ n_refused, 8);
+    /* The request for a lock may make its lease first. */
+    own[8] ^= *(const unsigned char *)operation->command == COMMAND_LEASE_SET;
+    void *command = command_with_request(operation->command, operation->command_bytes, own,
+                                         &operation->command_bytes);
+    if (command == NULL) {
+        return REPLICA_NO_MEMORY;
+    }
+    free(operation->command);
+    operation->command = command;
+    if (operation->wait_ms > 0) {
+        command_request_waits_set(command);
+    }
+    return 1;
+}
+
+void replica_operation_id_hide(struct replica_operation *operation)
+{
+    if (operation->status != 0 && operation->status != REPLICA_FORGOTTEN) {
+        operation->refused_at -= operation->refused_at > 0;
+    }
+    if (operation->counts != NULL) {
+        memmove(operation->counts, operation->counts + 1,
+                (command_ops(operation->command) - 1) * sizeof(*operation->counts));
+    }
+}
+
+struct replica_operation *replica_lease_new(enum replica_operation_type type, uint64_t id)
+{
+    struct replica_operation *operation = operation_new(type);
+    struct replica_lease *lease = calloc(1, sizeof(*lease));
+    if (operation == NULL || lease == NULL) {
+        free(operation);
+        free(lease);
+        return NULL;
+    }
+    lease->id = id;
+    operation->lease = lease;
+    return operation;
+}
+
+static void lease_free(struct replica_lease *lease)
+{
+    for (size_t i = 0; i < lease->n_keys; i++) {
+        free((void *)(uintptr_t)lease->keys[i].bytes);
+    }
+    free(lease->keys);
+    free(lease->text);
+    free(lease);
+}
+
+void replica_operation_free(struct replica_operation *operation)
+{
+    if (operation == NULL) {
+        return;
+    }
+    if (operation->type == REPLICA_WRITE) {
+        free(operation->command);
+        free(operation->counts);
+        free(operation->lagging);
+    } else if (operation->type == REPLICA_HISTORY) {
+        history_versions_free(&operation->history->versions);
+        free(operation->history);
+    } else if (operation->type == REPLICA_CHANGES) {
+        history_changes_free(operation->changes);
+        free(operation->changes);
+    } else if (operation->type == REPLICA_LEASE_RENEW || operation->type == REPLICA_LEASE_GET) {
+        lease_free(operation->lease);
+    } else if (operation->type == REPLICA_ASK || operation->type == REPLICA_ANSWER) {
+        free(operation->message);
+    }
+    free(operation);
+}
+
+static int status_of(int state_status)
+{
+    switch (state_status) {
+    case 0:
+    case STATE_MORE:
+        return 0;
+    case STATE_REFUSED:
+        return REPLICA_REFUSED;
+    case STATE_NO_LEASE:
+        return REPLICA_NO_LEASE;
+    case STATE_LEASE_EXISTS:
+        return REPLICA_LEASE_EXISTS;
+    case STATE_TOO_MANY:
+        return REPLICA_TOO_MANY_KEYS;
+    case STATE_TOO_EARLY:
+        return REPLICA_TOO_EARLY;
+    case STATE_FORGOTTEN:
+        return REPLICA_FORGOTTEN;
+    case STATE_TOO_MANY_IDS:
+        return REPLICA_TOO_MANY_IDS;
+    default:
+        return REPLICA_CONFLICT;
+    }
+}
+
+int operation_result(struct replica_operation *operation, const struct state_result *result)
+{
+    operation->revision = result->revision;
+    operation->refused_at = result->refused_at;
+    operation->present = result->present;
+    operation->counts = result->counts;
+    return status_of(result->status);
+}
+
+/* ---- The rows of leases, which state/lease.c writes ---- */
+
+#define ROW_NUMBERS_BYTES 24 /* Before the text */
+
+void replica_lease_key(uint64_t id, unsigned char ret_key[static REPLICA_LEASE_KEY_BYTES])
+{
+    ret_key[0] = STORE_ROW_LEASE;
+    big_endian_put(ret_key + 1, id, 8);
+}
+
+const char *replica_lease_text(const void *row, size_t n, size_t *ret_n)
+{
+    *ret_n = n > ROW_NUMBERS_BYTES ? n - ROW_NUMBERS_BYTES : 0;
+    return *ret_n > 0 ? (const char *)row + ROW_NUMBERS_BYTES : "";
+}

@@ -1,0 +1,233 @@
+/* See precedence.h. A write waits only for reservations that have arrived before it, or before its own. So none
+ * waits in a circle, and a stream of contenders does not hold up a plain write for good.
+ *
+ * Writes that were proposed before a reservation may refuse its contender once more. The next attempt has seen them. */
+#include "cluster/replica/precedence.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include "base/key.h"
+#include "state/command/codec.h"
+
+#include <stdlib.h>
+#include <xxhash.h>
+
+/* It covers the keys between two bounds that have one of the bits. That is exact for a single key. */
+struct reservation {
+    uint64_t contender, arrival, until_ms;
+    uint64_t bits;
+    size_t first_len, last_len; /* last_len 0: there is no end */
+    unsigned char bounds[];     /* The first key, then the last */
+};
+
+/* The keys of one guard or change. The end of a range counts as its last key. */
+struct reach {
+    uint64_t bits;
+    struct tiers_key first, last;
+};
+
+static struct reach reach_of(const struct command_op *op)
+{
+    const struct tiers_key key = {op->key, op->key_len};
+
+    return op->type == COMMAND_OP_GUARD_RANGE || op->type == COMMAND_OP_DELETE_RANGE
+               ? (struct reach){UINT64_MAX, key, {op->value, op->value_len}}
+               : (struct reach){UINT64_C(1) << XXH3_64bits(key.bytes, key.len) % 64, key, key};
+}
+
+static bool lies_behind(struct tiers_key key, struct tiers_key last)
+{
+    return last.len > 0 && key_compare(key.bytes, key.len, last.bytes, last.len) > 0;
+}
+
+static bool covers(const struct reservation *reservation, const struct reach *reach)
+{
+    const struct tiers_key first = {reservation->bounds, reservation->first_len};
+    const struct tiers_key last = {reservation->bounds + first.len, reservation->last_len};
+
+    return (reservation->bits & reach->bits) != 0 && !lies_behind(reach->first, last) &&
+           !lies_behind(first, reach->last);
+}
+
+/* Without operations unless the command is about keys. */
+static struct command_view command_of(const struct replica_operation *operation)
+{
+    struct command_view command;
+
+    return command_decode(operation->command, operation->command_bytes, &command) == 0 &&
+                   (command.type == COMMAND_WRITE || command.type == COMMAND_TXN)
+               ? command
+               : (struct command_view){0};
+}
+
+/* ---- Writes that wait ---- */
+
+static bool must_wait(const struct precedence *precedence,
+                      const struct replica_operation *operation)
+{
+    struct command_view command = command_of(operation);
+    struct command_op op;
+
+    for (size_t i = 0; i < command.n_ops; i++) {
+        command_view_next(&command, &op);
+        if (op.type > COMMAND_OP_UNLOCK) { /* It changes nothing */
+            continue;
+        }
+        const struct reach reach = reach_of(&op);
+        for (size_t at = 0;
+             at < precedence->n && precedence->reservations[at]->arrival < operation->arrival;
+             at++) {
+            if (covers(precedence->reservations[at], &reach)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static void write_place(struct replica *replica, struct replica_operation *operation,
+                        void (*propose)(struct replica *, struct replica_operation *))
+{
+    struct precedence *precedence = &replica->precedence;
+
+    if (!must_wait(precedence, operation)) {
+        propose(replica, operation);
+        return;
+    }
+    operation->item.next = NULL;
+    if (precedence->first == NULL) {
+        precedence->first = operation;
+    } else {
+        precedence->last->item.next = &operation->item;
+    }
+    precedence->last = operation;
+}
+
+/* Ends `n` reservations from that place on, and lets the writes go that have waited only for them. */
+static void reservations_end(struct replica *replica, size_t at, size_t n,
+                             void (*propose)(struct replica *, struct replica_operation *))
+{
+    struct precedence *precedence = &replica->precedence;
+    struct replica_operation *operation = precedence->first;
+
+    for (size_t i = at; i < at + n; i++) {
+        free(precedence->reservations[i]);
+    }
+    precedence->n -= n;
+    for (size_t i = at; i < precedence->n; i++) {
+        precedence->reservations[i] = precedence->reservations[i + n];
+    }
+    precedence->first = NULL;
+    while (operation != NULL) {
+        struct replica_operation *next = (struct replica_operation *)operation->item.next;
+        write_place(replica, operation, propose);
+        operation = next;
+    }
+}
+
+/* precedence->n: it has no reservation. */
+static size_t place_of(const struct precedence *precedence, uint64_t contender)
+{
+    size_t at = 0;
+
+    while (at < precedence->n && precedence->reservations[at]->contender != contender) {
+        at++;
+    }
+    return at;
+}
+
+void precedence_take(struct replica *replica, struct replica_operation *operation)
+{
+    struct precedence *precedence = &replica->precedence;
+
+    /* Half of the queue stays for other keys, and for the contenders themselves. */
+    if (precedence->n == 0 ||
+        atomic_load(&replica->queue.waiting_n) > replica->options.operations_max / 2 ||
+        atomic_load(&replica->queue.waiting_bytes) > replica->options.operations_bytes_max / 2) {
+        propose_take(replica, operation);
+        return;
+    }
+    const size_t at = place_of(precedence, operation->contender);
+    operation->arrival =
+        at < precedence->n ? precedence->reservations[at]->arrival : ++precedence->arrival;
+    write_place(replica, operation, propose_take);
+}
+
+/* ---- Reservations ---- */
+
+/* For the keys of the guards. NULL: there are none, or memory is short. */
+static struct reservation *reservation_new(const struct replica_operation *operation)
+{
+    struct command_view command = command_of(operation);
+    struct command_op op;
+    struct reach all = {0};
+
+    for (size_t i = 0; i < command.n_ops; i++) {
+        command_view_next(&command, &op);
+        if (op.type == COMMAND_OP_GUARD || op.type == COMMAND_OP_GUARD_RANGE) {
+            const struct reach reach = reach_of(&op);
+            if (all.bits == 0 || lies_behind(all.first, reach.first)) {
+                all.first = reach.first;
+            }
+            if (all.bits == 0 || reach.last.len == 0 || lies_behind(reach.last, all.last)) {
+                all.last = reach.last;
+            }
+            all.bits |= reach.bits;
+        }
+    }
+    struct reservation *reservation =
+        all.bits != 0 ? malloc(sizeof(*reservation) + all.first.len + all.last.len) : NULL;
+    if (reservation != NULL) {
+        *reservation = (struct reservation){.contender = operation->contender,
+                                            .bits = all.bits,
+                                            .first_len = all.first.len,
+                                            .last_len = all.last.len};
+        memcpy(reservation->bounds, all.first.bytes, all.first.len);
+        memcpy(reservation->bounds + all.first.len, all.last.bytes, all.last.len);
+    }
+    return reservation;
+}
+
+void precedence_result(struct replica *replica, const struct replica_operation *operation,
+                       int status)
+{
+    struct precedence *precedence = &replica->precedence;
+    const size_t at = place_of(precedence, operation->contender);
+    struct reservation *reservation =
+        status == REPLICA_REFUSED && at < RESERVATIONS_MAX && driver_is_leader(&replica->driver)
+            ? reservation_new(operation)
+            : NULL;
+
+    if (reservation == NULL) {
+        if (at < precedence->n) {
+            reservations_end(replica, at, 1, propose_take);
+        }
+        return;
+    }
+    if (at < precedence->n) { /* Another attempt may guard other keys */
+        reservation->arrival = precedence->reservations[at]->arrival;
+        reservation->until_ms = precedence->reservations[at]->until_ms;
+        free(precedence->reservations[at]);
+    } else {
+        reservation->arrival = ++precedence->arrival;
+        reservation->until_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
+        precedence->n++;
+    }
+    precedence->reservations[at] = reservation;
+}
+
+void precedence_turn(struct replica *replica)
+{
+    const struct precedence *precedence = &replica->precedence;
+    size_t n = 0;
+
+    while (n < precedence->n && precedence->reservations[n]->until_ms <= replica_now_ms(replica)) {
+        n++;
+    }
+    reservations_end(replica, 0, n, propose_take);
+}
+
+void precedence_forget(struct replica *replica)
+{
+    reservations_end(replica, 0, replica->precedence.n, propose_hold);
+}

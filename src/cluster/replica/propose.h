@@ -1,0 +1,75 @@
+/* Writes of clients and of the replica itself, on their way into log entries and back. Raft
+ * loop. */
+#ifndef TIERKV_CLUSTER_REPLICA_PROPOSE_H
+#define TIERKV_CLUSTER_REPLICA_PROPOSE_H
+
+#include "cluster/replica/linger.h"
+
+#include <raft.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct replica;
+struct replica_operation;
+struct state_effects;
+
+/* The writes of one log entry, until the entry is applied. */
+struct propose_batch {
+    struct propose_batch *next;
+    raft_index index;
+    raft_term term;
+    uint64_t submitted_ms;
+    uint64_t stored_ms; /* When this node's log had it; 0: not yet */
+    size_t bytes;       /* Of the entry, before compression */
+    size_t n;
+    struct replica_operation *operations[];
+};
+
+/* Only propose.c writes it. */
+struct propose {
+    struct replica_operation *pending; /* Writes that are not in an entry yet */
+    struct replica_operation **pending_end;
+    /* After a loss of leadership: until when pending writes wait for a new leader */
+    uint64_t pending_until_ms;
+    struct propose_batch *batches; /* Entries in flight, by index */
+    struct propose_batch **batches_end;
+    size_t n_batches;
+    struct lingering linger;
+    uint64_t lingers_until_ms; /* Pending writes wait for more until then; 0: they do not */
+    struct command_compressor *compressor; /* NULL: entries are not compressed */
+    /* Up to when, and in which term, this node has put the passing of time into the log */
+    uint64_t elapsed_until_ms, elapsed_term;
+    struct state_result *results;
+    size_t results_capacity;
+    /* Counters for the status. Bytes are those of entries before and after compression. */
+    uint64_t entries_appended, batches_appended, proposed_bytes, proposed_log_bytes;
+};
+
+/* 0, or -1: out of memory. Call propose_close in either case. */
+int propose_open(struct replica *replica);
+void propose_close(struct replica *replica);
+
+void propose_take(struct replica *replica, struct replica_operation *operation);
+/* Takes a write even if this node does not lead. For a loss of leadership: see propose_suspend. */
+void propose_hold(struct replica *replica, struct replica_operation *operation);
+/* Proposes a command of the replica itself; nobody receives the result. Takes ownership of
+ * `command` (from malloc; NULL: out of memory). */
+void propose_internal(struct replica *replica, void *command, size_t bytes);
+/* Puts pending writes into entries, as far as the log and the engine take them. Call it again at
+ * lingers_until_ms and at throttle_until_ms. */
+void propose_pump(struct replica *replica);
+/* Applies the commands of a committed entry and returns its operations. 0 or a TIERS_ code. */
+int propose_apply(struct replica *replica, raft_index index, raft_term term,
+                  const struct raft_buffer *payload, struct state_effects *ret_effects);
+/* Returns clients' writes that are not in an entry yet. Without deletes_too, deletes stay. */
+void propose_refuse(struct replica *replica, bool deletes_too, int status);
+/* For a loss of leadership. Returns the writes that are not committed with an unknown outcome.
+ * Pending writes wait briefly, so that their requesters can learn the new leader. */
+void propose_suspend(struct replica *replica);
+/* Returns suspended writes once a leader is known, or once they have waited too long. */
+void propose_resume(struct replica *replica);
+/* Returns everything: writes in flight with an unknown outcome, pending writes with this status. */
+void propose_abandon(struct replica *replica, int pending_status);
+
+#endif

@@ -1,0 +1,543 @@
+/* Start and stop of a replica, and the functions for other threads. The rest runs on the Raft loop:
+ * loop.c.
+ *
+ * The caller's thread loads everything and opens the peer port. Only then does the Raft thread
+ * begin. A start that fails closes everything again, through the loop. */
+#include "cluster/replica/replica_private.h"
+
+#include "base/file.h"
+#include "cluster/raft/takeover/takeover.h"
+#include "cluster/replica/transfer/manifest.h"
+#include "runtime/access_trace/trace.h"
+#include "runtime/log.h"
+#include "security/tls/tls.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+/* ---- Starting and stopping ---- */
+
+static int options_copy(struct replica_options *copy, const struct replica_options *options)
+{
+    *copy = *options;
+    copy->directory = strdup(options->directory);
+    copy->former_directory =
+        options->former_directory != NULL ? strdup(options->former_directory) : NULL;
+    copy->identity_path = strdup(options->identity_path);
+    copy->name = strdup(options->name);
+    copy->raft_address = strdup(options->raft_address);
+    copy->raft_listen = strdup(options->raft_listen);
+    copy->http_address = strdup(options->http_address);
+    copy->version = strdup(options->version);
+    copy->founder = strdup(options->founder != NULL ? options->founder : "");
+    copy->manifest_path = options->manifest_path != NULL ? strdup(options->manifest_path) : NULL;
+    copy->history_directory =
+        options->history_directory != NULL ? strdup(options->history_directory) : NULL;
+    return copy->directory != NULL && copy->identity_path != NULL && copy->name != NULL &&
+                   copy->raft_address != NULL && copy->raft_listen != NULL &&
+                   copy->http_address != NULL && copy->version != NULL && copy->founder != NULL &&
+                   (copy->former_directory != NULL || options->former_directory == NULL) &&
+                   (copy->manifest_path != NULL || options->manifest_path == NULL) &&
+                   (copy->history_directory != NULL || options->history_directory == NULL)
+               ? 0
+               : -1;
+}
+
+static void text_free(const char *text)
+{
+    free((char *)(uintptr_t)text);
+}
+
+static void replica_free(struct replica *replica)
+{
+    if (replica->state != NULL) {
+        state_close(replica->state);
+    }
+    queue_close(&replica->queue);
+    propose_close(replica);
+    forward_client_close(replica);
+    forward_server_close(replica);
+    mail_close(&replica->mail);
+    timekeeper_close(&replica->timekeeper);
+    text_free(replica->options.directory);
+    text_free(replica->options.former_directory);
+    text_free(replica->options.identity_path);
+    text_free(replica->options.name);
+    text_free(replica->options.raft_address);
+    text_free(replica->options.raft_listen);
+    text_free(replica->options.http_address);
+    text_free(replica->options.version);
+    text_free(replica->options.founder);
+    text_free(replica->options.manifest_path);
+    text_free(replica->options.history_directory);
+    status_close(&replica->status);
+    moved_close(&replica->moved);
+    free(replica);
+}
+
+static struct replica *replica_new(const struct replica_options *options)
+{
+    struct replica *replica = calloc(1, sizeof(*replica));
+    if (replica == NULL) {
+        return NULL;
+    }
+    status_open(&replica->status);
+    moved_open(&replica->moved);
+    replica->tiers = options->tiers;
+    forward_client_open(replica);
+    forward_server_open(replica);
+    if (options_copy(&replica->options, options) != 0 || queue_open(&replica->queue) != 0 ||
+        propose_open(replica) != 0 || mail_open(&replica->mail) != 0) {
+        replica_free(replica);
+        return NULL;
+    }
+    return replica;
+}
+
+/* If another node sent the state, the log must continue it. A crash after the switch to the state
+ * and before this step leaves a log that does not know the state's index. */
+static int log_continue_state(struct replica *replica, char *error_text, size_t error_text_size)
+{
+    const char *path = replica->options.manifest_path;
+    struct manifest manifest;
+    int rv = path != NULL ? manifest_load(path, &manifest) : RAFT_NOTFOUND;
+    if (rv == RAFT_NOTFOUND) {
+        return 0;
+    }
+    if (rv != 0) {
+        snprintf(error_text, error_text_size, "%s: %s", path,
+                 rv == RAFT_IOERR ? strerror(errno) : raft_strerror(rv));
+        return -1;
+    }
+    if (!backend_knows(&replica->backend, manifest.index, manifest.term)) {
+        struct segment_base base = {.index = manifest.index,
+                                    .term = manifest.term,
+                                    .configuration = manifest.configuration,
+                                    .configuration_index = manifest.configuration_index,
+                                    .cluster_id = manifest.cluster_id};
+        rv = backend_restart(&replica->backend, &base);
+        if (rv != 0) {
+            snprintf(error_text, error_text_size, "%s: the log cannot follow the state: %s (%s)",
+                     replica->options.directory, raft_strerror(rv), replica->backend.io.errmsg);
+        } else {
+            log_info("log replaced: it continues the state that was received",
+                     LOG_U64("index", manifest.index));
+        }
+    }
+    manifest_close(&manifest);
+    return rv == 0 ? 0 : -1;
+}
+
+/* Whether the state was restored from a backup, and no cluster has been founded with it yet. */
+static bool is_restored(const struct replica *replica)
+{
+    uint64_t source = replica->options.restored_cluster_id;
+    return source != 0 && replica->identity.cluster_id == 0 &&
+           state_cluster_id(replica->state) == source;
+}
+
+/* The node goes on as after the loss of all other members (members/recovery.c): once it leads, the
+ * cluster gets a new id, and loses its old members. */
+static int restored_identity_open(struct replica *replica, char *error_text, size_t error_text_size)
+{
+    const char *path = replica->options.identity_path;
+    if (is_restored(replica) && replica->identity.recovery != IDENTITY_RECOVERY_BEGUN &&
+        identity_change(path, &replica->identity, 0, IDENTITY_RECOVERY_BEGUN) != 0) {
+        snprintf(error_text, error_text_size, "%s: %s", path, strerror(errno));
+        return -1;
+    }
+    return 0;
+}
+
+/* The log begins after the restored state, with this node as the only voter. */
+static int restored_log_begin(struct replica *replica, raft_index applied)
+{
+    struct segment_base base = {.index = applied,
+                                .term = 1,
+                                .configuration_index = applied,
+                                .cluster_id = replica->options.restored_cluster_id};
+    raft_configuration_init(&base.configuration);
+    int rv = raft_configuration_add(&base.configuration, replica->identity.raft_id,
+                                    replica->options.raft_address, RAFT_VOTER);
+    if (rv == 0) {
+        rv = backend_restart(&replica->backend, &base);
+    }
+    raft_configuration_close(&base.configuration);
+    return rv;
+}
+
+/* Makes this node the only voter, if it is to form a cluster. Only an entirely new node may. A
+ * directory that lost its log must not found another cluster under the same identity. */
+static int configure_alone(struct replica *replica, raft_index applied)
+{
+    bool founds = replica->options.bootstrap && applied == 0 && replica->identity.cluster_id == 0 &&
+                  backend_is_new(&replica->backend);
+    if (!replica->recovery.due && !founds) {
+        return 0;
+    }
+    struct raft_configuration only;
+    raft_configuration_init(&only);
+    int rv = raft_configuration_add(&only, replica->identity.raft_id, replica->options.raft_address,
+                                    RAFT_VOTER);
+    if (rv == 0) {
+        rv = backend_configure(&replica->backend, &only);
+    }
+    raft_configuration_close(&only);
+    return rv;
+}
+
+static int driver_open(struct replica *replica, raft_index applied, char *error_text,
+                       size_t error_text_size)
+{
+    if (backend_open(&replica->backend, &replica->loop.uv, replica->options.directory,
+                     replica->state, applied, replica->options.log_cache_bytes, error_text,
+                     error_text_size) != 0) {
+        return -1;
+    }
+    replica->stage = REPLICA_STAGE_BACKEND;
+    if (log_continue_state(replica, error_text, error_text_size) != 0 ||
+        (!replica->has_wrong_data && recovery_open(replica, error_text, error_text_size) != 0)) {
+        return -1;
+    }
+    int rv = is_restored(replica) && backend_is_new(&replica->backend)
+                 ? restored_log_begin(replica, applied)
+                 : configure_alone(replica, applied);
+    if (rv == 0) {
+        struct driver_options options = {
+            .id = replica->identity.raft_id,
+            .address = replica->options.raft_address,
+            .election_timeout_ms = replica->options.election_timeout_ms,
+            .heartbeat_ms = replica->options.heartbeat_ms,
+            .seed = (unsigned)(uv_hrtime() ^ replica->identity.incarnation),
+            .applied = applied};
+        rv = driver_init(&replica->driver, &replica->backend.io, &options,
+                         &replica_loop_driver_callbacks, replica);
+    }
+    if (rv != 0) {
+        snprintf(error_text, error_text_size, "%s: %s (%s)", replica->options.directory,
+                 raft_strerror(rv), replica->backend.io.errmsg);
+        return -1;
+    }
+    replica->stage = REPLICA_STAGE_DRIVER;
+    return 0;
+}
+
+/* Data of release 0.1 gets the present formats. That release refuses the directory before the new
+ * log counts. */
+static int former_log_open(struct replica *replica, raft_index applied, char *error_text,
+                           size_t error_text_size)
+{
+    const struct replica_options *options = &replica->options;
+    const char *former = options->former_directory;
+    if (former != NULL &&
+        takeover_write(former, options->directory, replica->state, applied,
+                       options->log_cache_bytes, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    if (identity_upgrade(options->identity_path, &replica->identity) != 0) {
+        snprintf(error_text, error_text_size, "%s: %s", options->identity_path, strerror(errno));
+        return -1;
+    }
+    return former == NULL
+               ? 0
+               : takeover_finish(former, options->directory, error_text, error_text_size);
+}
+
+static int raft_open(struct replica *replica, char *error_text, size_t error_text_size)
+{
+    struct tiers_position position;
+    tiers_position_applied(replica->tiers, &position);
+    if (own_member_check_copy(replica, error_text, error_text_size) != 0 ||
+        restored_identity_open(replica, error_text, error_text_size) != 0 ||
+        former_log_open(replica, position.index, error_text, error_text_size) != 0 ||
+        driver_open(replica, position.index, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    timekeeper_publish(replica);
+    /* The driver applies entries when it starts, and the history needs what they do. */
+    if (history_feed_open(replica) != 0) {
+        snprintf(error_text, error_text_size, "the history's thread cannot be started");
+        return -1;
+    }
+    replica_loop_hooks_set(replica);
+    uv_update_time(&replica->loop.uv);
+    char reason[400];
+    if (driver_start(&replica->driver, reason, sizeof(reason)) != 0) {
+        snprintf(error_text, error_text_size, "%s: %s", replica->options.directory, reason);
+        return -1;
+    }
+    if (replica->has_wrong_data) {
+        replica->options.on_failed = NULL; /* The node stays, so that it can be asked why */
+        driver_fail(&replica->driver, "the data directory is not the member's");
+        return 0;
+    }
+    if (replica->driver.disk_term == 0 && replica->identity.cluster_id != 0) {
+        /* The vote is gone with the log, so the node must not vote again. */
+        snprintf(error_text, error_text_size,
+                 "%s: this node belongs to cluster %" PRIx64
+                 ", but its log is gone. Is a disk not mounted? If the log is lost, join under "
+                 "another name, with data-dir and cold-dir empty",
+                 replica->options.directory, replica->identity.cluster_id);
+        return -1;
+    }
+    if (own_member_check_copy(replica, error_text, error_text_size) != 0 ||
+        recovery_resume(replica, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    if (!replica_loop_trace(replica)) {
+        snprintf(error_text, error_text_size, "access trace: out of memory");
+        return -1;
+    }
+    int rv = wire_start(replica->wire, replica->identity.raft_id, replica->options.raft_address);
+    if (rv != 0) {
+        snprintf(error_text, error_text_size, "cannot listen for peers: %s", uv_strerror(rv));
+        return -1;
+    }
+    return 0;
+}
+
+/* Peers would refuse a node whose certificate does not name it. */
+static int certificate_check(struct tls *tls, const char *name, char *error_text,
+                             size_t error_text_size)
+{
+    if (tls_mode(tls, TLS_PEERS) == TLS_OFF || tls_claim_node(tls, name)) {
+        return 0;
+    }
+    const struct tls_side_options *peers = tls_side_options(tls, TLS_PEERS);
+    snprintf(error_text, error_text_size,
+             "%s is not a certificate of this node, %s. It needs the DNS name %s" TLS_NODE_SUFFIX
+             " and the signature of the peers' authority: `tierkv certificates node %s` makes one",
+             peers->certificate, name, name, name);
+    return -1;
+}
+
+/* A new directory does not get a name that the certificate lacks, since the name can never change. */
+static int own_identity_open(struct replica *replica, char *error_text, size_t error_text_size)
+{
+    const struct replica_options *options = &replica->options;
+    const int found = file_exists(options->identity_path, error_text, error_text_size);
+    if (found < 0) {
+        return -1;
+    }
+    const bool is_new = found == 0;
+    char certified[TLS_NAME_BYTES];
+    const char *given = is_new && *options->name == '\0' && tls_node_name(options->tls, certified)
+                            ? certified
+                            : options->name;
+    const char *name = *given != '\0' ? given : IDENTITY_NAME_DEFAULT;
+    if (is_new && identity_name_valid(name) &&
+        certificate_check(options->tls, name, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    if (identity_open(options->identity_path, given, &replica->identity, error_text,
+                      error_text_size) != 0) {
+        return -1;
+    }
+    return certificate_check(options->tls, replica->identity.name, error_text, error_text_size);
+}
+
+/* Opens the files, which need no loop. */
+static int files_open(struct replica *replica, char *error_text, size_t error_text_size)
+{
+    const struct replica_options *options = &replica->options;
+    if (own_identity_open(replica, error_text, error_text_size) != 0 ||
+        wrong_data_open(replica, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    own_member_open(replica);
+    if (getrandom(&replica->run, sizeof(replica->run), 0) < 0) {
+        replica->run = uv_hrtime();
+    }
+    int rv = state_open(options->tiers, &replica->state);
+    if (rv != 0) {
+        snprintf(error_text, error_text_size, "the state cannot be read: %s", tiers_strerror(rv));
+        return -1;
+    }
+    return 0;
+}
+
+static int loop_and_peers_open(struct replica *replica, char *error_text, size_t error_text_size)
+{
+    int rv = uv_loop_init(&replica->loop.uv);
+    if (rv == 0) {
+        replica->stage = REPLICA_STAGE_LOOP;
+        rv = replica_loop_open(replica);
+    }
+    if (rv != 0) {
+        snprintf(error_text, error_text_size, "event loop: %s", uv_strerror(rv));
+        return -1;
+    }
+    replica->stage = REPLICA_STAGE_HANDLES;
+    if (wire_open(&replica->loop.uv, replica->options.raft_listen, replica->options.tls,
+                  &replica_loop_wire_callbacks, replica, &replica->wire, error_text,
+                  error_text_size) != 0) {
+        return -1;
+    }
+    replica->stage = REPLICA_STAGE_WIRE;
+    return 0;
+}
+
+/* Closes everything that a failed start had opened. */
+static void loop_take_down(struct replica *replica)
+{
+    enum replica_stage stage = replica->stage;
+    if (stage == REPLICA_STAGE_NONE) {
+        return;
+    }
+    if (stage >= REPLICA_STAGE_DRIVER) {
+        driver_stop(&replica->driver);
+    }
+    if (stage >= REPLICA_STAGE_WIRE) {
+        wire_close(replica->wire);
+    }
+    if (stage >= REPLICA_STAGE_BACKEND) {
+        backend_close(&replica->backend);
+    }
+    if (stage >= REPLICA_STAGE_DRIVER) {
+        driver_close(&replica->driver);
+    }
+    if (stage >= REPLICA_STAGE_HANDLES) {
+        replica_loop_close(replica);
+    }
+    uv_run(&replica->loop.uv, UV_RUN_DEFAULT);
+}
+
+static void loop_end(struct replica *replica)
+{
+    if (replica->stage == REPLICA_STAGE_NONE) {
+        return;
+    }
+    access_lane_close(replica->loop.trace);
+    int rv = uv_loop_close(&replica->loop.uv);
+    assert(rv == 0);
+    (void)rv;
+}
+
+int replica_start(const struct replica_options *options, struct replica **ret_replica,
+                  char *error_text, size_t error_text_size)
+{
+    struct replica *replica = replica_new(options);
+    if (replica == NULL) {
+        snprintf(error_text, error_text_size, "out of memory");
+        return -1;
+    }
+    if (files_open(replica, error_text, error_text_size) != 0 ||
+        loop_and_peers_open(replica, error_text, error_text_size) != 0 ||
+        raft_open(replica, error_text, error_text_size) != 0) {
+        goto fail;
+    }
+    replica->was_member = replica->identity.cluster_id != 0 && own_member_is_known(replica);
+    status_publish(replica);
+    if (thread_start(&replica->thread, "raft", replica_loop_run, replica) != 0) {
+        snprintf(error_text, error_text_size, "thread: %s", strerror(errno));
+        goto fail;
+    }
+    *ret_replica = replica;
+    return 0;
+fail:
+    history_feed_stop(replica, 0);
+    loop_take_down(replica);
+    history_feed_close(replica);
+    loop_end(replica);
+    replica_free(replica);
+    return -1;
+}
+
+void replica_stop(struct replica *replica)
+{
+    history_feed_stop(replica, HISTORY_FEED_STOP_MS);
+    replica_loop_stop(replica);
+    thread_join(&replica->thread);
+    history_feed_close(replica);
+    loop_end(replica);
+    replica_free(replica);
+}
+
+/* ---- What other threads call ---- */
+
+/* With or without the lease: a handover that is under way may fail. */
+static bool has_leader_role(const struct replica *replica)
+{
+    struct replica_status status;
+    replica_status(replica, &status);
+    return status.role == REPLICA_LEADER;
+}
+
+static bool has_other_voter(const struct replica *replica)
+{
+    struct replica_status status;
+    replica_status(replica, &status);
+    for (size_t i = 0; i < status.n_members; i++) {
+        if (status.members[i].role == REPLICA_MEMBER_VOTER &&
+            status.members[i].raft_id != replica->identity.raft_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool replica_hand_over(struct replica *replica)
+{
+    struct replica_change change = {0};
+    struct replica_operation *operation = replica_change_new(REPLICA_TRANSFER, &change);
+    struct inbox *reply = inbox_new();
+    bool done = false;
+    if (operation != NULL && reply != NULL && has_leader_role(replica) &&
+        has_other_voter(replica)) {
+        operation->reply = reply;
+        if (replica_submit(replica, operation) == 0) {
+            /* The operation always returns, soon after its deadline at the latest. */
+            struct pollfd readable = {.fd = inbox_fd(reply), .events = POLLIN};
+            while (inbox_take(reply) == NULL) {
+                poll(&readable, 1, -1);
+            }
+            done = operation->status == 0 || operation->status == REPLICA_NOT_LEADER;
+        }
+    } else {
+        done = !has_leader_role(replica);
+    }
+    replica_operation_free(operation);
+    inbox_free(reply);
+    return done;
+}
+
+void replica_on_tiers_ready(struct replica *replica)
+{
+    replica_loop_wake(replica); /* The loop's next turn applies entries */
+}
+
+const char *replica_name(const struct replica *replica)
+{
+    return replica->identity.name;
+}
+
+uint64_t replica_raft_id(const struct replica *replica)
+{
+    return replica->identity.raft_id;
+}
+
+uint64_t replica_incarnation(const struct replica *replica)
+{
+    return replica->identity.incarnation;
+}
+
+bool replica_was_member(const struct replica *replica)
+{
+    return replica->was_member;
+}
+
+struct naming_registry *replica_naming(const struct replica *replica)
+{
+    return state_naming(replica->state);
+}
+
+struct grants_registry *replica_grants(const struct replica *replica)
+{
+    return state_grants(replica->state);
+}

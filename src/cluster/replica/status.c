@@ -1,0 +1,407 @@
+/* The status of the replica for other threads: a copy that the Raft loop publishes. */
+#include "cluster/replica/status_private.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include "base/clock.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+/* The loop publishes the status ten times a second, and later on a busy machine. */
+#define SILENT_MS_LEAST 500
+/* Voters forget a silent leader after one to two election timeouts. */
+#define SILENT_LEADER_TIMEOUTS 2
+/* By then the writes and reads that this node passes on to the leader fail. */
+#define LAG_TIMEOUTS 10
+
+void status_open(struct status *status)
+{
+    pthread_mutex_init(&status->mutex, NULL);
+}
+
+void status_close(struct status *status)
+{
+    pthread_mutex_destroy(&status->mutex);
+}
+
+static enum replica_role role_of(const struct replica *replica)
+{
+    const struct raft *raft = &replica->driver.raft;
+    if (replica->has_wrong_data) {
+        return REPLICA_JOINING;
+    }
+    switch (raft->state) {
+    case RAFT_LEADER:
+        return REPLICA_LEADER;
+    case RAFT_CANDIDATE:
+        return REPLICA_CANDIDATE;
+    default:
+        break;
+    }
+    for (unsigned i = 0; i < raft->configuration.n; i++) {
+        if (raft->configuration.servers[i].id == raft->id &&
+            raft->configuration.servers[i].role != RAFT_SPARE) {
+            return raft->configuration.servers[i].role == RAFT_VOTER ? REPLICA_FOLLOWER
+                                                                     : REPLICA_OBSERVER;
+        }
+    }
+    return REPLICA_JOINING;
+}
+
+/* A node without a vote never stands for election. So libraft would name a silent leader for ever. */
+static bool leader_is_silent(const struct replica *replica)
+{
+    enum replica_role role = role_of(replica);
+    uint64_t heard_ms = replica->catch_up.last_contact_ms;
+    return (role == REPLICA_OBSERVER || role == REPLICA_JOINING) && heard_ms != 0 &&
+           replica_now_ms(replica) - heard_ms >
+               (uint64_t)SILENT_LEADER_TIMEOUTS * replica->options.election_timeout_ms;
+}
+
+raft_id status_leader(const struct replica *replica)
+{
+    struct raft *raft = (struct raft *)(uintptr_t)&replica->driver.raft;
+    const char *address = NULL;
+    raft_id id = 0;
+    raft_leader(raft, &id, &address);
+    return replica->has_wrong_data || leader_is_silent(replica) ? 0 : id;
+}
+
+bool status_leads(const struct replica *replica)
+{
+    return leader_lease_until_ms(&replica->leader_lease, &replica->driver) >
+           replica_now_ms(replica);
+}
+
+static void fill_contact(const struct replica *replica, raft_id id, struct replica_member *member)
+{
+    const struct driver *driver = &replica->driver;
+    member->last_contact_ms = UINT64_MAX;
+    for (size_t i = 0; i < driver->n_peers; i++) {
+        const struct driver_peer *peer = &driver->peers[i];
+        if (peer->id != id) {
+            continue;
+        }
+        member->too_far_behind = peer->too_far_behind;
+        if (peer->heard_ms != 0) {
+            member->last_contact_ms = replica_now_ms(replica) - peer->heard_ms;
+        }
+    }
+}
+
+static void fill_member(const struct replica *replica, const struct raft_server *server,
+                        struct replica_member *member)
+{
+    const struct command_member *row = state_member_find(replica->state, server->id);
+    memset(member, 0, sizeof(*member));
+    member->raft_id = server->id;
+    snprintf(member->raft_address, sizeof(member->raft_address), "%s", server->address);
+    if (row != NULL) {
+        snprintf(member->name, sizeof(member->name), "%s", row->name);
+        snprintf(member->http_address, sizeof(member->http_address), "%s", row->http_address);
+        memcpy(member->etcd_address, row->etcd_address, sizeof(member->etcd_address));
+        snprintf(member->version, sizeof(member->version), "%s", row->version);
+    }
+    member->role = server->role == RAFT_VOTER     ? REPLICA_MEMBER_VOTER
+                   : server->role == RAFT_STANDBY ? REPLICA_MEMBER_OBSERVER
+                                                  : REPLICA_MEMBER_SPARE;
+    raft_index match = 0;
+    if (replica->driver.raft.state == RAFT_LEADER) {
+        member->answers = driver_peer_answers(&replica->driver, server->id);
+        if (server->id == replica->driver.raft.id) {
+            match = replica->driver.raft.last_stored;
+        } else if (raft_match_index(&replica->driver.raft, server->id, &match) != 0) {
+            match = 0;
+        }
+        if (server->id != replica->driver.raft.id) {
+            fill_contact(replica, server->id, member);
+        }
+    } else if (server->id == replica->driver.raft.id) {
+        member->too_far_behind = replica->catch_up.too_far_behind;
+    }
+    member->match_index = match;
+}
+
+static void status_fill(const struct replica *replica, struct replica_status *status)
+{
+    const struct driver *driver = &replica->driver;
+    memset(status, 0, sizeof(*status));
+    status->role = role_of(replica);
+    status->term = driver->raft.current_term;
+    status->leader_id = status_leader(replica);
+    const struct command_member *leader =
+        status->leader_id != 0 ? state_member_find(replica->state, status->leader_id) : NULL;
+    /* A leader's row may still have the address that this node has now. A redirect there would circle. */
+    if (leader != NULL && (leader->raft_id == driver->raft.id ||
+                           strcmp(leader->http_address, replica->options.http_address) != 0)) {
+        snprintf(status->leader_http_address, sizeof(status->leader_http_address), "%s",
+                 leader->http_address);
+    }
+    status->commit_index = driver->raft.commit_index;
+    status->applied_index = driver->applied;
+    status->last_log_index = driver->log.last;
+    status->first_log_index = driver->log.first;
+    status->log_bytes = driver->log.bytes;
+    if (status->role != REPLICA_LEADER) {
+        status->last_contact_ms = replica->catch_up.last_contact_ms == 0
+                                      ? 0
+                                      : replica_now_ms(replica) - replica->catch_up.last_contact_ms;
+    }
+    status->proposals_waiting = atomic_load(&replica->queue.waiting_n);
+    status->caught_up = atomic_load(&replica->catch_up.current_ms) != 0;
+    status->unheard = pulse_is_unheard(replica, status->leader_id);
+    status->clock_skew_ms = replica->pulse.clock_skew_ms;
+    status->state_differs = replica->pulse.state_differs;
+    status->rival = replica->rival.known;
+    status->origin_id = state_cluster_id_before(replica->state);
+    status->removed = atomic_load(&replica->status.removed);
+    status->wrong_data = replica->has_wrong_data;
+    status->too_far_behind = replica->catch_up.too_far_behind;
+    status->no_space = atomic_load(&replica->health.no_space);
+    memcpy(status->refusal, replica->health.refusal, sizeof(status->refusal));
+    status->disk_hangs = replica->health.disk_hangs;
+    status->cold_disk = replica->health.cold_disk;
+    status->registered = own_member_is_registered(replica);
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    status->empty =
+        replica->identity.cluster_id == 0 && configuration->n == 0 && driver->applied == 0;
+    snprintf(status->raft_address, sizeof(status->raft_address), "%s",
+             replica->options.raft_address);
+    snprintf(status->founder, sizeof(status->founder), "%s", replica->options.founder);
+    status->run = replica->run;
+    /* The state may contain the id only after more entries are applied. */
+    status->cluster_id = replica->identity.cluster_id != 0 ? replica->identity.cluster_id
+                                                           : state_cluster_id(replica->state);
+    status->entries_appended = replica->propose.entries_appended;
+    status->batches_appended = replica->propose.batches_appended;
+    status->proposed_bytes = replica->propose.proposed_bytes;
+    status->proposed_log_bytes = replica->propose.proposed_log_bytes;
+    status->read_rounds = driver->read_rounds;
+    status->elections = driver->elections;
+    status->damaged_connections =
+        replica->fetching.n_damaged +
+        (replica->wire != NULL && !driver->closing ? wire_damaged(replica->wire) : 0);
+    status->cluster_version = state_cluster_version(replica->state);
+    history_feed_status(replica, status);
+    for (unsigned i = 0; i < configuration->n && status->n_members < REPLICA_MEMBERS_MAX; i++) {
+        struct replica_member *member = &status->members[status->n_members++];
+        fill_member(replica, &configuration->servers[i], member);
+        status->n_voters += member->role == REPLICA_MEMBER_VOTER;
+        status->n_voters_answering += member->role == REPLICA_MEMBER_VOTER && member->answers;
+    }
+}
+
+/* Renews the lease for other threads. True: leadership began or ended. */
+static bool leadership_renew(struct replica *replica)
+{
+    uint64_t until_ms = leader_lease_until_ms(&replica->leader_lease, &replica->driver);
+    uint64_t before_ms = atomic_exchange(&replica->status.leads_until_ms, until_ms);
+    return (until_ms != 0) != (before_ms != 0);
+}
+
+static bool is_led(const struct replica_status *status)
+{
+    return status->leader_id != 0 && !status->unheard;
+}
+
+void status_publish(struct replica *replica)
+{
+    leader_lease_turn(&replica->leader_lease, &replica->driver, replica_now_ms(replica));
+    struct replica_status latest;
+    status_fill(replica, &latest);
+    struct status *status = &replica->status;
+    pthread_mutex_lock(&status->mutex);
+    bool changed = latest.role != status->published.role || latest.term != status->published.term ||
+                   latest.leader_id != status->published.leader_id ||
+                   latest.removed != status->published.removed ||
+                   latest.unheard != status->published.unheard ||
+                   latest.cluster_version != status->published.cluster_version ||
+                   strcmp(latest.leader_http_address, status->published.leader_http_address) != 0;
+    /* A leader that does not hear this node is neither found nor lost. */
+    if (status->settled_ms == 0 ||
+        (is_led(&status->published) ? latest.leader_id == 0 : is_led(&latest))) {
+        status->settled_ms = replica_now_ms(replica);
+    }
+    memcpy(latest.join_refusal, status->join_refusal, sizeof(latest.join_refusal));
+    status->published = latest;
+    status->published_ms = replica_now_ms(replica);
+    pthread_mutex_unlock(&status->mutex);
+    changed = leadership_renew(replica) || changed;
+    if (changed) {
+        atomic_fetch_add(&status->version, 1);
+    }
+}
+
+void status_refresh(struct replica *replica)
+{
+    struct status *status = &replica->status;
+    const struct driver *driver = &replica->driver;
+    /* Only this thread writes the status, so it reads without a lock. */
+    if (role_of(replica) != status->published.role ||
+        driver->raft.current_term != status->published.term ||
+        status_leader(replica) != status->published.leader_id) {
+        status_publish(replica);
+    } else if (leadership_renew(replica)) {
+        atomic_fetch_add(&status->version, 1);
+    }
+}
+
+/* ---- What other threads call ---- */
+
+/* This node led, but its lease has run out. */
+static bool has_lapsed(const struct replica *replica, uint64_t now_ms)
+{
+    uint64_t until_ms = atomic_load_explicit(&replica->status.leads_until_ms, memory_order_acquire);
+    return until_ms != 0 && until_ms != LEADER_LEASE_FOR_EVER && now_ms >= until_ms;
+}
+
+/* The version must change when the lease runs out, although no thread increments it then. */
+static uint64_t version_at(const struct replica *replica, uint64_t now_ms)
+{
+    uint64_t version = atomic_load_explicit(&replica->status.version, memory_order_acquire);
+    return 2 * version + has_lapsed(replica, now_ms);
+}
+
+void replica_removed(struct replica *replica)
+{
+    atomic_store(&replica->status.removed, true);
+    replica_loop_wake(replica); /* The loop publishes the status again */
+}
+
+void replica_join_refused(struct replica *replica, const char *reason)
+{
+    pthread_mutex_lock(&replica->status.mutex);
+    snprintf(replica->status.join_refusal, sizeof(replica->status.join_refusal), "%s", reason);
+    pthread_mutex_unlock(&replica->status.mutex);
+}
+
+void replica_on_cold_disk(struct replica *replica, const struct replica_cold_disk *disk)
+{
+    pthread_mutex_lock(&replica->status.mutex);
+    replica->status.cold_disk = *disk;
+    pthread_mutex_unlock(&replica->status.mutex);
+}
+
+void status_cold_disk(struct status *status, struct replica_cold_disk *ret_disk)
+{
+    pthread_mutex_lock(&status->mutex);
+    *ret_disk = status->cold_disk;
+    pthread_mutex_unlock(&status->mutex);
+}
+
+void replica_rival_seen(struct replica *replica, uint64_t cluster_id, const char *address)
+{
+    struct replica_rival rival = {.cluster_id = cluster_id};
+    for (size_t i = 0; i < sizeof(rival.address) - 1 && address[i] != '\0'; i++) {
+        rival.address[i] = (char)(address[i] > ' ' && address[i] <= '~' ? address[i] : '?');
+    }
+    pthread_mutex_lock(&replica->status.mutex);
+    replica->status.rival_seen = rival;
+    pthread_mutex_unlock(&replica->status.mutex);
+}
+
+bool status_rival_take(struct status *status, struct replica_rival *ret_rival)
+{
+    pthread_mutex_lock(&status->mutex);
+    *ret_rival = status->rival_seen;
+    status->rival_seen.cluster_id = 0;
+    pthread_mutex_unlock(&status->mutex);
+    return ret_rival->cluster_id != 0;
+}
+
+uint64_t replica_status_version(const struct replica *replica)
+{
+    return version_at(replica, leader_lease_clock_ms());
+}
+
+/* Brings the copy up to date: time has passed since the Raft loop published it. */
+static void grow_old(struct replica_status *status, uint64_t age_ms, bool lapsed)
+{
+    if (status->role != REPLICA_LEADER) {
+        if (status->last_contact_ms > 0 || status->leader_id != 0) {
+            status->last_contact_ms += age_ms;
+        }
+        return;
+    }
+    if (!lapsed) {
+        return;
+    }
+    status->role = REPLICA_FOLLOWER;
+    status->leader_id = 0;
+    status->leader_http_address[0] = '\0';
+    status->last_contact_ms = age_ms;
+}
+
+/* By the exact clock: an age must never be too low. */
+static void age_fill(const struct replica *replica, uint64_t settled_ms,
+                     struct replica_status *status)
+{
+    const uint64_t current_ms = atomic_load(&replica->catch_up.current_ms);
+    const uint64_t since_ms = current_ms > settled_ms ? current_ms : settled_ms;
+    const uint64_t now_ms = clock_now_ms();
+    if (!status->leads) {
+        status->state_age_ms = current_ms == 0       ? UINT64_MAX
+                               : now_ms > current_ms ? now_ms - current_ms
+                                                     : 0;
+        status->adrift_ms = now_ms > since_ms ? now_ms - since_ms : 0;
+        status->lags =
+            status->leader_id != 0 && status->role != REPLICA_LEADER && status->caught_up &&
+            status->adrift_ms > LAG_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
+    }
+}
+
+void replica_status(const struct replica *replica, struct replica_status *ret_status)
+{
+    const struct status *status = &replica->status;
+    /* Read the version first. If the status is newer than its version, the caller only copies it once
+     * more. */
+    uint64_t now_ms = leader_lease_clock_ms();
+    uint64_t version = version_at(replica, now_ms);
+    pthread_mutex_t *mutex = (pthread_mutex_t *)(uintptr_t)&status->mutex;
+    pthread_mutex_lock(mutex);
+    *ret_status = status->published;
+    uint64_t published_ms = status->published_ms, settled_ms = status->settled_ms;
+    pthread_mutex_unlock(mutex);
+    uint64_t age_ms = now_ms > published_ms ? now_ms - published_ms : 0;
+    grow_old(ret_status, age_ms, version % 2 == 1);
+    ret_status->version = version;
+    ret_status->leads = replica_is_leader(replica);
+    age_fill(replica, settled_ms, ret_status);
+    ret_status->raft_silent = !replica->has_wrong_data && age_ms > SILENT_MS_LEAST &&
+                              age_ms > replica->options.election_timeout_ms;
+}
+
+bool replica_is_leader(const struct replica *replica)
+{
+    uint64_t until_ms = atomic_load_explicit(&replica->status.leads_until_ms, memory_order_acquire);
+    return until_ms == LEADER_LEASE_FOR_EVER ||
+           (until_ms != 0 && leader_lease_clock_ms() < until_ms);
+}
+
+const char *replica_role_name(enum replica_role role)
+{
+    static const char *const names[] = {[REPLICA_FOLLOWER] = "follower",
+                                        [REPLICA_CANDIDATE] = "candidate",
+                                        [REPLICA_LEADER] = "leader",
+                                        [REPLICA_JOINING] = "joining",
+                                        [REPLICA_OBSERVER] = "observer"};
+    assert((size_t)role < sizeof(names) / sizeof(names[0]));
+    return names[role];
+}
+
+const char *replica_strerror(int error)
+{
+    switch (error) {
+#define X(name, code, message)                                                                     \
+    case name:                                                                                     \
+        return message;
+        REPLICA_ERRORS(X)
+#undef X
+    case 0:
+        return "success";
+    default:
+        return "unknown error";
+    }
+}

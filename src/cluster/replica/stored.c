@@ -1,0 +1,34 @@
+/* Tells whose files a directory holds, before a replica may open and change them. See replica_stored_read. */
+#include "cluster/replica/replica.h"
+
+#include "base/file.h"
+#include "cluster/history/archive.h"
+#include "cluster/peer/identity.h"
+
+#include <raft.h>
+#include <string.h>
+
+int replica_stored_read(const char *identity_path, const char *name, const char *history_directory,
+                        struct replica_stored *ret_stored, char *error_text, size_t error_text_size)
+{
+    struct identity identity = {0};
+    struct history_place place = {0};
+    const int found =
+        identity_path != NULL ? file_exists(identity_path, error_text, error_text_size) : 0;
+    if (found < 0 || (found > 0 && identity_open(identity_path, name, &identity, error_text,
+                                                 error_text_size) != 0)) {
+        return -1;
+    }
+    if (history_directory != NULL) {
+        place = archive_stored_place(history_directory, RAFT_COMMAND);
+    }
+    *ret_stored =
+        (struct replica_stored){.cluster_id = identity.cluster_id,
+                                .is_recovered = identity.recovery == IDENTITY_RECOVERY_BEGUN ||
+                                                identity.recovery == IDENTITY_RECOVERY_DONE,
+                                .history_index = place.index,
+                                .history_cluster_id = place.cluster_id,
+                                .history_cluster_id_before = place.cluster_id_before};
+    memcpy(ret_stored->name, identity.name, sizeof(ret_stored->name));
+    return 0;
+}

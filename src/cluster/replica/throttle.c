@@ -1,0 +1,102 @@
+/* A write takes memory until it is flushed: as dirty records in the engine, and as an entry of the log. The
+ * fuller of the two is a node's pressure. Followers report theirs with each answer.
+ *
+ * The leader brakes its proposals by its own pressure, or by that of the quickest majority. A slower follower
+ * holds nobody up. It brakes its own applying instead, so that its clients and watchers see no stop either.
+ *
+ * The limits themselves stop writes only if flushes hang, or if single writes are very large. */
+#include "cluster/replica/throttle.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include "tiers/backlog.h"
+
+/* A follower is part of no majority if it lacks an entry that was committed this long ago. */
+#define CURRENT_MS 250
+/* From this cluster version on, followers report their pressure. */
+#define VERSION_OF_PRESSURE 3
+/* A follower that the leader waits for must not fall behind: its own brake is the weaker one. */
+#define APPLYING_FACTOR 2
+#define SHORT_PRESSURE  0.75
+
+/* A leader counts what it has proposed: those entries will be applied whatever the brake says. */
+static double engine_pressure(const struct replica *replica, uint64_t *ret_bytes_max)
+{
+    struct tiers_backlog backlog;
+    tiers_backlog(replica->tiers, &backlog);
+    for (const struct propose_batch *batch = replica->propose.batches; batch != NULL;
+         batch = batch->next) {
+        backlog.bytes += batch->bytes;
+    }
+    *ret_bytes_max = backlog.bytes_max;
+    return brake_pressure(backlog.bytes, backlog.bytes_max);
+}
+
+static double majority_pressure(struct replica *replica, uint64_t now_ms)
+{
+    struct throttle *throttle = &replica->throttle;
+    if (now_ms - throttle->sampled_ms >= CURRENT_MS) {
+        throttle->sampled_ms = now_ms;
+        throttle->commit_before = throttle->commit_sampled;
+        throttle->commit_sampled = replica->driver.raft.commit_index;
+    }
+    return (double)driver_majority_pressure(&replica->driver, throttle->commit_before) /
+           DRIVER_PRESSURE_MAX;
+}
+
+void throttle_update(struct replica *replica)
+{
+    struct throttle *throttle = &replica->throttle;
+    const uint64_t now_ms = replica_now_ms(replica);
+    const uint64_t log_bytes_max = truncate_unflushed_bytes_max(replica);
+    uint64_t dirty_bytes_max;
+    double engine = engine_pressure(replica, &dirty_bytes_max);
+    double log = brake_pressure(truncate_unflushed_bytes(replica), log_bytes_max);
+    /* Waiting makes no room on a full disk. Deletes do, and must not be slowed. */
+    if (replica->driver.health == DRIVER_SHORT_OF_SPACE) {
+        engine = log = 0;
+    }
+    throttle->pressure = engine > log ? engine : log;
+    driver_set_pressure(&replica->driver,
+                        state_cluster_version(replica->state) >= VERSION_OF_PRESSURE
+                            ? (uint8_t)(throttle->pressure * DRIVER_PRESSURE_MAX)
+                            : 0);
+    if (driver_is_leader(&replica->driver)) {
+        const double others = majority_pressure(replica, now_ms);
+        brake_update(&throttle->proposals, now_ms,
+                     others > throttle->pressure ? others : throttle->pressure,
+                     dirty_bytes_max < log_bytes_max ? dirty_bytes_max : log_bytes_max);
+        throttle->applying = (struct brake){0};
+    } else {
+        brake_update(&throttle->applying, now_ms, engine, APPLYING_FACTOR * dirty_bytes_max);
+        throttle->proposals = (struct brake){0};
+    }
+}
+
+uint64_t throttle_until_ms(const struct replica *replica)
+{
+    const struct driver *driver = &replica->driver;
+    if (driver_is_leader(driver)) {
+        return replica->propose.pending != NULL ? brake_until_ms(&replica->throttle.proposals) : 0;
+    }
+    return driver->applied < driver->raft.commit_index ? brake_until_ms(&replica->throttle.applying)
+                                                       : 0;
+}
+
+bool throttle_is_full(struct replica *replica)
+{
+    return truncate_unflushed_bytes(replica) >= truncate_unflushed_bytes_max(replica) ||
+           !tiers_apply_ready(replica->tiers);
+}
+
+bool throttle_waits_for_flush(struct replica *replica)
+{
+    return replica->throttle.pressure > 0 || throttle_is_full(replica);
+}
+
+bool throttle_engine_is_short(struct replica *replica)
+{
+    uint64_t bytes_max;
+    return !tiers_apply_ready(replica->tiers) ||
+           engine_pressure(replica, &bytes_max) >= SHORT_PRESSURE;
+}

@@ -1,0 +1,119 @@
+/* See link.h. */
+#include "cluster/replica/transfer/link.h"
+
+#include "cluster/peer/greeting.h"
+#include "cluster/replica/transfer/transfer.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define INPUT_BYTES (64u << 10)
+/* Encrypted and sent at a time. */
+#define OUTPUT_BYTES_MAX (256u << 10)
+
+static int output_send(const struct link *link)
+{
+    size_t n;
+    void *output = channel_take(link->channel, &n);
+    const int error = output != NULL ? transfer_send(link->fd, output, n) : 0;
+    free(output);
+    return error;
+}
+
+/* Waits for some bytes, and returns their number. 0: there are none, and errno says why. */
+static size_t input_receive(const struct link *link)
+{
+    ssize_t n;
+    do {
+        n = recv(link->fd, link->input, INPUT_BYTES, 0);
+    } while (n < 0 && errno == EINTR);
+    if (n == 0) {
+        errno = ECONNRESET;
+    }
+    return n > 0 ? (size_t)n : 0;
+}
+
+enum link_greeted link_greet(struct link *link, struct tls *tls, const struct preamble *preamble,
+                             char *reason, size_t reason_size)
+{
+    struct greeting greeting;
+    link->input = malloc(INPUT_BYTES);
+    if (link->input == NULL || greeting_call(&greeting, tls, preamble) != 0) {
+        snprintf(reason, reason_size, "out of memory");
+        return LINK_FAILED;
+    }
+    link->channel = greeting.channel;
+    for (size_t n = 0;;) {
+        const bool has_answered = n > 0;
+        const enum greeting_result result = greeting_step(&greeting, link->input, n);
+        (void)output_send(link); /* After a failure, the cause may still be there to read */
+        if (result != GREETING_WAITS) {
+            snprintf(reason, reason_size, "%s", greeting.refusal);
+            return result == GREETING_DONE ? LINK_GREETED : LINK_FAILED;
+        }
+        n = input_receive(link);
+        if (n == 0) {
+            const bool is_unanswered = !has_answered && errno == ECONNRESET;
+            snprintf(reason, reason_size, "%s",
+                     is_unanswered ? GREETING_UNANSWERED : strerror(errno));
+            return is_unanswered ? LINK_UNANSWERED : LINK_FAILED;
+        }
+    }
+}
+
+int link_send(struct link *link, const void *bytes, size_t n)
+{
+    if (link->channel == NULL) {
+        return transfer_send(link->fd, bytes, n);
+    }
+    for (size_t at = 0; at < n; at += OUTPUT_BYTES_MAX) {
+        const size_t part = n - at < OUTPUT_BYTES_MAX ? n - at : OUTPUT_BYTES_MAX;
+        if (channel_reserve(link->channel, part) != 0 ||
+            channel_write(link->channel, (const unsigned char *)bytes + at, part) != 0 ||
+            channel_flush(link->channel) != 0) {
+            errno = ENOMEM;
+            return -1;
+        }
+        if (output_send(link) != 0) {
+            return -1;
+        }
+    }
+    return 0;
+}
+
+int link_receive(struct link *link, void *ret_bytes, size_t n)
+{
+    if (link->channel == NULL) {
+        return transfer_receive(link->fd, ret_bytes, n);
+    }
+    for (size_t at = 0; at < n;) {
+        const ssize_t part = channel_read(link->channel, (unsigned char *)ret_bytes + at, n - at);
+        if (part < 0) {
+            errno = EPROTO;
+            return -1;
+        }
+        at += (size_t)part;
+        if (part == 0) {
+            const size_t received = input_receive(link);
+            if (received == 0) {
+                return -1;
+            }
+            channel_feed(link->channel, link->input, received);
+        }
+    }
+    return 0;
+}
+
+void link_close(struct link *link)
+{
+    if (link->fd >= 0) {
+        close(link->fd);
+    }
+    channel_free(link->channel);
+    free(link->input);
+    *link = (struct link){.fd = -1};
+}

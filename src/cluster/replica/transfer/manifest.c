@@ -1,0 +1,95 @@
+/* See manifest.h. Any thread. */
+#include "cluster/replica/transfer/manifest.h"
+
+#include "base/bytes.h"
+#include "base/file.h"
+
+#include <errno.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+#define MAGIC        "TKVMANI"
+#define VERSION      1
+#define HEADER_BYTES 56
+#define HASH_BYTES   8
+
+void manifest_close(struct manifest *manifest)
+{
+    raft_configuration_close(&manifest->configuration);
+}
+
+int manifest_encode(const struct manifest *manifest, void **ret_bytes, size_t *ret_n)
+{
+    struct raft_buffer configuration;
+    if (raft_configuration_encode(&manifest->configuration, &configuration) != 0) {
+        return RAFT_NOMEM;
+    }
+    size_t n = HEADER_BYTES + configuration.len + HASH_BYTES;
+    unsigned char *bytes = malloc(n);
+    if (bytes != NULL) {
+        memcpy(bytes, MAGIC, 8);
+        little_endian_put(bytes + 8, VERSION, 8);
+        little_endian_put(bytes + 16, manifest->cluster_id, 8);
+        little_endian_put(bytes + 24, manifest->index, 8);
+        little_endian_put(bytes + 32, manifest->term, 8);
+        little_endian_put(bytes + 40, manifest->configuration_index, 8);
+        little_endian_put(bytes + 48, configuration.len, 8);
+        memcpy(bytes + HEADER_BYTES, configuration.base, configuration.len);
+        little_endian_put(bytes + n - HASH_BYTES, XXH3_64bits(bytes, n - HASH_BYTES), 8);
+        *ret_bytes = bytes;
+        *ret_n = n;
+    }
+    raft_free(configuration.base);
+    return bytes != NULL ? 0 : RAFT_NOMEM;
+}
+
+int manifest_decode(const void *bytes, size_t n, struct manifest *ret_manifest)
+{
+    const unsigned char *from = bytes;
+    if (n < HEADER_BYTES + HASH_BYTES || n > MANIFEST_BYTES_MAX || memcmp(from, MAGIC, 8) != 0 ||
+        little_endian_get(from + 8, 8) != VERSION ||
+        little_endian_get(from + 48, 8) != n - HEADER_BYTES - HASH_BYTES ||
+        little_endian_get(from + n - HASH_BYTES, 8) != XXH3_64bits(from, n - HASH_BYTES)) {
+        return RAFT_MALFORMED;
+    }
+    struct manifest manifest = {.cluster_id = little_endian_get(from + 16, 8),
+                                .index = little_endian_get(from + 24, 8),
+                                .term = little_endian_get(from + 32, 8),
+                                .configuration_index = little_endian_get(from + 40, 8)};
+    if (manifest.index == 0 || manifest.term == 0 ||
+        manifest.configuration_index > manifest.index || manifest.configuration_index == 0) {
+        return RAFT_MALFORMED;
+    }
+    struct raft_buffer configuration;
+    /* The decoder copies what it needs, but its parameter is not const. */
+    configuration.len = little_endian_get(from + 48, 8);
+    configuration.base = malloc(configuration.len > 0 ? configuration.len : 1);
+    if (configuration.base == NULL) {
+        return RAFT_NOMEM;
+    }
+    memcpy(configuration.base, from + HEADER_BYTES, configuration.len);
+    raft_configuration_init(&manifest.configuration);
+    int rv = raft_configuration_decode(&configuration, &manifest.configuration);
+    free(configuration.base);
+    if (rv == 0) {
+        *ret_manifest = manifest;
+    }
+    return rv;
+}
+
+int manifest_load(const char *path, struct manifest *ret_manifest)
+{
+    unsigned char *bytes = malloc(MANIFEST_BYTES_MAX + 2); /* One too many, and the NUL */
+    if (bytes == NULL) {
+        return RAFT_NOMEM;
+    }
+    const ssize_t n = file_load(AT_FDCWD, path, bytes, MANIFEST_BYTES_MAX + 2);
+    int rv = n >= 0            ? manifest_decode(bytes, (size_t)n, ret_manifest)
+             : errno == ENOENT ? RAFT_NOTFOUND
+                               : RAFT_IOERR;
+    free(bytes);
+    return rv;
+}

@@ -1,0 +1,43 @@
+/* Describes where in the log a state from another node belongs.
+ *
+ * The leader sends the manifest before the state. On disk it lies beside the state, as
+ * state/N/manifest. Integers are little-endian:
+ *
+ *   8 bytes   "TKVMANI" and a zero
+ *   u64       version
+ *   u64       cluster id
+ *   u64       index
+ *   u64       term
+ *   u64       index of the configuration
+ *   u64       size of the configuration
+ *             configuration, as libraft encodes it
+ *   u64       XXH3-64 of everything before
+ */
+#ifndef TIERKV_CLUSTER_REPLICA_TRANSFER_MANIFEST_H
+#define TIERKV_CLUSTER_REPLICA_TRANSFER_MANIFEST_H
+
+#include <raft.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define MANIFEST_BYTES_MAX 65536
+
+struct manifest {
+    uint64_t cluster_id;
+    raft_index index;
+    raft_term term; /* Of the entry at the index */
+    raft_index configuration_index;
+    struct raft_configuration configuration; /* Freed by manifest_close */
+};
+
+void manifest_close(struct manifest *manifest);
+
+/* *ret_bytes comes from malloc and belongs to the caller. 0 or RAFT_NOMEM. */
+int manifest_encode(const struct manifest *manifest, void **ret_bytes, size_t *ret_n);
+/* 0, RAFT_MALFORMED or RAFT_NOMEM. */
+int manifest_decode(const void *bytes, size_t n, struct manifest *ret_manifest);
+
+/* 0. RAFT_NOTFOUND: there is no file. RAFT_MALFORMED. RAFT_NOMEM. RAFT_IOERR with errno. */
+int manifest_load(const char *path, struct manifest *ret_manifest);
+
+#endif

@@ -1,0 +1,316 @@
+/* Sends the state to a node that lacks it: see transfer.h.
+ *
+ * Each transfer has a slot. The Raft loop accepts the connection, notes from where on the log must
+ * stay, and starts a thread. The thread takes a checkpoint. It asks the loop for the matching term
+ * and configuration, because the core belongs to the loop. Then it sends everything. Afterwards the
+ * log stays for a while: the node has to start, and then receives the entries written during the
+ * transfer. */
+#include "cluster/replica/transfer/transfer.h"
+
+#include "base/bytes.h"
+#include "base/clock.h"
+#include "cluster/peer/wire.h"
+#include "cluster/replica/replica_private.h"
+#include "cluster/replica/transfer/manifest.h"
+#include "runtime/log.h"
+
+#include "tiers/checkpoint.h"
+
+#include <errno.h>
+#include <linux/sockios.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+/* How long the log waits, after the transfer, for the node to confirm more entries. */
+#define HOLD_MS_MAX     60000
+#define WINDOW_PAUSE_NS 1000000
+/* A code for the sink, outside the engine's codes. */
+#define SINK_BROKEN -1000
+
+/* ---- The thread ---- */
+
+/* Waits until the average rate is within the limit. */
+static void throttle(struct transfer_serving *serving, size_t n)
+{
+    uint64_t limit = serving->replica->options.transfer_bytes_per_second_max;
+    serving->sent_bytes += n;
+    if (limit == 0) {
+        return;
+    }
+    double elapsed = (double)(clock_now_ns() - serving->began_ns) / 1e9;
+    double ahead = (double)serving->sent_bytes / (double)limit - elapsed;
+    if (ahead < 0.005) {
+        return;
+    }
+    struct timespec pause = {.tv_sec = (time_t)ahead,
+                             .tv_nsec = (long)((ahead - (double)(time_t)ahead) * 1e9)};
+    nanosleep(&pause, NULL);
+}
+
+/* How many bytes may be sent now. On a narrow link heartbeats would otherwise wait behind the state. TCP's
+ * acknowledgements are the receipts. If the socket has failed, sending tells. */
+static size_t window_room(struct transfer_serving *serving)
+{
+    struct tcp_info info;
+    socklen_t size = sizeof(info);
+    int queued;
+    if (getsockopt(serving->link.fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0 ||
+        info.tcpi_state != TCP_ESTABLISHED || ioctl(serving->link.fd, SIOCOUTQ, &queued) != 0) {
+        return SIZE_MAX;
+    }
+    const uint64_t now_ms = clock_now_ms();
+    if ((size_t)queued < serving->queued_bytes) {
+        window_arrived(&serving->window, serving->queued_bytes - (size_t)queued,
+                       info.tcpi_rtt / 1000, now_ms);
+    }
+    serving->queued_bytes = (size_t)queued;
+    const size_t most = window_bytes(&serving->window, now_ms);
+    return serving->queued_bytes <= most - most / 4 ? most - serving->queued_bytes : 0;
+}
+
+static int stream_write(void *context, const void *bytes, size_t n)
+{
+    struct transfer_serving *serving = context;
+    for (size_t at = 0; at < n;) {
+        const size_t room = window_room(serving), part = n - at < room ? n - at : room;
+        if (serving->thread.stopping ||
+            link_send(&serving->link, (const char *)bytes + at, part) != 0) {
+            return SINK_BROKEN;
+        }
+        if (part == 0) {
+            nanosleep(&(struct timespec){.tv_nsec = WINDOW_PAUSE_NS}, NULL);
+        }
+        serving->queued_bytes += part;
+        at += part;
+    }
+    throttle(serving, n);
+    return 0;
+}
+
+/* Asks the Raft loop for the manifest. False: the loop has none. */
+static bool manifest_ask(struct transfer_serving *serving, raft_index index)
+{
+    thread_lock(&serving->thread);
+    serving->asked = index;
+    thread_unlock(&serving->thread);
+    replica_loop_wake(serving->replica);
+    thread_lock(&serving->thread);
+    while (serving->asked != 0 && !serving->thread.stopping) {
+        thread_wait(&serving->thread, NULL);
+    }
+    bool known = serving->asked == 0 && serving->manifest != NULL;
+    thread_unlock(&serving->thread);
+    return known;
+}
+
+static const char *state_send(struct transfer_serving *serving, struct tiers_checkpoint *checkpoint)
+{
+    struct tiers_position position;
+    tiers_checkpoint_position(checkpoint, &position);
+    if (!manifest_ask(serving, position.index)) {
+        return "the log no longer has the entries that follow the stored state";
+    }
+    unsigned char length[4];
+    little_endian_put(length, serving->manifest_bytes, sizeof(length));
+    if (stream_write(serving, length, sizeof(length)) != 0 ||
+        stream_write(serving, serving->manifest, serving->manifest_bytes) != 0) {
+        return "the connection broke";
+    }
+    int error = tiers_checkpoint_write(checkpoint, stream_write, serving);
+    if (error == SINK_BROKEN) {
+        return "the connection broke";
+    }
+    return error != 0 ? tiers_strerror(error) : NULL;
+}
+
+static void serving_run(void *argument)
+{
+    struct transfer_serving *serving = argument;
+    struct tiers_checkpoint *checkpoint = NULL;
+    const char *failure = NULL;
+    /* The manifest names the cluster by its present id, which the state must have. */
+    int error = tiers_flush(serving->replica->tiers);
+    if (error == 0) {
+        error = tiers_checkpoint_open(serving->replica->tiers, &checkpoint);
+    }
+    if (error != 0) {
+        failure = tiers_strerror(error);
+    } else {
+        failure = state_send(serving, checkpoint);
+        tiers_checkpoint_close(checkpoint);
+    }
+    if (failure == NULL) {
+        log_info("state sent", LOG_HEX("raft_id", serving->peer),
+                 LOG_U64("bytes", serving->sent_bytes));
+    } else {
+        log_warning("state not sent", LOG_HEX("raft_id", serving->peer),
+                    LOG_TEXT("reason", failure), LOG_U64("bytes", serving->sent_bytes));
+    }
+    atomic_store(&serving->ended, true);
+    replica_loop_wake(serving->replica);
+}
+
+/* ---- The loop ---- */
+
+static struct transfer_serving *slot_for(struct replica *replica, uint64_t peer)
+{
+    for (size_t i = 0; i < TRANSFERS_MAX; i++) {
+        if (replica->servings[i].used && replica->servings[i].peer == peer) {
+            return replica->servings[i].thread.started ? NULL : &replica->servings[i];
+        }
+    }
+    for (size_t i = 0; i < TRANSFERS_MAX; i++) {
+        if (!replica->servings[i].used) {
+            return &replica->servings[i];
+        }
+    }
+    return NULL;
+}
+
+static void slot_free(struct transfer_serving *serving)
+{
+    free(serving->manifest);
+    memset(serving, 0, sizeof(*serving));
+}
+
+void transfer_serve(struct replica *replica, const struct preamble *preamble, int fd)
+{
+    struct transfer_serving *serving = slot_for(replica, preamble->source);
+    if (serving == NULL || !driver_is_leader(&replica->driver) ||
+        driver_server_find(&replica->driver, preamble->source) == NULL) {
+        close(fd);
+        return;
+    }
+    if (serving->used) {
+        slot_free(serving);
+    }
+    serving->used = true;
+    serving->replica = replica;
+    serving->peer = preamble->source;
+    serving->link = (struct link){.fd = fd, .channel = wire_channel_take(replica->wire)};
+    /* Any later checkpoint contains all that is durable now. */
+    serving->hold = atomic_load(&replica->truncation.durable_index);
+    serving->began_ns = clock_now_ns();
+    transfer_socket_configure(fd);
+    log_info("state is being sent", LOG_HEX("raft_id", serving->peer),
+             LOG_TEXT("address", preamble->address),
+             LOG_TEXT("tls", serving->link.channel != NULL ? "yes" : "no"));
+    if (thread_start(&serving->thread, "transfer", serving_run, serving) != 0) {
+        link_close(&serving->link);
+        slot_free(serving);
+    }
+}
+
+/* NULL: the log does not have that index, or memory is short. */
+static void *manifest_for(struct replica *replica, raft_index index, size_t *ret_bytes)
+{
+    struct driver *driver = &replica->driver;
+    struct manifest manifest = {.cluster_id = state_cluster_id(replica->state), .index = index};
+    bool is_snapshot = index == driver->snapshot_index && index > 0;
+    /* After a restart the state may contain entries that the core does not know to be committed, or
+     * the log may begin right after it. A node may need this state before anything can be
+     * committed. */
+    if (!(is_snapshot || log_cache_has(&driver->log, index)) || index > driver->applied ||
+        driver_configuration_applied(driver, index, &manifest.configuration,
+                                     &manifest.configuration_index) != 0) {
+        return NULL;
+    }
+    manifest.term = is_snapshot ? driver->snapshot_term : log_cache_at(&driver->log, index)->term;
+    /* The configuration may be newer than the index. It is committed, and its entry will come
+     * again. */
+    if (manifest.configuration_index > index) {
+        manifest.configuration_index = index;
+    }
+    void *bytes = NULL;
+    if (manifest_encode(&manifest, &bytes, ret_bytes) != 0) {
+        bytes = NULL;
+    }
+    raft_configuration_close(&manifest.configuration);
+    return bytes;
+}
+
+static void manifest_answer(struct replica *replica, struct transfer_serving *serving)
+{
+    thread_lock(&serving->thread);
+    if (serving->asked != 0) {
+        serving->hold = serving->asked;
+        serving->manifest = manifest_for(replica, serving->asked, &serving->manifest_bytes);
+        serving->asked = 0;
+        thread_notify(&serving->thread);
+    }
+    thread_unlock(&serving->thread);
+}
+
+void transfer_serve_poll(struct replica *replica)
+{
+    for (size_t i = 0; i < TRANSFERS_MAX; i++) {
+        struct transfer_serving *serving = &replica->servings[i];
+        if (!serving->thread.started) {
+            continue;
+        }
+        manifest_answer(replica, serving);
+        if (!atomic_load(&serving->ended)) {
+            continue;
+        }
+        thread_join(&serving->thread);
+        link_close(&serving->link);
+        serving->hold_until_ms = replica_now_ms(replica) + HOLD_MS_MAX;
+    }
+}
+
+/* Whether the node needs the old log no longer. It needs the log until it has confirmed what this
+ * node's engine holds durably. The wait also ends if the node confirms nothing more for a while. */
+static bool hold_is_over(struct replica *replica, struct transfer_serving *serving)
+{
+    if (!driver_is_leader(&replica->driver)) {
+        return true;
+    }
+    uint64_t now = replica_now_ms(replica);
+    raft_index match = 0;
+    if (raft_match_index(&replica->driver.raft, serving->peer, &match) == 0 &&
+        match > serving->hold) {
+        serving->hold = match;
+        serving->hold_until_ms = now + HOLD_MS_MAX;
+    }
+    return now >= serving->hold_until_ms ||
+           match >= atomic_load(&replica->truncation.durable_index);
+}
+
+raft_index transfer_serve_hold(struct replica *replica)
+{
+    raft_index least = UINT64_MAX;
+    for (size_t i = 0; i < TRANSFERS_MAX; i++) {
+        struct transfer_serving *serving = &replica->servings[i];
+        if (!serving->used) {
+            continue;
+        }
+        if (!serving->thread.started && hold_is_over(replica, serving)) {
+            slot_free(serving);
+        } else if (serving->hold < least) {
+            least = serving->hold;
+        }
+    }
+    return least;
+}
+
+void transfer_serve_stop(struct replica *replica)
+{
+    for (size_t i = 0; i < TRANSFERS_MAX; i++) {
+        struct transfer_serving *serving = &replica->servings[i];
+        if (serving->thread.started) {
+            thread_ask_to_stop(&serving->thread);
+            shutdown(serving->link.fd, SHUT_RDWR);
+            thread_join(&serving->thread);
+            link_close(&serving->link);
+        }
+        if (serving->used) {
+            slot_free(serving);
+        }
+    }
+}

@@ -1,0 +1,89 @@
+/* State transfer: a node whose log is too old to be continued gets the whole state from the leader.
+ *
+ * The node opens a special connection (PREAMBLE_STATE) to the leader. The leader answers with a
+ * manifest (manifest.h) and a checkpoint of its engine (include/tiers/checkpoint.h). Each side uses
+ * a thread of its own, so that no Raft loop waits.
+ *
+ * The receiver stores the state beside the present one. Once it is complete and durable, one atomic
+ * switch makes it current, and the node starts again on it. After any failure the new state is
+ * abandoned, and the transfer starts again. So a node always has the old state or the new one.
+ *
+ * On the wire after the preamble: u32 size of the manifest, manifest, checkpoint. The connection uses
+ * TLS by the same rules as those for messages (peer/call.h). */
+#ifndef TIERKV_CLUSTER_REPLICA_TRANSFER_TRANSFER_H
+#define TIERKV_CLUSTER_REPLICA_TRANSFER_TRANSFER_H
+
+#include "base/thread.h"
+#include "cluster/peer/preamble.h"
+#include "cluster/peer/window.h"
+#include "cluster/replica/transfer/link.h"
+
+#include <raft.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <time.h>
+
+struct replica;
+
+/* ---- Sending: serve.c ---- */
+
+/* A state transfer to another node, under way or just ended. Only serve.c writes it. */
+#define TRANSFERS_MAX 2
+struct transfer_serving {
+    bool used;
+    struct replica *replica;
+    uint64_t peer;
+    raft_index hold; /* Entries after this one must stay in the log */
+    uint64_t hold_until_ms;
+    struct link link;
+    uint64_t began_ns; /* By clock_now_ns */
+    uint64_t sent_bytes;
+    struct window window;
+    size_t queued_bytes; /* Sent, and not known to have arrived */
+    _Atomic bool ended;
+
+    /* Its lock guards the members below. It has the usual priority: the cluster lacks a member until the transfer
+     * ends, and other programs on a busy machine would get the time. */
+    struct thread thread;
+    raft_index asked; /* The thread wants the manifest of this index; 0: it wants none */
+    void *manifest;   /* The loop's answer; NULL: it has no manifest for that index */
+    size_t manifest_bytes;
+};
+
+/* Raft loop. Answers the request that came over `fd`, and takes ownership of it and of its channel. For the wire's serve_state. */
+void transfer_serve(struct replica *replica, const struct preamble *preamble, int fd);
+/* Raft loop, after a wake-up. Answers the questions of the threads, and joins those that have
+ * ended. */
+void transfer_serve_poll(struct replica *replica);
+/* Raft loop. A node that received a state still needs the entries after this index. UINT64_MAX:
+ * none are needed. */
+raft_index transfer_serve_hold(struct replica *replica);
+/* Ends the threads. Raft loop, or any thread after the loop has ended. */
+void transfer_serve_stop(struct replica *replica);
+
+/* ---- Receiving: fetch.c ---- */
+
+/* Only fetch.c writes it. */
+struct transfer_fetching {
+    struct transfer_fetch *fetch; /* NULL: no fetch is under way */
+    bool done;                    /* A newer state is stored, for the next start */
+    uint64_t after_ms, pause_ms;  /* When the next attempt may begin, and the pause before it */
+    uint64_t n_damaged;           /* Attempts that ended with a wrong checksum */
+};
+
+/* Raft loop. Begins a transfer, unless one is under way, one has just failed, or this node cannot
+ * replace its state. */
+void transfer_fetch(struct replica *replica);
+/* Raft loop, after a wake-up. */
+void transfer_fetch_poll(struct replica *replica);
+void transfer_fetch_stop(struct replica *replica);
+
+/* ---- Both: transfer.c ---- */
+
+/* Blocking, on a socket with timeouts. 0 if all bytes were moved, or -1 with errno. */
+int transfer_send(int fd, const void *bytes, size_t n);
+int transfer_receive(int fd, void *bytes, size_t n);
+/* Makes the socket blocking, with a time limit for each read and write. */
+void transfer_socket_configure(int fd);
+
+#endif

@@ -1,0 +1,276 @@
+/* Keeps the log short. The log can forget entries that the engine holds durably. A manifest
+ * snapshot at such an index tells the core and the backend so. Some of those entries stay
+ * in memory for followers that are a little behind. Older entries stay on disk for members that
+ * were away, and for nodes that received a copy of the state. */
+#include "cluster/replica/truncate.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include "base/disk.h"
+
+#include <sys/statvfs.h>
+
+#define ABSENT_MS_MAX 600000
+/* Up to this log_cache_bytes, half of it is for flushed entries. More memory is mostly for larger flushes. */
+#define SMALL_CACHE_BYTES (16u << 20)
+/* A start applies this much in about a second, even if it is all tiny writes. Compression hides it in the log. */
+#define REPLAY_BYTES (32u << 20)
+/* What the files may take beyond the entries that are worth a truncation. */
+#define PADDING_BYTES (24u << 20)
+
+/* Flushed entries that stay in memory. */
+static size_t kept_bytes(const struct replica *replica)
+{
+    const size_t bytes = replica->options.log_cache_bytes;
+    return bytes <= SMALL_CACHE_BYTES ? bytes / 2
+                                      : SMALL_CACHE_BYTES / 2 + (bytes - SMALL_CACHE_BYTES) / 8;
+}
+
+static size_t entry_bytes(const struct log_cache *log, raft_index index)
+{
+    return log_cache_at(log, index)->payload.len + sizeof(struct log_slot);
+}
+
+size_t truncate_unflushed_bytes(const struct replica *replica)
+{
+    /* The first entry does not count: a large one that no truncation frees would stop all writes for ever. */
+    const struct log_cache *log = &replica->driver.log;
+    const size_t bytes =
+        log_cache_has(log, log->first) ? log->bytes - entry_bytes(log, log->first) : 0;
+    return bytes > kept_bytes(replica) ? bytes - kept_bytes(replica) : 0;
+}
+
+size_t truncate_unflushed_bytes_max(const struct replica *replica)
+{
+    return 2 * replica->options.log_cache_bytes - kept_bytes(replica);
+}
+
+size_t truncate_follower_bytes_max(const struct replica *replica)
+{
+    const size_t bytes = replica->options.log_cache_bytes;
+    return 2 * (bytes + (bytes < SMALL_CACHE_BYTES ? bytes : SMALL_CACHE_BYTES));
+}
+
+/* How many entries up to `index` fit into keep_bytes; at least 1. An entry that is too large must
+ * not stay because of later ones: it would fill the log. */
+static unsigned trailing_entries(const struct log_cache *log, raft_index index, size_t keep_bytes)
+{
+    size_t bytes = entry_bytes(log, index);
+    unsigned n = 1;
+    while (--index >= log->first && n < UINT32_MAX) {
+        bytes += entry_bytes(log, index);
+        if (bytes > keep_bytes) {
+            break;
+        }
+        n++;
+    }
+    return n;
+}
+
+/* The first index at which a truncation frees enough.
+ * Computed once for each first entry of the log. */
+static raft_index index_worth_it(struct replica *replica)
+{
+    struct truncation *truncation = &replica->truncation;
+    const struct log_cache *log = &replica->driver.log;
+    if (truncation->first_seen == log->first && truncation->worth_it <= log->last) {
+        return truncation->worth_it;
+    }
+    truncation->first_seen = log->first;
+    truncation->worth_it = log->first;
+    size_t bytes = 0;
+    while (truncation->worth_it <= log->last) {
+        bytes += entry_bytes(log, truncation->worth_it);
+        if (bytes >= kept_bytes(replica) / 2 * 3) {
+            break;
+        }
+        truncation->worth_it++;
+    }
+    return truncation->worth_it;
+}
+
+/* A write takes a whole block, so the files of few small entries can be large. Returns the first entry that is to
+ * stay then; 0: they are small enough. */
+static raft_index first_by_files(const struct replica *replica)
+{
+    const uint64_t bytes_max = 2 * kept_bytes(replica) + PADDING_BYTES;
+    raft_index low = replica->driver.log.first, high = replica->driver.log.last;
+    if (log_bytes_from(replica->backend.log, low) <= bytes_max) {
+        return 0;
+    }
+    while (low < high) {
+        const raft_index middle = low + (high - low) / 2;
+        if (log_bytes_from(replica->backend.log, middle) > bytes_max / 2) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static raft_index wanted_by_absent(const struct replica *replica)
+{
+    const struct truncation *truncation = &replica->truncation;
+    return replica_now_ms(replica) < truncation->absent_until_ms &&
+                   truncation->absent_index >= driver_log_first(&replica->driver)
+               ? truncation->absent_index
+               : UINT64_MAX;
+}
+
+void truncate_keep_for_absent(struct replica *replica, raft_index index)
+{
+    const raft_index earlier = wanted_by_absent(replica);
+    replica->truncation.absent_index = earlier < index ? earlier : index;
+    replica->truncation.absent_until_ms = replica_now_ms(replica) + ABSENT_MS_MAX;
+}
+
+/* The last confirmed entry of the member that is furthest behind, among those that the log can
+ * continue. */
+static raft_index wanted_by_members(const struct replica *replica)
+{
+    const struct driver *driver = &replica->driver;
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    raft_index least = wanted_by_absent(replica);
+    for (unsigned i = 0; i < configuration->n; i++) {
+        raft_index match;
+        if (configuration->servers[i].id != driver->raft.id &&
+            raft_match_index(&driver->raft, configuration->servers[i].id, &match) == 0 &&
+            match >= driver_log_first(driver) && match < least) {
+            least = match;
+        }
+    }
+    return least;
+}
+
+/* Whether the disk has room for entries that only other nodes need. */
+static bool disk_has_room(const struct replica *replica)
+{
+    const struct replica_options *options = &replica->options;
+    struct statvfs fs;
+    return log_bytes(replica->backend.log) <
+               options->log_retained_bytes + options->transfer_log_bytes_max &&
+           (statvfs(options->directory, &fs) != 0 ||
+            disk_free_bytes(&fs) >= 2 * options->disk_free_bytes_min);
+}
+
+/* The first entry that other nodes still need, though this node does not. UINT64_MAX: none. */
+static raft_index wanted_by_others(struct replica *replica)
+{
+    raft_index transfers = transfer_serve_hold(replica);
+    raft_index members = UINT64_MAX;
+    if (driver_is_leader(&replica->driver) &&
+        log_bytes(replica->backend.log) < replica->options.log_retained_bytes) {
+        members = wanted_by_members(replica);
+    }
+    return members < transfers ? members : transfers;
+}
+
+void truncate_flush_ask(const struct replica *replica, raft_index *asked)
+{
+    raft_index durable = atomic_load(&replica->truncation.durable_index);
+    if (*asked != durable + 1) {
+        *asked = durable + 1;
+        tiers_flush_soon(replica->tiers);
+    }
+}
+
+/* Early enough for a flush to end before writes are slowed, at half of the limit. Overwriting one key makes the log longer
+ * without more dirty records, so the engine might wait for its interval. */
+static bool needs_flush(const struct replica *replica)
+{
+    const struct truncation *truncation = &replica->truncation;
+    const raft_index durable = atomic_load(&truncation->durable_index);
+    const size_t bytes = truncate_unflushed_bytes_max(replica) / 8 * 3;
+    const bool replay_is_long = truncation->applied_after == durable &&
+                                truncation->applied_bytes >= bytes &&
+                                truncation->applied_bytes >= REPLAY_BYTES;
+    return (replay_is_long || truncate_unflushed_bytes(replica) >= bytes) &&
+           durable < replica->driver.committed_seen;
+}
+
+void truncate_applied(struct replica *replica, size_t bytes)
+{
+    struct truncation *truncation = &replica->truncation;
+    const raft_index durable = atomic_load(&truncation->durable_index);
+    if (truncation->applied_after != durable) {
+        truncation->applied_after = durable;
+        truncation->applied_bytes = 0;
+    }
+    truncation->applied_bytes += bytes;
+}
+
+static void log_shorten(struct replica *replica)
+{
+    struct driver *driver = &replica->driver;
+    raft_index index = atomic_load(&replica->truncation.durable_index);
+    raft_index wanted = wanted_by_others(replica);
+    /* What a transfer needed goes once it has ended, even if no write follows. */
+    if (wanted == UINT64_MAX &&
+        log_bytes(replica->backend.log) > replica->options.log_retained_bytes) {
+        raft_index history = history_feed_wants(replica, false);
+        log_trim(replica->backend.log, 0,
+                 history < driver->log.first ? history : driver->log.first);
+    }
+    const bool is_small = driver->log.bytes < 2 * kept_bytes(replica);
+    const raft_index first = is_small ? first_by_files(replica) : 0;
+    if ((is_small && first == 0) || driver->failed || driver->closing) {
+        return;
+    }
+    /* When the received state is complete, it may be older than the durable state here. It then
+     * needs the log from its own index on. */
+    if (replica->fetching.fetch != NULL || replica->fetching.done) {
+        return;
+    }
+    if (index > driver->committed_seen) {
+        index = driver->committed_seen;
+    }
+    if (index > driver->raft.last_stored) {
+        index = driver->raft.last_stored;
+    }
+    if (!log_cache_has(&driver->log, index) ||
+        index < (is_small ? first : index_worth_it(replica))) {
+        return;
+    }
+    const unsigned trailing = is_small ? (unsigned)(index - first + 1)
+                                       : trailing_entries(&driver->log, index, kept_bytes(replica));
+    if (index - driver->log.first < trailing) {
+        return; /* It would free nothing */
+    }
+    wanted = disk_has_room(replica) ? wanted : UINT64_MAX;
+    raft_index history = history_feed_wants(replica, true);
+    unsigned char contents[BACKEND_SNAPSHOT_BYTES];
+    backend_snapshot_contents(state_cluster_id(replica->state), index, contents);
+    driver_snapshot(driver, index, trailing, history < wanted ? history : wanted, contents,
+                    sizeof(contents));
+}
+
+void truncate_log_if_long(struct replica *replica)
+{
+    /* Read first: a flush that ends during the truncation has made room that is not free yet. */
+    const raft_index durable = atomic_load(&replica->truncation.durable_index);
+    log_shorten(replica);
+    if (!replica->driver.failed && !replica->driver.closing && needs_flush(replica) &&
+        durable == atomic_load(&replica->truncation.durable_index)) {
+        (void)history_feed_wants(replica, true); /* The engine may wait for the history */
+        truncate_flush_ask(replica, &replica->truncation.flush_asked);
+    }
+}
+
+void truncate_turn(struct replica *replica)
+{
+    if (needs_flush(replica) &&
+        replica->truncation.flush_asked != atomic_load(&replica->truncation.durable_index) + 1) {
+        truncate_log_if_long(replica);
+    }
+}
+
+void replica_on_durable(struct replica *replica, uint64_t index)
+{
+    /* Two threads may report at once, the older index last. */
+    uint64_t known = atomic_load(&replica->truncation.durable_index);
+    while (known < index &&
+           !atomic_compare_exchange_weak(&replica->truncation.durable_index, &known, index)) {
+    }
+    replica_loop_wake(replica);
+}

@@ -1,0 +1,43 @@
+/* Keeps the log short. Raft loop. */
+#ifndef TIERKV_CLUSTER_REPLICA_TRUNCATE_H
+#define TIERKV_CLUSTER_REPLICA_TRUNCATE_H
+
+#include <raft.h>
+#include <stdatomic.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct replica;
+
+/* Only truncate.c writes it. */
+struct truncation {
+    _Atomic uint64_t
+        durable_index;       /* Any thread. The engine holds the entries up to here durably */
+    raft_index flush_asked;  /* See truncate_flush_ask */
+    raft_index first_seen;   /* The log's first index when worth_it was computed */
+    raft_index worth_it;     /* See index_worth_it */
+    raft_index absent_index; /* See truncate_keep_for_absent */
+    uint64_t absent_until_ms;
+    uint64_t applied_bytes; /* Since the durable index became applied_after */
+    raft_index applied_after;
+};
+
+/* Also asks for a flush if the log stays long. */
+void truncate_log_if_long(struct replica *replica);
+/* The same if that flush is due; otherwise cheap enough for each turn. */
+void truncate_turn(struct replica *replica);
+/* An entry was applied that has this size without compression. */
+void truncate_applied(struct replica *replica, size_t bytes);
+/* A node leaves that has the log up to `index`. It may only restart, so it counts as a member for a while. */
+void truncate_keep_for_absent(struct replica *replica, raft_index index);
+/* Bytes of the log in memory that a flush and a truncation can free, and a leader's limit for them. The
+ * log then takes twice log_cache_bytes. */
+size_t truncate_unflushed_bytes(const struct replica *replica);
+size_t truncate_unflushed_bytes_max(const struct replica *replica);
+/* A follower's limit for all committed entries in memory. */
+size_t truncate_follower_bytes_max(const struct replica *replica);
+/* Asks the engine for a flush, once for each of its flushes. *asked belongs to the caller: 1 + the
+ * durable index at its last request; 0: none yet. */
+void truncate_flush_ask(const struct replica *replica, raft_index *asked);
+
+#endif

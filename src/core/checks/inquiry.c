@@ -1,0 +1,261 @@
+/* See inquiry.h. */
+#include "core/checks/inquiry.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define SILENCE_MS  3000 /* One question may get lost in this time */
+#define GRACE_MS    2000
+#define UNKNOWN_MAX 30 /* Answers of a voter whose catalog lags */
+
+static uint64_t later(uint64_t a_ms, uint64_t b_ms)
+{
+    return a_ms > b_ms ? a_ms : b_ms;
+}
+
+/* ---- Voters ---- */
+
+/* Returns n_seats if there is none. */
+static size_t seat_find(const struct inquiries *inquiries, uint64_t raft_id)
+{
+    size_t seat = 0;
+    while (seat < inquiries->n_seats && inquiries->seats[seat].raft_id != raft_id) {
+        seat++;
+    }
+    return seat;
+}
+
+const char *inquiries_voter_name(const struct inquiries *inquiries, uint64_t raft_id)
+{
+    const size_t seat = seat_find(inquiries, raft_id);
+    return seat < inquiries->n_seats ? inquiries->seats[seat].name : "";
+}
+
+static void seat_votes_set(struct inquiries *inquiries, size_t seat, enum witness_vote vote)
+{
+    for (struct inquiry *inquiry = inquiries->first; inquiry != NULL; inquiry = inquiry->next) {
+        inquiry->seats[seat].vote = vote;
+    }
+}
+
+/* A voter that moves to another seat is asked again. */
+static void seats_follow(struct inquiries *inquiries)
+{
+    struct replica_status status;
+    size_t n = 0;
+    if (inquiries->seated_ms == inquiries->now_ms) {
+        return;
+    }
+    inquiries->seated_ms = inquiries->now_ms;
+    replica_status(inquiries->replica, &status);
+    inquiries->run = (json_int_t)(status.run >> 1);
+    for (size_t i = 0; i < status.n_members; i++) {
+        const struct replica_member *member = &status.members[i];
+        if (member->role != REPLICA_MEMBER_VOTER ||
+            member->raft_id == replica_raft_id(inquiries->replica)) {
+            continue;
+        }
+        struct inquiry_seat *seat = &inquiries->seats[n];
+        if (n >= inquiries->n_seats || seat->raft_id != member->raft_id) {
+            *seat =
+                (struct inquiry_seat){.raft_id = member->raft_id, .answered_ms = inquiries->now_ms};
+            seat_votes_set(inquiries, n, WITNESS_UNKNOWN);
+        }
+        memcpy(seat->name, member->name, sizeof(seat->name));
+        seat->answers = member->answers;
+        n++;
+    }
+    inquiries->n_seats = n;
+}
+
+static bool seat_is_down(const struct inquiries *inquiries, size_t seat)
+{
+    return !inquiries->seats[seat].answers &&
+           inquiries->now_ms >= inquiries->listens_ms + SILENCE_MS;
+}
+
+/* ---- One inquiry ---- */
+
+void inquiry_open(struct inquiries *inquiries, struct inquiry *inquiry,
+                  const struct naming_item *check)
+{
+    if (inquiry->check != NULL) {
+        return;
+    }
+    seats_follow(inquiries);
+    *inquiry = (struct inquiry){.check = naming_item_retain(check),
+                                .result = NAMING_CRITICAL,
+                                .voter = inquiry->voter,
+                                .previous = inquiries->last,
+                                .ticket = ++inquiries->ticket,
+                                .opened_ms = inquiries->now_ms};
+    *(inquiries->last != NULL ? &inquiries->last->next : &inquiries->first) = inquiry;
+    inquiries->last = inquiry;
+}
+
+void inquiry_close(struct inquiries *inquiries, struct inquiry *inquiry)
+{
+    if (inquiry->check != NULL) {
+        *(inquiry->previous != NULL ? &inquiry->previous->next : &inquiries->first) = inquiry->next;
+        *(inquiry->next != NULL ? &inquiry->next->previous : &inquiries->last) = inquiry->previous;
+        naming_item_release(inquiry->check);
+        free(inquiry->cause);
+        *inquiry = (struct inquiry){.voter = inquiry->voter};
+    }
+}
+
+static bool vote_is_open(const struct inquiry *inquiry, size_t seat)
+{
+    return inquiry->result == NAMING_CRITICAL && inquiry->seats[seat].vote <= WITNESS_TAKEN;
+}
+
+enum inquiry_verdict inquiry_judge(const struct inquiries *inquiries, struct inquiry *inquiry,
+                                   bool has_failed)
+{
+    const uint64_t now_ms = inquiries->now_ms;
+    if (inquiry->result != NAMING_CRITICAL) {
+        return INQUIRY_REACHED;
+    }
+    inquiry->n_failures = 0;
+    for (size_t i = 0; i < inquiries->n_seats; i++) {
+        inquiry->n_failures += inquiry->seats[i].vote == WITNESS_CRITICAL;
+    }
+    if (inquiry->majority_ms == 0 &&
+        2 * (inquiry->n_failures + has_failed) > inquiries->n_seats + 1) {
+        inquiry->majority_ms = now_ms;
+    }
+    const bool is_grace_over =
+        inquiry->majority_ms != 0 &&
+        now_ms >= later(inquiry->majority_ms, inquiries->listens_ms) + GRACE_MS;
+    for (size_t i = 0; i < inquiries->n_seats; i++) {
+        const struct inquiry_seat *seat = &inquiries->seats[i];
+        const uint64_t heard_ms =
+            later(seat->answered_ms, later(inquiry->opened_ms, inquiries->listens_ms));
+        if (vote_is_open(inquiry, i) && !seat_is_down(inquiries, i) &&
+            now_ms < heard_ms + SILENCE_MS && (!is_grace_over || seat->raft_id == inquiry->voter)) {
+            return INQUIRY_PENDING;
+        }
+    }
+    return INQUIRY_FAILED;
+}
+
+/* ---- Questions ---- */
+
+static json_t *checks_list(const struct inquiries *inquiries, size_t seat)
+{
+    json_t *checks = json_array();
+    size_t counts[2] = {0}, bytes = 0;
+    for (const struct inquiry *inquiry = inquiries->first; inquiry != NULL;
+         inquiry = inquiry->next) {
+        const struct naming_item *check = inquiry->check;
+        const bool is_urgent = check->status != NAMING_CRITICAL || *check->output == '\0';
+        if (!vote_is_open(inquiry, seat) || counts[is_urgent]++ >= WITNESS_CHECKS_MAX / 2) {
+            continue;
+        }
+        if (inquiry->seats[seat].vote == WITNESS_TAKEN) {
+            json_array_append_new(checks, json_integer(inquiry->ticket));
+        } else if (bytes < WITNESS_TEXT_BYTES) {
+            json_array_append_new(checks,
+                                  json_pack("[IbssI]", inquiry->ticket, is_urgent, check->node,
+                                            check->id, check_fingerprint(check)));
+            bytes += strlen(check->node) + strlen(check->id);
+        }
+    }
+    return checks;
+}
+
+/* If it cannot be sent, the next turn tries again. */
+static void seat_ask(struct inquiries *inquiries, size_t seat, const char *host)
+{
+    json_t *checks = checks_list(inquiries, seat);
+    json_t *question =
+        json_array_size(checks) == 0
+            ? NULL
+            : json_pack("{s:I, s:s, s:O}", "run", inquiries->run, "host", host, "checks", checks);
+    char *text = question != NULL ? json_dumps(question, JSON_COMPACT) : NULL;
+    struct replica_operation *operation =
+        text != NULL ? replica_ask_new(inquiries->seats[seat].name, text, strlen(text)) : NULL;
+    if (operation != NULL) {
+        operation->asked = inquiries->seats[seat].raft_id;
+        operation->is_about_checks = true;
+        operation->reply = inquiries->inbox;
+        inquiries->seats[seat].is_asked = replica_submit(inquiries->replica, operation) == 0;
+        if (!inquiries->seats[seat].is_asked) {
+            replica_operation_free(operation);
+        }
+    }
+    free(text);
+    json_decref(question);
+    json_decref(checks);
+}
+
+void inquiries_turn(struct inquiries *inquiries, const char *host)
+{
+    if (inquiries->first == NULL) {
+        return;
+    }
+    seats_follow(inquiries);
+    for (size_t i = 0; i < inquiries->n_seats; i++) {
+        if (!inquiries->seats[i].is_asked && !seat_is_down(inquiries, i)) {
+            seat_ask(inquiries, i, host);
+        }
+    }
+}
+
+/* ---- Answers ---- */
+
+static void vote_take(struct inquiry *inquiry, size_t seat, uint64_t raft_id, int vote,
+                      const char *cause)
+{
+    if (vote < WITNESS_UNKNOWN || vote > WITNESS_CRITICAL ||
+        (vote == WITNESS_UNKNOWN && ++inquiry->seats[seat].n_unknown >= UNKNOWN_MAX)) {
+        vote = WITNESS_ABSTAINS;
+    }
+    inquiry->seats[seat].vote = (uint8_t)vote;
+    if (vote == WITNESS_PASSING || vote == WITNESS_WARNING) {
+        inquiry->result = vote == WITNESS_PASSING ? NAMING_PASSING : NAMING_WARNING;
+        inquiry->voter = raft_id;
+    } else if (vote != WITNESS_CRITICAL || (inquiry->cause != NULL && raft_id != inquiry->voter)) {
+        return;
+    }
+    free(inquiry->cause);
+    inquiry->cause = *cause != '\0' ? strdup(cause) : NULL;
+}
+
+static void answer_take(struct inquiries *inquiries, size_t seat, const json_t *answer)
+{
+    struct inquiry *inquiry = inquiries->first;
+    for (size_t i = 0; i < json_array_size(answer); i++) {
+        json_int_t ticket;
+        int vote;
+        const char *cause;
+        if (json_unpack(json_array_get(answer, i), "[Iis]", &ticket, &vote, &cause) != 0) {
+            return;
+        }
+        while (inquiry != NULL && inquiry->ticket < ticket) {
+            inquiry = inquiry->next;
+        }
+        if (inquiry != NULL && inquiry->ticket == ticket && vote_is_open(inquiry, seat)) {
+            vote_take(inquiry, seat, inquiries->seats[seat].raft_id, vote, cause);
+        }
+    }
+    inquiries->seats[seat].answered_ms = inquiries->now_ms;
+}
+
+void inquiries_take(struct inquiries *inquiries, const struct replica_operation *question)
+{
+    const size_t seat = seat_find(inquiries, question->asked);
+    if (seat == inquiries->n_seats) {
+        return;
+    }
+    inquiries->seats[seat].is_asked = false;
+    if (question->status == REPLICA_TOO_EARLY) {
+        seat_votes_set(inquiries, seat, WITNESS_ABSTAINS);
+    } else if (question->status == 0) {
+        json_t *answer = json_loadb(question->message, question->message_bytes, 0, NULL);
+        if (json_is_array(answer)) {
+            answer_take(inquiries, seat, answer);
+        }
+        json_decref(answer);
+    }
+}

@@ -1,0 +1,104 @@
+/* See report.h. */
+#include "core/checks/report.h"
+
+#include "core/kv/write.h"
+#include "state/naming/catalog_txn.h"
+
+#include <stdlib.h>
+#include <strings.h>
+
+/* A step, and before it the adding of its node unless that is NULL. */
+static struct replica_operation *
+operation_new(const struct naming_item *node, enum naming_verb verb, const struct naming_item *item)
+{
+    const char verbs[] = {NAMING_ADD, (char)verb};
+    const size_t node_bytes = node != NULL ? naming_item_size(node) : 0;
+    const size_t item_bytes = naming_item_size(item);
+    char *bytes = malloc(node_bytes + item_bytes);
+    if (bytes == NULL) {
+        return NULL;
+    }
+    if (node != NULL) {
+        naming_item_encode(node, bytes);
+    }
+    naming_item_encode(item, bytes + node_bytes);
+    const struct kv_change steps[] = {
+        {.type = KV_CHANGE_PUT, .key = {verbs, 1}, .value = {bytes, node_bytes}},
+        {.type = KV_CHANGE_DELETE,
+         .key = {verbs + 1, 1},
+         .value = {bytes + node_bytes, item_bytes}}};
+    struct replica_operation *operation =
+        node != NULL ? kv_catalog_operation(steps, 2) : kv_catalog_operation(steps + 1, 1);
+    free(bytes);
+    return operation;
+}
+
+struct replica_operation *report_result(const struct naming_item *check, enum naming_status status,
+                                        const char *output)
+{
+    const struct naming_item result = {.kind = NAMING_CHECK,
+                                       .node = check->node,
+                                       .id = check->id,
+                                       .status = status,
+                                       .output = output,
+                                       .modified = check->modified};
+    return operation_new(NULL, NAMING_RESULT, &result);
+}
+
+bool report_submit(struct replica *replica, struct replica_operation *write, struct inbox *inbox,
+                   void *owner)
+{
+    if (write == NULL) {
+        return false;
+    }
+    write->reply = inbox;
+    write->owner = owner;
+    const bool is_taken = replica_submit(replica, write) == 0;
+    if (!is_taken) {
+        replica_operation_free(write);
+    }
+    return is_taken;
+}
+
+/* ---- Members ---- */
+
+static bool is_silent(const struct replica_status *status, const char *name, uint64_t down_ms)
+{
+    for (size_t i = 0; i < status->n_members; i++) {
+        const struct replica_member *member = &status->members[i];
+        if (strcasecmp(member->name, name) == 0) {
+            return member->raft_id != status->leader_id && member->last_contact_ms >= down_ms;
+        }
+    }
+    return false;
+}
+
+/* The stored node goes with its check. */
+static struct replica_operation *down_report(const struct naming_catalog *catalog,
+                                             const struct naming_item *check)
+{
+    struct naming_item node = *naming_find(catalog, NAMING_NODES, check->node, NULL), down = *check;
+    node.flags |= NAMING_OF_AGENT;
+    down.flags |= NAMING_MEMBER_DOWN;
+    down.status = NAMING_CRITICAL;
+    down.output = "Agent not live or unreachable";
+    return operation_new(&node, NAMING_PROBE, &down);
+}
+
+struct replica_operation *report_members(const struct naming_catalog *catalog,
+                                         const struct replica_status *status, uint64_t listened_ms,
+                                         uint64_t down_ms)
+{
+    struct naming_cursor cursor;
+    naming_seek(catalog, NAMING_CHECKS_BY_ID, NAMING_MEMBER_CHECK, NULL, &cursor);
+    for (const struct naming_item *check; (check = naming_next(&cursor)) != NULL;) {
+        const bool was_down = (check->flags & NAMING_MEMBER_DOWN) != 0;
+        const bool is_down =
+            is_silent(status, check->node, down_ms) && (was_down || listened_ms >= down_ms);
+        if (is_down != was_down) {
+            return is_down ? down_report(catalog, check)
+                           : operation_new(NULL, NAMING_REMOVE, check);
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,280 @@
+/* See task.h. */
+#include "core/checks/task.h"
+
+#include "base/clock.h"
+#include "core/checks/report.h"
+#include "runtime/log.h"
+#include "runtime/metrics.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+#define SLOW_MS         1000 /* Of a run, and of its delay */
+#define BLIND_SLOW_MS   200  /* The same for a connection, if this node was overruled last time */
+#define OVERDUE_TIMES   4    /* Of the time that the last success took */
+#define LOG_INTERVAL_MS 60000
+
+struct task {
+    struct run run; /* First */
+    struct task_context *context;
+    const struct naming_item *check; /* NULL: it is dropped */
+    struct check_definition definition;
+    json_t *texts; /* Of the definition */
+    struct check_streak streak;
+    uint64_t due_ms;
+    uint64_t success_ms; /* The time that this node's last success took; 0: it had none */
+    bool is_blind;       /* It was overruled after that success */
+    bool was_slow, is_writing, has_written;
+
+    struct inquiry inquiry;
+    uint64_t ask_ms;     /* During a run the voters are asked at most once in an interval */
+    bool has_counted;    /* Their failure stands for that of this run */
+    uint64_t n_failures; /* Of this node, which wait for the inquiry */
+    char *cause;         /* Of the last of them; may be NULL */
+};
+
+static void task_schedule(struct task *task, uint64_t now_ms)
+{
+    const struct naming_item *check = task->check;
+    const uint64_t interval_ms = task->definition.interval_ms;
+    const uint64_t phase = XXH3_64bits_withSeed(check->id, strlen(check->id), check->created) >> 8;
+    task->due_ms =
+        now_ms + interval_ms - (now_ms + task->context->wall_offset_ms + phase) % interval_ms;
+}
+
+static void task_inquiry_close(struct task *task)
+{
+    inquiry_close(&task->context->inquiries, &task->inquiry);
+    free(task->cause);
+    task->cause = NULL;
+    task->n_failures = 0;
+}
+
+/* The voters have answered for it. */
+static void run_give_up(struct task *task, uint64_t now_ms)
+{
+    if (task->run.is_under_way) {
+        run_stop(task->context->runs, &task->run);
+        task->was_slow = true;
+        task_schedule(task, now_ms);
+    }
+}
+
+/* ---- Results ---- */
+
+/* Counts a result `n` times, and ends the inquiry. */
+static void result_count(struct task *task, enum naming_status result, uint64_t n,
+                         const char *cause)
+{
+    struct task_context *context = task->context;
+    const struct naming_item *check = task->check;
+    enum naming_status status = check->status;
+    for (uint64_t i = 0; i < n; i++) {
+        status = check_streak_add(&task->streak, &task->definition, status, result);
+    }
+    metrics_add(METRIC_CHECKS_PASSING + result, n);
+    if ((status != check->status || (*check->output == '\0' && !task->has_written)) &&
+        replica_status_version(context->replica) == context->version) {
+        char output[CHECK_OUTPUT_BYTES_MAX + 1];
+        probe_output(probe_kind_of(check->type), &task->definition, cause, output);
+        task->is_writing = report_submit(context->replica, report_result(check, status, output),
+                                         context->inbox, task);
+        context->n_writes += task->is_writing;
+    }
+    task_inquiry_close(task);
+}
+
+static void overruling_take(struct task *task)
+{
+    struct task_context *context = task->context;
+    const struct inquiry *inquiry = &task->inquiry;
+    const char *voter = inquiries_voter_name(&context->inquiries, inquiry->voter);
+    char cause[CHECK_OUTPUT_BYTES_MAX + 1];
+    const uint64_t now_ms = clock_now_ms();
+    metrics_add(METRIC_CHECKS_OVERRULED, 1);
+    context->n_not_logged++;
+    if (now_ms >= context->next_log_ms) {
+        log_warning("a check fails on this node, but another voter reaches its service",
+                    LOG_TEXT("check", task->check->id), LOG_TEXT("check_node", task->check->node),
+                    LOG_TEXT("voter", voter), LOG_U64("runs", context->n_not_logged),
+                    LOG_TEXT("cause", task->cause != NULL ? task->cause : "no connection"));
+        context->next_log_ms = now_ms + LOG_INTERVAL_MS;
+        context->n_not_logged = 0;
+    }
+    run_give_up(task, now_ms);
+    task->is_blind = true;
+    snprintf(cause, sizeof(cause), "%s (seen by %s, not by the leader)",
+             inquiry->cause != NULL ? inquiry->cause : "Success", voter);
+    result_count(task, inquiry->result, 1, cause);
+}
+
+/* The verdict waits if this node's own run may still tell more. */
+void task_judge(struct task *task, uint64_t now_ms)
+{
+    struct inquiry *inquiry = &task->inquiry;
+    if (inquiry->check == NULL) {
+        return;
+    }
+    const bool has_failed = task->n_failures > 0, runs = task->run.is_under_way;
+    const enum inquiry_verdict verdict =
+        inquiry_judge(&task->context->inquiries, inquiry, has_failed);
+    if (verdict == INQUIRY_PENDING || task->context->n_writes >= RUNS_MAX ||
+        (!has_failed && runs && run_is_connected(&task->run))) {
+        return;
+    }
+    /* Of a node that was overruled, the voters know better why the check fails. */
+    const char *cause = task->is_blind && inquiry->cause != NULL ? inquiry->cause : task->cause;
+    if (verdict == INQUIRY_REACHED) {
+        overruling_take(task);
+    } else if (has_failed || (inquiry->n_failures > 0 && (task->is_blind || !runs))) {
+        cause = cause != NULL ? cause : inquiry->cause;
+        task->has_counted = !has_failed;
+        /* Otherwise the run goes on: this node may be the only one that sees again. */
+        if (!has_failed && task->context->is_crowded) {
+            run_give_up(task, now_ms);
+        }
+        result_count(task, NAMING_CRITICAL, has_failed ? task->n_failures : 1,
+                     cause != NULL ? cause : "no connection");
+    } else if (!runs || now_ms >= task->ask_ms) {
+        task_inquiry_close(task);
+    }
+}
+
+/* ---- Runs ---- */
+
+/* The verdict waits for the next turn. */
+static void failure_take(struct task *task, const char *cause)
+{
+    task->n_failures++;
+    free(task->cause);
+    task->cause = strdup(cause);
+    inquiry_open(&task->context->inquiries, &task->inquiry, task->check);
+}
+
+static void task_run_ended(struct run *run, enum probe_result result, const char *cause)
+{
+    struct task *task = (struct task *)run;
+    const uint64_t now_ms = clock_now_ms();
+    const uint64_t took_ms = now_ms > run->began_ms ? now_ms - run->began_ms : 1;
+    task->was_slow = took_ms >= SLOW_MS;
+    task_schedule(task, now_ms);
+    if (task->is_writing) {
+        return; /* The status that it would count against is outdated */
+    }
+    if (result == PROBE_VOID) {
+        inquiry_open(&task->context->inquiries, &task->inquiry, task->check);
+    } else if (probe_status_of(result) == NAMING_CRITICAL) {
+        if (!task->has_counted) {
+            failure_take(task, cause);
+        }
+    } else {
+        task->success_ms = took_ms;
+        task->is_blind = false;
+        result_count(task, probe_status_of(result), 1, cause);
+    }
+}
+
+/* A service that is always slow is never overdue. */
+static bool run_is_overdue(const struct task *task, uint64_t now_ms)
+{
+    const uint64_t began_ms = task->run.began_ms;
+    if (task->is_blind && !run_is_connected(&task->run)) {
+        return now_ms >= began_ms + BLIND_SLOW_MS;
+    }
+    return now_ms >= began_ms + SLOW_MS && now_ms >= began_ms + OVERDUE_TIMES * task->success_ms &&
+           (task->success_ms != 0 || !run_is_connected(&task->run));
+}
+
+bool task_turn(struct task *task, uint64_t now_ms)
+{
+    struct task_context *context = task->context;
+    if (task->is_writing) {
+        return true;
+    }
+    if (task->run.is_under_way) {
+        if (now_ms >= task->ask_ms && run_is_overdue(task, now_ms)) {
+            task->ask_ms = now_ms + task->definition.interval_ms;
+            inquiry_open(&context->inquiries, &task->inquiry, task->check);
+        }
+    } else if (task->due_ms > now_ms) {
+        return true;
+    } else if (task->run.place != NULL) {
+        task_schedule(task, now_ms);
+        failure_take(task, PROBE_RESOLVER_SILENT);
+    } else if (!runs_have_place(context->runs, context->n_writes, task->was_slow)) {
+        return false;
+    } else if (run_begin(context->runs, &task->run, task->check, NULL)) {
+        task->ask_ms = 0;
+        task->has_counted = false;
+        metrics_add(METRIC_CHECKS_LATE, task->run.began_ms >= task->due_ms + SLOW_MS);
+    } else {
+        task_schedule(task, now_ms);
+    }
+    return true;
+}
+
+/* ---- The life of a task ---- */
+
+struct task *task_new(struct task_context *context, const struct naming_item *check)
+{
+    struct task *task = calloc(1, sizeof(*task));
+    if (task == NULL ||
+        (task->texts = check_definition_read(check->details, &task->definition)) == NULL) {
+        free(task);
+        return NULL;
+    }
+    task->run.ended = task_run_ended;
+    task->context = context;
+    task->check = naming_item_retain(check);
+    if (*check->output == '\0') {
+        task->streak = check_streak_first(&task->definition);
+        task->due_ms = clock_now_ms();
+    } else {
+        task_schedule(task, clock_now_ms());
+    }
+    return task;
+}
+
+void task_drop(struct task *task)
+{
+    run_forget(task->context->runs, &task->run);
+    task_inquiry_close(task);
+    naming_item_release(task->check);
+    task->check = NULL;
+    if (!task->is_writing) {
+        json_decref(task->texts);
+        free(task);
+    }
+}
+
+const struct naming_item *task_check(const struct task *task)
+{
+    return task->check;
+}
+
+bool task_update(struct task *task, const struct naming_item *check)
+{
+    const struct naming_item *before = task->check;
+    if (before == check) {
+        return true;
+    }
+    if (before->created != check->created || strcmp(before->type, check->type) != 0 ||
+        strcmp(before->details, check->details) != 0) {
+        return false;
+    }
+    task->check = naming_item_retain(check);
+    naming_item_release(before);
+    return true;
+}
+
+void task_write_returned(struct task *task, bool is_written)
+{
+    task->is_writing = false;
+    task->has_written = task->has_written || is_written;
+    task->context->n_writes--;
+    if (task->check == NULL) {
+        task_drop(task);
+    }
+}

@@ -1,0 +1,206 @@
+/* See witness.h. */
+#include "core/checks/witness.h"
+
+#include "base/clock.h"
+#include "base/utf8.h"
+#include "runtime/metrics.h"
+#include "state/naming/registry.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define FORGET_MS       4000 /* Longer than a lost question takes */
+#define CAUSE_BYTES_MAX 255
+
+struct witness_errand {
+    struct run run; /* First */
+    json_int_t ticket;
+    const struct naming_item *check;
+    bool is_urgent, waits;
+    enum witness_vote vote;
+    char cause[CAUSE_BYTES_MAX + 1];
+};
+
+/* ---- Errands ---- */
+
+static void errand_ended(struct run *run, enum probe_result result, const char *cause)
+{
+    static const enum witness_vote votes[] = {[PROBE_PASSING] = WITNESS_PASSING,
+                                              [PROBE_WARNING] = WITNESS_WARNING,
+                                              [PROBE_CRITICAL] = WITNESS_CRITICAL,
+                                              [PROBE_REFUSED] = WITNESS_ABSTAINS,
+                                              [PROBE_VOID] = WITNESS_ABSTAINS};
+    struct witness_errand *errand = (struct witness_errand *)run;
+    errand->vote = votes[result];
+    metrics_add(METRIC_CHECKS_WITNESSED, 1);
+    /* The leader needs a cause only for a new output. */
+    if (probe_status_of(result) != errand->check->status || *errand->check->output == '\0') {
+        snprintf(errand->cause, sizeof(errand->cause), "%s", cause);
+        utf8_repair(errand->cause, strlen(errand->cause));
+    }
+}
+
+/* NULL: the entry names no check of this catalog, or memory is short. */
+static struct witness_errand *errand_new(struct witness *witness, json_t *entry,
+                                         const struct naming_catalog *catalog)
+{
+    json_int_t ticket, fingerprint;
+    int is_urgent;
+    const char *node, *id;
+    if (json_unpack(entry, "[IbssI]", &ticket, &is_urgent, &node, &id, &fingerprint) != 0) {
+        return NULL;
+    }
+    const struct naming_item *check = naming_find(catalog, NAMING_CHECKS, node, id);
+    if (check == NULL || (check->flags & NAMING_PROBED) == 0 ||
+        check_fingerprint(check) != fingerprint) {
+        return NULL;
+    }
+    struct witness_errand *errand = malloc(sizeof(*errand));
+    if (errand != NULL) {
+        *errand = (struct witness_errand){.run.ended = errand_ended,
+                                          .ticket = ticket,
+                                          .check = naming_item_retain(check),
+                                          .is_urgent = is_urgent != 0,
+                                          .waits = true,
+                                          .vote = WITNESS_TAKEN};
+        witness->n_waiting++;
+    }
+    return errand;
+}
+
+static void errand_free(struct witness *witness, struct witness_errand *errand)
+{
+    witness->n_waiting -= errand->waits;
+    run_forget(witness->runs, &errand->run);
+    naming_item_release(errand->check);
+    free(errand);
+}
+
+/* Returns the errand with this ticket, or NULL. Passes over the errands from *at on, and frees those before it. */
+static struct witness_errand *errand_follow(struct witness *witness, size_t *at, json_int_t ticket)
+{
+    while (*at < witness->n_errands && witness->errands[*at]->ticket <= ticket) {
+        struct witness_errand *errand = witness->errands[(*at)++];
+        if (errand->ticket == ticket) {
+            return errand;
+        }
+        errand_free(witness, errand);
+    }
+    return NULL;
+}
+
+/* Frees the errands from `at` on, and takes the new list. */
+static void errands_replace(struct witness *witness, size_t at, struct witness_errand **errands,
+                            size_t n)
+{
+    while (at < witness->n_errands) {
+        errand_free(witness, witness->errands[at++]);
+    }
+    free(witness->errands);
+    witness->errands = errands;
+    witness->n_errands = n;
+}
+
+void witness_clear(struct witness *witness)
+{
+    errands_replace(witness, 0, NULL, 0);
+}
+
+void witness_work(struct witness *witness)
+{
+    if (witness->n_errands > 0 && clock_now_ms() >= witness->asked_ms + FORGET_MS) {
+        witness_clear(witness);
+    }
+    for (size_t i = 0; i < witness->n_errands && witness->n_waiting > 0; i++) {
+        struct witness_errand *errand = witness->errands[i];
+        if (errand->waits && runs_have_place(witness->runs, 0, !errand->is_urgent)) {
+            errand->waits = false;
+            witness->n_waiting--;
+            if (!run_begin(witness->runs, &errand->run, errand->check, witness->leader_host)) {
+                errand->vote = WITNESS_ABSTAINS;
+            }
+        }
+    }
+}
+
+/* ---- Questions ---- */
+
+static void leader_follow(struct witness *witness, json_int_t run, const char *host)
+{
+    const uint64_t now_ms = clock_now_ms();
+    if (run != witness->leader_run || now_ms >= witness->asked_ms + FORGET_MS) {
+        struct replica_status status;
+        witness_clear(witness);
+        replica_status(witness->replica, &status);
+        runs_locate(witness->runs, status.raft_address);
+        witness->leader_run = run;
+        snprintf(witness->leader_host, sizeof(witness->leader_host), "%s", host);
+    }
+    witness->asked_ms = now_ms;
+}
+
+/* What memory is lacking for is left out, and the leader asks again. */
+static void checks_take(struct witness *witness, const json_t *checks, json_t *answer)
+{
+    struct naming_catalog catalog;
+    size_t n = 0, at = 0, bytes = 0;
+    struct witness_errand **errands =
+        malloc((json_array_size(checks) + 1) * sizeof(struct witness_errand *));
+    if (errands == NULL) {
+        return;
+    }
+    naming_registry_read(replica_naming(witness->replica), &catalog);
+    for (size_t i = 0; i < json_array_size(checks); i++) {
+        json_t *entry = json_array_get(checks, i);
+        const bool is_named = json_is_array(entry);
+        const json_int_t ticket = json_integer_value(is_named ? json_array_get(entry, 0) : entry);
+        struct witness_errand *errand = errand_follow(witness, &at, ticket);
+        errand = errand != NULL ? errand : errand_new(witness, entry, &catalog);
+        if (errand == NULL) {
+            json_array_append_new(answer, json_pack("[Iis]", ticket, WITNESS_UNKNOWN, ""));
+            continue;
+        }
+        errands[n++] = errand;
+        if ((is_named || errand->vote != WITNESS_TAKEN) && bytes < WITNESS_TEXT_BYTES) {
+            json_array_append_new(answer,
+                                  json_pack("[Iis]", ticket, (int)errand->vote, errand->cause));
+            bytes += strlen(errand->cause);
+        }
+    }
+    naming_catalog_free(&catalog);
+    errands_replace(witness, at, errands, n);
+}
+
+/* NULL: it is no question, or memory is short. */
+static char *question_answer(struct witness *witness, const char *text, size_t bytes)
+{
+    json_t *question = json_loadb(text, bytes, 0, NULL), *answer = json_array(), *checks;
+    json_int_t run;
+    const char *host;
+    char *written = NULL;
+    if (json_unpack(question, "{s:I, s:s, s:o}", "run", &run, "host", &host, "checks", &checks) ==
+            0 &&
+        json_array_size(checks) <= WITNESS_CHECKS_MAX) {
+        leader_follow(witness, run, host);
+        checks_take(witness, checks, answer);
+        written = json_dumps(answer, JSON_COMPACT);
+    }
+    json_decref(question);
+    json_decref(answer);
+    return written;
+}
+
+void witness_answer(struct witness *witness)
+{
+    struct inbox_item *item = inbox_take(replica_check_questions(witness->replica));
+    while (item != NULL) {
+        struct replica_operation *operation = (struct replica_operation *)item;
+        item = item->next;
+        char *answer = question_answer(witness, operation->message, operation->message_bytes);
+        free(operation->message);
+        operation->message = answer;
+        operation->message_bytes = answer != NULL ? strlen(answer) : 0;
+        replica_send(witness->replica, operation, operation);
+    }
+}

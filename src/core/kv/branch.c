@@ -1,0 +1,296 @@
+/* kv_branch(): the rights of a transaction, which of its operations run, and what must be read for that. The
+ * compares of inner branches see the keys as they were before the outermost one. No I/O. */
+#include "core/kv/branch.h"
+
+#include "core/kv/folder.h"
+#include "core/kv/select.h"
+
+#include <assert.h>
+
+/* ---- Rights: they follow from the request alone, so that a refusal tells nothing about the keys ---- */
+
+static bool op_permit(struct kv_call *call, const struct branch_op *op)
+{
+    const struct kv_op *request = op->request;
+    bool reads = true;
+
+    switch (request->type) {
+    case KV_BRANCH:
+        return true;
+    case KV_PUT: /* One that keeps something fails if the key is absent */
+        reads = request->put.prev_kv || request->put.ignore_value || request->put.ignore_lease;
+        break;
+    case KV_DELETE:
+        reads = request->delete_range.prev_kv;
+        break;
+    case KV_RANGE:
+        break;
+    }
+    return (request->type == KV_RANGE || kv_permit_span(call, RIGHT_WRITE, &op->span)) &&
+           (!reads || kv_permit_span(call, RIGHT_READ, &op->span));
+}
+
+static enum kv_error permit(struct kv_call *call)
+{
+    const struct branching *branching = call->branching;
+
+    if (branching->options.is_permitted ||
+        !identity_is_checked(call->host->grants(call), call->identity)) {
+        return KV_OK;
+    }
+    for (size_t i = 0; i < branching->n_compares; i++) {
+        const struct branch_compare *compare = &branching->compares[i];
+        const bool is_token = compare->request->target == KV_COMPARE_TOKEN;
+        if (!kv_permit_span(call, is_token ? RIGHT_READ | RIGHT_LOCK : RIGHT_READ,
+                            &compare->span)) {
+            return call->error;
+        }
+    }
+    for (const struct branch_op *op = branching->ops; op < branching->end; op++) {
+        if (!op_permit(call, op)) {
+            return call->error;
+        }
+    }
+    return KV_OK;
+}
+
+/* ---- Compares ---- */
+
+static bool result_holds(enum kv_compare_result result, int order)
+{
+    switch (result) {
+    case KV_EQUAL:
+        return order == 0;
+    case KV_GREATER:
+        return order > 0;
+    case KV_LESS:
+        return order < 0;
+    case KV_NOT_EQUAL:
+        return order != 0;
+    }
+    return false;
+}
+
+static bool key_passes(const struct kv_compare *compare, const struct kv_row *kv)
+{
+    int64_t number = 0;
+
+    switch (compare->target) {
+    case KV_COMPARE_VALUE:
+        return result_holds(compare->result, bytes_compare(kv->value, compare->value));
+    case KV_COMPARE_VERSION:
+        number = (int64_t)kv->version;
+        break;
+    case KV_COMPARE_CREATE:
+        number = (int64_t)kv->create_revision;
+        break;
+    case KV_COMPARE_MOD:
+        number = (int64_t)kv->mod_revision;
+        break;
+    case KV_COMPARE_LEASE:
+        number = (int64_t)kv->claims.lease;
+        break;
+    case KV_COMPARE_TOKEN:
+    case KV_COMPARE_HOLDER:
+    case KV_COMPARE_IS_DATA:
+        assert(!"only the state machine knows it");
+    }
+    return result_holds(compare->result, (number > compare->number) - (number < compare->number));
+}
+
+static bool compare_holds(const struct kv_compare *compare, const struct kv_read *read)
+{
+    static const struct kv_row absent;
+
+    if (read->rows.n == 0) {
+        return compare->target == KV_COMPARE_VALUE ? compare->holds_if_absent
+                                                   : key_passes(compare, &absent);
+    }
+    for (size_t i = 0; i < read->rows.n; i++) {
+        if (!key_passes(compare, &read->rows.rows[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static const struct branch_compare *first_failed(const struct branch_op *op)
+{
+    for (size_t i = 0; i < op->request->txn.n_compares; i++) {
+        if (!compare_holds(op->compares[i].request, op->compares[i].read)) {
+            return &op->compares[i];
+        }
+    }
+    return NULL;
+}
+
+/* ---- The path ---- */
+
+/* False: there is no room. */
+static bool compares_need(struct kv_call *call)
+{
+    const struct branching *branching = call->branching;
+
+    for (size_t i = 0; i < branching->n_compares; i++) {
+        struct branch_compare *compare = &branching->compares[i];
+        compare->read = kv_txn_read(
+            call, &(struct kv_read){.span = compare->span,
+                                    .keep = SIZE_MAX,
+                                    .values = compare->request->target == KV_COMPARE_VALUE});
+        if (compare->read == NULL) {
+            return false;
+        }
+        call->txn.is_undecided |= !compare->read->is_known;
+    }
+    return true;
+}
+
+/* Whether an operation before this one may change one of its keys. */
+static bool follows_change(const struct branching *branching, const struct branch_op *reader)
+{
+    for (const struct branch_op *op = branching->ops; op < reader; op++) {
+        if (op->runs && branch_op_writes(op) &&
+            (span_contains(&reader->span, op->span.from) ||
+             span_contains(&op->span, reader->span.from))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Notes what an operation has to know of the keys before it. False: there is no room. */
+static bool op_need(struct kv_call *call, struct branch_op *op)
+{
+    const struct kv_op *request = op->request;
+    struct kv_read need = {.span = op->span, .keep = SIZE_MAX};
+    bool reads = false;
+
+    switch (request->type) {
+    case KV_RANGE:
+        reads = need.is_shown = true;
+        need.at = request->range.revision > 0 ? (uint64_t)request->range.revision : 0;
+        need.values = select_values(&request->range);
+        need.may_be_folder = folder_is_asked(&request->range, &op->span);
+        /* Otherwise changes may be laid over the rows, which must then be complete. */
+        if (!call->txn.writes || need.at != 0 ||
+            (request->range.limit > 0 && !op->span.single &&
+             !follows_change(call->branching, op))) {
+            need.keep = select_keep(&request->range);
+            need.search =
+                select_is_search(&request->range) && !op->span.single ? &request->range : NULL;
+        }
+        break;
+    case KV_PUT:
+        need.is_shown = request->put.prev_kv;
+        need.values = need.is_shown || request->put.ignore_value;
+        reads = need.values || request->put.ignore_lease;
+        break;
+    case KV_DELETE:
+        reads = need.is_shown = need.values = request->delete_range.prev_kv;
+        break;
+    case KV_BRANCH:
+        break;
+    }
+    op->read = reads ? kv_txn_read(call, &need) : NULL;
+    return !reads || op->read != NULL;
+}
+
+static bool lacks_key(const struct branch_op *op)
+{
+    const struct kv_put *put = &op->request->put;
+
+    return op->request->type == KV_PUT && (put->ignore_value || put->ignore_lease) &&
+           op->read != NULL && op->read->is_known && op->read->count == 0;
+}
+
+static enum kv_error decide(struct kv_call *call)
+{
+    struct branching *branching = call->branching;
+    struct kv_txn *txn = &call->txn;
+
+    txn->is_final = txn->writes = branching->options.is_direct;
+    if (!txn->is_final && !compares_need(call)) {
+        return KV_NO_ROOM;
+    }
+    if (txn->is_undecided) {
+        return KV_OK;
+    }
+    for (struct branch_op *op = branching->ops; op < branching->end; op++) {
+        const struct branch_op *parent = op->parent;
+        op->runs = parent == NULL || (parent->runs && !branching->options.is_dry &&
+                                      (op < parent->failure) == (parent->failed == NULL));
+        op->failed =
+            op->runs && op->request->type == KV_BRANCH && !txn->is_final ? first_failed(op) : NULL;
+        txn->writes = txn->writes || (op->runs && branch_op_writes(op));
+    }
+    branching->lacks_key = false;
+    for (struct branch_op *op = branching->ops; op < branching->end; op++) {
+        if (op->runs && !op_need(call, op)) {
+            return KV_NO_ROOM;
+        }
+        branching->lacks_key = branching->lacks_key || (op->runs && lacks_key(op));
+    }
+    txn->writes = txn->writes && !branching->lacks_key;
+    return KV_OK;
+}
+
+/* ---- The beginning ---- */
+
+/* Fills in what follows from the layout. False: out of memory. */
+static bool options_complete(struct kv_call *call)
+{
+    struct branching *branching = call->branching;
+    struct kv_txn_options *options = &branching->options.txn;
+    const size_t n_ops = (size_t)(branching->end - branching->ops);
+    bool is_serializable = n_ops > 1;
+    size_t capacity = 0;
+    void *uses = NULL;
+
+    for (const struct branch_op *op = branching->ops + 1; op < branching->end; op++) {
+        const struct kv_op *request = op->request;
+        is_serializable =
+            is_serializable && request->type == KV_RANGE && request->range.serializable;
+        if (request->type != KV_PUT || request->put.lease == 0) {
+            continue;
+        }
+        if (!arena_reserve(&call->arena, &uses, options->n_uses, &capacity,
+                           sizeof(*options->uses))) {
+            return false;
+        }
+        options->uses = uses;
+        options->uses[options->n_uses++] =
+            (struct kv_lease_use){.lease = (uint64_t)request->put.lease, .key = request->put.key};
+    }
+    options->reads_max = branching->n_compares + n_ops;
+    options->ops_max = branching->n_compares + 3 * n_ops;
+    options->is_read_only = is_serializable;
+    if (is_serializable) {
+        call->freshness = (struct kv_freshness){.level = KV_STALE};
+    }
+    return true;
+}
+
+static enum kv_step branch_begin(struct kv_call *call)
+{
+    static const struct kv_plan plan = {permit, decide, branch_command, branch_results};
+    const enum kv_error error = branch_layout(call);
+
+    if (error == KV_NO_ROOM || (error == KV_OK && !options_complete(call))) {
+        return kv_fail_memory(call);
+    }
+    if (error != KV_OK) {
+        return kv_fail(call, error);
+    }
+    kv_txn(call, &plan, &call->branching->options.txn);
+    return KV_STEP_AGAIN;
+}
+
+void kv_branch(struct kv_call *call, const struct kv_branch *branch,
+               const struct kv_branch_options *options)
+{
+    const struct branching branching = {.request = {.type = KV_BRANCH, .txn = *branch},
+                                        .options = *options};
+
+    call->branching = arena_copy(&call->arena, &branching, sizeof(branching));
+    call->resume = call->branching != NULL ? branch_begin : kv_fail_memory;
+}

@@ -1,0 +1,237 @@
+/* See call.h. */
+#include "core/kv/call.h"
+
+#include "core/kv/kv.h"
+#include "core/kv/level.h"
+
+#include <assert.h>
+#include <stdatomic.h>
+
+/* Of KV_STEP_WAIT, after REPLICA_TOO_EARLY. */
+#define WAITS_MAX 30
+/* After so many, a call asks the leader for precedence. Most end before: a failed compare needs no second command. */
+#define CONFLICTS_BORNE 2
+
+void kv_call_open(struct kv_call *call)
+{
+    call->arena = (struct arena){.account = &call->account, .forces = true};
+    call->work = call->read = call->scratch = (struct arena){.account = &call->account};
+}
+
+void kv_attempt(struct kv_call *call, kv_resume *again)
+{
+    if (call->record != NULL) {
+        tiers_record_release(call->record);
+        call->record = NULL;
+    }
+    blob_release(call->page.blob);
+    blob_release(call->page.keys);
+    call->page = (struct kv_page){0};
+    if (call->work.bytes + call->read.bytes + call->scratch.bytes > 0) {
+        arena_clear(&call->work);
+        arena_clear(&call->read);
+        arena_clear(&call->scratch);
+    }
+    call->again = again;
+}
+
+void kv_call_close(struct kv_call *call)
+{
+    kv_attempt(call, NULL);
+    replica_operation_free(call->farewell);
+    arena_clear(&call->arena);
+    assert(call->account.used == 0);
+    account_settle(&call->account);
+}
+
+enum kv_step kv_next(struct kv_call *call)
+{
+    for (;;) {
+        const enum kv_step step = call->resume(call);
+        if (step == KV_STEP_DONE && call->error == KV_OK && call->then != NULL) {
+            call->resume = call->then;
+            call->then = call->again = NULL; /* A lack of memory must not repeat what is done */
+            call->account.forces = call->txn.is_committed = false;
+        } else if (step != KV_STEP_AGAIN) {
+            return step;
+        }
+    }
+}
+
+bool kv_call_rewind(struct kv_call *call)
+{
+    if (call->again == NULL || call->account.forces || call->txn.is_committed) {
+        return false;
+    }
+    kv_attempt(call, call->again);
+    account_settle(&call->account);
+    call->resume = call->again;
+    return true;
+}
+
+struct replica_operation *kv_call_withdraw(struct kv_call *call)
+{
+    struct replica_operation *operation =
+        call->contender != 0 ? kv_write_operation(&(struct kv_write){0}, NULL, 0) : NULL;
+
+    if (operation != NULL) {
+        operation->contender = call->contender;
+        operation->forward = true;
+    }
+    return operation;
+}
+
+void kv_call_answered(struct kv_call *call)
+{
+    kv_attempt(call, NULL);
+    account_settle(&call->account);
+}
+
+struct blob *kv_call_blob(struct kv_call *call, struct text *text)
+{
+    call->account.forces = true; /* It exists already */
+    struct blob *blob = blob_new(&call->account);
+    if (blob == NULL || !blob_add(blob, text)) {
+        blob_release(blob);
+        blob = NULL;
+    } else {
+        blob_complete(blob);
+    }
+    call->account.forces = false;
+    kv_call_answered(call);
+    return blob;
+}
+
+/* ---- Failures ---- */
+
+enum kv_step kv_fail(struct kv_call *call, enum kv_error error)
+{
+    assert(error != KV_OK);
+    if (call->account.lacked != 0 && call->again != NULL) {
+        kv_attempt(call, call->again);
+        if (account_wait(&call->account)) {
+            return kv_go(call, call->again, KV_STEP_ROOM);
+        }
+        error = KV_NO_ROOM;
+    }
+    /* Any other error would tell the client that nothing was changed. */
+    call->error = call->txn.is_committed ? KV_UNCERTAIN : error;
+    return KV_STEP_DONE;
+}
+
+enum kv_step kv_fail_with(struct kv_call *call, enum kv_error error, int cause)
+{
+    call->cause = cause;
+    return kv_fail(call, error);
+}
+
+enum kv_step kv_fail_memory(struct kv_call *call)
+{
+    return kv_fail_with(call, KV_REPLICA, REPLICA_NO_MEMORY);
+}
+
+/* ---- The replica ---- */
+
+uint64_t kv_applied(const struct kv_call *call)
+{
+    return tiers_revision_applied(call->tiers);
+}
+
+uint64_t kv_floor(const struct kv_call *call)
+{
+    return call->floor != NULL ? atomic_load_explicit(call->floor, memory_order_relaxed) : 0;
+}
+
+enum kv_step kv_submit(struct kv_call *call, struct replica_operation *operation,
+                       kv_resume *replied)
+{
+    if (operation == NULL) { /* Or there is no memory for it */
+        return kv_fail_with(call, KV_REPLICA, REPLICA_TOO_LARGE);
+    }
+    operation->forward = operation->forward || !call->redirects;
+    if (call->conflicts >= CONFLICTS_BORNE && !call->gives_way &&
+        operation->type == REPLICA_WRITE) {
+        call->contender = call->contender != 0 ? call->contender : kv_lease_id_new();
+        operation->contender = call->contender;
+    }
+    call->operation = operation;
+    return kv_go(call, replied, KV_STEP_SUBMIT);
+}
+
+enum kv_step kv_too_early(struct kv_call *call, kv_resume *again)
+{
+    return call->awaits_upgrade && call->waits++ < WAITS_MAX
+               ? kv_go(call, again, KV_STEP_WAIT)
+               : kv_fail_with(call, KV_REPLICA, REPLICA_TOO_EARLY);
+}
+
+static enum kv_step confirmed(struct kv_call *call)
+{
+    if (call->status != 0) {
+        return kv_fail_with(call, KV_REPLICA, call->status);
+    }
+    call->is_confirmed = true;
+    return call->confirmed(call);
+}
+
+enum kv_step kv_confirm(struct kv_call *call, kv_resume *then)
+{
+    call->confirmed = then;
+    return kv_go(call, confirmed, KV_STEP_CONFIRM);
+}
+
+enum kv_step kv_fresh(struct kv_call *call, kv_resume *then)
+{
+    const struct kv_freshness *freshness = &call->freshness;
+    struct kv_age age = {0};
+    struct tiers_position position;
+
+    call->is_confirmed = false;
+    call->stale.index = 0;
+    if (freshness->level == KV_STALE) {
+        age = (struct kv_age){call->host->state_age_ms(call), call->host->lacks_state(call)};
+    }
+    if (!kv_level_is_met(freshness, call->replica, age)) {
+        const int obstacle = kv_level_obstacle(freshness, call->replica, call->redirects);
+        return obstacle == 0 ? kv_confirm(call, then) : kv_fail_with(call, KV_REPLICA, obstacle);
+    }
+    if (freshness->level == KV_STALE) {
+        tiers_position_applied(call->tiers, &position);
+        call->stale.index = position.index;
+        call->stale.age_ms = age.ms;
+    }
+    return kv_go(call, then, KV_STEP_AGAIN);
+}
+
+/* ---- Rights ---- */
+
+bool kv_permit(struct kv_call *call, unsigned rights, struct scope scope)
+{
+    const enum verdict verdict = call->host->check(call, rights, scope);
+
+    if (verdict != VERDICT_ALLOWED) {
+        call->rights_lacked = rights;
+        call->error = call->txn.is_committed       ? KV_UNCERTAIN
+                      : verdict == VERDICT_UNKNOWN ? KV_UNKNOWN_CALLER
+                                                   : KV_DENIED;
+    }
+    return verdict == VERDICT_ALLOWED;
+}
+
+bool kv_permit_span(struct kv_call *call, unsigned rights, const struct kv_span *span)
+{
+    return kv_permit(call, rights, span_scope(span));
+}
+
+bool kv_has(struct kv_call *call, unsigned rights, struct scope scope)
+{
+    return authorize(call->host->grants(call), call->identity, rights, scope) == VERDICT_ALLOWED;
+}
+
+bool kv_grants_changed(struct kv_call *call)
+{
+    const uint64_t before = call->grants_version;
+
+    call->grants_version = call->host->grants(call)->version + 1;
+    return call->grants_version != before;
+}

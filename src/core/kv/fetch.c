@@ -1,0 +1,537 @@
+/* See fetch.h.
+ *
+ * The engine gives pages, each as of the revision of its moment. The rows read so far are rebased forward to
+ * each new page. If the client has named a revision, each page is rebased back to it instead. So it is with a
+ * separator, since a row then stands for keys that were skipped. Once there are enough rows, further pages
+ * are only counted, and their numbers are rebased back.
+ *
+ * A search goes through the whole span, and keeps only the best rows so far. Its pages are rebased back, since a
+ * dropped row cannot return. Only its first pages have values. The winners among the others get theirs at the end.
+ *
+ * Failure: the history may lack what a rebase needs. The answer is then lost. Only the count of a read of the
+ * present does without: it is off by the changes made during the read. */
+#include "core/kv/fetch.h"
+
+#include "base/number.h"
+#include "core/kv/call.h"
+#include "core/kv/count_cache.h"
+#include "core/kv/select.h"
+#include "core/watch/ranges.h"
+
+#include <assert.h>
+
+/* A page's memory is counted before it is read. After a loss, pages are as large as can be: a single one needs
+ * no history. */
+#define PAGE_KEYS      4096
+#define PAGE_BYTES     (1u << 20)
+#define PAGE_KEYS_MAX  10000
+#define PAGE_BYTES_MAX (4u << 20)
+/* With a separator, most keys of a page may count as one. */
+#define FOLDED_KEYS_MAX 256
+/* Reading so many more keys costs less than a second page for their count. */
+#define SLACK 8
+/* A page with values costs about as much as so many look-ups. */
+#define PAGE_LOOKUPS 16
+/* Without a history, a read of several pages needs a moment in which nobody writes. */
+#define LOSSES_MAX 8
+
+static enum kv_step fetch_end(struct kv_call *call, bool is_lost)
+{
+    struct fetch *fetch = &call->fetch;
+
+    fetch->is_lost = is_lost;
+    fetch->present = fetch->at != 0 ? fetch->present : fetch->revision;
+    return kv_go(call, fetch->then, KV_STEP_AGAIN);
+}
+
+enum kv_step fetch_lost(struct kv_call *call, kv_resume *again)
+{
+    if (call->fetch.at != 0) {
+        return kv_fail(call, KV_COMPACTED);
+    }
+    return ++call->losses < LOSSES_MAX ? kv_go(call, again, KV_STEP_AGAIN)
+                                       : kv_fail(call, KV_ANSWER_TOO_LARGE);
+}
+
+/* Whether pages are worth their values. */
+static bool wants_values(const struct fetch *fetch)
+{
+    const struct kv_range *search = fetch->search;
+
+    return fetch->values && (search == NULL || search->sort_target == KV_SORT_VALUE ||
+                             fetch->n_pages <= (size_t)search->limit / PAGE_LOOKUPS);
+}
+
+/* Between the revision of the answer and that of the last page. */
+static enum kv_step span_rebase(struct kv_call *call, enum rebase_way way,
+                                const struct kv_span *span, kv_resume *then)
+{
+    struct fetch *fetch = &call->fetch;
+    const bool is_back = way == REBASE_BACK;
+
+    call->rebase = (struct rebase){
+        .way = way,
+        .span = *span,
+        .view = fetch->view,
+        .after = fetch->revision,
+        .upto = fetch->ignores_changes ? fetch->revision : fetch->present,
+        .rows = is_back ? &fetch->page : &fetch->rows,
+        .arena = is_back ? &call->scratch : &call->work,
+        .values = wants_values(fetch),
+        .keep = fetch->separator.n > 0 || fetch->keep < fetch->rows.n ? SIZE_MAX
+                                                                      : fetch->keep - fetch->rows.n,
+        .then = then};
+    return rebase_begin(call);
+}
+
+/* ---- Pages ---- */
+
+static enum kv_step page_ask(struct kv_call *call, size_t keys_max, size_t bytes_max, bool values,
+                             kv_resume *taken)
+{
+    const struct kv_span *rest = &call->fetch.rest;
+
+    call->fetch.n_pages++;
+    call->range = (struct tiers_range){.space = TIERS_SPACE_USER,
+                                       .from = rest->from.at,
+                                       .from_len = rest->from.n,
+                                       .to = rest->to.at,
+                                       .to_len = rest->to.n,
+                                       .keys_max = keys_max,
+                                       .bytes_max = bytes_max,
+                                       .values = values,
+                                       .options.details = call->fetch.details};
+    return kv_go(call, taken, KV_STEP_READ);
+}
+
+/* Cuts the span of the page off the rest, and notes its revision. Returns KV_STEP_AGAIN unless it fails. */
+static enum kv_step page_pass(struct kv_call *call, struct kv_span *ret_page)
+{
+    struct fetch *fetch = &call->fetch;
+    const struct tiers_range *range = &call->range;
+
+    if (call->status != 0) {
+        return kv_fail_with(call, KV_TIERS, call->status);
+    }
+    call->revision = fetch->present = range->position.revision;
+    fetch->revision = fetch->n_pages == 1 && fetch->at == 0 ? fetch->present : fetch->revision;
+    fetch->is_inexact |= fetch->ignores_changes && fetch->revision != fetch->present;
+    *ret_page = fetch->rest;
+    fetch->rest.empty = !range->more;
+    if (range->more) {
+        const struct tiers_row *last = &range->rows[range->n - 1];
+        if (!span_behind(&call->work, (struct kv_bytes){last->key, last->key_len}, &ret_page->to)) {
+            return kv_fail_memory(call);
+        }
+        fetch->rest.from = ret_page->to;
+    }
+    return fetch->at > fetch->present ? kv_fail(call, KV_FUTURE_REVISION) : KV_STEP_AGAIN;
+}
+
+/* The rest becomes the first part to read from that key on. */
+static void rest_seek(struct fetch *fetch, struct kv_bytes key)
+{
+    const struct kv_view whole = {&fetch->span, 1};
+    const struct kv_view *view = fetch->view != NULL ? fetch->view : &whole;
+    const size_t at = view_find(view, key);
+
+    fetch->rest = at < view->n ? view->parts[at] : (struct kv_span){.empty = true};
+    if (bytes_compare(key, fetch->rest.from) > 0) {
+        fetch->rest.from = key;
+    }
+}
+
+/* ---- The count ---- */
+
+static enum kv_step count_taken(struct kv_call *call);
+
+static enum kv_step count_continue(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+    struct kv_span further = fetch->span;
+
+    if (!fetch->rest.empty) {
+        return page_ask(call, PAGE_KEYS_MAX, PAGE_BYTES, false, count_taken);
+    }
+    const struct kv_rows *rows = &fetch->rows;
+    fetch->is_cut = rows->n != fetch->count;
+    if (rows->n > 0 && fetch->count > 2 * rows->n && !fetch->is_inexact) {
+        if (!span_behind(&call->work, rows->rows[rows->n - 1].key, &further.from)) {
+            return kv_fail_memory(call);
+        }
+        count_cache_set(fetch->revision, &further, fetch->count - rows->n);
+    }
+    return fetch_end(call, false);
+}
+
+static void count_add(struct fetch *fetch, int64_t n)
+{
+    fetch->count += (uint64_t)(fetch->subtracts ? -n : n);
+}
+
+static enum kv_step count_rebased(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+
+    if (!call->rebase.is_lost) {
+        count_add(fetch, -call->rebase.grown);
+    } else if (fetch->at == 0) {
+        fetch->is_inexact = true;
+    } else {
+        return fetch_end(call, true);
+    }
+    return count_continue(call);
+}
+
+static enum kv_step count_taken(struct kv_call *call)
+{
+    struct kv_span page;
+    const enum kv_step step = page_pass(call, &page);
+
+    if (step != KV_STEP_AGAIN) {
+        return step;
+    }
+    count_add(&call->fetch, (int64_t)call->range.n);
+    return span_rebase(call, REBASE_COUNT, &page, count_rebased);
+}
+
+/* The cached count begins before the span if other nodes have answered the pages between. */
+static enum kv_step count_begin(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+    struct kv_bytes from;
+
+    assert(fetch->view == NULL && fetch->separator.n == 0);
+    if (!fetch->rest.empty &&
+        count_cache_find(fetch->revision, &fetch->span, &from, &fetch->count)) {
+        fetch->subtracts = true;
+        fetch->rest = (struct kv_span){.from = {arena_copy(&call->work, from.at, from.n), from.n},
+                                       .to = fetch->span.from,
+                                       .empty = bytes_compare(from, fetch->span.from) == 0};
+        if (fetch->rest.from.at == NULL) {
+            return kv_fail_memory(call);
+        }
+    }
+    return count_continue(call);
+}
+
+/* ---- The rows ---- */
+
+static enum kv_step rows_end(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+    struct kv_rows *rows = &fetch->rows;
+
+    fetch->next = (struct kv_bytes){0};
+    if (rows->n > fetch->keep) {
+        fetch->next = rows->rows[fetch->keep].key;
+    } else if (!fetch->rest.empty) {
+        fetch->next = fetch->rest.from;
+    }
+    fetch->count = rows->n;
+    rows->n = rows->n < fetch->keep ? rows->n : fetch->keep;
+    if (fetch->counts) {
+        return count_begin(call);
+    }
+    fetch->count = rows->n;
+    return fetch_end(call, false);
+}
+
+static enum kv_step page_taken(struct kv_call *call);
+
+/* Such a page cannot be rebased: its one key of a folder could be too new. It is then read again in full. */
+static enum kv_step names_taken(struct kv_call *call)
+{
+    const struct fetch *fetch = &call->fetch;
+
+    if (call->status != 0 || (fetch->at == 0 && fetch->n_pages == 1) ||
+        call->range.position.revision == fetch->revision) {
+        return page_taken(call);
+    }
+    return page_ask(call, FOLDED_KEYS_MAX, call->range.bytes_max, fetch->values, page_taken);
+}
+
+/* Lets the engine seek past each folder. */
+static enum kv_step names_ask(struct kv_call *call, size_t names_max, size_t bytes_max)
+{
+    const struct fetch *fetch = &call->fetch;
+    const enum kv_step step = page_ask(call, names_max, bytes_max, fetch->values, names_taken);
+
+    call->range.options.separator = (struct tiers_key){fetch->separator.at, fetch->separator.n};
+    call->range.options.prefix_len = fetch->prefix_len;
+    return step;
+}
+
+static enum kv_step rows_continue(struct kv_call *call)
+{
+    const struct fetch *fetch = &call->fetch;
+    const size_t enough = fetch->bytes_enough > 0 ? fetch->bytes_enough : SIZE_MAX;
+
+    if (fetch->bytes + fetch->rows.n * ROW_OVERHEAD_BYTES > fetch->bytes_max) {
+        return kv_fail(call, KV_ANSWER_TOO_LARGE);
+    }
+    /* After a loss, a client that can ask for the rest gets what one page has. */
+    if (fetch->rest.empty || fetch->bytes >= enough ||
+        (call->losses > 0 && enough != SIZE_MAX && fetch->rows.n > 0) ||
+        (fetch->rows.n >= fetch->keep && fetch->n_pages > 0)) {
+        return rows_end(call);
+    }
+    size_t n = call->losses > 0 ? PAGE_KEYS_MAX : PAGE_KEYS;
+    const size_t bytes = call->losses > 0 ? PAGE_BYTES_MAX : PAGE_BYTES;
+    if (fetch->separator.n > 0 && fetch->separator.n <= TIERS_LONG_KEY_BYTES_MAX &&
+        fetch->keep > 0 &&
+        ((fetch->at == 0 && fetch->n_pages == 0) || fetch->revision == kv_applied(call))) {
+        return names_ask(call, number_least(n, fetch->keep - fetch->rows.n),
+                         number_least(bytes, enough - fetch->bytes));
+    }
+    if (fetch->separator.n > 0) {
+        n = call->losses > 0 ? n : FOLDED_KEYS_MAX;
+    } else if (fetch->keep - fetch->rows.n < n) {
+        /* The slack grows, since the pages may be full of keys that are too new. */
+        n = number_least(n, fetch->keep - fetch->rows.n +
+                                ((size_t)SLACK << number_least(2 * fetch->n_pages, 10)));
+    }
+    return page_ask(call, n, number_least(bytes, enough - fetch->bytes), fetch->values, page_taken);
+}
+
+/* Adds a row behind the others. False: there is no room. */
+static bool row_add(struct kv_call *call, struct kv_row row)
+{
+    struct fetch *fetch = &call->fetch;
+    struct kv_rows *rows = &fetch->rows;
+    const char *separator =
+        fetch->separator.n == 0
+            ? NULL
+            : memmem(row.key.at + fetch->prefix_len, row.key.n - fetch->prefix_len,
+                     fetch->separator.at, fetch->separator.n);
+
+    if (separator != NULL) {
+        row = (struct kv_row){
+            .key = {row.key.at, (size_t)(separator - row.key.at) + fetch->separator.n}};
+        if (rows->n > 0 && bytes_compare(rows->rows[rows->n - 1].key, row.key) == 0) {
+            return true;
+        }
+    }
+    row.value.n = fetch->values ? row.value.n : 0;
+    fetch->bytes += row.key.n + row.value.n;
+    /* A single key needs no block of its own. */
+    return row_keep(fetch->span.single ? &call->work : &call->read, &row) &&
+           kv_rows_add(&call->work, rows, row);
+}
+
+/* ---- A search ---- */
+
+/* Keeps the rows of the answer, and one more that tells whether it would go on. False: there is no room. */
+static bool best_trim(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+    struct arena arena = {.account = &call->account};
+    struct kv_rows kept = {0};
+    const size_t n = select_best(fetch->search, fetch->bytes_enough, &fetch->best);
+    bool has_room = true;
+
+    fetch->is_cut = fetch->best.n > n;
+    for (size_t i = 0; i < n + fetch->is_cut && has_room; i++) {
+        struct kv_row row = fetch->best.rows[i];
+        has_room = row_keep(&arena, &row) && kv_rows_add(&arena, &kept, row);
+    }
+    arena_clear(&call->scratch);
+    call->scratch = arena;
+    fetch->best = kept;
+    fetch->best_bytes = arena.bytes;
+    return has_room;
+}
+
+static enum kv_step best_found(struct kv_call *call);
+
+/* Moves the winners to fetch->rows. While one is looked up, it is the question, and `rest` has the span. */
+static enum kv_step best_move(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+
+    while (fetch->rows.n < fetch->best.n) {
+        const struct kv_row *row = &fetch->best.rows[fetch->rows.n];
+        if (fetch->values && row->value.n < row->value_bytes) {
+            fetch->rest = fetch->span;
+            fetch->asked_at = fetch->at;
+            fetch->at = fetch->revision;
+            fetch->peeks = true;
+            return span_make(&call->scratch, row->key, (struct kv_bytes){0}, &fetch->span)
+                       ? fetch_key(call, best_found)
+                       : kv_fail_memory(call);
+        }
+        if (!row_add(call, *row)) {
+            return kv_fail_memory(call);
+        }
+    }
+    arena_clear(&call->scratch);
+    return fetch->bytes > fetch->bytes_max ? kv_fail(call, KV_ANSWER_TOO_LARGE)
+                                           : fetch_end(call, false);
+}
+
+static enum kv_step best_found(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+    const struct tiers_record *record = call->record;
+
+    fetch->span = fetch->rest;
+    fetch->at = fetch->asked_at;
+    if (record == NULL) {
+        return fetch_end(call, true);
+    }
+    const bool has_room = row_add(call, row_of_record(record));
+    tiers_record_release(record);
+    call->record = NULL;
+    return has_room ? best_move(call) : kv_fail_memory(call);
+}
+
+/* Takes fetch->page. Trimming only when the memory has doubled keeps a large limit cheap. */
+static enum kv_step search_continue(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+
+    fetch->count += fetch->page.n;
+    for (size_t i = 0; i < fetch->page.n; i++) {
+        if (!kv_rows_add(&call->scratch, &fetch->best, fetch->page.rows[i])) {
+            return kv_fail_memory(call);
+        }
+    }
+    fetch->page = (struct kv_rows){0};
+    if ((fetch->rest.empty || call->scratch.bytes > 2 * fetch->best_bytes) && !best_trim(call)) {
+        return kv_fail_memory(call);
+    }
+    if (!fetch->rest.empty) {
+        return page_ask(call, call->losses > 0 ? PAGE_KEYS_MAX : PAGE_KEYS,
+                        call->losses > 0 ? PAGE_BYTES_MAX : PAGE_BYTES, wants_values(fetch),
+                        page_taken);
+    }
+    fetch->best.n -= fetch->is_cut;
+    kv_rows_sort(&fetch->best);
+    return best_move(call);
+}
+
+/* ---- A page has come ---- */
+
+/* Goes on behind the page, behind all keys for which the last row stands, or with the next part. */
+static enum kv_step page_end(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+    const struct kv_row *last = fetch->rows.n > 0 ? &fetch->rows.rows[fetch->rows.n - 1] : NULL;
+    struct kv_bytes from = fetch->rest.empty ? fetch->rest.to : fetch->rest.from;
+    struct kv_span folded;
+
+    if (from.n > 0 && fetch->separator.n > 0 && last != NULL && last->mod_revision == 0) {
+        if (!span_of_prefix(&call->work, last->key, &folded)) {
+            return kv_fail_memory(call);
+        }
+        from = span_contains(&folded, from) ? folded.to : from;
+    }
+    fetch->rest.empty = from.n == 0;
+    if (from.n > 0) {
+        rest_seek(fetch, from);
+    }
+    return rows_continue(call);
+}
+
+static enum kv_step page_rebased(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+
+    if (call->rebase.is_lost) {
+        return fetch_end(call, true);
+    }
+    if (fetch->search != NULL) {
+        return search_continue(call);
+    }
+    for (size_t i = 0; i < fetch->page.n; i++) {
+        if (!row_add(call, fetch->page.rows[i])) {
+            return kv_fail_memory(call);
+        }
+    }
+    fetch->page = (struct kv_rows){0};
+    arena_clear(&call->scratch);
+    if (call->rebase.way == REBASE_FORWARD && !fetch->ignores_changes) {
+        fetch->revision = fetch->present;
+    }
+    return page_end(call);
+}
+
+static enum kv_step page_taken(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+    struct kv_span page;
+    const enum kv_step step = page_pass(call, &page);
+
+    if (step != KV_STEP_AGAIN) {
+        return step;
+    }
+    const bool goes_back =
+        fetch->search != NULL || ((fetch->at != 0 || fetch->separator.n > 0) &&
+                                  !fetch->ignores_changes && fetch->revision != fetch->present);
+    for (size_t i = 0; i < call->range.n; i++) {
+        struct kv_row row = row_of_page(&call->range.rows[i]);
+        if (goes_back
+                ? !row_keep(&call->scratch, &row) || !kv_rows_add(&call->scratch, &fetch->page, row)
+                : !row_add(call, row)) {
+            return kv_fail_memory(call);
+        }
+    }
+    const struct kv_span earlier = {.from = fetch->span.from, .to = page.from};
+    return goes_back ? span_rebase(call, REBASE_BACK, &page, page_rebased)
+                     : span_rebase(call, REBASE_FORWARD, &earlier, page_rebased);
+}
+
+/* ---- The beginning ---- */
+
+/* An absent key may have been deleted after the revision noted before. Only a page then has an exact one. */
+static enum kv_step key_found(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+    const struct tiers_record *record = call->record;
+
+    if (record == NULL) {
+        return fetch->wants_absence && fetch->at == 0 && !fetch->is_unreadable &&
+                       tiers_revision_deleted(call->tiers) > fetch->present
+                   ? rows_continue(call)
+                   : fetch_end(call, fetch->is_lost);
+    }
+    struct kv_row row = row_of_record(record);
+    fetch->rest.empty = true;
+    if (fetch->borrows) {
+        row.value.n = fetch->values ? row.value.n : 0;
+        fetch->bytes = row.key.n + row.value.n;
+        fetch->rows = (struct kv_rows){
+            .rows = arena_copy(&call->arena, &row, sizeof(row)), .n = 1, .capacity = 1};
+        return fetch->rows.rows != NULL ? rows_continue(call) : kv_fail_memory(call);
+    }
+    const bool has_room = row_add(call, row);
+    tiers_record_release(record);
+    call->record = NULL;
+    return has_room ? rows_continue(call) : kv_fail_memory(call);
+}
+
+enum kv_step fetch_begin(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+
+    if (fetch->at != 0 && fetch->at < kv_floor(call)) {
+        return fetch_end(call, true);
+    }
+    call->revision = fetch->present = kv_applied(call);
+    fetch->revision = fetch->at != 0 ? fetch->at : fetch->present;
+    rest_seek(fetch, fetch->span.from);
+    if (fetch->span.empty || fetch->rest.empty) {
+        return fetch->at > fetch->present ? kv_fail(call, KV_FUTURE_REVISION)
+                                          : fetch_end(call, false);
+    }
+    if (fetch->search != NULL) {
+        assert(!fetch->span.single && fetch->view == NULL && fetch->separator.n == 0);
+        return search_continue(call);
+    }
+    /* The named revision may be of the entry that is being applied. A page waits for its end, and needs no
+     * history for the present revision. */
+    return fetch->span.single && !fetch->avoids_value &&
+                   (fetch->at == 0 || fetch->at < fetch->present)
+               ? fetch_key(call, key_found)
+               : rows_continue(call);
+}

@@ -1,0 +1,97 @@
+/* One key, now or at an earlier revision: see fetch.h.
+ *
+ * Most keys have not changed since, so that the engine has the version. Otherwise the history has it, if it
+ * covers the revision or the key is quiet. */
+#include "core/kv/call.h"
+
+#include <assert.h>
+
+static enum kv_step key_end(struct kv_call *call, bool is_lost)
+{
+    call->fetch.is_lost = is_lost;
+    return kv_go(call, call->fetch.found, KV_STEP_AGAIN);
+}
+
+static enum kv_step history_failed(struct kv_call *call)
+{
+    return rebase_lacks_history(call) ? key_end(call, true) : kv_fail(call, KV_REPLICA);
+}
+
+/* The history has no version up to the revision. The key was absent if the history begins with the store, if
+ * the next change made the key, or if nothing has changed since. */
+static enum kv_step next_taken(struct kv_call *call)
+{
+    if (call->status != 0) {
+        return history_failed(call);
+    }
+    const struct history_changes *next = call->reply->changes;
+    call->oldest = next->oldest > call->oldest ? next->oldest : call->oldest;
+    return key_end(call, next->oldest > 1 && (next->oldest > call->fetch.at + 1 ||
+                                              (next->n > 0 && next->changes[0].existed)));
+}
+
+static enum kv_step version_taken(struct kv_call *call)
+{
+    const struct kv_span *span = &call->fetch.span;
+
+    if (call->status != 0) {
+        return history_failed(call);
+    }
+    const struct history_versions *found = &call->reply->history->versions;
+    const struct history_version *version = found->versions;
+    if (found->n == 0) {
+        call->oldest = found->oldest;
+        return kv_submit(call,
+                         replica_changes_new(span->from.at, span->from.n, span->to.at, span->to.n,
+                                             call->fetch.at, 1),
+                         next_taken);
+    }
+    if (version->deleted) {
+        return key_end(call, false);
+    }
+    const struct tiers_meta meta = {.create_revision = version->created,
+                                    .mod_revision = version->revision,
+                                    .version = version->version,
+                                    .flags = version->flags,
+                                    .expires_ms = version->expires_ms};
+    if (account_reserve(&call->account, version->value_len)) {
+        call->record = tiers_record_make(span->from.at, span->from.n, version->value,
+                                         version->value_len, &meta, &version->claims);
+    }
+    return call->record != NULL ? key_end(call, false) : kv_fail_memory(call);
+}
+
+/* A look-up sees an entry while it is being applied. A key that is newer than `present` tells so by its own
+ * revision. An absent key does not. */
+static enum kv_step present_taken(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+    const uint64_t revision = call->status == 0 ? tiers_record_meta(call->record)->mod_revision : 0;
+
+    fetch->is_unreadable = call->status != 0 && call->status != TIERS_NOT_FOUND;
+    if (fetch->is_unreadable && !fetch->tolerates_damage) {
+        return kv_fail_with(call, KV_TIERS, call->status);
+    }
+    fetch->present = revision > fetch->present ? revision : fetch->present;
+    fetch->revision = fetch->at != 0 ? fetch->at : fetch->present;
+    if (fetch->at == 0 || (revision != 0 && revision <= fetch->at)) {
+        return key_end(call, false);
+    }
+    if (call->record != NULL) {
+        tiers_record_release(call->record);
+        call->record = NULL;
+    }
+    return kv_submit(call, replica_history_new(call->key.at, call->key.n, fetch->at + 1, 1, 1),
+                     version_taken);
+}
+
+enum kv_step fetch_key(struct kv_call *call, kv_resume *found)
+{
+    struct fetch *fetch = &call->fetch;
+
+    assert(fetch->span.single && !fetch->span.empty && call->record == NULL);
+    fetch->found = found;
+    fetch->present = kv_applied(call);
+    call->key = fetch->span.from;
+    return kv_go(call, present_taken, KV_STEP_GET);
+}

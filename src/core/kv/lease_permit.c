@@ -1,0 +1,238 @@
+/* Applies lease_rule.h to the leases of a call, by this node's rows: see kv_lease_permit().
+ *
+ * This node may lag behind the beginning of a lease, or behind the key that keeps others from it. So only the
+ * maker of a lease does without a read index. A renewal cannot wait for this node: it asks the leader for the
+ * lease's maker and keys.
+ *
+ * A user who binds key after key to one lease would have all earlier ones checked each time. So each thread
+ * remembers a few large leases with the revision up to which they are permitted. The history then tells which
+ * keys have come since. */
+#include "core/kv/lease.h"
+
+#include <stdlib.h>
+
+/* A lease with more keys is large. */
+#define KEYS_FEW          128
+#define CHANGES_BYTES_MAX (256u << 10)
+#define MEMOS_MAX         16
+
+struct memo {
+    const struct replica *replica;
+    uint64_t lease, grants_version, revision;
+    struct client_identity identity;
+};
+
+static _Thread_local struct memo memos[MEMOS_MAX];
+
+static struct memo *memo_of(const struct kv_call *call)
+{
+    return &memos[(call->lease.id * UINT64_C(0x9e3779b97f4a7c15) >> 32) % MEMOS_MAX];
+}
+
+static bool memo_fits(struct kv_call *call, const struct memo *memo)
+{
+    const struct client_identity *a = &memo->identity, *b = call->identity;
+
+    return memo->replica == call->replica && memo->lease == call->lease.id &&
+           memo->grants_version == call->host->grants(call)->version && a->kind == b->kind &&
+           a->trusted == b->trusted && a->proof == b->proof && strcmp(a->name, b->name) == 0;
+}
+
+static enum kv_step refuse(struct kv_call *call, struct scope lack)
+{
+    if (call->leasing->use->denied != NULL) {
+        return kv_go(call, call->leasing->use->denied, KV_STEP_AGAIN);
+    }
+    (void)kv_permit(call, LEASE_RIGHTS, lack); /* That audits the refusal */
+    call->error = call->error == KV_UNKNOWN_CALLER ? KV_UNKNOWN_CALLER : KV_LEASE_DENIED;
+    return KV_STEP_DONE;
+}
+
+static enum kv_step use_begin(struct kv_call *call);
+
+/* Goes on behind the uses of call->lease. */
+static enum kv_step use_end(struct kv_call *call)
+{
+    struct leasing *leasing = call->leasing;
+
+    for (; leasing->use < leasing->end && leasing->use->lease == call->lease.id; leasing->use++) {
+        if (leasing->use->key.n > 0 && call->lease.exists &&
+            !lease_rule_allows_key(call, &call->lease, leasing->use->key) &&
+            !lease_rule_is_settled(call, &call->lease)) {
+            return refuse(call, LEASE_ALL_KEYS);
+        }
+    }
+    return kv_go(call, use_begin, KV_STEP_AGAIN);
+}
+
+/* ---- The keys that a lease has ---- */
+
+static enum kv_step keys_permitted(struct kv_call *call)
+{
+    const struct leasing *leasing = call->leasing;
+
+    if (leasing->n_keys == 0 && !lease_rule_allows_empty(call, &call->lease)) {
+        return refuse(call, LEASE_ALL_KEYS);
+    }
+    if (leasing->n_keys > KEYS_FEW &&
+        leasing->grants_version == call->host->grants(call)->version) {
+        *memo_of(call) = (struct memo){call->replica, call->lease.id, leasing->grants_version,
+                                       call->revision, *call->identity};
+    }
+    return use_end(call);
+}
+
+static enum kv_step keys_read(struct kv_call *call);
+
+static enum kv_step changes_taken(struct kv_call *call)
+{
+    const struct history_changes *found = call->status == 0 ? call->reply->changes : NULL;
+
+    if (found == NULL || found->upto < call->revision) { /* The rows are the shorter way */
+        memo_of(call)->replica = NULL;
+        call->leasing->reads_all = true;
+        return keys_read(call);
+    }
+    for (size_t i = 0; i < found->n; i++) {
+        const struct history_change *change = &found->changes[i];
+        const struct scope scope = scope_key(change->key, change->key_len);
+        if (!change->deleted && !kv_has(call, LEASE_RIGHTS, scope) &&
+            (change->claims.lease == call->lease.id || change->claims.holder == call->lease.id)) {
+            call->leasing->reads_all = true; /* The lease may have lost that key again */
+            return keys_read(call);
+        }
+    }
+    return keys_permitted(call);
+}
+
+static enum kv_step key_permit(struct kv_call *call, const struct tiers_row *row)
+{
+    struct leasing *leasing = call->leasing;
+    const struct scope scope = scope_key(row->value, row->value_len);
+    const struct memo *memo = memo_of(call);
+
+    if (!kv_has(call, LEASE_RIGHTS, scope)) {
+        return refuse(call, scope);
+    }
+    if (++leasing->n_keys != KEYS_FEW + 1 || leasing->reads_all || !memo_fits(call, memo)) {
+        return KV_STEP_AGAIN;
+    }
+    return memo->revision >= call->revision
+               ? kv_go(call, use_end, KV_STEP_AGAIN)
+               : kv_submit(call,
+                           replica_changes_new(NULL, 0, NULL, 0, memo->revision, CHANGES_BYTES_MAX),
+                           changes_taken);
+}
+
+static enum kv_step keys_read(struct kv_call *call)
+{
+    call->leasing->n_keys = 0;
+    call->leasing->grants_version = call->host->grants(call)->version;
+    return lease_rows_read(call, LEASE_ROW_KEYS, call->lease.id, KEYS_FEW + 1, key_permit,
+                           keys_permitted);
+}
+
+/* ---- One lease after the other ---- */
+
+static enum kv_step use_confirmed(struct kv_call *call)
+{
+    call->leasing->is_confirmed = true;
+    return use_begin(call);
+}
+
+static enum kv_step leader_told(struct kv_call *call)
+{
+    if (call->status != 0 && call->status != REPLICA_NO_LEASE) {
+        return kv_fail_with(call, KV_REPLICA, call->status);
+    }
+    const struct replica_lease *told = call->status == 0 ? call->reply->lease : NULL;
+    if (told == NULL || told->more_keys) {
+        return kv_confirm(call, use_confirmed);
+    }
+    struct kv_lease lease = {.id = call->lease.id, .exists = true};
+    lease_text_read(told->text, told->text_len, &lease);
+    if (lease_rule_is_settled(call, &lease)) {
+        return use_end(call);
+    }
+    for (size_t i = 0; i < told->n_keys; i++) {
+        const struct scope scope = scope_key(told->keys[i].bytes, told->keys[i].len);
+        if (!kv_has(call, LEASE_RIGHTS, scope)) {
+            return refuse(call, scope);
+        }
+    }
+    return told->n_keys > 0 || lease_rule_allows_empty(call, &lease) ? use_end(call)
+                                                                     : refuse(call, LEASE_ALL_KEYS);
+}
+
+static enum kv_step lease_found(struct kv_call *call)
+{
+    const struct kv_lease *lease = &call->lease;
+
+    if (!call->leasing->is_confirmed && !(lease->exists && lease_is_own(call, lease))) {
+        return call->leasing->renews && !replica_is_leader(call->replica)
+                   ? kv_submit(call, replica_lease_new(REPLICA_LEASE_GET, lease->id), leader_told)
+                   : kv_confirm(call, use_confirmed);
+    }
+    call->leasing->reads_all = false;
+    return !lease->exists || lease_rule_is_settled(call, lease) ? use_end(call) : keys_read(call);
+}
+
+static enum kv_step use_begin(struct kv_call *call)
+{
+    const struct leasing *leasing = call->leasing;
+
+    if (leasing->use == leasing->end) {
+        return leasing->permitted(call);
+    }
+    kv_attempt(call, use_begin);
+    return lease_find(call, leasing->use->lease, lease_found);
+}
+
+static int uses_compare(const void *left, const void *right)
+{
+    const struct kv_lease_use *a = left, *b = right;
+
+    return (a->lease > b->lease) - (a->lease < b->lease);
+}
+
+enum kv_step lease_permit(struct kv_call *call, struct kv_lease_use *uses, size_t n,
+                          kv_resume *then)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (!lease_id_permit(call, uses[i].lease)) {
+            return KV_STEP_DONE;
+        }
+    }
+    if (n == 0 || kv_has(call, LEASE_RIGHTS, LEASE_ALL_KEYS)) {
+        return then(call);
+    }
+    if (!leasing_open(call)) {
+        return kv_fail_memory(call);
+    }
+    qsort(uses, n, sizeof(*uses), uses_compare);
+    call->leasing->use = uses;
+    call->leasing->end = uses + n;
+    call->leasing->permitted = then;
+    call->leasing->is_confirmed = false;
+    return use_begin(call);
+}
+
+static enum kv_step permitted(struct kv_call *call)
+{
+    (void)call;
+    return KV_STEP_DONE;
+}
+
+static enum kv_step permit_begin(struct kv_call *call)
+{
+    return lease_permit(call, &call->leasing->one, call->leasing->one.lease != 0, permitted);
+}
+
+void kv_lease_permit(struct kv_call *call, struct kv_lease_use use)
+{
+    call->resume = kv_fail_memory;
+    if (leasing_open(call)) {
+        call->leasing->one = use;
+        call->resume = permit_begin;
+    }
+}

@@ -1,0 +1,70 @@
+/* See lease_rule.h. */
+#include "core/kv/lease_rule.h"
+
+#include "core/kv/call.h"
+
+#include <stdio.h>
+
+void lease_text_read(const char *text, size_t n, struct kv_lease *lease)
+{
+    const char *end = n > 0 ? memchr(text, '\n', n) : NULL;
+
+    lease->kind = (struct kv_bytes){text, end != NULL ? (size_t)(end - text) : n};
+    lease->maker =
+        end != NULL ? (struct kv_bytes){end + 1, n - lease->kind.n - 1} : (struct kv_bytes){"", 0};
+}
+
+bool lease_is_session(const struct kv_lease *lease)
+{
+    return lease->kind.n > 0 && lease->kind.at[0] == ',';
+}
+
+bool lease_is_own(const struct kv_call *call, const struct kv_lease *lease)
+{
+    const char *name = call->identity->name;
+
+    return key_compare(lease->maker.at, lease->maker.n, name, strlen(name)) == 0;
+}
+
+bool lease_rule_lists(struct kv_call *call, const struct kv_lease *lease)
+{
+    return lease_is_own(call, lease) || (lease->maker.n == 0 && !lease_is_session(lease)) ||
+           kv_has(call, LEASE_RIGHTS, LEASE_ALL_KEYS);
+}
+
+bool lease_rule_is_settled(struct kv_call *call, const struct kv_lease *lease)
+{
+    return (lease_is_session(lease) && lease_is_own(call, lease)) ||
+           kv_has(call, LEASE_RIGHTS, LEASE_ALL_KEYS);
+}
+
+/* An identity by certificate has its user's rights, and needs no proof. */
+static struct client_identity maker_of(const struct kv_lease *lease)
+{
+    struct client_identity maker = {.kind = IDENTITY_CERTIFICATE};
+
+    snprintf(maker.name, sizeof(maker.name), "%.*s", (int)lease->maker.n, lease->maker.at);
+    return maker;
+}
+
+/* Only a named user who is no administrator can be locked out of a lease. */
+bool lease_rule_allows_empty(struct kv_call *call, const struct kv_lease *lease)
+{
+    const struct grants *grants = call->host->grants(call);
+    const struct client_identity maker = maker_of(lease);
+    const struct grants_user *user = grants_user(grants, maker.name);
+
+    return lease_is_own(call, lease) ||
+           (!lease_is_session(lease) &&
+            (lease->maker.n == 0 || (user != NULL && grants_is_admin(grants, user))));
+}
+
+/* A maker that is no longer a user gets VERDICT_UNKNOWN, and has nothing to lose. */
+bool lease_rule_allows_key(struct kv_call *call, const struct kv_lease *lease, struct kv_bytes key)
+{
+    const struct client_identity maker = maker_of(lease);
+
+    return lease_is_own(call, lease) || lease->maker.n == 0 ||
+           authorize(call->host->grants(call), &maker, LEASE_RIGHTS, scope_key(key.at, key.n)) !=
+               VERDICT_DENIED;
+}

@@ -1,0 +1,603 @@
+/* kv_get(), kv_range() and kv_wait(): see kv.h.
+ *
+ * A read makes sure that this node's state is new enough, checks the rights, and fetches. A range with an
+ * encoder first asks whether another call has the answer, or is reading it. If not, it encodes its rows part by
+ * part, frees them as it goes, and offers the result to others.
+ *
+ * Why a wait misses no change: it watches from the client's revision on, and the hub finds in the history what
+ * came before the watch began. Only a key that has exactly the client's revision is watched from the revision
+ * noted before its read. Any other revision may be that of a deletion, or of a write that a restore has lost. */
+#include "base/clock.h"
+#include "core/kv/folder.h"
+#include "core/kv/kv.h"
+#include "core/kv/select.h"
+#include "runtime/expiry_time.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* See kv_list.takes_row. */
+#define ROW_BYTES_SMALL 4096
+/* See kv_wait.widens. */
+#define WIDEN_MS 1000
+
+/* In call->arena. */
+struct listing {
+    bool is_key;
+    struct kv_range range;
+    struct kv_list list;
+    struct kv_span span;  /* Of the request. The caller's rights refer to it */
+    struct kv_span rest;  /* What is read of it */
+    struct kv_view view;  /* Of `rest` */
+    uint64_t fingerprint; /* Of the view, if it skips hidden keys */
+    bool has_view;
+    uint64_t least; /* The answer must be at least as new */
+    size_t encoded; /* Rows */
+
+    bool waits;
+    struct kv_wait wait;
+    bool answers;        /* The waiting has ended */
+    uint64_t widen_ms;   /* When the wait for an empty folder widens; 0: never */
+    struct kv_view wide; /* What it watches since then */
+};
+
+static enum kv_step read_begin(struct kv_call *call);
+
+/* ---- Rights ---- */
+
+static bool view_renew(struct kv_call *call, bool *ret_changed)
+{
+    struct listing *listing = call->listing;
+    const struct grants *grants = call->host->grants(call);
+    const struct scope all = span_scope(&listing->rest);
+    const bool is_whole = !listing->list.skips_hidden || kv_has(call, RIGHT_READ, all);
+    const uint64_t fingerprint = is_whole ? 0 : view_fingerprint(grants, call->identity, all) | 1;
+
+    *ret_changed = listing->has_view && fingerprint != listing->fingerprint;
+    if (listing->has_view && !*ret_changed) {
+        return true;
+    }
+    listing->has_view = true;
+    listing->fingerprint = fingerprint;
+    listing->view = (struct kv_view){&listing->rest, 1};
+    return is_whole ||
+           view_make(&call->arena, grants, call->identity, &listing->rest, &listing->view);
+}
+
+/* Whether the caller may read no key of the request. */
+static bool is_blind(struct kv_call *call)
+{
+    const struct listing *listing = call->listing;
+    struct scope part = span_scope(&listing->span);
+
+    return listing->view.n == 0 &&
+           !authorize_part(call->host->grants(call), call->identity, RIGHT_READ, &part);
+}
+
+static bool view_permit(struct kv_call *call)
+{
+    const struct listing *listing = call->listing;
+    const struct kv_view *view = &listing->view;
+    const bool may_be_empty = listing->list.allows_blind && !listing->waits &&
+                              identity_holds(call->host->grants(call), call->identity);
+
+    if ((!listing->list.skips_hidden || (listing->waits && view->n == 0) ||
+         (!may_be_empty && is_blind(call))) &&
+        !kv_permit_span(call, RIGHT_READ, &listing->span)) {
+        return false;
+    }
+    for (size_t i = 0; listing->waits && i < view->n; i++) {
+        if (!kv_permit_span(call, RIGHT_WATCH, &view->parts[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* False: call->error is set. *ret_changed: the caller now sees other keys. */
+static bool rights_check(struct kv_call *call, bool *ret_changed)
+{
+    *ret_changed = false;
+    if (!kv_grants_changed(call)) {
+        return true;
+    }
+    if (!view_renew(call, ret_changed)) {
+        (void)kv_fail_memory(call);
+        return false;
+    }
+    return view_permit(call);
+}
+
+/* ---- Waiting ---- */
+
+static enum kv_step look(struct kv_call *call);
+
+static enum kv_step watch_begin(struct kv_call *call, uint64_t after);
+
+/* The length of the parent folder's name. 0: the range is no folder, or lies at the top. */
+static size_t parent_len(const struct kv_range *range)
+{
+    const char *key = (const char *)range->key.at;
+    const size_t n = range->key.n;
+    const char *slash =
+        range->is_prefix && n > 0 && key[n - 1] == '/' ? memrchr(key, '/', n - 1) : NULL;
+
+    return slash != NULL ? (size_t)(slash + 1 - key) : 0;
+}
+
+static enum kv_step watch_widen(struct kv_call *call)
+{
+    struct listing *listing = call->listing;
+    const struct kv_bytes name = {listing->range.key.at, parent_len(&listing->range)};
+    struct kv_span parent;
+
+    listing->widen_ms = 0;
+    if (!span_of_prefix(&call->arena, name, &parent) ||
+        !view_make(&call->arena, call->host->grants(call), call->identity, &parent,
+                   &listing->wide)) {
+        return kv_fail_memory(call);
+    }
+    return watch_begin(call, listing->wait.after);
+}
+
+static enum kv_step watch_ended(struct kv_call *call)
+{
+    struct listing *listing = call->listing;
+    bool view_changed = false;
+
+    switch (call->watch.end) {
+    case KV_WATCH_FAILED:
+        return KV_STEP_DONE;
+    case KV_WATCH_RIGHTS:
+        if (!rights_check(call, &view_changed)) {
+            return KV_STEP_DONE;
+        }
+        if (!view_changed && listing->wide.n == 0) {
+            return watch_begin(call, call->watch.after);
+        }
+        break;
+    case KV_WATCH_AHEAD: /* The leader says whether there is such a revision */
+        call->freshness.level = KV_CONFIRMED;
+        listing->wait.doubts_future = true;
+        return kv_fresh(call, look);
+    case KV_WATCH_STOPPING: /* Nobody may be there to ask */
+        call->freshness.level = listing->wait.reads_at_end ? KV_STALE : call->freshness.level;
+        call->is_over = true;
+        break;
+    case KV_WATCH_TIME_OVER:
+        if (listing->widen_ms != 0 && clock_now_ms() >= listing->widen_ms) {
+            return watch_widen(call);
+        }
+        call->is_over = true;
+        break;
+    case KV_WATCH_CHANGED:
+        listing->least = call->watch.after;
+        break;
+    case KV_WATCH_UNKNOWN:
+        break;
+    }
+    listing->answers = true;
+    return kv_fresh(call, look);
+}
+
+static enum kv_step watch_begin(struct kv_call *call, uint64_t after)
+{
+    const struct listing *listing = call->listing;
+
+    kv_attempt(call, NULL);
+    call->watch = (struct kv_watch){
+        listing->wide.n > 0 ? &listing->wide : &listing->view, after,
+        listing->widen_ms != 0 ? listing->widen_ms : listing->wait.until_ms, KV_WATCH_FAILED};
+    return kv_go(call, watch_ended, KV_STEP_WATCH);
+}
+
+static enum kv_step first_key_fetched(struct kv_call *call)
+{
+    struct listing *listing = call->listing;
+    const bool is_empty = call->fetch.rows.n == 0;
+    const uint64_t soon_ms = clock_now_ms() + WIDEN_MS;
+
+    listing->answers = is_empty && listing->wait.needs_keys;
+    listing->widen_ms = is_empty && soon_ms < listing->wait.until_ms ? soon_ms : 0;
+    listing->wait.needs_keys = listing->wait.widens = false;
+    return look(call);
+}
+
+static enum kv_step first_key_fetch(struct kv_call *call)
+{
+    kv_attempt(call, first_key_fetch);
+    call->fetch = (struct fetch){.span = call->listing->rest,
+                                 .keep = 1,
+                                 .bytes_max = SIZE_MAX,
+                                 .avoids_value = true,
+                                 .ignores_changes = true,
+                                 .then = first_key_fetched};
+    return fetch_begin(call);
+}
+
+/* ---- One key ---- */
+
+static enum kv_step key_end(struct kv_call *call)
+{
+    const struct listing *listing = call->listing;
+    const uint64_t after = listing->wait.after;
+    const uint64_t revision =
+        call->record != NULL ? tiers_record_meta(call->record)->mod_revision : 0;
+    bool view_changed;
+
+    if (!rights_check(call, &view_changed)) {
+        return KV_STEP_DONE;
+    }
+    if (call->fetch.is_lost) {
+        return kv_fail(call, KV_COMPACTED);
+    }
+    call->is_over = call->is_over && revision <= after;
+    if (!listing->waits || listing->answers || revision > after) {
+        return KV_STEP_DONE;
+    }
+    return watch_begin(call, revision == after && call->revision > after ? call->revision : after);
+}
+
+static enum kv_step absence_checked(struct kv_call *call)
+{
+    return call->fetch.rows.n > 0 ? read_begin(call) : key_end(call);
+}
+
+/* An absent key may have been deleted after call->revision. A page then gives a revision that lacks it. */
+static enum kv_step key_found(struct kv_call *call)
+{
+    if (call->record != NULL || call->fetch.at != 0 ||
+        tiers_revision_deleted(call->tiers) <= call->revision) {
+        return key_end(call);
+    }
+    call->fetch = (struct fetch){.span = call->listing->span,
+                                 .keep = 1,
+                                 .bytes_max = SIZE_MAX,
+                                 .avoids_value = true,
+                                 .then = absence_checked};
+    return fetch_begin(call);
+}
+
+static enum kv_step key_read(struct kv_call *call)
+{
+    const struct listing *listing = call->listing;
+
+    call->fetch = (struct fetch){.span = listing->span, .at = (uint64_t)listing->range.revision};
+    return call->fetch.at > call->revision ? kv_fail(call, KV_FUTURE_REVISION)
+                                           : fetch_key(call, key_found);
+}
+
+/* ---- Ranges ---- */
+
+/* Rows may have been written after the caller's right on them has ended. */
+static enum kv_step page_finish(struct kv_call *call)
+{
+    bool view_changed;
+
+    if (!rights_check(call, &view_changed)) {
+        return KV_STEP_DONE;
+    }
+    call->revision = call->page.present;
+    call->page.may_hide = call->listing->fingerprint != 0;
+    return view_changed ? read_begin(call) : KV_STEP_DONE;
+}
+
+/* Other requests get their turn between the parts. */
+static enum kv_step page_encode(struct kv_call *call)
+{
+    struct listing *listing = call->listing;
+    struct kv_page *page = &call->page;
+    struct text text = {0};
+
+    for (; listing->encoded < page->n && text.n < BLOB_PART_BYTES && !text.failed;
+         listing->encoded++) {
+        const struct kv_row *row = &page->rows.rows[listing->encoded];
+        const bool begins_folded =
+            listing->list.folds_last && row->mod_revision == 0 && !page->has_folded;
+        page->has_folded |= begins_folded;
+        listing->list.encode(&text, row, listing->encoded == 0 || begins_folded);
+    }
+    if (listing->encoded < page->n && select_keeps_order(&listing->range) &&
+        listing->list.separator.n == 0) {
+        arena_trim(&call->read, page->rows.rows[listing->encoded].key.at);
+    }
+    if (!blob_add(page->blob, &text)) {
+        return kv_fail_memory(call);
+    }
+    if (listing->encoded < page->n) {
+        return kv_go(call, page_encode, KV_STEP_YIELD);
+    }
+    blob_complete(page->blob);
+    page->rows = (struct kv_rows){0};
+    arena_clear(&call->read);
+    return kv_go(call, page_finish, KV_STEP_PUBLISH);
+}
+
+static int folded_last_compare(const void *left, const void *right)
+{
+    const struct kv_row *a = left, *b = right;
+    const int order = (a->mod_revision == 0) - (b->mod_revision == 0);
+
+    return order != 0 ? order : bytes_compare(a->key, b->key);
+}
+
+static enum kv_step page_fetch(struct kv_call *call);
+
+static enum kv_step page_refetch(struct kv_call *call)
+{
+    kv_attempt(call, read_begin);
+    return page_fetch(call);
+}
+
+static enum kv_step page_make(struct kv_call *call, bool is_folder)
+{
+    struct listing *listing = call->listing;
+    const struct fetch *fetch = &call->fetch;
+    const bool encodes =
+        listing->list.encode != NULL &&
+        !(listing->list.takes_row && listing->rest.single && fetch->bytes <= ROW_BYTES_SMALL);
+    struct kv_result selected;
+
+    select_keys(&listing->range, fetch->rows, fetch->count, fetch->is_cut, &selected);
+    call->page = (struct kv_page){
+        .rows = selected.kvs,
+        .n = selected.kvs.n,
+        .count = selected.count,
+        .more = listing->list.counts ? selected.more : fetch->next.n > 0,
+        .next = {fetch->next.n > 0 ? arena_copy(&call->work, fetch->next.at, fetch->next.n) : "",
+                 fetch->next.n},
+        .revision = fetch->revision,
+        .present = fetch->present,
+        .is_exact = !fetch->is_inexact,
+        .is_folder = is_folder};
+    if (call->page.next.at == NULL ||
+        (encodes && (call->page.blob = blob_new(&call->account)) == NULL)) {
+        return kv_fail_memory(call);
+    }
+    if (is_folder) {
+        if (call->question.n > 0 && !folder_keys_note(call)) {
+            return kv_fail_memory(call);
+        }
+        folder_count(call, &call->page.rows);
+    }
+    if (listing->list.folds_last && listing->list.separator.n > 0 && call->page.n > 1) {
+        qsort(call->page.rows.rows, call->page.n, sizeof(struct kv_row), folded_last_compare);
+    }
+    listing->encoded = 0;
+    return encodes ? page_encode(call) : page_finish(call);
+}
+
+static enum kv_step rest_counted(struct kv_call *call)
+{
+    return call->status != 0 ? kv_fail_with(call, KV_TIERS, call->status)
+                             : page_make(call, !call->range.more);
+}
+
+/* Finds out whether the range is a folder. If the answer ends early for its bytes, the other keys decide. */
+static enum kv_step page_fetched(struct kv_call *call)
+{
+    const struct listing *listing = call->listing;
+    const struct fetch *fetch = &call->fetch;
+
+    if (fetch->is_lost) {
+        return fetch_lost(call, page_refetch);
+    }
+    if (!folder_is_asked(&listing->range, &listing->span) ||
+        (fetch->search != NULL ? fetch->count : fetch->rows.n) > FOLDER_KEYS_MAX) {
+        return page_make(call, false);
+    }
+    if (bytes_compare(listing->rest.from, listing->span.from) != 0) {
+        return page_make(call, listing->list.is_folder);
+    }
+    if (fetch->next.n == 0 || fetch->rows.n == fetch->keep || fetch->rows.n == FOLDER_KEYS_MAX ||
+        fetch->view != NULL) {
+        return page_make(call, fetch->next.n == 0);
+    }
+    const size_t n = FOLDER_KEYS_MAX - fetch->rows.n;
+    call->range = (struct tiers_range){.space = TIERS_SPACE_USER,
+                                       .from = fetch->next.at,
+                                       .from_len = fetch->next.n,
+                                       .to = listing->span.to.at,
+                                       .to_len = listing->span.to.n,
+                                       .keys_max = n,
+                                       .bytes_max = n * TIERS_LONG_KEY_BYTES_MAX};
+    return kv_go(call, rest_counted, KV_STEP_READ);
+}
+
+static enum kv_step page_fetch(struct kv_call *call)
+{
+    const struct listing *listing = call->listing;
+    const struct kv_list *list = &listing->list;
+    const size_t keep = select_keep(&listing->range);
+    const bool is_search = select_is_search(&listing->range) && !listing->span.single;
+
+    call->fetch =
+        (struct fetch){.span = listing->rest,
+                       .view = listing->fingerprint != 0 ? &listing->view : NULL,
+                       .at = listing->range.revision > 0 ? (uint64_t)listing->range.revision : 0,
+                       .values = select_values(&listing->range),
+                       .peeks = listing->range.keys_only || listing->range.count_only,
+                       .keep = keep,
+                       .search = is_search ? &listing->range : NULL,
+                       .separator = list->separator,
+                       .prefix_len = listing->span.from.n,
+                       .bytes_enough = is_search          ? list->bytes_max
+                                       : keep != SIZE_MAX ? list->bytes_enough
+                                                          : 0,
+                       .bytes_max = list->bytes_max,
+                       .counts = list->counts,
+                       .details = list->details,
+                       .wants_absence = true,
+                       .borrows = list->takes_row,
+                       .ignores_changes = list->accepts_inexact && call->losses > 1,
+                       .then = page_fetched};
+    return fetch_begin(call);
+}
+
+static enum kv_step page_shared(struct kv_call *call)
+{
+    return call->error != KV_OK      ? KV_STEP_DONE
+           : call->page.blob != NULL ? page_finish(call)
+                                     : page_fetch(call);
+}
+
+static char *bytes_put(char *to, struct kv_bytes bytes)
+{
+    const uint32_t n = (uint32_t)bytes.n;
+
+    to = mempcpy(to, &n, sizeof(n));
+    return n > 0 ? mempcpy(to, bytes.at, n) : to;
+}
+
+/* All on which the answer depends, but for the state. False: out of memory. */
+static bool question_make(struct kv_call *call)
+{
+    const struct listing *listing = call->listing;
+    const struct kv_range *range = &listing->range;
+    const struct kv_list *list = &listing->list;
+    const uint64_t numbers[] = {
+        (uintptr_t)list->encode,
+        (uint64_t)expiry_time_unix_ahead(),
+        list->bytes_enough,
+        list->bytes_max,
+        listing->span.from.n,
+        (uint64_t)range->limit,
+        (uint64_t)range->revision,
+        (uint64_t)range->min_mod_revision,
+        (uint64_t)range->max_mod_revision,
+        (uint64_t)range->min_create_revision,
+        (uint64_t)range->max_create_revision,
+        range->sort_order | range->sort_target << 4 | (unsigned)range->keys_only << 8 |
+            (unsigned)range->count_only << 9 | (unsigned)list->counts << 10 |
+            (unsigned)list->accepts_inexact << 11 | (unsigned)list->folds_last << 12 |
+            (unsigned)list->is_folder << 13};
+    size_t n = sizeof(numbers) + sizeof(uint32_t) + list->separator.n;
+
+    for (size_t i = 0; i < listing->view.n; i++) {
+        n += 2 * sizeof(uint32_t) + listing->view.parts[i].from.n + listing->view.parts[i].to.n;
+    }
+    char *to = arena_take(&call->arena, n);
+    if (to == NULL) {
+        return false;
+    }
+    call->question = (struct kv_bytes){to, n};
+    to = bytes_put(mempcpy(to, numbers, sizeof(numbers)), list->separator);
+    for (size_t i = 0; i < listing->view.n; i++) {
+        to = bytes_put(bytes_put(to, listing->view.parts[i].from), listing->view.parts[i].to);
+    }
+    assert(to == call->question.at + n);
+    return true;
+}
+
+static enum kv_step read_begin(struct kv_call *call)
+{
+    const struct listing *listing = call->listing;
+    const uint64_t at = listing->range.revision > 0 ? (uint64_t)listing->range.revision : 0;
+    const uint64_t applied = kv_applied(call);
+
+    kv_attempt(call, read_begin);
+    call->revision = applied > listing->least ? applied : listing->least;
+    if (listing->is_key) {
+        return key_read(call);
+    }
+    if (listing->list.encode == NULL || listing->list.details || listing->rest.single ||
+        listing->rest.empty || (at != 0 && at < kv_floor(call))) {
+        call->question.n = 0;
+        return page_fetch(call);
+    }
+    if (!question_make(call)) {
+        return kv_fail_memory(call);
+    }
+    call->span = listing->rest;
+    call->page = (struct kv_page){.revision = at, .present = call->revision};
+    return kv_go(call, page_shared, KV_STEP_SHARE);
+}
+
+/* ---- The beginning ---- */
+
+/* This node's state is new enough. */
+static enum kv_step look(struct kv_call *call)
+{
+    struct listing *listing = call->listing;
+    bool view_changed;
+
+    if (!rights_check(call, &view_changed)) {
+        return KV_STEP_DONE;
+    }
+    if (call->freshness.confirms_future && listing->range.revision > (int64_t)kv_applied(call) &&
+        !call->is_confirmed && !replica_is_leader(call->replica)) {
+        call->freshness.level = KV_CONFIRMED;
+        return kv_fresh(call, look);
+    }
+    if (!listing->waits) {
+        return read_begin(call);
+    }
+    const bool is_stale = call->stale.index != 0;
+    call->revision = kv_applied(call);
+    if (listing->wait.after > call->revision && listing->wait.doubts_future) {
+        if (is_stale && call->is_over) { /* The client would take an older state for its own */
+            return kv_fail(call, KV_FUTURE_REVISION);
+        }
+        /* It is from another cluster, or from before the state was restored. */
+        listing->answers |= !is_stale;
+        call->is_over &= is_stale;
+    }
+    if (call->is_over && !call->is_confirmed && !listing->wait.reads_at_end) {
+        return KV_STEP_DONE;
+    }
+    if (listing->answers || listing->is_key) {
+        return read_begin(call);
+    }
+    return (listing->wait.needs_keys || listing->wait.widens) && listing->fingerprint == 0
+               ? first_key_fetch(call)
+               : watch_begin(call, listing->wait.after);
+}
+
+static enum kv_step listing_begin(struct kv_call *call)
+{
+    struct listing *listing = call->listing;
+    const struct kv_range *range = &listing->range;
+    bool view_changed;
+
+    if (range->key.n == 0 && !range->is_prefix) {
+        return kv_fail(call, KV_EMPTY_KEY);
+    }
+    if (range->is_prefix ? !span_of_prefix(&call->arena, range->key, &listing->span)
+                         : !span_make(&call->arena, range->key, range->range_end, &listing->span)) {
+        return kv_fail_memory(call);
+    }
+    listing->rest = listing->span;
+    listing->rest.from = listing->list.from.n > 0 ? listing->list.from : listing->span.from;
+    call->grants_version = call->losses = 0;
+    call->is_over = false;
+    return rights_check(call, &view_changed) ? kv_fresh(call, look) : KV_STEP_DONE;
+}
+
+void kv_range(struct kv_call *call, const struct kv_range *range, const struct kv_list *list)
+{
+    call->listing = arena_copy(&call->arena, &(struct listing){.range = *range, .list = *list},
+                               sizeof(struct listing));
+    call->resume = call->listing != NULL ? listing_begin : kv_fail_memory;
+}
+
+void kv_get(struct kv_call *call, struct kv_bytes key, uint64_t revision)
+{
+    kv_range(call,
+             &(struct kv_range){.key = key,
+                                .revision = revision < INT64_MAX ? (int64_t)revision : INT64_MAX},
+             &(struct kv_list){0});
+    if (call->listing != NULL) {
+        call->listing->is_key = true;
+    }
+}
+
+void kv_wait(struct kv_call *call, const struct kv_wait *wait)
+{
+    if (call->listing != NULL) {
+        assert(call->listing->range.revision == 0);
+        call->listing->waits = true;
+        call->listing->wait = *wait;
+        call->listing->wait.widens &= parent_len(&call->listing->range) > 0;
+    }
+}

@@ -1,0 +1,231 @@
+/* See rebase.h.
+ *
+ * Forward, the last change of each key is its row. That needs only the newest part of the history.
+ *
+ * Back, the first change of each key tells whether it existed before. If so, the history is asked for that
+ * version, which may be older than the history. */
+#include "core/kv/rebase.h"
+
+#include "core/kv/call.h"
+
+#include <stdlib.h>
+
+#define CHANGES_BYTES_MAX (256u << 10)
+
+/* In place of a row's mod_revision, during the work. */
+#define ROW_WANTED 0
+#define ROW_ABSENT UINT64_MAX
+
+static enum kv_step rebase_end(struct kv_call *call, bool is_lost)
+{
+    call->rebase.is_lost = is_lost;
+    return kv_go(call, call->rebase.then, KV_STEP_AGAIN);
+}
+
+bool rebase_lacks_history(struct kv_call *call)
+{
+    call->cause = call->status;
+    return call->status == REPLICA_NO_HISTORY || call->status == REPLICA_HISTORY_FAILED;
+}
+
+static enum kv_step history_failed(struct kv_call *call)
+{
+    return rebase_lacks_history(call) ? rebase_end(call, true) : kv_fail(call, KV_REPLICA);
+}
+
+/* Gives the row all of `to` but the key and its place. False: there is no room. */
+static bool row_set(const struct rebase *rebase, struct kv_row *row, struct kv_row to)
+{
+    to.key = row->key;
+    to.tier = rebase->way == REBASE_FORWARD ? TIERS_TIER_HOT : row->tier;
+    to.heat = row->heat;
+    to.is_gone = row->is_gone;
+    to.value_bytes = (uint32_t)to.value.n;
+    to.value.n = rebase->values ? to.value.n : 0;
+    to.value.at = arena_copy(rebase->arena, to.value.at, to.value.n);
+    *row = to;
+    return to.value.at != NULL;
+}
+
+static void absent_drop(struct kv_rows *rows)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < rows->n; i++) {
+        if (rows->rows[i].mod_revision != ROW_ABSENT) {
+            rows->rows[kept++] = rows->rows[i];
+        }
+    }
+    rows->n = kept;
+}
+
+/* ---- Earlier versions ---- */
+
+static enum kv_step version_taken(struct kv_call *call);
+
+static enum kv_step version_ask(struct kv_call *call)
+{
+    struct rebase *rebase = &call->rebase;
+
+    for (; rebase->next < rebase->rows->n && rebase->next < rebase->keep; rebase->next++) {
+        const struct kv_row *row = &rebase->rows->rows[rebase->next];
+        if (row->mod_revision == ROW_WANTED) {
+            return kv_submit(call,
+                             replica_history_new(row->key.at, row->key.n, rebase->after + 1, 1, 1),
+                             version_taken);
+        }
+    }
+    return rebase_end(call, false);
+}
+
+static enum kv_step version_taken(struct kv_call *call)
+{
+    struct rebase *rebase = &call->rebase;
+
+    if (call->status != 0) {
+        return history_failed(call);
+    }
+    const struct history_versions *found = &call->reply->history->versions;
+    const struct history_version *version = found->versions;
+    struct kv_row *row = &rebase->rows->rows[rebase->next];
+    call->oldest = found->oldest;
+    if (found->n == 0 && found->oldest > 1) {
+        return rebase_end(call, true);
+    }
+    if (found->n == 0 || version->deleted) {
+        row->mod_revision = ROW_ABSENT;
+        absent_drop(rebase->rows);
+        return version_ask(call);
+    }
+    const struct kv_row earlier = {.value = {version->value, version->value_len},
+                                   .create_revision = version->created,
+                                   .mod_revision = version->revision,
+                                   .version = version->version,
+                                   .flags = version->flags,
+                                   .expires_ms = version->expires_ms,
+                                   .claims = version->claims};
+    return row_set(rebase, row, earlier) ? version_ask(call) : kv_fail_memory(call);
+}
+
+/* ---- Changes ---- */
+
+static struct kv_bytes key_of(const struct history_change *change)
+{
+    return (struct kv_bytes){change->key, change->key_len};
+}
+
+static int changes_compare(const void *left, const void *right)
+{
+    const struct history_change *a = left, *b = right;
+    const int order = bytes_compare(key_of(a), key_of(b));
+
+    return order != 0 ? order : (a->revision > b->revision) - (a->revision < b->revision);
+}
+
+/* Takes the changes of one key. Only the first rows are in order. False: there is no room. */
+static bool key_rebase(const struct rebase *rebase, size_t n_sorted,
+                       const struct history_change *first, const struct history_change *last)
+{
+    struct kv_rows *rows = rebase->rows;
+    struct kv_row *row = kv_rows_find(rows->rows, n_sorted, key_of(first));
+
+    if (rebase->view != NULL && !view_contains(rebase->view, key_of(first))) {
+        return true;
+    }
+    if (row == NULL) {
+        struct kv_row added = {.key = key_of(first),
+                               .mod_revision = first->revision,
+                               .is_gone = rebase->way == REBASE_BACK};
+        if (!row_keep(rebase->arena, &added) || !kv_rows_add(rebase->arena, rows, added)) {
+            return false;
+        }
+        row = &rows->rows[rows->n - 1];
+    }
+    if (rebase->way == REBASE_FORWARD) {
+        return row_set(rebase, row,
+                       (struct kv_row){.value = {last->value, last->value_len},
+                                       .create_revision = last->created,
+                                       .mod_revision = last->deleted ? ROW_ABSENT : last->revision,
+                                       .version = last->version,
+                                       .flags = last->flags,
+                                       .expires_ms = last->expires_ms,
+                                       .claims = last->claims});
+    }
+    if (row->mod_revision != ROW_WANTED && row->mod_revision != ROW_ABSENT) {
+        row->mod_revision = first->existed ? ROW_WANTED : ROW_ABSENT;
+    }
+    return true;
+}
+
+/* Sorts the changes. False: there is no room. */
+static bool rows_rebase(const struct rebase *rebase, struct history_change *changes, size_t n)
+{
+    const size_t n_sorted = rebase->rows->n;
+
+    qsort(changes, n, sizeof(*changes), changes_compare);
+    for (size_t first = 0, last = 0; last < n; last++) {
+        if (last + 1 < n &&
+            bytes_compare(key_of(&changes[last]), key_of(&changes[last + 1])) == 0) {
+            continue;
+        }
+        if (!key_rebase(rebase, n_sorted, &changes[first], &changes[last])) {
+            return false;
+        }
+        first = last + 1;
+    }
+    if (rebase->rows->n > n_sorted) {
+        kv_rows_sort(rebase->rows);
+    }
+    return true;
+}
+
+static enum kv_step changes_taken(struct kv_call *call);
+
+static enum kv_step changes_ask(struct kv_call *call, uint64_t after)
+{
+    const struct kv_span *span = &call->rebase.span;
+    struct replica_operation *operation = replica_changes_new(
+        span->from.at, span->from.n, span->to.at, span->to.n, after, CHANGES_BYTES_MAX);
+
+    return kv_submit(call, operation, changes_taken);
+}
+
+static enum kv_step changes_taken(struct kv_call *call)
+{
+    struct rebase *rebase = &call->rebase;
+    size_t n = 0;
+
+    if (call->status != 0) {
+        return history_failed(call);
+    }
+    const struct history_changes *found = call->reply->changes;
+    call->oldest = found->oldest;
+    if (found->upto <= found->after) {
+        return rebase_end(call, true);
+    }
+    for (; n < found->n && found->changes[n].revision <= rebase->upto; n++) {
+        const struct history_change *change = &found->changes[n];
+        if (!change->deleted && change->version == 0 && rebase->way != REBASE_BACK) {
+            return rebase_end(call, true);
+        }
+        rebase->grown += (int)!change->deleted - (int)change->existed;
+    }
+    if (n > 0 && rebase->way != REBASE_COUNT && !rows_rebase(rebase, found->changes, n)) {
+        return kv_fail_memory(call);
+    }
+    if (found->upto < rebase->upto) {
+        return changes_ask(call, found->upto);
+    }
+    if (rebase->way != REBASE_COUNT) {
+        absent_drop(rebase->rows);
+    }
+    return rebase->way == REBASE_BACK ? version_ask(call) : rebase_end(call, false);
+}
+
+enum kv_step rebase_begin(struct kv_call *call)
+{
+    const struct rebase *rebase = &call->rebase;
+
+    return rebase->after >= rebase->upto || rebase->span.empty ? rebase_end(call, false)
+                                                               : changes_ask(call, rebase->after);
+}

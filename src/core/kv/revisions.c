@@ -1,0 +1,103 @@
+/* See revisions.h. The history searches only the ranges that the caller may read. If the grants change meanwhile,
+ * the call begins again. */
+#include "core/kv/revisions.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* An answer ends with the revision that reaches this size, or a 16th of the memory budget. */
+#define BYTES_ENOUGH ((size_t)1 << 20)
+
+static const void *bound_copy(char **room, struct kv_bytes bound)
+{
+    const void *copy = *room;
+
+    *room = bound.n > 0 ? mempcpy(*room, bound.at, bound.n) : *room;
+    return copy;
+}
+
+/* It has copies of the bounds, since it may outlast the call. NULL: out of memory. */
+static struct replica_operation *operation_new(const struct kv_revisions *asked,
+                                               const struct kv_view *view, size_t bytes_enough)
+{
+    size_t bytes = sizeof(struct history_revisions);
+
+    for (size_t i = 0; i < view->n; i++) {
+        bytes += sizeof(struct history_span) + view->parts[i].from.n + view->parts[i].to.n;
+    }
+    struct history_revisions *back = malloc(bytes);
+    struct replica_operation *operation =
+        back != NULL ? replica_changes_new("", 0, "", 0, 0, bytes_enough) : NULL;
+    if (operation == NULL) {
+        free(back);
+        return NULL;
+    }
+    *back = (struct history_revisions){.before = asked->before,
+                                       .n_max = asked->limit,
+                                       .with_values = asked->values,
+                                       .n_spans = view->n};
+    char *room = (char *)&back->spans[view->n];
+    for (size_t i = 0; i < view->n; i++) {
+        const struct kv_span *part = &view->parts[i];
+        const void *from = bound_copy(&room, part->from);
+        back->spans[i] =
+            (struct history_span){from, bound_copy(&room, part->to), part->from.n, part->to.n};
+    }
+    operation->changes->back = back;
+    return operation;
+}
+
+static enum kv_step attempt(struct kv_call *call);
+
+static enum kv_step replied(struct kv_call *call)
+{
+    const struct kv_revisions *asked = call->context;
+    struct text text = {0};
+
+    if (call->status != 0) {
+        return kv_fail_with(call, KV_REPLICA, call->status);
+    }
+    if (kv_grants_changed(call)) {
+        return kv_go(call, attempt, KV_STEP_AGAIN);
+    }
+    asked->encode(&text, call->reply->changes);
+    if (!account_reserve(&call->account, text.n)) {
+        free(text.bytes);
+        return kv_fail_memory(call);
+    }
+    call->page.blob = kv_call_blob(call, &text);
+    return call->page.blob != NULL ? KV_STEP_DONE : kv_fail_memory(call);
+}
+
+static enum kv_step attempt(struct kv_call *call)
+{
+    const struct kv_revisions *asked = call->context;
+    const size_t share = budget_max(call->account.budget) / 16;
+    const size_t bytes = share < BYTES_ENOUGH ? share : BYTES_ENOUGH;
+    struct kv_span span;
+    struct kv_view view;
+
+    kv_attempt(call, attempt);
+    (void)kv_grants_changed(call);
+    if (!span_of_prefix(&call->work, asked->prefix, &span) ||
+        !view_make(&call->work, call->host->grants(call), call->identity, &span, &view)) {
+        return kv_fail_memory(call);
+    }
+    if (view.n == 0 && !kv_permit_span(call, RIGHT_READ, &span)) {
+        return KV_STEP_DONE;
+    }
+    return account_reserve(&call->account, 2 * bytes)
+               ? kv_submit(call, operation_new(asked, &view, bytes), replied)
+               : kv_fail_memory(call);
+}
+
+static enum kv_step begin(struct kv_call *call)
+{
+    return kv_fresh(call, attempt);
+}
+
+void kv_revisions(struct kv_call *call, struct kv_revisions *asked)
+{
+    call->context = asked;
+    call->resume = begin;
+}

@@ -1,0 +1,23 @@
+/* What happens to the rows of a range before the answer: filter, sort, limit. No I/O. */
+#ifndef TIERKV_CORE_KV_SELECT_H
+#define TIERKV_CORE_KV_SELECT_H
+
+#include "core/kv/request.h"
+
+/* Whether the answer needs the values. */
+bool select_values(const struct kv_range *request);
+/* Whether the rows stay in the order of their keys. */
+bool select_keeps_order(const struct kv_range *request);
+/* How many keys, from the first one on, the answer can need. The others are only counted. */
+size_t select_keep(const struct kv_range *request);
+/* Whether it has a limit, but the rows within that may be anywhere in the range. */
+bool select_is_search(const struct kv_range *request);
+/* Of a search: filters and sorts the rows. Returns how many of them are within the limit and within `bytes_max`, their
+ * values included. */
+size_t select_best(const struct kv_range *request, size_t bytes_max, struct kv_rows *kvs);
+/* `kvs` are the keys that the answer needs, by key; `count` is the number of all in the range. `is_cut`: the answer
+ * would go on behind them. Moves them. */
+void select_keys(const struct kv_range *request, struct kv_rows kvs, uint64_t count, bool is_cut,
+                 struct kv_result *ret_answer);
+
+#endif

@@ -1,0 +1,608 @@
+/* kv_txn(): see kv.h and txn.h.
+ *
+ * The state machine compares metadata, but knows no `else` and returns no keys. So this node reads the keys, lets
+ * the plan decide, and sends the changes with guards. If a guard refuses, nothing has happened, and the work
+ * begins again. After a few refusals the leader lets other writes wait for it: see kv_submit().
+ *
+ * The first command also guards the keys that the answer shows. Of many clients that read and write the same
+ * keys, only one would then succeed in each round. So later commands guard the decision alone. After the commit,
+ * the history tells what others have changed between the reads and the command.
+ *
+ * A decision that writes nothing needs no command. It is read after a read index, and all reads are rebased to
+ * the revision of the latest. Without a history, a command of guards shows that they belong together.
+ *
+ * With a request id every decision needs a command, so that the state machine keeps its revision. A repeated request
+ * gets that result, whatever it has decided itself. It then reads the keys as they were before that revision, and so
+ * comes to the first decision and the first answer. It sends that command, too, for the numbers of deleted keys.
+ *
+ * Rights may end meanwhile. So they are checked again before each command, and before an answer from reads. */
+#include "core/kv/txn.h"
+
+#include "core/kv/folder.h"
+#include "core/kv/kv.h"
+#include "core/kv/lease.h"
+
+#include <assert.h>
+#include <xxhash.h>
+
+/* Of a row in an answer: the names of its members, and its numbers. */
+#define ENCODED_OVERHEAD_BYTES 192
+
+/* A look-up fetches the value, even from the cold disk. For more keys than these, that is not worth its speed. */
+#define LOOKUPS_MAX 16
+
+static enum kv_step attempt_begin(struct kv_call *call);
+static enum kv_step decide(struct kv_call *call);
+
+static enum kv_step plan_failed(struct kv_call *call, enum kv_error error)
+{
+    return error == KV_NO_ROOM ? kv_fail_memory(call) : kv_fail(call, error);
+}
+
+/* Whether a repetition of the request needs the same reads for the same answer. */
+static bool is_once(const struct kv_call *call)
+{
+    return call->request_id.n > 0 && !call->txn.is_final;
+}
+
+/* ---- What the plan asks for ---- */
+
+static bool is_same(const struct kv_read *a, const struct kv_read *b)
+{
+    return a->at == b->at && a->search == b->search && a->span.empty == b->span.empty &&
+           a->span.single == b->span.single && a->skips_hidden == b->skips_hidden &&
+           bytes_compare(a->span.from, b->span.from) == 0 &&
+           bytes_compare(a->span.to, b->span.to) == 0;
+}
+
+struct kv_read *kv_txn_read(struct kv_call *call, const struct kv_read *need)
+{
+    struct kv_txn *txn = &call->txn;
+    const uint64_t hash =
+        XXH3_64bits_withSeed(need->span.from.at, need->span.from.n,
+                             XXH3_64bits(need->span.to.at, need->span.to.n) + need->at);
+    struct kv_read **place = &txn->table[hash & txn->table_mask];
+
+    while (*place != NULL && !is_same(*place, need)) {
+        place = &(*place)->next;
+    }
+    struct kv_read *read = *place;
+    if (read == NULL) {
+        assert(txn->n_reads < txn->options.reads_max);
+        read = arena_copy(&call->work, need, sizeof(*need));
+        if (read == NULL ||
+            (need->skips_hidden && !view_make(&call->work, call->host->grants(call), call->identity,
+                                              &need->span, &read->view))) {
+            return NULL;
+        }
+        return *place = txn->reads[txn->n_reads++] = read;
+    }
+    read->is_known = read->is_known && (read->values || !need->values) && read->keep >= need->keep;
+    read->values = read->values || need->values;
+    read->is_shown = read->is_shown || need->is_shown;
+    read->may_be_folder = read->may_be_folder || need->may_be_folder;
+    read->keep = read->keep > need->keep ? read->keep : need->keep;
+    return read;
+}
+
+struct kv_row kv_read_row(const struct kv_read *read)
+{
+    assert(read->is_known && read->span.single);
+    return read->rows.n > 0 ? read->rows.rows[0] : (struct kv_row){.key = read->span.from};
+}
+
+/* What does not fit is only counted. */
+static void op_add(struct kv_txn *txn, struct command_op op)
+{
+    if (txn->n_ops < txn->ops_max) {
+        txn->ops[txn->n_ops] = op;
+    }
+    txn->n_ops++;
+}
+
+void kv_txn_guard(struct kv_call *call, const struct kv_guard *guard)
+{
+    assert(call->txn.n_changes == 0);
+    op_add(&call->txn, write_guard(guard));
+}
+
+static void range_guard(struct kv_txn *txn, const struct kv_span *span, uint64_t count,
+                        uint64_t newest)
+{
+    struct command_op op = write_change(
+        &(struct kv_change){.type = KV_CHANGE_DELETE_RANGE, .key = span->from, .value = span->to});
+
+    assert(txn->n_changes == 0);
+    op.type = COMMAND_OP_GUARD_RANGE;
+    op.flags = count;
+    op.expires_ms = newest;
+    op_add(txn, op);
+}
+
+void kv_txn_guard_span(struct kv_call *call, const struct kv_span *span, uint64_t newest)
+{
+    range_guard(&call->txn, span, COMMAND_ANY_NUMBER, newest);
+}
+
+void kv_txn_guard_read(struct kv_call *call, struct kv_read *read)
+{
+    const struct kv_rows *rows = &read->rows;
+
+    assert(read->is_known && !read->is_unreadable);
+    if (read->is_guarded || read->at != 0 || read->span.empty) {
+        return;
+    }
+    read->is_guarded = true;
+    if (read->skips_hidden) { /* Hidden keys must disturb nothing */
+        for (size_t i = 0; i < read->view.n; i++) {
+            const struct kv_span *part = &read->view.parts[i];
+            const size_t end =
+                part->to.n > 0 ? kv_rows_before(rows->rows, rows->n, part->to) : rows->n;
+            range_guard(&call->txn, part, end - kv_rows_before(rows->rows, rows->n, part->from),
+                        read->revision);
+        }
+    } else if (read->span.single && rows->n == read->count) {
+        kv_txn_guard(call, &(struct kv_guard){read->span.from, KV_COMPARE_MOD, KV_EQUAL,
+                                              kv_read_row(read).mod_revision});
+    } else {
+        range_guard(&call->txn, &read->span, read->count, read->revision);
+    }
+}
+
+size_t kv_txn_change(struct kv_call *call, const struct kv_change *change)
+{
+    op_add(&call->txn, write_change(change));
+    return call->txn.n_changes++;
+}
+
+bool kv_txn_show(struct kv_call *call, const struct kv_row *row)
+{
+    struct kv_txn *txn = &call->txn;
+    const size_t bytes = row->key.n + row->value.n;
+
+    txn->shown_bytes += bytes + ROW_OVERHEAD_BYTES;
+    txn->answer_bytes +=
+        ENCODED_OVERHEAD_BYTES +
+        (txn->options.encoded_bytes != NULL ? txn->options.encoded_bytes(row) : bytes + bytes / 3);
+    /* After the commit, a little growth is better than no answer. */
+    return txn->shown_bytes / (txn->is_committed ? 2 : 1) <= txn->options.bytes_max;
+}
+
+/* ---- Reading ---- */
+
+static enum kv_step read_fetch(struct kv_call *call, uint64_t at, kv_resume *then)
+{
+    const struct kv_txn *txn = &call->txn;
+    const struct kv_read *read = txn->reads[txn->next];
+    const size_t shown = txn->shown_bytes, most = txn->options.bytes_max;
+
+    call->fetch = (struct fetch){.span = read->span,
+                                 .view = read->skips_hidden ? &read->view : NULL,
+                                 .at = at,
+                                 .values = read->values,
+                                 .keep = read->keep,
+                                 .search = read->search,
+                                 .bytes_enough = read->search != NULL     ? most
+                                                 : read->keep != SIZE_MAX ? most / 2
+                                                                          : 0,
+                                 .bytes_max = !read->is_shown || txn->is_committed ? SIZE_MAX
+                                              : shown < most                       ? most - shown
+                                                                                   : 0,
+                                 .counts = !read->skips_hidden,
+                                 .wants_absence = txn->is_fresh,
+                                 .avoids_value = !read->values && txn->n_reads > LOOKUPS_MAX,
+                                 .tolerates_damage = read->tolerates_damage,
+                                 .ignores_changes = at == 0 && call->losses > 1,
+                                 .then = then};
+    return fetch_begin(call);
+}
+
+static void read_take(struct kv_txn *txn, const struct fetch *fetch)
+{
+    struct kv_read *read = txn->reads[txn->next];
+
+    read->rows = fetch->rows;
+    read->count = fetch->count;
+    read->revision = fetch->revision;
+    read->has_moment =
+        fetch->wants_absence || fetch->avoids_value || fetch->count > 0 || !read->span.single;
+    read->is_inexact = fetch->is_inexact && fetch->ignores_changes;
+    read->is_cut = fetch->is_cut;
+    read->is_unreadable = fetch->is_unreadable;
+    read->is_known = true;
+    txn->shown_bytes += read->is_shown ? fetch->bytes : 0;
+}
+
+/* Moves txn->next to a read that is still needed. False: there is none. */
+static bool read_find(struct kv_txn *txn)
+{
+    for (; txn->next < txn->n_reads; txn->next++) {
+        const struct kv_read *read = txn->reads[txn->next];
+        if (!read->is_known || (!read->has_moment && txn->is_fresh)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum kv_step read_fetched(struct kv_call *call);
+
+static enum kv_step reads_continue(struct kv_call *call)
+{
+    struct kv_txn *txn = &call->txn;
+
+    if (!read_find(txn)) {
+        return decide(call);
+    }
+    const uint64_t at = txn->reads[txn->next]->at;
+    return read_fetch(call, at == 0 && txn->is_replay ? txn->before : at, read_fetched);
+}
+
+static enum kv_step read_fetched(struct kv_call *call)
+{
+    if (call->fetch.is_lost) {
+        return call->txn.is_replay ? kv_fail_with(call, KV_REPLICA, REPLICA_FORGOTTEN)
+                                   : fetch_lost(call, attempt_begin);
+    }
+    read_take(&call->txn, &call->fetch);
+    return reads_continue(call);
+}
+
+/* ---- The answer ---- */
+
+/* Lets the plan note the answer, and reserves the memory to encode it. */
+static enum kv_error answer_note(struct kv_call *call)
+{
+    struct kv_txn *txn = &call->txn;
+
+    txn->shown_bytes = txn->answer_bytes = 0;
+    const enum kv_error error = txn->plan->answer != NULL ? txn->plan->answer(call) : KV_OK;
+    return error == KV_OK && !account_reserve(&call->account, txn->answer_bytes) ? KV_NO_ROOM
+                                                                                 : error;
+}
+
+/* The last step, with the outcome of answer_note(). */
+static enum kv_step answer_end(struct kv_call *call, enum kv_error error)
+{
+    if (error != KV_OK) {
+        return plan_failed(call, error);
+    }
+    for (size_t i = 0; i < call->txn.n_reads; i++) {
+        const struct kv_read *read = call->txn.reads[i];
+        if (read->may_be_folder && read->is_shown && read->values && read->rows.n == read->count &&
+            read->count <= FOLDER_KEYS_MAX) {
+            folder_count(call, &read->rows);
+        }
+    }
+    return KV_STEP_DONE;
+}
+
+/* Rows that have come since the command was sent may be newer than a change of rights. */
+static enum kv_step committed_answer(struct kv_call *call)
+{
+    const struct kv_txn *txn = &call->txn;
+    enum kv_error error = KV_OK;
+
+    call->revision = txn->committed;
+    if (txn->is_rebased && kv_grants_changed(call)) {
+        error = txn->plan->permit(call);
+        for (size_t i = 0; i < txn->n_reads; i++) {
+            error = txn->reads[i]->skips_hidden ? KV_DENIED : error;
+        }
+    }
+    return answer_end(call, error == KV_OK ? answer_note(call) : error);
+}
+
+/* ---- Rebasing the reads to txn->before ---- */
+
+/* Moves txn->next to a read that may be out of date. False: there is none. */
+static bool stale_find(struct kv_txn *txn)
+{
+    for (; txn->next < txn->n_reads; txn->next++) {
+        const struct kv_read *read = txn->reads[txn->next];
+        if (read->at == 0 && (read->revision < txn->before || read->is_inexact) &&
+            !read->is_guarded && (read->is_shown || !txn->is_committed)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum kv_step stale_continue(struct kv_call *call);
+
+static enum kv_step stale_lost(struct kv_call *call)
+{
+    call->txn.is_unaided = true;
+    call->txn.is_contended = false;
+    return call->txn.is_committed ? kv_fail(call, KV_UNCERTAIN) : attempt_begin(call);
+}
+
+static enum kv_step stale_rebased(struct kv_call *call)
+{
+    struct kv_read *read = call->txn.reads[call->txn.next];
+
+    read->count = read->rows.n;
+    read->revision = call->txn.before;
+    read->is_inexact = false;
+    return call->rebase.is_lost ? stale_lost(call) : stale_continue(call);
+}
+
+static enum kv_step stale_fetched(struct kv_call *call)
+{
+    read_take(&call->txn, &call->fetch);
+    return call->fetch.is_lost ? stale_lost(call) : stale_continue(call);
+}
+
+static enum kv_step stale_continue(struct kv_call *call)
+{
+    struct kv_txn *txn = &call->txn;
+
+    if (!stale_find(txn)) {
+        return txn->is_committed ? committed_answer(call) : decide(call);
+    }
+    struct kv_read *read = txn->reads[txn->next];
+    txn->is_rebased = txn->is_committed;
+    if (read->rows.n < read->count) { /* Changes cannot be laid over a part of the rows */
+        return read_fetch(call, txn->before, stale_fetched);
+    }
+    call->rebase = (struct rebase){.way = REBASE_FORWARD,
+                                   .span = read->span,
+                                   .view = read->skips_hidden ? &read->view : NULL,
+                                   .after = read->revision,
+                                   .upto = txn->before,
+                                   .rows = &read->rows,
+                                   .arena = &call->work,
+                                   .values = read->values,
+                                   .then = stale_rebased};
+    return rebase_begin(call);
+}
+
+/* ---- The command ---- */
+
+static bool has_history(const struct kv_call *call)
+{
+    struct replica_status status;
+
+    replica_status(call->replica, &status);
+    return status.history_oldest != 0 && !status.history_failing &&
+           status.cold_disk.state != REPLICA_COLD_HANGS;
+}
+
+static enum kv_step command_committed(struct kv_call *call)
+{
+    struct kv_txn *txn = &call->txn;
+    const size_t first = txn->n_ops - txn->n_changes;
+    const uint32_t *counts = call->reply->counts != NULL ? call->reply->counts + first : NULL;
+    bool has_changed = false;
+
+    for (size_t i = 0; i < txn->n_changes; i++) {
+        const enum command_op_type type = txn->ops[first + i].type;
+        has_changed = has_changed || (counts != NULL && counts[i] > 0) ||
+                      (type != COMMAND_OP_DELETE && type != COMMAND_OP_DELETE_RANGE);
+    }
+    txn->committed = call->reply->revision;
+    txn->before = txn->committed - has_changed;
+    call->account.forces = txn->is_committed = txn->n_changes > 0 || is_once(call);
+    txn->next = txn->is_committed ? 0 : txn->n_reads;
+    if (counts != NULL &&
+        (txn->counts = arena_copy(&call->work, counts, txn->n_changes * sizeof(*counts))) == NULL) {
+        return kv_fail_memory(call);
+    }
+    return txn->is_committed ? stale_continue(call) : committed_answer(call);
+}
+
+static enum kv_step command_replied(struct kv_call *call)
+{
+    struct kv_txn *txn = &call->txn;
+    const size_t first = txn->n_ops - txn->n_changes;
+
+    if (is_once(call) && !txn->is_replay &&
+        (call->status == 0 || call->status == REPLICA_FORGOTTEN) &&
+        (call->reply->marks & COMMAND_REPEATED) != 0) {
+        txn->is_replay = txn->is_fresh = true;
+        txn->before = call->reply->revision - ((call->reply->marks & COMMAND_CHANGED) != 0);
+        return attempt_begin(call);
+    }
+    txn->is_replay = false;
+    if (call->status == 0) {
+        call->contender = 0;
+        return command_committed(call);
+    }
+    if (call->status == REPLICA_TOO_EARLY) {
+        const bool was_too_early = txn->is_too_early;
+        txn->is_too_early = true; /* The plan may know a simpler command */
+        return was_too_early ? kv_too_early(call, attempt_begin) : attempt_begin(call);
+    }
+    if (call->status != REPLICA_REFUSED && call->status != REPLICA_NO_LEASE) {
+        return kv_fail_with(call, KV_REPLICA, call->status);
+    }
+    call->revision = call->reply->revision;
+    /* A kept refusal may be that of another command. */
+    const bool is_guard = call->reply->refused_at < first || is_once(call);
+    txn->refused_at = is_guard ? SIZE_MAX : call->reply->refused_at - first;
+    if (call->status == REPLICA_NO_LEASE || txn->refused_at != SIZE_MAX || txn->is_final) {
+        return kv_fail_with(call, KV_REFUSED, call->status);
+    }
+    /* This node has applied the refused command, which is as good as a read index. */
+    call->conflicts++;
+    txn->is_fresh = true;
+    txn->is_contended = !txn->is_unaided && has_history(call);
+    return attempt_begin(call);
+}
+
+static enum kv_error command_make(struct kv_call *call)
+{
+    struct kv_txn *txn = &call->txn;
+    const size_t first = kv_write_first(&txn->options.origin);
+
+    txn->ops_max = first + txn->options.ops_max + 1;
+    for (size_t i = 0; i < txn->n_reads; i++) {
+        txn->ops_max += txn->reads[i]->skips_hidden ? txn->reads[i]->view.n : 1;
+    }
+    txn->ops = arena_take(&call->work, txn->ops_max * sizeof(*txn->ops));
+    if (txn->ops == NULL) {
+        return KV_NO_ROOM;
+    }
+    write_origin(&txn->options.origin, txn->ops);
+    txn->n_ops = first;
+    const bool guards_shown = !txn->is_contended || !(txn->writes || is_once(call));
+    for (size_t i = 0; i < txn->n_reads; i++) {
+        if (txn->reads[i]->is_shown && guards_shown) {
+            kv_txn_guard_read(call, txn->reads[i]);
+        }
+    }
+    const enum kv_error error = txn->plan->command(call);
+    if (txn->n_ops == first) {
+        kv_txn_guard(call, &write_no_guard);
+    }
+    assert(txn->n_ops <= txn->ops_max);
+    return error == KV_OK && txn->n_ops - txn->n_changes - first > COMMAND_OPS_MAX ? KV_TOO_MANY_OPS
+                                                                                   : error;
+}
+
+static bool shows_keys(const struct kv_txn *txn)
+{
+    for (size_t i = 0; i < txn->n_reads; i++) {
+        if (txn->reads[i]->is_shown) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum kv_step command_send(struct kv_call *call)
+{
+    struct kv_txn *txn = &call->txn;
+    enum kv_error error = command_make(call);
+
+    if (error == KV_OK && (txn->writes || is_once(call)) && shows_keys(txn)) {
+        error = answer_note(call);
+    }
+    if (error != KV_OK) {
+        return plan_failed(call, error);
+    }
+    return kv_submit(
+        call,
+        replica_command_new(txn->is_plain ? COMMAND_WRITE : COMMAND_TXN, txn->ops, txn->n_ops),
+        command_replied);
+}
+
+/* ---- An attempt ---- */
+
+static enum kv_step attempt_fresh(struct kv_call *call)
+{
+    call->txn.is_fresh = true;
+    return attempt_begin(call);
+}
+
+static uint64_t latest_read(const struct kv_call *call)
+{
+    uint64_t latest = 0;
+
+    for (size_t i = 0; i < call->txn.n_reads; i++) {
+        const struct kv_read *read = call->txn.reads[i];
+        /* The revision of an inexact read is that of its first page. */
+        const uint64_t newest = read->is_inexact ? kv_applied(call) : read->revision;
+        latest = read->at == 0 && newest > latest ? newest : latest;
+    }
+    return latest != 0 ? latest : kv_applied(call);
+}
+
+/* All reads are known, and the plan writes nothing. */
+static enum kv_step reads_answer(struct kv_call *call)
+{
+    struct kv_txn *txn = &call->txn;
+
+    call->revision = txn->before = latest_read(call);
+    txn->next = 0;
+    if (stale_find(txn) && !txn->is_unaided) {
+        return stale_continue(call);
+    }
+    /* A stale read cannot count on a leader. */
+    if (stale_find(txn) && call->stale.index == 0) {
+        return command_send(call);
+    }
+    return answer_end(call, answer_note(call));
+}
+
+/* Runs again after each change of the reads, since they may lead to another decision. That ends, because the
+ * reads of all decisions are kept. */
+static enum kv_step decide(struct kv_call *call)
+{
+    struct kv_txn *txn = &call->txn;
+    bool reads_past = false;
+
+    if (kv_grants_changed(call)) { /* It may have read what came later */
+        call->grants_version = 0;
+        return kv_go(call, attempt_begin, KV_STEP_AGAIN);
+    }
+    for (size_t i = 0; i < txn->n_reads; i++) {
+        txn->reads[i]->is_shown = false;
+    }
+    txn->is_undecided = txn->writes = txn->is_final = txn->is_plain = false;
+    const enum kv_error error = txn->plan->decide(call);
+    if (error != KV_OK) {
+        return plan_failed(call, error);
+    }
+    for (size_t i = 0; i < txn->n_reads; i++) {
+        reads_past = reads_past || txn->reads[i]->at != 0;
+    }
+    /* After a read index this node has every revision that the client can name. */
+    if (!txn->is_fresh && !txn->is_undecided && (!txn->writes || reads_past)) {
+        return kv_confirm(call, attempt_fresh);
+    }
+    txn->next = 0;
+    if (read_find(txn)) {
+        return reads_continue(call);
+    }
+    assert(!txn->is_undecided);
+    return txn->writes || is_once(call) ? command_send(call) : reads_answer(call);
+}
+
+static enum kv_step attempt_begin(struct kv_call *call)
+{
+    struct kv_txn *txn = &call->txn;
+    const enum kv_error error = kv_grants_changed(call) ? txn->plan->permit(call) : KV_OK;
+    size_t places = 2;
+
+    kv_attempt(call, attempt_begin);
+    if (error != KV_OK) {
+        return plan_failed(call, error);
+    }
+    while (places < 2 * txn->options.reads_max) {
+        places *= 2;
+    }
+    txn->n_reads = txn->n_ops = txn->n_changes = txn->shown_bytes = 0;
+    txn->counts = NULL;
+    txn->table_mask = places - 1;
+    txn->table =
+        arena_take_zeros(&call->work, places + txn->options.reads_max, sizeof(struct kv_read *));
+    if (txn->table == NULL) {
+        return kv_fail_memory(call);
+    }
+    txn->reads = txn->table + places;
+    return decide(call);
+}
+
+static enum kv_step txn_begin(struct kv_call *call)
+{
+    struct kv_txn *txn = &call->txn;
+
+    call->grants_version = call->losses = 0;
+    call->stale.index = 0;
+    (void)kv_grants_changed(call);
+    const enum kv_error error = txn->plan->permit(call);
+    if (error != KV_OK) {
+        return plan_failed(call, error);
+    }
+    return txn->options.is_read_only
+               ? kv_fresh(call, attempt_fresh)
+               : lease_permit(call, txn->options.uses, txn->options.n_uses, attempt_begin);
+}
+
+void kv_txn(struct kv_call *call, const struct kv_plan *plan, const struct kv_txn_options *options)
+{
+    call->txn = (struct kv_txn){.plan = plan, .options = *options};
+    call->conflicts = 0;
+    call->resume = txn_begin;
+}

@@ -1,0 +1,125 @@
+/* See update.h. An attempt reads the key, edits the value, and sends a command with these parts:
+ *
+ *   the caller's guards | the key is as it was read | the put, or the guards of a failure
+ *
+ * The state machine saves the first result of a request id, even a refusal. So each attempt has an id of its own,
+ * which follows from the request's id and the number of conflicts. A repeated request, on any node, meets the same
+ * saved conflicts and then the saved end. An id is used only after all earlier ones were refused, so at most one
+ * succeeds.
+ *
+ * A failure goes through the log, too, since the request may have succeeded before the key became unfit. Outcome N
+ * is sent as N guards of which the last cannot hold: the place of the refusal tells it to a repetition. */
+#include "core/kv/update.h"
+
+#define ORIGIN_OPS_MAX 2
+#define UPDATE_OPS_MAX (ORIGIN_OPS_MAX + KV_WRITE_GUARDS_MAX + 1 + KV_UPDATE_TOO_LARGE)
+
+static enum kv_step update_attempt(struct kv_call *call);
+
+static enum kv_step update_replied(struct kv_call *call)
+{
+    struct kv_update *update = call->context;
+    const size_t first = kv_write_first(&update->write.origin);
+    const size_t unchanged = first + update->write.n_guards;
+
+    if (call->status == REPLICA_TOO_EARLY) {
+        return kv_too_early(call, update_attempt);
+    }
+    if (call->status != 0 && call->status != REPLICA_REFUSED) {
+        return kv_fail_with(call, KV_REPLICA, call->status);
+    }
+    const size_t at = call->reply->refused_at;
+    call->revision = call->reply->revision;
+    if (call->status == 0) {
+        update->outcome = KV_UPDATE_DONE;
+        call->contender = 0;
+    } else if (at == unchanged) {
+        call->conflicts++;
+        return kv_go(call, update_attempt, KV_STEP_AGAIN);
+    } else if (at > unchanged && at - unchanged < KV_UPDATE_GUARDED) {
+        update->outcome = (enum kv_update_outcome)(at - unchanged);
+    } else {
+        update->outcome = KV_UPDATE_GUARDED;
+        update->guard = at - first;
+        update->present = call->reply->present;
+    }
+    return KV_STEP_DONE;
+}
+
+static struct command_op revision_guard(const struct kv_row *row, enum kv_compare_result result)
+{
+    return write_guard(&(struct kv_guard){row->key, KV_COMPARE_MOD, result, row->mod_revision});
+}
+
+/* `row` has the new value. */
+static struct replica_operation *update_operation(const struct kv_update *update,
+                                                  const struct kv_row *row,
+                                                  enum kv_update_outcome outcome)
+{
+    struct command_op ops[UPDATE_OPS_MAX];
+    size_t n = kv_write_first(&update->write.origin);
+
+    write_origin(&update->write.origin, ops);
+    for (size_t i = 0; i < update->write.n_guards; i++) {
+        ops[n++] = write_guard(&update->write.guards[i]);
+    }
+    ops[n++] = revision_guard(row, KV_EQUAL);
+    for (unsigned i = 1; i <= outcome; i++) {
+        ops[n++] = revision_guard(row, i < outcome ? KV_EQUAL : KV_NOT_EQUAL);
+    }
+    if (outcome == KV_UPDATE_DONE && !update->is_dry) {
+        /* Release 0.2 lacks keeps_expiry, so only a key that expires asks for it. */
+        ops[n++] = write_change(&(struct kv_change){.key = row->key,
+                                                    .value = row->value,
+                                                    .keeps_expiry = row->expires_ms != 0,
+                                                    .keeps_flags = true,
+                                                    .keeps_lease = true});
+    }
+    return replica_command_new(COMMAND_TXN, ops, n);
+}
+
+static enum kv_step update_fetched(struct kv_call *call)
+{
+    const struct kv_update *update = call->context;
+    enum kv_update_outcome outcome = KV_UPDATE_ABSENT;
+    struct kv_row row = {.key = update->key};
+
+    if (call->fetch.is_lost) {
+        return fetch_lost(call, update_attempt);
+    }
+    if (kv_grants_changed(call)) {
+        return kv_go(call, update_attempt, KV_STEP_AGAIN);
+    }
+    if (call->fetch.rows.n > 0) {
+        row = call->fetch.rows.rows[0];
+        outcome = update->edit(call, &row.value);
+    }
+    if (outcome == KV_UPDATE_DONE && row.value.at == NULL) {
+        return kv_fail_memory(call);
+    }
+    return kv_submit(call, update_operation(update, &row, outcome), update_replied);
+}
+
+static enum kv_step update_attempt(struct kv_call *call)
+{
+    const struct kv_update *update = call->context;
+    const struct scope scope = scope_key(update->key.at, update->key.n);
+
+    kv_attempt(call, update_attempt);
+    (void)kv_grants_changed(call);
+    if (!kv_permit(call, RIGHT_WRITE, scope) || !kv_permit(call, RIGHT_READ, scope)) {
+        return KV_STEP_DONE;
+    }
+    call->fetch = (struct fetch){
+        .values = true, .keep = SIZE_MAX, .bytes_max = SIZE_MAX, .then = update_fetched};
+    return span_make(&call->work, update->key, (struct kv_bytes){0}, &call->fetch.span)
+               ? fetch_begin(call)
+               : kv_fail_memory(call);
+}
+
+void kv_update(struct kv_call *call, struct kv_update *update)
+{
+    call->context = update;
+    call->conflicts = 0;
+    call->resume = update_attempt;
+}

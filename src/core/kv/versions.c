@@ -1,0 +1,120 @@
+/* See versions.h. The replica's history finds the versions. If the key was last changed before the history
+ * begins, the engine has the newest one. */
+#include "core/kv/versions.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define REPEATS_MAX      8
+#define VALUES_BYTES_MAX (4u << 20)
+
+static bool permit(struct kv_call *call)
+{
+    const struct kv_versions *versions = call->context;
+
+    return kv_permit(call, RIGHT_READ, scope_key(versions->key.at, versions->key.n));
+}
+
+/* Puts the engine's version before the others, within the limit. False: out of memory. */
+static bool present_add(struct kv_versions *versions, const struct kv_row *row)
+{
+    struct history_versions *found = &versions->found;
+    const size_t value_len = versions->values ? row->value.n : 0;
+    struct history_version *all = malloc((found->n + 1) * sizeof(*all));
+    void *value = malloc(value_len + 1);
+
+    if (all == NULL || value == NULL) {
+        free(all);
+        free(value);
+        return false;
+    }
+    if (found->n == versions->limit) {
+        free(found->versions[--found->n].value);
+        found->more = true;
+    }
+    for (size_t i = 0; i < found->n; i++) {
+        all[i + 1] = found->versions[i];
+    }
+    all[0] = (struct history_version){.revision = row->mod_revision,
+                                      .created = row->create_revision,
+                                      .version = row->version,
+                                      .flags = row->flags,
+                                      .expires_ms = row->expires_ms,
+                                      .claims = row->claims,
+                                      .value_len = value_len,
+                                      .value = memcpy(value, row->value.at, value_len)};
+    free(found->versions);
+    found->versions = all;
+    found->n++;
+    return true;
+}
+
+static enum kv_step history_ask(struct kv_call *call);
+
+/* Unless the engine's version is older than the history, the key may have changed since the history answered. Then
+ * neither has the versions in between, so the history is asked again. */
+static enum kv_step present_taken(struct kv_call *call)
+{
+    struct kv_versions *versions = call->context;
+    const struct history_versions *found = &versions->found;
+
+    if (call->status != 0 && call->status != TIERS_NOT_FOUND) {
+        return kv_fail_with(call, KV_TIERS, call->status);
+    }
+    const struct kv_row row = call->status == 0 ? row_of_record(call->record) : (struct kv_row){0};
+    const bool is_listed = call->status == 0 &&
+                           row.mod_revision > (found->n > 0 ? found->versions[0].revision : 0) &&
+                           (versions->before == 0 || row.mod_revision < versions->before);
+    if ((call->status != 0 || row.mod_revision >= found->oldest) &&
+        versions->repeats++ < (is_listed ? REPEATS_MAX : 1)) {
+        return history_ask(call);
+    }
+    return !is_listed || present_add(versions, &row) ? KV_STEP_DONE : kv_fail_memory(call);
+}
+
+static enum kv_step history_replied(struct kv_call *call)
+{
+    struct kv_versions *versions = call->context;
+
+    if (call->status != 0) {
+        return kv_fail_with(call, KV_REPLICA, call->status);
+    }
+    if (!permit(call)) {
+        return KV_STEP_DONE;
+    }
+    versions->found = call->reply->history->versions;
+    call->reply->history->versions = (struct history_versions){0};
+    if (versions->found.n > 0 && !versions->found.may_lack_newest) {
+        return KV_STEP_DONE;
+    }
+    call->key = versions->key;
+    return kv_go(call, present_taken, KV_STEP_GET);
+}
+
+static enum kv_step history_ask(struct kv_call *call)
+{
+    struct kv_versions *versions = call->context;
+    struct replica_operation *operation = replica_history_new(
+        versions->key.at, versions->key.n, versions->before != 0 ? versions->before : UINT64_MAX,
+        versions->limit, versions->values ? VALUES_BYTES_MAX : 0);
+
+    kv_attempt(call, NULL);
+    history_versions_free(&versions->found);
+    versions->found = (struct history_versions){0};
+    if (operation != NULL) {
+        operation->history->gaps = true;
+    }
+    return kv_submit(call, operation, history_replied);
+}
+
+static enum kv_step versions_begin(struct kv_call *call)
+{
+    return permit(call) ? kv_fresh(call, history_ask) : KV_STEP_DONE;
+}
+
+void kv_versions(struct kv_call *call, struct kv_versions *versions)
+{
+    call->context = versions;
+    call->peeks = true;
+    call->resume = versions_begin;
+}

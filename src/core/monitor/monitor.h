@@ -1,0 +1,22 @@
+/* A thread that looks at the replica and the engine four times a second. It turns their changes into
+ * events (base/events.h), and keeps the time for totals.h, series.h and top.h.
+ *
+ * Those belong to the process, as the metrics do. So events and series go on when a node reopens its
+ * parts with a copied state. */
+#ifndef TIERKV_CORE_MONITOR_MONITOR_H
+#define TIERKV_CORE_MONITOR_MONITOR_H
+
+#include "cluster/replica/status.h"
+
+struct monitor;
+struct tiers;
+
+/* Borrows both. One monitor at a time. NULL: out of memory or threads. */
+struct monitor *monitor_start(const struct replica *replica, struct tiers *tiers);
+/* Also frees it. `monitor` may be NULL. */
+void monitor_stop(struct monitor *monitor);
+
+/* NULL: the status has no such member, or not yet its name. */
+const struct replica_member *monitor_member(const struct replica_status *status, uint64_t raft_id);
+
+#endif

@@ -1,0 +1,480 @@
+/* See backups.h.
+ *
+ * A snapshot's thread writes the engine's checkpoint for the present stream, which takes one piece
+ * after the other. If the stream goes, the thread stops writing and waits for another one. That
+ * begins with the same checkpoint, whose bytes are the same each time, and skips what its client has.
+ *
+ * One mutex guards all snapshots and streams. Nobody holds it during work. */
+#include "core/storage/backups.h"
+
+#include "base/clock.h"
+#include "base/thread.h"
+#include "runtime/events.h"
+#include "runtime/log.h"
+#include "state/backup/packer.h"
+#include "tiers/checkpoint.h"
+#include "tiers/room.h"
+#include "tiers/tiers.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#define NICE_MORE 10
+/* After the last byte was sent: the client may miss some of them. */
+#define COMPLETE_KEEP_MS 10000
+#define LOOK_MS          1000
+#define ENDED            "the node stops, or a new backup needs the place"
+/* For the sink, outside the engine's codes. */
+#define SINK_LEFT -1000
+
+struct backup_stream {
+    struct backups *backups;
+    struct snapshot *snapshot; /* NULL: it is over, or another stream has it */
+    int event_fd;
+    uint32_t part; /* The first one wanted */
+    bool goes_on;  /* The client has the head */
+    uint64_t revision;
+    enum { STREAM_NEW, STREAM_WRITING, STREAM_WRITTEN, STREAM_FAILED } phase;
+    unsigned char *ready; /* The next piece; NULL: none yet */
+    size_t ready_bytes;
+    unsigned char *taken; /* The one that the caller has */
+    char error_text[160];
+};
+
+struct snapshot {
+    struct backups *backups;
+    struct snapshot *next;
+    struct backup_head head;
+    struct tiers_checkpoint *checkpoint; /* Only the thread uses it */
+    struct backup_stream *stream;        /* NULL: nobody fetches it */
+    uint64_t began_ms, left_ms;          /* left_ms: when the last stream went */
+    uint64_t turns;                      /* Number of the present stream */
+    bool complete;                       /* A stream got everything */
+    bool closing, ended;
+    struct thread thread;
+    pthread_cond_t changed;
+};
+
+struct backups {
+    struct backups_options options;
+    pthread_mutex_t mutex;
+    struct snapshot *snapshots;
+};
+
+/* ---- Pieces ---- */
+
+/* The mutex is held. */
+static void stream_wake(const struct backup_stream *stream)
+{
+    const uint64_t one = 1;
+    ssize_t n = write(stream->event_fd, &one, sizeof(one));
+    (void)n; /* It can only be readable already */
+}
+
+/* The mutex is held. Separates the stream from its snapshot. */
+static void stream_fail(struct backup_stream *stream, const char *text)
+{
+    snprintf(stream->error_text, sizeof(stream->error_text), "%s", text);
+    stream->phase = STREAM_FAILED;
+    stream->snapshot->left_ms = clock_now_ms();
+    stream->snapshot->stream = NULL;
+    stream->snapshot = NULL;
+    stream_wake(stream);
+}
+
+/* One turn of writing for a stream. */
+struct turn {
+    struct snapshot *snapshot;
+    uint64_t number;
+};
+
+/* The mutex is held. */
+static bool is_served(const struct turn *turn)
+{
+    return turn->snapshot->stream != NULL && turn->snapshot->turns == turn->number;
+}
+
+/* Waits until the client has room, and takes over `bytes`. The stream may have gone. */
+static int piece_give(void *context, unsigned char *bytes, size_t n)
+{
+    const struct turn *turn = context;
+    struct snapshot *snapshot = turn->snapshot;
+    struct backups *backups = snapshot->backups;
+    struct timespec deadline = clock_deadline(BACKUPS_PART_MS_MAX);
+    int error = 0;
+    pthread_mutex_lock(&backups->mutex);
+    while (is_served(turn) && snapshot->stream->ready != NULL && !snapshot->closing && error == 0) {
+        error = pthread_cond_timedwait(&snapshot->changed, &backups->mutex, &deadline);
+    }
+    error = SINK_LEFT;
+    if (is_served(turn) && snapshot->stream->ready == NULL) {
+        snapshot->stream->ready = bytes;
+        snapshot->stream->ready_bytes = n;
+        stream_wake(snapshot->stream);
+        bytes = NULL;
+        error = 0;
+    } else if (is_served(turn)) {
+        stream_fail(snapshot->stream, snapshot->closing ? ENDED : "the client is too slow");
+    }
+    pthread_mutex_unlock(&backups->mutex);
+    free(bytes);
+    return error;
+}
+
+static int head_give(const struct backup_head *head, struct turn *turn)
+{
+    unsigned char *bytes = malloc(BACKUP_HEAD_BYTES);
+    if (bytes == NULL) {
+        return BACKUP_PACKER_NO_MEMORY;
+    }
+    backup_head_encode(head, bytes);
+    return piece_give(turn, bytes, BACKUP_HEAD_BYTES);
+}
+
+/* ---- The thread ---- */
+
+/* 0, SINK_LEFT, BACKUP_PACKER_NO_MEMORY or a TIERS_ code. */
+static int state_write(struct turn *turn, uint32_t part, bool with_head)
+{
+    const struct snapshot *snapshot = turn->snapshot;
+    struct backup_packer packer;
+    int error = backup_packer_open(&packer, snapshot->head.id, part, piece_give, turn);
+    if (error == 0 && with_head) {
+        error = head_give(&snapshot->head, turn);
+    }
+    if (error == 0) {
+        error = tiers_checkpoint_write_again(
+            snapshot->checkpoint, (uint64_t)part * BACKUP_PART_BYTES, backup_packer_put, &packer);
+    }
+    error = error == 0 ? backup_packer_end(&packer) : error;
+    backup_packer_close(&packer);
+    return error;
+}
+
+/* Everything that was acknowledged before the request is in the snapshot. */
+static int snapshot_take(struct snapshot *snapshot)
+{
+    struct tiers *tiers = snapshot->backups->options.tiers;
+    struct tiers_stats stats;
+    struct tiers_position position;
+    struct timespec now;
+    int error = tiers_flush(tiers);
+    if (error == 0) {
+        error = tiers_checkpoint_open(tiers, &snapshot->checkpoint);
+    }
+    if (error != 0) {
+        return error;
+    }
+    tiers_checkpoint_position(snapshot->checkpoint, &position);
+    tiers_stats(tiers, &stats);
+    clock_gettime(CLOCK_REALTIME, &now);
+    snapshot->head.index = position.index;
+    snapshot->head.revision = position.revision;
+    snapshot->head.time_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    snapshot->head.expected_bytes = stats.warm_used_bytes + stats.cold_bytes;
+    return 0;
+}
+
+/* The mutex is held. Waits for a stream. False: the snapshot ends. */
+static bool stream_wait(struct snapshot *snapshot)
+{
+    struct backups *backups = snapshot->backups;
+    for (;;) {
+        uint64_t now = clock_now_ms();
+        uint64_t keep = snapshot->complete ? COMPLETE_KEEP_MS : backups->options.keep_ms;
+        if (snapshot->closing || now - snapshot->began_ms >= BACKUPS_MS_MAX ||
+            (snapshot->stream == NULL &&
+             (now - snapshot->left_ms >= keep || tiers_room_is_short(backups->options.tiers)))) {
+            return false;
+        }
+        if (snapshot->stream != NULL && snapshot->stream->phase == STREAM_NEW) {
+            return true;
+        }
+        struct timespec deadline = clock_deadline(LOOK_MS);
+        pthread_cond_timedwait(&snapshot->changed, &backups->mutex, &deadline);
+    }
+}
+
+/* The mutex is held, but not during the work. */
+static void stream_serve(struct snapshot *snapshot)
+{
+    struct backups *backups = snapshot->backups;
+    struct turn turn = {.snapshot = snapshot, .number = snapshot->turns};
+    uint32_t part = snapshot->stream->part;
+    bool with_head = !snapshot->stream->goes_on;
+    snapshot->stream->phase = STREAM_WRITING;
+    snapshot->stream->revision = snapshot->head.revision;
+    pthread_mutex_unlock(&backups->mutex);
+    int error = state_write(&turn, part, with_head);
+    const char *cause = error == BACKUP_PACKER_NO_MEMORY ? tiers_strerror(TIERS_NO_MEMORY)
+                        : error == TIERS_IO              ? "a disk of this node cannot be read"
+                                                         : tiers_strerror(error);
+    if (error != 0 && error != SINK_LEFT) {
+        events_add("backup", "A backup failed: %s", cause);
+        log_warning("backup interrupted", LOG_TEXT("cause", cause));
+    }
+    pthread_mutex_lock(&backups->mutex);
+    if (is_served(&turn) && error != 0) {
+        stream_fail(snapshot->stream, cause);
+    } else if (is_served(&turn)) {
+        snapshot->complete = true;
+        snapshot->stream->phase = STREAM_WRITTEN;
+        stream_wake(snapshot->stream);
+        events_add("backup", "A backup of revision %" PRIu64 " was sent", snapshot->head.revision);
+        log_info("backup sent", LOG_U64("revision", snapshot->head.revision));
+    }
+}
+
+static void snapshot_run(void *argument)
+{
+    struct snapshot *snapshot = argument;
+    struct backups *backups = snapshot->backups;
+    int error = snapshot_take(snapshot);
+    pthread_mutex_lock(&backups->mutex);
+    while (error == 0 && stream_wait(snapshot)) {
+        stream_serve(snapshot);
+    }
+    if (snapshot->stream != NULL) {
+        stream_fail(snapshot->stream, error != 0 ? tiers_strerror(error) : ENDED);
+    }
+    snapshot->closing = true;
+    pthread_mutex_unlock(&backups->mutex);
+    if (snapshot->checkpoint != NULL) {
+        tiers_checkpoint_close(snapshot->checkpoint);
+    }
+    pthread_mutex_lock(&backups->mutex);
+    snapshot->ended = true;
+    pthread_mutex_unlock(&backups->mutex);
+}
+
+/* ---- Snapshots ---- */
+
+static void snapshot_free(struct snapshot *snapshot)
+{
+    thread_join(&snapshot->thread);
+    pthread_cond_destroy(&snapshot->changed);
+    free(snapshot);
+}
+
+/* The mutex is held. */
+static void ended_remove(struct backups *backups)
+{
+    struct snapshot **link = &backups->snapshots;
+    while (*link != NULL) {
+        struct snapshot *snapshot = *link;
+        if (!snapshot->ended) {
+            link = &snapshot->next;
+            continue;
+        }
+        *link = snapshot->next;
+        snapshot_free(snapshot);
+    }
+}
+
+static void snapshot_end(struct snapshot *snapshot)
+{
+    snapshot->closing = true;
+    pthread_cond_signal(&snapshot->changed);
+}
+
+/* The mutex is held. Ends the oldest snapshot that nobody fetches, if there are too many. */
+static bool room_make(struct backups *backups)
+{
+    struct snapshot *idle = NULL;
+    size_t n = 0;
+    for (struct snapshot *snapshot = backups->snapshots; snapshot != NULL;
+         snapshot = snapshot->next) {
+        n += snapshot->closing ? 0 : 1;
+        if (!snapshot->closing && snapshot->stream == NULL &&
+            (idle == NULL || snapshot->left_ms < idle->left_ms)) {
+            idle = snapshot;
+        }
+    }
+    if (n >= BACKUPS_MAX && idle != NULL) {
+        snapshot_end(idle);
+        n--;
+    }
+    return n < BACKUPS_MAX;
+}
+
+/* The mutex is held. */
+static int snapshot_begin(struct backups *backups, uint64_t cluster_id,
+                          struct snapshot **ret_snapshot)
+{
+    if (!room_make(backups)) {
+        return BACKUPS_BUSY;
+    }
+    struct snapshot *snapshot = calloc(1, sizeof(*snapshot));
+    if (snapshot == NULL) {
+        return BACKUPS_NO_MEMORY;
+    }
+    struct backup_head *head = &snapshot->head;
+    snapshot->backups = backups;
+    snapshot->began_ms = snapshot->left_ms = clock_now_ms();
+    if (getrandom(&head->id, sizeof(head->id), 0) < 0) {
+        head->id = clock_now_ns();
+    }
+    head->id |= 1;
+    head->cluster_id = cluster_id;
+    snprintf(head->version, sizeof(head->version), "%s", backups->options.version);
+    snprintf(head->node, sizeof(head->node), "%s", backups->options.node);
+    clock_condition_init(&snapshot->changed);
+    snapshot->thread.nice_more = NICE_MORE;
+    /* It waits for the mutex before it looks for its stream. */
+    if (thread_start(&snapshot->thread, "backup", snapshot_run, snapshot) != 0) {
+        pthread_cond_destroy(&snapshot->changed);
+        free(snapshot);
+        return BACKUPS_NO_MEMORY;
+    }
+    snapshot->next = backups->snapshots;
+    backups->snapshots = snapshot;
+    *ret_snapshot = snapshot;
+    return 0;
+}
+
+int backups_open(const struct backups_options *options, struct backups **ret_backups)
+{
+    struct backups *backups = calloc(1, sizeof(*backups));
+    if (backups == NULL) {
+        return -1;
+    }
+    backups->options = *options;
+    pthread_mutex_init(&backups->mutex, NULL);
+    *ret_backups = backups;
+    return 0;
+}
+
+void backups_close(struct backups *backups)
+{
+    if (backups == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&backups->mutex);
+    for (struct snapshot *snapshot = backups->snapshots; snapshot != NULL;
+         snapshot = snapshot->next) {
+        snapshot_end(snapshot);
+    }
+    pthread_mutex_unlock(&backups->mutex);
+    while (backups->snapshots != NULL) {
+        struct snapshot *snapshot = backups->snapshots;
+        backups->snapshots = snapshot->next;
+        snapshot_free(snapshot);
+    }
+    pthread_mutex_destroy(&backups->mutex);
+    free(backups);
+}
+
+/* ---- Streams ---- */
+
+/* The mutex is held. */
+static struct snapshot *snapshot_find(const struct backups *backups, uint64_t id)
+{
+    struct snapshot *snapshot = backups->snapshots;
+    while (snapshot != NULL && (snapshot->head.id != id || snapshot->closing)) {
+        snapshot = snapshot->next;
+    }
+    return snapshot;
+}
+
+int backup_stream_open(struct backups *backups, uint64_t cluster_id, uint64_t id, uint32_t part,
+                       struct backup_stream **ret_stream)
+{
+    struct backup_stream *stream = calloc(1, sizeof(*stream));
+    if (stream == NULL || (stream->event_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) < 0) {
+        free(stream);
+        return BACKUPS_NO_MEMORY;
+    }
+    stream->backups = backups;
+    stream->part = part;
+    stream->goes_on = id != 0;
+    int error = 0;
+    pthread_mutex_lock(&backups->mutex);
+    ended_remove(backups);
+    if (id == 0) {
+        error = snapshot_begin(backups, cluster_id, &stream->snapshot);
+    } else if ((stream->snapshot = snapshot_find(backups, id)) == NULL) {
+        error = BACKUPS_GONE;
+    } else if (stream->snapshot->stream != NULL) {
+        stream_fail(stream->snapshot->stream, "another request goes on with this backup");
+    }
+    if (error == 0) {
+        stream->snapshot->stream = stream;
+        stream->snapshot->turns++;
+        stream->snapshot->complete = false;
+        pthread_cond_signal(&stream->snapshot->changed);
+    }
+    pthread_mutex_unlock(&backups->mutex);
+    if (error == 0) {
+        *ret_stream = stream;
+    } else {
+        close(stream->event_fd);
+        free(stream);
+    }
+    return error;
+}
+
+void backup_stream_close(struct backup_stream *stream)
+{
+    struct backups *backups = stream->backups;
+    pthread_mutex_lock(&backups->mutex);
+    if (stream->snapshot != NULL) {
+        stream->snapshot->left_ms = clock_now_ms();
+        stream->snapshot->stream = NULL;
+        pthread_cond_signal(&stream->snapshot->changed);
+    }
+    pthread_mutex_unlock(&backups->mutex);
+    close(stream->event_fd);
+    free(stream->ready);
+    free(stream->taken);
+    free(stream);
+}
+
+enum backup_piece backup_stream_next(struct backup_stream *stream, const void **ret_bytes,
+                                     size_t *ret_n)
+{
+    struct backups *backups = stream->backups;
+    enum backup_piece piece = BACKUP_PIECE_LATER;
+    uint64_t events;
+    pthread_mutex_lock(&backups->mutex);
+    ssize_t n = read(stream->event_fd, &events, sizeof(events));
+    (void)n; /* There may be none */
+    free(stream->taken);
+    stream->taken = stream->ready;
+    stream->ready = NULL;
+    if (stream->taken != NULL) {
+        *ret_bytes = stream->taken;
+        *ret_n = stream->ready_bytes;
+        piece = BACKUP_PIECE_READY;
+        if (stream->snapshot != NULL) {
+            pthread_cond_signal(&stream->snapshot->changed);
+        }
+    } else if (stream->phase == STREAM_WRITTEN) {
+        piece = BACKUP_PIECE_END;
+    } else if (stream->phase == STREAM_FAILED) {
+        piece = BACKUP_PIECE_FAILED;
+    }
+    pthread_mutex_unlock(&backups->mutex);
+    return piece;
+}
+
+int backup_stream_fd(const struct backup_stream *stream)
+{
+    return stream->event_fd;
+}
+
+uint64_t backup_stream_revision(const struct backup_stream *stream)
+{
+    return stream->revision;
+}
+
+const char *backup_stream_error(const struct backup_stream *stream)
+{
+    return stream->error_text;
+}

@@ -1,0 +1,189 @@
+/* See cold_watch.h. One thread checks the disk, and may hang with it. A second one, the judge, never
+ * touches the disk.
+ *
+ * The judge counts its looks, not the time: after a pause of the process, the clock would show a wait
+ * that never was. A disk that completes other work is only busy, and gets twice the time. Reads do not
+ * excuse it while writes of clients wait for it: a frozen file system still answers reads. */
+#include "core/storage/cold_watch.h"
+
+#include "base/clock.h"
+#include "base/thread.h"
+#include "runtime/log.h"
+#include "runtime/metrics_system.h"
+#include "runtime/service.h"
+#include "tiers/backlog.h"
+#include "tiers/cold_disk.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LOOKS_PER_TIMEOUT  16
+#define CHECKS_PER_TIMEOUT 8
+#define CHECK_MS_MAX       1000
+#define BUSY_TIMEOUTS      2
+/* Checks in a row after which the disk counts as failing, and as working again. */
+#define FAILED_CHECKS_MIN 2
+#define PASSED_CHECKS_MIN 3
+
+#define SUBJECT "the cold disk "
+
+struct cold_watch {
+    struct cold_watch_options options;
+    struct thread checker, judge;
+
+    /* Under the checker's lock */
+    bool checking;
+    unsigned looks,
+        idle_looks;          /* During this check: all, and those since the disk's last progress */
+    unsigned failed, passed; /* Checks in a row */
+    int error;               /* Of the last check that failed */
+    char error_text[REPLICA_COLD_CAUSE_BYTES - sizeof(SUBJECT)];
+    uint64_t give_up_ms; /* 0: never */
+
+    /* Only for the judge */
+    uint64_t reads, writes;
+    struct replica_cold_disk disk;
+};
+
+/* May hang with the disk. The folder of a disk that is gone would show the space of another. */
+static void space_measure(const char *directory, bool is_gone)
+{
+    struct statvfs fs;
+    metrics_disk_set(METRICS_DISK_COLD, !is_gone && statvfs(directory, &fs) == 0 ? &fs : NULL);
+}
+
+/* The last check comes after the request to stop. So a disk that has just begun to hang is noticed
+ * before the engine closes. */
+static void checker_run(void *argument)
+{
+    struct cold_watch *watch = argument;
+    const struct cold_watch_options *options = &watch->options;
+    const uint64_t every_ms = options->timeout_ms / CHECKS_PER_TIMEOUT;
+    char text[sizeof(watch->error_text)];
+    bool is_done = options->chore == NULL;
+    for (bool last = false; !last;) {
+        last = !thread_pause(&watch->checker, every_ms < CHECK_MS_MAX ? every_ms : CHECK_MS_MAX);
+        thread_lock(&watch->checker);
+        watch->checking = true;
+        thread_unlock(&watch->checker);
+        int error = tiers_cold_check(options->tiers, options->writes, text, sizeof(text));
+        space_measure(options->directory, error == TIERS_NOT_FOUND);
+        is_done = is_done || (error == 0 && options->chore(options->chore_context));
+        thread_lock(&watch->checker);
+        watch->checking = false;
+        watch->looks = watch->idle_looks = 0;
+        watch->failed = error != 0 ? watch->failed + 1 : 0;
+        watch->passed = error == 0 ? watch->passed + 1 : 0;
+        if (error != 0) {
+            watch->error = error;
+            memcpy(watch->error_text, text, sizeof(text));
+        }
+        thread_unlock(&watch->checker);
+    }
+}
+
+/* ---- The judge ---- */
+
+static bool has_progressed(struct cold_watch *watch)
+{
+    const uint64_t reads = watch->reads, writes = watch->writes;
+    tiers_cold_progress(watch->options.tiers, &watch->reads, &watch->writes);
+    struct tiers_backlog backlog;
+    tiers_backlog(watch->options.tiers, &backlog);
+    /* Writes are slowed so much before the limit that they may never reach it. */
+    const bool flushes = backlog.bytes < backlog.bytes_max / 8 * 7;
+    return watch->writes != writes ||
+           (watch->reads != reads && flushes && tiers_apply_ready(watch->options.tiers));
+}
+
+/* The lock is held. Leaves `disk` as it is while the checks are undecided. True: it hangs now. */
+static bool look(struct cold_watch *watch, bool progressed, struct replica_cold_disk *disk)
+{
+    watch->looks += watch->checking;
+    watch->idle_looks = progressed ? 0 : watch->idle_looks + watch->checking;
+    bool hangs =
+        watch->idle_looks > LOOKS_PER_TIMEOUT || watch->looks > BUSY_TIMEOUTS * LOOKS_PER_TIMEOUT;
+    if (hangs) {
+        watch->failed = watch->passed = 0;
+        disk->state = REPLICA_COLD_HANGS;
+        snprintf(disk->cause, sizeof(disk->cause),
+                 SUBJECT "hangs: no answer within cold_disk_timeout (%" PRIu64 " ms) from %s",
+                 watch->options.timeout_ms, watch->options.directory);
+    } else if (watch->failed >= FAILED_CHECKS_MIN) {
+        disk->state = watch->error == TIERS_NOT_FOUND ? REPLICA_COLD_GONE : REPLICA_COLD_FAILS;
+        snprintf(disk->cause, sizeof(disk->cause), SUBJECT "%s", watch->error_text);
+    } else if (watch->passed >= PASSED_CHECKS_MIN) {
+        *disk = (struct replica_cold_disk){.state = REPLICA_COLD_WORKS};
+    }
+    return hangs;
+}
+
+/* A disk that fails is not suspended: it holds nobody up, and further tries show when it is back. */
+static void tell(struct cold_watch *watch, const struct replica_cold_disk *disk)
+{
+    if (disk->state == watch->disk.state && strcmp(disk->cause, watch->disk.cause) == 0) {
+        return;
+    }
+    if (disk->state == REPLICA_COLD_WORKS) {
+        log_info("the cold disk works again", LOG_TEXT("directory", watch->options.directory));
+    } else if (disk->state != watch->disk.state) {
+        log_error("the cold disk does not work: this node is not ready",
+                  LOG_TEXT("cause", disk->cause));
+    }
+    watch->disk = *disk;
+    tiers_cold_suspend(watch->options.tiers,
+                       disk->state == REPLICA_COLD_HANGS || disk->state == REPLICA_COLD_GONE);
+    watch->options.changed(watch->options.context, disk);
+}
+
+static void judge_run(void *argument)
+{
+    struct cold_watch *watch = argument;
+    do {
+        struct replica_cold_disk disk = watch->disk;
+        bool progressed = has_progressed(watch);
+        thread_lock(&watch->checker);
+        bool gives_up = look(watch, progressed, &disk) && watch->give_up_ms != 0 &&
+                        clock_now_ms() >= watch->give_up_ms;
+        thread_unlock(&watch->checker);
+        tell(watch, &disk);
+        if (gives_up) { /* The log has all that the engine has not flushed */
+            service_fail("stop", disk.cause);
+        }
+    } while (thread_pause(&watch->judge, watch->options.timeout_ms / LOOKS_PER_TIMEOUT));
+}
+
+/* ---- Main thread ---- */
+
+struct cold_watch *cold_watch_start(const struct cold_watch_options *options)
+{
+    struct cold_watch *watch = calloc(1, sizeof(*watch));
+    if (watch == NULL) {
+        return NULL;
+    }
+    watch->options = *options;
+    space_measure(options->directory, false);
+    tiers_cold_watch(options->tiers);
+    if (thread_start(&watch->judge, "cold judge", judge_run, watch) != 0 ||
+        thread_start(&watch->checker, "cold check", checker_run, watch) != 0) {
+        cold_watch_stop(watch);
+        return NULL;
+    }
+    return watch;
+}
+
+void cold_watch_give_up(struct cold_watch *watch, uint64_t after_ms)
+{
+    thread_lock(&watch->checker);
+    watch->give_up_ms = clock_now_ms() + after_ms;
+    thread_unlock(&watch->checker);
+}
+
+void cold_watch_stop(struct cold_watch *watch)
+{
+    thread_stop(&watch->checker);
+    thread_stop(&watch->judge);
+    free(watch);
+}

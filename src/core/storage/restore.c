@@ -1,0 +1,88 @@
+/* See restore.h. */
+#include "core/storage/restore.h"
+
+#include "runtime/log.h"
+#include "state/machine/restore.h"
+
+#define HOT_BYTES  (64ull << 20)
+#define WARM_BYTES (1ull << 50) /* Nothing moves in the meantime */
+
+static int engine_open(const char *warm_path, const char *cold_path, struct tiers **ret_tiers)
+{
+    struct tiers_options options;
+    tiers_options_init(&options);
+    options.warm_dir = warm_path;
+    options.cold_dir = cold_path;
+    options.hot_bytes = HOT_BYTES;
+    options.warm_bytes = WARM_BYTES;
+    options.curve_off = true;
+    options.long_keys = true;
+    options.compression_deferred = true;
+    return tiers_open(&options, ret_tiers, NULL, 0);
+}
+
+static int keys_set(struct tiers *tiers, storage_rollback_next next, void *context)
+{
+    struct tiers_position position;
+    struct backup_former from;
+    struct store store;
+    uint64_t n_ended = 0;
+    tiers_position_applied(tiers, &position);
+    int error = rollback_open(tiers, &store);
+    int more = error == 0 ? next(context, &from) : 0;
+    while (error == 0 && more > 0) {
+        const struct rollback_key key = {.key = from.key,
+                                         .key_len = from.key_len,
+                                         .value = from.value,
+                                         .value_len = from.value_len,
+                                         .meta = {.create_revision = from.created,
+                                                  .mod_revision = from.revision,
+                                                  .version = from.version,
+                                                  .flags = from.flags,
+                                                  .expires_ms = from.expires_ms},
+                                         .claims = {.lease = from.lease,
+                                                    .holder = from.holder,
+                                                    .lock_index = from.holder != 0,
+                                                    .lock_token = from.token}};
+        error = rollback_put(&store, ++position.index, &key);
+        if (error == ROLLBACK_ENDED) {
+            n_ended++;
+            error = 0;
+        }
+        if (error == 0 && !tiers_apply_ready(tiers)) {
+            error = tiers_flush(tiers);
+        }
+        more = error == 0 ? next(context, &from) : 0;
+    }
+    if (n_ended > 0) {
+        log_info("keys are left out of the restore: they ended with their leases",
+                 LOG_U64("keys", n_ended));
+    }
+    return error != 0 ? error : more;
+}
+
+int storage_rollback(const char *warm_path, const char *cold_path, storage_rollback_next next,
+                     void *context)
+{
+    struct tiers *tiers = NULL;
+    int error = engine_open(warm_path, cold_path, &tiers);
+    if (error != 0) {
+        return error;
+    }
+    error = keys_set(tiers, next, context);
+    int closed = tiers_close(tiers);
+    return error != 0 ? error : closed;
+}
+
+int storage_bump_revision(const char *warm_path, const char *cold_path, uint64_t revision)
+{
+    struct tiers *tiers = NULL;
+    int error = engine_open(warm_path, cold_path, &tiers);
+    if (error != 0) {
+        return error;
+    }
+    uint64_t last;
+    (void)bump_revision_choose(revision, &last); /* The replica chooses again, and warns */
+    bump_revision(tiers, last);
+    return tiers_close(tiers);
+}

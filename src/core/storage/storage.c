@@ -1,0 +1,231 @@
+/* See storage.h. */
+#include "core/storage/storage.h"
+
+#include "core/storage/cold_watch.h"
+#include "runtime/log.h"
+#include "runtime/service.h"
+#include "runtime/settings/config_prefixes.h"
+#include "tiers/resize.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#define ERROR_TEXT_BYTES 512
+
+/* ---- Events, on other threads ---- */
+
+static void on_failed(void *context, int error, const char *detail)
+{
+    (void)context;
+    char reason[ERROR_TEXT_BYTES];
+    snprintf(reason, sizeof(reason), "%s: %s", tiers_strerror(error), detail);
+    service_fail("tiers", reason);
+}
+
+static void on_event(void *context, enum tiers_event_level level, const char *event,
+                     const char *detail)
+{
+    static const enum log_level levels[] = {[TIERS_EVENT_INFO] = LOG_LEVEL_INFO,
+                                            [TIERS_EVENT_WARNING] = LOG_LEVEL_WARNING,
+                                            [TIERS_EVENT_ERROR] = LOG_LEVEL_ERROR};
+    (void)context;
+    log_at(levels[level], event, LOG_TEXT("detail", detail));
+}
+
+static void on_durable(void *context, uint64_t index)
+{
+    struct storage *storage = context;
+    pthread_mutex_lock(&storage->mutex);
+    if (storage->replica != NULL) {
+        replica_on_durable(storage->replica, index);
+    }
+    pthread_mutex_unlock(&storage->mutex);
+}
+
+static void on_ready(void *context)
+{
+    struct storage *storage = context;
+    pthread_mutex_lock(&storage->mutex);
+    if (storage->replica != NULL) {
+        replica_on_tiers_ready(storage->replica);
+    }
+    pthread_mutex_unlock(&storage->mutex);
+}
+
+static void on_cold_disk(void *context, const struct replica_cold_disk *disk)
+{
+    struct storage *storage = context;
+    pthread_mutex_lock(&storage->mutex);
+    storage->cold_disk = *disk;
+    if (storage->replica != NULL) {
+        replica_on_cold_disk(storage->replica, disk);
+    }
+    pthread_mutex_unlock(&storage->mutex);
+}
+
+/* ---- Main thread ---- */
+
+static bool shares_disk(const struct storage_place *place)
+{
+    struct stat warm, cold;
+    return stat(place->warm_path, &warm) == 0 && stat(place->cold_path, &cold) == 0 &&
+           warm.st_dev == cold.st_dev;
+}
+
+/* The disk of the log gets no writes from the watch: the replica judges it by its own. */
+static int cold_watch_open(struct storage *storage, const struct config *config,
+                           const struct storage_place *place, char *error_text,
+                           size_t error_text_size)
+{
+    const struct cold_watch_options options = {.tiers = storage->tiers,
+                                               .directory = place->cold_path,
+                                               .timeout_ms = config->cold_disk_timeout,
+                                               .writes = !shares_disk(place),
+                                               .changed = on_cold_disk,
+                                               .context = storage,
+                                               .chore = place->cold_chore,
+                                               .chore_context = place->context};
+    storage->cold_disk = (struct replica_cold_disk){.state = REPLICA_COLD_WORKS};
+    storage->cold_watch = cold_watch_start(&options);
+    if (storage->cold_watch == NULL) {
+        snprintf(error_text, error_text_size,
+                 "the threads that watch the cold disk cannot be started");
+        return -1;
+    }
+    return 0;
+}
+
+/* Adds the prefixes of the list, which config_load has checked, to the options. Then opens the engine,
+ * or resizes it if it is open. */
+static int options_apply(struct storage *storage, struct tiers_options *options,
+                         const char *keep_warm, char *error_text, size_t error_text_size)
+{
+    _Static_assert(CONFIG_PREFIX_BYTES_MAX == TIERS_LONG_KEY_BYTES_MAX, "any key can be a prefix");
+    const size_t n = config_prefixes_count(keep_warm);
+    struct config_prefix *prefixes = calloc(n + 1, sizeof(*prefixes));
+    struct tiers_key *keys = calloc(n + 1, sizeof(*keys));
+    int error = TIERS_NO_MEMORY;
+    if (prefixes != NULL && keys != NULL) {
+        for (size_t i = 0; i < n; i++) {
+            (void)config_prefix_next(&keep_warm, &prefixes[i]);
+            keys[i] = (struct tiers_key){.bytes = prefixes[i].bytes, .len = prefixes[i].len};
+        }
+        options->keep_warm = keys;
+        options->n_keep_warm = n;
+        error = storage->tiers == NULL
+                    ? tiers_open(options, &storage->tiers, error_text, error_text_size)
+                    : tiers_resize(storage->tiers, options, error_text, error_text_size);
+    } else {
+        snprintf(error_text, error_text_size, "%s", tiers_strerror(error));
+    }
+    free(keys);
+    free(prefixes);
+    return error;
+}
+
+static struct tiers_options options_make(struct storage *storage, const struct config *config,
+                                         const struct storage_place *place)
+{
+    struct tiers_options options;
+    tiers_options_init(&options);
+    options.warm_dir = place->warm_path;
+    options.cold_dir = place->cold_path;
+    options.hot_bytes = place->hot_bytes;
+    options.warm_bytes = config->warm_bytes;
+    /* With the default, the engine may choose a smaller map if address space is short. */
+    if (config->sources[CONFIG_SETTING_warm_map_bytes] != CONFIG_FROM_DEFAULT) {
+        options.warm_map_bytes = config->warm_map_bytes;
+    }
+    options.cold_segment_bytes = config->cold_segment_bytes;
+    options.flush_bytes = config->flush_bytes;
+    options.dirty_bytes_max = place->dirty_bytes_max;
+    /* Writes are slowed from half of that limit on. A flush should end before. */
+    if (config->sources[CONFIG_SETTING_flush_bytes] == CONFIG_FROM_DEFAULT &&
+        options.flush_bytes > place->dirty_bytes_max / 3) {
+        options.flush_bytes = place->dirty_bytes_max / 3;
+    }
+    /* With the default, the engine may wait longer under load. */
+    if (config->sources[CONFIG_SETTING_flush_interval] != CONFIG_FROM_DEFAULT) {
+        options.flush_interval_ms = (uint32_t)config->flush_interval;
+    }
+    options.read_depth_max = (uint32_t)config->disk_reads_in_flight_max;
+    options.warm_reader_threads = (uint32_t)config->warm_reader_threads;
+    options.direct_io = config->direct_io;
+    options.cold_read_permille_max = (uint32_t)(10 * config->cold_read_percent_max);
+    options.cold_write_bytes_per_second_max = config->cold_write_bytes_per_second_max;
+    options.compact_bytes_per_second_max = config->compact_bytes_per_second_max;
+    options.scrub_bytes_per_second_max = config->scrub_bytes_per_second_max;
+    options.scrub_interval_ms = config->scrub_interval;
+    options.policy = config->policy;
+    options.curve_off = !config->curve;
+    options.long_keys = true;
+    options.compression_deferred = true; /* Until every member can read it: see state/apply.c */
+    options.runs_deferred = true;
+    options.context = storage;
+    options.on_event = on_event;
+    options.on_durable = on_durable;
+    options.on_ready = on_ready;
+    options.on_failed = on_failed;
+    return options;
+}
+
+int storage_open(struct storage *storage, const struct config *config,
+                 const struct storage_place *place, char *error_text, size_t error_text_size)
+{
+    struct tiers_options options = options_make(storage, config, place);
+    return options_apply(storage, &options, config->keep_warm, error_text, error_text_size) == 0
+               ? cold_watch_open(storage, config, place, error_text, error_text_size)
+               : -1;
+}
+
+int storage_resize(struct storage *storage, const struct config *config,
+                   const struct storage_place *place, char *error_text, size_t error_text_size)
+{
+    if (config->warm_bytes > config->warm_map_bytes) {
+        snprintf(error_text, error_text_size,
+                 "warm_bytes exceeds warm_map_bytes, which stays at %llu until a restart",
+                 (unsigned long long)config->warm_map_bytes);
+        return -1;
+    }
+    struct tiers_options options = options_make(storage, config, place);
+    return options_apply(storage, &options, config->keep_warm, error_text, error_text_size) == 0
+               ? 0
+               : -1;
+}
+
+void storage_lead_to(struct storage *storage, struct replica *replica)
+{
+    pthread_mutex_lock(&storage->mutex);
+    storage->replica = replica;
+    if (replica != NULL) {
+        replica_on_cold_disk(replica, &storage->cold_disk);
+    }
+    pthread_mutex_unlock(&storage->mutex);
+    if (replica == NULL) {
+        return;
+    }
+    /* Reports the events that came while there was no replica. */
+    struct tiers_position durable;
+    tiers_position_durable(storage->tiers, &durable);
+    replica_on_durable(replica, durable.index);
+    replica_on_tiers_ready(replica);
+}
+
+void storage_closing(struct storage *storage, uint64_t after_ms)
+{
+    if (storage->cold_watch != NULL) {
+        cold_watch_give_up(storage->cold_watch, after_ms);
+    }
+}
+
+int storage_close(struct storage *storage)
+{
+    if (storage->cold_watch != NULL) {
+        cold_watch_stop(storage->cold_watch);
+    }
+    int error = storage->tiers != NULL ? tiers_close(storage->tiers) : 0;
+    storage->cold_watch = NULL;
+    storage->tiers = NULL;
+    return error;
+}

@@ -1,0 +1,208 @@
+/* See audience.h. Seats lie in rows by the hash of their spectator, and each row has a lock. So neither other loops
+ * nor a visit hold a watcher up for long. Nobody holds two locks. */
+#include "core/watch/audience.h"
+
+#include "base/key.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/queue.h>
+#include <xxhash.h>
+
+#define ROWS 256
+
+struct seat {
+    TAILQ_ENTRY(seat) link;
+    _Atomic uint64_t revision;
+    uint64_t left_ms;
+    uint64_t hash; /* Of all that follows. Equal hashes count as one spectator */
+    struct source source;
+    uint32_t bytes, from_len, to_len;
+    uint8_t api;
+    bool polls;
+    unsigned char texts[]; /* The two keys; then client and user, each with a NUL */
+};
+
+TAILQ_HEAD(seats, seat);
+
+struct row {
+    pthread_mutex_t mutex;
+    struct seats taken, vacant; /* The newest first */
+};
+
+struct audience {
+    _Atomic size_t vacant_bytes;
+    struct row rows[ROWS];
+};
+
+struct audience *audience_new(void)
+{
+    struct audience *audience = calloc(1, sizeof(*audience));
+    for (size_t i = 0; audience != NULL && i < ROWS; i++) {
+        pthread_mutex_init(&audience->rows[i].mutex, NULL);
+        TAILQ_INIT(&audience->rows[i].taken);
+        TAILQ_INIT(&audience->rows[i].vacant);
+    }
+    return audience;
+}
+
+void audience_free(struct audience *audience)
+{
+    if (audience == NULL) {
+        return;
+    }
+    audience_sweep(audience, UINT64_MAX);
+    for (size_t i = 0; i < ROWS; i++) {
+        pthread_mutex_destroy(&audience->rows[i].mutex);
+    }
+    free(audience);
+}
+
+/* Cuts between two characters. */
+static size_t client_length(const char *client)
+{
+    size_t n = strnlen(client, AUDIENCE_CLIENT_BYTES_MAX);
+    while (n > 0 && ((unsigned char)client[n] & 0xc0) == 0x80) {
+        n--;
+    }
+    return n;
+}
+
+static unsigned char *append(unsigned char *at, const void *bytes, size_t n)
+{
+    return n > 0 ? mempcpy(at, bytes, n) : at;
+}
+
+static struct seat *seat_new(const struct spectator *spectator)
+{
+    const struct range_keys *keys = &spectator->keys;
+    const size_t client_len = client_length(spectator->client), user_len = strlen(spectator->user);
+    const size_t bytes =
+        sizeof(struct seat) + keys->from_len + keys->to_len + client_len + user_len + 2;
+    struct seat *seat = calloc(1, bytes);
+    if (seat == NULL) {
+        return NULL;
+    }
+    seat->source = spectator->source;
+    seat->bytes = (uint32_t)bytes;
+    seat->from_len = (uint32_t)keys->from_len;
+    seat->to_len = (uint32_t)keys->to_len;
+    seat->api = (uint8_t)spectator->api;
+    seat->polls = spectator->polls;
+    unsigned char *at = append(seat->texts, keys->from, keys->from_len);
+    at = append(at, keys->to, keys->to_len);
+    at = append(at, spectator->client, client_len);
+    append(at + 1, spectator->user, user_len);
+    const size_t skipped = offsetof(struct seat, source);
+    seat->hash = XXH3_64bits((char *)seat + skipped, bytes - skipped);
+    return seat;
+}
+
+static void vacant_free(struct audience *audience, struct row *row, struct seat *seat)
+{
+    TAILQ_REMOVE(&row->vacant, seat, link);
+    atomic_fetch_sub(&audience->vacant_bytes, seat->bytes);
+    free(seat);
+}
+
+struct seat *audience_enter(struct audience *audience, const struct spectator *spectator,
+                            uint64_t revision)
+{
+    struct seat *seat = seat_new(spectator);
+    if (seat == NULL) {
+        return NULL;
+    }
+    seat_sent(seat, revision);
+    struct row *row = &audience->rows[seat->hash % ROWS];
+    pthread_mutex_lock(&row->mutex);
+    struct seat *former = seat->polls ? TAILQ_FIRST(&row->vacant) : NULL;
+    while (former != NULL && former->hash != seat->hash) {
+        former = TAILQ_NEXT(former, link);
+    }
+    if (former != NULL) {
+        vacant_free(audience, row, former);
+    }
+    TAILQ_INSERT_HEAD(&row->taken, seat, link);
+    pthread_mutex_unlock(&row->mutex);
+    return seat;
+}
+
+void seat_sent(struct seat *seat, uint64_t revision)
+{
+    if (seat != NULL) {
+        atomic_store_explicit(&seat->revision, revision, memory_order_relaxed);
+    }
+}
+
+static void row_sweep(struct audience *audience, struct row *row, uint64_t now_ms)
+{
+    struct seat *oldest = TAILQ_LAST(&row->vacant, seats);
+    while (oldest != NULL && (now_ms >= oldest->left_ms + AUDIENCE_VACANT_MS ||
+                              atomic_load(&audience->vacant_bytes) > AUDIENCE_VACANT_BYTES_MAX)) {
+        struct seat *next = TAILQ_PREV(oldest, seats, link);
+        vacant_free(audience, row, oldest);
+        oldest = next;
+    }
+}
+
+void audience_leave(struct audience *audience, struct seat *seat, uint64_t now_ms)
+{
+    if (seat == NULL) {
+        return;
+    }
+    struct row *row = &audience->rows[seat->hash % ROWS];
+    pthread_mutex_lock(&row->mutex);
+    TAILQ_REMOVE(&row->taken, seat, link);
+    if (seat->polls && now_ms != 0) {
+        seat->left_ms = now_ms;
+        TAILQ_INSERT_HEAD(&row->vacant, seat, link);
+        atomic_fetch_add(&audience->vacant_bytes, seat->bytes);
+        row_sweep(audience, row, now_ms);
+    } else {
+        free(seat);
+    }
+    pthread_mutex_unlock(&row->mutex);
+}
+
+void audience_sweep(struct audience *audience, uint64_t now_ms)
+{
+    for (size_t i = 0; i < ROWS && atomic_load(&audience->vacant_bytes) > 0; i++) {
+        pthread_mutex_lock(&audience->rows[i].mutex);
+        row_sweep(audience, &audience->rows[i], now_ms);
+        pthread_mutex_unlock(&audience->rows[i].mutex);
+    }
+}
+
+static bool begins_before_end(const struct range_keys *a, const struct range_keys *b)
+{
+    return b->to_len == 0 || key_compare(a->from, a->from_len, b->to, b->to_len) < 0;
+}
+
+static void seats_visit(const struct seats *seats, const struct range_keys *keys,
+                        void (*visit)(void *, const struct spectator *, uint64_t), void *context)
+{
+    for (struct seat *seat = TAILQ_FIRST(seats); seat != NULL; seat = TAILQ_NEXT(seat, link)) {
+        const struct range_keys own = {seat->texts, seat->texts + seat->from_len, seat->from_len,
+                                       seat->to_len};
+        if (begins_before_end(&own, keys) && begins_before_end(keys, &own)) {
+            const char *client = (const char *)own.to + own.to_len;
+            const struct spectator spectator = {
+                client, client + strlen(client) + 1, seat->source, seat->api, seat->polls, own};
+            visit(context, &spectator, atomic_load_explicit(&seat->revision, memory_order_relaxed));
+        }
+    }
+}
+
+void audience_visit(struct audience *audience, const struct range_keys *keys,
+                    void (*visit)(void *context, const struct spectator *, uint64_t revision),
+                    void *context)
+{
+    for (struct row *row = audience->rows; row < audience->rows + ROWS; row++) {
+        pthread_mutex_lock(&row->mutex);
+        seats_visit(&row->taken, keys, visit, context);
+        seats_visit(&row->vacant, keys, visit, context);
+        pthread_mutex_unlock(&row->mutex);
+    }
+}

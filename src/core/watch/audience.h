@@ -1,0 +1,48 @@
+/* Who watches which keys on this node, and which revision each has been sent. Any thread.
+ *
+ * A watcher takes a seat when it begins. A delivery then costs one store. The seat of a long poll stays for a
+ * minute after its end, and the same client's next poll takes it again, on whichever loop. Such vacant seats have
+ * AUDIENCE_VACANT_BYTES_MAX together; beyond that, older ones go early. */
+#ifndef TIERKV_CORE_WATCH_AUDIENCE_H
+#define TIERKV_CORE_WATCH_AUDIENCE_H
+
+#include "core/watch/ranges.h"
+#include "runtime/source.h"
+
+#define AUDIENCE_VACANT_MS        60000
+#define AUDIENCE_VACANT_BYTES_MAX (2u << 20)
+/* Of a client's name. The rest is cut off. */
+#define AUDIENCE_CLIENT_BYTES_MAX 64
+/* For a copy of the name, with its NUL. One more byte shows whether the limit cuts a character. */
+#define AUDIENCE_CLIENT_ROOM (AUDIENCE_CLIENT_BYTES_MAX + 2)
+
+enum audience_api { AUDIENCE_NATIVE, AUDIENCE_ETCD, AUDIENCE_CONSUL };
+
+struct spectator {
+    const char *client, *user; /* Empty: it has none */
+    struct source source;
+    enum audience_api api;
+    bool polls;
+    struct range_keys keys;
+};
+
+struct audience *audience_new(void); /* NULL: out of memory */
+/* When all have left. May be NULL. */
+void audience_free(struct audience *audience);
+
+/* Copies the spectator, which knows this revision. NULL: out of memory; the functions of seats accept that. */
+struct seat *audience_enter(struct audience *audience, const struct spectator *spectator,
+                            uint64_t revision);
+/* It has been sent all changes of its keys up to this revision. */
+void seat_sent(struct seat *seat, uint64_t revision);
+/* The watch ends now. 0: not even a long poll stays listed. */
+void audience_leave(struct audience *audience, struct seat *seat, uint64_t now_ms);
+/* Frees the seats that have been vacant for too long. About once a second. */
+void audience_sweep(struct audience *audience, uint64_t now_ms);
+
+/* Calls `visit` for all who watch one of the keys, while it holds a lock. */
+void audience_visit(struct audience *audience, const struct range_keys *keys,
+                    void (*visit)(void *context, const struct spectator *, uint64_t revision),
+                    void *context);
+
+#endif

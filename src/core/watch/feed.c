@@ -1,0 +1,371 @@
+/* See feed.h. */
+#include "core/watch/feed.h"
+
+#include "base/key.h"
+#include "runtime/inbox.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Waiting for one loop. Beyond either, entries are dropped. */
+#define WAITING_BYTES_MAX (16u << 20)
+#define WAITING_MAX       4096
+/* Beyond either, a loop is woken for entries that are of no interest to it. */
+#define QUIET_BYTES_MAX   (256u << 10)
+#define QUIET_RECORDS_MAX 64
+
+/* An entry on its way to one port. */
+struct delivery {
+    struct inbox_item item;
+    struct changes *changes;
+};
+
+struct port {
+    struct inbox *inbox;
+    _Atomic size_t n, bytes;
+    _Atomic uint64_t lost;
+    _Atomic bool is_paused;
+    size_t
+        n_quiet; /* Records that have come since the loop was woken or had none. Only the Raft loop uses it */
+    struct interest interest;
+    struct inbox_item *next; /* Taken from the inbox. Only the loop uses it */
+};
+
+struct feed {
+    atomic_uint begun; /* How often feed_begin() was called */
+    unsigned run;      /* What it was at the last entry. Only the Raft loop uses it */
+    uint64_t last;     /* The revision of that entry */
+    size_t n_ports;
+    struct port ports[];
+};
+
+/* ---- Changes ---- */
+
+static uint64_t revision_of(const struct tiers_record *record)
+{
+    return tiers_record_meta(record)->mod_revision;
+}
+
+static int keys_compare(const struct tiers_record *a, const struct tiers_record *b)
+{
+    return key_compare(tiers_record_key(a), a->key_len, tiers_record_key(b), b->key_len);
+}
+
+static int numbers_compare(const void *a, const void *b)
+{
+    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
+    return (x > y) - (x < y);
+}
+
+static int by_key_compare(const void *a, const void *b, void *context)
+{
+    const struct changes *changes = context;
+    int order = keys_compare(changes->records[*(const uint32_t *)a],
+                             changes->records[*(const uint32_t *)b]);
+    return order != 0 ? order : numbers_compare(a, b);
+}
+
+static void by_key_sort(struct changes *changes)
+{
+    for (size_t i = 0; i < changes->n; i++) {
+        changes->by_key[i] = (uint32_t)i;
+    }
+    qsort_r(changes->by_key, changes->n, sizeof(*changes->by_key), by_key_compare, changes);
+}
+
+/* Drops the records that the same revision has replaced. */
+static void replaced_drop(struct changes *changes)
+{
+    const struct tiers_record **records = changes->records;
+    size_t n = 0;
+    for (size_t i = 1; i < changes->n; i++) {
+        const struct tiers_record **before = &records[changes->by_key[i - 1]];
+        const struct tiers_record *record = records[changes->by_key[i]];
+        if (revision_of(*before) == revision_of(record) && keys_compare(*before, record) == 0) {
+            *before = NULL;
+        }
+    }
+    for (size_t i = 0; i < changes->n; i++) {
+        if (records[i] != NULL) {
+            records[n++] = records[i];
+        }
+    }
+    if (n < changes->n) {
+        changes->n = n;
+        by_key_sort(changes);
+    }
+}
+
+/* The place in `by_key` of the first record whose key is not below that one. */
+static size_t key_find(const struct changes *changes, const void *key, size_t key_len)
+{
+    size_t first = 0, end = changes->n;
+    while (first < end) {
+        const size_t middle = first + (end - first) / 2;
+        const struct tiers_record *record = changes->records[changes->by_key[middle]];
+        if (key_compare(tiers_record_key(record), record->key_len, key, key_len) < 0) {
+            first = middle + 1;
+        } else {
+            end = middle;
+        }
+    }
+    return first;
+}
+
+/* Only the first change of a key has replaced a version from before the entry. */
+static void formers_assign(struct changes *changes, const struct tiers_record *const *formers,
+                           size_t n_formers)
+{
+    for (size_t i = 0; i < changes->n; i++) {
+        const uint32_t number = changes->by_key[i];
+        const struct tiers_record *before = i > 0 ? changes->records[changes->by_key[i - 1]] : NULL;
+        changes->formers[number] =
+            before != NULL && keys_compare(before, changes->records[number]) == 0 ? before : NULL;
+    }
+    for (size_t i = 0; i < n_formers; i++) {
+        const size_t at = key_find(changes, tiers_record_key(formers[i]), formers[i]->key_len);
+        assert(at < changes->n);
+        const uint32_t number = changes->by_key[at];
+        if (revision_of(formers[i]) < revision_of(changes->records[number]) &&
+            changes->formers[number] == NULL) {
+            changes->formers[number] = formers[i];
+            changes->bytes += formers[i]->charge;
+        }
+    }
+    for (size_t i = 0; i < changes->n; i++) {
+        if (changes->formers[i] != NULL) {
+            tiers_record_retain(changes->formers[i]);
+        }
+    }
+}
+
+/* With room for deliveries in front. NULL: out of memory. */
+static struct changes *changes_new(const struct tiers_record *const *records, size_t n,
+                                   size_t n_ports, const struct tiers_record *const *formers,
+                                   size_t n_formers)
+{
+    const size_t n_arrays = n_formers > 0 ? 2 : 1;
+    size_t bytes = sizeof(struct changes) + n_ports * sizeof(struct delivery) +
+                   n * (n_arrays * sizeof(*records) + sizeof(uint32_t));
+    struct changes *changes = malloc(bytes);
+    if (changes == NULL) {
+        return NULL;
+    }
+    struct delivery *deliveries = (struct delivery *)(void *)(changes + 1);
+    const struct tiers_record **copy = (const struct tiers_record **)(void *)(deliveries + n_ports);
+    *changes = (struct changes){.references = 1,
+                                .n = n,
+                                .records = copy,
+                                .by_key = (uint32_t *)(void *)(copy + n_arrays * n)};
+    memcpy(copy, records, n * sizeof(*records));
+    by_key_sort(changes);
+    replaced_drop(changes);
+    changes->bytes = bytes;
+    for (size_t i = 0; i < changes->n; i++) {
+        tiers_record_retain(copy[i]);
+        changes->bytes += copy[i]->charge;
+    }
+    if (n_formers > 0) {
+        changes->formers = copy + n;
+        formers_assign(changes, formers, n_formers);
+    }
+    return changes;
+}
+
+size_t changes_find(const struct changes *changes, const struct range_keys *keys,
+                    uint32_t *ret_numbers)
+{
+    size_t n = 0;
+    for (size_t first = key_find(changes, keys->from, keys->from_len); first < changes->n;
+         first++) {
+        const struct tiers_record *record = changes->records[changes->by_key[first]];
+        if (!range_contains(keys, tiers_record_key(record), record->key_len)) {
+            break;
+        }
+        ret_numbers[n++] = changes->by_key[first];
+    }
+    if (n > 1) {
+        qsort(ret_numbers, n, sizeof(*ret_numbers), numbers_compare);
+    }
+    return n;
+}
+
+void changes_retain(struct changes *changes)
+{
+    atomic_fetch_add_explicit(&changes->references, 1, memory_order_relaxed);
+}
+
+void changes_release(struct changes *changes)
+{
+    if (atomic_fetch_sub_explicit(&changes->references, 1, memory_order_acq_rel) > 1) {
+        return;
+    }
+    for (size_t i = 0; i < changes->n; i++) {
+        tiers_record_release(changes->records[i]);
+        if (changes->formers != NULL && changes->formers[i] != NULL) {
+            tiers_record_release(changes->formers[i]);
+        }
+    }
+    free(changes);
+}
+
+/* ---- The feed ---- */
+
+struct feed *feed_new(size_t n_ports)
+{
+    struct feed *feed = calloc(1, sizeof(*feed) + n_ports * sizeof(feed->ports[0]));
+    if (feed == NULL) {
+        return NULL;
+    }
+    for (; feed->n_ports < n_ports; feed->n_ports++) {
+        feed->ports[feed->n_ports].inbox = inbox_new();
+        if (feed->ports[feed->n_ports].inbox == NULL) {
+            feed_free(feed);
+            return NULL;
+        }
+    }
+    return feed;
+}
+
+void feed_free(struct feed *feed)
+{
+    for (size_t i = 0; feed != NULL && i < feed->n_ports; i++) {
+        struct changes *changes;
+        uint64_t lost;
+        while ((changes = feed_take(feed, i, &lost)) != NULL) {
+            changes_release(changes);
+        }
+        inbox_free(feed->ports[i].inbox);
+    }
+    free(feed);
+}
+
+static void port_lose(struct port *port, uint64_t revision)
+{
+    atomic_store(&port->lost, revision);
+    inbox_wake(port->inbox);
+}
+
+static bool port_has_room(const struct port *port)
+{
+    return atomic_load_explicit(&port->n, memory_order_relaxed) < WAITING_MAX &&
+           atomic_load_explicit(&port->bytes, memory_order_relaxed) < WAITING_BYTES_MAX;
+}
+
+static bool port_wants(const struct port *port, const struct changes *changes)
+{
+    bool wants = port->n_quiet > QUIET_RECORDS_MAX ||
+                 atomic_load_explicit(&port->bytes, memory_order_relaxed) > QUIET_BYTES_MAX;
+    for (size_t i = 0; i < changes->n && !wants; i++) {
+        wants = interest_may_cover(&port->interest, tiers_record_key(changes->records[i]),
+                                   changes->records[i]->key_len);
+    }
+    return wants;
+}
+
+/* The interest is read after the put. So a loop that adds a range and then looks for entries misses none. */
+static void port_put(struct port *port, struct delivery *delivery, struct changes *changes)
+{
+    delivery->changes = changes;
+    changes_retain(changes);
+    atomic_fetch_add_explicit(&port->n, 1, memory_order_relaxed);
+    atomic_fetch_add_explicit(&port->bytes, changes->bytes, memory_order_relaxed);
+    const bool was_empty = inbox_put_quietly(port->inbox, &delivery->item);
+    if (!was_empty && port->n_quiet == 0) {
+        return; /* It was woken for the one before */
+    }
+    port->n_quiet = (was_empty ? 0 : port->n_quiet) + (changes->n > 0 ? changes->n : 1);
+    if (port_wants(port, changes)) {
+        port->n_quiet = 0;
+        inbox_wake(port->inbox);
+    }
+}
+
+void feed_begin(struct feed *feed)
+{
+    atomic_fetch_add(&feed->begun, 1);
+}
+
+void feed_put(struct feed *feed, const struct tiers_record *const *records, size_t n,
+              uint64_t revision, const struct tiers_record *const *formers, size_t n_formers)
+{
+    struct changes *changes =
+        records != NULL ? changes_new(records, n, feed->n_ports, formers, n_formers) : NULL;
+    struct delivery *deliveries = changes != NULL ? (struct delivery *)(void *)(changes + 1) : NULL;
+    unsigned begun = atomic_load(&feed->begun);
+    if (changes != NULL) {
+        /* After a pause, nobody knows what came before this entry. */
+        const uint64_t first = changes->n > 0 ? revision_of(changes->records[0]) : revision;
+        changes->before = begun == feed->run ? feed->last : first - 1;
+        changes->revision = revision;
+    }
+    feed->run = begun;
+    feed->last = revision;
+    for (size_t i = 0; i < feed->n_ports; i++) {
+        struct port *port = &feed->ports[i];
+        if (atomic_load(&port->is_paused)) {
+            continue;
+        }
+        if (changes == NULL || !port_has_room(port)) {
+            port_lose(port, revision);
+        } else {
+            port_put(port, &deliveries[i], changes);
+        }
+    }
+    if (changes != NULL) {
+        changes_release(changes);
+    }
+}
+
+size_t feed_backlog_bytes(const struct feed *feed)
+{
+    size_t most = 0;
+    for (size_t i = 0; i < feed->n_ports; i++) {
+        const size_t bytes = atomic_load_explicit(&feed->ports[i].bytes, memory_order_relaxed);
+        most = bytes > most ? bytes : most;
+    }
+    return most;
+}
+
+void feed_pause(struct feed *feed, size_t port, bool is_paused)
+{
+    atomic_store(&feed->ports[port].is_paused, is_paused);
+}
+
+struct interest *feed_interest(struct feed *feed, size_t port)
+{
+    return &feed->ports[port].interest;
+}
+
+bool feed_has_entries(const struct feed *feed, size_t port)
+{
+    return !inbox_is_empty(feed->ports[port].inbox);
+}
+
+int feed_fd(const struct feed *feed, size_t port)
+{
+    return inbox_fd(feed->ports[port].inbox);
+}
+
+struct changes *feed_take(struct feed *feed, size_t port_number, uint64_t *ret_lost)
+{
+    struct port *port = &feed->ports[port_number];
+    /* First: what was put before it was lost is then in the inbox. */
+    uint64_t lost = atomic_load(&port->lost);
+    if (port->next == NULL) {
+        port->next = inbox_take(port->inbox);
+    }
+    if (port->next == NULL) {
+        if (atomic_load(&port->lost) != lost) {
+            inbox_wake(port->inbox); /* The look may have taken the wake-up for that loss */
+        }
+        *ret_lost = lost;
+        return NULL;
+    }
+    struct changes *changes = ((struct delivery *)port->next)->changes;
+    port->next = port->next->next;
+    atomic_fetch_sub_explicit(&port->n, 1, memory_order_relaxed);
+    atomic_fetch_sub_explicit(&port->bytes, changes->bytes, memory_order_relaxed);
+    return changes;
+}

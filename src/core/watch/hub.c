@@ -1,0 +1,528 @@
+/* See hub.h. */
+#include "core/watch/hub.h"
+
+#include "base/array.h"
+#include "core/watch/recent.h"
+
+#include <assert.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* A page ends with the entry in which it reaches this size. */
+#define PAGE_BYTES (256u << 10)
+/* A page with more events must be admitted, and its memory is not kept. */
+#define EVENTS_KEPT_MAX 4096
+/* Questions to the history at one time. Other watchers wait. */
+#define READINGS_MAX 4
+
+/* Keys that one or more watchers wait for. */
+struct subject {
+    struct range range; /* First */
+    struct watcher_link watchers;
+    struct subject *next, **link; /* All subjects of the hub */
+    struct subject *touched;      /* Others that an entry changes */
+    bool is_touched;
+    unsigned char keys[];
+};
+
+struct hub {
+    struct hub_options options;
+    struct ranges ranges;
+    struct subject *subjects;
+    size_t n_watchers, n_readings;
+    uint64_t position; /* Of the feed */
+    bool asked, begun; /* The feed was asked for; it runs */
+    struct recent recent;
+    struct watcher_link due; /* Ready and behind */
+    struct watcher_link
+        delayed; /* The same, but the feed or the history must answer others first */
+    struct subject *touched;
+
+    /* The last page made from `recent`, for other watchers at the same position */
+    const struct subject *page_subject;
+    uint64_t page_after;
+    struct watch_page page;
+    struct watch_event *events, *previous;
+    uint32_t *numbers;
+    size_t events_max, previous_max, numbers_max;
+    bool has_previous; /* Of all its events so far */
+};
+
+/* ---- Rings of watchers ---- */
+
+static void ring_open(struct watcher_link *ring)
+{
+    *ring = (struct watcher_link){.older = ring, .newer = ring};
+}
+
+static void ring_add(struct watcher_link *ring, struct watcher_link *link)
+{
+    *link = (struct watcher_link){.older = ring->older, .newer = ring};
+    ring->older->newer = link;
+    ring->older = link;
+}
+
+static void link_remove(struct watcher_link *link)
+{
+    if (link->newer != NULL) {
+        link->newer->older = link->older;
+        link->older->newer = link->newer;
+        *link = (struct watcher_link){0};
+    }
+}
+
+static struct watcher *of_queue(struct watcher_link *link)
+{
+    return (struct watcher *)(void *)((char *)link - offsetof(struct watcher, queue));
+}
+
+static struct watcher *of_fellows(struct watcher_link *link)
+{
+    return (struct watcher *)(void *)((char *)link - offsetof(struct watcher, fellows));
+}
+
+/* A watcher that is ready and behind gets its turn. */
+static void watcher_queue(struct hub *hub, struct watcher *watcher)
+{
+    if (watcher->ready && watcher->behind && watcher->reading == NULL &&
+        watcher->queue.newer == NULL) {
+        ring_add(&hub->due, &watcher->queue);
+    }
+}
+
+static void delayed_queue(struct hub *hub)
+{
+    while (hub->delayed.newer != &hub->delayed) {
+        struct watcher_link *link = hub->delayed.newer;
+        link_remove(link);
+        ring_add(&hub->due, link);
+    }
+}
+
+/* ---- Pages ---- */
+
+static void page_free(struct hub *hub)
+{
+    if (hub->page.made != NULL) {
+        hub->page.made_free(hub->page.made);
+    }
+    hub->page = (struct watch_page){0};
+    hub->page_subject = NULL;
+}
+
+static struct watch_event event_of(const struct tiers_record *record)
+{
+    const struct tiers_meta *meta = tiers_record_meta(record);
+    struct watch_event event = {.key = tiers_record_key(record),
+                                .key_len = record->key_len,
+                                .deleted = record->tombstone,
+                                .revision = meta->mod_revision};
+    if (!event.deleted) {
+        event.value = tiers_record_value(record);
+        event.value_len = record->value_len;
+        event.created = meta->create_revision;
+        event.version = meta->version;
+        event.flags = meta->flags;
+        event.expires_ms = meta->expires_ms;
+        event.claims = tiers_record_claims(record);
+    }
+    return event;
+}
+
+/* For the next event of the page. Returns its bytes. */
+static size_t previous_add(struct hub *hub, const struct watch_event *event,
+                           const struct tiers_record *former)
+{
+    const bool is_new = !event->deleted && event->created == event->revision;
+    hub->has_previous = hub->has_previous && (is_new || former != NULL) &&
+                        hub->page.n < EVENTS_KEPT_MAX / 2 &&
+                        array_reserve(&hub->previous, &hub->previous_max, hub->page.n + 1);
+    if (!hub->has_previous) {
+        return 0;
+    }
+    hub->previous[hub->page.n] = (struct watch_event){0};
+    if (!is_new && !former->tombstone) {
+        hub->previous[hub->page.n] = event_of(former);
+    }
+    return hub->previous[hub->page.n].value_len;
+}
+
+/* Adds the events of an entry after that revision. Returns their bytes. SIZE_MAX: out of memory. */
+static size_t page_add(struct hub *hub, const struct range_keys *keys, uint64_t after,
+                       const struct changes *changes)
+{
+    size_t bytes = 0;
+    if (!array_reserve(&hub->numbers, &hub->numbers_max, changes->n)) {
+        return SIZE_MAX;
+    }
+    const size_t n = changes_find(changes, keys, hub->numbers), all = hub->page.n + n;
+    if ((all > hub->events_max && all > EVENTS_KEPT_MAX && hub->options.admit != NULL &&
+         !hub->options.admit(hub->options.context, all * sizeof(*hub->events))) ||
+        !array_reserve(&hub->events, &hub->events_max, all)) {
+        return SIZE_MAX;
+    }
+    for (size_t i = 0; i < n; i++) {
+        struct watch_event event = event_of(changes->records[hub->numbers[i]]);
+        if (event.revision > after) {
+            bytes += previous_add(
+                hub, &event, changes->formers != NULL ? changes->formers[hub->numbers[i]] : NULL);
+            hub->events[hub->page.n++] = event;
+            bytes += event.key_len + event.value_len + sizeof(event);
+        }
+    }
+    return bytes;
+}
+
+/* Makes the page of `recent` after that revision. false: out of memory. */
+static bool page_make(struct hub *hub, const struct subject *subject, uint64_t after)
+{
+    if (hub->page_subject == subject && hub->page_after == after) {
+        return true;
+    }
+    page_free(hub);
+    hub->has_previous = true;
+    size_t bytes = 0, i = recent_find(&hub->recent, after);
+    for (; i < hub->recent.n && bytes < PAGE_BYTES; i++) {
+        const struct changes *changes = recent_at(&hub->recent, i);
+        size_t more = page_add(hub, &subject->range.keys, after, changes);
+        if (more == SIZE_MAX) {
+            return false;
+        }
+        bytes += more;
+        hub->page.revision = changes->revision;
+    }
+    if (i == hub->recent.n) {
+        hub->page.revision = hub->position;
+    }
+    hub->page.events = hub->events;
+    hub->page.previous = hub->has_previous ? hub->previous : NULL;
+    hub->page_subject = subject;
+    hub->page_after = after;
+    return true;
+}
+
+/* ---- Watchers ---- */
+
+static struct subject *subject_get(struct hub *hub, const struct range_keys *keys)
+{
+    struct subject *subject = (struct subject *)ranges_find(&hub->ranges, keys);
+    if (subject != NULL ||
+        (subject = malloc(sizeof(*subject) + keys->from_len + keys->to_len)) == NULL) {
+        return subject;
+    }
+    *subject = (struct subject){.next = hub->subjects, .link = &hub->subjects};
+    subject->range.keys = (struct range_keys){.from = subject->keys,
+                                              .from_len = keys->from_len,
+                                              .to = subject->keys + keys->from_len,
+                                              .to_len = keys->to_len};
+    memcpy(subject->keys, keys->from, keys->from_len);
+    memcpy(subject->keys + keys->from_len, keys->to_len > 0 ? keys->to : keys->from, keys->to_len);
+    ring_open(&subject->watchers);
+    if (subject->next != NULL) {
+        subject->next->link = &subject->next;
+    }
+    hub->subjects = subject;
+    ranges_add(&hub->ranges, &subject->range);
+    if (hub->options.interest != NULL) {
+        interest_change(hub->options.interest, &subject->range.keys, true);
+    }
+    return subject;
+}
+
+static void subject_free(struct hub *hub, struct subject *subject)
+{
+    if (hub->page_subject == subject) {
+        hub->page_subject = NULL; /* Another one may get its address */
+    }
+    ranges_remove(&hub->ranges, &subject->range);
+    if (hub->options.interest != NULL) {
+        interest_change(hub->options.interest, &subject->range.keys, false);
+    }
+    *subject->link = subject->next;
+    if (subject->next != NULL) {
+        subject->next->link = subject->link;
+    }
+    free(subject);
+}
+
+bool watcher_add(struct hub *hub, struct watcher *watcher, const struct watcher_type *type,
+                 const struct range_keys *keys, uint64_t after)
+{
+    struct subject *subject = subject_get(hub, keys);
+    if (subject == NULL) {
+        return false;
+    }
+    *watcher =
+        (struct watcher){.type = type, .subject = subject, .position = after, .behind = true};
+    ring_add(&subject->watchers, &watcher->fellows);
+    hub->n_watchers++;
+    return true;
+}
+
+void watcher_remove(struct hub *hub, struct watcher *watcher)
+{
+    struct subject *subject = watcher->subject;
+    link_remove(&watcher->fellows);
+    link_remove(&watcher->queue);
+    if (watcher->reading != NULL) {
+        watcher->reading->watcher = NULL;
+    }
+    if (subject->watchers.newer == &subject->watchers) {
+        subject_free(hub, subject);
+    }
+    hub->n_watchers--;
+}
+
+void watcher_ready(struct hub *hub, struct watcher *watcher)
+{
+    watcher->ready = true;
+    watcher_queue(hub, watcher);
+}
+
+const struct range_keys *watcher_keys(const struct watcher *watcher)
+{
+    return &watcher->subject->range.keys;
+}
+
+void watcher_pause(struct watcher *watcher)
+{
+    watcher->ready = false;
+    link_remove(&watcher->queue);
+}
+
+void watcher_restart(struct hub *hub, struct watcher *watcher, uint64_t after)
+{
+    watcher->position = after;
+    watcher->behind = true;
+    watcher_ready(hub, watcher);
+}
+
+uint64_t watcher_position(const struct hub *hub, const struct watcher *watcher, bool *ret_current)
+{
+    *ret_current = !watcher->behind;
+    return watcher->behind || watcher->position > hub->position ? watcher->position : hub->position;
+}
+
+/* From now on its position is its own. */
+static void watcher_fall_behind(struct hub *hub, struct watcher *watcher, uint64_t position)
+{
+    if (!watcher->behind) {
+        watcher->behind = true;
+        watcher->position = watcher->position > position ? watcher->position : position;
+        watcher_queue(hub, watcher);
+    }
+}
+
+static void watcher_deliver(struct watcher *watcher, struct watch_page *page)
+{
+    watcher->position = page->revision;
+    watcher->ready = false;
+    watcher->type->deliver(watcher, page);
+}
+
+static void watcher_read(struct hub *hub, struct watcher *watcher)
+{
+    struct hub_reading *reading = hub->n_readings < READINGS_MAX ? malloc(sizeof(*reading)) : NULL;
+    if (reading == NULL) {
+        ring_add(&hub->delayed, &watcher->queue);
+        return;
+    }
+    *reading = (struct hub_reading){.hub = hub,
+                                    .watcher = watcher,
+                                    .keys = &watcher->subject->range.keys,
+                                    .after = watcher->position};
+    watcher->reading = reading;
+    hub->n_readings++;
+    hub->options.read(hub->options.context, reading);
+}
+
+/* Gives a watcher that is ready and behind its next page, from wherever it can come. */
+static void watcher_advance(struct hub *hub, struct watcher *watcher)
+{
+    if (hub->begun && watcher->position >= hub->position) {
+        watcher->behind = false;
+    } else if (hub->begun && watcher->position < hub->recent.begin) {
+        watcher_read(hub, watcher);
+    } else if (!hub->begun || !page_make(hub, watcher->subject, watcher->position)) {
+        ring_add(&hub->delayed, &watcher->queue);
+    } else if (hub->page.n > 0) {
+        watcher->behind = hub->page.revision < hub->position;
+        watcher_deliver(watcher, &hub->page);
+    } else {
+        watcher->position = hub->page.revision;
+        watcher->behind = hub->page.revision < hub->position;
+        watcher_queue(hub, watcher);
+    }
+}
+
+bool hub_is_due(const struct hub *hub)
+{
+    return hub->due.newer != &hub->due;
+}
+
+void hub_run(struct hub *hub)
+{
+    if (!hub->asked && hub->n_watchers > 0) {
+        hub->asked = true;
+        hub->options.begin(hub->options.context);
+    }
+    if (hub->begun && hub->n_readings == 0) {
+        delayed_queue(hub); /* Memory was short */
+    }
+    while (hub->due.newer != &hub->due) {
+        struct watcher *watcher = of_queue(hub->due.newer);
+        link_remove(&watcher->queue);
+        watcher_advance(hub, watcher);
+    }
+    page_free(hub);
+    if (hub->events_max > EVENTS_KEPT_MAX) {
+        free(hub->events);
+        hub->events = NULL;
+        hub->events_max = 0;
+    }
+}
+
+/* ---- The feed ---- */
+
+static void subject_touch(void *context, struct range *range)
+{
+    struct hub *hub = context;
+    struct subject *subject = (struct subject *)range;
+    if (!subject->is_touched) {
+        subject->is_touched = true;
+        subject->touched = hub->touched;
+        hub->touched = subject;
+    }
+}
+
+static void subject_fall_behind(struct hub *hub, struct subject *subject, uint64_t position)
+{
+    for (struct watcher_link *link = subject->watchers.newer; link != &subject->watchers;
+         link = link->newer) {
+        watcher_fall_behind(hub, of_fellows(link), position);
+    }
+}
+
+void hub_lose(struct hub *hub, uint64_t revision)
+{
+    if (revision <= hub->position) {
+        return;
+    }
+    for (struct subject *subject = hub->subjects; subject != NULL; subject = subject->next) {
+        subject_fall_behind(hub, subject, hub->position);
+    }
+    recent_clear(&hub->recent, revision);
+    hub->position = revision;
+}
+
+void hub_put(struct hub *hub, struct changes *changes)
+{
+    if (!hub->asked || changes->revision <= hub->position) {
+        changes_release(changes);
+        return;
+    }
+    hub_lose(hub, changes->before);
+    if (changes->n == 0) { /* It takes no place in `recent` */
+        hub->position = changes->revision;
+        changes_release(changes);
+        return;
+    }
+    recent_add(&hub->recent, changes);
+    for (size_t i = 0; i < changes->n; i++) {
+        const struct tiers_record *record = changes->records[i];
+        ranges_visit(&hub->ranges, tiers_record_key(record), record->key_len, subject_touch, hub);
+    }
+    for (struct subject *subject = hub->touched; subject != NULL; subject = subject->touched) {
+        subject->is_touched = false;
+        subject_fall_behind(hub, subject, hub->position);
+    }
+    hub->touched = NULL;
+    hub->position = changes->revision;
+}
+
+void hub_begun(struct hub *hub, uint64_t revision)
+{
+    hub_lose(hub, revision);
+    hub->begun = true;
+    delayed_queue(hub);
+}
+
+void hub_end(struct hub *hub)
+{
+    assert(hub->n_watchers == 0);
+    hub->asked = hub->begun = false;
+    recent_clear(&hub->recent, hub->position);
+}
+
+/* ---- The history ---- */
+
+/* Returns the watcher that asked. NULL: it is gone, or it takes no page now and asks again later. */
+static struct watcher *reading_end(struct hub_reading *reading)
+{
+    struct hub *hub = reading->hub;
+    struct watcher *watcher = reading->watcher;
+    free(reading);
+    hub->n_readings--;
+    delayed_queue(hub);
+    if (watcher != NULL) {
+        watcher->reading = NULL;
+    }
+    return watcher != NULL && watcher->ready ? watcher : NULL;
+}
+
+void hub_read_done(struct hub_reading *reading, struct watch_page *page)
+{
+    struct hub *hub = reading->hub;
+    struct watcher *watcher = reading_end(reading);
+    if (watcher == NULL) {
+        return;
+    }
+    if (page->n > 0) {
+        watcher_deliver(watcher, page);
+    } else {
+        watcher->position = page->revision;
+        watcher_queue(hub, watcher);
+    }
+}
+
+void hub_read_failed(struct hub_reading *reading, int reason, uint64_t oldest)
+{
+    struct watcher *watcher = reading_end(reading);
+    if (watcher != NULL) {
+        watcher->ready = false;
+        watcher->type->failed(watcher, reason, oldest);
+    }
+}
+
+/* ---- Opening and closing ---- */
+
+struct hub *hub_new(const struct hub_options *options)
+{
+    struct hub *hub = calloc(1, sizeof(*hub));
+    if (hub != NULL) {
+        hub->options = *options;
+        ring_open(&hub->due);
+        ring_open(&hub->delayed);
+    }
+    return hub;
+}
+
+void hub_free(struct hub *hub)
+{
+    if (hub == NULL) {
+        return;
+    }
+    assert(hub->n_readings == 0);
+    hub_end(hub);
+    page_free(hub);
+    free(hub->events);
+    free(hub->previous);
+    free(hub->numbers);
+    free(hub);
+}
+
+size_t hub_watchers(const struct hub *hub)
+{
+    return hub->n_watchers;
+}

@@ -1,0 +1,103 @@
+/* See question.h. Reads a name from its end:
+ *
+ *   [TAG.]NAME.service[.dc1].consul      _NAME._TAG[.service][.dc1].consul (RFC 2782)
+ *   NODE.node[.dc1].consul               HEX.addr[.dc1].consul
+ *
+ * Tags and nodes may contain dots. */
+#include "front/dns/question.h"
+
+#include <arpa/nameser.h>
+#include <ctype.h>
+#include <stddef.h>
+#include <string.h>
+#include <strings.h>
+
+/* A dot within a label has a backslash before it. */
+static char *last_label(char *text)
+{
+    char *label = text;
+    for (char *at = text; *at != '\0'; at++) {
+        if (*at == '\\' && at[1] != '\0') {
+            at++;
+        } else if (*at == '.') {
+            label = at + 1;
+        }
+    }
+    return label;
+}
+
+/* Removes the last label, and the dot before it. */
+static void label_cut(char *text, char *label)
+{
+    *(label == text ? label : label - 1) = '\0';
+}
+
+static enum dns_subject subject_of(const char *label)
+{
+    return strcmp(label, "service") == 0 ? DNS_SUBJECT_SERVICE
+           : strcmp(label, "node") == 0  ? DNS_SUBJECT_NODE
+           : strcmp(label, "addr") == 0  ? DNS_SUBJECT_ADDRESS
+                                         : DNS_SUBJECT_NOTHING;
+}
+
+/* Cuts the text down to what stands before the kind of the name. */
+static enum dns_subject subject_cut(char *text, const char *datacenter)
+{
+    char *label = last_label(text);
+    if (subject_of(label) == DNS_SUBJECT_NOTHING && strcasecmp(label, datacenter) == 0) {
+        label_cut(text, label);
+        label = last_label(text);
+    }
+    if (*label == '_') {
+        return DNS_SUBJECT_SERVICE;
+    }
+    const enum dns_subject subject = *text == '\0' ? DNS_SUBJECT_INNER : subject_of(label);
+    label_cut(text, label);
+    return subject != DNS_SUBJECT_NOTHING && *text == '\0' ? DNS_SUBJECT_INNER : subject;
+}
+
+static struct dns_question service_read(char *text)
+{
+    char *name = last_label(text);
+    if (name == text) {
+        return (struct dns_question){.subject = DNS_SUBJECT_SERVICE, .name = name};
+    }
+    label_cut(text, name);
+    if (*text != '_' || *name != '_' || strchr(text, '.') != NULL) {
+        return (struct dns_question){.subject = DNS_SUBJECT_SERVICE, .name = name, .tag = text};
+    }
+    const char *tag = name + 1;
+    const bool is_any = *tag == '\0' || strcmp(tag, "tcp") == 0;
+    return (struct dns_question){
+        .subject = DNS_SUBJECT_SERVICE, .name = text + 1, .tag = is_any ? NULL : tag};
+}
+
+struct dns_question dns_question_parse(char *text, uint16_t type, const char *datacenter)
+{
+    for (char *at = text; *at != '\0'; at++) {
+        *at = (char)tolower((unsigned char)*at);
+    }
+    char *label = last_label(text);
+    if (strcmp(label, "consul") != 0) {
+        return (struct dns_question){.subject = DNS_SUBJECT_FOREIGN};
+    }
+    if (label == text && (type == ns_t_soa || type == ns_t_ns || type == ns_t_any)) {
+        return (struct dns_question){.subject = DNS_SUBJECT_ZONE};
+    }
+    label_cut(text, label);
+    /* Nobody registers names that need an escape. */
+    const enum dns_subject subject =
+        strchr(text, '\\') != NULL ? DNS_SUBJECT_NOTHING : subject_cut(text, datacenter);
+    if (subject == DNS_SUBJECT_NOTHING || subject == DNS_SUBJECT_INNER) {
+        return (struct dns_question){.subject = subject};
+    }
+    return subject == DNS_SUBJECT_SERVICE ? service_read(text)
+                                          : (struct dns_question){.subject = subject, .name = text};
+}
+
+bool dns_name_is_below(const char *name, const char *suffix)
+{
+    const size_t n = strlen(name), suffix_len = strlen(suffix);
+    return n > suffix_len && name[n - suffix_len - 1] == '.' &&
+           strcasecmp(name + n - suffix_len, suffix) == 0;
+}

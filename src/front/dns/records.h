@@ -1,0 +1,49 @@
+/* Writes instances of services and nodes as records of a response. No I/O. */
+#ifndef TIERKV_FRONT_DNS_RECORDS_H
+#define TIERKV_FRONT_DNS_RECORDS_H
+
+#include "front/dns/message.h"
+#include "front/dns/names.h"
+
+/* Where an instance or a node is. */
+struct dns_place {
+    int family; /* AF_INET, AF_INET6, or AF_UNSPEC for the name of a host */
+    uint8_t address[16];
+    const char *text;
+};
+
+const char *dns_address_of(const struct dns_instance *instance);
+struct dns_place dns_place_of(const struct dns_instance *instance);
+
+/* Whether the address answers a query of this type. */
+bool dns_place_suits(const struct dns_place *place, uint16_t type);
+
+/* Each adds one record, or several. `owner` is the offset of the name to which they belong. */
+void dns_add_address(struct dns_response *response, ns_sect section, size_t owner,
+                     const struct dns_place *place);
+void dns_add_alias(struct dns_response *response, size_t owner, const char *host);
+void dns_add_metadata(struct dns_response *response, ns_sect section, size_t owner,
+                      const struct dns_instance *node);
+void dns_add_zone(struct dns_response *response, ns_sect section, size_t owner, uint32_t serial);
+
+/* Targets that are the names of hosts, and so come without an address. */
+struct dns_hosts {
+    uint16_t names[DNS_INSTANCES_MAX]; /* Offsets in the response */
+    size_t n;
+};
+
+struct dns_servers {
+    ns_sect section;
+    size_t owner;
+    uint16_t type; /* SRV or NS */
+    const char *datacenter;
+    bool need_addresses; /* A server goes in only if the address of its target fits, too */
+};
+
+/* Adds a record for each instance. The addresses of the targets get the room that is left, and then the metadata
+ * of their nodes. If an instance is left out, the response counts as truncated. */
+void dns_add_servers(struct dns_response *response, const struct dns_servers *servers,
+                     const struct dns_instance *const *instances, size_t n,
+                     struct dns_hosts *ret_hosts);
+
+#endif

@@ -1,0 +1,134 @@
+/* See server.h. One thread serves all sockets, so that many queries take one core at most and hold up no
+ * other work. */
+#include "front/dns/server.h"
+
+#include "base/thread.h"
+#include "front/dns/tcp.h"
+#include "front/dns/udp.h"
+#include "runtime/address.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+/* The port that the system chooses for TCP may be in use by UDP. */
+#define PORTS_TRIED_MAX 100
+
+struct dns_server {
+    int epoll;
+    struct dns_watch stop; /* To end the thread */
+    struct listeners udp_listeners, tcp_listeners;
+    const struct dns_names *names;
+    struct dns_udp udp;
+    struct dns_tcp tcp;
+    struct thread thread;
+};
+
+static void server_run(void *argument)
+{
+    struct dns_server *server = argument;
+    for (;;) {
+        struct epoll_event event;
+        if (epoll_wait(server->epoll, &event, 1, dns_tcp_expire(&server->tcp)) != 1) {
+            continue;
+        }
+        struct dns_watch *watch = event.data.ptr;
+        if (watch == &server->stop) {
+            return;
+        }
+        watch->ready(watch, event.events);
+    }
+}
+
+static int sockets_bind(struct dns_server *server, const char *listen, char *error_text,
+                        size_t error_text_size)
+{
+    struct address address = {.port = 0};
+    for (int tried = 1;; tried++) {
+        if (listeners_bind(listen, false, &server->tcp_listeners, error_text, error_text_size) !=
+            0) {
+            return -1;
+        }
+        if (listeners_bind_udp(&server->tcp_listeners, &server->udp_listeners) == 0) {
+            return 0;
+        }
+        const int error = errno;
+        address_parse(listen, &address);
+        if (error != EADDRINUSE || address.port != 0 || tried == PORTS_TRIED_MAX) {
+            snprintf(error_text, error_text_size, "cannot listen on %s by UDP: %s", listen,
+                     strerror(error));
+            return -1;
+        }
+        listeners_close(&server->tcp_listeners);
+    }
+}
+
+static int loop_open(struct dns_server *server)
+{
+    server->epoll = epoll_create1(EPOLL_CLOEXEC);
+    server->stop.fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (server->epoll < 0 || server->stop.fd < 0 ||
+        dns_watch_set(server->epoll, EPOLL_CTL_ADD, &server->stop, EPOLLIN) != 0) {
+        return -1;
+    }
+    return dns_udp_open(&server->udp, server->epoll, &server->udp_listeners, server->names) == 0 &&
+                   dns_tcp_open(&server->tcp, server->epoll, &server->tcp_listeners,
+                                server->names) == 0
+               ? 0
+               : -1;
+}
+
+static void server_free(struct dns_server *server)
+{
+    dns_tcp_close(&server->tcp);
+    listeners_close(&server->udp_listeners);
+    listeners_close(&server->tcp_listeners);
+    if (server->stop.fd >= 0) {
+        close(server->stop.fd);
+    }
+    if (server->epoll >= 0) {
+        close(server->epoll);
+    }
+    free(server);
+}
+
+int dns_server_start(const char *listen, const struct dns_names *names,
+                     struct dns_server **ret_server, char *error_text, size_t error_text_size)
+{
+    struct dns_server *server = calloc(1, sizeof(*server));
+    if (server == NULL) {
+        snprintf(error_text, error_text_size, "out of memory");
+        return -1;
+    }
+    server->epoll = server->stop.fd = -1;
+    server->names = names;
+    if (sockets_bind(server, listen, error_text, error_text_size) != 0) {
+        server_free(server);
+        return -1;
+    }
+    if (loop_open(server) != 0 || thread_start(&server->thread, "dns", server_run, server) != 0) {
+        snprintf(error_text, error_text_size, "cannot listen on %s: %s", listen, strerror(errno));
+        server_free(server);
+        return -1;
+    }
+    *ret_server = server;
+    return 0;
+}
+
+uint16_t dns_server_port(const struct dns_server *server)
+{
+    return server->tcp_listeners.port;
+}
+
+void dns_server_stop(struct dns_server *server)
+{
+    if (server == NULL) {
+        return;
+    }
+    eventfd_write(server->stop.fd, 1);
+    thread_join(&server->thread);
+    server_free(server);
+}

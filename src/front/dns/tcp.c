@@ -1,0 +1,251 @@
+/* See tcp.h. Each response must be complete within a few seconds after the one before, or the connection
+ * is closed: idle clients, slow ones and those that only connect are all the same. If there are too many
+ * connections, a new one takes the place of the oldest. */
+#include "front/dns/tcp.h"
+
+#include "base/bytes.h"
+#include "base/clock.h"
+#include "runtime/metrics.h"
+#include "runtime/source.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define CONNECTIONS_MAX   128
+#define CONNECTION_MS_MAX 10000
+#define PAUSE_MS          1000 /* Without descriptors */
+#define LISTEN_BACKLOG    128
+#define LENGTH_BYTES      2 /* Before each message */
+#define QUERY_BYTES_MAX   DNS_UDP_BYTES_MAX
+
+struct reply {
+    size_t length, sent; /* With the length in front */
+    uint8_t bytes[LENGTH_BYTES + DNS_MESSAGE_BYTES_MAX];
+};
+
+struct dns_connection {
+    struct dns_watch watch;
+    struct dns_tcp *tcp;
+    struct dns_connection *older, *newer;
+    uint64_t end_ms;
+    bool is_local;
+    struct reply *reply; /* To the query in progress */
+    size_t n_read;
+    uint8_t read[LENGTH_BYTES + QUERY_BYTES_MAX];
+};
+
+/* -------------------------------------------------------------------------------- connections */
+
+static void connection_unlink(struct dns_connection *connection)
+{
+    struct dns_tcp *tcp = connection->tcp;
+    *(connection->older != NULL ? &connection->older->newer : &tcp->oldest) = connection->newer;
+    *(connection->newer != NULL ? &connection->newer->older : &tcp->newest) = connection->older;
+}
+
+/* It becomes the newest, with all its time before it. */
+static void connection_link(struct dns_connection *connection)
+{
+    struct dns_tcp *tcp = connection->tcp;
+    connection->end_ms = clock_now_ms() + CONNECTION_MS_MAX;
+    connection->newer = NULL;
+    connection->older = tcp->newest;
+    *(tcp->newest != NULL ? &tcp->newest->newer : &tcp->oldest) = connection;
+    tcp->newest = connection;
+}
+
+static void connection_close(struct dns_connection *connection)
+{
+    connection_unlink(connection);
+    connection->tcp->n_connections--;
+    free(connection->reply);
+    close(connection->watch.fd);
+    free(connection);
+}
+
+static void oldest_close(struct dns_tcp *tcp)
+{
+    struct dns_connection *oldest = tcp->oldest;
+    tcp->oldest = oldest->newer;
+    connection_close(oldest);
+}
+
+/* Sends what the client takes. Returns false if the connection is broken. */
+static bool reply_send(struct dns_connection *connection)
+{
+    struct reply *reply = connection->reply;
+    const ssize_t n = send(connection->watch.fd, reply->bytes + reply->sent,
+                           reply->length - reply->sent, MSG_DONTWAIT | MSG_NOSIGNAL);
+    if (n < 0) {
+        return errno == EAGAIN || errno == EINTR;
+    }
+    reply->sent += (size_t)n;
+    if (reply->sent == reply->length) {
+        free(reply);
+        connection->reply = NULL;
+        connection_unlink(connection);
+        connection_link(connection);
+    }
+    return true;
+}
+
+/* Answers the next query that has arrived. Returns false if that is impossible. */
+static bool query_answer(struct dns_connection *connection, size_t length)
+{
+    struct reply *reply = malloc(sizeof(*reply));
+    if (reply == NULL) {
+        return false;
+    }
+    const size_t n = dns_answer(connection->tcp->names, connection->read + LENGTH_BYTES, length,
+                                false, connection->is_local, reply->bytes + LENGTH_BYTES);
+    big_endian_put(reply->bytes, n, LENGTH_BYTES);
+    reply->length = LENGTH_BYTES + n;
+    reply->sent = 0;
+    connection->reply = reply;
+    metrics_add(METRIC_DNS_QUERIES_TCP, 1);
+    connection->n_read -= LENGTH_BYTES + length;
+    memmove(connection->read, connection->read + LENGTH_BYTES + length, connection->n_read);
+    return true;
+}
+
+/* Does what is possible without waiting. Returns what to wait for, or UINT32_MAX to close the
+ * connection. */
+static uint32_t connection_advance(struct dns_connection *connection)
+{
+    for (;;) {
+        const struct reply *reply = connection->reply;
+        if (reply != NULL) {
+            if (reply->length == LENGTH_BYTES || !reply_send(connection)) {
+                return UINT32_MAX;
+            }
+            if (connection->reply != NULL) {
+                return EPOLLOUT;
+            }
+        }
+        const size_t length = big_endian_get(connection->read, LENGTH_BYTES);
+        if (connection->n_read < LENGTH_BYTES) {
+            return EPOLLIN;
+        }
+        if (length > QUERY_BYTES_MAX) {
+            return UINT32_MAX;
+        }
+        if (connection->n_read < LENGTH_BYTES + length) {
+            return EPOLLIN;
+        }
+        if (!query_answer(connection, length)) {
+            return UINT32_MAX;
+        }
+    }
+}
+
+static void connection_go_on(struct dns_connection *connection)
+{
+    const uint32_t events = connection_advance(connection);
+    if (events == UINT32_MAX ||
+        dns_watch_set(connection->tcp->epoll, EPOLL_CTL_MOD, &connection->watch, events) != 0) {
+        connection_close(connection);
+    }
+}
+
+static void on_connection(struct dns_watch *watch, uint32_t events)
+{
+    struct dns_connection *connection = (struct dns_connection *)watch;
+    if ((events & (EPOLLERR | EPOLLHUP)) != 0) {
+        connection_close(connection);
+        return;
+    }
+    if ((events & EPOLLIN) != 0) {
+        const ssize_t n = recv(watch->fd, connection->read + connection->n_read,
+                               sizeof(connection->read) - connection->n_read, MSG_DONTWAIT);
+        if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
+            connection_close(connection);
+            return;
+        }
+        connection->n_read += n > 0 ? (size_t)n : 0;
+    }
+    connection_go_on(connection);
+}
+
+/* ---------------------------------------------------------------------------------- listeners */
+
+static void connection_open(struct dns_tcp *tcp, int fd)
+{
+    struct dns_connection *connection = calloc(1, sizeof(*connection));
+    if (connection == NULL) {
+        close(fd);
+        return;
+    }
+    if (tcp->n_connections == CONNECTIONS_MAX) {
+        oldest_close(tcp);
+    }
+    connection->watch = (struct dns_watch){fd, on_connection};
+    connection->tcp = tcp;
+    (void)source_of_socket(fd, &connection->is_local);
+    connection_link(connection);
+    tcp->n_connections++;
+    if (dns_watch_set(tcp->epoll, EPOLL_CTL_ADD, &connection->watch, EPOLLIN) != 0) {
+        connection_close(connection);
+    }
+}
+
+static void listeners_watch(struct dns_tcp *tcp, uint32_t events)
+{
+    for (size_t i = 0; i < tcp->n_listeners; i++) {
+        dns_watch_set(tcp->epoll, EPOLL_CTL_MOD, &tcp->listeners[i].watch, events);
+    }
+}
+
+static void on_client(struct dns_watch *watch, uint32_t events)
+{
+    struct dns_tcp *tcp = ((struct dns_tcp_listener *)watch)->tcp;
+    const int fd = accept4(watch->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+    (void)events;
+    if (fd >= 0) {
+        connection_open(tcp, fd);
+    } else if (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS) {
+        tcp->paused_until_ms = clock_now_ms() + PAUSE_MS;
+        listeners_watch(tcp, 0);
+    }
+}
+
+int dns_tcp_open(struct dns_tcp *tcp, int epoll, const struct listeners *listeners,
+                 const struct dns_names *names)
+{
+    *tcp = (struct dns_tcp){.names = names, .epoll = epoll};
+    for (size_t i = 0; i < listeners->n; i++) {
+        struct dns_tcp_listener *listener = &tcp->listeners[tcp->n_listeners++];
+        *listener = (struct dns_tcp_listener){.watch = {listeners->fds[i], on_client}, .tcp = tcp};
+        if (listen(listeners->fds[i], LISTEN_BACKLOG) != 0 ||
+            dns_watch_set(epoll, EPOLL_CTL_ADD, &listener->watch, EPOLLIN) != 0) {
+            return -1;
+        }
+    }
+    return 0;
+}
+
+int dns_tcp_expire(struct dns_tcp *tcp)
+{
+    const uint64_t now_ms = clock_now_ms();
+    while (tcp->oldest != NULL && tcp->oldest->end_ms <= now_ms) {
+        oldest_close(tcp);
+    }
+    uint64_t next_ms = tcp->oldest != NULL ? tcp->oldest->end_ms : UINT64_MAX;
+    if (tcp->paused_until_ms != 0 && tcp->paused_until_ms <= now_ms) {
+        tcp->paused_until_ms = 0;
+        listeners_watch(tcp, EPOLLIN);
+    }
+    if (tcp->paused_until_ms != 0 && tcp->paused_until_ms < next_ms) {
+        next_ms = tcp->paused_until_ms;
+    }
+    return next_ms == UINT64_MAX ? -1 : (int)(next_ms - now_ms);
+}
+
+void dns_tcp_close(struct dns_tcp *tcp)
+{
+    while (tcp->oldest != NULL) {
+        oldest_close(tcp);
+    }
+}

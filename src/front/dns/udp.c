@@ -1,0 +1,113 @@
+/* See udp.h. Each query is answered from the address to which it was sent, also if the socket has all
+ * addresses of the machine. */
+#include "front/dns/udp.h"
+
+#include "runtime/metrics.h"
+#include "runtime/source.h"
+
+#include <netinet/in.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#define QUERIES_AT_ONCE 32 /* Then others get their turn */
+#define QUERY_BYTES_MAX DNS_UDP_BYTES_MAX
+
+/* The address that was asked becomes the sender's. The interface is left to the routes. */
+static void sender_set(struct msghdr *message)
+{
+    struct cmsghdr *control = message->msg_controllen > 0 ? CMSG_FIRSTHDR(message) : NULL;
+    if (control == NULL) {
+        return;
+    }
+    if (control->cmsg_level == IPPROTO_IP) {
+        struct in_pktinfo *info = (struct in_pktinfo *)(void *)CMSG_DATA(control);
+        info->ipi_ifindex = 0;
+    } else {
+        struct in6_pktinfo *info = (struct in6_pktinfo *)(void *)CMSG_DATA(control);
+        info->ipi6_ifindex = 0;
+    }
+}
+
+/* Whether the query comes from loopback, or from the address to which it was sent. */
+static bool is_local(const struct msghdr *message)
+{
+    const struct source client = source_of_address(message->msg_name);
+    const struct cmsghdr *control = message->msg_controllen > 0 ? CMSG_FIRSTHDR(message) : NULL;
+    if (source_is_loopback(&client) || control == NULL) {
+        return source_is_loopback(&client);
+    }
+    struct source own;
+    if (control->cmsg_level == IPPROTO_IP) {
+        const struct in_pktinfo *info = (const void *)CMSG_DATA(control);
+        const struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr = info->ipi_addr};
+        own = source_of_address((const struct sockaddr *)&name);
+    } else {
+        const struct in6_pktinfo *info = (const void *)CMSG_DATA(control);
+        memcpy(own.bytes, &info->ipi6_addr, sizeof(own.bytes));
+    }
+    return memcmp(&own, &client, sizeof(own)) == 0;
+}
+
+/* False: there was none. A response that the socket does not take at once is lost, as any datagram may be. */
+static bool datagram_answer(const struct dns_udp_socket *socket)
+{
+    uint8_t query[QUERY_BYTES_MAX], response[DNS_UDP_BYTES_MAX];
+    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in6_pktinfo))];
+    struct sockaddr_storage client;
+    struct iovec part = {.iov_base = query, .iov_len = sizeof(query)};
+    struct msghdr message = {.msg_name = &client,
+                             .msg_namelen = sizeof(client),
+                             .msg_iov = &part,
+                             .msg_iovlen = 1,
+                             .msg_control = control,
+                             .msg_controllen = sizeof(control)};
+    const ssize_t n = recvmsg(socket->watch.fd, &message, MSG_DONTWAIT);
+    if (n < 0) {
+        return false;
+    }
+    metrics_add(METRIC_DNS_QUERIES_UDP, 1);
+    part.iov_base = response;
+    part.iov_len =
+        dns_answer(socket->udp->names, query, (size_t)n, true, is_local(&message), response);
+    if (part.iov_len > 0) {
+        sender_set(&message);
+        sendmsg(socket->watch.fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
+    }
+    return true;
+}
+
+static void on_readable(struct dns_watch *watch, uint32_t events)
+{
+    (void)events;
+    for (int i = 0; i < QUERIES_AT_ONCE && datagram_answer((struct dns_udp_socket *)watch); i++) {
+    }
+}
+
+/* Lets the socket tell to which address a query was sent. */
+static int addresses_want(int fd)
+{
+    const int on = 1;
+    struct sockaddr_storage name = {0};
+    socklen_t length = sizeof(name);
+    if (getsockname(fd, (struct sockaddr *)&name, &length) != 0) {
+        return -1;
+    }
+    return name.ss_family == AF_INET6
+               ? setsockopt(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, &on, sizeof(on))
+               : setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on));
+}
+
+int dns_udp_open(struct dns_udp *udp, int epoll, const struct listeners *listeners,
+                 const struct dns_names *names)
+{
+    udp->names = names;
+    for (size_t i = 0; i < listeners->n; i++) {
+        struct dns_udp_socket *socket = &udp->sockets[i];
+        *socket = (struct dns_udp_socket){.watch = {listeners->fds[i], on_readable}, .udp = udp};
+        if (addresses_want(listeners->fds[i]) != 0 ||
+            dns_watch_set(epoll, EPOLL_CTL_ADD, &socket->watch, EPOLLIN) != 0) {
+            return -1;
+        }
+    }
+    return 0;
+}

@@ -1,0 +1,23 @@
+/* Queries by UDP. The server's thread. */
+#ifndef TIERKV_FRONT_DNS_UDP_H
+#define TIERKV_FRONT_DNS_UDP_H
+
+#include "front/dns/answer.h"
+#include "front/dns/watch.h"
+#include "runtime/listeners.h"
+
+struct dns_udp_socket {
+    struct dns_watch watch;
+    struct dns_udp *udp;
+};
+
+struct dns_udp {
+    const struct dns_names *names;
+    struct dns_udp_socket sockets[LISTENERS_MAX];
+};
+
+/* Watches the sockets, which stay the caller's. Returns 0, or -1 with errno. */
+int dns_udp_open(struct dns_udp *udp, int epoll, const struct listeners *listeners,
+                 const struct dns_names *names);
+
+#endif

@@ -1,0 +1,335 @@
+/* See frames.h. */
+#include "front/grpc/frames.h"
+
+#include "front/grpc/fields.h"
+#include "front/loop/credentials.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#define LITERAL(text) ((uint8_t *)(uintptr_t)(text))
+#define LIVES         (NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE)
+#define FIELD(name, value)                                                                         \
+    {                                                                                              \
+        LITERAL(name), LITERAL(value), sizeof(name) - 1, sizeof(value) - 1, LIVES                  \
+    }
+
+/* ---- Answers ---- */
+
+static const nghttp2_nv content_type = FIELD("content-type", "application/grpc");
+
+/* The fields that end a call. Returns how many. */
+static size_t status_fields(const struct grpc_stream *stream, nghttp2_nv fields[3])
+{
+    static const char numbers[][3] = {"0", "1",  "2",  "3",  "4",  "5",  "6",  "7", "8",
+                                      "9", "10", "11", "12", "13", "14", "15", "16"};
+    size_t n = 0;
+
+    assert(stream->code >= 0 && (size_t)stream->code < sizeof(numbers) / sizeof(numbers[0]));
+    const char *number = numbers[stream->code];
+    fields[n++] = (nghttp2_nv){LITERAL("grpc-status"), LITERAL(number), 11, strlen(number), LIVES};
+    if (stream->reason.n > 0) {
+        fields[n++] = (nghttp2_nv){LITERAL("grpc-message"), LITERAL(stream->reason.bytes), 12,
+                                   stream->reason.n, NGHTTP2_NV_FLAG_NO_COPY_NAME};
+    }
+    if (stream->lists_encodings) {
+        fields[n++] = (nghttp2_nv)FIELD("grpc-accept-encoding", "identity,gzip,deflate");
+    }
+    return n;
+}
+
+static void submit_trailer(const struct grpc_stream *stream)
+{
+    nghttp2_nv fields[3];
+    const size_t n = status_fields(stream, fields);
+
+    nghttp2_submit_trailer(stream->session->http2, stream->id, fields, n);
+}
+
+/* Says how many bytes the next frame has. on_send_data() then writes them. */
+static ssize_t on_read_data(nghttp2_session *http2, int32_t id, uint8_t *unused, size_t room,
+                            uint32_t *flags, nghttp2_data_source *source, void *user_data)
+{
+    const struct grpc_stream *stream = source->ptr;
+    const size_t unsent = grpc_stream_unsent(stream);
+
+    (void)http2;
+    (void)id;
+    (void)unused;
+    (void)user_data;
+    if (unsent == 0 && !stream->ended) {
+        return NGHTTP2_ERR_DEFERRED; /* Until frames_answer() */
+    }
+    *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
+    if (unsent > room) {
+        return (ssize_t)room;
+    }
+    if (stream->ended) {
+        *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
+        submit_trailer(stream);
+    }
+    return (ssize_t)unsent;
+}
+
+static int on_send_data(nghttp2_session *http2, nghttp2_frame *frame, const uint8_t *head, size_t n,
+                        nghttp2_data_source *source, void *user_data)
+{
+    struct grpc_session *session = user_data;
+    struct grpc_front *front = session->front;
+    struct grpc_stream *stream = source->ptr;
+    uint8_t *out = front->output.bytes + front->output.n;
+
+    (void)http2;
+    (void)frame;
+    if (front->output.n + n > OUTPUT_BYTES) {
+        front->output.full = true;
+        return NGHTTP2_ERR_WOULDBLOCK;
+    }
+    memcpy(out, head, 9);
+    front->output.n += 9 + n;
+    grpc_stream_take(stream, out + 9, n);
+    return 0;
+}
+
+static int submit_answer(struct grpc_stream *stream)
+{
+    static const nghttp2_nv status_200 = FIELD(":status", "200");
+    nghttp2_session *http2 = stream->session->http2;
+    const nghttp2_data_provider body = {.source.ptr = stream, .read_callback = on_read_data};
+    nghttp2_nv fields[5] = {status_200, content_type};
+    char status[4];
+
+    if (!stream->ended || grpc_stream_unsent(stream) > 0) {
+        return nghttp2_submit_response(http2, stream->id, fields, 2, &body);
+    }
+    if (stream->http_status != 200) {
+        snprintf(status, sizeof(status), "%d", stream->http_status);
+        fields[0].value = LITERAL(status);
+        fields[0].flags = NGHTTP2_NV_FLAG_NO_COPY_NAME;
+    }
+    return nghttp2_submit_response(http2, stream->id, fields, 2 + status_fields(stream, fields + 2),
+                                   NULL);
+}
+
+void frames_answer(struct grpc_stream *stream)
+{
+    nghttp2_session *http2 = stream->session->http2;
+
+    if (stream->answering) {
+        nghttp2_session_resume_data(http2, stream->id); /* Fails if it sends already */
+        return;
+    }
+    stream->answering = true;
+    if (submit_answer(stream) != 0) {
+        nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_INTERNAL_ERROR);
+    }
+}
+
+/* ---- Requests ---- */
+
+static int on_begin_headers(nghttp2_session *http2, const nghttp2_frame *frame, void *user_data)
+{
+    struct grpc_session *session = user_data;
+
+    (void)http2;
+    if (frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
+        memset(&session->head, 0, sizeof(session->head));
+    }
+    return 0;
+}
+
+static bool is(const uint8_t *bytes, size_t n, const char *text, size_t length)
+{
+    return n == length && memcmp(bytes, text, n) == 0;
+}
+#define IS(bytes, n, literal) is(bytes, n, literal, sizeof(literal) - 1)
+
+static void text_keep(char *out, size_t size, const uint8_t *value, size_t n)
+{
+    n = n < size ? n : size - 1;
+    memcpy(out, value, n);
+    out[n] = '\0';
+}
+
+static void path_take(struct grpc_session *session, const uint8_t *path, size_t n)
+{
+    const struct grpc_api *api = session->front->loop->server->options.grpc_api;
+
+    session->head.method = api != NULL ? api->find((const char *)path, n) : NULL;
+    if (session->head.method == NULL) {
+        text_keep(session->head.path, sizeof(session->head.path), path, n);
+    }
+}
+
+/* The stream whose header is being read. Its method is known, since :path comes before all ordinary fields.
+ * NULL: out of memory. */
+static struct grpc_stream *stream_need(struct grpc_session *session, int32_t id)
+{
+    struct grpc_stream *stream = nghttp2_session_get_stream_user_data(session->http2, id);
+
+    if (stream == NULL) {
+        stream = grpc_stream_open(session, id);
+        nghttp2_session_set_stream_user_data(session->http2, id, stream);
+    }
+    return stream;
+}
+
+/* The stream gets its caller at once, so that no token has to be kept. */
+static int token_take(struct grpc_session *session, int32_t id, enum grpc_credential credential,
+                      h2o_iovec_t value)
+{
+    struct grpc_stream *stream = stream_need(session, id);
+
+    if (stream == NULL) {
+        return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    }
+    grpc_stream_identify(stream, credential, credentials_bearer_read(value));
+    return 0;
+}
+
+static int client_take(struct grpc_session *session, int32_t id, bool overrides,
+                       const uint8_t *value, size_t n)
+{
+    struct grpc_stream *stream = stream_need(session, id);
+
+    if (stream == NULL) {
+        return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    }
+    if (overrides || stream->call.client[0] == '\0') {
+        text_keep(stream->call.client, sizeof(stream->call.client), value, n);
+    }
+    return 0;
+}
+
+static int on_header(nghttp2_session *http2, const nghttp2_frame *frame, const uint8_t *name,
+                     size_t name_n, const uint8_t *value, size_t value_n, uint8_t flags,
+                     void *user_data)
+{
+    struct grpc_session *session = user_data;
+    struct request_head *head = &session->head;
+
+    (void)http2;
+    (void)flags;
+    if (frame->headers.cat != NGHTTP2_HCAT_REQUEST) {
+        return 0;
+    }
+    if (IS(name, name_n, ":path")) {
+        path_take(session, value, value_n);
+    } else if (IS(name, name_n, ":method")) {
+        head->is_post = IS(value, value_n, "POST");
+    } else if (IS(name, name_n, "content-type")) {
+        head->is_grpc = fields_type_is_grpc((const char *)value, value_n);
+    } else if (IS(name, name_n, "grpc-timeout")) {
+        head->has_timeout = true;
+        head->timeout_is_wrong = !fields_timeout((const char *)value, value_n, &head->timeout_ms);
+    } else if (IS(name, name_n, "grpc-encoding") && !IS(value, value_n, "identity")) {
+        head->compresses = IS(value, value_n, "gzip") || IS(value, value_n, "deflate");
+        text_keep(head->encoding, sizeof(head->encoding), value, head->compresses ? 0 : value_n);
+    } else if (IS(name, name_n, "hasleader")) {
+        head->needs_leader = IS(value, value_n, "true");
+    } else if (head->method != NULL && !head->method->unary &&
+               (IS(name, name_n, "tierkv-client") || IS(name, name_n, "user-agent"))) {
+        return client_take(session, frame->hd.stream_id, name[0] == 't', value, value_n);
+    } else if (IS(name, name_n, "token") || IS(name, name_n, "authorization")) {
+        return token_take(session, frame->hd.stream_id,
+                          name[0] == 't' ? CREDENTIAL_TOKEN : CREDENTIAL_AUTHORIZATION,
+                          h2o_iovec_init(value, value_n));
+    }
+    return 0;
+}
+
+static struct grpc_stream *stream_find(nghttp2_session *http2, int32_t id)
+{
+    return nghttp2_session_get_stream_user_data(http2, id);
+}
+
+static int on_data(nghttp2_session *http2, uint8_t flags, int32_t id, const uint8_t *bytes,
+                   size_t n, void *user_data)
+{
+    struct grpc_stream *stream = stream_find(http2, id);
+
+    (void)flags;
+    (void)user_data;
+    if (stream != NULL && stream->begun) {
+        grpc_stream_receive(stream, bytes, n);
+    } else {
+        nghttp2_session_consume_connection(http2, n);
+    }
+    return 0;
+}
+
+static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *user_data)
+{
+    struct grpc_session *session = user_data;
+    struct grpc_stream *stream;
+
+    if (frame->hd.type == NGHTTP2_PING && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) {
+        session->take_no_more = session->stage == SESSION_LEAVES;
+        return 0;
+    }
+    if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) {
+        return 0;
+    }
+    if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
+        stream = stream_need(session, frame->hd.stream_id);
+        if (stream == NULL) {
+            return nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
+                                             NGHTTP2_INTERNAL_ERROR);
+        }
+        grpc_stream_begin(stream);
+    }
+    stream = stream_find(http2, frame->hd.stream_id);
+    if (stream != NULL && stream->begun && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
+        grpc_stream_finish(stream);
+    }
+    return 0;
+}
+
+/* ---- The ends of streams ---- */
+
+/* A client that has its answer, but still sends, is told to stop. */
+static int on_sent(nghttp2_session *http2, const nghttp2_frame *frame, void *user_data)
+{
+    const struct grpc_stream *stream;
+
+    (void)user_data;
+    if (frame->hd.type != NGHTTP2_HEADERS || (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0) {
+        return 0;
+    }
+    stream = stream_find(http2, frame->hd.stream_id);
+    if (stream != NULL && !stream->input_ended) {
+        return nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
+                                         NGHTTP2_NO_ERROR);
+    }
+    return 0;
+}
+
+static int on_stream_close(nghttp2_session *http2, int32_t id, uint32_t error, void *user_data)
+{
+    struct grpc_stream *stream = stream_find(http2, id);
+
+    (void)error;
+    (void)user_data;
+    if (stream != NULL) {
+        grpc_stream_close(stream);
+    }
+    return 0;
+}
+
+nghttp2_session_callbacks *frames_callbacks_new(void)
+{
+    nghttp2_session_callbacks *callbacks;
+
+    if (nghttp2_session_callbacks_new(&callbacks) != 0) {
+        return NULL;
+    }
+    nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
+    nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
+    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
+    nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
+    nghttp2_session_callbacks_set_send_data_callback(callbacks, on_send_data);
+    nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_sent);
+    nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_close);
+    return callbacks;
+}

@@ -1,0 +1,285 @@
+/* See session.h. Answers are written without libh2o, which would call back for each write. It only says when
+ * a socket has room again. */
+#include "front/grpc/session.h"
+
+#include "base/clock.h"
+#include "front/grpc/frames.h"
+#include "front/loop/tls_socket.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+/* Writes of one session in one turn, so that others get theirs. */
+#define WRITES_MAX 16
+/* How much clients may send on a connection before they hear from the server. */
+#define CONNECTION_WINDOW_BYTES (16 << 20)
+#define STREAMS_MAX             4096
+
+void grpc_session_wake(struct grpc_session *session)
+{
+    if (!session->is_closing && !h2o_linklist_is_linked(&session->awake)) {
+        h2o_linklist_insert(&session->front->awake, &session->awake);
+    }
+}
+
+void grpc_session_close(struct grpc_session *session)
+{
+    struct connection *connection = session->connection;
+
+    session->is_closing = true;
+    nghttp2_session_del(session->http2);
+    while (!h2o_linklist_is_empty(&session->streams)) {
+        grpc_stream_close(H2O_STRUCT_FROM_MEMBER(struct grpc_stream, all, session->streams.next));
+    }
+    if (h2o_linklist_is_linked(&session->awake)) {
+        h2o_linklist_unlink(&session->awake);
+    }
+    connection->grpc = NULL;
+    h2o_socket_close(session->socket); /* Frees the connection */
+    free(session->rest);
+    free(session);
+}
+
+/* ---- Reading ---- */
+
+static void input_take(struct grpc_session *session)
+{
+    h2o_buffer_t *input = session->socket->input;
+    const ssize_t taken =
+        nghttp2_session_mem_recv(session->http2, (const uint8_t *)input->bytes, input->size);
+
+    session->heard = true;
+    session->inflated_bytes = 0;
+    if (taken < 0) {
+        grpc_session_close(session);
+        return;
+    }
+    h2o_buffer_consume(&session->socket->input, input->size);
+    grpc_session_wake(session);
+}
+
+static void on_read(h2o_socket_t *socket, const char *error)
+{
+    struct grpc_session *session = socket->data;
+
+    if (error == NULL) {
+        input_take(session);
+    } else if (session->front->stopping) {
+        /* The loop has ended the input. What is written may still leave. */
+        h2o_socket_read_stop(socket);
+        session->input_ended = true;
+        grpc_session_wake(session);
+    } else {
+        grpc_session_close(session);
+    }
+}
+
+/* ---- Sending ---- */
+
+static void on_writable(h2o_socket_t *socket, const char *error)
+{
+    (void)error; /* The next write finds it, too */
+    grpc_session_wake(socket->data);
+}
+
+/* Writes at once what the kernel takes. Returns how much, or -1: the connection is broken. */
+static ssize_t bytes_send(const struct grpc_session *session, const void *bytes, size_t n)
+{
+    ssize_t sent;
+
+    if (session->connection->tls != NULL) {
+        return tls_socket_send(session->connection->tls, bytes, n);
+    }
+    do {
+        sent = send(h2o_socket_get_fd(session->socket), bytes, n, MSG_DONTWAIT | MSG_NOSIGNAL);
+    } while (sent < 0 && errno == EINTR);
+    return sent < 0 && (errno == EAGAIN || errno == EWOULDBLOCK) ? 0 : sent;
+}
+
+static bool rest_send(struct grpc_session *session)
+{
+    const ssize_t sent = bytes_send(session, session->rest + session->rest_sent,
+                                    session->rest_bytes - session->rest_sent);
+
+    if (sent < 0) {
+        return false;
+    }
+    session->rest_sent += (size_t)sent;
+    if (session->rest_sent == session->rest_bytes) {
+        free(session->rest);
+        session->rest = NULL;
+        session->rest_bytes = session->rest_sent = 0;
+    }
+    return true;
+}
+
+static bool rest_keep(struct grpc_session *session, const uint8_t *bytes, size_t n)
+{
+    session->rest = malloc(n);
+    if (session->rest == NULL) {
+        return false;
+    }
+    memcpy(session->rest, bytes, n);
+    session->rest_bytes = n;
+    return true;
+}
+
+/* Gathers the next frames. */
+static bool output_gather(struct grpc_session *session)
+{
+    struct grpc_front *front = session->front;
+    const uint8_t *bytes;
+    ssize_t n;
+
+    front->output.n = 0;
+    front->output.full = false;
+    while ((n = nghttp2_session_mem_send(session->http2, &bytes)) > 0) {
+        if (front->output.n + (size_t)n > sizeof(front->output.bytes)) {
+            return false;
+        }
+        memcpy(front->output.bytes + front->output.n, bytes, (size_t)n);
+        front->output.n += (size_t)n;
+        if (front->output.n >= OUTPUT_BYTES) {
+            front->output.full = true;
+            break;
+        }
+    }
+    return n >= 0;
+}
+
+/* Sends all that there is, or what the kernel takes. false: the connection is broken. */
+static bool output_send(struct grpc_session *session)
+{
+    const struct grpc_front *front = session->front;
+
+    for (int i = 0; i < WRITES_MAX; i++) {
+        if (session->rest == NULL) {
+            if (!output_gather(session)) {
+                return false;
+            }
+            if (front->output.n == 0) {
+                return true;
+            }
+            const ssize_t sent = bytes_send(session, front->output.bytes, front->output.n);
+            if (sent < 0 ||
+                ((size_t)sent < front->output.n &&
+                 !rest_keep(session, front->output.bytes + sent, front->output.n - (size_t)sent))) {
+                return false;
+            }
+            if (session->rest == NULL && !front->output.full) {
+                return true;
+            }
+        } else if (!rest_send(session)) {
+            return false;
+        }
+        if (session->rest != NULL) {
+            if (session->socket->_cb.write == NULL) {
+                h2o_socket_notify_write(session->socket, on_writable);
+            }
+            return true;
+        }
+    }
+    grpc_session_wake(session);
+    return true;
+}
+
+/* ---- The turn ---- */
+
+static void notes_act(struct grpc_session *session)
+{
+    nghttp2_session *http2 = session->http2;
+
+    if (session->ask) {
+        session->ask = false;
+        nghttp2_submit_ping(http2, NGHTTP2_FLAG_NONE, NULL);
+    }
+    if (session->leave && session->stage == SESSION_OPEN) {
+        /* When the client has answered the PING, it knows that it should send no more calls. */
+        session->stage = SESSION_LEAVES;
+        nghttp2_submit_shutdown_notice(http2);
+        nghttp2_submit_ping(http2, NGHTTP2_FLAG_NONE, NULL);
+    }
+    if (session->take_no_more && session->stage == SESSION_LEAVES) {
+        session->stage = SESSION_TAKES_NO_MORE;
+        nghttp2_submit_goaway(http2, NGHTTP2_FLAG_NONE,
+                              nghttp2_session_get_last_proc_stream_id(http2), NGHTTP2_NO_ERROR,
+                              NULL, 0);
+    }
+    while (!h2o_linklist_is_empty(&session->ready)) {
+        struct grpc_stream *stream =
+            H2O_STRUCT_FROM_MEMBER(struct grpc_stream, noted, session->ready.next);
+        h2o_linklist_unlink(&stream->noted);
+        frames_answer(stream);
+    }
+}
+
+static void emptied_tell(struct grpc_session *session)
+{
+    h2o_linklist_t emptied;
+
+    h2o_linklist_init_anchor(&emptied);
+    h2o_linklist_insert_list(&emptied, &session->emptied);
+    while (!h2o_linklist_is_empty(&emptied)) {
+        struct grpc_stream *stream =
+            H2O_STRUCT_FROM_MEMBER(struct grpc_stream, noted, emptied.next);
+        h2o_linklist_unlink(&stream->noted);
+        stream->wants_room = false;
+        stream->call.method->sent(&stream->call);
+    }
+}
+
+void grpc_session_serve(struct grpc_session *session)
+{
+    notes_act(session);
+    if (!output_send(session)) {
+        grpc_session_close(session);
+        return;
+    }
+    if (session->rest != NULL) {
+        return;
+    }
+    emptied_tell(session);
+    if (!h2o_linklist_is_linked(&session->awake) &&
+        (session->input_ended || (!nghttp2_session_want_read(session->http2) &&
+                                  !nghttp2_session_want_write(session->http2)))) {
+        grpc_session_close(session);
+    }
+}
+
+/* ---- Opening ---- */
+
+void grpc_session_open(struct grpc_front *front, struct connection *connection)
+{
+    static const nghttp2_settings_entry settings[] = {
+        {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, STREAMS_MAX},
+    };
+    struct grpc_session *session = calloc(1, sizeof(*session));
+
+    if (session == NULL || nghttp2_session_server_new2(&session->http2, front->callbacks, session,
+                                                       front->options) != 0) {
+        free(session);
+        h2o_socket_close(connection->socket);
+        return;
+    }
+    session->front = front;
+    session->connection = connection;
+    session->socket = connection->socket;
+    session->heard_ms = clock_now_ms();
+    h2o_linklist_init_anchor(&session->streams);
+    h2o_linklist_init_anchor(&session->ready);
+    h2o_linklist_init_anchor(&session->emptied);
+    connection->grpc = session;
+    session->socket->data = session;
+    session->leave = front->stopping;
+    h2o_socket_read_start(session->socket, on_read);
+    if (nghttp2_submit_settings(session->http2, NGHTTP2_FLAG_NONE, settings,
+                                sizeof(settings) / sizeof(settings[0])) != 0 ||
+        nghttp2_session_set_local_window_size(session->http2, NGHTTP2_FLAG_NONE, 0,
+                                              CONNECTION_WINDOW_BYTES) != 0) {
+        grpc_session_close(session);
+        return;
+    }
+    input_take(session);
+}

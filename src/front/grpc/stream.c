@@ -1,0 +1,651 @@
+/* See stream.h and call.h. */
+#include "front/grpc/stream.h"
+
+#include "base/clock.h"
+#include "front/grpc/fields.h"
+#include "front/grpc/inflate.h"
+#include "front/loop/buffers.h"
+#include "front/loop/waiting_client.h"
+#include "runtime/metrics.h"
+#include "security/token.h"
+
+#include <assert.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The endpoints' own is rounded up to these steps, so that streams can serve other methods. Larger ones are not
+ * kept. */
+#define SPARE_STEP_BYTES 512
+#define SPARES_BYTES_MAX (3u << 20)
+/* A spare stream keeps texts up to this size. */
+#define SPARE_TEXT_BYTES_MAX 4096
+/* What one stream costs in libnghttp2, about. */
+#define HTTP2_STREAM_BYTES 512
+#define REASON_BYTES_MAX   4096
+/* With so much on its way to the client, a stream has no room. */
+#define STREAM_UNSENT_BYTES_MAX  (256u << 10)
+#define SESSION_UNSENT_BYTES_MAX (4u << 20)
+/* A larger message needs room before the client may send the rest. Its stream then gets a wider window. */
+#define MESSAGE_FREE_BYTES (NGHTTP2_INITIAL_WINDOW_SIZE - ENVELOPE_HEAD_BYTES)
+#define WIDE_WINDOW_BYTES  (1 << 20)
+/* A smaller blob is copied. */
+#define INSET_BYTES_MIN 1024
+/* From one read of a connection: a few bytes may stand for a thousand times as many. */
+#define INFLATED_BYTES_MAX (64u << 20)
+
+/* ---- Memory ---- */
+
+static size_t stream_bytes(const struct grpc_stream *stream)
+{
+    return sizeof(*stream) + stream->spare_class * SPARE_STEP_BYTES + stream->in.text.capacity +
+           stream->out.capacity;
+}
+
+static struct grpc_stream *stream_allocate(struct grpc_front *front, size_t own_bytes)
+{
+    const unsigned class = (unsigned)((own_bytes + SPARE_STEP_BYTES - 1) / SPARE_STEP_BYTES);
+    struct grpc_stream *stream = class < SPARE_CLASSES ? front->spares[class] : NULL;
+
+    if (stream != NULL) {
+        struct text in = stream->in.text, out = stream->out;
+        front->spares[class] = stream->next_spare;
+        front->spares_bytes -= stream_bytes(stream);
+        memset(stream, 0, offsetof(struct grpc_stream, own) + own_bytes);
+        stream->in.text = in;
+        stream->out = out;
+    } else {
+        stream = calloc(1, offsetof(struct grpc_stream, own) + (size_t) class * SPARE_STEP_BYTES);
+    }
+    if (stream != NULL) {
+        stream->spare_class = class;
+    }
+    return stream;
+}
+
+static void text_empty(struct text *text)
+{
+    if (text->capacity > SPARE_TEXT_BYTES_MAX) {
+        free(text->bytes);
+        *text = (struct text){0};
+    }
+    text->n = 0;
+    text->failed = false;
+}
+
+static void stream_free(struct grpc_stream *stream)
+{
+    free(stream->in.text.bytes);
+    free(stream->out.bytes);
+    free(stream);
+}
+
+static void inset_drop(struct grpc_stream *stream)
+{
+    if (stream->inset.blob != NULL) {
+        stream->session->connection->pinned_bytes -= stream->inset.blob->bytes;
+        blob_release(stream->inset.blob);
+        memset(&stream->inset, 0, sizeof(stream->inset));
+    }
+}
+
+static void stream_release(struct grpc_stream *stream)
+{
+    struct grpc_front *front = stream->session->front;
+    const unsigned class = stream->spare_class;
+
+    inset_drop(stream);
+    room_leave(&stream->in_room);
+    free(stream->reason.bytes);
+    if (class >= SPARE_CLASSES || front->spares_bytes >= SPARES_BYTES_MAX) {
+        stream_free(stream);
+        return;
+    }
+    text_empty(&stream->in.text);
+    text_empty(&stream->out);
+    stream->next_spare = front->spares[class];
+    front->spares[class] = stream;
+    front->spares_bytes += stream_bytes(stream);
+}
+
+void grpc_stream_spares_free(struct grpc_front *front)
+{
+    for (size_t i = 0; i < SPARE_CLASSES; i++) {
+        while (front->spares[i] != NULL) {
+            struct grpc_stream *stream = front->spares[i];
+            front->spares[i] = stream->next_spare;
+            stream_free(stream);
+        }
+    }
+}
+
+/* Tells the session what the stream holds, and whether something is on its way. */
+static void stream_count(struct grpc_stream *stream)
+{
+    struct grpc_session *session = stream->session;
+    const size_t held = stream_bytes(stream) + HTTP2_STREAM_BYTES;
+    /* The part that has left is freed only with the rest. */
+    const size_t unsent = grpc_stream_unsent(stream) > 0 ? stream->message_at : 0;
+    const bool receiving = !stream->ended && !stream->input_ended &&
+                           (envelope_is_partial(&stream->in) ||
+                            (stream->call.method != NULL && stream->call.method->unary));
+
+    session->held_bytes += held - stream->counted_held;
+    session->unsent_bytes += unsent - stream->counted_unsent;
+    session->n_receiving += (size_t)receiving - (size_t)stream->receiving;
+    stream->counted_held = held;
+    stream->counted_unsent = unsent;
+    stream->receiving = receiving;
+}
+
+/* ---- For the endpoints ---- */
+
+static struct grpc_stream *stream_of(struct grpc_call *call)
+{
+    return H2O_STRUCT_FROM_MEMBER(struct grpc_stream, call, call);
+}
+
+/* Notes that nghttp2 has to hear of the stream. */
+static void stream_ready(struct grpc_stream *stream)
+{
+    if (h2o_linklist_is_linked(&stream->noted)) {
+        h2o_linklist_unlink(&stream->noted);
+    }
+    h2o_linklist_insert(&stream->session->ready, &stream->noted);
+    grpc_session_wake(stream->session);
+}
+
+size_t grpc_stream_unsent(const struct grpc_stream *stream)
+{
+    return stream->message_at - stream->taken + stream->inset.unsent;
+}
+
+struct text *grpc_message_begin(struct grpc_call *call)
+{
+    struct grpc_stream *stream = stream_of(call);
+    struct text *out = &stream->out;
+
+    if (stream->ended) {
+        text_empty(&stream->session->front->dropped);
+        return &stream->session->front->dropped;
+    }
+    if (stream->taken > out->n / 2) {
+        out->n -= stream->taken;
+        memmove(out->bytes, out->bytes + stream->taken, out->n);
+        stream->inset.at -= stream->inset.blob != NULL ? stream->taken : 0;
+        stream->taken = 0;
+    }
+    stream->message_at = out->n;
+    if (text_room(out, ENVELOPE_HEAD_BYTES) != NULL) {
+        out->n += ENVELOPE_HEAD_BYTES;
+    }
+    return out;
+}
+
+void grpc_message_add_blob(struct grpc_call *call, struct blob *blob)
+{
+    struct grpc_stream *stream = stream_of(call);
+
+    if (stream->ended) {
+        return;
+    }
+    if (blob->bytes < INSET_BYTES_MIN || stream->inset.blob != NULL) {
+        for (size_t i = 0; i < blob->n_parts; i++) {
+            text_add(&stream->out, blob->parts[i].bytes, blob->parts[i].n);
+        }
+    } else {
+        stream->inset.blob = blob_retain(blob);
+        stream->inset.at = stream->out.n;
+        stream->session->connection->pinned_bytes += blob->bytes;
+    }
+}
+
+void grpc_message_end(struct grpc_call *call)
+{
+    struct grpc_stream *stream = stream_of(call);
+    struct text *out = &stream->out;
+
+    if (stream->ended) {
+        return;
+    }
+    const bool has_inset = stream->inset.blob != NULL && stream->inset.at > stream->message_at;
+    const size_t inset_bytes = has_inset ? stream->inset.blob->bytes : 0;
+    const size_t length = out->n - stream->message_at - ENVELOPE_HEAD_BYTES + inset_bytes;
+    if (out->failed || length > UINT32_MAX) {
+        if (has_inset) {
+            inset_drop(stream);
+        }
+        out->n = stream->message_at;
+        out->failed = false;
+        grpc_end(call, GRPC_RESOURCE_EXHAUSTED, "out of memory");
+        return;
+    }
+    envelope_head_write(out->bytes + stream->message_at, length);
+    stream->inset.unsent += inset_bytes;
+    if (!call->method->unary) {
+        buffers_count(call->loop, out->n - stream->message_at);
+    }
+    stream->message_at = out->n;
+    stream_count(stream);
+    stream_ready(stream);
+}
+
+/* A stream with something unsent comes here again when that has left. */
+static void emptied_await(struct grpc_stream *stream)
+{
+    if (stream->wants_room && !stream->ended && grpc_stream_unsent(stream) == 0 &&
+        !h2o_linklist_is_linked(&stream->noted)) {
+        h2o_linklist_insert(&stream->session->emptied, &stream->noted);
+    }
+}
+
+bool grpc_has_room(struct grpc_call *call)
+{
+    struct grpc_stream *stream = stream_of(call);
+
+    if (!stream->ended && grpc_stream_unsent(stream) < STREAM_UNSENT_BYTES_MAX &&
+        stream->session->unsent_bytes < SESSION_UNSENT_BYTES_MAX &&
+        buffers_stream_admit(call->loop)) {
+        return true;
+    }
+    stream->wants_room = true;
+    emptied_await(stream);
+    return false;
+}
+
+/* A call has failed if the server is at fault, and is refused if the client is. */
+static void result_count(const struct grpc_stream *stream)
+{
+    const int code = stream->code;
+    const bool failed = code == GRPC_UNAVAILABLE || code == GRPC_DEADLINE_EXCEEDED ||
+                        code == GRPC_RESOURCE_EXHAUSTED;
+
+    metrics_add(code == GRPC_OK ? METRIC_GRPC_OK
+                : failed        ? METRIC_GRPC_FAILED
+                                : METRIC_GRPC_REFUSED,
+                1);
+    if (stream->began_us != 0) {
+        metrics_observe(METRIC_GRPC_LATENCY, clock_now_us() - stream->began_us);
+    }
+}
+
+void grpc_end(struct grpc_call *call, int code, const char *text)
+{
+    struct grpc_stream *stream = stream_of(call);
+
+    if (stream->ended) {
+        return;
+    }
+    stream->ended = true;
+    stream->code = code;
+    result_count(stream);
+    if (text != NULL) {
+        fields_message_add(&stream->reason, text);
+        stream->reason.n =
+            stream->reason.n < REASON_BYTES_MAX ? stream->reason.n : REASON_BYTES_MAX;
+    }
+    deadline_remove(&stream->session->front->deadlines, &stream->deadline);
+    stream_count(stream);
+    stream_ready(stream);
+}
+
+/* ---- The client's side ---- */
+
+__attribute__((format(printf, 3, 4))) static void end_with(struct grpc_stream *stream, int code,
+                                                           const char *format, ...)
+{
+    char text[256];
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(text, sizeof(text), format, arguments);
+    va_end(arguments);
+    grpc_end(&stream->call, code, text);
+}
+
+static bool is_surplus(const struct grpc_session *session)
+{
+    const struct http_server *server = session->front->loop->server;
+
+    return session->connection->surplus &&
+           atomic_load_explicit(&server->connections, memory_order_relaxed) >
+               server->options.connections_max;
+}
+
+static bool has_leader(struct loop *loop)
+{
+    loop_view_renew(loop);
+    return loop->view.leader_len > 0 && !waiting_is_cut_off(loop, clock_now_ms());
+}
+
+/* Ends calls that no endpoint can answer. The words are those of gRPC for Go. */
+static void head_check(struct grpc_stream *stream)
+{
+    const struct request_head *head = &stream->session->head;
+    const char *method = strrchr(head->path, '/');
+
+    if (!head->is_post) {
+        stream->http_status = 405;
+        end_with(stream, GRPC_INTERNAL, "the method of a call must be POST");
+    } else if (!head->is_grpc) {
+        stream->http_status = 415;
+        end_with(stream, GRPC_INVALID_ARGUMENT, "invalid gRPC request content-type");
+    } else if (head->timeout_is_wrong) {
+        stream->http_status = 400;
+        end_with(stream, GRPC_INTERNAL, "malformed grpc-timeout");
+    } else if (head->encoding[0] != '\0') {
+        stream->lists_encodings = true;
+        end_with(stream, GRPC_UNIMPLEMENTED,
+                 "grpc: Decompressor is not installed for grpc-encoding \"%s\"", head->encoding);
+    } else if (head->method == NULL && (method == NULL || method == head->path)) {
+        end_with(stream, GRPC_UNIMPLEMENTED, "malformed method name: \"%s\"", head->path);
+    } else if (head->method == NULL) {
+        end_with(stream, GRPC_UNIMPLEMENTED, "unknown method %s for service %.*s", method + 1,
+                 (int)(method - head->path - 1), head->path + 1);
+    } else if (is_surplus(stream->session)) {
+        end_with(stream, GRPC_UNAVAILABLE, "too many connections are open (connections_max)");
+    } else if (stream->session->front->stopping && !head->method->unary) {
+        end_with(stream, GRPC_UNAVAILABLE, "the server is shutting down");
+    } else if (head->needs_leader && !has_leader(stream->call.loop)) {
+        end_with(stream, GRPC_UNAVAILABLE, GRPC_NO_LEADER);
+    }
+}
+
+static void caller_admit(struct grpc_stream *stream)
+{
+    const struct grpc_api *api = stream->call.loop->server->options.grpc_api;
+    const uint64_t version = loop_grants(stream->call.loop)->version + 1;
+
+    if (!stream->ended && stream->admitted_version != version && api->admit != NULL) {
+        stream->admitted_version = version;
+        api->admit(&stream->call);
+    }
+}
+
+struct grpc_stream *grpc_stream_open(struct grpc_session *session, int32_t id)
+{
+    const struct request_head *head = &session->head;
+    struct grpc_stream *stream =
+        stream_allocate(session->front, head->method != NULL ? head->method->own_bytes : 0);
+
+    if (stream == NULL) {
+        return NULL;
+    }
+    stream->session = session;
+    stream->id = id;
+    stream->http_status = 200;
+    stream->call.method = head->method;
+    stream->call.loop = session->front->loop;
+    stream->call.own = stream->own;
+    stream->call.login_until_ms = UINT64_MAX;
+    h2o_linklist_insert(&session->streams, &stream->all);
+    session->n_streams++;
+    return stream;
+}
+
+void grpc_stream_identify(struct grpc_stream *stream, enum grpc_credential credential,
+                          h2o_iovec_t token)
+{
+    struct grpc_call *call = &stream->call;
+
+    if (credential <= stream->credential || token.len == 0 || call->method == NULL) {
+        return;
+    }
+    stream->credential = credential;
+    caller_identify(stream->session->connection, token, &call->caller);
+    if (!call->method->unary) {
+        call->login_until_ms = token_identify(loop_grants(call->loop), token.base, token.len, 0,
+                                              &(struct client_identity){0});
+    }
+}
+
+void grpc_stream_begin(struct grpc_stream *stream)
+{
+    struct grpc_session *session = stream->session;
+    const struct request_head *head = &session->head;
+
+    if (stream->credential == CREDENTIAL_NONE) {
+        caller_identify(session->connection, (h2o_iovec_t){0}, &stream->call.caller);
+    }
+    stream->begun = true;
+    stream->call.needs_leader = head->needs_leader;
+    stream->call.message_bytes_max = session->front->message_bytes_max;
+    stream->compresses = head->compresses;
+    head_check(stream);
+    caller_admit(stream);
+    if (!stream->ended && head->has_timeout) {
+        deadline_add(&session->front->deadlines, &stream->deadline,
+                     clock_now_ms() + head->timeout_ms);
+    }
+    stream_count(stream);
+}
+
+void grpc_stream_close(struct grpc_stream *stream)
+{
+    struct grpc_session *session = stream->session;
+
+    if (!stream->ended) {
+        metrics_add(METRIC_GRPC_CANCELLED, 1);
+    }
+    stream->ended = true;
+    deadline_remove(&session->front->deadlines, &stream->deadline);
+    if (stream->call.method != NULL && stream->call.method->closed != NULL) {
+        stream->call.method->closed(&stream->call);
+    }
+    if (h2o_linklist_is_linked(&stream->noted)) {
+        h2o_linklist_unlink(&stream->noted);
+    }
+    h2o_linklist_unlink(&stream->all);
+    session->n_streams--;
+    session->n_receiving -= (size_t)stream->receiving;
+    session->held_bytes -= stream->counted_held;
+    session->unsent_bytes -= stream->counted_unsent;
+    stream_release(stream);
+}
+
+static void message_inflate(struct grpc_stream *stream)
+{
+    struct grpc_session *session = stream->session;
+    struct text *text = &stream->in.text;
+    const size_t most = stream->call.message_bytes_max;
+    const enum inflate_result result =
+        session->inflated_bytes < INFLATED_BYTES_MAX ? inflate_text(text, most) : INFLATE_NO_MEMORY;
+
+    session->inflated_bytes += text->n;
+    if (result == INFLATE_TOO_LARGE) {
+        end_with(stream, GRPC_RESOURCE_EXHAUSTED,
+                 "grpc: received message after decompression larger than max %zu", most);
+    } else if (result == INFLATE_DAMAGED) {
+        end_with(stream, GRPC_INTERNAL, "grpc: failed to decompress the received message");
+    } else if (result == INFLATE_NO_MEMORY ||
+               (text->n >= BUFFERS_LARGE_BYTES && !buffers_admit(stream->call.loop, text->n))) {
+        end_with(stream, GRPC_RESOURCE_EXHAUSTED, "too many compressed messages came at once");
+    }
+    if (stream->ended) {
+        text_empty(text);
+    }
+    stream_count(stream);
+}
+
+static void message_deliver(struct grpc_stream *stream)
+{
+    const struct text *text = &stream->in.text;
+
+    if (envelope_is_compressed(&stream->in) && !stream->compresses) {
+        end_with(stream, GRPC_INTERNAL,
+                 "grpc: compressed flag set with identity or empty encoding");
+    } else if (envelope_is_compressed(&stream->in) && text->n > 0) {
+        message_inflate(stream);
+    }
+    if (!stream->ended) {
+        stream->call.method->message(&stream->call, text->bytes != NULL ? text->bytes : "",
+                                     text->n);
+    }
+}
+
+/* Returns whether the next message may begin. */
+static bool message_handle(struct grpc_stream *stream, enum envelope_event event)
+{
+    const struct grpc_method *method = stream->call.method;
+    const size_t most = stream->call.message_bytes_max;
+
+    switch (event) {
+    case ENVELOPE_MORE:
+        return false;
+    case ENVELOPE_COMPLETE:
+        if (method->unary) {
+            return false;
+        }
+        message_deliver(stream);
+        text_empty(&stream->in.text);
+        envelope_next(&stream->in);
+        room_leave(&stream->in_room);
+        return true;
+    case ENVELOPE_TOO_LARGE:
+        end_with(stream, GRPC_RESOURCE_EXHAUSTED,
+                 "grpc: received message larger than max (%zu vs. %zu)", stream->in.length, most);
+        return false;
+    case ENVELOPE_NO_MEMORY:
+        end_with(stream, GRPC_RESOURCE_EXHAUSTED, "out of memory");
+        return false;
+    }
+    return false;
+}
+
+static void window_open(struct grpc_stream *stream)
+{
+    nghttp2_session_consume_stream(stream->session->http2, stream->id, stream->withheld);
+    stream->withheld = 0;
+}
+
+static void message_wait_ended(struct room *room, bool is_granted)
+{
+    struct grpc_stream *stream = H2O_STRUCT_FROM_MEMBER(struct grpc_stream, in_room, room);
+
+    if (stream->ended || envelope_is_complete(&stream->in)) {
+        return;
+    }
+    if (!is_granted) {
+        end_with(stream, GRPC_RESOURCE_EXHAUSTED, "etcdserver: too many requests");
+        return;
+    }
+    (void)text_room(&stream->in.text, stream->in.length - stream->in.text.n);
+    if (stream->call.method->unary) {
+        nghttp2_session_set_local_window_size(stream->session->http2, NGHTTP2_FLAG_NONE, stream->id,
+                                              WIDE_WINDOW_BYTES);
+    }
+    window_open(stream);
+    grpc_session_wake(stream->session);
+}
+
+/* Flow control holds a large message back until it has room. Other streams of the connection go on. */
+static void window_update(struct grpc_stream *stream, size_t came)
+{
+    struct room *room = &stream->in_room;
+
+    nghttp2_session_consume_connection(stream->session->http2, came);
+    stream->withheld += came;
+    if (stream->ended || room_waits(room) || envelope_is_complete(&stream->in)) {
+        return;
+    }
+    if (stream->in.length > MESSAGE_FREE_BYTES && !room->is_granted) {
+        room->sender = stream->session->connection;
+        if (room_ask(room, stream->call.loop, stream->in.length, message_wait_ended)) {
+            message_wait_ended(room, true);
+        }
+    } else {
+        window_open(stream);
+    }
+}
+
+void grpc_stream_receive(struct grpc_stream *stream, const uint8_t *bytes, size_t n)
+{
+    const size_t most = stream->call.message_bytes_max, came = n;
+
+    while (!stream->ended && n > 0) {
+        if (stream->call.method->unary && envelope_is_complete(&stream->in)) {
+            end_with(stream, GRPC_INTERNAL, "the call has more than one message");
+            break;
+        }
+        if (!message_handle(stream, envelope_take(&stream->in, &bytes, &n, most)) && n == 0) {
+            break;
+        }
+    }
+    window_update(stream, came);
+    stream_count(stream);
+}
+
+void grpc_stream_finish(struct grpc_stream *stream)
+{
+    const struct grpc_method *method = stream->call.method;
+
+    stream->input_ended = true;
+    if (stream->ended) {
+        return;
+    }
+    stream_count(stream);
+    if (envelope_is_partial(&stream->in) || (method->unary && !envelope_is_complete(&stream->in))) {
+        end_with(stream, GRPC_INTERNAL, "the call ends without a complete message");
+    } else if (method->unary) {
+        stream->began_us = clock_now_us();
+        caller_admit(stream);
+        message_deliver(stream);
+    } else if (method->finished != NULL) {
+        method->finished(&stream->call);
+    } else {
+        grpc_end(&stream->call, GRPC_OK, NULL);
+    }
+}
+
+void grpc_stream_time_over(struct deadline *deadline)
+{
+    struct grpc_stream *stream = H2O_STRUCT_FROM_MEMBER(struct grpc_stream, deadline, deadline);
+
+    grpc_end(&stream->call, GRPC_DEADLINE_EXCEEDED, "context deadline exceeded");
+}
+
+/* ---- The answer's way to nghttp2 ---- */
+
+/* Each of these two returns how many bytes it has moved, at most `n`. */
+static size_t inset_take(struct grpc_stream *stream, uint8_t *out, size_t n)
+{
+    const struct blob_part *part = &stream->inset.blob->parts[stream->inset.part];
+    const size_t left = part->n - stream->inset.part_taken;
+
+    n = n < left ? n : left;
+    memcpy(out, part->bytes + stream->inset.part_taken, n);
+    stream->inset.part += n == left;
+    stream->inset.part_taken = n == left ? 0 : stream->inset.part_taken + n;
+    stream->inset.unsent -= n;
+    if (stream->inset.unsent == 0) {
+        inset_drop(stream);
+    }
+    return n;
+}
+
+static size_t text_take(struct grpc_stream *stream, uint8_t *out, size_t n)
+{
+    const size_t end = stream->inset.unsent > 0 ? stream->inset.at : stream->message_at;
+
+    n = n < end - stream->taken ? n : end - stream->taken;
+    memcpy(out, stream->out.bytes + stream->taken, n);
+    stream->taken += n;
+    return n;
+}
+
+void grpc_stream_take(struct grpc_stream *stream, uint8_t *out, size_t n)
+{
+    assert(n <= grpc_stream_unsent(stream));
+    for (size_t at = 0; at < n;) {
+        at += stream->inset.unsent > 0 && stream->taken == stream->inset.at
+                  ? inset_take(stream, out + at, n - at)
+                  : text_take(stream, out + at, n - at);
+    }
+    if (stream->taken == stream->out.n && stream->inset.blob == NULL) {
+        text_empty(&stream->out);
+        stream->taken = stream->message_at = 0;
+    }
+    stream_count(stream);
+    emptied_await(stream);
+}

@@ -1,0 +1,120 @@
+/* See authenticate.h. */
+#include "front/http/authenticate.h"
+
+#include "front/http/api.h"
+#include "front/http/respond.h"
+#include "front/loop/credentials.h"
+#include "front/loop/passwords.h"
+
+#include <string.h>
+
+/* In the request's pool. */
+struct passing {
+    const struct route_table *table;
+    const struct route *row;
+    h2o_iovec_t authorization;
+};
+
+static size_t path_length(const h2o_req_t *req)
+{
+    return req->query_at == SIZE_MAX ? req->path.len : req->query_at;
+}
+
+static void route(h2o_req_t *req, struct loop *loop, const struct passing *passing)
+{
+    const struct http_api *api = loop->server->options.api;
+    const struct route *row = passing->row;
+
+    if (route_is_shut(loop, row)) {
+        respond_unavailable(
+            req, loop, "no_leader",
+            "this node was removed from the cluster, and no longer knows who may do what",
+            OUTCOME_NOT_APPLIED);
+        return;
+    }
+    const h2o_iovec_t path = h2o_iovec_init(req->path.base, path_length(req));
+    const enum verdict verdict = route_check(loop, caller_of(req), row, req->method, path);
+    if (verdict != VERDICT_ALLOWED) {
+        caller_refuse(req, loop, verdict, row->rights);
+    } else if (api->admit == NULL || api->admit(req, loop, path)) {
+        passing->table->dispatch(req, loop, row, path);
+    }
+}
+
+static void password_checked(struct request *request, const struct password_answer *answer)
+{
+    const struct passing *passing = request->own;
+    struct loop *loop = request->loop;
+    const struct source source = request->caller->source;
+    h2o_req_t *req = request_take(request);
+    if (answer->result != LOGIN_DONE && identity_is_checked(loop_grants(loop), &answer->identity)) {
+        password_refuse(req, loop, answer);
+        return;
+    }
+    *caller_new(req) = (struct caller){answer->identity, source};
+    if (answer->result == LOGIN_DONE) {
+        caller_remember(connection_of(req), passing->authorization, &answer->identity, UINT64_MAX);
+    }
+    route(req, loop, passing);
+}
+
+/* False: the field has no password. */
+static bool password_pass(h2o_req_t *req, struct loop *loop, const struct passing *passing,
+                          struct caller *caller)
+{
+    h2o_iovec_t name, password;
+    if (!credentials_basic_read(&req->pool, passing->authorization, &name, &password)) {
+        return false;
+    }
+    caller_identify(connection_of(req), (h2o_iovec_t){0}, caller);
+    const struct grants *grants = loop_grants(loop);
+    if (grants->users.n == 0 && !identity_is_checked(grants, &caller->identity)) {
+        route(req, loop, passing); /* The password is for a proxy */
+        return true;
+    }
+    struct request *request = request_new(req, loop);
+    if (request != NULL) {
+        request->own =
+            memcpy(h2o_mem_alloc_pool(&req->pool, sizeof(*passing)), passing, sizeof(*passing));
+        password_begin_check(request, name, password, password_checked);
+    }
+    return true;
+}
+
+void authenticate_request(h2o_req_t *req, struct loop *loop)
+{
+    const size_t length = path_length(req);
+    const struct route_table *table = loop->server->options.api->table_of(req->path.base, length);
+    struct passing passing = {.table = table,
+                              .row = route_find(table, req->method, req->path.base, length)};
+    if (passing.row == NULL) {
+        table->unknown(req, loop);
+        return;
+    }
+    struct caller *caller = caller_new(req);
+    const bool is_public = passing.row->rights == RIGHTS_PUBLIC;
+    if (is_public && req->entity.len > PUBLIC_BODY_BYTES_MAX) {
+        respond_error(req, loop, 413, "body_too_large",
+                      "at a path that needs no identity, the body may have 8 KiB",
+                      OUTCOME_NOT_APPLIED);
+        return;
+    }
+    h2o_iovec_t token =
+        !is_public && table->token_find != NULL ? table->token_find(req) : (h2o_iovec_t){0};
+    const ssize_t at = is_public || token.len > 0
+                           ? -1
+                           : h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
+    if (at != -1) {
+        passing.authorization = req->headers.entries[at].value;
+        token = credentials_bearer_read(passing.authorization);
+        if (caller_recall(connection_of(req), token, caller)) {
+            route(req, loop, &passing);
+            return;
+        }
+        if (password_pass(req, loop, &passing, caller)) {
+            return;
+        }
+    }
+    caller_identify(connection_of(req), token, caller);
+    route(req, loop, &passing);
+}

@@ -1,0 +1,35 @@
+/* Checks and reads the JSON bodies of requests. No I/O; any thread. */
+#ifndef TIERKV_FRONT_HTTP_BODY_H
+#define TIERKV_FRONT_HTTP_BODY_H
+
+#include "base/json/body_object.h"
+#include "cluster/replica/replica.h"
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* The body of POST /key: an object that maps keys to values. A text is stored as its characters.
+ * Any other value except null is stored as its JSON text. */
+struct body_puts {
+    struct replica_put *puts; /* They point into `object` */
+    size_t n;
+    struct body_object object;
+};
+bool body_puts_parse(const char *bytes, size_t n, size_t value_bytes_max,
+                     struct body_puts *ret_puts, struct body_error *ret_error);
+void body_puts_free(struct body_puts *puts);
+
+/* Reads a duration such as "30s". A number without a unit means seconds. */
+bool body_duration_read(const struct body_member *member, uint64_t *ret_ms);
+
+/* Reads the body of POST /join. */
+bool body_join_parse(const char *bytes, size_t n, struct replica_join *ret_join,
+                     struct body_error *ret_error);
+
+/* Reads the body of POST /transfer: nothing, or an object whose "id" names the new leader. Without
+ * an "id" the name becomes empty. */
+bool body_transfer_parse(const char *bytes, size_t n, char ret_name[static 65],
+                         struct body_error *ret_error);
+
+#endif

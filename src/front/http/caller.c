@@ -1,0 +1,92 @@
+/* See caller.h. */
+#include "front/http/caller.h"
+
+#include "front/http/respond.h"
+#include "front/loop/credentials.h"
+#include "front/loop/passwords.h"
+#include "security/tls/tls.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+static const char *unknown_text(const struct grants *grants, const struct client_identity *identity)
+{
+    if (identity->kind != IDENTITY_NONE) {
+        return "the user, password or token is wrong, or no longer valid";
+    }
+    if (!grants->enabled && grants->users.n > 0) {
+        return "this needs a client certificate, a token, or a user and password. While rights are "
+               "not "
+               "checked for everybody, only the node's own machine does without them";
+    }
+    return grants->enabled ? "this needs a client certificate, a token, or a user and password; "
+                             "curl sends them after a redirect only with --location-trusted"
+                           : "this cluster has no administrator yet. Add one on a node's own "
+                             "machine, or with the certificate of root: tierkv user add NAME "
+                             "--role root";
+}
+
+/* Basic makes a browser open its password dialog, while the page's script waits. */
+static const char *challenge_of(const h2o_req_t *req)
+{
+    const ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_AUTHORIZATION, -1);
+    const h2o_iovec_t value = at != -1 ? req->headers.entries[at].value : (h2o_iovec_t){0};
+    return credentials_bearer_read(value).len < value.len ||
+                   h2o_find_header_by_str(&req->headers, H2O_STRLIT("tierkv-client"), -1) != -1
+               ? "Bearer realm=\"tierkv\""
+               : "Basic realm=\"tierkv\", charset=\"UTF-8\"";
+}
+
+void caller_refuse(h2o_req_t *req, struct loop *loop, enum verdict verdict, unsigned rights)
+{
+    const struct client_identity *identity = &caller_of(req)->identity;
+    if (verdict == VERDICT_UNKNOWN) {
+        const char *challenge = challenge_of(req);
+        respond_header(req, &H2O_TOKEN_WWW_AUTHENTICATE->buf, challenge, strlen(challenge));
+        respond_error(req, loop, 401, "unauthenticated", unknown_text(loop_grants(loop), identity),
+                      OUTCOME_NOT_APPLIED);
+        return;
+    }
+    char message[GRANTS_NAME_BYTES_MAX + 64];
+    snprintf(message, sizeof(message), "%s lacks the right %s for this", identity->name,
+             right_name(rights));
+    respond_error(req, loop, 403, "forbidden", message, OUTCOME_NOT_APPLIED);
+}
+
+bool caller_may(h2o_req_t *req, struct loop *loop, unsigned rights, struct scope scope)
+{
+    const enum verdict verdict = caller_check(loop, caller_of(req), rights, scope);
+    if (verdict != VERDICT_ALLOWED) {
+        caller_refuse(req, loop, verdict, rights);
+    }
+    return verdict == VERDICT_ALLOWED;
+}
+
+bool caller_may_join(h2o_req_t *req, struct loop *loop, const char *name)
+{
+    const struct scope node = {.shape = SCOPE_NODE, .from = name, .from_len = strlen(name)};
+    struct caller named = *caller_of(req);
+    if (named.identity.kind == IDENTITY_NODE &&
+        tls_names_have_node(connection_of(req)->certificate, name)) {
+        memcpy(named.identity.name, name, node.from_len + 1);
+    }
+    return caller_has(loop, &named, RIGHT_JOIN, node) || caller_may(req, loop, RIGHT_JOIN, node);
+}
+
+void password_refuse(h2o_req_t *req, struct loop *loop, const struct password_answer *answer)
+{
+    if (answer->result == LOGIN_WRONG) {
+        caller_new(req)->identity = answer->identity;
+        caller_refuse(req, loop, VERDICT_UNKNOWN, RIGHT_SELF);
+    } else if (answer->result == LOGIN_SLOWED) {
+        char *seconds = h2o_mem_alloc_pool(&req->pool, sizeof(H2O_UINT64_LONGEST_STR));
+        const int n = sprintf(seconds, "%" PRIu64, (answer->wait_ms + 999) / 1000);
+        h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_RETRY_AFTER, NULL, seconds,
+                       (size_t)n);
+        respond_error(req, loop, 429, "too_many_logins",
+                      "too many wrong passwords came from this address: wait, and try again",
+                      OUTCOME_NOT_APPLIED);
+    } else {
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NOT_APPLIED);
+    }
+}

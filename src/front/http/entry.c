@@ -1,0 +1,204 @@
+/* See entry.h. */
+#include "front/http/entry.h"
+
+#include "base/json/tree.h"
+#include "front/http/authenticate.h"
+#include "front/http/h2o/early_redirect.h"
+#include "front/http/h2o/framing.h"
+#include "front/http/h2o/library_errors.h"
+#include "front/http/h2o/linger.h"
+#include "front/http/intake.h"
+#include "front/http/origin.h"
+#include "front/http/respond.h"
+#include "runtime/metrics.h"
+
+#include <string.h>
+
+/* From the first to the last byte of an HTTP/1 request. */
+#define REQUEST_MS_MAX (24 * 60 * 60 * 1000)
+/* A smaller body is parsed without room in the budget. */
+#define PARSED_FREE_BYTES 4096
+/* libh2o enforces this limit only for HTTP/1. */
+#define HEADER_FIELDS_MAX 100
+
+static void count_method(const h2o_req_t *req)
+{
+    static const struct {
+        const char *name;
+        enum metrics_counter counter;
+    } methods[] = {{"GET", METRIC_REQUESTS_GET},
+                   {"PUT", METRIC_REQUESTS_PUT},
+                   {"POST", METRIC_REQUESTS_POST},
+                   {"DELETE", METRIC_REQUESTS_DELETE}};
+
+    for (size_t i = 0; i < sizeof(methods) / sizeof(methods[0]); i++) {
+        if (h2o_memis(req->method.base, req->method.len, methods[i].name,
+                      strlen(methods[i].name))) {
+            metrics_add(methods[i].counter, 1);
+            return;
+        }
+    }
+    metrics_add(METRIC_REQUESTS_OTHER, 1);
+}
+
+/* Proxies get targets in absolute form: http://host/path. This keeps only the path. */
+static void to_origin_form(h2o_req_t *req)
+{
+    const char *base = req->path.base, *authority, *end = base + req->path.len;
+    size_t scheme_len = req->path.len >= 7 && h2o_lcstris(base, 7, H2O_STRLIT("http://"))    ? 7
+                        : req->path.len >= 8 && h2o_lcstris(base, 8, H2O_STRLIT("https://")) ? 8
+                                                                                             : 0;
+    const char *path;
+
+    if (scheme_len == 0) {
+        return;
+    }
+    authority = base + scheme_len;
+    path = memchr(authority, '/', (size_t)(end - authority));
+    if (path == NULL) {
+        return;
+    }
+    if (req->query_at != SIZE_MAX) {
+        if (req->query_at < (size_t)(path - base)) {
+            return;
+        }
+        req->query_at -= (size_t)(path - base);
+    }
+    req->path = req->input.path = h2o_iovec_init(path, (size_t)(end - path));
+}
+
+/* For an HTTP/1 request with a body, the head still stands at the start of the received bytes. */
+static bool end_is_certain(const h2o_req_t *req)
+{
+    const h2o_socket_t *socket;
+
+    if (req->version >= 0x200 || req->entity.base == NULL) {
+        return true;
+    }
+    socket = req->conn->callbacks->get_socket(req->conn);
+    return framing_is_plain(socket->input->bytes, socket->input->size);
+}
+
+/* Whether a request came over a spare connection, but is not a health check. */
+static bool is_surplus(const h2o_req_t *req, const struct loop *loop)
+{
+    static const char *const health[] = {"/livez", "/readyz", "/leader", "/status", "/metrics"};
+    const struct http_server *server = loop->server;
+    const struct connection *connection;
+    size_t length = req->query_at == SIZE_MAX ? req->path.len : req->query_at;
+
+    if (atomic_load_explicit(&server->connections, memory_order_relaxed) <=
+        server->options.connections_max) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof(health) / sizeof(health[0]); i++) {
+        if (h2o_memis(req->path.base, length, health[i], strlen(health[i]))) {
+            return false;
+        }
+    }
+    connection = req->conn->callbacks->get_socket(req->conn)->on_close.data;
+    return connection->surplus;
+}
+
+static void parser_go_on(void *own, h2o_req_t *req, struct loop *loop, struct room *room)
+{
+    (void)own;
+    if (room == NULL) {
+        respond_no_room(req, loop);
+        return;
+    }
+    /* The request may be gone afterwards. Endpoints parse at once, and free the tree. */
+    const size_t bytes = room->bytes;
+    room_force(loop->server, bytes);
+    room_leave(room);
+    authenticate_request(req, loop);
+    room_give(loop->server, bytes);
+}
+
+static bool path_begins(const h2o_req_t *req, const char *prefix, size_t n)
+{
+    return req->path.len >= n && memcmp(req->path.base, prefix, n) == 0;
+}
+
+/* A large body needs room for its parser, unless it is a value. */
+static void large_pass(h2o_req_t *req, struct loop *loop)
+{
+    const h2o_iovec_t body = req->entity;
+
+    if (intake_is_refused(req)) {
+        respond_no_room(req, loop);
+    } else if (early_redirect_is_due(req)) {
+        respond_redirect(req, loop);
+    } else if (path_begins(req, H2O_STRLIT("/key/")) || path_begins(req, H2O_STRLIT("/v1/kv/"))) {
+        authenticate_request(req, loop);
+    } else {
+        const bool makes_tree = !path_begins(req, H2O_STRLIT("/key"));
+        room_await(req, loop, body.len + (makes_tree ? json_tree_bytes(body.base, body.len) : 0),
+                   parser_go_on, NULL);
+    }
+}
+
+/* Uses the path as the client sent it: dots and double slashes are normal bytes of a key. */
+static int on_request(h2o_handler_t *handler, h2o_req_t *req)
+{
+    struct loop *loop = H2O_STRUCT_FROM_MEMBER(struct loop, context, req->conn->ctx);
+
+    (void)handler;
+    count_method(req);
+    if (req->entity.base != NULL) {
+        intake_complete(req);
+    }
+    if (!end_is_certain(req)) {
+        req->http1_is_persistent = 0;
+        linger_prepare(req->conn->callbacks->get_socket(req->conn)->on_close.data);
+        respond_error(req, loop, 400, "bad_request",
+                      "the request gives the length of its body more than once",
+                      OUTCOME_NOT_APPLIED);
+        return 0;
+    }
+    if (req->headers.size > HEADER_FIELDS_MAX) {
+        respond_error(req, loop, 431, "header_too_large",
+                      "the request has more than 100 header fields", OUTCOME_NOT_APPLIED);
+        return 0;
+    }
+    if (is_surplus(req, loop)) {
+        req->http1_is_persistent = 0;
+        respond_unavailable(req, loop, "busy", "too many connections are open (connections_max)",
+                            OUTCOME_NOT_APPLIED);
+        return 0;
+    }
+    if (!origin_admit(req, loop)) {
+        return 0;
+    }
+    if (req->path.len == 0 || req->path.base[0] != '/') {
+        to_origin_form(req);
+    }
+    if (req->entity.len < PARSED_FREE_BYTES) {
+        authenticate_request(req, loop);
+    } else {
+        large_pass(req, loop);
+    }
+    return 0;
+}
+
+void http_configure(struct http_server *server)
+{
+    const struct http_server_options *options = &server->options;
+    h2o_globalconf_t *config = &server->config;
+    h2o_hostconf_t *host;
+    h2o_handler_t *handler;
+
+    h2o_config_init(config);
+    config->server_name = h2o_iovec_init(H2O_STRLIT("tierkv"));
+    /* Below this limit, endpoints answer 413 themselves. Beyond it nothing more is buffered: libh2o
+     * refuses such a body over HTTP/1. Over HTTP/2 the endpoint still refuses it (guard_body.h). */
+    config->max_request_entity_size = 2 * intake_body_bytes_max(server) + 65536;
+    config->http1.req_timeout =
+        REQUEST_MS_MAX; /* server/patrol.c ends idle and stalled connections */
+    config->http2.idle_timeout = options->idle_timeout_ms;
+    config->http2.max_concurrent_requests_per_connection = 1024;
+    host = h2o_config_register_host(config, h2o_iovec_init(H2O_STRLIT("default")), 65535);
+    handler = h2o_create_handler(h2o_config_register_path(host, "/", 0), sizeof(*handler));
+    handler->on_req = on_request;
+    library_errors_as_json(&host->fallback_path);
+}

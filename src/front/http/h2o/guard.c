@@ -1,0 +1,388 @@
+/* See guard.h.
+ *
+ * h2o_http2_accept() tells the guard about a new connection. h2o_socket_read_start() installs
+ * on_read() instead of the library's callback. The library calls it at the start, and again
+ * whenever it resumes reading after slow answers. The library consumes only whole frames, so that
+ * the input always begins with a frame.
+ *
+ * The guard examines one frame after the other. It passes harmless frames on together. It stops
+ * before each frame that needs some preparation.
+ *
+ * Threads: each connection belongs to its loop. The library's callback is the same for all
+ * connections.
+ */
+#include "front/http/h2o/guard.h"
+
+#include "base/clock.h"
+#include "front/http/connection.h"
+#include "front/http/h2o/guard_body.h"
+#include "front/http/h2o/guard_clock.h"
+#include "front/http/h2o/guard_expect.h"
+#include "front/http/h2o/guard_frames.h"
+#include "front/http/h2o/guard_http1.h"
+#include "front/loop/buffers.h"
+#include "front/loop/loop.h"
+#include "front/loop/tls_socket.h"
+
+#include <h2o/http2_internal.h>
+
+#include <assert.h>
+#include <dlfcn.h>
+#include <stdatomic.h>
+
+#define PREFACE_BYTES 24
+/* Maximum number of frames that the library gets at once. It also bounds how many requests can come
+ * to nothing before the guard counts them. */
+#define FRAMES_AT_ONCE 100
+
+/* A call of the library's parser. The call may close the connection and free all of its state. */
+struct parsing {
+    const h2o_socket_t *socket;
+    bool closed;
+};
+
+static struct {
+    void (*http2_accept)(h2o_accept_ctx_t *, h2o_socket_t *, struct timeval);
+    void (*socket_read_start)(h2o_socket_t *, h2o_socket_cb);
+    void (*socket_close)(h2o_socket_t *);
+} library;
+static _Atomic(h2o_socket_cb) library_on_read;
+static _Thread_local bool accepting;
+static _Thread_local struct parsing *parsing;
+
+static struct guard *guard_of(const h2o_socket_t *socket)
+{
+    struct connection *connection = socket->on_close.data;
+
+    return &http_of(connection)->guard;
+}
+
+/* ---- Requests that come to nothing ---- */
+
+/* The number of streams that the library has ended because of what their clients sent. */
+static uint64_t streams_refused(const h2o_context_t *context)
+{
+    uint64_t n = 0;
+
+    for (size_t i = 0; i < H2O_HTTP2_ERROR_MAX; i++) {
+        n += context->http2.events.protocol_level_errors[i];
+    }
+    return n;
+}
+
+/* Counts requests that came to nothing. A request counts twice if it took a millisecond, because
+ * its answer was expensive. Returns false if there were too many in a short time. */
+static bool may_cancel(struct guard *guard, uint64_t n, uint64_t began_ms)
+{
+    uint64_t now_ms = clock_now_ms();
+    uint64_t took_ms = now_ms - began_ms;
+    uint64_t forgotten = (now_ms - guard->forgotten_ms) * GUARD_CANCELLED_PER_S_MAX / 1000;
+
+    if (forgotten > 0) {
+        guard->cancelled -= forgotten < guard->cancelled ? (uint32_t)forgotten : guard->cancelled;
+        guard->forgotten_ms = now_ms;
+    }
+    guard->cancelled += (uint32_t)(n + (took_ms < n ? took_ms : n));
+    return guard->cancelled <= GUARD_CANCELLED_MAX;
+}
+
+/* ---- The state of a connection ---- */
+
+/* Keeps the send windows of finished streams above zero.
+ *
+ * A stream that has sent everything stays in this list until the write is complete. If its window
+ * were used up, an assertion would fail as soon as anything opens the window.
+ */
+static void settle_windows(h2o_http2_conn_t *http2)
+{
+    const h2o_linklist_t *anchor = &http2->_write.streams_to_proceed;
+
+    for (h2o_linklist_t *link = anchor->next; link != anchor; link = link->next) {
+        h2o_http2_stream_t *stream = H2O_STRUCT_FROM_MEMBER(h2o_http2_stream_t, _refs.link, link);
+        if (stream->state == H2O_HTTP2_STREAM_STATE_END_STREAM &&
+            stream->output_window._avail <= 0) {
+            stream->output_window._avail = 1;
+        }
+    }
+}
+
+/* Ends a connection in the library's own way: it writes what waits, then GOAWAY, then closes. */
+static void connection_end(h2o_socket_t *socket, int error, const char *reason)
+{
+    h2o_http2_conn_t *http2 = socket->data;
+
+    buffers_tell_cut(socket->on_close.data, reason);
+    h2o_http2_encode_goaway_frame(&http2->_write.buf, http2->pull_stream_ids.max_open, -error,
+                                  h2o_iovec_init(reason, strlen(reason)));
+    h2o_http2_conn_request_write(http2);
+    http2->state = H2O_HTTP2_CONN_STATE_IS_CLOSING;
+}
+
+/* A connection that is closing takes no more input, which would only pile up. */
+static bool is_open(h2o_socket_t *socket)
+{
+    const h2o_http2_conn_t *http2 = socket->data;
+
+    if (http2->state < H2O_HTTP2_CONN_STATE_IS_CLOSING) {
+        return true;
+    }
+    h2o_buffer_consume(&socket->input, socket->input->size);
+    return false;
+}
+
+/* ---- Reading ---- */
+
+/* Frames at the start of the input that the library may get together. */
+struct harmless {
+    size_t bytes;
+    unsigned cancels;       /* Requests that the client cancels */
+    bool opens;             /* They may open windows, which must be settled first */
+    struct guard_unit next; /* The unit after them; GUARD_WAIT if there is none */
+};
+
+static struct harmless find_harmless(const h2o_socket_t *socket, size_t preface_bytes)
+{
+    const struct guard *guard = guard_of(socket);
+    const h2o_buffer_t *input = socket->input;
+    struct harmless found = {.bytes = preface_bytes, .next.kind = GUARD_WAIT};
+    bool closes = false; /* They may end streams, so that windows must be settled again */
+
+    for (unsigned i = 0; found.bytes < input->size; i++) {
+        uint8_t *frame = (uint8_t *)input->bytes + found.bytes;
+        struct guard_unit unit = guard_look(frame, input->size - found.bytes);
+        if (unit.kind == GUARD_WAIT) {
+            found.bytes = input->size;
+            break;
+        }
+        if (guard->takes_no_more && unit.bytes > 0 &&
+            guard_begins_after(frame, guard->last_stream)) {
+            unit.kind = GUARD_DROP;
+        }
+        if (unit.kind != GUARD_PASS || (unit.opens && closes) || i == FRAMES_AT_ONCE) {
+            found.next = unit;
+            break;
+        }
+        found.bytes += unit.bytes;
+        found.opens |= unit.opens;
+        found.cancels += unit.cancels;
+        closes |= unit.closes;
+    }
+    return found;
+}
+
+/* Lets the library parse the frames. The library frees an empty buffer, and waits if it has less
+ * than the head of a frame. So it also gets one byte of what follows. Returns false if the
+ * connection takes no more. */
+static bool input_parse(h2o_socket_t *socket, const struct harmless *frames)
+{
+    h2o_http2_conn_t *http2 = socket->data;
+    const h2o_context_t *context = http2->super.ctx;
+    size_t rest = socket->input->size - frames->bytes, hidden = rest > 0 ? rest - 1 : 0;
+    uint64_t refused = streams_refused(context), cancelled;
+    uint64_t began_ms = clock_now_ms();
+    struct parsing this = {.socket = socket}, *outer = parsing;
+
+    if (frames->opens) {
+        settle_windows(http2);
+    }
+    socket->input->size -= hidden;
+    parsing = &this;
+    atomic_load_explicit(&library_on_read, memory_order_relaxed)(socket, NULL);
+    parsing = outer;
+    if (this.closed) {
+        return false;
+    }
+    if (hidden > 0) {
+        socket->input->size += hidden;
+    }
+    cancelled = frames->cancels + streams_refused(context) - refused;
+    if (cancelled > 0 && is_open(socket) && !may_cancel(guard_of(socket), cancelled, began_ms)) {
+        connection_end(socket, H2O_HTTP2_ERROR_ENHANCE_YOUR_CALM,
+                       "too many requests were cancelled");
+    }
+    if (!is_open(socket)) {
+        return false;
+    }
+    struct connection *connection = socket->on_close.data;
+    answer_fields_resize(&http_of(connection)->answer_fields,
+                         http2->peer_settings.header_table_size);
+    return true;
+}
+
+const h2o_socket_t *guard_parsing(void)
+{
+    assert(parsing != NULL && !parsing->closed);
+    return parsing->socket;
+}
+
+static void on_read(h2o_socket_t *socket, const char *error)
+{
+    struct guard *guard = guard_of(socket);
+    size_t preface_bytes = guard->past_preface ? 0 : PREFACE_BYTES;
+
+    if (error != NULL) {
+        atomic_load_explicit(&library_on_read, memory_order_relaxed)(socket, error);
+        return;
+    }
+    if (!is_open(socket) || socket->input->size < preface_bytes) {
+        return;
+    }
+    guard->past_preface = true;
+    if (preface_bytes > 0 && guard_body_greet(socket->data)) {
+        h2o_buffer_consume(&socket->input, preface_bytes);
+        preface_bytes = 0;
+    }
+    for (;;) {
+        struct harmless frames = find_harmless(socket, preface_bytes);
+        if (frames.bytes > 0 && !input_parse(socket, &frames)) {
+            return;
+        }
+        preface_bytes = 0;
+        switch (frames.next.kind) {
+        case GUARD_PASS:
+            break;
+        case GUARD_DROP:
+            h2o_buffer_consume(&socket->input, frames.next.bytes);
+            break;
+        case GUARD_JOIN:
+            h2o_buffer_consume(&socket->input,
+                               guard_join((uint8_t *)socket->input->bytes, frames.next.bytes));
+            break;
+        case GUARD_REFUSE:
+            connection_end(socket, frames.next.error, frames.next.refusal);
+            h2o_buffer_consume(&socket->input, socket->input->size);
+            return;
+        case GUARD_WAIT:
+        case GUARD_HIDE:
+            return;
+        }
+    }
+}
+
+/* ---- Stopping ---- */
+
+void guard_stop_begin(struct loop *loop)
+{
+    h2o_context_request_shutdown(&loop->context);
+    h2o_timeout_unlink(&loop->context.http2._graceful_shutdown_timeout);
+}
+
+static void take_no_more(h2o_http2_conn_t *http2)
+{
+    static const char reason[] = "no more requests";
+    struct guard *guard = guard_of(http2->sock);
+
+    guard->takes_no_more = true;
+    guard->last_stream = http2->pull_stream_ids.max_open;
+    h2o_http2_encode_goaway_frame(&http2->_write.buf, guard->last_stream, H2O_HTTP2_ERROR_NONE,
+                                  h2o_iovec_init(reason, sizeof(reason) - 1));
+    h2o_http2_conn_request_write(http2);
+}
+
+void guard_stop_go_on(struct loop *loop)
+{
+    const h2o_linklist_t *anchor = &loop->context.http2._conns;
+
+    for (h2o_linklist_t *link = anchor->next; link != anchor; link = link->next) {
+        h2o_http2_conn_t *http2 = H2O_STRUCT_FROM_MEMBER(h2o_http2_conn_t, _conns, link);
+        if (http2->state != H2O_HTTP2_CONN_STATE_OPEN) {
+            continue;
+        }
+        if (!guard_of(http2->sock)->takes_no_more) {
+            take_no_more(http2);
+        } else if (http2->num_streams.pull.open == 0) {
+            /* In this state the library closes the connection after its next write. */
+            h2o_http2_conn_request_write(http2);
+            http2->state = H2O_HTTP2_CONN_STATE_HALF_CLOSED;
+        }
+    }
+}
+
+/* ---- Functions of libh2o that this program defines ---- */
+
+/* libh2o finds these functions only if they are visible. Else it silently uses its own. */
+#pragma GCC visibility push(default)
+
+void h2o_socket_read_start(h2o_socket_t *sock, h2o_socket_cb cb)
+{
+    if (accepting) {
+        atomic_store(&library_on_read, cb);
+    }
+    if (cb == atomic_load_explicit(&library_on_read, memory_order_relaxed)) {
+        cb = on_read;
+    }
+    struct connection *connection = sock->on_close.data;
+    const bool is_served = connection != NULL && connection->handshake == NULL;
+    library.socket_read_start(sock, is_served ? intake_reader(connection, cb) : cb);
+}
+
+void h2o_socket_close(h2o_socket_t *socket)
+{
+    if (parsing != NULL && parsing->socket == socket) {
+        parsing->closed = true;
+    }
+    struct tls_socket *tls = tls_socket_of(socket);
+    if (tls != NULL) {
+        tls_socket_free(tls);
+    }
+    library.socket_close(socket);
+}
+
+/* The library parses at once what came together with the preface. So this function hides that input
+ * from it for the moment. */
+void h2o_http2_accept(h2o_accept_ctx_t *ctx, h2o_socket_t *sock, struct timeval connected_at)
+{
+    size_t came = sock->input->size;
+
+    if (came > 0) {
+        sock->input->size = 0;
+    }
+    accepting = true;
+    library.http2_accept(ctx, sock, connected_at);
+    accepting = false;
+    if (came > 0) {
+        sock->input->size = came;
+        on_read(sock, NULL);
+    }
+}
+
+/* Refuses the upgrade from HTTP/1.1 to HTTP/2: the request is answered by HTTP/1.1, as the standard
+ * allows. The library would list the connection before it has a socket, and then crash. The
+ * connection stays open, because clients ask for the upgrade with each request. */
+int h2o_http2_handle_upgrade(h2o_req_t *request, struct timeval connected_at)
+{
+    ssize_t at = h2o_find_header(&request->headers, H2O_TOKEN_CONNECTION, -1);
+
+    (void)connected_at;
+    if (at >= 0 && !request->conn->ctx->shutdown_requested) {
+        const h2o_iovec_t *value = &request->headers.entries[at].value;
+        request->http1_is_persistent =
+            request->version > 0x100 &&
+            !h2o_contains_token(value->base, value->len, H2O_STRLIT("close"), ',');
+    }
+    return -1;
+}
+
+#pragma GCC visibility pop
+
+/* Runs before main(), so that no thread ever finds the pointers unset. */
+__attribute__((constructor)) static void find_library(void)
+{
+    /* From 32 MiB on, the library would put buffers into files in /tmp, and refuse bodies if it
+     * cannot. Here buffers are bounded, and stay in memory. */
+    h2o_socket_buffer_mmap_settings.threshold = SIZE_MAX;
+    *(void **)&library.http2_accept = dlsym(RTLD_NEXT, "h2o_http2_accept");
+    *(void **)&library.socket_read_start = dlsym(RTLD_NEXT, "h2o_socket_read_start");
+    *(void **)&library.socket_close = dlsym(RTLD_NEXT, "h2o_socket_close");
+}
+
+bool guard_is_linked(void)
+{
+    return guard_body_is_linked() && guard_clock_is_linked() && guard_expect_is_linked() &&
+           guard_http1_is_linked() && answer_fields_is_linked() && library.http2_accept != NULL &&
+           library.socket_read_start != NULL && library.socket_close != NULL &&
+           dlsym(RTLD_DEFAULT, "h2o_http2_accept") == (void *)h2o_http2_accept &&
+           dlsym(RTLD_DEFAULT, "h2o_socket_read_start") == (void *)h2o_socket_read_start &&
+           dlsym(RTLD_DEFAULT, "h2o_socket_close") == (void *)h2o_socket_close &&
+           dlsym(RTLD_DEFAULT, "h2o_http2_handle_upgrade") == (void *)h2o_http2_handle_upgrade;
+}

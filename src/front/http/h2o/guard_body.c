@@ -1,0 +1,162 @@
+/* See guard_body.h. The library calls h2o_http2_decode_data_payload() for each DATA frame, before
+ * it checks the size of the body. HTTP/2's windows count the whole frame, so that the client can go
+ * on sending. Endpoints accept far less than the library, so that no endpoint takes a shortened
+ * body for a complete one. Runs on the connection's loop. */
+#include "front/http/h2o/guard_body.h"
+
+#include "front/http/h2o/guard.h"
+#include "front/http/intake.h"
+#include "front/loop/loop.h"
+
+#include <h2o/http2_internal.h>
+
+#include <assert.h>
+#include <dlfcn.h>
+
+/* What a client may send on a stream before the body has room. It is the default of HTTP/2. */
+#define WINDOW_BYTES 65535
+
+/* With the library's arguments. */
+static int (*library_decode)(h2o_http2_data_payload_t *, const h2o_http2_frame_t *, const char **);
+
+const char *guard_body_at_least(const h2o_req_t *req)
+{
+    bool may_be_cut = req->version >= 0x200 &&
+                      req->entity.len >= req->conn->ctx->globalconf->max_request_entity_size;
+
+    return may_be_cut ? "at least " : "";
+}
+
+/* Keeps only as much of the payload as the library has room for. */
+static void cut_payload(h2o_http2_stream_t *stream, size_t bytes_max,
+                        h2o_http2_data_payload_t *payload)
+{
+    size_t room = bytes_max - stream->_req_body->size;
+
+    if (payload->length > room) {
+        payload->length = room;
+        stream->_expected_content_length = SIZE_MAX; /* Not to be compared with the rest */
+    }
+}
+
+/* A body that comes in one frame takes only its size. The library would give it 8 KiB. Buffers of this
+ * prototype are not kept for later, so that all threads can share it. */
+static void buffer_fit(h2o_http2_stream_t *stream, const h2o_http2_frame_t *frame)
+{
+    static h2o_buffer_prototype_t fitting = {._initial_buf = {.capacity = 1}};
+
+    if (stream->_req_body->bytes == NULL && (frame->flags & H2O_HTTP2_FRAME_FLAG_END_STREAM) != 0) {
+        h2o_buffer_init(&stream->_req_body, &fitting);
+    }
+}
+
+/* ---- Flow control ---- */
+
+/* Lives in the request's pool. */
+struct body {
+    struct room room; /* First */
+    h2o_http2_stream_t *stream;
+};
+
+bool guard_body_greet(struct st_h2o_http2_conn_t *http2)
+{
+    static const char window[] = {
+        0, 4, 0, 0, (char)(WINDOW_BYTES >> 8), (char)(WINDOW_BYTES & 255)};
+    const h2o_buffer_t *input = http2->sock->input;
+    const char *unused;
+
+    if (http2->_read_expect(http2, (const uint8_t *)input->bytes, input->size, &unused) < 0) {
+        return false;
+    }
+    /* The library has just written its settings. The last of them is the window of streams. */
+    char *setting = http2->_write.buf->bytes + http2->_write.buf->size - sizeof(window);
+    assert(memcmp(setting, window, 2) == 0);
+    memcpy(setting, window, sizeof(window));
+    return true;
+}
+
+static void body_wait_ended(struct room *room, bool is_granted)
+{
+    h2o_http2_stream_t *stream = ((struct body *)room)->stream;
+    h2o_http2_conn_t *http2 = (h2o_http2_conn_t *)stream->req.conn;
+
+    if (stream->state != H2O_HTTP2_STREAM_STATE_RECV_BODY ||
+        http2->state == H2O_HTTP2_CONN_STATE_IS_CLOSING) {
+        return;
+    }
+    h2o_http2_conn_request_write(http2);
+    if (!is_granted) {
+        h2o_http2_encode_rst_stream_frame(&http2->_write.buf, stream->stream_id,
+                                          -H2O_HTTP2_ERROR_REFUSED_STREAM);
+        h2o_http2_stream_reset(http2, stream);
+        return;
+    }
+    if (room->bytes == stream->_expected_content_length && room->bytes > stream->_req_body->size) {
+        intake_buffer_fit(&stream->_req_body, room->bytes);
+    }
+    /* From now on the client has the window that the library believes it has. */
+    h2o_http2_encode_window_update_frame(
+        &http2->_write.buf, stream->stream_id,
+        (int32_t)(H2O_HTTP2_SETTINGS_HOST.initial_window_size - WINDOW_BYTES));
+}
+
+static void body_disposed(void *pointer)
+{
+    room_leave(pointer);
+}
+
+/* A body asks for room with the frame that uses up half of its first window. */
+static void body_ask(h2o_http2_conn_t *http2, h2o_http2_stream_t *stream,
+                     const h2o_http2_frame_t *frame)
+{
+    const size_t came = H2O_HTTP2_SETTINGS_HOST.initial_window_size -
+                        (size_t)h2o_http2_window_get_window(&stream->input_window);
+    struct connection *connection = http2->sock->on_close.data;
+
+    if (came >= WINDOW_BYTES / 2 || came + frame->length < WINDOW_BYTES / 2 ||
+        stream->_req_body->size > came || (frame->flags & H2O_HTTP2_FRAME_FLAG_END_STREAM) != 0) {
+        return;
+    }
+    const size_t length = stream->_expected_content_length;
+    const size_t most = http2->super.ctx->globalconf->max_request_entity_size;
+    struct body *body = h2o_mem_alloc_shared(&stream->req.pool, sizeof(*body), body_disposed);
+    *body = (struct body){.room.sender = connection, .stream = stream};
+    if (room_ask(&body->room, connection->loop,
+                 length == SIZE_MAX || length == 0 ? intake_body_bytes_max(connection->loop->server)
+                 : length < most                   ? length
+                                                   : most,
+                 body_wait_ended)) {
+        body_wait_ended(&body->room, true);
+    }
+}
+
+/* libh2o finds these functions only if they are visible. */
+#pragma GCC visibility push(default)
+
+int h2o_http2_decode_data_payload(h2o_http2_data_payload_t *payload, const h2o_http2_frame_t *frame,
+                                  const char **err_desc)
+{
+    int error = library_decode(payload, frame, err_desc);
+    h2o_http2_conn_t *http2 = guard_parsing()->data;
+    h2o_http2_stream_t *stream = h2o_http2_conn_get_stream(http2, frame->stream_id);
+
+    if (error == 0 && stream != NULL && stream->state == H2O_HTTP2_STREAM_STATE_RECV_BODY) {
+        body_ask(http2, stream, frame);
+        cut_payload(stream, http2->super.ctx->globalconf->max_request_entity_size, payload);
+        buffer_fit(stream, frame);
+    }
+    return error;
+}
+
+#pragma GCC visibility pop
+
+__attribute__((constructor)) static void find_library(void)
+{
+    *(void **)&library_decode = dlsym(RTLD_NEXT, "h2o_http2_decode_data_payload");
+}
+
+bool guard_body_is_linked(void)
+{
+    return library_decode != NULL && dlsym(RTLD_DEFAULT, "h2o_http2_decode_data_payload") ==
+                                         (void *)h2o_http2_decode_data_payload;
+}

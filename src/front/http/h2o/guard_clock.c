@@ -1,0 +1,82 @@
+/* See guard_clock.h. The library asks for the time with gettimeofday(), which this file defines for
+ * the whole program. All other callers get the wall clock as usual. Any thread. */
+#include "front/http/h2o/guard_clock.h"
+
+#define H2O_USE_LIBUV 0
+#include <h2o.h>
+
+#include <dlfcn.h>
+#include <link.h>
+#include <stdint.h>
+#include <sys/time.h>
+#include <time.h>
+
+/* The library subtracts timeouts from the time. So the time must not be near 0, as the monotonic
+ * clock is after a boot. */
+#define SINCE_BOOT_S_MIN 1000000000
+
+static struct {
+    uintptr_t begin, end; /* Address range of the library's code */
+    void (*update_timestamp_cache)(h2o_context_t *);
+} library;
+static _Thread_local bool writes_date;
+
+/* libh2o finds these functions only if they are visible. */
+#pragma GCC visibility push(default)
+/* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name): the system's own are reserved
+ */
+
+int gettimeofday(struct timeval *restrict ret_now, void *restrict zone)
+{
+    uintptr_t caller = (uintptr_t)__builtin_return_address(0);
+    bool for_timers = caller >= library.begin && caller < library.end && !writes_date;
+    struct timespec now;
+
+    (void)zone; /* Obsolete */
+    clock_gettime(for_timers ? CLOCK_MONOTONIC : CLOCK_REALTIME, &now);
+    ret_now->tv_sec = now.tv_sec + (for_timers ? SINCE_BOOT_S_MIN : 0);
+    ret_now->tv_usec = now.tv_nsec / 1000;
+    return 0;
+}
+
+/* Gives the library the wall clock for the date in answers. */
+void h2o_context_update_timestamp_cache(h2o_context_t *context)
+{
+    writes_date = true;
+    library.update_timestamp_cache(context);
+    writes_date = false;
+}
+
+/* NOLINTEND(readability-inconsistent-declaration-parameter-name) */
+#pragma GCC visibility pop
+
+static int find_code(struct dl_phdr_info *object, size_t size, void *function)
+{
+    (void)size;
+    for (size_t i = 0; i < object->dlpi_phnum; i++) {
+        const ElfW(Phdr) *segment = &object->dlpi_phdr[i];
+        uintptr_t begin = object->dlpi_addr + segment->p_vaddr, end = begin + segment->p_memsz;
+        if (segment->p_type == PT_LOAD && (uintptr_t)function >= begin &&
+            (uintptr_t)function < end) {
+            library.begin = begin;
+            library.end = end;
+            return 1;
+        }
+    }
+    return 0;
+}
+
+__attribute__((constructor)) static void find_library(void)
+{
+    void *function = dlsym(RTLD_NEXT, "h2o_context_update_timestamp_cache");
+
+    *(void **)&library.update_timestamp_cache = function;
+    dl_iterate_phdr(find_code, function);
+}
+
+bool guard_clock_is_linked(void)
+{
+    return library.end != 0 && dlsym(RTLD_DEFAULT, "gettimeofday") == (void *)gettimeofday &&
+           dlsym(RTLD_DEFAULT, "h2o_context_update_timestamp_cache") ==
+               (void *)h2o_context_update_timestamp_cache;
+}

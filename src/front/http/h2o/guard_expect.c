@@ -1,0 +1,87 @@
+/* See guard_expect.h. The library calls h2o_hpack_parse_headers() for the fields of each request.
+ * If the client asks, this file writes the 100 at once. That is safe: the body is still to come, so
+ * that no part of the final answer has been written. Runs on the connection's loop.
+ *
+ * repeated_field.h uses the same call. */
+#include "front/http/h2o/guard_expect.h"
+
+#include "front/http/connection.h"
+#include "front/http/h2o/repeated_field.h"
+#include "front/loop/loop.h"
+
+#include <dlfcn.h>
+#include <h2o/http2_internal.h>
+#include <string.h>
+
+/* Parses the fields of a request, with the library's arguments. */
+typedef int parse(h2o_req_t *, h2o_hpack_header_table_t *, const uint8_t *, size_t, int *, size_t *,
+                  h2o_cache_digests_t **, const char **);
+
+static parse *library_parse;
+
+static bool is_asking(const h2o_req_t *req)
+{
+    ssize_t at = h2o_find_header(&req->headers, H2O_TOKEN_EXPECT, -1);
+
+    return at != -1 && h2o_lcstris(req->headers.entries[at].value.base,
+                                   req->headers.entries[at].value.len, H2O_STRLIT("100-continue"));
+}
+
+static void write_continue(h2o_http2_conn_t *http2, uint32_t stream_id)
+{
+    /* The name is the 8th entry of HPACK's static table. The client's own table stays unchanged. */
+    static const uint8_t status[] = {0x08, 3, '1', '0', '0'};
+    struct connection *connection = http2->sock->on_close.data;
+    uint8_t fields[ANSWER_FIELDS_BEGIN_BYTES_MAX + sizeof(status)];
+    size_t n = answer_fields_begin(&http_of(connection)->answer_fields,
+                                   http2->peer_settings.header_table_size, fields);
+    h2o_iovec_t frame;
+
+    memcpy(fields + n, status, sizeof(status));
+    n += sizeof(status);
+    frame = h2o_buffer_reserve(&http2->_write.buf, H2O_HTTP2_FRAME_HEADER_SIZE + n);
+    h2o_http2_encode_frame_header((uint8_t *)frame.base, n, H2O_HTTP2_FRAME_TYPE_HEADERS,
+                                  H2O_HTTP2_FRAME_FLAG_END_HEADERS, (int32_t)stream_id);
+    memcpy(frame.base + H2O_HTTP2_FRAME_HEADER_SIZE, fields, n);
+    http2->_write.buf->size += H2O_HTTP2_FRAME_HEADER_SIZE + n;
+    h2o_http2_conn_request_write(http2);
+}
+
+/* libh2o finds these functions only if they are visible. */
+#pragma GCC visibility push(default)
+
+int h2o_hpack_parse_headers(h2o_req_t *req, h2o_hpack_header_table_t *header_table,
+                            const uint8_t *src, size_t len, int *pseudo_header_exists_map,
+                            size_t *content_length, h2o_cache_digests_t **digests,
+                            const char **err_desc)
+{
+    struct connection *connection = ((h2o_http2_conn_t *)req->conn)->sock->on_close.data;
+    const size_t parsed = repeated_field_find(connection, src, len);
+    int error = library_parse(req, header_table, src, parsed, pseudo_header_exists_map,
+                              content_length, digests, err_desc);
+    bool is_trailer = pseudo_header_exists_map == NULL;
+
+    if (error == 0) {
+        repeated_field_settle(connection, req, src, len, parsed);
+    }
+    if (error == 0 && !is_trailer && is_asking(req)) {
+        const h2o_http2_stream_t *stream = H2O_STRUCT_FROM_MEMBER(h2o_http2_stream_t, req, req);
+        if (stream->_req_body != NULL) { /* The body is still to come */
+            write_continue((h2o_http2_conn_t *)req->conn, stream->stream_id);
+        }
+    }
+    return error;
+}
+
+#pragma GCC visibility pop
+
+__attribute__((constructor)) static void find_library(void)
+{
+    *(void **)&library_parse = dlsym(RTLD_NEXT, "h2o_hpack_parse_headers");
+}
+
+bool guard_expect_is_linked(void)
+{
+    return library_parse != NULL &&
+           dlsym(RTLD_DEFAULT, "h2o_hpack_parse_headers") == (void *)h2o_hpack_parse_headers;
+}

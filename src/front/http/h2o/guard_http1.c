@@ -1,0 +1,184 @@
+/* See guard_http1.h. libh2o has a copy of picohttpparser, and calls two of its functions. This file
+ * replaces the function for chunked bodies. It calls the original function for requests, and then
+ * checks the result. The only state is the library's own state of a body. */
+#include "front/http/h2o/guard_http1.h"
+
+#include "base/number.h"
+
+#include <dlfcn.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+#include <sys/types.h>
+
+/* Limit for the bytes of one chunked body that are neither data nor chunk lengths. */
+#define EXTRA_BYTES_MAX 16384
+#define DIGITS_MAX      16
+
+enum { MALFORMED = -1, INCOMPLETE = -2 };
+
+/* The struct of picohttpparser. */
+struct phr_header {
+    const char *name; /* NULL: this line continues the one before */
+    size_t name_len;
+    const char *value;
+    size_t value_len;
+};
+
+enum state {
+    LENGTH, /* Of a chunk, in hexadecimal digits */
+    EXTENSION,
+    LENGTH_END,
+    DATA,
+    DATA_END_1,
+    DATA_END_2,
+    TRAILER_BEGIN,
+    TRAILER,
+    TRAILER_END,
+    LAST_END,
+};
+
+/* Replaces picohttpparser's struct. The library has filled it with zeros, except for one flag. */
+struct phr_chunked_decoder {
+    size_t left; /* Rest of the current chunk */
+    char takes_trailer;
+    uint8_t digits, state;
+    uint16_t extra;
+};
+_Static_assert(sizeof(struct phr_chunked_decoder) == 16, "the library has room for 16 bytes");
+
+typedef int parse_request(const char *, size_t, const char **, size_t *, const char **, size_t *,
+                          int *, struct phr_header *, size_t *, size_t);
+ssize_t phr_decode_chunked(struct phr_chunked_decoder *decoder, char *bytes, size_t *n);
+parse_request phr_parse_request;
+
+static parse_request *library_parse;
+
+/* ---- Requests ---- */
+
+static bool is_blank(char c)
+{
+    return c == ' ' || c == '\t';
+}
+
+/* Removes blanks after values. Returns false if a line continues the one before it. */
+static bool headers_tidy(struct phr_header *headers, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (headers[i].name == NULL) {
+            return false;
+        }
+        while (headers[i].value_len > 0 && is_blank(headers[i].value[headers[i].value_len - 1])) {
+            headers[i].value_len--;
+        }
+    }
+    return true;
+}
+
+/* ---- Chunks ---- */
+
+static int after_length(const struct phr_chunked_decoder *decoder, char c)
+{
+    if (decoder->digits == 0) {
+        return MALFORMED;
+    }
+    return c == '\r' ? LENGTH_END : c == ';' || is_blank(c) ? EXTENSION : MALFORMED;
+}
+
+/* Handles one byte that is not data. Returns the next state, or MALFORMED. */
+static int next_state(struct phr_chunked_decoder *decoder, char c)
+{
+    int value = number_of_hex_digit(c);
+
+    switch ((enum state)decoder->state) {
+    case LENGTH:
+        if (value < 0) {
+            return after_length(decoder, c);
+        }
+        decoder->left = decoder->left << 4 | (size_t)value;
+        return ++decoder->digits > DIGITS_MAX ? MALFORMED : LENGTH;
+    case EXTENSION:
+    case TRAILER:
+        if (c == '\r') {
+            return decoder->state == EXTENSION ? LENGTH_END : TRAILER_END;
+        }
+        return c == '\n' || ++decoder->extra > EXTRA_BYTES_MAX ? MALFORMED : decoder->state;
+    case LENGTH_END:
+        decoder->digits = 0;
+        return c != '\n' ? MALFORMED : decoder->left > 0 ? DATA : TRAILER_BEGIN;
+    case DATA_END_1:
+        return c == '\r' ? DATA_END_2 : MALFORMED;
+    case DATA_END_2:
+        return c == '\n' ? LENGTH : MALFORMED;
+    case TRAILER_BEGIN:
+        return c == '\r' ? LAST_END : c == '\n' ? MALFORMED : TRAILER;
+    case TRAILER_END:
+        return c == '\n' ? TRAILER_BEGIN : MALFORMED;
+    case LAST_END:
+    case DATA:
+        break;
+    }
+    return MALFORMED;
+}
+
+/* ---- Functions of libh2o that this program defines ---- */
+
+/* libh2o finds these functions only if they are visible. */
+#pragma GCC visibility push(default)
+
+int phr_parse_request(const char *bytes, size_t n, const char **ret_method, size_t *ret_method_len,
+                      const char **ret_path, size_t *ret_path_len, int *ret_minor_version,
+                      struct phr_header *headers, size_t *n_headers, size_t n_before)
+{
+    int length = library_parse(bytes, n, ret_method, ret_method_len, ret_path, ret_path_len,
+                               ret_minor_version, headers, n_headers, n_before);
+
+    if (length > 0 &&
+        (*ret_method_len == 0 || *ret_path_len == 0 || !headers_tidy(headers, *n_headers))) {
+        return MALFORMED;
+    }
+    return length;
+}
+
+/* Moves the data of the chunks to the front of `bytes`, and sets *n to its length. Returns the
+ * number of bytes after the body, or INCOMPLETE or MALFORMED. */
+ssize_t phr_decode_chunked(struct phr_chunked_decoder *decoder, char *bytes, size_t *n)
+{
+    size_t from = 0, to = 0;
+    int state = decoder->state;
+
+    while (from < *n && state != MALFORMED) {
+        if (state == DATA) {
+            size_t part = decoder->left < *n - from ? decoder->left : *n - from;
+            memmove(bytes + to, bytes + from, part);
+            from += part;
+            to += part;
+            decoder->left -= part;
+            state = decoder->left > 0 ? DATA : DATA_END_1;
+        } else if (state == LAST_END && bytes[from] == '\n') {
+            size_t rest = *n - from - 1;
+            memmove(bytes + to, bytes + from + 1, rest);
+            *n = to;
+            return (ssize_t)rest;
+        } else {
+            state = next_state(decoder, bytes[from++]);
+        }
+        decoder->state = (uint8_t)state;
+    }
+    *n = to;
+    return state == MALFORMED ? MALFORMED : INCOMPLETE;
+}
+
+#pragma GCC visibility pop
+
+__attribute__((constructor)) static void find_library(void)
+{
+    *(void **)&library_parse = dlsym(RTLD_NEXT, "phr_parse_request");
+}
+
+bool guard_http1_is_linked(void)
+{
+    return library_parse != NULL &&
+           dlsym(RTLD_DEFAULT, "phr_parse_request") == (void *)phr_parse_request &&
+           dlsym(RTLD_DEFAULT, "phr_decode_chunked") == (void *)phr_decode_chunked;
+}

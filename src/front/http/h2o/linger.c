@@ -1,0 +1,112 @@
+/* See linger.h. A second descriptor keeps the socket open after libh2o has closed its own. */
+#include "front/http/h2o/linger.h"
+
+#include "base/clock.h"
+#include "front/loop/loop.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* Long enough for a large body, because some clients send everything before they read. */
+#define LINGER_MS_MAX 10000
+/* Limit for one loop. Beyond it, the oldest one is closed. */
+#define LINGERING_MAX 64
+/* Discarded in one turn, so that other connections get theirs. */
+#define DISCARD_BYTES_MAX (4u << 20)
+
+struct lingering {
+    struct loop *loop;
+    h2o_socket_t *socket;
+    uint64_t until_ms;
+    struct lingering *older, *newer;
+};
+
+static void lingering_end(struct loop *loop, struct lingering *linger)
+{
+    h2o_socket_close(linger->socket);
+    assert((linger->older == NULL) == (linger == loop->lingering.oldest));
+    if (linger->older != NULL) {
+        linger->older->newer = linger->newer;
+    } else {
+        loop->lingering.oldest = linger->newer;
+    }
+    if (linger->newer != NULL) {
+        linger->newer->older = linger->older;
+    } else {
+        loop->lingering.newest = linger->older;
+    }
+    loop->lingering.n--;
+    free(linger);
+}
+
+/* For TCP the kernel discards the bytes without a copy. A function of its own, because
+ * tests/lib/sanitizer/tsan.supp names it. */
+static __attribute__((noinline)) ssize_t bytes_discard(int fd)
+{
+    return recv(fd, NULL, DISCARD_BYTES_MAX, MSG_TRUNC | MSG_DONTWAIT);
+}
+
+static void on_readable(h2o_socket_t *socket, const char *error)
+{
+    ssize_t n = error != NULL ? 0 : bytes_discard(h2o_socket_get_fd(socket));
+
+    if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
+        struct lingering *linger = socket->data;
+        lingering_end(linger->loop, linger);
+    }
+}
+
+void linger_prepare(struct connection *connection)
+{
+    if (connection->lingering_fd < 0) {
+        connection->lingering_fd = fcntl(h2o_socket_get_fd(connection->socket), F_DUPFD_CLOEXEC, 0);
+    }
+}
+
+void linger_begin(struct connection *connection)
+{
+    struct loop *loop = connection->loop;
+    struct lingering *linger;
+
+    if (connection->lingering_fd < 0) {
+        return;
+    }
+    linger = malloc(sizeof(*linger));
+    if (linger == NULL || shutdown(connection->lingering_fd, SHUT_WR) != 0) {
+        close(connection->lingering_fd);
+        free(linger);
+        return;
+    }
+    *linger = (struct lingering){
+        .loop = loop,
+        .socket = h2o_evloop_socket_create(loop->context.loop, connection->lingering_fd,
+                                           H2O_SOCKET_FLAG_DONT_READ),
+        .until_ms = clock_now_ms() + LINGER_MS_MAX,
+        .older = loop->lingering.newest,
+    };
+    linger->socket->data = linger;
+    *(linger->older != NULL ? &linger->older->newer : &loop->lingering.oldest) = linger;
+    loop->lingering.newest = linger;
+    h2o_socket_read_start(linger->socket, on_readable);
+    if (++loop->lingering.n > LINGERING_MAX) {
+        lingering_end(loop, loop->lingering.oldest);
+    }
+}
+
+void linger_check(struct loop *loop)
+{
+    while (loop->lingering.oldest != NULL && loop->lingering.oldest->until_ms <= clock_now_ms()) {
+        lingering_end(loop, loop->lingering.oldest);
+    }
+}
+
+void linger_end_all(struct loop *loop)
+{
+    while (loop->lingering.oldest != NULL) {
+        lingering_end(loop, loop->lingering.oldest);
+    }
+}

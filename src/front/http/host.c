@@ -1,0 +1,109 @@
+/* See host.h. Programs may use any name, and pass after one look at their headers. */
+#include "front/http/host.h"
+
+#include "front/http/respond.h"
+#include "front/loop/caller.h"
+#include "front/loop/tls_socket.h"
+
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <string.h>
+
+/* A page can change Accept-Language, but cannot remove it. Some browsers let it replace User-Agent. It can
+ * neither add nor remove the Sec-Fetch headers, which a browser sends together or not at all. Node's fetch
+ * sends Accept-Language with Sec-Fetch-Mode alone, and PowerShell calls itself Mozilla. */
+static bool is_from_browser(const h2o_req_t *req)
+{
+    bool has_language = false, has_mode = false, has_origin = false, is_mozilla = false;
+
+    for (size_t i = 0; i < req->headers.size; i++) {
+        const h2o_iovec_t *name = req->headers.entries[i].name;
+        const h2o_iovec_t *value = &req->headers.entries[i].value;
+        if (name == &H2O_TOKEN_USER_AGENT->buf && value->len >= 8 &&
+            memcmp(value->base, "Mozilla/", 8) == 0) {
+            if (memmem(value->base, value->len, H2O_STRLIT("Gecko")) != NULL) {
+                return true;
+            }
+            is_mozilla = true;
+        } else if (name == &H2O_TOKEN_ACCEPT_LANGUAGE->buf) {
+            has_language = true;
+        } else if (h2o_memis(name->base, name->len, H2O_STRLIT("origin"))) {
+            has_origin = true;
+        } else if (h2o_memis(name->base, name->len, H2O_STRLIT("sec-fetch-mode"))) {
+            has_mode = true;
+        } else if (h2o_memis(name->base, name->len, H2O_STRLIT("sec-fetch-site"))) {
+            return true;
+        }
+    }
+    return is_mozilla ? has_language || has_origin : has_language && !has_mode;
+}
+
+/* The host of HOST[:PORT], without brackets and without a dot at its end. */
+static h2o_iovec_t host_of(const char *text, size_t n)
+{
+    const bool has_brackets = n > 0 && *text == '[';
+    const char *end = n > 0 ? memchr(text, has_brackets ? ']' : ':', n) : NULL;
+    const h2o_iovec_t host = h2o_iovec_init(
+        text + has_brackets, (end != NULL ? (size_t)(end - text) : n) - has_brackets);
+
+    return h2o_iovec_init(host.base, host.len - (host.len > 0 && host.base[host.len - 1] == '.'));
+}
+
+/* `list` has hosts or addresses, separated by commas. It may be NULL. */
+static bool is_listed(const char *list, h2o_iovec_t host)
+{
+    while (list != NULL && *list != '\0') {
+        const size_t length = strcspn(list, ",");
+        const h2o_iovec_t listed = host_of(list, length);
+        if (h2o_memis(list, length, H2O_STRLIT("*")) ||
+            (listed.len == host.len && strncasecmp(listed.base, host.base, host.len) == 0)) {
+            return true;
+        }
+        list += length + (list[length] == ',');
+    }
+    return false;
+}
+
+/* No stranger's name server decides where such a host is. */
+static bool is_fixed(h2o_req_t *req, h2o_iovec_t host)
+{
+    const char *text = h2o_strdup(&req->pool, host.base, host.len).base;
+    const char *dot = strrchr(text, '.');
+    struct in6_addr address;
+
+    return strcasecmp(dot != NULL ? dot + 1 : text, "localhost") == 0 ||
+           inet_pton(AF_INET, text, &address) == 1 || inet_pton(AF_INET6, text, &address) == 1;
+}
+
+static bool is_own(const struct http_server_options *options, h2o_iovec_t host)
+{
+    return is_listed(options->allowed_hosts, host) || is_listed(options->listen, host) ||
+           is_listed(options->address, host) || is_listed(options->second_listen, host) ||
+           is_listed(options->etcd_listen, host) || is_listed(options->etcd_address, host);
+}
+
+/* With users only on request: a page then gets no more than the rights of the user anonymous. */
+static bool is_checked(const h2o_req_t *req, struct loop *loop)
+{
+    const char *allowed = loop->server->options.allowed_hosts;
+
+    return tls_socket_of(req->conn->callbacks->get_socket(req->conn)) == NULL &&
+           (!loop_grants(loop)->enabled || (allowed != NULL && *allowed != '\0'));
+}
+
+bool host_admit(h2o_req_t *req, struct loop *loop)
+{
+    if (!is_from_browser(req) || !is_checked(req, loop)) {
+        return true;
+    }
+    const h2o_iovec_t host = host_of(req->input.authority.base, req->input.authority.len);
+    if (is_fixed(req, host) || is_own(&loop->server->options, host)) {
+        return true;
+    }
+    char message[256];
+    snprintf(message, sizeof(message),
+             "browsers may not reach this node by the name %.*s: add it to http-allowed-hosts",
+             (int)(host.len < 100 ? host.len : 100), host.base);
+    respond_error(req, loop, 421, "host_not_allowed", message, OUTCOME_NOT_APPLIED);
+    return false;
+}

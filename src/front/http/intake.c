@@ -1,0 +1,210 @@
+/* See intake.h. While libh2o reads an HTTP/1 connection, its input begins with the head of the request. */
+#include "front/http/intake.h"
+
+#include "front/http/connection.h"
+#include "front/http/h2o/early_redirect.h"
+#include "front/http/h2o/framing.h"
+#include "front/loop/loop.h"
+#include "front/loop/tls_socket.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <sys/socket.h>
+
+/* For one read of a connection that parses its input at once, or that has room for it. */
+#define STEP_BYTES (128u << 10)
+/* libh2o keeps so much of a buffer free. */
+#define SPARE_BYTES 4096
+/* As the length of a body without bytes, it marks a refused request. */
+#define REFUSED_LENGTH (SIZE_MAX - 1)
+
+void intake_buffer_fit(h2o_buffer_t **buffer, size_t capacity)
+{
+    const h2o_buffer_t *old = *buffer;
+    h2o_buffer_t *fitted = h2o_mem_alloc(sizeof(*fitted) + capacity);
+
+    assert(capacity >= old->size && capacity > 0);
+    *fitted = (h2o_buffer_t){
+        .capacity = capacity,
+        .size = old->size,
+        .bytes = fitted->_buf,
+        ._prototype = old->bytes != NULL
+                          ? old->_prototype
+                          : H2O_STRUCT_FROM_MEMBER(h2o_buffer_prototype_t, _initial_buf, *buffer),
+        ._fd = -1};
+    if (old->bytes != NULL) {
+        memcpy(fitted->bytes, old->bytes, old->size);
+    }
+    h2o_buffer_dispose(buffer);
+    *buffer = fitted;
+}
+
+size_t intake_body_bytes_max(const struct http_server *server)
+{
+    const struct http_server_options *options = &server->options;
+
+    return options->max_body_bytes > options->max_value_bytes ? options->max_body_bytes
+                                                              : options->max_value_bytes;
+}
+
+/* ---- Bodies of HTTP/1 ---- */
+
+static bool is_http1(const struct connection *connection)
+{
+    return !http_of(connection)->guard.past_preface && connection->grpc == NULL &&
+           connection->websocket == NULL;
+}
+
+static void body_fit(struct connection *connection)
+{
+    h2o_buffer_t **input = &connection->socket->input;
+
+    if (http_of(connection)->intake.body.bytes > (*input)->capacity) {
+        intake_buffer_fit(input, http_of(connection)->intake.body.bytes + SPARE_BYTES);
+    }
+}
+
+static void body_wait_ended(struct room *room, bool is_granted)
+{
+    struct connection *connection = room->sender;
+
+    if (is_granted) {
+        body_fit(connection);
+        h2o_socket_read_start(connection->socket, http_of(connection)->intake.on_read);
+    } else {
+        early_answer(early_request_find(connection->socket), REFUSED_LENGTH);
+    }
+}
+
+void intake_abandon(struct connection *connection)
+{
+    if (room_waits(&http_of(connection)->intake.body)) {
+        room_leave(&http_of(connection)->intake.body);
+        h2o_socket_read_start(connection->socket, http_of(connection)->intake.on_read);
+    }
+}
+
+size_t intake_allowance(struct connection *connection)
+{
+    const h2o_buffer_t *input = connection->socket->input;
+    struct room *body = &http_of(connection)->intake.body;
+
+    if (!is_http1(connection) || body->is_granted) {
+        return STEP_BYTES;
+    }
+    if (input->size < INTAKE_FREE_BYTES) {
+        return INTAKE_FREE_BYTES;
+    }
+    const size_t bytes = framing_request_bytes(input->bytes, input->size,
+                                               intake_body_bytes_max(connection->loop->server));
+    if (bytes <= input->size || connection->cut) {
+        return INTAKE_FREE_BYTES; /* libh2o limits the head */
+    }
+    body->sender = connection;
+    if (room_ask(body, connection->loop, bytes, body_wait_ended)) {
+        body_fit(connection);
+        return STEP_BYTES;
+    }
+    h2o_socket_read_stop(connection->socket);
+    return 0;
+}
+
+static void body_disposed(void *pointer)
+{
+    room_leave(*(struct room **)pointer);
+}
+
+void intake_complete(h2o_req_t *req)
+{
+    struct connection *connection = req->conn->callbacks->get_socket(req->conn)->on_close.data;
+
+    if (http_of(connection)->intake.body.is_granted) {
+        struct room **hook = h2o_mem_alloc_shared(&req->pool, sizeof(*hook), body_disposed);
+        *hook = &http_of(connection)->intake.body;
+    }
+}
+
+bool intake_is_refused(const h2o_req_t *req)
+{
+    return req->entity.base == NULL && req->entity.len == REFUSED_LENGTH;
+}
+
+/* ---- Reading without TLS ---- */
+
+/* These two return as recv(). A request that waits keeps its buffer, so the first one makes it no larger than the
+ * request. */
+static ssize_t first_receive(h2o_socket_t *socket)
+{
+    char bytes[INTAKE_FREE_BYTES];
+    const ssize_t n = recv(h2o_socket_get_fd(socket), bytes, sizeof(bytes), MSG_DONTWAIT);
+
+    if (n > 0) {
+        intake_buffer_fit(&socket->input, (size_t)n);
+        memcpy(socket->input->bytes, bytes, (size_t)n);
+        socket->input->size = (size_t)n;
+    }
+    return n;
+}
+
+static ssize_t more_receive(h2o_socket_t *socket, size_t allowance)
+{
+    for (size_t total = 0;;) {
+        const h2o_iovec_t space = h2o_buffer_reserve(&socket->input, SPARE_BYTES);
+        const size_t wanted = space.len < allowance - total ? space.len : allowance - total;
+        const ssize_t n = recv(h2o_socket_get_fd(socket), space.base, wanted, MSG_DONTWAIT);
+        if (n <= 0) {
+            return total > 0 ? (ssize_t)total : n;
+        }
+        socket->input->size += (size_t)n;
+        total += (size_t)n;
+        if ((size_t)n < wanted || total == allowance) {
+            return (ssize_t)total;
+        }
+    }
+}
+
+static void on_readable(h2o_socket_t *socket, const char *error)
+{
+    struct connection *connection = socket->on_close.data;
+    const size_t allowance = error == NULL ? intake_allowance(connection) : 0;
+
+    if (allowance > 0) {
+        const ssize_t n = socket->input->size == 0 && is_http1(connection)
+                              ? first_receive(socket)
+                              : more_receive(socket, allowance);
+        if (n < 0 && (errno == EAGAIN || errno == EINTR)) {
+            return;
+        }
+        error = n > 0 ? NULL : n == 0 ? h2o_socket_error_closed : h2o_socket_error_io;
+    }
+    if (allowance > 0 || error != NULL) {
+        http_of(connection)->intake.on_read(socket, error);
+    }
+}
+
+static void tls_socket_reader(h2o_socket_t *socket, const char *error)
+{
+    struct connection *connection = socket->on_close.data;
+    const size_t before = socket->input->size;
+
+    if (error == NULL && tls_socket_input_error(connection->tls) == NULL) {
+        const size_t allowance = intake_allowance(connection);
+        if (allowance == 0) {
+            return;
+        }
+        tls_socket_read(connection->tls, allowance);
+    }
+    error = error != NULL ? error : tls_socket_input_error(connection->tls);
+    if (socket->input->size > before) {
+        http_of(connection)->intake.on_read(socket, NULL);
+    } else if (error != NULL) {
+        http_of(connection)->intake.on_read(socket, error);
+    }
+}
+
+h2o_socket_cb intake_reader(struct connection *connection, h2o_socket_cb on_read)
+{
+    http_of(connection)->intake.on_read = on_read;
+    h2o_socket_dont_read(connection->socket, 1);
+    return connection->tls != NULL ? tls_socket_reader : on_readable;
+}

@@ -1,0 +1,333 @@
+/* See parameters.h. */
+#include "front/http/parameters.h"
+
+#include "base/duration.h"
+#include "base/nearest.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+/* Of a name, with its NUL. All known ones are much shorter. */
+#define NAME_BYTES 64
+/* Of a value that is no text, with its NUL. */
+#define VALUE_BYTES 1024
+/* No list is longer, so a query with more names has an unknown one. */
+#define NAMES_MAX 64
+
+/* ---- Kinds of values ---- */
+
+/* Unclear values are refused, because `force=maybe` could do harm. */
+bool parameter_flag_read(const char *value, bool *ret_set)
+{
+    static const char *const yes[] = {"", "true", "1", "yes", "on"};
+    static const char *const no[] = {"false", "0", "no", "off"};
+
+    for (size_t i = 0; i < sizeof(yes) / sizeof(yes[0]); i++) {
+        if (strcasecmp(value, yes[i]) == 0) {
+            *ret_set = true;
+            return true;
+        }
+    }
+    for (size_t i = 0; i < sizeof(no) / sizeof(no[0]); i++) {
+        if (strcasecmp(value, no[i]) == 0) {
+            *ret_set = false;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool level_read(const char *value, enum uri_level *ret_level)
+{
+    static const char *const names[] = {[URI_LEVEL_DEFAULT] = "default",
+                                        [URI_LEVEL_CONSISTENT] = "consistent",
+                                        [URI_LEVEL_STALE] = "stale"};
+
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (strcasecmp(value, names[i]) == 0 || (i == URI_LEVEL_DEFAULT && *value == '\0')) {
+            *ret_level = (enum uri_level)i;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Reads the whole number that the text begins with, and moves behind it. */
+static bool digits_read(const char **text, uint64_t *ret_number)
+{
+    size_t digits = strspn(*text, "0123456789");
+
+    errno = 0;
+    *ret_number = strtoull(*text, NULL, 10);
+    *text += digits;
+    return digits > 0 && errno == 0;
+}
+
+static bool value_read(const struct parameter *parameter, const char *value, char *values)
+{
+    void *member = values + parameter->at;
+    uint64_t number;
+
+    switch (parameter->kind) {
+    case PARAMETER_FLAG:
+        return parameter_flag_read(value, member);
+    case PARAMETER_LEVEL:
+        return level_read(value, member);
+    case PARAMETER_NUMBER:
+        if (!digits_read(&value, &number) || *value != '\0') {
+            return false;
+        }
+        break;
+    default:
+        if (!duration_parse(DURATION_NATIVE, value, &number)) {
+            return false;
+        }
+    }
+    if (number < parameter->min || number > parameter->max) {
+        return false;
+    }
+    memcpy(member, &number, sizeof(number));
+    return true;
+}
+
+/* ---- Messages ---- */
+
+/* Quotes the name only if it is short and well-formed. */
+static void unknown_tell(const struct parameter_list *parameters, const char *name,
+                         char error_text[URI_ERROR_BYTES])
+{
+    const char *names[64], *nearest;
+
+    for (size_t i = 0; i < parameters->n; i++) {
+        names[i] = parameters->list[i].name;
+    }
+    nearest = nearest_name(name, names, parameters->n);
+    if (nearest != NULL) {
+        snprintf(error_text, URI_ERROR_BYTES, "unknown parameter \"%s\": did you mean \"%s\"?",
+                 name, nearest);
+    } else {
+        snprintf(error_text, URI_ERROR_BYTES, "unknown parameter \"%s\": known are %s", name,
+                 parameters->known);
+    }
+}
+
+static void value_refuse(const struct parameter *parameter, const char *value,
+                         char error_text[URI_ERROR_BYTES])
+{
+    static const char *const kinds[] = {
+        [PARAMETER_FLAG] = "true or false",
+        [PARAMETER_LEVEL] = "default, consistent or stale",
+        [PARAMETER_NUMBER] = "a whole number",
+        [PARAMETER_DURATION] = "a duration such as 500ms, 10s or 2m",
+        [PARAMETER_TEXT] = "", /* Its length is told */
+    };
+    const char *allowed = parameter->allowed != NULL ? parameter->allowed : kinds[parameter->kind];
+
+    if (parameter->kind == PARAMETER_TEXT) {
+        snprintf(error_text, URI_ERROR_BYTES, "%s must have %" PRIu64 " to %" PRIu64 " bytes",
+                 parameter->name, parameter->min, parameter->max);
+    } else {
+        snprintf(error_text, URI_ERROR_BYTES, "%s must be %s, not \"%.64s\"", parameter->name,
+                 allowed, value);
+    }
+}
+
+/* ---- The query ---- */
+
+/* Decodes a text, which is cut if it is too long. *ret_whole: it was not. */
+static bool text_decode(const char *text, size_t n, size_t room, char *ret_text, size_t *ret_n,
+                        bool *ret_whole)
+{
+    char decoded[3 * VALUE_BYTES];
+    size_t most = 3 * room;
+
+    if (n > most) {
+        /* Do not cut within an escape. */
+        n = most - (text[most - 1] == '%' ? 1 : text[most - 2] == '%' ? 2 : 0);
+    }
+    long length = uri_decode(text, n, decoded);
+    if (length < 0) {
+        return false;
+    }
+    *ret_whole = (size_t)length < room;
+    *ret_n = *ret_whole ? (size_t)length : room - 1;
+    memcpy(ret_text, decoded, *ret_n);
+    ret_text[*ret_n] = '\0';
+    return true;
+}
+
+struct parsing {
+    const struct parameter_list *parameters;
+    char *values;
+    char *room; /* For the next text */
+    uint64_t given;
+    char *error_text;
+};
+
+static bool malformed(struct parsing *parsing)
+{
+    snprintf(parsing->error_text, URI_ERROR_BYTES,
+             "the query has a malformed percent escape or a NUL");
+    return false;
+}
+
+static bool text_take(struct parsing *parsing, const struct parameter *parameter, const char *text,
+                      size_t n)
+{
+    assert(parsing->room != NULL);
+    const long length = uri_decode(text, n, parsing->room);
+    if (length < 0) {
+        return malformed(parsing);
+    }
+    const struct parameter_text decoded = {(size_t)length, parsing->room};
+    if (decoded.n < parameter->min || decoded.n > parameter->max) {
+        value_refuse(parameter, "", parsing->error_text);
+        return false;
+    }
+    memcpy(parsing->values + parameter->at, &decoded, sizeof(decoded));
+    parsing->room += decoded.n;
+    return true;
+}
+
+static bool parameter_read(struct parsing *parsing, const char *name, const char *text, size_t n)
+{
+    char value[VALUE_BYTES];
+    size_t value_n;
+    bool whole;
+
+    if (!text_decode(text, n, sizeof(value), value, &value_n, &whole)) {
+        return malformed(parsing);
+    }
+    /* Some pages add a number by this name to bypass caches. */
+    if (strcmp(name, "_") == 0) {
+        return true;
+    }
+    for (size_t i = 0; i < parsing->parameters->n; i++) {
+        const struct parameter *parameter = &parsing->parameters->list[i];
+        if (strcmp(name, parameter->name) != 0) {
+            continue;
+        }
+        parsing->given |= UINT64_C(1) << i;
+        if (parameter->kind == PARAMETER_TEXT) {
+            return text_take(parsing, parameter, text, n);
+        }
+        if (memchr(value, '\0', value_n) != NULL) {
+            return malformed(parsing);
+        }
+        if (whole && value_read(parameter, value, parsing->values)) {
+            return true;
+        }
+        value_refuse(parameter, value, parsing->error_text);
+        return false;
+    }
+    unknown_tell(parsing->parameters, name, parsing->error_text);
+    return false;
+}
+
+/* Reads name=value, or a name alone. */
+static bool pair_read(struct parsing *parsing, const char *text, size_t n)
+{
+    const char *equals = memchr(text, '=', n);
+    size_t name_len = equals != NULL ? (size_t)(equals - text) : n;
+    const char *value = text + name_len + (equals != NULL);
+    char name[NAME_BYTES];
+    size_t name_n;
+    bool whole;
+
+    if (!text_decode(text, name_len, sizeof(name), name, &name_n, &whole) ||
+        memchr(name, '\0', name_n) != NULL) {
+        return malformed(parsing);
+    }
+    return n == 0 || parameter_read(parsing, name, value, (size_t)(text + n - value));
+}
+
+bool parameters_parse(const struct parameter_list *list, const char *text, size_t n,
+                      void *ret_struct, size_t struct_bytes, uint64_t *ret_given,
+                      char error_text[URI_ERROR_BYTES])
+{
+    return parameters_parse_texts(list, text, n, NULL, ret_struct, struct_bytes, ret_given,
+                                  error_text);
+}
+
+bool parameters_parse_texts(const struct parameter_list *list, const char *text, size_t n,
+                            char *room, void *ret_struct, size_t struct_bytes, uint64_t *ret_given,
+                            char error_text[URI_ERROR_BYTES])
+{
+    const char *end = text + n;
+    _Alignas(max_align_t) char values[PARAMETERS_STRUCT_BYTES];
+    struct parsing parsing = {
+        .parameters = list, .values = values, .room = room, .error_text = error_text};
+    bool ok = true;
+
+    assert(struct_bytes <= sizeof(values));
+    memcpy(values, ret_struct, struct_bytes);
+    while (text < end && ok) {
+        const char *next = memchr(text, '&', (size_t)(end - text));
+        const char *stop = next != NULL ? next : end;
+        ok = pair_read(&parsing, text, (size_t)(stop - text));
+        text = stop + 1;
+    }
+    if (ok) {
+        memcpy(ret_struct, values, struct_bytes);
+    }
+    if (ok && ret_given != NULL) {
+        *ret_given = parsing.given;
+    }
+    return ok;
+}
+
+/* ---- Repeated parameters ---- */
+
+struct pair {
+    char name[NAME_BYTES];
+    struct parameter_text value; /* As it was sent */
+};
+
+/* False: it is no parameter that a list could have. */
+static bool pair_split(const char *text, size_t n, struct pair *pair)
+{
+    const char *equals = memchr(text, '=', n);
+    const size_t name_len = equals != NULL ? (size_t)(equals - text) : n;
+    const size_t value_at = name_len + (equals != NULL);
+    size_t name_n;
+    bool whole;
+
+    pair->value = (struct parameter_text){n - value_at, text + value_at};
+    return text_decode(text, name_len, sizeof(pair->name), pair->name, &name_n, &whole) &&
+           name_n > 0 && strspn(pair->name, "abcdefghijklmnopqrstuvwxyz_") == name_n &&
+           strcmp(pair->name, "_") != 0;
+}
+
+bool parameters_agree(const char *text, size_t n, char error_text[URI_ERROR_BYTES])
+{
+    struct pair pairs[NAMES_MAX + 1];
+    size_t n_pairs = 0;
+
+    for (size_t at = 0, length; at < n && n_pairs <= NAMES_MAX; at += length + 1) {
+        const char *next = memchr(text + at, '&', n - at);
+        struct pair *pair = &pairs[n_pairs];
+        const struct pair *first = pairs;
+        length = next != NULL ? (size_t)(next - text) - at : n - at;
+        if (!pair_split(text + at, length, pair)) {
+            continue;
+        }
+        while (strcmp(first->name, pair->name) != 0) {
+            first++;
+        }
+        if (first == pair) {
+            n_pairs++;
+        } else if (first->value.n != pair->value.n ||
+                   memcmp(first->value.bytes, pair->value.bytes, pair->value.n) != 0) {
+            snprintf(error_text, URI_ERROR_BYTES, "%s is given twice, with different values",
+                     pair->name);
+            return false;
+        }
+    }
+    return true;
+}

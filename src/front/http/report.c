@@ -1,0 +1,351 @@
+/* See report.h. Between members, a question is a struct asker, the path, a NUL and the query. An answer is the
+ * status as three digits, and then either the body, or the error's code, a NUL and its message. */
+#include "front/http/report.h"
+
+#include "base/bytes.h"
+#include "front/http/api.h"
+#include "front/http/respond.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define STATUS_BYTES    3
+#define QUERY_BYTES_MAX 32768
+
+/* A struct caller on its way. */
+struct asker {
+    unsigned char kind, trusted, proof[8];
+    struct source source;
+    char name[GRANTS_NAME_BYTES_MAX + 1];
+};
+_Static_assert(sizeof(struct asker) == 26 + GRANTS_NAME_BYTES_MAX + 1, "it has no padding");
+
+/* A report for another member. */
+struct remote {
+    struct report report; /* First */
+    struct replica_operation *question;
+    struct caller caller;
+    h2o_mem_pool_t pool;
+};
+
+/* ---- The end of a report ---- */
+
+/* `code` is NULL for status 200. */
+static void question_answer(struct loop *loop, struct replica_operation *question, int status,
+                            const char *code, h2o_iovec_t rest)
+{
+    struct text text = {0};
+    char digits[16];
+
+    snprintf(digits, sizeof(digits), "%d", status);
+    text_add(&text, digits, STATUS_BYTES);
+    if (code != NULL) {
+        text_add(&text, code, strlen(code) + 1);
+    }
+    text_add(&text, rest.base, rest.len);
+    free(question->message);
+    question->message = text.bytes;
+    question->message_bytes = text.failed ? 0 : text.n;
+    replica_send(loop->server->options.replica, question, question);
+}
+
+static void waiting_end(const struct report *report)
+{
+    if (report->request != NULL && report->request->waits) {
+        request_take(report->request);
+    }
+}
+
+static void report_end(struct report *report, int status, const char *code, h2o_iovec_t rest)
+{
+    waiting_end(report);
+    if (report->req == NULL) {
+        struct remote *remote = (struct remote *)report;
+        question_answer(report->loop, remote->question, status, code, rest);
+        h2o_mem_clear_pool(&remote->pool);
+        if (report->request != NULL) {
+            request_leave(report->request);
+        }
+        free(remote);
+    } else if (code == NULL) {
+        respond_json(report->req, report->loop, status, rest.base, rest.len);
+    } else {
+        respond_error(report->req, report->loop, status, code, rest.base, OUTCOME_NONE);
+    }
+}
+
+void report_error(struct report *report, int status, const char *code, const char *message)
+{
+    report_end(report, status, code, h2o_iovec_init(message, strlen(message)));
+}
+
+void report_text(struct report *report, struct text *text)
+{
+    text_add_string(text, "\n");
+    if (text->failed) {
+        report_error(report, 503, "out_of_memory", "out of memory");
+    } else {
+        report_end(report, 200, NULL, h2o_iovec_init(text->bytes, text->n));
+    }
+    free(text->bytes);
+}
+
+void report_object(struct report *report, json_t *object, size_t flags)
+{
+    char *json = object != NULL ? json_dumps(object, flags) : NULL;
+    const size_t n = json != NULL ? strlen(json) : 0;
+
+    json_decref(object);
+    report_text(report,
+                &(struct text){.bytes = json, .n = n, .capacity = n + 1, .failed = json == NULL});
+}
+
+/* Another member never gets 401: it has accepted the credentials, and this node may lag behind. */
+void report_refuse(struct report *report, enum verdict verdict, unsigned rights)
+{
+    char message[GRANTS_NAME_BYTES_MAX + 128];
+
+    if (report->req != NULL) {
+        waiting_end(report);
+        caller_refuse(report->req, report->loop, verdict, rights);
+        return;
+    }
+    snprintf(message, sizeof(message), "%s lacks the right %s for this",
+             report->caller->identity.name, right_name(rights));
+    report_error(report, 403, "forbidden",
+                 verdict == VERDICT_DENIED ? message : "that member does not know the caller");
+}
+
+/* ---- For the writers of reports ---- */
+
+bool report_query_read(struct report *report, const struct parameter_list *list, void *ret_struct,
+                       size_t struct_bytes, uint64_t *ret_given)
+{
+    char error_text[URI_ERROR_BYTES];
+
+    if (parameters_parse_texts(list, report->query.base, report->query.len,
+                               h2o_mem_alloc_pool(report->pool, report->query.len + 1), ret_struct,
+                               struct_bytes, ret_given, error_text)) {
+        return true;
+    }
+    report_error(report, 400, "invalid_query", error_text);
+    return false;
+}
+
+static void remote_refused(struct request *request, int status)
+{
+    report_error(request->own, 503, status == REPLICA_SHUTDOWN ? "shutting_down" : "timeout",
+                 request->cause != NULL ? request->cause : replica_strerror(status));
+}
+
+/* NULL: the report has ended. */
+static struct request *waiting_begin(struct report *report)
+{
+    struct request *request;
+    int status;
+
+    if (report->req != NULL) {
+        request = request_new(report->req, report->loop);
+    } else if ((request = request_new_call(report->loop, remote_refused, &status)) == NULL) {
+        report_error(report, 503, "busy", replica_strerror(status));
+    }
+    if (request != NULL) {
+        request->caller = report->caller;
+        request->own = report;
+        report->request = request;
+    }
+    return request;
+}
+
+static void runner_disposed(void *pointer)
+{
+    runner_close(pointer);
+}
+
+void *report_runner_new(struct report *report, size_t bytes, runner_done *done)
+{
+    if (waiting_begin(report) == NULL) {
+        return NULL;
+    }
+    struct runner *runner = h2o_mem_alloc_shared(report->pool, bytes, runner_disposed);
+    runner_open(memset(runner, 0, bytes), report->request, done);
+    return runner;
+}
+
+/* ---- The node that asks ---- */
+
+/* A NUL follows the answer. */
+static void answer_relay(struct report *report, const char *answer, size_t n)
+{
+    const size_t status = n > STATUS_BYTES ? h2o_strtosize(answer, STATUS_BYTES) : 0;
+    const size_t code_len = status != 0 ? strlen(answer + STATUS_BYTES) : 0;
+
+    if (status == 200) {
+        report_end(report, 200, NULL, h2o_iovec_init(answer + STATUS_BYTES, n - STATUS_BYTES));
+    } else if (status >= 400 && status < 600 && code_len < 64 && STATUS_BYTES + code_len < n) {
+        report_error(report, (int)status, answer + STATUS_BYTES,
+                     answer + STATUS_BYTES + code_len + 1);
+    } else {
+        report_error(report, 503, "node_unreachable", "that member could not write its answer");
+    }
+}
+
+static void member_answered(struct request *request, const struct replica_operation *operation)
+{
+    struct report *report = request->own;
+
+    switch (operation->status) {
+    case 0:
+        answer_relay(report, operation->message, operation->message_bytes);
+        break;
+    case REPLICA_NO_MEMBER:
+        report_error(report, 404, "no_such_member", "node must be the id of one of /members");
+        break;
+    case REPLICA_UNREACHABLE:
+        report_error(report, 503, "node_unreachable", "that member does not answer this node");
+        break;
+    default:
+        respond_replica_error(request, operation->status, false);
+    }
+}
+
+static void member_ask(struct report *report, const char *name, const struct route *route)
+{
+    const struct client_identity *identity = &report->caller->identity;
+    struct asker asker = {.kind = (unsigned char)identity->kind,
+                          .trusted = identity->trusted,
+                          .source = report->caller->source};
+
+    little_endian_put(asker.proof, identity->proof, 8);
+    memcpy(asker.name, identity->name, strlen(identity->name) + 1);
+    const h2o_iovec_t question =
+        h2o_concat(report->pool, h2o_iovec_init(&asker, sizeof(asker)),
+                   h2o_iovec_init(route->path, route->path_length + 1), report->query);
+    if (waiting_begin(report) != NULL) {
+        request_submit(report->request, replica_ask_new(name, question.base, question.len),
+                       member_answered);
+    }
+}
+
+/* Sets report->query to all parameters but `node`. Returns how often that is given. *ret_node is its value. */
+static size_t query_split(struct report *report, h2o_iovec_t *ret_node)
+{
+    const h2o_req_t *req = report->req;
+    h2o_iovec_t *others = &report->query;
+    size_t n_nodes = 0;
+
+    others->base = h2o_mem_alloc_pool(report->pool, req->path.len);
+    for (size_t at = req->query_at, n; at < req->path.len; at += 1 + n) {
+        const char *pair = req->path.base + at + 1, *end = req->path.base + req->path.len;
+        const char *next = memchr(pair, '&', (size_t)(end - pair));
+        n = (size_t)((next != NULL ? next : end) - pair);
+        if (n >= strlen("node=") && memcmp(pair, H2O_STRLIT("node=")) == 0) {
+            *ret_node = h2o_iovec_init(pair + strlen("node="), n - strlen("node="));
+            n_nodes++;
+        } else if (n > 0) {
+            memcpy(others->base + others->len, pair, n);
+            others->len += n;
+            others->base[others->len++] = '&';
+        }
+    }
+    others->len -= others->len > 0;
+    return n_nodes;
+}
+
+void report_begin(h2o_req_t *req, struct loop *loop, const struct route *route)
+{
+    struct report *report = h2o_mem_alloc_pool(&req->pool, sizeof(*report));
+    h2o_iovec_t node = {0};
+    char name[256] = "";
+
+    *report =
+        (struct report){.loop = loop, .caller = caller_of(req), .pool = &req->pool, .req = req};
+    const size_t n_nodes = query_split(report, &node);
+    const long n =
+        n_nodes == 1 && node.len < sizeof(name) ? uri_decode(node.base, node.len, name) : 0;
+    if (n_nodes > 0 && (n < 1 || strlen(name) != (size_t)n)) {
+        report_error(report, 400, "invalid_query", "node takes the id of one member");
+    } else if (n_nodes == 0 || strcmp(name, loop->server->options.name) == 0) {
+        route->report(report);
+    } else if (report->query.len > QUERY_BYTES_MAX) {
+        report_error(report, 400, "invalid_query", "a query with node may have 32 KiB");
+    } else {
+        member_ask(report, name, route);
+    }
+}
+
+/* ---- The member that is asked ---- */
+
+/* Sets the caller and the query. NULL: the question is damaged, or names no report. */
+static const struct route *question_read(struct remote *remote)
+{
+    const struct replica_operation *question = remote->question;
+    struct asker asker;
+
+    if (question->message_bytes < sizeof(asker)) {
+        return NULL;
+    }
+    memcpy(&asker, question->message, sizeof(asker));
+    const char *path = question->message + sizeof(asker);
+    const size_t length = strlen(path), n = question->message_bytes - sizeof(asker);
+    if (length >= n || asker.kind > IDENTITY_NODE) {
+        return NULL;
+    }
+    const uint64_t proof = little_endian_get(asker.proof, 8);
+    remote->caller = (struct caller){
+        {.kind = asker.kind, .trusted = asker.trusted != 0, .proof = proof}, asker.source};
+    memcpy(remote->caller.identity.name, asker.name, GRANTS_NAME_BYTES_MAX);
+    remote->report.query = h2o_iovec_init(path + length + 1, n - length - 1);
+
+    const struct http_api *api = remote->report.loop->server->options.api;
+    const struct route *route =
+        route_find(api->table_of(path, length), h2o_iovec_init(H2O_STRLIT("GET")), path, length);
+    return route != NULL && route->report != NULL ? route : NULL;
+}
+
+static void remote_begin(struct remote *remote)
+{
+    struct report *report = &remote->report;
+    struct loop *loop = report->loop;
+    const struct route *route = question_read(remote);
+
+    if (route == NULL) {
+        report_error(report, 404, "no_such_path", "that member has nothing at this path");
+        return;
+    }
+    /* A loop that stops would not end a report that waits. */
+    if (atomic_load(&loop->stopping) || route_is_shut(loop, route) ||
+        replica_has_wrong_data(loop->server->options.replica)) {
+        report_error(report, 503, "node_unreachable", "that member no longer serves requests");
+        return;
+    }
+    const enum verdict verdict =
+        caller_check(loop, report->caller, route->rights, (struct scope){.shape = SCOPE_SOME});
+    if (verdict == VERDICT_ALLOWED) {
+        route->report(report);
+    } else {
+        report_refuse(report, verdict, route->rights);
+    }
+}
+
+void report_questions_take(struct loop *loop)
+{
+    struct inbox_item *item = inbox_take(replica_questions(loop->server->options.replica));
+
+    while (item != NULL) {
+        struct replica_operation *question = (struct replica_operation *)item;
+        struct remote *remote = malloc(sizeof(*remote));
+        item = item->next;
+        if (remote == NULL) {
+            question_answer(loop, question, 503, "out_of_memory",
+                            h2o_iovec_init(H2O_STRLIT("out of memory")));
+            continue;
+        }
+        *remote = (struct remote){
+            .report = {.loop = loop, .caller = &remote->caller, .pool = &remote->pool},
+            .question = question};
+        h2o_mem_init_pool(&remote->pool);
+        remote_begin(remote);
+    }
+}

@@ -1,0 +1,187 @@
+/* See request.h. */
+#include "front/http/request.h"
+
+#include "front/http/forward.h"
+#include "front/http/respond.h"
+#include "front/loop/runner.h"
+#include "runtime/metrics.h"
+
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <string.h>
+
+bool request_client_is_gone(const h2o_req_t *req)
+{
+    struct tcp_info info = {0};
+    socklen_t size = sizeof(info);
+    int fd = h2o_socket_get_fd(req->conn->callbacks->get_socket(req->conn));
+
+    return req->version < 0x200 && getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+           info.tcpi_state != TCP_ESTABLISHED;
+}
+
+static bool is_abandoned(struct request *request)
+{
+    if (request->req == NULL || !request_client_is_gone(request->req)) {
+        return false;
+    }
+    request->req->http1_is_persistent = 0;
+    return true;
+}
+
+static bool redirects(const struct request *request)
+{
+    return request->req != NULL && !forward_wanted(request->req, request->loop);
+}
+
+static void request_end(struct request *request)
+{
+    if (request->outlasts) {
+        runner_close(request->runner);
+    }
+    request_leave(request);
+}
+
+static void refused(struct request *request, int status)
+{
+    h2o_req_t *req = request->req;
+
+    request->req = NULL;
+    if (req == NULL) {
+        request_end(request);
+    } else if (request->cause == NULL) {
+        respond_replica_status(req, request->loop, status, true);
+    } else if (status == REPLICA_NO_LEADER) {
+        respond_unavailable(req, request->loop, "no_leader", request->cause, OUTCOME_NOT_APPLIED);
+    } else {
+        respond_unavailable(
+            req, request->loop, status == REPLICA_SHUTDOWN ? "shutting_down" : "timeout",
+            request->cause, request->outcome_known ? OUTCOME_NOT_APPLIED : OUTCOME_UNKNOWN);
+    }
+}
+
+static void pool_disposed(void *pointer)
+{
+    struct request *request = *(struct request **)pointer;
+
+    if (request->outlasts && request->waits && request->no_timeout && request->vanished == NULL) {
+        metrics_add(METRIC_REQUESTS_VANISHED, 1);
+        request->req = NULL;
+    } else {
+        request_end(request);
+    }
+}
+
+/* Ties the request to its h2o_req_t. If it is NULL, `status` is the answer. */
+static struct request *attach(struct request *request, h2o_req_t *req, struct loop *loop,
+                              int status)
+{
+    if (request != NULL) {
+        *(struct request **)h2o_mem_alloc_shared(&req->pool, sizeof(void *), pool_disposed) =
+            request;
+        request->req = req;
+        request->caller = caller_of(req);
+        request->id = request->caller != NULL ? http_caller_of(req)->request_id : NULL;
+        request->redirects = redirects;
+        request->is_abandoned = is_abandoned;
+    } else if (status == REPLICA_BUSY) {
+        respond_unavailable(req, loop, "busy", "too many requests are waiting",
+                            OUTCOME_NOT_APPLIED);
+    } else {
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NOT_APPLIED);
+    }
+    return request;
+}
+
+struct request *request_new(h2o_req_t *req, struct loop *loop)
+{
+    int status = 0;
+    struct request *request = request_new_call(loop, refused, &status);
+
+    return attach(request, req, loop, status);
+}
+
+struct request *request_new_reading(h2o_req_t *req, struct loop *loop)
+{
+    return attach(request_get_wait(loop, refused), req, loop, REPLICA_BUSY);
+}
+
+/* ---- Calls of the core ---- */
+
+static void runner_disposed(void *pointer)
+{
+    runner_close(pointer);
+}
+
+void *runner_new(struct request *request, size_t bytes, runner_done *done)
+{
+    struct runner *runner = h2o_mem_alloc_shared(&request->req->pool, bytes, runner_disposed);
+
+    memset(runner, 0, bytes);
+    runner_open(runner, request, done);
+    return runner;
+}
+
+void *runner_new_lasting(struct request *request, size_t bytes, runner_done *done)
+{
+    struct lasting {
+        struct caller caller;
+        _Alignas(max_align_t) char runner[];
+    } *lasting = calloc(1, sizeof(*lasting) + bytes);
+
+    if (lasting == NULL) {
+        respond_replica_error(request, REPLICA_NO_MEMORY, false);
+        return NULL;
+    }
+    lasting->caller = *request->caller;
+    request->caller = &lasting->caller;
+    request->lent = lasting;
+    request->outlasts = true;
+    request->runner = (void *)lasting->runner;
+    runner_open(request->runner, request, done);
+    return request->runner;
+}
+
+bool runner_is_orphan(struct runner *runner)
+{
+    struct request *request = runner->request;
+
+    if (request->req != NULL) {
+        return false;
+    }
+    (void)request_take(request);
+    request_end(request);
+    return true;
+}
+
+/* ---- Waiting for memory ---- */
+
+struct awaiting {
+    struct room room; /* First */
+    h2o_req_t *req;
+    room_go_on *go_on;
+    void *own;
+};
+
+static void awaiting_disposed(void *pointer)
+{
+    room_leave(pointer);
+}
+
+static void awaiting_ended(struct room *room, bool is_granted)
+{
+    const struct awaiting *awaiting = (struct awaiting *)room;
+
+    awaiting->go_on(awaiting->own, awaiting->req, room->loop, is_granted ? room : NULL);
+}
+
+void room_await(h2o_req_t *req, struct loop *loop, size_t bytes, room_go_on *go_on, void *own)
+{
+    struct awaiting *awaiting =
+        h2o_mem_alloc_shared(&req->pool, sizeof(*awaiting), awaiting_disposed);
+
+    *awaiting = (struct awaiting){.req = req, .go_on = go_on, .own = own};
+    if (room_ask(&awaiting->room, loop, bytes, awaiting_ended)) {
+        go_on(own, req, loop, &awaiting->room);
+    }
+}

@@ -1,0 +1,456 @@
+/* See respond.h. */
+#include "front/http/respond.h"
+
+#include "base/json/text.h"
+#include "base/utf8.h"
+#include "front/http/api.h"
+#include "front/http/h2o/answer_fields.h"
+#include "front/http/preferences.h"
+#include "front/loop/tls_socket.h"
+#include "runtime/metrics.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Of an error message; the rest is cut off. */
+#define MESSAGE_BYTES_MAX 255
+/* Most answers have at most this number of fields, so that one allocation is enough. */
+#define FIELDS_USUAL 10
+
+const char *respond_reason(int status)
+{
+    switch (status) {
+    case 200:
+        return "OK";
+    case 304:
+        return "Not Modified";
+    case 307:
+        return "Temporary Redirect";
+    case 400:
+        return "Bad Request";
+    case 401:
+        return "Unauthorized";
+    case 403:
+        return "Forbidden";
+    case 404:
+        return "Not Found";
+    case 405:
+        return "Method Not Allowed";
+    case 409:
+        return "Conflict";
+    case 410:
+        return "Gone";
+    case 412:
+        return "Precondition Failed";
+    case 413:
+        return "Payload Too Large";
+    case 415:
+        return "Unsupported Media Type";
+    case 421:
+        return "Misdirected Request";
+    case 429:
+        return "Too Many Requests";
+    case 431:
+        return "Request Header Fields Too Large";
+    case 500:
+        return "Internal Server Error";
+    case 501:
+        return "Not Implemented";
+    case 503:
+        return "Service Unavailable";
+    case 504:
+        return "Gateway Timeout";
+    case 507:
+        return "Insufficient Storage";
+    default:
+        return "Unknown";
+    }
+}
+
+void respond_begin(h2o_req_t *req, struct loop *loop, int status)
+{
+    static const enum metrics_counter classes[] = {[2] = METRIC_RESPONSES_2XX,
+                                                   [3] = METRIC_RESPONSES_3XX,
+                                                   [4] = METRIC_RESPONSES_4XX,
+                                                   [5] = METRIC_RESPONSES_5XX};
+
+    loop_view_renew(loop);
+    metrics_add(classes[status / 100], 1);
+    req->res.status = status;
+    req->res.reason = respond_reason(status);
+    if (req->res.headers.capacity == 0) {
+        req->res.headers.entries =
+            h2o_mem_alloc_pool(&req->pool, FIELDS_USUAL * sizeof(h2o_header_t));
+        req->res.headers.capacity = FIELDS_USUAL;
+    }
+    /* Any answer may hold users' bytes. No browser may load them as a script, or run one in them. */
+    const h2o_header_t common[] = {
+        {.name = &H2O_TOKEN_CACHE_CONTROL->buf, .value = h2o_iovec_init(H2O_STRLIT("no-store"))},
+        {.name = &answer_field_names[ANSWER_FIELD_TYPE_OPTIONS],
+         .value = h2o_iovec_init(H2O_STRLIT("nosniff"))},
+        {.name = &answer_field_names[ANSWER_FIELD_POLICY],
+         .value = h2o_iovec_init(H2O_STRLIT("sandbox"))},
+        {.name = &answer_field_names[ANSWER_FIELD_TERM],
+         .value = {loop->view.term, loop->view.term_len}},
+        {.name = &answer_field_names[ANSWER_FIELD_LEADER],
+         .value = {loop->view.leader, loop->view.leader_len}}};
+    const size_t n = sizeof(common) / sizeof(common[0]);
+    h2o_vector_reserve(&req->pool, &req->res.headers, req->res.headers.size + n);
+    memcpy(req->res.headers.entries + req->res.headers.size, common, sizeof(common));
+    req->res.headers.size += n - (loop->view.leader_len == 0); /* The last one needs a leader */
+}
+
+void respond_stream(h2o_req_t *req, h2o_generator_t *generator)
+{
+    h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("x-accel-buffering"), 0, NULL,
+                          H2O_STRLIT("no"));
+    h2o_start_response(req, generator);
+}
+
+static h2o_generator_t whole_body;
+
+void respond_body(h2o_req_t *req, const char *body, size_t n, bool head)
+{
+    h2o_iovec_t piece = {.base = (char *)(uintptr_t)body, .len = n};
+
+    req->res.content_length = n;
+    h2o_start_response(req, &whole_body);
+    h2o_send(req, &piece, head || n == 0 ? 0 : 1, H2O_SEND_STATE_FINAL);
+}
+
+/* A response's reference to its blob. libh2o frees a request before it closes the connection. */
+struct pin {
+    struct connection *connection;
+    struct blob *blob;
+    h2o_iovec_t pieces[]; /* The two short texts follow */
+};
+
+static void pin_disposed(void *pointer)
+{
+    const struct pin *pin = pointer;
+
+    pin->connection->pinned_bytes -= pin->blob->bytes;
+    blob_release(pin->blob);
+}
+
+static h2o_iovec_t piece_copy(char *to, h2o_iovec_t piece)
+{
+    return h2o_iovec_init(memcpy(to, piece.base, piece.len), piece.len);
+}
+
+/* One send is enough for any size. HTTP/2 and tls_socket.c copy only what the kernel takes next. */
+void respond_blob(h2o_req_t *req, struct loop *loop, h2o_iovec_t before, struct blob *blob,
+                  h2o_iovec_t after, bool head)
+{
+    const size_t bytes = before.len + blob->bytes + after.len;
+    const size_t pieces_bytes = (blob->n_parts + 2) * sizeof(h2o_iovec_t);
+    size_t n = 0;
+
+    (void)loop;
+    if (head || bytes == 0) {
+        respond_body(req, NULL, bytes, true);
+        return;
+    }
+    struct pin *pin = h2o_mem_alloc_shared(
+        &req->pool, sizeof(*pin) + pieces_bytes + before.len + after.len, pin_disposed);
+    char *texts = (char *)pin->pieces + pieces_bytes;
+    pin->connection = req->conn->callbacks->get_socket(req->conn)->on_close.data;
+    pin->connection->pinned_bytes += blob->bytes;
+    pin->blob = blob_retain(blob);
+    if (before.len > 0) {
+        pin->pieces[n++] = piece_copy(texts, before);
+    }
+    for (size_t i = 0; i < blob->n_parts; i++) {
+        pin->pieces[n++] = h2o_iovec_init(blob->parts[i].bytes, blob->parts[i].n);
+    }
+    if (after.len > 0) {
+        pin->pieces[n++] = piece_copy(texts + before.len, after);
+    }
+    req->res.content_length = bytes;
+    h2o_start_response(req, &whole_body);
+    h2o_send(req, pin->pieces, n, H2O_SEND_STATE_FINAL);
+}
+
+static bool is_head(const h2o_req_t *req)
+{
+    return h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD"));
+}
+
+/* The outcome of a read is never unknown. */
+static bool is_read(const h2o_req_t *req)
+{
+    return is_head(req) || h2o_memis(req->method.base, req->method.len, H2O_STRLIT("GET"));
+}
+
+static void send_json(h2o_req_t *req, const char *text, size_t n)
+{
+    char *copy = h2o_mem_alloc_pool(&req->pool, n);
+
+    memcpy(copy, text, n);
+    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
+                   H2O_STRLIT("application/json"));
+    respond_body(req, copy, n, is_head(req));
+}
+
+void respond_json(h2o_req_t *req, struct loop *loop, int status, const char *text, size_t n)
+{
+    respond_begin(req, loop, status);
+    send_json(req, text, n);
+}
+
+void respond_object(h2o_req_t *req, struct loop *loop, json_t *object, size_t flags)
+{
+    char *text = object != NULL ? json_dumps(object, flags) : NULL;
+
+    json_decref(object);
+    if (text == NULL) {
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NONE);
+        return;
+    }
+    size_t n = strlen(text);
+    text[n] = '\n'; /* In place of the zero byte */
+    respond_json(req, loop, 200, text, n + 1);
+    free(text);
+}
+
+/* A browser's EventSource connects again when its stream ends, but never after a status other than 200. */
+static bool is_event_source(const h2o_req_t *req)
+{
+    /* Without TLS a browser sends the Sec-Fetch headers only to its own machine. */
+    return is_read(req) && preferences_choose(req, "text/event-stream") &&
+           (h2o_find_header_by_str(&req->headers, H2O_STRLIT("sec-fetch-mode"), -1) != -1 ||
+            h2o_find_header(&req->headers, H2O_TOKEN_ACCEPT_LANGUAGE, -1) != -1);
+}
+
+static void send_error_event(h2o_req_t *req, const char *line, size_t n)
+{
+    const h2o_iovec_t event =
+        h2o_concat(&req->pool, h2o_iovec_init(H2O_STRLIT("event: error\ndata: ")),
+                   h2o_iovec_init(line, n), h2o_iovec_init(H2O_STRLIT("\n")));
+
+    req->res.status = 200;
+    req->res.reason = respond_reason(200);
+    respond_header(req, &H2O_TOKEN_CONTENT_TYPE->buf, H2O_STRLIT("text/event-stream"));
+    respond_body(req, event.base, event.len, is_head(req));
+}
+
+static void send_error(h2o_req_t *req, const char *code, const char *message, enum outcome outcome)
+{
+    static const char *const outcomes[] = {[OUTCOME_NONE] = "",
+                                           [OUTCOME_NOT_APPLIED] = ",\"outcome\":\"not applied\"",
+                                           [OUTCOME_UNKNOWN] = ",\"outcome\":\"unknown\""};
+    char text[2048], quoted[JSON_ESCAPE_BYTES * MESSAGE_BYTES_MAX + JSON_SLACK_BYTES];
+    int n;
+
+    if (is_read(req)) {
+        outcome = OUTCOME_NONE;
+    }
+    /* The message may quote the client, so that it must be escaped. */
+    *json_text_write(quoted, message, utf8_prefix(message, strnlen(message, MESSAGE_BYTES_MAX))) =
+        '\0';
+    n = snprintf(text, sizeof(text), "{\"error\":{\"code\":\"%s\",\"message\":\"%s\"%s}}\n", code,
+                 quoted, outcomes[outcome]);
+    if ((req->res.status == 429 || req->res.status == 503) && is_event_source(req)) {
+        send_error_event(req, text, (size_t)n);
+    } else {
+        send_json(req, text, (size_t)n);
+    }
+}
+
+void respond_error(h2o_req_t *req, struct loop *loop, int status, const char *code,
+                   const char *message, enum outcome outcome)
+{
+    const struct http_api *api = loop->server->options.api;
+
+    if (api->answer_error != NULL && api->answer_error(req, loop, status, code, message)) {
+        return;
+    }
+    respond_begin(req, loop, status);
+    if (status == 503) {
+        h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("retry-after"), 0, NULL,
+                              H2O_STRLIT("1"));
+    }
+    send_error(req, code, message, outcome);
+}
+
+void respond_unavailable(h2o_req_t *req, struct loop *loop, const char *code, const char *message,
+                         enum outcome outcome)
+{
+    respond_error(req, loop, 503, code, message, outcome);
+}
+
+void respond_no_room(h2o_req_t *req, struct loop *loop)
+{
+    respond_unavailable(req, loop, "busy", "other requests hold all the memory (buffers_bytes_max)",
+                        OUTCOME_NOT_APPLIED);
+}
+
+void respond_no_such_path(h2o_req_t *req, struct loop *loop)
+{
+    respond_error(req, loop, 404, "no_such_path", "there is nothing at this path", OUTCOME_NONE);
+}
+
+void respond_not_allowed(h2o_req_t *req, struct loop *loop, const char *allow)
+{
+    char message[128];
+
+    respond_begin(req, loop, 405);
+    h2o_add_header_by_str(&req->pool, &req->res.headers, H2O_STRLIT("allow"), 0, NULL, allow,
+                          strlen(allow));
+    snprintf(message, sizeof(message), "the method is not allowed for this path: use %s", allow);
+    send_error(req, "method_not_allowed", message, OUTCOME_NONE);
+}
+
+/* libh2o itself refuses control characters, but accepts blanks over HTTP/2. */
+static bool can_stand_in_header(h2o_iovec_t path)
+{
+    for (size_t i = 0; i < path.len; i++) {
+        if ((unsigned char)path.base[i] <= ' ' || path.base[i] == 0x7f) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void redirect(h2o_req_t *req, struct loop *loop, enum outcome outcome)
+{
+    h2o_iovec_t location;
+
+    if (!can_stand_in_header(req->input.path)) {
+        respond_error(req, loop, 400, "invalid_path",
+                      "the path has bytes that must be percent-encoded", OUTCOME_NOT_APPLIED);
+        return;
+    }
+    loop_view_renew(loop);
+    if (loop->view.leader_len == 0 || loop->view.role == REPLICA_LEADER) {
+        respond_unavailable(req, loop, "no_leader", "no leader is known at the moment", outcome);
+        return;
+    }
+    respond_begin(req, loop, 307);
+    const char *scheme =
+        tls_socket_of(req->conn->callbacks->get_socket(req->conn)) != NULL ? "https://" : "http://";
+    location =
+        h2o_concat(&req->pool, h2o_iovec_init(scheme, strlen(scheme)),
+                   h2o_iovec_init(loop->view.leader, loop->view.leader_len), req->input.path);
+    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_LOCATION, NULL, location.base,
+                   location.len);
+    send_error(req, "not_leader", "this node is not the leader", outcome);
+}
+
+void respond_redirect(h2o_req_t *req, struct loop *loop)
+{
+    redirect(req, loop, OUTCOME_NOT_APPLIED);
+}
+
+void respond_redirect_begun(h2o_req_t *req, struct loop *loop)
+{
+    redirect(req, loop, OUTCOME_UNKNOWN);
+}
+
+/* Tells which node's disk is full, where, and how much space is missing. */
+static void respond_no_space(h2o_req_t *req, struct loop *loop, enum outcome outcome)
+{
+    struct replica_status status;
+
+    replica_status(loop->server->options.replica, &status);
+    respond_error(req, loop, 507, "no_space",
+                  status.refusal[0] != '\0' ? status.refusal : replica_strerror(REPLICA_NO_SPACE),
+                  outcome);
+}
+
+const char *respond_disk_cause(h2o_req_t *req, struct loop *loop, int error)
+{
+    struct replica_status status;
+
+    if (error != TIERS_IO && error != TIERS_ACCESS && error != TIERS_CORRUPT &&
+        error != TIERS_BUSY) {
+        return NULL;
+    }
+    replica_status(loop->server->options.replica, &status);
+    if (status.cold_disk.state != REPLICA_COLD_WORKS) {
+        return h2o_strdup(&req->pool, status.cold_disk.cause, SIZE_MAX).base;
+    }
+    return error == TIERS_IO       ? "a disk of this node cannot be read: input or output failed"
+           : error == TIERS_ACCESS ? "a disk of this node cannot be read: permission denied"
+                                   : NULL;
+}
+
+void respond_replica_error(struct request *request, int error, bool write)
+{
+    respond_replica_status(request_take(request), request->loop, error, write);
+}
+
+void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool write)
+{
+    /* A write may read before it begins. Answers to readers leave the outcome out. */
+    const enum outcome not_applied = OUTCOME_NOT_APPLIED;
+    const enum outcome unknown = write ? OUTCOME_UNKNOWN : OUTCOME_NOT_APPLIED;
+
+    switch (error) {
+    case REPLICA_NOT_LEADER:
+        respond_redirect(req, loop);
+        break;
+    case REPLICA_UNKNOWN:
+        respond_unavailable(req, loop, "leadership_lost", replica_strerror(error), unknown);
+        break;
+    case REPLICA_FORGOTTEN:
+        respond_unavailable(req, loop, "result_forgotten", replica_strerror(error), unknown);
+        break;
+    case REPLICA_TOO_MANY_IDS:
+        respond_unavailable(req, loop, "too_many_ids", replica_strerror(error), not_applied);
+        break;
+    case REPLICA_TOO_LARGE:
+        respond_error(req, loop, 413, "too_large", replica_strerror(error), not_applied);
+        break;
+    case REPLICA_INVALID:
+        respond_error(req, loop, 400, "invalid", replica_strerror(error), not_applied);
+        break;
+    case REPLICA_CONFLICT:
+        respond_error(req, loop, 409, "conflict", replica_strerror(error), OUTCOME_NONE);
+        break;
+    case REPLICA_LEASE_EXISTS:
+        respond_error(req, loop, 409, "lease_exists", replica_strerror(error), OUTCOME_NONE);
+        break;
+    case REPLICA_NO_LEASE:
+        respond_error(req, loop, 404, "no_such_lease", replica_strerror(error), not_applied);
+        break;
+    case REPLICA_REFUSED:
+        respond_error(req, loop, 412, "changed", replica_strerror(error), not_applied);
+        break;
+    case REPLICA_TOO_MANY_KEYS:
+        respond_error(req, loop, 413, "too_many_keys", replica_strerror(error), not_applied);
+        break;
+    case REPLICA_TOO_EARLY:
+    case REPLICA_KEY_TOO_EARLY:
+        respond_error(req, loop, 501, "old_member", replica_strerror(error), not_applied);
+        break;
+    case REPLICA_NO_SPACE:
+        respond_no_space(req, loop, not_applied);
+        break;
+    case REPLICA_NO_LEADER:
+        respond_unavailable(req, loop, "no_leader", replica_strerror(error), not_applied);
+        break;
+    case REPLICA_NO_HISTORY:
+        respond_error(req, loop, 501, "no_history", replica_strerror(error), not_applied);
+        break;
+    case REPLICA_HISTORY_FAILED:
+        respond_unavailable(req, loop, "history_failed", replica_strerror(error), not_applied);
+        break;
+    case REPLICA_COLD_DISK:
+        respond_unavailable(req, loop, "storage", respond_disk_cause(req, loop, TIERS_IO),
+                            not_applied);
+        break;
+    case REPLICA_BUSY:
+        respond_unavailable(req, loop, "busy", replica_strerror(error), not_applied);
+        break;
+    case REPLICA_SHUTDOWN:
+        respond_unavailable(req, loop, "shutting_down", replica_strerror(error), not_applied);
+        break;
+    case REPLICA_STOPPED:
+        respond_unavailable(req, loop, "stopped", replica_strerror(error), unknown);
+        break;
+    default:
+        respond_unavailable(req, loop, "unavailable", replica_strerror(error), not_applied);
+    }
+}

@@ -1,0 +1,178 @@
+/* See topics.h. */
+#include "front/http/topics.h"
+
+#include "base/clock.h"
+#include "front/http/waiter.h"
+
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#define TURN_MS_MAX 5
+
+struct topics {
+    struct naming_listener listener;
+    h2o_socket_t *socket; /* NULL: closed */
+    h2o_linklist_t waiters[NAMING_GROUPS];
+    h2o_linklist_t due; /* Their group has a new stamp */
+};
+
+struct topic_waiter {
+    struct waiter waiter; /* First */
+    h2o_linklist_t link;
+    struct topic_wait wait;
+    uint64_t version; /* Of the grants at the last look */
+};
+
+static void waiter_unlink(struct waiter *waiter)
+{
+    h2o_linklist_t *link = &((struct topic_waiter *)waiter)->link;
+    if (h2o_linklist_is_linked(link)) {
+        h2o_linklist_unlink(link);
+        waiter->loop->n_keyless_waiters--;
+    }
+}
+
+static struct scope scope_of(const struct topic_waiter *own)
+{
+    return (struct scope){.shape = SCOPE_SOME, .space = own->wait.space};
+}
+
+static void waiter_finish(struct topic_waiter *own, enum topic_end end)
+{
+    struct loop *loop = own->waiter.loop;
+    waiter_unlink(&own->waiter);
+    h2o_req_t *req = waiter_take(&own->waiter);
+    if (caller_may(req, loop, own->wait.rights, scope_of(own))) {
+        own->wait.ended(own->wait.context, req, loop, end);
+    }
+}
+
+static uint64_t stamp_of(const struct topic_waiter *own)
+{
+    return naming_registry_stamp(own->waiter.loop->server->options.naming, own->wait.topic);
+}
+
+static bool has_news(struct topic_waiter *own)
+{
+    const uint64_t stamp = stamp_of(own);
+    if (stamp <= own->wait.after) {
+        return false;
+    }
+    own->wait.after = stamp;
+    return own->wait.is_news == NULL || own->wait.is_news(own->wait.context);
+}
+
+static void waiter_ended(struct waiter *waiter, enum waiter_end end)
+{
+    struct topic_waiter *own = (struct topic_waiter *)waiter;
+    waiter_finish(own, end == WAITER_NO_LEADER ? TOPIC_NO_LEADER
+                       : has_news(own)         ? TOPIC_CHANGED
+                                               : TOPIC_UNCHANGED);
+}
+
+static void rights_look(struct waiter *waiter, uint64_t now_ms)
+{
+    struct topic_waiter *own = (struct topic_waiter *)waiter;
+    const uint64_t version = loop_grants(waiter->loop)->version;
+    (void)now_ms;
+    if (version == own->version) {
+        return;
+    }
+    own->version = version;
+    if (!caller_has(waiter->loop, caller_of(waiter->req), own->wait.rights, scope_of(own)) ||
+        (own->wait.is_news != NULL && own->wait.is_news(own->wait.context))) {
+        waiter_finish(own, TOPIC_CHANGED);
+    }
+}
+
+void topic_wait(h2o_req_t *req, struct loop *loop, const struct topic_wait *wait)
+{
+    static const struct waiter_type type = {
+        .end = waiter_ended, .look = rights_look, .disposed = waiter_unlink};
+    struct topics *topics = loop->topics;
+
+    if (!waiting_has_leader(loop)) {
+        wait->ended(wait->context, req, loop, TOPIC_NO_LEADER);
+        return;
+    }
+    struct topic_waiter *own = waiter_new(req, loop, sizeof(*own));
+    if (own == NULL) {
+        return;
+    }
+    own->wait = *wait;
+    waiter_begin_without_keys(&own->waiter, &type, wait->until_ms);
+    h2o_linklist_insert(&topics->due, &own->link); /* The topic may have a new stamp already */
+    loop->n_keyless_waiters++;
+}
+
+/* ---- The loop ---- */
+
+static void on_stamped(h2o_socket_t *socket, const char *error)
+{
+    struct topics *topics = ((struct loop *)socket->data)->topics;
+    eventfd_t count;
+    (void)error;
+    eventfd_read(topics->listener.fd, &count);
+    for (uint64_t bits = atomic_exchange(&topics->listener.groups, 0); bits != 0;
+         bits &= bits - 1) {
+        h2o_linklist_insert_list(&topics->due, &topics->waiters[__builtin_ctzll(bits)]);
+    }
+}
+
+bool topics_are_due(const struct loop *loop)
+{
+    return !h2o_linklist_is_empty(&loop->topics->due);
+}
+
+void topics_turn(struct loop *loop)
+{
+    struct topics *topics = loop->topics;
+    const uint64_t until_ms = topics_are_due(loop) ? clock_now_ms() + TURN_MS_MAX : 0;
+    while (topics_are_due(loop) && clock_now_ms() < until_ms) {
+        struct topic_waiter *own =
+            H2O_STRUCT_FROM_MEMBER(struct topic_waiter, link, topics->due.next);
+        h2o_linklist_unlink(&own->link);
+        h2o_linklist_insert(&topics->waiters[own->wait.topic % NAMING_GROUPS], &own->link);
+        if (has_news(own)) {
+            waiter_finish(own, TOPIC_CHANGED);
+        }
+    }
+}
+
+int topics_open(struct loop *loop)
+{
+    struct topics *topics = loop->topics = calloc(1, sizeof(*topics));
+    if (topics == NULL) {
+        return -1;
+    }
+    h2o_linklist_init_anchor(&topics->due);
+    for (size_t i = 0; i < NAMING_GROUPS; i++) {
+        h2o_linklist_init_anchor(&topics->waiters[i]);
+    }
+    if (loop->server->options.naming == NULL) {
+        return 0;
+    }
+    const int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (fd < 0) {
+        return -1;
+    }
+    topics->socket = loop_descriptor_watch(loop, fd, on_stamped);
+    close(fd);
+    if (topics->socket == NULL) {
+        return -1;
+    }
+    topics->listener.fd = h2o_socket_get_fd(topics->socket);
+    naming_listener_add(loop->server->options.naming, &topics->listener);
+    return 0;
+}
+
+void topics_close(struct loop *loop)
+{
+    struct topics *topics = loop->topics;
+    if (topics != NULL && topics->socket != NULL) {
+        naming_listener_remove(loop->server->options.naming, &topics->listener);
+        h2o_socket_close(topics->socket);
+    }
+    free(topics);
+    loop->topics = NULL;
+}

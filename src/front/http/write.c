@@ -1,0 +1,209 @@
+/* See write.h. */
+#include "front/http/write.h"
+
+#include "base/utf8.h"
+#include "front/http/forward.h"
+#include "front/http/respond.h"
+#include "security/token.h"
+
+#include <stdio.h>
+#include <string.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+/* The first header of each name. Those that are absent have no base. */
+struct headers {
+    h2o_iovec_t match, none_match, id, author, note;
+    bool has_date, has_two_conditions;
+};
+
+static bool refuse(const struct write_request *write, int status, const char *code,
+                   const char *message)
+{
+    respond_error(write->req, write->loop, status, code, message, OUTCOME_NOT_APPLIED);
+    return false;
+}
+
+static bool query_read(struct write_request *write, const struct parameter_list *list)
+{
+    static const struct parameter_list none = {"none. Options go into the body, as JSON", NULL, 0};
+    h2o_req_t *req = write->req;
+    const char *text = req->path.base + req->query_at + 1;
+    const size_t n = req->path.len - req->query_at - 1;
+    char error_text[URI_ERROR_BYTES];
+
+    return ((memchr(text, '&', n) == NULL || parameters_agree(text, n, error_text)) &&
+            parameters_parse_texts(list != NULL ? list : &none, text, n,
+                                   h2o_mem_alloc_pool(&req->pool, n + 1), &write->query,
+                                   sizeof(write->query), &write->query.given, error_text)) ||
+           refuse(write, 400, "invalid_query", error_text);
+}
+
+static void headers_find(const h2o_req_t *req, struct headers *found)
+{
+    for (size_t i = 0; i < req->headers.size; i++) {
+        const h2o_header_t *header = &req->headers.entries[i];
+        const h2o_iovec_t *name = header->name;
+        h2o_iovec_t *place =
+            name == &H2O_TOKEN_IF_MATCH->buf                                  ? &found->match
+            : name == &H2O_TOKEN_IF_NONE_MATCH->buf                           ? &found->none_match
+            : h2o_memis(name->base, name->len, H2O_STRLIT("idempotency-key")) ? &found->id
+            : h2o_memis(name->base, name->len, H2O_STRLIT("tierkv-by"))       ? &found->author
+            : h2o_memis(name->base, name->len, H2O_STRLIT("tierkv-note"))     ? &found->note
+                                                                              : NULL;
+        if (place == NULL) {
+            found->has_date |= name == &H2O_TOKEN_IF_UNMODIFIED_SINCE->buf;
+        } else if (place->base == NULL) {
+            *place = header->value.base != NULL ? header->value : h2o_iovec_init("", 0);
+        } else {
+            found->has_two_conditions |= place == &found->match || place == &found->none_match;
+        }
+    }
+}
+
+/* ---- Conditions ---- */
+
+static bool condition_read(h2o_iovec_t value, bool takes_etag, struct write_condition *condition)
+{
+    condition->is_given = value.base != NULL;
+    return !condition->is_given || (preferences_etag_read(value, &condition->etag) &&
+                                    (takes_etag || condition->etag.is_any));
+}
+
+/* What is not understood is refused: If-None-Match would hold for every unknown ETag, and the write would replace
+ * what the client wants to keep. A list of ETags would need more than one guard, and nobody sends one for a write. */
+static bool conditions_read(struct write_request *write, const struct headers *found,
+                            unsigned taken)
+{
+    const bool takes_etags = (taken & HEADER_ETAGS) == HEADER_ETAGS;
+
+    if (found->has_date || (found->match.base != NULL && !(taken & HEADER_IF_MATCH)) ||
+        (found->none_match.base != NULL && !(taken & HEADER_IF_NONE_MATCH))) {
+        return refuse(write, 501, "not_implemented",
+                      takes_etags
+                          ? "If-Unmodified-Since is not supported: use If-Match with the ETag"
+                      : (taken & HEADER_ORIGIN) != 0
+                          ? "use POST /txn for conditions on several keys"
+                          : "this request does not support the condition in its If- header");
+    }
+    return (!found->has_two_conditions &&
+            condition_read(found->match, takes_etags, &write->match) &&
+            condition_read(found->none_match, takes_etags, &write->none_match)) ||
+           refuse(
+               write, 400, "invalid_header",
+               takes_etags
+                   ? "If-Match and If-None-Match take one ETag, such as \"12\", or * without quotes"
+                   : "users and roles have no ETag: If-Match and If-None-Match take only *");
+}
+
+/* ---- The request's id ---- */
+
+/* 0 if there is no such header. */
+static XXH128_hash_t header_hash(h2o_iovec_t value)
+{
+    return value.base != NULL ? XXH3_128bits(value.base, value.len) : (XXH128_hash_t){0};
+}
+
+/* Gives each user ids of its own. Nobody can find a request that has the id of another user's, which XXH3
+ * alone would allow. */
+static void request_id_bind(const struct client_identity *identity, XXH128_canonical_t *id)
+{
+    char text[sizeof(*id) + 1 + sizeof(identity->name)];
+    const size_t name_len = strlen(identity->name);
+    unsigned char digest[GRANTS_DIGEST_BYTES];
+
+    memcpy(text, id, sizeof(*id));
+    text[sizeof(*id)] = identity->kind == IDENTITY_NODE ? 'n' : 'u';
+    memcpy(text + sizeof(*id) + 1, identity->name, name_len + 1);
+    token_digest(text, sizeof(*id) + 1 + name_len, digest);
+    memcpy(id, digest, sizeof(*id));
+}
+
+/* Only an equal request is a repetition. One text for two writes would otherwise lose the second. */
+static void request_id_make(h2o_req_t *req, struct loop *loop, const struct headers *found)
+{
+    const XXH128_hash_t parts[] = {
+        header_hash(found->id),    header_hash(req->method),
+        header_hash(req->path),    XXH3_128bits(req->entity.base, req->entity.len),
+        header_hash(found->match), header_hash(found->none_match),
+    };
+    XXH128_canonical_t *id = h2o_mem_alloc_pool(&req->pool, sizeof(*id));
+
+    XXH128_canonicalFromHash(id, XXH3_128bits(parts, sizeof(parts)));
+    if (identity_is_checked(loop_grants(loop), &caller_of(req)->identity)) {
+        request_id_bind(&caller_of(req)->identity, id);
+    }
+    http_caller_of(req)->request_id = id->digest;
+}
+
+/* ---- Who asks, and why ---- */
+
+static bool is_text(struct kv_bytes bytes)
+{
+    return utf8_prefix(bytes.at, bytes.n) == bytes.n && memchr(bytes.at, '\0', bytes.n) == NULL;
+}
+
+/* Browsers cannot send UTF-8 in a header, so it may be percent-encoded. A value that does not decode to a text,
+ * such as "100%", counts as it stands. */
+static bool text_read(const struct write_request *write, const char *name, h2o_iovec_t value,
+                      size_t bytes_max, struct kv_bytes *ret_text)
+{
+    char message[160];
+
+    if (value.len == 0) {
+        return true;
+    }
+    char *decoded = h2o_mem_alloc_pool(&write->req->pool, value.len);
+    const long n = uri_decode(value.base, value.len, decoded);
+    struct kv_bytes text = {decoded, (size_t)n};
+    if (n < 0 || !is_text(text)) {
+        text = (struct kv_bytes){value.base, value.len};
+    }
+    if (text.n <= bytes_max && is_text(text)) {
+        *ret_text = text;
+        return true;
+    }
+    snprintf(message, sizeof(message), "%s must be a text in UTF-8 of at most %zu bytes%s", name,
+             bytes_max, is_text(text) ? "" : ": percent-encode it, as in Zo%C3%AB");
+    return refuse(write, 400, "invalid_header", message);
+}
+
+static bool origin_read(struct write_request *write, const struct headers *found)
+{
+    return text_read(write, "tierkv-by", found->author, KV_AUTHOR_BYTES_MAX,
+                     &write->origin.author) &&
+           text_read(write, "tierkv-note", found->note, KV_NOTE_BYTES_MAX, &write->origin.note);
+}
+
+void write_dispatch(h2o_req_t *req, struct loop *loop, const struct route *route, h2o_iovec_t path)
+{
+    const bool has_origin = (route->headers & HEADER_ORIGIN) != 0;
+    struct write_request write = {
+        .req = req,
+        .loop = loop,
+        .rest = {path.base + route->path_length, path.len - route->path_length}};
+    struct headers found = {0};
+
+    headers_find(req, &found);
+    if ((req->query_at != SIZE_MAX && !query_read(&write, route->parameters)) ||
+        !conditions_read(&write, &found, route->headers) ||
+        (has_origin && !origin_read(&write, &found))) {
+        return;
+    }
+    if (found.id.len > 0 && !write.query.dry_run) { /* A repeated dry run checks again */
+        loop_view_renew(loop);
+        if (has_origin || loop->view.cluster_version >= WRITE_VERSION_OF_ALL_IDS) {
+            request_id_make(req, loop, &found);
+        }
+    }
+    route->write(&write);
+}
+
+bool write_is_taken_here(h2o_req_t *req, struct loop *loop)
+{
+    if (forward_confirms(req, loop)) {
+        return true;
+    }
+    respond_redirect(req, loop);
+    return false;
+}

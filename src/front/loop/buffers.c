@@ -1,0 +1,105 @@
+/* See buffers.h. */
+#include "front/loop/buffers.h"
+
+#include "base/clock.h"
+#include "runtime/log.h"
+#include "runtime/metrics.h"
+
+#define LOOK_AGAIN_MS 2 /* If an answer finds no room */
+#define CUT_WARN_MS   60000
+/* A loop counts answers in such steps, so that few of them touch the shared budget. */
+#define STEP_BYTES (32u << 10)
+
+size_t buffers_weight_of(const struct connection *connection)
+{
+    return connection->held_bytes + connection->answer_bytes + connection->pinned_bytes +
+           connection->granted_bytes;
+}
+
+void buffers_tell_cut(struct connection *connection, const char *reason)
+{
+    struct loop *loop = connection->loop;
+    uint64_t now = clock_now_ms();
+
+    connection->cut = true;
+    metrics_add(METRIC_CONNECTIONS_CUT, 1);
+    if (loop->buffers.warned_ms != 0 && now - loop->buffers.warned_ms < CUT_WARN_MS) {
+        return;
+    }
+    loop->buffers.warned_ms = now;
+    log_warning("a connection was cut", LOG_TEXT("reason", reason),
+                LOG_U64("held_bytes", buffers_weight_of(connection)));
+}
+
+size_t buffers_held_bytes_max(const struct http_server *server)
+{
+    const size_t most = budget_max(server->budget), least = room_bytes_max(server);
+
+    return most > least ? most : least;
+}
+
+void buffers_recount(struct loop *loop)
+{
+    const uint64_t now = clock_now_ms();
+
+    if (loop->buffers.answer_bytes > 0 && now - loop->buffers.looked_ms >= LOOK_AGAIN_MS) {
+        loop->server->buffers.look(loop, now);
+    }
+}
+
+bool buffers_are_crowded(const struct http_server *server)
+{
+    return server->rooms.standing > buffers_held_bytes_max(server) / 4 * 3;
+}
+
+/* Makes sure that the loop has counted so many bytes for new answers. */
+static bool spare_fill(struct loop *loop, size_t bytes, bool forces)
+{
+    const size_t more = bytes > STEP_BYTES ? bytes : STEP_BYTES;
+
+    if (bytes <= loop->buffers.spare_bytes) {
+        return true;
+    }
+    if (forces) {
+        room_force(loop->server, more);
+    } else if (!room_take(loop->server, more)) {
+        return false;
+    }
+    loop->buffers.answer_bytes += more;
+    loop->buffers.small_bytes += room_small_bytes(loop->server, more);
+    loop->buffers.spare_bytes += more;
+    return true;
+}
+
+void buffers_count(struct loop *loop, size_t bytes)
+{
+    spare_fill(loop, bytes, true);
+    loop->buffers.spare_bytes -= bytes;
+    loop->buffers.made_bytes += bytes;
+}
+
+bool buffers_admit(struct loop *loop, size_t bytes)
+{
+    if (!spare_fill(loop, bytes, false)) {
+        buffers_recount(loop); /* Most of the earlier answers may have left since the last check */
+        if (!spare_fill(loop, bytes, false)) {
+            loop->server->buffers.refused_ms = clock_now_ms();
+            return false;
+        }
+    }
+    buffers_count(loop, bytes);
+    return true;
+}
+
+/* They take half of the room that is left, and always get a little. */
+bool buffers_stream_admit(struct loop *loop)
+{
+    const struct budget *budget = loop->server->budget;
+
+    if (loop->buffers.made_bytes < BUFFERS_LARGE_BYTES ||
+        budget_used(budget) + loop->buffers.made_bytes < budget_max(budget)) {
+        return true;
+    }
+    loop->buffers.check_ms = 0; /* At the end of this turn, when the kernel has taken its part */
+    return false;
+}

@@ -1,0 +1,128 @@
+/* See caller.h. */
+#include "front/loop/caller.h"
+
+#include "base/clock.h"
+#include "runtime/metrics.h"
+#include "security/audit.h"
+#include "security/tls/tls.h"
+#include "security/token.h"
+
+#include <openssl/crypto.h>
+
+#define REMEMBERED_BYTES_MAX 512
+
+struct remembered_caller {
+    struct client_identity identity;
+    uint64_t until_ms;
+    uint64_t version; /* Of the grants in which the identity holds */
+    size_t n;
+    char credentials[];
+};
+
+/* ---- Identities ---- */
+
+void caller_forget(struct connection *connection)
+{
+    if (connection->remembered != NULL) {
+        OPENSSL_cleanse(connection->remembered->credentials, connection->remembered->n);
+    }
+    free(connection->remembered);
+    connection->remembered = NULL;
+}
+
+void caller_remember(struct connection *connection, h2o_iovec_t credentials,
+                     const struct client_identity *identity, uint64_t until_ms)
+{
+    caller_forget(connection);
+    struct remembered_caller *remembered = credentials.len <= REMEMBERED_BYTES_MAX
+                                               ? malloc(sizeof(*remembered) + credentials.len)
+                                               : NULL;
+    if (remembered != NULL) {
+        *remembered = (struct remembered_caller){*identity, until_ms, UINT64_MAX, credentials.len};
+        memcpy(remembered->credentials, credentials.base, credentials.len);
+        connection->remembered = remembered;
+    }
+}
+
+/* A proxy sends the requests of many clients over one connection. So the time tells nothing. */
+bool caller_recall(struct connection *connection, h2o_iovec_t credentials,
+                   struct caller *ret_caller)
+{
+    struct remembered_caller *remembered = connection->remembered;
+    const struct grants *grants = loop_grants(connection->loop);
+    if (remembered == NULL || remembered->n != credentials.len ||
+        CRYPTO_memcmp(remembered->credentials, credentials.base, credentials.len) != 0 ||
+        (remembered->until_ms != UINT64_MAX && clock_wall_ms() >= remembered->until_ms) ||
+        (remembered->version != grants->version &&
+         !identity_holds(grants, &remembered->identity))) {
+        return false;
+    }
+    remembered->version = grants->version;
+    *ret_caller = (struct caller){remembered->identity, connection->source};
+    return true;
+}
+
+/* The first of its names that is a user's; else its first. */
+static void certificate_identify(const struct grants *grants, const struct tls_names *names,
+                                 struct client_identity *identity)
+{
+    const char *chosen = names->names[0];
+    for (size_t i = 0; i < names->n && names->n > 1 && !names->is_node; i++) {
+        if (grants_user(grants, names->names[i]) != NULL) {
+            chosen = names->names[i];
+            break;
+        }
+    }
+    _Static_assert(sizeof(identity->name) == TLS_NAME_BYTES, "every name fits");
+    identity->kind = names->is_node ? IDENTITY_NODE : IDENTITY_CERTIFICATE;
+    memcpy(identity->name, chosen, strlen(chosen) + 1);
+}
+
+void caller_identify(struct connection *connection, h2o_iovec_t token, struct caller *ret_caller)
+{
+    if (token.len > 0 && caller_recall(connection, token, ret_caller)) {
+        return;
+    }
+    const struct grants *grants = loop_grants(connection->loop);
+    struct client_identity *identity = &ret_caller->identity;
+    ret_caller->source = connection->source;
+    identity->kind = IDENTITY_NONE;
+    identity->trusted = connection->is_local || connection->loop->server->options.trusts_all;
+    identity->proof = 0;
+    identity->name[0] = '\0';
+    if (token.len > 0) {
+        const uint64_t until_ms =
+            token_identify(grants, token.base, token.len, clock_wall_ms(), identity);
+        if (identity->kind != IDENTITY_WRONG) {
+            caller_remember(connection, token, identity, until_ms);
+        }
+    } else if (connection->certificate != NULL) {
+        certificate_identify(grants, connection->certificate, identity);
+    }
+}
+
+bool caller_sign(struct loop *loop, const struct caller *caller,
+                 struct replica_operation *operation)
+{
+    const struct client_identity *identity = &caller->identity;
+    if (operation->type != REPLICA_WRITE ||
+        (loop->server->options.audit == NULL && identity->name[0] == '\0' &&
+         !identity_is_checked(loop_grants(loop), identity))) {
+        return true;
+    }
+    return replica_operation_sign(operation, identity->name, caller->source.bytes);
+}
+
+/* ---- Rights ---- */
+
+enum verdict caller_authorize(struct loop *loop, const struct caller *caller, unsigned rights,
+                              struct scope scope)
+{
+    const enum verdict verdict = authorize(loop_grants(loop), &caller->identity, rights, scope);
+    if (verdict != VERDICT_ALLOWED) {
+        metrics_add(verdict == VERDICT_UNKNOWN ? METRIC_DENIED_UNKNOWN : METRIC_DENIED_RIGHT, 1);
+        audit_refusal(loop->server->options.audit, &caller->identity, &caller->source, verdict,
+                      rights, &scope);
+    }
+    return verdict;
+}

@@ -1,0 +1,437 @@
+/* What the subscribers of a loop ask the history: changes that the hub no longer has, and the versions that
+ * keys had before.
+ *
+ * The hub has those versions only if they were in memory. Otherwise a page for a subscriber that wants them is read
+ * from the history, once for all subscribers of the same keys at the same revision. Meanwhile nothing is kept for
+ * them.
+ *
+ * A question first waits for room in the memory budget, for the answer and its text. If the answer would be larger,
+ * the history tells only its size, and is asked again with more room.
+ *
+ * Failure: without a history, the page comes without earlier versions. A revision counts as compacted if the history
+ * lacks one of them, or if it can never have room: clients then list the keys again, and go on after it. */
+#include "front/loop/watching_private.h"
+
+#include "base/key.h"
+#include "runtime/log.h"
+#include "runtime/metrics.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* An answer of the history ends at a 256th of the budget, within these limits. */
+#define READ_BYTES_MIN (64u << 10)
+#define READ_BYTES_MAX (1u << 20)
+/* Questions for earlier versions at one time. The others wait. */
+#define FORMERS_SENT_MAX 4
+
+/* ---- What the history has found ---- */
+
+/* A page, and the versions before its events. */
+struct told {
+    struct watch_page page;
+    struct watch_event *events, *previous; /* NULL: they were not asked */
+};
+
+static struct watch_event event_of(const struct history_change *change)
+{
+    return (struct watch_event){.key = change->key,
+                                .key_len = change->key_len,
+                                .value = change->value,
+                                .value_len = change->value_len,
+                                .deleted = change->deleted,
+                                .revision = change->revision,
+                                .created = change->created,
+                                .version = change->version,
+                                .flags = change->flags,
+                                .expires_ms = change->expires_ms,
+                                .claims = &change->claims};
+}
+
+/* Takes changes up to that revision. The events borrow them. False: out of memory. */
+static bool told_make(struct told *told, const struct history_changes *changes, uint64_t upto)
+{
+    *told = (struct told){.events = calloc(2 * (changes->n + 1), sizeof(*told->events))};
+    if (told->events == NULL) {
+        return false;
+    }
+    struct watch_event *previous = told->events + changes->n + 1;
+    size_t n = 0;
+    for (; n < changes->n && changes->changes[n].revision <= upto; n++) {
+        const struct history_change *change = &changes->changes[n];
+        told->events[n] = event_of(change);
+        if (change->previous != NULL) {
+            previous[n] = event_of(change->previous);
+        }
+    }
+    told->previous = changes->with_previous ? previous : NULL;
+    told->page = (struct watch_page){
+        .events = told->events, .n = n, .revision = changes->upto < upto ? changes->upto : upto};
+    return true;
+}
+
+static void told_free(struct told *told)
+{
+    if (told->page.made != NULL) {
+        told->page.made_free(told->page.made);
+    }
+    free(told->events);
+}
+
+/* ---- Questions ---- */
+
+/* Part of a larger struct. */
+struct asking {
+    struct question question; /* First */
+    struct room room;
+    struct watching *watching;
+    struct replica_operation *operation; /* To be sent; NULL: it was */
+    /* Called once. `changes` may be NULL unless the status is 0 or HUB_COMPACTED. Frees the larger struct. */
+    void (*done)(struct asking *asking, int status, const struct history_changes *changes);
+    /* Whether somebody still wants the answer. */
+    bool (*is_wanted)(struct asking *asking);
+};
+
+/* NULL: out of memory. */
+static struct replica_operation *operation_new(const struct watching *watching,
+                                               const struct range_keys *keys, uint64_t after,
+                                               bool with_previous)
+{
+    const size_t share = budget_max(watching->loop->server->budget) / 256;
+    const size_t bytes = share < READ_BYTES_MIN   ? READ_BYTES_MIN
+                         : share > READ_BYTES_MAX ? READ_BYTES_MAX
+                                                  : share;
+    struct replica_operation *operation =
+        replica_changes_new(keys->from, keys->from_len, keys->to, keys->to_len, after, bytes);
+
+    if (operation != NULL) {
+        operation->changes->with_previous = with_previous;
+        operation->changes->held_bytes_max = (with_previous ? 3 : 2) * bytes;
+    }
+    return operation;
+}
+
+/* For an answer of this size, its events and its text in base64. */
+static size_t room_for(size_t held_bytes)
+{
+    return 2 * held_bytes + held_bytes / 2;
+}
+
+static void asking_end(struct asking *asking, int status, const struct history_changes *changes)
+{
+    struct watching *watching = asking->watching;
+    const size_t bytes = asking->room.is_granted ? asking->room.bytes : 0;
+
+    room_force(watching->loop->server, bytes); /* It outlasts the struct */
+    room_leave(&asking->room);
+    replica_operation_free(asking->operation);
+    asking->operation = NULL;
+    watching->has_text_room = status == 0;
+    asking->done(asking, status, changes);
+    watching->has_text_room = false;
+    room_give(watching->loop->server, bytes);
+}
+
+static void room_found(struct room *room, bool is_granted)
+{
+    struct asking *asking = H2O_STRUCT_FROM_MEMBER(struct asking, room, room);
+    const int status = is_granted && asking->is_wanted(asking)
+                           ? watching_ask(asking->watching, asking->operation, &asking->question)
+                           : REPLICA_BUSY;
+
+    if (status == 0) {
+        asking->operation = NULL;
+    } else {
+        asking_end(asking, status, NULL);
+    }
+}
+
+static void asking_send(struct asking *asking)
+{
+    asking->room.is_patient = asking->room.is_for_history = true;
+    if (asking->operation == NULL) {
+        asking_end(asking, REPLICA_NO_MEMORY, NULL);
+    } else if (asking->watching->is_closed) {
+        asking_end(asking, REPLICA_SHUTDOWN, NULL);
+    } else if (room_ask(&asking->room, asking->watching->loop,
+                        room_for(asking->operation->changes->held_bytes_max), room_found)) {
+        room_found(&asking->room, true);
+    }
+}
+
+static void asking_answered(struct watching *watching, struct question *question,
+                            const struct replica_operation *operation)
+{
+    struct asking *asking = (struct asking *)question;
+    const struct history_changes *changes = operation->changes;
+    const struct range_keys keys = {.from = changes->from,
+                                    .from_len = changes->from_len,
+                                    .to = changes->to,
+                                    .to_len = changes->to_len};
+
+    if (operation->status != 0 || changes->lacked_bytes == 0) {
+        asking_end(asking, operation->status, changes);
+    } else if (room_for(changes->lacked_bytes) > room_bytes_max(watching->loop->server)) {
+        log_warning("a watch was canceled: a revision is too large for buffers_bytes_max",
+                    LOG_U64("revision", changes->upto),
+                    LOG_U64("needed_bytes", room_for(changes->lacked_bytes)));
+        asking_end(asking, HUB_COMPACTED, changes);
+    } else {
+        room_leave(&asking->room);
+        asking->operation = operation_new(watching, &keys, changes->after, changes->with_previous);
+        if (asking->operation != NULL) {
+            asking->operation->changes->held_bytes_max = changes->lacked_bytes;
+        }
+        asking_send(asking);
+    }
+}
+
+/* ---- Reading for the hub ---- */
+
+struct reading_question {
+    struct asking asking; /* First */
+    struct hub_reading *reading;
+};
+
+static bool reading_is_wanted(struct asking *asking)
+{
+    return ((struct reading_question *)asking)->reading->watcher != NULL;
+}
+
+static void reading_done(struct asking *asking, int status, const struct history_changes *changes)
+{
+    struct hub_reading *reading = ((struct reading_question *)asking)->reading;
+    struct watching *watching = asking->watching;
+    struct told told;
+
+    free(asking);
+    if (status == REPLICA_NO_HISTORY) {
+        hub_read_failed(reading, HUB_COMPACTED, 0);
+    } else if (status != 0) {
+        hub_read_failed(reading, status, status == HUB_COMPACTED ? changes->upto + 1 : 0);
+    } else if (changes->oldest > reading->after + 1) {
+        hub_read_failed(reading, HUB_COMPACTED, changes->oldest);
+    } else if (!told_make(&told, changes, UINT64_MAX)) {
+        hub_read_failed(reading, REPLICA_NO_MEMORY, 0);
+    } else {
+        watching->told = &told.page;
+        watching->previous = told.previous;
+        hub_read_done(reading, &told.page);
+        watching->told = NULL;
+        told_free(&told);
+    }
+}
+
+void history_read(struct watching *watching, struct hub_reading *reading)
+{
+    const bool with_previous = watcher_wants_previous(reading->watcher);
+    struct reading_question *question = malloc(sizeof(*question));
+
+    metrics_add(METRIC_WATCH_HISTORY_READS, 1);
+    if (question == NULL) {
+        hub_read_failed(reading, REPLICA_NO_MEMORY, 0);
+        return;
+    }
+    *question = (struct reading_question){
+        .asking = {.question = {asking_answered},
+                   .watching = watching,
+                   .operation =
+                       operation_new(watching, reading->keys, reading->after, with_previous),
+                   .done = reading_done,
+                   .is_wanted = reading_is_wanted},
+        .reading = reading};
+    asking_send(&question->asking);
+}
+
+/* ---- Earlier versions ---- */
+
+/* A question for the changes of a page, with the versions before them. */
+struct former {
+    struct asking asking; /* First */
+    h2o_linklist_t link;  /* Of all, the oldest first */
+    const struct subject *subject;
+    uint64_t after, upto;
+    bool is_sent;
+    h2o_linklist_t waiting; /* Subscribers */
+};
+
+static struct former *former_at(h2o_linklist_t *link)
+{
+    return H2O_STRUCT_FROM_MEMBER(struct former, link, link);
+}
+
+static void former_free(struct former *former)
+{
+    h2o_linklist_unlink(&former->link);
+    replica_operation_free(former->asking.operation);
+    free(former);
+}
+
+static struct subscriber *waiting_next(struct former *former)
+{
+    if (h2o_linklist_is_empty(&former->waiting)) {
+        return NULL;
+    }
+    struct subscriber *subscriber =
+        H2O_STRUCT_FROM_MEMBER(struct subscriber, former, former->waiting.next);
+    h2o_linklist_unlink(&subscriber->former);
+    return subscriber;
+}
+
+/* What is done with one subscriber may remove others, also from this list. */
+static void former_fail(struct former *former, int status, uint64_t oldest)
+{
+    struct subscriber *subscriber;
+
+    while ((subscriber = waiting_next(former)) != NULL) {
+        if (status == 0 || status == REPLICA_NO_HISTORY) {
+            subscriber->plain = true;
+            subscriber_ready(subscriber);
+        } else if (status == REPLICA_BUSY) { /* It asks again */
+            subscriber_ready(subscriber);
+        } else {
+            subscriber->type->failed(subscriber, status, oldest);
+        }
+    }
+}
+
+static void former_deliver(struct watching *watching, struct former *former,
+                           const struct history_changes *changes)
+{
+    struct subscriber *subscriber;
+    struct told told;
+
+    if (!told_make(&told, changes, former->upto)) {
+        former_fail(former, REPLICA_NO_MEMORY, 0);
+        return;
+    }
+    while (told.page.n > 0 && (subscriber = waiting_next(former)) != NULL) {
+        watcher_restart(watching->hub, &subscriber->watcher, told.page.revision);
+        watcher_pause(&subscriber->watcher);
+        subscriber_deliver(subscriber, &told.page, told.previous);
+    }
+    former_fail(former, 0, 0); /* None is left, unless the history lacks the page */
+    told_free(&told);
+} /* NOLINT(clang-analyzer-unix.Malloc): told_free() has freed the events */
+
+static bool former_is_wanted(struct asking *asking)
+{
+    return !h2o_linklist_is_empty(&((struct former *)asking)->waiting);
+}
+
+static void former_done(struct asking *asking, int status, const struct history_changes *changes)
+{
+    struct former *former = (struct former *)asking;
+
+    asking->watching->n_formers_sent--;
+    if (status != 0) {
+        former_fail(former, status, status == HUB_COMPACTED ? changes->upto + 1 : 0);
+    } else if (changes->oldest > former->after + 1) {
+        former_fail(former, HUB_COMPACTED, changes->oldest);
+    } else {
+        former_deliver(asking->watching, former, changes);
+    }
+    former_free(former);
+}
+
+void formers_send(struct watching *watching)
+{
+    h2o_linklist_t *link = watching->formers.next, *next;
+
+    for (; link != &watching->formers && watching->n_formers_sent < FORMERS_SENT_MAX; link = next) {
+        struct former *former = former_at(link);
+        next = link->next;
+        if (!former->is_sent) {
+            former->is_sent = true;
+            watching->n_formers_sent++;
+            asking_send(&former->asking);
+        }
+    }
+}
+
+static int keys_compare(const struct watch_event *a, const struct watch_event *b)
+{
+    return key_compare(a->key, a->key_len, b->key, b->key_len);
+}
+
+/* NULL: out of memory. */
+static struct former *former_new(struct watching *watching, const struct watcher *watcher,
+                                 const struct watch_page *page)
+{
+    const struct watch_event *first = page->events, *last = page->events;
+    unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
+    struct former *former = malloc(sizeof(*former));
+
+    for (size_t i = 1; i < page->n; i++) {
+        first = keys_compare(&page->events[i], first) < 0 ? &page->events[i] : first;
+        last = keys_compare(&page->events[i], last) > 0 ? &page->events[i] : last;
+    }
+    size_t end_len = range_key_end(last->key, last->key_len, TIERS_LONG_KEY_BYTES_MAX, end);
+    uint64_t after = page->events[0].revision - 1;
+    const struct range_keys keys = {
+        .from = first->key, .from_len = first->key_len, .to = end, .to_len = end_len};
+    if (former == NULL) {
+        return NULL;
+    }
+    *former = (struct former){.asking = {.question = {asking_answered},
+                                         .watching = watching,
+                                         .operation = operation_new(watching, &keys, after, true),
+                                         .done = former_done,
+                                         .is_wanted = former_is_wanted},
+                              .subject = watcher->subject,
+                              .after = after,
+                              .upto = page->revision};
+    h2o_linklist_init_anchor(&former->waiting);
+    h2o_linklist_insert(&watching->formers, &former->link);
+    return former;
+}
+
+/* Those who get the same page come one after the other. NULL: the newest question is for another page. */
+static struct former *former_find(struct watching *watching, const struct watcher *watcher,
+                                  const struct watch_page *page)
+{
+    if (h2o_linklist_is_empty(&watching->formers)) {
+        return NULL;
+    }
+    struct former *former = former_at(watching->formers.prev);
+    return former->subject == watcher->subject && former->upto == page->revision &&
+                   former->after == page->events[0].revision - 1 &&
+                   !h2o_linklist_is_empty(&former->waiting)
+               ? former
+               : NULL;
+}
+
+bool former_is_needed(const struct watch_page *page)
+{
+    for (size_t i = 0; i < page->n; i++) {
+        if (page->events[i].deleted || page->events[i].created != page->events[i].revision) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void former_ask(struct subscriber *subscriber, const struct watch_page *page)
+{
+    struct watching *watching = subscriber->loop->watching;
+    struct former *former = former_find(watching, &subscriber->watcher, page);
+
+    if (former == NULL) {
+        former = former_new(watching, &subscriber->watcher, page);
+    }
+    if (former == NULL) {
+        subscriber->type->failed(subscriber, REPLICA_NO_MEMORY, 0);
+        return;
+    }
+    subscriber_refuse(subscriber, page);
+    h2o_linklist_insert(&former->waiting, &subscriber->former);
+}
+
+void formers_free(struct watching *watching)
+{
+    for (h2o_linklist_t *link = watching->formers.next, *next; link != &watching->formers;
+         link = next) {
+        next = link->next;
+        former_free(former_at(link));
+    }
+}

@@ -1,0 +1,120 @@
+/* See passwords.h. */
+#include "front/loop/passwords.h"
+
+#include "base/clock.h"
+#include "runtime/metrics.h"
+#include "security/audit.h"
+#include "security/token.h"
+
+#include <assert.h>
+
+struct job {
+    struct login login; /* First */
+    struct request *request;
+    password_done done;
+    struct client_identity identity; /* If the password is right */
+};
+
+/* NULL: out of memory, which `done` was told. */
+static struct job *job_new(struct request *request, password_done done)
+{
+    struct job *job = calloc(1, sizeof(*job));
+    if (job == NULL) {
+        done(request,
+             &(struct password_answer){.result = LOGIN_FAILED, .identity.kind = IDENTITY_WRONG});
+        return NULL;
+    }
+    job->login.reply = request->loop->passwords;
+    job->login.source = request->caller->source;
+    job->request = request;
+    job->done = done;
+    return job;
+}
+
+static void job_submit(struct job *job, h2o_iovec_t password)
+{
+    assert(password.len <= PASSWORD_BYTES_MAX);
+    memcpy(job->login.password, password.len > 0 ? password.base : "", password.len);
+    job->login.password_len = password.len;
+    request_hold(job->request);
+    logins_submit(job->request->loop->server->logins, &job->login);
+}
+
+void password_begin_check(struct request *request, h2o_iovec_t name, h2o_iovec_t password,
+                          password_done done)
+{
+    struct job *job = job_new(request, done);
+    if (job == NULL) {
+        return;
+    }
+    if (grants_name_valid(name.base, name.len) && password.len <= PASSWORD_BYTES_MAX) {
+        memcpy(job->login.name, name.base, name.len);
+    } else {
+        password.len = 0; /* No user has the empty name */
+    }
+    const struct grants_user *user = grants_user(loop_grants(request->loop), job->login.name);
+    if (user != NULL) {
+        memcpy(job->login.hash, user->password, sizeof(job->login.hash));
+        memcpy(job->identity.name, job->login.name, sizeof(job->identity.name));
+        job->identity.proof = user->password_id;
+    }
+    job->identity.kind = IDENTITY_PASSWORD;
+    job->identity.trusted = request->caller->identity.trusted;
+    job_submit(job, password);
+}
+
+void password_begin_hash(struct request *request, h2o_iovec_t password, password_done done)
+{
+    struct job *job = job_new(request, done);
+    if (job != NULL) {
+        job->login.makes_hash = true;
+        job_submit(job, password);
+    }
+}
+
+/* A name that is no user's may be a password in the wrong field. So the trail does not get it. */
+static void check_count(struct loop *loop, const struct job *job)
+{
+    static const enum metrics_counter counters[] = {[LOGIN_DONE] = METRIC_LOGINS_OK,
+                                                    [LOGIN_WRONG] = METRIC_LOGINS_WRONG,
+                                                    [LOGIN_SLOWED] = METRIC_LOGINS_SLOWED};
+    const enum login_result result = job->login.result;
+    if (job->login.makes_hash || result == LOGIN_FAILED) {
+        return;
+    }
+    metrics_add(counters[result], 1);
+    if (result != LOGIN_SLOWED) {
+        audit_login(loop->server->options.audit, job->identity.name, &job->login.source,
+                    result == LOGIN_DONE);
+    }
+}
+
+void password_replies(struct loop *loop)
+{
+    for (struct inbox_item *item = inbox_take(loop->passwords); item != NULL;) {
+        struct job *job = (struct job *)item;
+        item = item->next;
+        struct password_answer answer = {
+            .result = job->login.result, .wait_ms = job->login.wait_ms, .hash = job->login.hash};
+        answer.identity = answer.result == LOGIN_DONE
+                              ? job->identity
+                              : (struct client_identity){.kind = IDENTITY_WRONG,
+                                                         .trusted = job->identity.trusted};
+        check_count(loop, job);
+        if (job->request->waits) {
+            job->done(job->request, &answer);
+        }
+        request_let_go(job->request);
+        free(job);
+    }
+}
+
+bool password_login(struct loop *loop, const struct client_identity *identity,
+                    char ret_login[static PASSWORD_LOGIN_BYTES])
+{
+    _Static_assert(PASSWORD_LOGIN_BYTES == TOKEN_TEXT_BYTES, "a login fits");
+    const struct grants *grants = loop_grants(loop);
+    return identity->kind == IDENTITY_PASSWORD && identity_holds(grants, identity) &&
+           token_make_login(grants_user(grants, identity->name),
+                            clock_wall_ms() + loop->server->options.login_ttl_ms, ret_login);
+}

@@ -1,0 +1,678 @@
+/* See request.h. */
+#include "front/loop/request.h"
+
+#include "base/clock.h"
+#include "front/loop/caller.h"
+#include "front/loop/waiting_client.h"
+#include "runtime/access_trace/trace.h"
+#include "runtime/metrics.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* A read-index operation, and the reads that wait for it. */
+struct read_batch {
+    struct request *requests;
+};
+
+static void request_unlist(struct request *request)
+{
+    struct loop *loop = request->loop;
+
+    if (!request->listed) {
+        return;
+    }
+    request->listed = false;
+    if (request->older != NULL) {
+        request->older->newer = request->newer;
+    } else {
+        loop->waiting_oldest = request->newer;
+    }
+    if (request->newer != NULL) {
+        request->newer->older = request->older;
+    } else {
+        loop->waiting_newest = request->older;
+    }
+}
+
+static void request_list(struct request *request)
+{
+    struct loop *loop = request->loop;
+
+    request->listed = true;
+    request->older = loop->waiting_newest;
+    request->newer = NULL;
+    if (loop->waiting_newest != NULL) {
+        loop->waiting_newest->newer = request;
+    } else {
+        loop->waiting_oldest = request;
+    }
+    loop->waiting_newest = request;
+}
+
+void request_restart(struct request *request)
+{
+    request_unlist(request);
+    request->no_timeout = false;
+    request->began_us = clock_now_us();
+    request_list(request);
+}
+
+void request_retain(struct request *request)
+{
+    request->references++;
+}
+
+void request_release(struct request *request)
+{
+    assert(request->references > 0);
+    if (--request->references > 0) {
+        return;
+    }
+    assert(!request->listed && !request->reading);
+    free(request->lent);
+    free(request);
+}
+
+void request_hold(struct request *request)
+{
+    request->references++;
+    request->loop->n_waiting++;
+}
+
+void request_let_go(struct request *request)
+{
+    request->loop->n_waiting--;
+    request_release(request);
+}
+
+void request_leave(struct request *request)
+{
+    if (request->waits) {
+        metrics_add(METRIC_REQUESTS_VANISHED, 1);
+        if (request->vanished != NULL) {
+            request->vanished(request);
+        }
+    }
+    request->waits = false;
+    request->req = NULL;
+    request_unlist(request);
+    if (request->reading) {
+        tiers_reader_cancel(request->loop->reader, &request->read);
+        request->reading = false;
+        request->loop->n_waiting--;
+        assert(request->references > 1); /* The caller still has a reference */
+        request_release(request);
+    }
+    request_release(request);
+}
+
+/* If true, no other operation or read may begin. */
+static bool is_full(const struct loop *loop)
+{
+    return loop->n_waiting >= loop->server->options.requests_in_flight_max;
+}
+
+static struct request *request_allocate(struct loop *loop)
+{
+    struct request *request = calloc(1, sizeof(*request));
+
+    if (request != NULL) {
+        request->loop = loop;
+    }
+    return request;
+}
+
+static void request_begin(struct request *request)
+{
+    request->waits = true;
+    request->references = 1;
+    request->outcome_known = true;
+    request->began_us = clock_now_us();
+    request_list(request);
+}
+
+struct request *request_new_call(struct loop *loop, void (*refused)(struct request *, int status),
+                                 int *ret_status)
+{
+    struct request *request = NULL;
+
+    if (is_full(loop)) {
+        metrics_add(METRIC_REFUSED_BUSY, 1);
+        *ret_status = REPLICA_BUSY;
+    } else if ((request = request_allocate(loop)) == NULL) {
+        *ret_status = REPLICA_NO_MEMORY;
+    } else {
+        request->refused = refused;
+        request_begin(request);
+    }
+    return request;
+}
+
+static void request_stop(struct request *request)
+{
+    assert(request->waits);
+    request->waits = false;
+    request_unlist(request);
+}
+
+h2o_req_t *request_take(struct request *request)
+{
+    h2o_req_t *req = request->req;
+
+    request_stop(request);
+    request->req = NULL;
+    return req;
+}
+
+static void give_up(struct request *request, int status, const char *cause)
+{
+    request_stop(request);
+    request->cause = cause;
+    request->refused(request, status);
+}
+
+/* ---- Operations ---- */
+
+/* Collects operations. They leave at the end of the loop's round, all at once, so that the Raft
+ * loop wakes only once. */
+static void outgoing_add(struct loop *loop, struct replica_operation *operation)
+{
+    if (loop->outgoing_first == NULL) {
+        loop->outgoing_first = operation;
+    } else {
+        loop->outgoing_last->item.next = &operation->item;
+    }
+    loop->outgoing_last = operation;
+}
+
+void request_outgoing_flush(struct loop *loop)
+{
+    if (loop->outgoing_first != NULL) {
+        replica_send(loop->server->options.replica, loop->outgoing_first, loop->outgoing_last);
+    }
+    loop->outgoing_first = NULL;
+}
+
+static void request_refuse(struct request *request, int status)
+{
+    if (status == REPLICA_BUSY) {
+        metrics_add(METRIC_REFUSED_BUSY, 1);
+    }
+    give_up(request, status, NULL);
+}
+
+int request_try_submit(struct request *request, struct replica_operation *operation,
+                       void (*replied)(struct request *, const struct replica_operation *))
+{
+    operation->owner = request;
+    operation->reply = request->loop->inbox;
+    operation->forward =
+        operation->forward || request->redirects == NULL || !request->redirects(request);
+    operation->allowed_by = loop_grants(request->loop)->version + 1;
+    request->replied = replied;
+    request->outcome_known = false;
+    request->renews = operation->type == REPLICA_LEASE_RENEW ||
+                      (operation->type == REPLICA_LEASE_GET && request->renews);
+    const int added = request->id != NULL && operation->type == REPLICA_WRITE
+                          ? replica_operation_id_add(operation, request->id, request->n_refused)
+                          : 0;
+    request->id_is_added = added > 0;
+    const int status = added >= 0 && (request->caller == NULL ||
+                                      caller_sign(request->loop, request->caller, operation))
+                           ? replica_admit(request->loop->server->options.replica, operation)
+                           : REPLICA_NO_MEMORY;
+    if (status != 0) {
+        replica_operation_free(operation);
+        return status;
+    }
+    outgoing_add(request->loop, operation);
+    request_hold(request);
+    return 0;
+}
+
+void request_submit(struct request *request, struct replica_operation *operation,
+                    void (*replied)(struct request *, const struct replica_operation *))
+{
+    int status =
+        operation != NULL ? request_try_submit(request, operation, replied) : REPLICA_NO_MEMORY;
+
+    if (status != 0) {
+        request_refuse(request, status);
+    }
+}
+
+void request_send_off(struct loop *loop, struct replica_operation *operation)
+{
+    struct request *request = operation != NULL ? request_allocate(loop) : NULL;
+
+    if (request == NULL) {
+        replica_operation_free(operation);
+        return;
+    }
+    operation->owner = request;
+    operation->reply = loop->inbox;
+    if (replica_admit(loop->server->options.replica, operation) != 0) {
+        replica_operation_free(operation);
+        free(request);
+        return;
+    }
+    outgoing_add(loop, operation);
+    request->references = 1;
+    loop->n_waiting++;
+}
+
+void request_submit_consistent(struct request *request,
+                               void (*replied)(struct request *, const struct replica_operation *))
+{
+    request->replied = replied;
+    request_hold(request);
+    request->next = request->loop->consistent;
+    request->loop->consistent = request;
+}
+
+/* Announces the keys of the next reads to the engine, up to its limit. Returns the first read that
+ * is not announced. */
+static const struct request *keys_announce(struct loop *loop, const struct request *request)
+{
+    struct tiers_key keys[TIERS_PREFETCH_MAX];
+    size_t n = 0;
+
+    for (; request != NULL && n < TIERS_PREFETCH_MAX; request = request->next) {
+        if (request->waits) {
+            keys[n++] = (struct tiers_key){.bytes = request->key, .len = request->key_len};
+        }
+    }
+    tiers_prefetch(loop->server->options.tiers, TIERS_SPACE_USER, keys, n);
+    return request;
+}
+
+/* Gives the operation's result to each read of the batch, and frees the batch. */
+static void batch_replied(struct loop *loop, struct read_batch *batch,
+                          const struct replica_operation *operation)
+{
+    struct request *request = batch->requests;
+    const struct request *announced = request;
+
+    free(batch);
+    while (request != NULL) {
+        struct request *next = request->next;
+        if (request == announced && next != NULL && operation->status == 0) {
+            announced = keys_announce(loop, request);
+        }
+        loop->n_waiting--;
+        if (request->waits) {
+            metrics_observe(METRIC_CONSISTENT_READ_LATENCY, loop->replies_us - request->began_us);
+            request->replied(request, operation);
+        }
+        request_release(request);
+        request = next;
+    }
+}
+
+void request_consistent_flush(struct loop *loop)
+{
+    struct replica_operation *operation, failed = {.type = REPLICA_READ_INDEX};
+    struct read_batch *batch;
+
+    if (loop->consistent == NULL) {
+        return;
+    }
+    batch = malloc(sizeof(*batch));
+    operation = batch != NULL ? replica_read_index_new() : NULL;
+    if (operation == NULL) {
+        free(batch);
+        return; /* The reads wait for memory, or for their timeout */
+    }
+    batch->requests = loop->consistent;
+    loop->consistent = NULL;
+    operation->owner = batch;
+    operation->allowed_by = loop_grants(loop)->version + 1;
+    operation->reply = loop->inbox;
+    failed.status = replica_admit(loop->server->options.replica, operation);
+    if (failed.status != 0) {
+        replica_operation_free(operation);
+        loop->replies_us = clock_now_us();
+        batch_replied(loop, batch, &failed);
+        return;
+    }
+    outgoing_add(loop, operation);
+}
+
+/* The wait for a lock is no latency. */
+static void operation_replied(struct request *request, struct replica_operation *operation)
+{
+    if (operation->type == REPLICA_WRITE && operation->wait_ms == 0) {
+        metrics_observe(METRIC_WRITE_LATENCY, request->loop->replies_us - request->began_us);
+    }
+    if (request->id_is_added) {
+        replica_operation_id_hide(operation);
+        request->n_refused += operation->status == REPLICA_REFUSED;
+    }
+    request->replied(request, operation);
+}
+
+void request_replies(struct loop *loop)
+{
+    struct inbox_item *item = inbox_take(loop->inbox);
+
+    loop->replies_us = clock_now_us();
+    while (item != NULL) {
+        struct replica_operation *operation = (struct replica_operation *)item;
+        item = item->next;
+        if (operation->type == REPLICA_READ_INDEX) {
+            batch_replied(loop, operation->owner, operation);
+        } else {
+            struct request *request = operation->owner;
+            loop->n_waiting--;
+            if (request->waits) {
+                operation_replied(request, operation);
+            }
+            request_release(request);
+        }
+        replica_operation_free(operation);
+    }
+}
+
+/* ---- Reads ---- */
+
+/* Measures one in 17 of the reads that need no disk. The number is a prime, because requests may
+ * come in a regular pattern. */
+#define TIMED_STRIDE 17
+
+static enum metrics_histogram latency_of(const struct loop *loop)
+{
+    static const enum metrics_histogram histograms[] = {
+        [TIERS_TIER_HOT] = METRIC_READ_LATENCY_HOT,
+        [TIERS_TIER_WARM] = METRIC_READ_LATENCY_WARM,
+        [TIERS_TIER_COLD] = METRIC_READ_LATENCY_COLD,
+    };
+
+    return histograms[tiers_reader_tier(loop->reader)];
+}
+
+/* Every read of one key ends here, once, whichever API has asked. A read that failed is no access. */
+static void read_trace(const struct request *request, int status, const struct tiers_record *record)
+{
+    if (request->peeks) {
+        return;
+    }
+    if (status == 0) {
+        access_lane_hit(request->loop->trace, record);
+    } else if (status == TIERS_NOT_FOUND) {
+        access_lane_miss(request->loop->trace, request->key, request->key_len);
+    }
+}
+
+/* Where a read waits that the engine has just refused. */
+static struct busy_reads *busy_of(struct loop *loop)
+{
+    return tiers_reader_tier(loop->reader) == TIERS_TIER_COLD ? &loop->busy_cold : &loop->busy_warm;
+}
+
+/* Reads that queue for the cold disk leave a quarter of the limit to other requests. */
+static bool busy_is_full(struct loop *loop)
+{
+    const size_t most = loop->server->options.requests_in_flight_max;
+
+    return busy_of(loop) == &loop->busy_cold && loop->n_waiting >= most - most / 4;
+}
+
+static void busy_add(struct request *request)
+{
+    struct busy_reads *busy = busy_of(request->loop);
+
+    request_hold(request);
+    request->next = NULL;
+    *(busy->first != NULL ? &busy->last->next : &busy->first) = request;
+    busy->last = request;
+}
+
+static void read_end(struct request *request, int status, const struct tiers_record *record)
+{
+    if (status == TIERS_BUSY && !request->takes_busy && !busy_is_full(request->loop)) {
+        busy_add(request);
+    } else {
+        request->read_replied(request, status, record);
+    }
+}
+
+static void read_done(struct tiers_read *read, int status, const struct tiers_record *record)
+{
+    struct request *request = read->owner;
+
+    request->reading = false;
+    request->loop->n_waiting--;
+    if (request->waits) {
+        if (status == 0 && !request->peeks) {
+            metrics_observe(latency_of(request->loop), clock_now_us() - request->read_us);
+        }
+        if (request->loop->trace != NULL) {
+            read_trace(request, status, record);
+        }
+        read_end(request, status, record);
+    } else if (record != NULL) {
+        tiers_record_release(record);
+    }
+    request_release(request);
+}
+
+static void began_reading(struct request *request)
+{
+    request->reading = true;
+    request->read_us = clock_now_us();
+    request_hold(request);
+}
+
+static int read_start(struct request *request, const struct tiers_record **ret_record)
+{
+    struct loop *loop = request->loop;
+    bool timed = ++loop->reads_begun % TIMED_STRIDE == 0;
+    uint64_t began_us = timed ? clock_now_us() : 0;
+    int status;
+
+    request->read = (struct tiers_read){.done = read_done, .owner = request};
+    status = (request->peeks ? tiers_reader_peek : tiers_reader_get)(
+        loop->reader, TIERS_SPACE_USER, request->key, request->key_len, &request->read, ret_record);
+    if (timed && status == 0 && !request->peeks) {
+        metrics_observe_many(latency_of(loop), clock_now_us() - began_us, TIMED_STRIDE);
+    }
+    if (loop->trace != NULL) {
+        read_trace(request, status, *ret_record);
+    }
+    return status;
+}
+
+void request_read(struct request *request)
+{
+    const struct tiers_record *record = NULL;
+    int status = read_start(request, &record);
+
+    if (status == TIERS_PENDING) {
+        began_reading(request);
+    } else {
+        read_end(request, status, record);
+    }
+}
+
+static void busy_retry(struct loop *loop, struct busy_reads *busy)
+{
+    for (struct request *request; (request = busy->first) != NULL; request_let_go(request)) {
+        const struct tiers_record *record = NULL;
+        const int status = request->waits ? read_start(request, &record) : 0;
+        if (status == TIERS_BUSY && busy_of(loop) == busy) {
+            return;
+        }
+        busy->first = request->next;
+        if (status == TIERS_PENDING) {
+            began_reading(request);
+        } else if (request->waits) {
+            read_end(request, status, record);
+        }
+    }
+}
+
+void request_busy_retry(struct loop *loop)
+{
+    busy_retry(loop, &loop->busy_warm);
+    busy_retry(loop, &loop->busy_cold);
+}
+
+int request_get(struct loop *loop, const char *key, size_t key_len, bool peeks,
+                const struct tiers_record **ret_record)
+{
+    if (loop->spare == NULL && (loop->spare = request_allocate(loop)) == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    loop->spare->key = key;
+    loop->spare->key_len = key_len;
+    loop->spare->peeks = peeks;
+    const int status = read_start(loop->spare, ret_record);
+    loop->spare->reading = status == TIERS_PENDING;
+    return status == TIERS_BUSY ? TIERS_PENDING : status;
+}
+
+/* So a read that needs no disk is answered even if too many requests wait. */
+struct request *request_get_wait(struct loop *loop, void (*refused)(struct request *, int status))
+{
+    struct request *request = loop->spare;
+
+    if (is_full(loop) || (!request->reading && busy_is_full(loop))) {
+        if (request->reading) {
+            tiers_reader_cancel(loop->reader, &request->read);
+            request->reading = false;
+        }
+        metrics_add(METRIC_REFUSED_BUSY, 1);
+        return NULL;
+    }
+    loop->spare = NULL;
+    request->refused = refused;
+    request_begin(request);
+    if (request->reading) {
+        began_reading(request);
+    } else {
+        busy_add(request);
+    }
+    return request;
+}
+
+/* ---- Timeouts ---- */
+
+#define LOOK_US         1000000
+#define CUT_OFF_LOOK_US 100000
+
+/* Ends the requests that must know of it, if their clients are gone. */
+static void vanished_look(struct loop *loop)
+{
+    struct request *request = loop->waiting_oldest, *next;
+
+    for (; request != NULL; request = next) {
+        next = request->newer;
+        if (request->vanished != NULL && request_is_abandoned(request)) {
+            metrics_add(METRIC_REQUESTS_VANISHED, 1);
+            request->vanished(request);
+            give_up(request, REPLICA_UNKNOWN, "the client has ended its side of the connection");
+        }
+    }
+}
+
+/* The cold disk is the likely cause if it hangs. */
+static void time_out(struct request *request)
+{
+    struct replica_status status;
+    char message[REPLICA_COLD_CAUSE_BYTES + 64];
+
+    replica_status(request->loop->server->options.replica, &status);
+    bool hangs = status.cold_disk.state == REPLICA_COLD_HANGS;
+    snprintf(message, sizeof(message), "the request was not answered in time%s%s",
+             hangs ? "; " : "", hangs ? status.cold_disk.cause : "");
+    give_up(request, hangs && request->outcome_known ? REPLICA_COLD_DISK : REPLICA_UNKNOWN,
+            message);
+}
+
+static const char *cut_off_cause(const struct loop *loop)
+{
+    static const enum replica_obstacle obstacles[] = {
+        REPLICA_OBSTACLE_RAFT_SILENT, REPLICA_OBSTACLE_DISK_HANGS, REPLICA_OBSTACLE_NO_LEADER,
+        REPLICA_OBSTACLE_UNHEARD};
+    struct replica_status status;
+
+    replica_status(loop->server->options.replica, &status);
+    for (size_t i = 0; i < sizeof(obstacles) / sizeof(obstacles[0]); i++) {
+        if (replica_is_held_up(&status, obstacles[i])) {
+            return replica_obstacle_sentence(obstacles[i]);
+        }
+    }
+    return "this node lags behind the leader";
+}
+
+/* A renewal that is carried out all the same does no harm. Requests that watch keys end with their watches.
+ * A node that only lags ends just the renewals that it has held up for long. */
+static void cut_off_end(struct loop *loop, uint64_t now_us)
+{
+    const bool is_cut_off = waiting_is_cut_off(loop, now_us / 1000);
+
+    if (!is_cut_off && waiting_has_leader(loop)) {
+        return;
+    }
+    const char *cause = cut_off_cause(loop);
+    for (struct request *request = loop->waiting_oldest, *next; request != NULL; request = next) {
+        next = request->newer;
+        const bool is_late = request->began_us + 1000 * waiting_lag_ms_max(loop) <= now_us;
+        if (request->renews ? !is_cut_off && !is_late
+                            : !is_cut_off || !request->needs_leader || request->no_timeout) {
+            continue;
+        }
+        if (next != NULL) { /* The answer may end other requests of its connection */
+            request_retain(next);
+        }
+        if (!is_cut_off) {
+            give_up(request, REPLICA_UNKNOWN, cause);
+        } else if (request->renews || request->outcome_known) {
+            give_up(request, REPLICA_NO_LEADER, cause);
+        } else {
+            give_up(request, REPLICA_UNKNOWN, NULL);
+        }
+        if (next != NULL) {
+            const bool is_listed = next->listed;
+            request_release(next);
+            next = is_listed ? next : NULL;
+        }
+    }
+}
+
+void request_expire(struct loop *loop)
+{
+    uint64_t limit = (uint64_t)loop->server->options.request_timeout_ms * 1000;
+    uint64_t now = loop->waiting_oldest != NULL ? clock_now_us() : 0;
+    struct request *request;
+
+    if (now >= loop->look_us) {
+        loop->look_us = now + LOOK_US;
+        vanished_look(loop);
+    }
+    if (now >= loop->cut_off_look_us && loop->waiting_oldest != NULL) {
+        loop->cut_off_look_us = now + CUT_OFF_LOOK_US;
+        cut_off_end(loop, now);
+    }
+    for (request = loop->waiting_oldest; request != NULL && now - request->began_us >= limit;
+         request = loop->waiting_oldest) {
+        if (request->no_timeout) {
+            /* The replica ends this request. It moves to the end of the list, so that it does not
+             * hide younger ones. */
+            request_unlist(request);
+            request->began_us = now;
+            request_list(request);
+            continue;
+        }
+        time_out(request);
+    }
+}
+
+void request_end_all(struct loop *loop)
+{
+    while (loop->waiting_oldest != NULL) {
+        give_up(loop->waiting_oldest, REPLICA_SHUTDOWN, replica_strerror(REPLICA_SHUTDOWN));
+    }
+}

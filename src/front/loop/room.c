@@ -1,0 +1,314 @@
+/* See room.h. A body or a read of the history first waits for its share, and then for the budget like everything else. */
+#include "front/loop/room.h"
+
+#include "base/clock.h"
+#include "front/loop/loop.h"
+#include "runtime/metrics.h"
+
+#include <assert.h>
+
+#define SHARE_BYTES_MIN (64u << 10)
+/* In one turn, smaller rooms may pass so many that do not fit. */
+#define PASSED_MAX 16
+
+/* ---- Counting ---- */
+
+static size_t eighth_of(const struct http_server *server)
+{
+    return budget_max(server->budget) - budget_request_max(server->budget);
+}
+
+size_t room_small_bytes(const struct http_server *server, size_t bytes)
+{
+    return bytes <= eighth_of(server) ? bytes : 0;
+}
+
+void room_force(struct http_server *server, size_t bytes)
+{
+    budget_force(server->budget, bytes);
+    server->rooms.granted += room_small_bytes(server, bytes);
+}
+
+void room_give(struct http_server *server, size_t bytes)
+{
+    server->rooms.granted -= room_small_bytes(server, bytes);
+    budget_give(server->budget, bytes);
+}
+
+static bool take(struct http_server *server, size_t bytes, bool is_body)
+{
+    struct budget *budget = server->budget;
+    struct rooms_shared *shared = &server->rooms;
+    const size_t most = budget_max(budget), eighth = eighth_of(server);
+    const bool may_be_alone = !is_body || bytes > eighth;
+
+    if (budget_take(budget, bytes) ||
+        (shared->granted + bytes <= eighth &&
+         budget_take_below(budget, bytes, shared->standing + most - bytes)) ||
+        (may_be_alone &&
+         budget_take_below(budget, bytes,
+                           shared->standing + budget_used(shared->bodies) + eighth))) {
+        shared->granted += room_small_bytes(server, bytes);
+        return true;
+    }
+    return false;
+}
+
+bool room_take(struct http_server *server, size_t bytes)
+{
+    return take(server, bytes, false);
+}
+
+size_t room_bytes_max(const struct http_server *server)
+{
+    const size_t most = budget_request_max(server->budget);
+    const size_t bodies = 2 * server->config.max_request_entity_size;
+
+    return most > bodies ? most : bodies;
+}
+
+/* A larger room takes all that the budget can give, and exceeds it. */
+static size_t within(const struct budget *budget, size_t bytes)
+{
+    return bytes < budget_request_max(budget) ? bytes : budget_request_max(budget);
+}
+
+/* ---- Queues ---- */
+
+static struct room *room_at(h2o_linklist_t *link)
+{
+    return H2O_STRUCT_FROM_MEMBER(struct room, link, link);
+}
+
+static struct room_queue *share_queue_of(const struct room *room)
+{
+    return &room->loop->rooms.queues[room->sender != NULL   ? ROOMS_FOR_BODIES
+                                     : room->is_for_history ? ROOMS_FOR_HISTORY
+                                                            : ROOMS_FOR_BUDGET];
+}
+
+static struct room_queue *queue_of(const struct room *room)
+{
+    return room->has_share ? &room->loop->rooms.queues[ROOMS_FOR_BUDGET] : share_queue_of(room);
+}
+
+static void first_announce(struct room_queue *queue)
+{
+    account_settle(&queue->account);
+    if (!h2o_linklist_is_empty(&queue->waiting)) {
+        account_wait_for(&queue->account,
+                         within(queue->account.budget, room_at(queue->waiting.next)->bytes));
+    }
+}
+
+static void queue_join(struct room *room)
+{
+    struct room_queue *queue = queue_of(room);
+
+    h2o_linklist_insert(&queue->waiting, &room->link);
+    if (room->sender != NULL) {
+        room->sender->n_bodies_waiting++;
+    }
+    if (queue->waiting.next == &room->link) {
+        first_announce(queue);
+    }
+}
+
+static void queue_leave(struct room *room)
+{
+    struct room_queue *queue = queue_of(room);
+    const bool is_first = queue->waiting.next == &room->link;
+
+    h2o_linklist_unlink(&room->link);
+    if (room->sender != NULL) {
+        room->sender->n_bodies_waiting--;
+    }
+    if (is_first) {
+        first_announce(queue);
+    }
+}
+
+/* Counts the room in the budget for which it waits, if it fits or has its turn. */
+static bool queue_pass(struct room *room)
+{
+    struct http_server *server = room->loop->server;
+    struct room_queue *queue = queue_of(room);
+    struct account *account = &queue->account;
+    const bool for_share = account->budget != server->budget;
+    const size_t bytes = within(account->budget, room->bytes);
+
+    if (queue->waiting.next != &room->link || !account_has_turn(account, false)) {
+        return for_share ? budget_take(account->budget, bytes)
+                         : take(server, room->bytes, room->sender != NULL);
+    }
+    account->counted = 0; /* The room takes it over */
+    if (!for_share) {
+        budget_force(server->budget, room->bytes - bytes);
+        server->rooms.granted += room_small_bytes(server, room->bytes);
+    }
+    return true;
+}
+
+/* Returns whether the room is granted. Else it waits in the queue that has stopped it. */
+static bool room_advance(struct room *room)
+{
+    while (!room->is_granted && queue_pass(room)) {
+        if (room_waits(room)) {
+            queue_leave(room);
+        }
+        room->is_granted = queue_of(room) == &room->loop->rooms.queues[ROOMS_FOR_BUDGET];
+        room->has_share = room->has_share || !room->is_granted;
+    }
+    if (room->is_granted && room->sender != NULL) {
+        room->sender->granted_bytes += room->bytes;
+    } else if (!room->is_granted && !room_waits(room)) {
+        queue_join(room);
+    }
+    return room->is_granted;
+}
+
+bool room_ask(struct room *room, struct loop *loop, size_t bytes,
+              void (*ended)(struct room *room, bool is_granted))
+{
+    assert(!room->is_granted && !room_waits(room) && bytes > 0);
+    room->loop = loop;
+    room->bytes = bytes;
+    room->ended = ended;
+    if (room_advance(room)) {
+        return true;
+    }
+    metrics_add(METRIC_MEMORY_WAITS, 1);
+    room->until_ms =
+        room->is_patient ? UINT64_MAX : clock_now_ms() + loop->server->options.request_timeout_ms;
+    return false;
+}
+
+void room_leave(struct room *room)
+{
+    if (room_waits(room)) {
+        queue_leave(room);
+    }
+    if (room->has_share) {
+        struct budget *share = share_queue_of(room)->account.budget;
+        budget_give(share, within(share, room->bytes));
+    }
+    if (room->is_granted) {
+        room_give(room->loop->server, room->bytes);
+    }
+    if (room->is_granted && room->sender != NULL) {
+        room->sender->granted_bytes -= room->bytes;
+    }
+    room->is_granted = room->has_share = false;
+}
+
+/* ---- The loop ---- */
+
+static void room_refuse(struct room *room)
+{
+    metrics_add(METRIC_REFUSED_BUSY, 1);
+    room_leave(room);
+    room->ended(room, false);
+}
+
+/* An owner may remove other rooms. So the search begins anew after each. Returns whether a wait has ended. */
+static bool queue_serve_one(struct room_queue *queue, uint64_t now_ms)
+{
+    h2o_linklist_t *link = queue->waiting.next, *next;
+
+    for (size_t i = 0; link != &queue->waiting && i < PASSED_MAX; i++, link = next) {
+        struct room *room = room_at(link);
+        next = link->next;
+        if (room_advance(room)) {
+            room->ended(room, true);
+            return true;
+        }
+        if (now_ms >= room->until_ms) {
+            room_refuse(room);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Patient rooms at the front may hide others whose time is over. */
+static struct room *overdue_find(struct room_queue *queue, uint64_t now_ms)
+{
+    h2o_linklist_t *link = queue->waiting.next;
+
+    while (link != &queue->waiting && room_at(link)->is_patient) {
+        link = link->next;
+    }
+    return link != &queue->waiting && now_ms >= room_at(link)->until_ms ? room_at(link) : NULL;
+}
+
+bool rooms_wait(const struct loop *loop)
+{
+    for (size_t i = 0; i < ROOMS_QUEUES; i++) {
+        if (loop->rooms.queues[i].account.wanted != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void rooms_turn(struct loop *loop)
+{
+    struct room_queue *queues = loop->rooms.queues;
+    const uint64_t now_ms = clock_now_ms();
+    struct room *overdue;
+
+    for (size_t i = 0; i < ROOMS_QUEUES; i++) {
+        while (queue_serve_one(&queues[i], now_ms)) {
+        }
+    }
+    while ((overdue = overdue_find(&queues[ROOMS_FOR_BUDGET], now_ms)) != NULL) {
+        room_refuse(overdue);
+    }
+    h2o_timeout__do_post_callback(loop->context.loop); /* See watching_turn() */
+}
+
+void rooms_end(struct loop *loop)
+{
+    for (size_t i = 0; rooms_wait(loop); i = (i + 1) % ROOMS_QUEUES) {
+        h2o_linklist_t *waiting = &loop->rooms.queues[i].waiting;
+        if (!h2o_linklist_is_empty(waiting)) {
+            room_refuse(room_at(waiting->next));
+        }
+    }
+    h2o_timeout__do_post_callback(loop->context.loop);
+}
+
+void rooms_open(struct loop *loop)
+{
+    const struct http_server *server = loop->server;
+    struct budget *const budgets[ROOMS_QUEUES] = {[ROOMS_FOR_BUDGET] = server->budget,
+                                                  [ROOMS_FOR_BODIES] = server->rooms.bodies,
+                                                  [ROOMS_FOR_HISTORY] = server->rooms.history};
+
+    for (size_t i = 0; i < ROOMS_QUEUES; i++) {
+        loop->rooms.queues[i].account = (struct account){.budget = budgets[i]};
+        h2o_linklist_init_anchor(&loop->rooms.queues[i].waiting);
+    }
+}
+
+static struct budget *share_new(size_t bytes)
+{
+    return budget_new(bytes > SHARE_BYTES_MIN ? bytes : SHARE_BYTES_MIN);
+}
+
+bool rooms_shared_open(struct http_server *server)
+{
+    const size_t most = server->options.buffers_bytes_max;
+
+    server->budget = budget_new(most);
+    server->rooms.bodies = share_new(most / 4);
+    server->rooms.history = share_new(most / 8);
+    return server->budget != NULL && server->rooms.bodies != NULL && server->rooms.history != NULL;
+}
+
+void rooms_shared_close(struct http_server *server)
+{
+    budget_free(server->rooms.history);
+    budget_free(server->rooms.bodies);
+    budget_free(server->budget);
+}

@@ -1,0 +1,606 @@
+/* See runner.h.
+ *
+ * Most reads are answered at once. So the steps run in a loop, and do not call each other. A runner that
+ * another one wakes goes on in the loop's next turn, where nothing else is under way.
+ *
+ * A page is first read without the cold disk. If it needs that disk, its call takes one of a few turns there,
+ * and keeps it to its end. A call waits for its turn without memory. So cold lists fill neither the budget nor
+ * the engine's places for pages. */
+#include "front/loop/runner_private.h"
+
+#include "base/clock.h"
+#include "front/loop/caller.h"
+#include "front/loop/watching_private.h"
+#include "runtime/metrics.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* What the engine needs for a row of a page, beside key and value. */
+#define PAGE_ROW_BYTES 160
+/* Other threads free memory and the engine's threads, and tell nobody. */
+#define LOOK_MS 1
+/* After so long, a call takes less memory than it would like. */
+#define MODEST_MS 200
+/* Turns at the cold disk: at most so many for a loop. The server has two, or one for each such part of its
+ * budget. */
+#define COLD_TURNS_MAX   8
+#define COLD_TURNS_LEAST 2
+#define COLD_TURN_BYTES  (8u << 20)
+/* Of the server. */
+#define SCANS_MAX 2
+
+/* ---- For the call ---- */
+
+static const struct grants *host_grants(struct kv_call *call)
+{
+    return loop_grants(runner_of(call)->loop);
+}
+
+static enum verdict host_check(struct kv_call *call, unsigned rights, struct scope scope)
+{
+    const struct runner *runner = runner_of(call);
+
+    return caller_check(runner->loop, runner->request->caller, rights, scope);
+}
+
+static uint64_t host_state_age_ms(struct kv_call *call)
+{
+    return loop_state_age_ms(runner_of(call)->loop);
+}
+
+static bool host_lacks_state(struct kv_call *call)
+{
+    return loop_lacks_state(runner_of(call)->loop);
+}
+
+/* ---- Opening and closing ---- */
+
+void runner_open(struct runner *runner, struct request *request, runner_done *done)
+{
+    static const struct kv_host host = {host_grants, host_check, host_state_age_ms,
+                                        host_lacks_state};
+    const struct http_server *server = request->loop->server;
+    struct kv_call *call = &runner->call;
+
+    call->host = &host;
+    call->tiers = server->options.tiers;
+    call->reader = request->loop->reader;
+    call->replica = server->options.replica;
+    call->identity = &request->caller->identity;
+    call->request_id = (struct kv_bytes){(const char *)request->id,
+                                         request->id != NULL ? COMMAND_REQUEST_BYTES : 0};
+    call->value_bytes_max = server->options.max_value_bytes;
+    call->account.budget = server->budget;
+    kv_call_open(call);
+    runner->request = request;
+    runner->loop = request->loop;
+    runner->done = done;
+    request_retain(request);
+}
+
+/* Nobody waits for it, so that nobody could be redirected: any node passes it on. */
+static void send_off(const struct runner *runner, struct replica_operation *operation)
+{
+    if (operation != NULL) {
+        operation->forward = true;
+        /* Or it goes unsigned */
+        (void)caller_sign(runner->loop, runner->request->caller, operation);
+        request_send_off(runner->loop, operation);
+    }
+}
+
+/* Sends what the call has left for its end. */
+static void farewell_send(struct runner *runner)
+{
+    struct kv_call *call = &runner->call;
+
+    if (call->abandoned.n > 0) {
+        send_off(runner, replica_delete_new(call->abandoned.at, call->abandoned.n));
+    }
+    send_off(runner, call->farewell);
+    call->abandoned.n = 0;
+    call->farewell = NULL;
+    runner->request->vanished = NULL;
+}
+
+static bool has_farewell(const struct runner *runner)
+{
+    return runner->call.abandoned.n > 0 || runner->call.farewell != NULL;
+}
+
+static void client_vanished(struct request *request)
+{
+    farewell_send(request->runner);
+}
+
+static void queue_leave(struct runner *runner)
+{
+    if (h2o_linklist_is_linked(&runner->queued)) {
+        h2o_linklist_unlink(&runner->queued);
+    }
+}
+
+void runner_queue(struct runner *runner, h2o_linklist_t *queue)
+{
+    queue_leave(runner);
+    h2o_linklist_insert(queue, &runner->queued);
+}
+
+static void page_bytes_give(struct runner *runner)
+{
+    struct account *account = &runner->call.account;
+
+    if (runner->page_is_borrowed) {
+        budget_return(account->budget, runner->page_bytes);
+    } else {
+        account_give(account, runner->page_bytes);
+    }
+    runner->page_bytes = 0;
+    if (account->ticket == 0) { /* Otherwise it has waited for the rest */
+        account_settle(account);
+    }
+}
+
+static bool cold_turn_take(struct runner *runner)
+{
+    struct http_server *server = runner->loop->server;
+    struct runners *runners = runner->loop->runners;
+    const size_t most = budget_max(server->budget) / COLD_TURN_BYTES;
+    size_t taken = atomic_load(&server->cold_turns);
+
+    do {
+        if (runners->cold_turns == COLD_TURNS_MAX || (taken >= most && taken >= COLD_TURNS_LEAST)) {
+            return false;
+        }
+    } while (!atomic_compare_exchange_weak(&server->cold_turns, &taken, taken + 1));
+    runners->cold_turns++;
+    runner->has_cold_turn = true;
+    return true;
+}
+
+static void cold_turn_end(struct runner *runner)
+{
+    if (runner->has_cold_turn) {
+        runner->has_cold_turn = false;
+        runner->loop->runners->cold_turns--;
+        atomic_fetch_sub(&runner->loop->server->cold_turns, 1);
+    }
+}
+
+bool runner_scan_admit(struct runner *runner)
+{
+    _Atomic unsigned *scans = &runner->loop->server->scans;
+
+    for (unsigned taken = atomic_load(scans); !runner->scans && taken < SCANS_MAX;) {
+        runner->scans = atomic_compare_exchange_weak(scans, &taken, taken + 1);
+    }
+    return runner->scans;
+}
+
+static void scan_end(struct runner *runner)
+{
+    if (runner->scans) {
+        runner->scans = false;
+        atomic_fetch_sub(&runner->loop->server->scans, 1);
+    }
+}
+
+void runner_close(struct runner *runner)
+{
+    if (has_farewell(runner) && runner->request->waits) {
+        farewell_send(runner);
+    }
+    if (runner->call.contender != 0 && !atomic_load(&runner->loop->stopping)) {
+        request_send_off(runner->loop, kv_call_withdraw(&runner->call));
+    }
+    if (runner->page_bytes > 0) {
+        tiers_reader_range_cancel(runner->loop->reader, &runner->call.range);
+        page_bytes_give(runner);
+    }
+    cold_turn_end(runner);
+    scan_end(runner);
+    runner_watch_end(runner);
+    shared_range_leave(runner);
+    queue_leave(runner);
+    h2o_timeout_unlink(&runner->timer);
+    kv_call_close(&runner->call);
+    request_release(runner->request);
+}
+
+/* ---- Reads. Each returns true if the step is done already ---- */
+
+static void got(struct request *request, int status, const struct tiers_record *record)
+{
+    struct runner *runner = request->runner;
+
+    runner->call.status = status;
+    runner->call.record = status == 0 ? record : NULL;
+    runner->replied = true;
+    if (!runner->going) {
+        runner_run(runner);
+    }
+}
+
+static bool get(struct runner *runner)
+{
+    struct request *request = runner->request;
+
+    request->key = runner->call.key.at;
+    request->key_len = runner->call.key.n;
+    request->read_replied = got;
+    request->peeks = runner->call.peeks || runner->call.fetch.peeks;
+    request->takes_busy = runner->call.fetch.tolerates_damage;
+    runner->replied = false;
+    runner->going = true;
+    request_read(request);
+    runner->going = false;
+    return runner->replied;
+}
+
+static h2o_linklist_t *page_queue(const struct runner *runner)
+{
+    struct runners *runners = runner->loop->runners;
+
+    return runner->has_cold_turn ? &runners->cold_pages : &runners->pages;
+}
+
+static void cold_turn_await(struct runner *runner)
+{
+    struct runners *runners = runner->loop->runners;
+
+    if (h2o_linklist_is_empty(&runners->cold) && cold_turn_take(runner)) {
+        runner_queue(runner, &runners->cold_pages);
+        return;
+    }
+    if (kv_call_rewind(&runner->call)) {
+        runner->step = KV_STEP_AGAIN;
+    }
+    runner_queue(runner, &runners->cold);
+}
+
+static void page_done(struct tiers_range *range, int status)
+{
+    struct runner *runner = range->owner;
+
+    page_bytes_give(runner);
+    runner->call.status = status;
+    if (!runner->request->waits) {
+        shared_range_leave(runner);
+    } else if (status == TIERS_PENDING) {
+        cold_turn_await(runner);
+    } else {
+        runner_run(runner);
+    }
+}
+
+/* A small budget makes pages small. The first row may exceed their limit. */
+static bool page_read(struct runner *runner)
+{
+    struct kv_call *call = &runner->call;
+    struct tiers_range *range = &call->range;
+    const size_t most = budget_reserve_max(call->account.budget);
+    const size_t first =
+        range->values && range->space == TIERS_SPACE_USER ? call->value_bytes_max : 0;
+
+    range->bytes_max = range->bytes_max < most ? range->bytes_max : most;
+    size_t bytes =
+        range->keys_max * PAGE_ROW_BYTES + (range->bytes_max > first ? range->bytes_max : first);
+    bytes = bytes < most ? bytes : most;
+    /* A renewal must not wait for memory, or a large list would end leases. */
+    const bool forced = call->account.forces;
+    call->account.forces = forced || range->space == TIERS_SPACE_SYSTEM;
+    const bool has_room = account_take(&call->account, bytes);
+    call->account.forces = forced;
+    /* The reserve must come back soon. So a page of the cold disk waits for memory if it can. */
+    runner->page_is_borrowed = !has_room && account_is_small(&call->account) &&
+                               (!runner->has_cold_turn || call->again == NULL);
+    if (runner->page_is_borrowed) {
+        call->account.lacked = 0;
+        if (!budget_borrow(call->account.budget, bytes)) {
+            runner_queue(runner, page_queue(runner));
+            return false;
+        }
+    } else if (!has_room) {
+        call->status = TIERS_NO_MEMORY;
+        return true;
+    }
+    runner->page_bytes = bytes;
+    range->done = page_done;
+    range->owner = runner;
+    call->status = runner->has_cold_turn
+                       ? tiers_reader_range_with_options(runner->loop->reader, range)
+                       : tiers_reader_range_warm(runner->loop->reader, range);
+    if (call->status == 0) {
+        return false;
+    }
+    page_bytes_give(runner);
+    if (call->status == TIERS_BUSY) {
+        runner_queue(runner, page_queue(runner));
+    }
+    return call->status != TIERS_BUSY;
+}
+
+/* The call goes on with its page, or begins again if it was rewound. */
+static bool cold_turn_begin(struct runner *runner)
+{
+    if (!cold_turn_take(runner)) {
+        runner_queue(runner, &runner->loop->runners->cold);
+        return false;
+    }
+    return runner->step != KV_STEP_READ || page_read(runner);
+}
+
+/* A call that waits for another one gives up its turn, which the other one may need. */
+static bool share_ask(struct runner *runner)
+{
+    const bool is_done = shared_range_ask(runner, true);
+
+    if (!is_done) {
+        cold_turn_end(runner);
+    }
+    return is_done;
+}
+
+/* ---- Operations ---- */
+
+static void replied(struct request *request, const struct replica_operation *operation)
+{
+    struct runner *runner = request->runner;
+
+    runner->call.status = operation->status;
+    runner->call.reply = operation;
+    runner_run(runner);
+}
+
+static bool submit(struct runner *runner)
+{
+    struct request *request = runner->request;
+    struct replica_operation *operation = runner->call.operation;
+    const bool stays_known = request->outcome_known && (operation->type == REPLICA_HISTORY ||
+                                                        operation->type == REPLICA_CHANGES);
+
+    request->no_timeout |= operation->type == REPLICA_WRITE && operation->wait_ms > 0;
+    runner->call.status = request_try_submit(request, operation, replied);
+    request->outcome_known = stays_known;
+    metrics_add(METRIC_REFUSED_BUSY, runner->call.status == REPLICA_BUSY);
+    return runner->call.status != 0;
+}
+
+static void wait_over(h2o_timeout_entry_t *entry)
+{
+    struct runner *runner = H2O_STRUCT_FROM_MEMBER(struct runner, timer, entry);
+
+    runner_queue(runner, &runner->loop->runners->ready);
+}
+
+/* ---- The steps ---- */
+
+static void step_next(struct runner *runner)
+{
+    struct kv_call *call = &runner->call;
+
+    runner->step = kv_next(call);
+    const bool is_denied = call->error == KV_DENIED || call->error == KV_UNKNOWN_CALLER ||
+                           call->error == KV_LEASE_DENIED;
+    /* A denied client would else get the lock without the right. */
+    if ((is_denied && call->abandoned.n > 0) ||
+        (runner->step == KV_STEP_DONE && call->farewell != NULL)) {
+        farewell_send(runner);
+    }
+    if (has_farewell(runner) || runner->request->vanished == client_vanished) {
+        runner->request->vanished = has_farewell(runner) ? client_vanished : NULL;
+    }
+}
+
+/* True: the step is done already. After false the runner may be gone. */
+static bool step_begin(struct runner *runner)
+{
+    struct runners *runners = runner->loop->runners;
+
+    switch (runner->step) {
+    case KV_STEP_CONFIRM:
+        request_submit_consistent(runner->request, replied);
+        return false;
+    case KV_STEP_GET:
+        return get(runner);
+    case KV_STEP_READ:
+        if (!h2o_linklist_is_empty(page_queue(runner))) {
+            runner_queue(runner, page_queue(runner));
+            return false;
+        }
+        return page_read(runner);
+    case KV_STEP_SUBMIT:
+        return submit(runner);
+    case KV_STEP_YIELD:
+        runner_queue(runner, &runners->ready);
+        return false;
+    case KV_STEP_WAIT:
+        runner->timer.cb = wait_over;
+        h2o_timeout_link(runner->loop->context.loop, &runner->loop->context.hundred_ms_timeout,
+                         &runner->timer);
+        return false;
+    case KV_STEP_ROOM:
+        metrics_add(METRIC_MEMORY_WAITS, 1);
+        runner->queued_ms = clock_now_ms();
+        runner_queue(runner, &runners->room);
+        return false;
+    case KV_STEP_WATCH:
+        cold_turn_end(runner);
+        account_settle(&runner->call.account);
+        return !runner_watch_begin(runner);
+    case KV_STEP_SHARE:
+        return share_ask(runner);
+    case KV_STEP_PUBLISH:
+        shared_range_publish(runner);
+        account_settle(&runner->call.account);
+        return true;
+    case KV_STEP_OUTSIDE:
+        cold_turn_end(runner);
+        runner->call.outside(&runner->call);
+        return false;
+    case KV_STEP_DONE:
+    case KV_STEP_AGAIN:
+        break;
+    }
+    assert(runner->step == KV_STEP_DONE);
+    cold_turn_end(runner);
+    scan_end(runner);
+    shared_range_leave(runner);
+    runner->done(runner);
+    return false;
+}
+
+void runner_run(struct runner *runner)
+{
+    assert(runner->request->waits && !h2o_linklist_is_linked(&runner->queued));
+    runner->request->runner = runner;
+    do {
+        step_next(runner);
+    } while (step_begin(runner));
+}
+
+/* ---- The loop ---- */
+
+/* Takes the first runner whose request still waits. NULL: there is none. */
+static struct runner *queue_take(h2o_linklist_t *queue)
+{
+    while (!h2o_linklist_is_empty(queue)) {
+        struct runner *runner = H2O_STRUCT_FROM_MEMBER(struct runner, queued, queue->next);
+        h2o_linklist_unlink(&runner->queued);
+        if (runner->request->waits) {
+            return runner;
+        }
+        shared_range_leave(runner);
+        account_settle(&runner->call.account);
+    }
+    return NULL;
+}
+
+/* Those that are in the queue now get their turn. One that is refused again stays the first, and the others
+ * stay behind it. */
+static void queue_serve(h2o_linklist_t *queue, bool (*begin)(struct runner *),
+                        bool stops_at_refusal)
+{
+    h2o_linklist_t due;
+
+    h2o_linklist_init_anchor(&due);
+    h2o_linklist_insert_list(&due, queue);
+    for (struct runner *runner; (runner = queue_take(&due)) != NULL;) {
+        if (begin(runner)) {
+            runner_run(runner);
+        } else if (stops_at_refusal && queue->prev == &runner->queued) {
+            h2o_linklist_unlink(&runner->queued);
+            h2o_linklist_insert(due.next, &runner->queued);
+            h2o_linklist_insert_list(queue->next, &due);
+        }
+    }
+}
+
+static bool is_ready(struct runner *runner)
+{
+    runner_watch_end(runner);
+    return true;
+}
+
+static bool ask_again(struct runner *runner)
+{
+    return shared_range_ask(runner, false);
+}
+
+static bool has_room(struct runner *runner)
+{
+    struct runners *runners = runner->loop->runners;
+    const bool has_turn =
+        account_has_turn(&runner->call.account, runners->room_ms - runner->queued_ms >= MODEST_MS);
+
+    if (!has_turn) {
+        runner_queue(runner, &runners->room);
+    }
+    return has_turn;
+}
+
+void runners_prepare(struct loop *loop)
+{
+    if (!h2o_linklist_is_empty(&loop->runners->asking)) {
+        loop->watching->woken = true; /* They wait for what the feed has by now */
+    }
+}
+
+static bool any_waits(const struct loop *loop)
+{
+    const struct runners *runners = loop->runners;
+
+    return loop->busy_warm.first != NULL || loop->busy_cold.first != NULL ||
+           runners->pages.next != &runners->pages ||
+           runners->cold_pages.next != &runners->cold_pages ||
+           runners->cold.next != &runners->cold || runners->room.next != &runners->room;
+}
+
+int runners_sleep_ms(const struct loop *loop, int ms)
+{
+    const struct runners *runners = loop->runners;
+
+    if (runners->ready.next != &runners->ready || runners->asking.next != &runners->asking) {
+        return 0;
+    }
+    return any_waits(loop) && ms > LOOK_MS ? LOOK_MS : ms;
+}
+
+void runners_turn(struct loop *loop)
+{
+    struct runners *runners = loop->runners;
+
+    if (runners->n_key_turns > 0) {
+        key_turns_serve(runners);
+    }
+    if (runners->n_kept > 0) {
+        shared_ranges_trim(loop, false);
+    }
+    if (runners_sleep_ms(loop, LOOK_MS + 1) > LOOK_MS) {
+        return;
+    }
+    queue_serve(&runners->asking, ask_again, false);
+    queue_serve(&runners->ready, is_ready, false);
+    request_busy_retry(loop);
+    queue_serve(&runners->pages, page_read, true);
+    queue_serve(&runners->cold_pages, page_read, true);
+    queue_serve(&runners->cold, cold_turn_begin, true);
+    const uint64_t now = clock_now_ms();
+    if (now - runners->room_ms >= LOOK_MS) {
+        runners->room_ms = now;
+        queue_serve(&runners->room, has_room, false);
+    }
+    h2o_timeout__do_post_callback(loop->context.loop); /* See watching_turn() */
+}
+
+bool runners_open(struct loop *loop)
+{
+    struct runners *runners = calloc(1, sizeof(*runners));
+
+    loop->runners = runners;
+    if (runners == NULL) {
+        return false;
+    }
+    h2o_linklist_init_anchor(&runners->ready);
+    h2o_linklist_init_anchor(&runners->asking);
+    h2o_linklist_init_anchor(&runners->pages);
+    h2o_linklist_init_anchor(&runners->cold_pages);
+    h2o_linklist_init_anchor(&runners->cold);
+    h2o_linklist_init_anchor(&runners->room);
+    h2o_linklist_init_anchor(&runners->kept);
+    h2o_linklist_init_anchor(&runners->key_turns);
+    runners->seed = kv_lease_id_new();
+    return true;
+}
+
+void runners_close(struct loop *loop)
+{
+    if (loop->runners != NULL) {
+        request_busy_retry(loop); /* None of them waits any more */
+        shared_ranges_trim(loop, true);
+        free(loop->runners);
+        loop->runners = NULL;
+    }
+}

@@ -1,0 +1,58 @@
+/* What runner.c, runner_watch.c, key_turn.c and shared_ranges.c need of each other. */
+#ifndef TIERKV_FRONT_LOOP_RUNNER_PRIVATE_H
+#define TIERKV_FRONT_LOOP_RUNNER_PRIVATE_H
+
+#include "core/watch/ranges.h"
+#include "front/loop/runner.h"
+
+#define SHARED_BUCKETS 1024
+
+struct runners {
+    /* Queues, the oldest first */
+    h2o_linklist_t ready;      /* Their step is done */
+    h2o_linklist_t asking;     /* They begin their KV_STEP_SHARE again in the next turn */
+    h2o_linklist_t pages;      /* For the engine */
+    h2o_linklist_t cold_pages; /* The same, of runners that have a turn at the cold disk */
+    h2o_linklist_t cold;       /* For such a turn */
+    h2o_linklist_t room;       /* For memory */
+    uint64_t room_ms;          /* When those were last looked at */
+    size_t cold_turns;
+
+    /* key_turn.c */
+    h2o_linklist_t key_turns; /* Those that have come. Other loops add to it */
+    size_t n_key_turns;       /* With those that have not */
+
+    /* shared_ranges.c */
+    uint64_t seed;
+    h2o_linklist_t kept; /* The one unused for longest first */
+    size_t n_kept;
+    uint64_t trimmed_ms;
+    struct shared_range *buckets[SHARED_BUCKETS];
+};
+
+static inline struct range_keys span_keys(struct kv_bytes from, struct kv_bytes to)
+{
+    return (struct range_keys){(const unsigned char *)from.at, (const unsigned char *)to.at, from.n,
+                               to.n};
+}
+
+/* Moves it to the end of that queue. */
+void runner_queue(struct runner *runner, h2o_linklist_t *queue);
+
+/* Makes the calls ready whose turn at a key has come. */
+void key_turns_serve(struct runners *runners);
+
+/* KV_STEP_WATCH. False: it has failed at once. */
+bool runner_watch_begin(struct runner *runner);
+void runner_watch_end(struct runner *runner);
+
+/* KV_STEP_SHARE. False: the runner is queued. `may_wait`: for changes that are on their way to this loop. */
+bool shared_range_ask(struct runner *runner, bool may_wait);
+/* KV_STEP_PUBLISH. */
+void shared_range_publish(struct runner *runner);
+/* If the runner reads for others, it gives that up. */
+void shared_range_leave(struct runner *runner);
+/* Frees the answers that nobody has asked for lately; all of them if `all`, or if memory is short. */
+void shared_ranges_trim(struct loop *loop, bool all);
+
+#endif

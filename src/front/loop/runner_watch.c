@@ -1,0 +1,154 @@
+/* KV_STEP_WATCH: see runner.h. The call counts for watches_max while it waits, and request_timeout does not
+ * end it. It gets the whole of that time anew when it wakes. */
+#include "front/loop/runner_private.h"
+
+#include "base/clock.h"
+#include "front/loop/watching.h"
+#include "runtime/metrics.h"
+
+#include <stdlib.h>
+
+struct runner_watch {
+    struct subscriber subscriber; /* First */
+    struct waiting_client client;
+    struct runner *runner;
+    uint64_t ahead_ms; /* See subscriber_is_ahead() */
+    bool is_woken;
+};
+
+void runner_watch_end(struct runner *runner)
+{
+    struct runner_watch *watch = runner->watch;
+
+    if (watch != NULL) {
+        subscriber_remove(&watch->subscriber);
+        waiting_client_end(&watch->client);
+        waiting_count(runner->loop, -1);
+        free(watch);
+        runner->watch = NULL;
+    }
+}
+
+static void wake(struct runner_watch *watch, enum kv_watch_end end, uint64_t after)
+{
+    struct runner *runner = watch->runner;
+
+    if (!watch->is_woken && runner->request->waits) {
+        watch->is_woken = true;
+        runner->call.watch.end = end;
+        runner->call.watch.after = after;
+        request_restart(runner->request);
+        runner_queue(runner, &runner->loop->runners->ready);
+    }
+}
+
+static void fail(struct runner_watch *watch, enum kv_error error, int cause)
+{
+    if (!watch->is_woken) {
+        watch->runner->call.error = error;
+        watch->runner->call.cause = cause;
+        wake(watch, KV_WATCH_FAILED, 0);
+    }
+}
+
+static bool rights_have_changed(const struct runner_watch *watch)
+{
+    return loop_grants(watch->runner->loop)->version + 1 != watch->runner->call.grants_version;
+}
+
+static void delivered(struct subscriber *subscriber, struct watch_page *page,
+                      const struct watch_event *previous)
+{
+    struct runner_watch *watch = (struct runner_watch *)subscriber;
+
+    (void)previous;
+    if (rights_have_changed(watch)) {
+        wake(watch, KV_WATCH_RIGHTS, page->events[0].revision - 1);
+        return;
+    }
+    for (size_t i = 0; i < page->n; i++) {
+        const struct watch_event *event = &page->events[i];
+        if (view_contains(watch->runner->call.watch.view,
+                          (struct kv_bytes){event->key, event->key_len})) {
+            wake(watch, KV_WATCH_CHANGED, event->revision);
+            return;
+        }
+    }
+    subscriber_ready(subscriber);
+}
+
+static void failed(struct subscriber *subscriber, int reason, uint64_t oldest)
+{
+    struct runner_watch *watch = (struct runner_watch *)subscriber;
+
+    (void)oldest;
+    if (reason == HUB_COMPACTED) {
+        wake(watch, KV_WATCH_UNKNOWN, 0);
+    } else {
+        fail(watch, reason == SUBSCRIBER_UNKNOWN ? KV_UNKNOWN_CALLER : KV_REPLICA, reason);
+    }
+}
+
+static void look(struct waiting_client *client, uint64_t now_ms)
+{
+    struct runner_watch *watch = H2O_STRUCT_FROM_MEMBER(struct runner_watch, client, client);
+    struct request *request = watch->runner->request;
+
+    if (subscriber_check(&watch->subscriber) != 0) {
+        fail(watch, KV_UNKNOWN_CALLER, 0);
+    } else if (rights_have_changed(watch)) {
+        wake(watch, KV_WATCH_RIGHTS, subscriber_revision(&watch->subscriber));
+    } else if (request->vanished == NULL && request_is_abandoned(request)) {
+        metrics_add(METRIC_REQUESTS_VANISHED, 1);
+        wake(watch, KV_WATCH_TIME_OVER, 0);
+    } else if (subscriber_is_ahead(&watch->subscriber, now_ms, &watch->ahead_ms)) {
+        wake(watch, KV_WATCH_AHEAD, 0);
+    } else if (watch->ahead_ms == 0 &&
+               subscriber_is_over(&watch->subscriber, client->until_ms, now_ms)) {
+        wake(watch,
+             atomic_load(&watch->runner->loop->stopping) ? KV_WATCH_STOPPING : KV_WATCH_TIME_OVER,
+             0);
+    }
+}
+
+static bool end(struct waiting_client *client, enum waiter_end why)
+{
+    struct runner_watch *watch = H2O_STRUCT_FROM_MEMBER(struct runner_watch, client, client);
+
+    if (why == WAITER_STOPPING) {
+        wake(watch, KV_WATCH_STOPPING, 0);
+    } else {
+        fail(watch, KV_REPLICA, REPLICA_NO_LEADER);
+    }
+    return true;
+}
+
+bool runner_watch_begin(struct runner *runner)
+{
+    static const struct subscriber_type changes = {delivered, failed};
+    static const struct waiting_client_type client = {look, end};
+    struct kv_call *call = &runner->call;
+    const struct kv_view *view = call->watch.view;
+    const struct range_keys keys = span_keys(view->parts[0].from, view->parts[view->n - 1].to);
+    const int status = waiting_admit(runner->loop);
+    struct runner_watch *watch = status == 0 ? calloc(1, sizeof(*watch)) : NULL;
+
+    if (watch != NULL) {
+        watch->subscriber.until_ms = call->login_end_ms;
+    }
+    if (watch == NULL ||
+        !subscriber_add(&watch->subscriber, runner->loop, &changes, &keys, call->watch.after)) {
+        free(watch);
+        call->error = status == REPLICA_BUSY ? KV_TOO_MANY_WAITERS : KV_REPLICA;
+        call->cause = status != 0 ? status : REPLICA_NO_MEMORY;
+        call->watch.end = KV_WATCH_FAILED;
+        return false;
+    }
+    watch->runner = runner;
+    runner->watch = watch;
+    runner->request->no_timeout = true;
+    waiting_count(runner->loop, 1);
+    waiting_client_begin(runner->loop, &watch->client, &client, call->watch.until_ms);
+    subscriber_ready(&watch->subscriber);
+    return true;
+}

@@ -1,0 +1,291 @@
+/* See subscriber.h. history_reads.c asks the history. */
+#include "front/loop/subscriber.h"
+
+#include "base/clock.h"
+#include "front/loop/buffers.h"
+#include "front/loop/page_text.h"
+#include "front/loop/watching_private.h"
+#include "runtime/metrics.h"
+
+#include <stdlib.h>
+
+/* How long a client may know a later revision than this node has applied. */
+#define AHEAD_MS_MAX 3000
+
+static struct hub *hub_of(const struct subscriber *subscriber)
+{
+    return subscriber->loop->watching->hub;
+}
+
+/* The range of a longest key ends with the next key, and so behind a grant of that key. */
+struct scope subscriber_scope(const struct range_keys *keys)
+{
+    unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
+    if (keys->from_len == TIERS_LONG_KEY_BYTES_MAX &&
+        h2o_memis(end, range_prefix_end(keys->from, keys->from_len, end), keys->to, keys->to_len)) {
+        return scope_key(keys->from, keys->from_len);
+    }
+    return scope_keys(keys->from, keys->from_len, keys->to, keys->to_len);
+}
+
+int subscriber_check(struct subscriber *subscriber)
+{
+    if (subscriber->until_ms != 0 && clock_wall_ms() >= subscriber->until_ms) {
+        return SUBSCRIBER_UNKNOWN;
+    }
+    const uint64_t version = loop_grants(subscriber->loop)->version + 1;
+    if (subscriber->caller == NULL || subscriber->allowed_version == version) {
+        return 0;
+    }
+    const enum verdict verdict =
+        caller_check(subscriber->loop, subscriber->caller, subscriber->rights,
+                     subscriber_scope(watcher_keys(&subscriber->watcher)));
+    subscriber->allowed_version = verdict == VERDICT_ALLOWED ? version : 0;
+    return verdict == VERDICT_ALLOWED   ? 0
+           : verdict == VERDICT_UNKNOWN ? SUBSCRIBER_UNKNOWN
+                                        : SUBSCRIBER_DENIED;
+}
+
+static void room_found(struct room *room, bool is_granted)
+{
+    struct subscriber *subscriber = H2O_STRUCT_FROM_MEMBER(struct subscriber, room, room);
+
+    if (is_granted) { /* Until the next check. The page may have to wait for the history, and holds nothing then */
+        buffers_count(subscriber->loop, room->bytes);
+        room_leave(room);
+        subscriber->has_room = true;
+        subscriber_ready(subscriber);
+    }
+}
+
+/* False: the page comes again when its text has room. */
+static bool text_admit(struct subscriber *subscriber, const struct watch_page *page,
+                       const struct watch_event *previous)
+{
+    struct watching *watching = subscriber->loop->watching;
+    const bool has_room = subscriber->has_room || watching->has_text_room;
+
+    subscriber->has_room = watching->has_text_room = false;
+    if (has_room || subscriber->text == SUBSCRIBER_NO_TEXT ||
+        (subscriber->text == SUBSCRIBER_SHARED_TEXT && page->made != NULL)) {
+        return true;
+    }
+    const size_t bytes = page_text_bytes(page, previous);
+    if (bytes < BUFFERS_LARGE_BYTES || buffers_admit(subscriber->loop, bytes)) {
+        return true;
+    }
+    subscriber_refuse(subscriber, page);
+    subscriber->room.is_patient = true;
+    if (room_ask(&subscriber->room, subscriber->loop, bytes, room_found)) {
+        room_found(&subscriber->room, true);
+    }
+    return false;
+}
+
+void subscriber_deliver(struct subscriber *subscriber, struct watch_page *page,
+                        const struct watch_event *previous)
+{
+    if (text_admit(subscriber, page, previous)) {
+        subscriber->plain = false;
+        metrics_add(METRIC_WATCH_EVENTS, page->n);
+        seat_sent(subscriber->seat, page->revision);
+        subscriber->type->deliver(subscriber, page, previous);
+    }
+}
+
+static void delivered(struct watcher *watcher, struct watch_page *page)
+{
+    struct subscriber *subscriber = (struct subscriber *)watcher;
+    const struct watching *watching = subscriber->loop->watching;
+    bool is_told = watching->told == page;
+
+    const int refusal = subscriber_check(subscriber);
+    if (refusal != 0) {
+        watcher_pause(watcher);
+        subscriber->type->failed(subscriber, refusal, 0);
+        return;
+    }
+    const struct watch_event *previous = is_told                      ? watching->previous
+                                         : subscriber->wants_previous ? page->previous
+                                                                      : NULL;
+    if (subscriber->wants_previous && !is_told && previous == NULL && !subscriber->plain &&
+        former_is_needed(page)) {
+        former_ask(subscriber, page);
+        return;
+    }
+    subscriber_deliver(subscriber, page, previous);
+}
+
+static void failed(struct watcher *watcher, int reason, uint64_t oldest)
+{
+    struct subscriber *subscriber = (struct subscriber *)watcher;
+
+    subscriber->type->failed(subscriber, reason, oldest);
+}
+
+static const struct watcher_type watcher_type = {.deliver = delivered, .failed = failed};
+
+bool watcher_wants_previous(const struct watcher *watcher)
+{
+    return watcher->type == &watcher_type && ((const struct subscriber *)watcher)->wants_previous;
+}
+
+bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
+                    const struct subscriber_type *type, const struct range_keys *keys,
+                    uint64_t after)
+{
+    subscriber->type = type;
+    subscriber->loop = loop;
+    subscriber->allowed_version = 0;
+    watching_subscribe(loop->watching); /* First: the feed must have what follows the position */
+    return watcher_add(loop->watching->hub, &subscriber->watcher, &watcher_type, keys,
+                       after == UINT64_MAX ? subscriber_applied(loop) : after);
+}
+
+void subscriber_list(struct subscriber *subscriber, const char *client, enum audience_api api,
+                     bool polls)
+{
+    const struct spectator spectator = {.client = client,
+                                        .user = subscriber->caller->identity.name,
+                                        .source = subscriber->caller->source,
+                                        .api = api,
+                                        .polls = polls,
+                                        .keys = *watcher_keys(&subscriber->watcher)};
+
+    subscriber->seat = audience_enter(subscriber->loop->server->audience, &spectator,
+                                      subscriber_revision(subscriber));
+}
+
+void subscriber_remove(struct subscriber *subscriber)
+{
+    const uint64_t now_ms = clock_now_ms();
+
+    audience_leave(subscriber->loop->server->audience, subscriber->seat, now_ms);
+    subscriber->seat = NULL;
+    if (h2o_linklist_is_linked(&subscriber->former)) {
+        h2o_linklist_unlink(&subscriber->former);
+    }
+    room_leave(&subscriber->room);
+    watcher_remove(hub_of(subscriber), &subscriber->watcher);
+    subscriber->loop->watching->idle_ms = now_ms;
+}
+
+void subscriber_ready(struct subscriber *subscriber)
+{
+    /* Else the history brings that page, or the room does. */
+    if (!h2o_linklist_is_linked(&subscriber->former) && !room_waits(&subscriber->room)) {
+        watcher_ready(hub_of(subscriber), &subscriber->watcher);
+    }
+}
+
+void subscriber_refuse(struct subscriber *subscriber, const struct watch_page *page)
+{
+    seat_sent(subscriber->seat, page->events[0].revision - 1);
+    watcher_restart(hub_of(subscriber), &subscriber->watcher, page->events[0].revision - 1);
+    watcher_pause(&subscriber->watcher);
+}
+
+uint64_t subscriber_revision(const struct subscriber *subscriber)
+{
+    bool current;
+
+    return watcher_position(hub_of(subscriber), &subscriber->watcher, &current);
+}
+
+bool subscriber_has_seen(const struct subscriber *subscriber, uint64_t revision)
+{
+    bool current;
+
+    return watcher_position(hub_of(subscriber), &subscriber->watcher, &current) >= revision ||
+           current;
+}
+
+bool subscriber_is_ahead(const struct subscriber *subscriber, uint64_t now_ms, uint64_t *since_ms)
+{
+    if (subscriber_revision(subscriber) <= subscriber_applied(subscriber->loop)) {
+        *since_ms = 0;
+        return false;
+    }
+    *since_ms = *since_ms == 0 ? now_ms : *since_ms;
+    return now_ms - *since_ms >= AHEAD_MS_MAX;
+}
+
+bool subscriber_is_over(const struct subscriber *subscriber, uint64_t until_ms, uint64_t now_ms)
+{
+    return now_ms >= until_ms &&
+           (subscriber_has_seen(subscriber, UINT64_MAX) ||
+            now_ms - until_ms >= subscriber->loop->server->options.request_timeout_ms);
+}
+
+uint64_t subscriber_applied(const struct loop *loop)
+{
+    struct tiers_position position;
+
+    tiers_position_applied(loop->server->options.tiers, &position);
+    return position.revision;
+}
+
+/* ---- Catching up ---- */
+
+struct catch_up {
+    struct question question; /* First */
+    h2o_linklist_t link;      /* Once the replica has answered */
+    bool (*look)(void *owner, uint64_t revision);
+    void *owner; /* NULL: gone */
+    uint64_t revision;
+};
+
+/* The hub has everything up to the revision of the answer. */
+static void catch_up_answered(struct watching *watching, struct question *question,
+                              const struct replica_operation *operation)
+{
+    struct catch_up *catch_up = (struct catch_up *)question;
+
+    if (catch_up->owner == NULL) {
+        free(catch_up);
+        return;
+    }
+    catch_up->revision = operation->status == 0 ? operation->changes->upto : 0;
+    h2o_linklist_insert(&watching->catch_ups, &catch_up->link);
+}
+
+struct catch_up *catch_up_new(struct loop *loop, bool (*look)(void *owner, uint64_t revision),
+                              void *owner)
+{
+    struct catch_up *catch_up = malloc(sizeof(*catch_up));
+    struct replica_operation *operation = replica_changes_new(NULL, 0, NULL, 0, UINT64_MAX, 0);
+
+    if (catch_up != NULL && operation != NULL) {
+        *catch_up =
+            (struct catch_up){.question = {catch_up_answered}, .look = look, .owner = owner};
+        if (watching_ask(loop->watching, operation, &catch_up->question) == 0) {
+            return catch_up;
+        }
+    }
+    free(catch_up);
+    replica_operation_free(operation);
+    return NULL;
+}
+
+void catch_up_cancel(struct catch_up *catch_up)
+{
+    catch_up->owner = NULL;
+    if (h2o_linklist_is_linked(&catch_up->link)) {
+        h2o_linklist_unlink(&catch_up->link);
+        free(catch_up);
+    }
+}
+
+void catch_ups_look(struct watching *watching)
+{
+    h2o_linklist_t *link = watching->catch_ups.next, *next;
+
+    for (; link != &watching->catch_ups; link = next) {
+        struct catch_up *catch_up = H2O_STRUCT_FROM_MEMBER(struct catch_up, link, link);
+        next = link->next;
+        if (catch_up->look(catch_up->owner, catch_up->revision)) {
+            h2o_linklist_unlink(link);
+            free(catch_up);
+        }
+    }
+}

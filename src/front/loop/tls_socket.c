@@ -1,0 +1,400 @@
+/* See tls_socket.h. OpenSSL reads from the room's input and writes to the room's output. Both are empty again
+ * before any callback runs. OpenSSL keeps the start of an incomplete record itself. */
+#include "front/loop/tls_socket.h"
+
+#include "base/text.h"
+
+#include <errno.h>
+#include <openssl/err.h>
+#include <sys/socket.h>
+
+#define RECORD_BYTES 16384
+#define INPUT_BYTES  (128u << 10)
+/* Plain bytes for one call of the kernel, and calls in one turn, so that other connections get theirs. */
+#define BATCH_BYTES (64u << 10)
+#define BATCHES_MAX 16
+/* From the client. An ordinary handshake has 2 KiB. */
+#define HANDSHAKE_BYTES_MAX (64u << 10)
+/* What OpenSSL may write while it reads, between two writes of the server. */
+#define UNASKED_BYTES_MAX 1024
+
+struct tls_socket_room {
+    BIO_METHOD *method;
+    struct text output;
+    size_t input_at, input_n;
+    char input[INPUT_BYTES];
+    char record[RECORD_BYTES]; /* Small pieces are gathered here */
+};
+
+struct tls_socket {
+    struct tls_socket_room *room;
+    h2o_socket_t *socket;
+    SSL *ssl;
+    int fd;
+    bool is_broken;
+    bool owes_byte;          /* tls_socket_send() has taken one byte more than it has said */
+    const char *input_error; /* Why no more input comes; or NULL */
+    size_t handshake_bytes, unasked_bytes;
+    h2o_socket_cb on_written;
+    struct text unsent;
+    size_t unsent_at;
+    struct {
+        h2o_iovec_t *own; /* A copy of the list if the write has to wait; or NULL */
+        const h2o_iovec_t *next;
+        size_t n, at; /* Pieces left, and bytes of the next one that are done */
+    } pieces;
+};
+
+/* ---- Between OpenSSL and the kernel ---- */
+
+static int on_bio_read(BIO *bio, char *to, size_t n, size_t *ret_n)
+{
+    struct tls_socket_room *room = BIO_get_data(bio);
+    const size_t left = room->input_n - room->input_at;
+    BIO_clear_retry_flags(bio);
+    if (left == 0) {
+        BIO_set_retry_read(bio);
+        return 0;
+    }
+    *ret_n = n < left ? n : left;
+    memcpy(to, room->input + room->input_at, *ret_n);
+    room->input_at += *ret_n;
+    return 1;
+}
+
+static int on_bio_write(BIO *bio, const char *bytes, size_t n, size_t *ret_n)
+{
+    struct tls_socket_room *room = BIO_get_data(bio);
+    BIO_clear_retry_flags(bio);
+    text_add(&room->output, bytes, n);
+    *ret_n = n;
+    return !room->output.failed;
+}
+
+static long on_bio_control(BIO *bio, int command, long number, void *pointer)
+{
+    (void)bio, (void)number, (void)pointer;
+    return command == BIO_CTRL_FLUSH;
+}
+
+/* Fills the room's input with what has come. Returns false if no more will come. */
+static bool input_receive(const struct tls_socket *tls, size_t bytes_max)
+{
+    struct tls_socket_room *room = tls->room;
+    const ssize_t n = recv(tls->fd, room->input, bytes_max, MSG_DONTWAIT);
+    room->input_at = 0;
+    room->input_n = n > 0 ? (size_t)n : 0;
+    return n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR));
+}
+
+static size_t bytes_send(struct tls_socket *tls, const char *bytes, size_t n)
+{
+    const ssize_t sent = send(tls->fd, bytes, n, MSG_DONTWAIT | MSG_NOSIGNAL);
+    tls->is_broken |= sent < 0 && errno != EAGAIN && errno != EINTR;
+    return sent > 0 ? (size_t)sent : 0;
+}
+
+size_t tls_socket_unsent_bytes(const struct tls_socket *tls)
+{
+    return tls->unsent.n - tls->unsent_at;
+}
+
+/* Moves the room's output to the TLS socket, from `at` on. */
+static void output_keep(struct tls_socket *tls, size_t at)
+{
+    struct text *output = &tls->room->output;
+    if (at < output->n) {
+        text_add(&tls->unsent, output->bytes + at, output->n - at);
+    }
+    tls->is_broken |= output->failed || tls->unsent.failed;
+    output->n = 0;
+    output->failed = false;
+}
+
+/* Sends what waits, then the room's output. Returns whether the kernel has taken all. */
+static bool output_flush(struct tls_socket *tls)
+{
+    const struct text *output = &tls->room->output;
+    if (tls->unsent.n > 0 && !tls->is_broken) {
+        tls->unsent_at +=
+            bytes_send(tls, tls->unsent.bytes + tls->unsent_at, tls_socket_unsent_bytes(tls));
+        if (tls_socket_unsent_bytes(tls) == 0) {
+            free(tls->unsent.bytes);
+            tls->unsent = (struct text){0};
+            tls->unsent_at = tls->unasked_bytes = 0;
+        }
+    }
+    const bool is_next = output->n > 0 && tls->unsent.n == 0 && !tls->is_broken;
+    output_keep(tls, is_next ? bytes_send(tls, output->bytes, output->n) : 0);
+    return tls->unsent.n == 0 && !tls->is_broken;
+}
+
+/* ---- Reading ---- */
+
+/* Decrypts the room's input into the socket's. Returns why no more will come, or NULL. */
+static const char *input_decrypt(struct tls_socket *tls)
+{
+    const struct tls_socket_room *room = tls->room;
+    h2o_buffer_t **plain = &tls->socket->input;
+    ERR_clear_error();
+    while (room->input_at < room->input_n || SSL_pending(tls->ssl) > 0) {
+        const h2o_iovec_t space = h2o_buffer_reserve(plain, 4096);
+        size_t n;
+        if (space.base == NULL) {
+            return h2o_socket_error_out_of_memory;
+        }
+        if (SSL_read_ex(tls->ssl, space.base, space.len, &n) != 1) {
+            const int error = SSL_get_error(tls->ssl, 0);
+            ERR_clear_error();
+            return error == SSL_ERROR_WANT_READ     ? NULL
+                   : error == SSL_ERROR_ZERO_RETURN ? h2o_socket_error_closed
+                                                    : h2o_socket_error_ssl_decode;
+        }
+        (*plain)->size += n;
+    }
+    return NULL;
+}
+
+static void input_take(struct tls_socket *tls)
+{
+    struct tls_socket_room *room = tls->room;
+    tls->input_error = input_decrypt(tls);
+    room->input_at = room->input_n = 0;
+    /* In TLS 1.2 this is the refusal to negotiate again, which the client would wait for. */
+    tls->unasked_bytes += room->output.n;
+    if (room->output.n > 0 &&
+        (SSL_version(tls->ssl) < TLS1_3_VERSION || tls->unasked_bytes > UNASKED_BYTES_MAX)) {
+        tls->input_error = h2o_socket_error_ssl_decode;
+    }
+    output_keep(tls, 0);
+    if (tls->input_error != NULL) {
+        /* The socket stays readable, so that the reader learns of the end after the last bytes. */
+        shutdown(tls->fd, SHUT_RD);
+    }
+}
+
+const char *tls_socket_input_error(const struct tls_socket *tls)
+{
+    return tls->input_error;
+}
+
+void tls_socket_read(struct tls_socket *tls, size_t bytes_max)
+{
+    if (input_receive(tls, bytes_max < INPUT_BYTES ? bytes_max : INPUT_BYTES)) {
+        input_take(tls);
+    } else {
+        tls->input_error = h2o_socket_error_closed;
+    }
+}
+
+/* ---- Writing ---- */
+
+static void bytes_encrypt(struct tls_socket *tls, const void *bytes, size_t n)
+{
+    size_t written;
+    if (n > 0 && !tls->is_broken && SSL_write_ex(tls->ssl, bytes, n, &written) != 1) {
+        ERR_clear_error();
+        tls->is_broken = true;
+    }
+}
+
+/* Takes bytes of the next piece. */
+static h2o_iovec_t piece_take(struct tls_socket *tls, size_t bytes_max)
+{
+    const h2o_iovec_t *piece = tls->pieces.next;
+    const size_t at = tls->pieces.at, n = piece->len - at < bytes_max ? piece->len - at : bytes_max;
+    tls->pieces.at += n;
+    if (tls->pieces.at == piece->len) {
+        tls->pieces.next++;
+        tls->pieces.n--;
+        tls->pieces.at = 0;
+    }
+    return h2o_iovec_init(n > 0 ? piece->base + at : "", n);
+}
+
+/* A record has a fixed cost. So the head of an answer shares one with the body. */
+static void record_encrypt(struct tls_socket *tls)
+{
+    h2o_iovec_t record = piece_take(tls, RECORD_BYTES);
+    if (record.len < RECORD_BYTES && tls->pieces.n > 0) {
+        record.base = memcpy(tls->room->record, record.base, record.len);
+        while (record.len < RECORD_BYTES && tls->pieces.n > 0) {
+            const h2o_iovec_t more = piece_take(tls, RECORD_BYTES - record.len);
+            memcpy(record.base + record.len, more.base, more.len);
+            record.len += more.len;
+        }
+    }
+    bytes_encrypt(tls, record.base, record.len);
+}
+
+/* Returns whether the write is over, well or badly. */
+static bool pieces_send(struct tls_socket *tls)
+{
+    bool has_room = output_flush(tls);
+    for (int i = 0; has_room && tls->pieces.n > 0 && i < BATCHES_MAX; i++) {
+        while (tls->pieces.n > 0 && tls->room->output.n < BATCH_BYTES && !tls->is_broken) {
+            record_encrypt(tls);
+        }
+        has_room = output_flush(tls);
+    }
+    return tls->is_broken || (has_room && tls->pieces.n == 0);
+}
+
+static void on_write_over(h2o_socket_t *socket, const char *error)
+{
+    struct tls_socket *tls = tls_socket_of(socket);
+    free(tls->pieces.own);
+    tls->pieces.own = NULL;
+    tls->on_written(socket, tls->is_broken ? h2o_socket_error_io : error);
+}
+
+static void on_writable(h2o_socket_t *socket, const char *error)
+{
+    if (pieces_send(tls_socket_of(socket))) {
+        on_write_over(socket, error);
+    } else {
+        h2o_socket_notify_write(socket, on_writable);
+    }
+}
+
+h2o_socket_cb tls_socket_write(struct tls_socket *tls, const h2o_iovec_t *pieces, size_t n_pieces,
+                               h2o_socket_cb on_written)
+{
+    for (size_t i = 0; i < n_pieces; i++) {
+        tls->socket->bytes_written += pieces[i].len;
+    }
+    tls->on_written = on_written;
+    tls->pieces.next = pieces;
+    tls->pieces.n = n_pieces;
+    tls->pieces.at = 0;
+    if (pieces_send(tls)) {
+        return on_write_over;
+    }
+    if (tls->pieces.n > 0) {
+        const size_t bytes = tls->pieces.n * sizeof(*pieces);
+        tls->pieces.own = malloc(bytes);
+        if (tls->pieces.own == NULL) {
+            tls->is_broken = true;
+            return on_write_over;
+        }
+        tls->pieces.next = memcpy(tls->pieces.own, tls->pieces.next, bytes);
+    }
+    h2o_socket_notify_write(tls->socket, on_writable);
+    return NULL;
+}
+
+/* While encrypted bytes wait, the last plain byte counts as not taken. So the caller comes back. */
+ssize_t tls_socket_send(struct tls_socket *tls, const void *bytes, size_t n)
+{
+    if (!output_flush(tls) || n == 0) {
+        return tls->is_broken ? -1 : 0;
+    }
+    bytes_encrypt(tls, (const char *)bytes + tls->owes_byte, n - tls->owes_byte);
+    tls->owes_byte = !output_flush(tls);
+    return tls->is_broken ? -1 : (ssize_t)(n - tls->owes_byte);
+}
+
+/* ---- The handshake ---- */
+
+static const char *failure_cause(const SSL *ssl)
+{
+    const long result = SSL_get_verify_result(ssl);
+    const char *cause = result != X509_V_OK ? X509_verify_cert_error_string(result)
+                                            : ERR_reason_error_string(ERR_peek_error());
+    ERR_clear_error();
+    return cause != NULL ? cause : "the client has ended it";
+}
+
+enum tls_socket_step tls_socket_shake(struct tls_socket *tls, const char **ret_cause)
+{
+    struct tls_socket_room *room = tls->room;
+    if (!SSL_is_init_finished(tls->ssl) && output_flush(tls)) {
+        if (!input_receive(tls, HANDSHAKE_BYTES_MAX - tls->handshake_bytes)) {
+            return TLS_SOCKET_ABANDONED;
+        }
+        const int result = SSL_do_handshake(tls->ssl);
+        tls->handshake_bytes += room->input_n;
+        if (result == 1) {
+            output_flush(tls);
+            input_take(tls);
+        } else if (SSL_get_error(tls->ssl, result) != SSL_ERROR_WANT_READ ||
+                   tls->handshake_bytes == HANDSHAKE_BYTES_MAX) {
+            *ret_cause = tls->handshake_bytes == HANDSHAKE_BYTES_MAX ? "it is too large"
+                                                                     : failure_cause(tls->ssl);
+            room->input_at = room->input_n = 0;
+            output_flush(tls); /* The alert */
+            return TLS_SOCKET_FAILED;
+        }
+    }
+    if (!output_flush(tls) && !tls->is_broken) {
+        return TLS_SOCKET_WANTS_WRITE;
+    }
+    return SSL_is_init_finished(tls->ssl) || tls->input_error != NULL ? TLS_SOCKET_DONE
+           : tls->is_broken                                           ? TLS_SOCKET_ABANDONED
+                                                                      : TLS_SOCKET_WANTS_READ;
+}
+
+/* ---- Making and freeing ---- */
+
+struct tls_socket_room *tls_socket_room_new(void)
+{
+    struct tls_socket_room *room = calloc(1, sizeof(*room));
+    if (room == NULL || (room->method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "tls_socket")) == NULL) {
+        free(room);
+        return NULL;
+    }
+    BIO_meth_set_read_ex(room->method, on_bio_read);
+    BIO_meth_set_write_ex(room->method, on_bio_write);
+    BIO_meth_set_ctrl(room->method, on_bio_control);
+    return room;
+}
+
+void tls_socket_room_free(struct tls_socket_room *room)
+{
+    if (room != NULL) {
+        BIO_meth_free(room->method);
+        free(room->output.bytes);
+        free(room);
+    }
+}
+
+struct tls_socket *tls_socket_new(struct tls_socket_room *room, h2o_socket_t *socket,
+                                  SSL_CTX *context)
+{
+    struct tls_socket *tls = malloc(sizeof(*tls));
+    SSL *ssl = SSL_new(context);
+    BIO *bio = BIO_new(room->method);
+    if (tls == NULL || ssl == NULL || bio == NULL) {
+        BIO_free(bio);
+        SSL_free(ssl);
+        free(tls);
+        return NULL;
+    }
+    BIO_set_data(bio, room);
+    BIO_set_init(bio, 1);
+    SSL_set_bio(ssl, bio, bio);
+    SSL_set_accept_state(ssl);
+    *tls = (struct tls_socket){
+        .room = room, .socket = socket, .ssl = ssl, .fd = h2o_socket_get_fd(socket)};
+    return tls;
+}
+
+SSL *tls_socket_ssl(const struct tls_socket *tls)
+{
+    return tls->ssl;
+}
+
+void tls_socket_free(struct tls_socket *tls)
+{
+    /* Without close_notify a client can tell that the answer was cut off. */
+    if (output_flush(tls) && tls->pieces.n == 0 && SSL_is_init_finished(tls->ssl)) {
+        if (SSL_shutdown(tls->ssl) < 0) {
+            ERR_clear_error();
+        }
+        output_flush(tls);
+    }
+    SSL_free(tls->ssl);
+    free(tls->pieces.own);
+    free(tls->unsent.bytes);
+    free(tls);
+}

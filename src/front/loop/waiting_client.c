@@ -1,0 +1,192 @@
+/* See waiting_client.h. Each client is in a wheel, in the slot of its next look. */
+#include "front/loop/waiting_client.h"
+
+#include "base/clock.h"
+#include "front/loop/buffers.h"
+#include "front/loop/watching_private.h"
+#include "runtime/metrics.h"
+
+#define LOOK_MS         1000
+#define SLOT_MS         25
+#define LEADER_CHECK_MS 50
+/* A busy node lags for longer than short election timeouts. */
+#define LAG_MS_LEAST 3000
+/* An election on a busy machine takes longer than those. */
+#define CUT_OFF_MS_LEAST  2000
+#define VERSION_OF_PULSES 3
+
+static void client_link(struct watching *watching, struct waiting_client *client, uint64_t at_ms)
+{
+    uint64_t tick = (at_ms < client->until_ms ? at_ms : client->until_ms) / SLOT_MS + 1;
+
+    tick = tick > watching->tick ? tick : watching->tick + 1;
+    struct waiting_client **slot = &watching->slots[tick % WATCHING_SLOTS];
+    client->next = *slot;
+    client->link = slot;
+    if (client->next != NULL) {
+        client->next->link = &client->next;
+    }
+    *slot = client;
+}
+
+void waiting_client_begin(struct loop *loop, struct waiting_client *client,
+                          const struct waiting_client_type *type, uint64_t until_ms)
+{
+    struct watching *watching = loop->watching;
+
+    watching->spread = (watching->spread + 61) % (LOOK_MS / 2);
+    client->type = type;
+    client->until_ms = until_ms;
+    client_link(watching, client, clock_now_ms() + LOOK_MS / 2 + watching->spread);
+}
+
+void waiting_client_end(struct waiting_client *client)
+{
+    if (client->link != NULL) {
+        *client->link = client->next;
+        if (client->next != NULL) {
+            client->next->link = client->link;
+        }
+        client->link = NULL;
+    }
+}
+
+bool waiting_has_room(const struct loop *loop)
+{
+    if (atomic_load_explicit(&loop->server->waiters, memory_order_relaxed) <
+            loop->server->options.watches_max &&
+        !buffers_are_crowded(loop->server)) {
+        return true;
+    }
+    metrics_add(METRIC_WATCHES_REFUSED, 1);
+    return false;
+}
+
+uint64_t waiting_lag_ms_max(const struct loop *loop)
+{
+    const uint64_t ms = loop->server->options.leaderless_ms_max;
+
+    return ms > LAG_MS_LEAST ? ms : LAG_MS_LEAST;
+}
+
+bool waiting_has_leader(const struct loop *loop)
+{
+    struct watching *watching = loop->watching;
+    const uint64_t now = clock_now_ms();
+    struct replica_status status;
+
+    if (now >= watching->led_until_ms) {
+        replica_status(loop->server->options.replica, &status);
+        if (status.adrift_ms >= (status.leader_id != 0 ? waiting_lag_ms_max(loop)
+                                                       : loop->server->options.leaderless_ms_max)) {
+            return false;
+        }
+        watching->led_until_ms = now + LEADER_CHECK_MS;
+    }
+    return true;
+}
+
+/* A node that is back serves at once. So bad news lasts only for this millisecond. */
+static const struct watching *cut_off_look(const struct loop *loop, uint64_t now_ms)
+{
+    struct watching *watching = loop->watching;
+    struct replica_status status;
+
+    if (now_ms >= watching->cut_off_look_ms) {
+        replica_status(loop->server->options.replica, &status);
+        const uint64_t age_ms = status.caught_up ? status.state_age_ms : status.adrift_ms;
+        /* Without pulses, only its lag shows that a node is not heard. */
+        const bool is_unheard =
+            status.unheard || (status.lags && status.cluster_version < VERSION_OF_PULSES);
+        /* Where another leader is known, no election is left to wait for. */
+        const uint64_t patience_ms =
+            (uint64_t)loop->server->options.leaderless_ms_max * (status.unheard ? 2 : 3) / 3;
+        watching->is_cut_off =
+            age_ms >= patience_ms && age_ms >= CUT_OFF_MS_LEAST &&
+            (status.leader_id == 0 || is_unheard || status.disk_hangs || status.raft_silent);
+        watching->is_hopeless = watching->is_cut_off && !waiting_has_leader(loop);
+        watching->cut_off_look_ms = now_ms + (watching->is_cut_off ? 1 : LEADER_CHECK_MS);
+    }
+    return watching;
+}
+
+bool waiting_is_cut_off(const struct loop *loop, uint64_t now_ms)
+{
+    return cut_off_look(loop, now_ms)->is_cut_off;
+}
+
+bool waiting_is_hopeless(const struct loop *loop, uint64_t now_ms)
+{
+    return cut_off_look(loop, now_ms)->is_hopeless;
+}
+
+int waiting_admit(const struct loop *loop)
+{
+    if (!waiting_has_leader(loop)) {
+        return REPLICA_NO_LEADER;
+    }
+    return waiting_has_room(loop) ? 0 : REPLICA_BUSY;
+}
+
+void waiting_count(struct loop *loop, int change)
+{
+    atomic_fetch_add_explicit(&loop->server->waiters, (uint32_t)change, memory_order_relaxed);
+    if (change > 0) {
+        metrics_add(METRIC_WATCHES, 1);
+    }
+}
+
+/* ---- The wheel ---- */
+
+/* Takes the clients of a slot. What is done with one of them may end others, too: these then leave the
+ * list. */
+static void slot_take(struct waiting_client **slot, struct waiting_client **ret_due)
+{
+    *ret_due = *slot;
+    *slot = NULL;
+    if (*ret_due != NULL) {
+        (*ret_due)->link = ret_due;
+    }
+}
+
+/* NULL: there are no more. */
+static struct waiting_client *due_next(struct waiting_client **due)
+{
+    struct waiting_client *client = *due;
+
+    if (client != NULL) {
+        waiting_client_end(client);
+    }
+    return client;
+}
+
+void waiting_clients_look(struct watching *watching, uint64_t now)
+{
+    uint64_t tick = now / SLOT_MS;
+    uint64_t first =
+        tick - watching->tick > WATCHING_SLOTS ? tick - WATCHING_SLOTS : watching->tick;
+    struct waiting_client *due, *client;
+
+    while (first < tick) {
+        watching->tick = ++first;
+        slot_take(&watching->slots[first % WATCHING_SLOTS], &due);
+        while ((client = due_next(&due)) != NULL) {
+            client_link(watching, client, now + LOOK_MS);
+            client->type->look(client, now);
+        }
+    }
+}
+
+void waiting_clients_end(struct watching *watching, enum waiter_end end)
+{
+    struct waiting_client *due, *client;
+
+    for (size_t slot = 0; slot < WATCHING_SLOTS; slot++) {
+        slot_take(&watching->slots[slot], &due);
+        while ((client = due_next(&due)) != NULL) {
+            if (!client->type->end(client, end)) {
+                client_link(watching, client, clock_now_ms());
+            }
+        }
+    }
+}

@@ -1,0 +1,402 @@
+/* See patrol.h. Reads libh2o's internal state of HTTP/2 streams, by a header of the library's
+ * package. */
+#include "front/server/patrol.h"
+
+#include "base/clock.h"
+#include "core/watch/feed.h"
+#include "front/grpc/front.h"
+#include "front/http/intake.h"
+#include "front/http/websocket.h"
+#include "front/loop/buffers.h"
+#include "front/loop/tls_socket.h"
+#include "front/server/handshake.h"
+
+#include <h2o/http2_internal.h>
+
+#include <linux/tcp.h>
+#include <netinet/in.h>
+#include <stddef.h>
+#include <sys/socket.h>
+
+/* Time between two checks. With many connections a check takes longer, so that they come less
+ * often. */
+#define CHECK_MS         20
+#define CHECK_MANY_MS    100
+#define MANY_CONNECTIONS 1000
+#define MOVED_PER_S_MIN  1024 /* Bytes. An occasional PING is no progress */
+/* After requests have waited for memory for this time, clients below that rate are cut. */
+#define PRESSED_MS       1000
+#define SLOW_BYTES_PER_S (64u << 10)
+
+/* Estimates. A request has libh2o's struct and pool, beside its body. */
+#define REQUEST_BYTES 6144
+#define TLS_BYTES     16384
+#define WAITER_BYTES  512
+
+struct held {
+    size_t bytes, answer_bytes;
+    bool receiving, answering, waiting;
+};
+
+static size_t without(size_t whole, size_t part)
+{
+    return whole > part ? whole - part : 0;
+}
+
+/* ---- Measuring ---- */
+
+/* The part of an answer that has left is freed only with the rest. 0: its size is not known. */
+static size_t answer_bytes(const h2o_req_t *req)
+{
+    return req->res.status != 0 && req->res.content_length != SIZE_MAX ? req->res.content_length
+                                                                       : 0;
+}
+
+/* For a request over HTTP/2, where the fields are copies. */
+static size_t fields_bytes(const h2o_headers_t *fields)
+{
+    size_t bytes = fields->capacity * sizeof(h2o_header_t);
+
+    for (size_t i = 0; i < fields->size; i++) {
+        bytes += fields->entries[i].value.len;
+    }
+    return bytes;
+}
+
+static struct held held_http2(h2o_req_t *req)
+{
+    const h2o_http2_stream_t *stream = H2O_STRUCT_FROM_MEMBER(h2o_http2_stream_t, req, req);
+    struct held held = {.bytes = REQUEST_BYTES + fields_bytes(&req->headers),
+                        .receiving = stream->state == H2O_HTTP2_STREAM_STATE_RECV_HEADERS ||
+                                     stream->state == H2O_HTTP2_STREAM_STATE_RECV_BODY,
+                        .answering = stream->_data.size > 0};
+
+    if (stream->_req_body != NULL) {
+        held.bytes += stream->_req_body->size;
+    }
+    for (size_t i = 0; i < stream->_data.size; i++) {
+        held.answer_bytes += stream->_data.entries[i].len;
+    }
+    if (answer_bytes(req) > 0) {
+        held.answer_bytes = answer_bytes(req);
+    }
+    return held;
+}
+
+/* An HTTP/1 connection has one request at a time. Its body stays in the receive buffer. */
+static struct held held_http1(const h2o_req_t *req, const h2o_socket_t *socket)
+{
+    const struct connection *connection = socket->on_close.data;
+    bool handled = req->processed_at.at.tv_sec != 0;
+
+    return (struct held){.bytes = REQUEST_BYTES +
+                                  (socket->input->size > 0 ? socket->input->capacity : 0),
+                         .answer_bytes = answer_bytes(req),
+                         .receiving = !handled && socket->input->size > 0,
+                         .answering = handled && req->res.status != 0 && !connection->quiet,
+                         .waiting = !handled && socket->input->size == 0};
+}
+
+static int request_look(h2o_req_t *req, void *unused)
+{
+    h2o_socket_t *socket = req->conn->callbacks->get_socket(req->conn);
+    bool is_http2 = req->version >= 0x200;
+    struct connection *connection;
+    struct held held;
+
+    (void)unused;
+    if (socket == NULL) { /* Being upgraded; it still belongs to the HTTP/1 connection */
+        return 0;
+    }
+    connection = socket->on_close.data;
+    held = is_http2 ? held_http2(req) : held_http1(req, socket);
+    connection->held_bytes += held.bytes;
+    connection->answer_bytes += held.answer_bytes;
+    connection->receiving |= held.receiving;
+    connection->answering |= held.answering;
+    connection->waiting |= held.waiting;
+    return 0;
+}
+
+/* Adds what HTTP/2 connections hold outside of requests: input that the guard holds back until it
+ * is complete, and frames that wait to be sent. */
+static void look_at_frames(const h2o_context_t *context)
+{
+    const h2o_linklist_t *anchor = &context->http2._conns;
+
+    for (h2o_linklist_t *link = anchor->next; link != anchor; link = link->next) {
+        const h2o_http2_conn_t *http2 = H2O_STRUCT_FROM_MEMBER(h2o_http2_conn_t, _conns, link);
+        const h2o_buffer_t *sending = http2->_write.buf_in_flight;
+        struct connection *connection = http2->sock->on_close.data;
+        connection->held_bytes += http2->sock->input->size + http2->_write.buf->size +
+                                  (sending == NULL ? 0 : sending->size);
+        connection->receiving |= http2->sock->input->size > 0;
+        connection->answering |= sending != NULL;
+    }
+}
+
+/* Memory of watches that belongs to no loop. The first loop counts it. */
+static size_t other_bytes(const struct loop *loop)
+{
+    const struct http_server *server = loop->server;
+
+    return loop == server->loops
+               ? (size_t)server->waiters * WAITER_BYTES + feed_backlog_bytes(server->options.feed)
+               : 0;
+}
+
+/* Replaces what the loop has counted in the budget by what its connections hold. */
+static void held_publish(struct loop *loop)
+{
+    struct http_server *server = loop->server;
+    const size_t other = other_bytes(loop);
+    size_t standing = 0, answers = 0, small = 0, largest = 0;
+
+    for (const struct connection *connection = loop->connections; connection != NULL;
+         connection = connection->next) {
+        if (!connection->cut) {
+            const size_t bytes = connection->held_bytes + connection->answer_bytes;
+            standing += connection->held_bytes;
+            answers += connection->answer_bytes;
+            small += room_small_bytes(server, connection->answer_bytes);
+            largest = bytes > largest ? bytes : largest;
+        }
+    }
+    const size_t before = loop->buffers.standing_bytes, now = standing + other;
+    budget_force(server->budget, without(now, before));
+    budget_give(server->budget, without(before, now));
+    server->rooms.standing += now - before;
+    budget_force(server->budget, without(answers, loop->buffers.answer_bytes));
+    budget_give(server->budget, without(loop->buffers.answer_bytes, answers));
+    server->rooms.granted += small - loop->buffers.small_bytes;
+    server->buffers.held_bytes += standing + answers - loop->buffers.held_bytes;
+    loop->buffers.standing_bytes = now;
+    loop->buffers.answer_bytes = answers;
+    loop->buffers.small_bytes = small;
+    loop->buffers.held_bytes = standing + answers;
+    loop->buffers.largest_bytes = largest;
+    loop->buffers.spare_bytes = loop->buffers.made_bytes = 0;
+}
+
+/* Blobs and the rooms of bodies are in the budget already. */
+void patrol_look(struct loop *loop, uint64_t now)
+{
+    const h2o_globalconf_t *config = loop->context.globalconf;
+    struct connection *connection;
+
+    for (connection = loop->connections; connection != NULL; connection = connection->next) {
+        connection->held_bytes = connection->answer_bytes = 0;
+        connection->receiving = connection->answering = false;
+        connection->waiting = connection->unknown;
+        if (connection->grpc != NULL) {
+            grpc_look(connection, now);
+        } else if (connection->websocket != NULL) {
+            websocket_look(connection, now);
+        } else if (connection->handshake != NULL) {
+            handshake_look(connection, now);
+        }
+        if (connection->tls != NULL) {
+            connection->held_bytes += TLS_BYTES + tls_socket_unsent_bytes(connection->tls);
+        }
+    }
+    config->http1.callbacks.foreach_request(&loop->context, request_look, NULL);
+    config->http2.callbacks.foreach_request(&loop->context, request_look, NULL);
+    look_at_frames(&loop->context);
+    for (connection = loop->connections; connection != NULL; connection = connection->next) {
+        connection->held_bytes = without(connection->held_bytes, connection->granted_bytes);
+        if (connection->grpc == NULL) {
+            connection->answer_bytes = without(connection->answer_bytes, connection->pinned_bytes);
+        }
+        /* A client cannot send a body that the server holds back. */
+        connection->receiving &= connection->n_bodies_waiting == 0;
+    }
+    held_publish(loop);
+    loop->buffers.looked_ms = now;
+}
+
+/* ---- Progress ---- */
+
+/* Reads how many bytes the connection has received, and how many its peer has acknowledged. Returns
+ * false if the kernel does not tell. libh2o cannot know: it hands an answer to the kernel all at
+ * once. */
+static bool mark_set(const struct connection *connection, struct connection_mark *mark,
+                     uint64_t now)
+{
+    struct tcp_info info = {0};
+    socklen_t size = sizeof(info);
+    const bool tells =
+        getsockopt(h2o_socket_get_fd(connection->socket), IPPROTO_TCP, TCP_INFO, &info, &size) ==
+            0 &&
+        size >= offsetof(struct tcp_info, tcpi_bytes_received) + sizeof(info.tcpi_bytes_received);
+
+    *mark = (struct connection_mark){now, info.tcpi_bytes_received, info.tcpi_bytes_acked};
+    return tells;
+}
+
+struct slowness {
+    bool sends, reads;
+};
+
+/* Moves the mark. Returns whether the client has stayed below this rate since the mark, though it had data to
+ * move. */
+static struct slowness mark_move(const struct connection *connection, struct connection_mark *mark,
+                                 uint64_t now, uint64_t bytes_per_s)
+{
+    const struct connection_mark old = *mark;
+    const uint64_t least = bytes_per_s * (now - old.ms) / 1000;
+    const bool tells = mark_set(connection, mark, now);
+
+    return (struct slowness){
+        .sends = tells && connection->receiving && mark->received - old.received < least,
+        .reads = tells && connection->answering && mark->taken - old.taken < least};
+}
+
+/* Notes whether the client is slow. Returns whether it moved almost nothing during the idle timeout. */
+static bool is_stalled(struct connection *connection, uint64_t now)
+{
+    if (!connection->receiving && !connection->answering) {
+        connection->busy_ms = 0;
+        connection->sends_slowly = connection->reads_slowly = false;
+        return false;
+    }
+    if (connection->busy_ms == 0) {
+        connection->busy_ms = now;
+        mark_set(connection, &connection->stall_mark, now);
+        connection->pace_mark = connection->stall_mark;
+    }
+    if (now - connection->pace_mark.ms >= PRESSED_MS) {
+        const struct slowness slow =
+            mark_move(connection, &connection->pace_mark, now, SLOW_BYTES_PER_S);
+        connection->sends_slowly = slow.sends && connection->granted_bytes > 0;
+        connection->reads_slowly = slow.reads;
+    }
+    if (now - connection->stall_mark.ms < connection->loop->server->options.idle_timeout_ms) {
+        return false;
+    }
+    const struct slowness stalled =
+        mark_move(connection, &connection->stall_mark, now, MOVED_PER_S_MIN);
+    return stalled.sends || stalled.reads;
+}
+
+/* Whether the connection waited for an HTTP/1 request during the whole idle timeout. libh2o's own
+ * timeout also runs while a body arrives, and would end an upload that makes progress. */
+static bool is_idle(struct connection *connection, uint64_t now)
+{
+    size_t written = connection->socket->bytes_written;
+
+    if (!connection->waiting || written != connection->written_mark ||
+        connection->waiting_ms == 0) {
+        connection->written_mark = written;
+        connection->waiting_ms = now;
+    }
+    return connection->waiting && h2o_socket_is_reading(connection->socket) &&
+           now - connection->waiting_ms >= connection->loop->server->options.idle_timeout_ms;
+}
+
+/* ---- Cutting ---- */
+
+static void connection_cut(struct connection *connection, const char *reason)
+{
+    buffers_tell_cut(connection, reason);
+    shutdown(h2o_socket_get_fd(connection->socket), SHUT_RDWR);
+    intake_abandon(connection);
+}
+
+/* Requests and the first bytes of bodies arrive without asking. They may exceed the budget by a quarter, so that
+ * they cost nobody the connection while a large answer leaves. */
+static bool is_overdrawn(const struct http_server *server)
+{
+    const size_t most = buffers_held_bytes_max(server), held = server->buffers.held_bytes;
+
+    return held > most || (held > most / 2 && budget_used(server->budget) > most + most / 4);
+}
+
+/* Another loop may have a far larger connection, and cuts that one. */
+static bool has_largest(const struct loop *loop)
+{
+    const struct http_server *server = loop->server;
+
+    for (size_t i = 0; i < server->options.loops; i++) {
+        if (server->loops[i].buffers.largest_bytes / 2 > loop->buffers.largest_bytes) {
+            return false;
+        }
+    }
+    return loop->buffers.largest_bytes > 0;
+}
+
+static void largest_cut(struct loop *loop)
+{
+    while (is_overdrawn(loop->server) && has_largest(loop)) {
+        struct connection *connection = loop->connections;
+        while (connection->cut ||
+               connection->held_bytes + connection->answer_bytes != loop->buffers.largest_bytes) {
+            connection = connection->next;
+        }
+        connection_cut(connection,
+                       "connections hold more than buffers_bytes_max, and this one holds the most");
+        held_publish(loop);
+    }
+}
+
+/* The heaviest slow client. `readers`: those that read slowly count, too. */
+static struct connection *slow_find(const struct loop *loop, bool readers)
+{
+    struct connection *found = NULL;
+
+    for (struct connection *connection = loop->connections; connection != NULL;
+         connection = connection->next) {
+        if (!connection->cut &&
+            (connection->sends_slowly || (readers && connection->reads_slowly)) &&
+            (found == NULL || buffers_weight_of(connection) > buffers_weight_of(found))) {
+            found = connection;
+        }
+    }
+    return found;
+}
+
+/* While requests wait for memory, slow clients give way. */
+static void slow_cut(struct loop *loop, uint64_t now)
+{
+    const struct http_server *server = loop->server;
+    const bool was_refused = server->buffers.refused_ms + PRESSED_MS > now;
+    const size_t wanted = budget_wanted(server->budget) + was_refused;
+    const size_t all = wanted + budget_wanted(server->rooms.bodies);
+    struct connection *connection;
+
+    if (all == 0 || loop->buffers.pressed_ms == 0) {
+        loop->buffers.pressed_ms = all == 0 ? 0 : now;
+        return;
+    }
+    for (size_t freed = 0; freed < all && now - loop->buffers.pressed_ms >= PRESSED_MS &&
+                           (connection = slow_find(loop, wanted > 0)) != NULL;) {
+        connection_cut(connection, "requests wait for memory (buffers_bytes_max), and this client "
+                                   "sends or reads too slowly");
+        freed += buffers_weight_of(connection);
+    }
+}
+
+void patrol_check(struct loop *loop)
+{
+    uint64_t now = clock_now_ms();
+    size_t n = 0;
+
+    if (now < loop->buffers.check_ms) {
+        return;
+    }
+    patrol_look(loop, now);
+    largest_cut(loop);
+    for (struct connection *connection = loop->connections, *next; connection != NULL;
+         connection = next) {
+        n++;
+        next = connection->next;
+        if (!connection->cut && is_stalled(connection, now)) {
+            connection_cut(connection, "it sent or received almost nothing for idle_timeout");
+        } else if (is_idle(connection, now)) {
+            /* libh2o closes it as if the peer had done so, and does not look for another
+             * request. */
+            connection->socket->_cb.read(connection->socket, h2o_socket_error_closed);
+        }
+    }
+    slow_cut(loop, now);
+    loop->buffers.check_ms = now + (n < MANY_CONNECTIONS ? CHECK_MS : CHECK_MANY_MS);
+}

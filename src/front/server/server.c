@@ -1,0 +1,204 @@
+/* See server.h. Prepares what the loops share, and starts and stops them. */
+#include "front/server/server.h"
+
+#include "base/clock.h"
+#include "core/watch/audience.h"
+#include "front/http/entry.h"
+#include "front/http/h2o/guard.h"
+#include "front/server/handshake.h"
+#include "front/server/metrics_port.h"
+#include "front/server/patrol.h"
+#include "front/server/thread.h"
+#include "runtime/listeners.h"
+#include "security/logins.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LISTEN_BACKLOG 1024
+
+/* ---- Listening ---- */
+
+/* Adds the sockets of the second address to those of the first. */
+static int second_bind(const char *listen, struct listeners *reserved, char *error_text,
+                       size_t error_text_size)
+{
+    struct listeners second;
+
+    if (listen == NULL || *listen == '\0') {
+        return 0;
+    }
+    if (listeners_bind(listen, true, &second, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    if (reserved->n + second.n > LISTENERS_MAX) {
+        snprintf(error_text, error_text_size, "cannot listen on %s: more than %d addresses in all",
+                 listen, LISTENERS_MAX);
+        listeners_close(&second);
+        return -1;
+    }
+    for (size_t i = 0; i < second.n; i++) {
+        reserved->fds[reserved->n++] = second.fds[i];
+    }
+    return 0;
+}
+
+/* Each loop has its own sockets. The kernel spreads the connections over them. */
+static int open_loops(struct http_server *server, char *error_text, size_t error_text_size)
+{
+    struct listeners reserved = {0}, etcd_reserved = {0}, listeners, etcd_listeners = {0};
+    const char *etcd_listen = server->options.etcd_listen;
+    int result = -1;
+
+    if (listeners_bind(server->options.listen, true, &reserved, error_text, error_text_size) != 0 ||
+        second_bind(server->options.second_listen, &reserved, error_text, error_text_size) != 0 ||
+        (*etcd_listen != '\0' &&
+         listeners_bind(etcd_listen, true, &etcd_reserved, error_text, error_text_size) != 0)) {
+        goto out;
+    }
+    server->port = reserved.port;
+    server->etcd_port = etcd_reserved.port;
+    while (server->n_loops < server->options.loops) {
+        if (listeners_listen(&reserved, LISTEN_BACKLOG, &listeners) != 0) {
+            snprintf(error_text, error_text_size, "cannot listen on %s: %s", server->options.listen,
+                     strerror(errno));
+            goto out;
+        }
+        if (*etcd_listen != '\0' &&
+            listeners_listen(&etcd_reserved, LISTEN_BACKLOG, &etcd_listeners) != 0) {
+            snprintf(error_text, error_text_size, "cannot listen on %s: %s", etcd_listen,
+                     strerror(errno));
+            listeners_close(&listeners);
+            goto out;
+        }
+        if (loop_open(&server->loops[server->n_loops], server, &listeners, &etcd_listeners,
+                      error_text, error_text_size) != 0) {
+            goto out;
+        }
+        server->n_loops++;
+    }
+    result = 0;
+out:
+    listeners_close(&reserved);
+    listeners_close(&etcd_reserved);
+    return result;
+}
+
+/* ---- Start and stop ---- */
+
+static void ask_to_stop(struct http_server *server, uint32_t drain_ms)
+{
+    for (size_t i = 0; i < server->n_loops; i++) {
+        atomic_store(&server->loops[i].drain_until, clock_now_ms() + drain_ms);
+        atomic_store(&server->loops[i].stopping, true);
+        inbox_wake(server->loops[i].inbox);
+    }
+    for (size_t i = 0; i < server->n_loops; i++) {
+        thread_join(&server->loops[i].thread);
+    }
+}
+
+int http_server_start(const struct http_server_options *options, struct http_server **ret_server,
+                      char *error_text, size_t error_text_size)
+{
+    struct http_server *server = NULL;
+
+    if (!guard_is_linked()) {
+        snprintf(error_text, error_text_size,
+                 "this program was linked so that libh2o passes by its guard (http/h2o/guard.h)");
+        return -1;
+    }
+    server = calloc(1, sizeof(*server));
+    if (server == NULL) {
+        snprintf(error_text, error_text_size, "out of memory");
+        return -1;
+    }
+    server->options = *options;
+    server->options.listen = strdup(options->listen);
+    server->options.etcd_listen = strdup(options->etcd_listen != NULL ? options->etcd_listen : "");
+    server->options.name = strdup(options->name);
+    server->options.allowed_origins =
+        strdup(options->allowed_origins != NULL ? options->allowed_origins : "");
+    server->loops = aligned_alloc(64, (options->loops * sizeof(struct loop) + 63) / 64 * 64);
+    server->started_ms = clock_now_ms();
+    pthread_mutex_init(&server->watching_mutex, NULL);
+    server->buffers.look = patrol_look;
+    http_configure(server);
+    server->logins = logins_start();
+    server->audience = audience_new();
+    if (server->loops == NULL || server->logins == NULL || server->audience == NULL ||
+        server->options.listen == NULL || server->options.etcd_listen == NULL ||
+        server->options.name == NULL || server->options.allowed_origins == NULL ||
+        handshakes_open(server) != 0) {
+        snprintf(error_text, error_text_size, "out of memory");
+        goto fail;
+    }
+    if (!rooms_shared_open(server)) {
+        snprintf(error_text, error_text_size, "out of memory");
+        goto fail;
+    }
+    if (open_loops(server, error_text, error_text_size) != 0) {
+        goto fail;
+    }
+    for (size_t i = 0; i < server->n_loops; i++) {
+        if (loop_start(&server->loops[i]) != 0) {
+            snprintf(error_text, error_text_size, "thread: %s", strerror(errno));
+            goto fail;
+        }
+    }
+    if (options->metrics_listen != NULL && *options->metrics_listen != '\0' &&
+        (server->metrics_port = metrics_port_start(server, error_text, error_text_size)) == NULL) {
+        goto fail;
+    }
+    *ret_server = server;
+    return 0;
+fail:
+    http_server_stop(server, 0);
+    http_server_free(server);
+    return -1;
+}
+
+uint16_t http_server_port(const struct http_server *server)
+{
+    return server->port;
+}
+
+uint16_t http_server_etcd_port(const struct http_server *server)
+{
+    return server->etcd_port;
+}
+
+void http_server_stop(struct http_server *server, uint32_t drain_ms)
+{
+    metrics_port_stop(server->metrics_port);
+    server->metrics_port = NULL;
+    ask_to_stop(server, drain_ms);
+    logins_stop(server->logins);
+    server->logins = NULL;
+    for (size_t i = 0; i < server->n_loops; i++) {
+        loop_close(&server->loops[i]);
+    }
+}
+
+void http_server_free(struct http_server *server)
+{
+    if (server == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < server->n_loops; i++) {
+        loop_free(&server->loops[i]);
+    }
+    pthread_mutex_destroy(&server->watching_mutex);
+    audience_free(server->audience);
+    rooms_shared_close(server);
+    handshakes_close(server);
+    h2o_config_dispose(&server->config);
+    free(server->loops);
+    free((char *)(uintptr_t)server->options.listen);
+    free((char *)(uintptr_t)server->options.etcd_listen);
+    free((char *)(uintptr_t)server->options.name);
+    free((char *)(uintptr_t)server->options.allowed_origins);
+    free(server);
+}

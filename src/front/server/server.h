@@ -1,0 +1,28 @@
+/* The server for clients: N front loops that speak HTTP/1.1, HTTP/2 and gRPC. */
+#ifndef TIERKV_FRONT_SERVER_SERVER_H
+#define TIERKV_FRONT_SERVER_SERVER_H
+
+#include "front/loop/options.h"
+
+struct http_server;
+
+/* Binds the sockets and starts the threads. On failure error_text explains why. */
+int http_server_start(const struct http_server_options *options, struct http_server **ret_server,
+                      char *error_text, size_t error_text_size);
+/* The port that the server listens on. */
+uint16_t http_server_port(const struct http_server *server);
+/* The same for etcd_listen. */
+uint16_t http_server_etcd_port(const struct http_server *server);
+/* Stops accepting connections. Waits at most `drain_ms` for requests in progress, and answers 503
+ * to the rest. Then closes all connections and joins the threads. A peer that does not take its
+ * answer can delay this by another second.
+ *
+ * The replica must still run, but need not answer: it may keep operations afterwards. The engine is
+ * no longer read.
+ */
+void http_server_stop(struct http_server *server, uint32_t drain_ms);
+/* Frees the server and the returned operations. Call it after the server and then the replica have
+ * stopped, because the replica returns all operations when it stops. `server` may be NULL. */
+void http_server_free(struct http_server *server);
+
+#endif

@@ -1,0 +1,490 @@
+/* See thread.h. The loop alternates between a round of libh2o's event loop and its own work. It
+ * submits the gathered consistent reads as one operation, and answers requests that waited too
+ * long. At the end it drains the connections. */
+#include "front/server/thread.h"
+
+#include "base/clock.h"
+#include "core/monitor/top.h"
+#include "front/grpc/front.h"
+#include "front/http/connection.h"
+#include "front/http/h2o/linger.h"
+#include "front/http/h2o/repeated_field.h"
+#include "front/http/report.h"
+#include "front/http/topics.h"
+#include "front/loop/buffers.h"
+#include "front/loop/passwords.h"
+#include "front/loop/request.h"
+#include "front/loop/runner.h"
+#include "front/loop/tls_socket.h"
+#include "front/loop/watching.h"
+#include "front/server/handshake.h"
+#include "front/server/patrol.h"
+#include "runtime/access_trace/trace.h"
+#include "runtime/log.h"
+#include "runtime/metrics.h"
+#include "security/tls/tls.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+/* Connections accepted per wake-up, so that open ones get their turn. */
+#define ACCEPTS_MAX 16
+/* The longest sleep of a round. Timeouts are late by at most this time. */
+#define ROUND_MS_MAX 50
+/* The same while something waits for memory. */
+#define ROOMS_MS 2
+/* After draining, connections get this time to send what is written and to close. */
+#define CLOSE_MS_MAX 1000
+/* At a shutdown idle connections stay open for this time, so that clients see the announcement
+ * before they send more. */
+#define GOAWAY_MS 100
+/* During this time HTTP/2 clients may still begin requests on open connections. */
+#define LAST_REQUESTS_MS 1000
+/* After a failure for want of descriptors or memory, the loop accepts no connection for this
+ * time. */
+#define ACCEPT_PAUSE_MS 100
+#define ACCEPT_WARN_MS  60000
+
+/* ---- Connections ---- */
+
+static void connection_closed(void *pointer)
+{
+    struct connection *connection = pointer;
+
+    *connection->link = connection->next;
+    if (connection->next != NULL) {
+        connection->next->link = connection->link;
+    }
+    linger_begin(connection);
+    room_leave(&http_of(connection)->intake.body);
+    atomic_fetch_sub_explicit(&connection->loop->server->connections, 1, memory_order_relaxed);
+    caller_forget(connection);
+    repeated_field_forget(connection);
+    free(connection->certificate);
+    free(connection);
+}
+
+static void surplus_tell(struct loop *loop)
+{
+    uint64_t now = clock_now_ms();
+
+    metrics_add(METRIC_REFUSED_CONNECTIONS, 1);
+    if (loop->surplus_warned_ms != 0 && now - loop->surplus_warned_ms < ACCEPT_WARN_MS) {
+        return;
+    }
+    loop->surplus_warned_ms = now;
+    log_warning("clients are refused: connections_max is reached",
+                LOG_U64("connections_max", loop->server->options.connections_max));
+}
+
+/* Closes the oldest surplus connection among the newest connections, so that idle ones do not keep
+ * out health checks. */
+static bool surplus_cut(struct loop *loop)
+{
+    struct connection *oldest = NULL;
+    int n = 0;
+
+    for (struct connection *connection = loop->connections;
+         connection != NULL && n < 2 * CONNECTIONS_SPARE; connection = connection->next, n++) {
+        if (connection->surplus && !connection->cut) {
+            oldest = connection;
+        }
+    }
+    if (oldest == NULL) {
+        return false;
+    }
+    oldest->cut = true;
+    shutdown(h2o_socket_get_fd(oldest->socket), SHUT_RDWR);
+    return true;
+}
+
+/* Whether one more connection fits if `open` are open. */
+static bool connection_fits(struct loop *loop, uint32_t open)
+{
+    const uint32_t most = loop->server->options.connections_max;
+
+    if (open < most) {
+        return true;
+    }
+    surplus_tell(loop);
+    return open < most + CONNECTIONS_SPARE ||
+           (open < most + 2 * CONNECTIONS_SPARE && surplus_cut(loop));
+}
+
+void connection_serve(struct connection *connection, bool is_http2)
+{
+    struct loop *loop = connection->loop;
+
+    if (connection->takes_grpc) {
+        grpc_begin(connection);
+    } else if (is_http2) {
+        h2o_http2_accept(&loop->accept, connection->socket,
+                         *h2o_get_timestamp(&loop->context, NULL, NULL));
+    } else {
+        h2o_accept(&loop->accept, connection->socket);
+    }
+}
+
+/* `any`: the connection may be gRPC's. */
+static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
+{
+    struct connection *connection = NULL;
+    unsigned int stalled_ms_max = loop->server->options.idle_timeout_ms;
+    uint32_t open = atomic_fetch_add_explicit(&loop->server->connections, 1, memory_order_relaxed);
+
+    if (connection_fits(loop, open)) {
+        struct http_connection *whole = calloc(1, sizeof(*whole));
+        connection = (struct connection *)whole;
+    }
+    if (connection == NULL) {
+        atomic_fetch_sub_explicit(&loop->server->connections, 1, memory_order_relaxed);
+        h2o_socket_close(socket);
+        return;
+    }
+    metrics_add(METRIC_CONNECTIONS_ACCEPTED, 1);
+    *connection = (struct connection){.loop = loop,
+                                      .socket = socket,
+                                      .lingering_fd = -1,
+                                      .takes_grpc = any,
+                                      .surplus = open >= loop->server->options.connections_max,
+                                      .next = loop->connections,
+                                      .link = &loop->connections};
+    connection->source = source_of_socket(h2o_socket_get_fd(socket), &connection->is_local);
+    if (loop->connections != NULL) {
+        loop->connections->link = &connection->next;
+    }
+    loop->connections = connection;
+    socket->on_close.cb = connection_closed;
+    socket->on_close.data = connection;
+    /* By this option the kernel notices that a peer is gone. A kernel without the option does
+     * not. */
+    (void)setsockopt(h2o_socket_get_fd(socket), IPPROTO_TCP, TCP_USER_TIMEOUT, &stalled_ms_max,
+                     sizeof(stalled_ms_max));
+    if (loop->handshakes.room != NULL) {
+        handshake_begin(connection);
+    } else {
+        connection_serve(connection, false);
+    }
+}
+
+/* Without free descriptors the listeners stay readable, and waiting for them would waste the
+ * processor. */
+static void accept_pause(struct loop *loop, int error)
+{
+    uint64_t now = clock_now_ms();
+
+    for (size_t i = 0; i < loop->n_listeners; i++) {
+        h2o_socket_read_stop(loop->listeners[i]);
+    }
+    loop->accept_again_ms = now + ACCEPT_PAUSE_MS;
+    if (loop->accept_warned_ms != 0 && now - loop->accept_warned_ms < ACCEPT_WARN_MS) {
+        return;
+    }
+    loop->accept_warned_ms = now;
+    log_warning("connections cannot be accepted at the moment", LOG_TEXT("cause", strerror(error)));
+}
+
+static void connections_accept(h2o_socket_t *listener, bool any)
+{
+    struct loop *loop = listener->data;
+
+    for (int i = 0; i < ACCEPTS_MAX; i++) {
+        h2o_socket_t *socket = h2o_evloop_socket_accept(listener);
+        if (socket == NULL) {
+            if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
+                accept_pause(loop, errno);
+            }
+            return;
+        }
+        connection_opened(loop, socket, any);
+    }
+}
+
+static void on_accept(h2o_socket_t *listener, const char *error)
+{
+    if (error == NULL) {
+        connections_accept(listener, false);
+    }
+}
+
+static void on_accept_any(h2o_socket_t *listener, const char *error)
+{
+    if (error == NULL) {
+        connections_accept(listener, true);
+    }
+}
+
+static void accept_go_on(struct loop *loop)
+{
+    for (size_t i = 0; i < loop->n_listeners; i++) {
+        h2o_socket_read_start(loop->listeners[i],
+                              i < loop->n_http_listeners ? on_accept : on_accept_any);
+    }
+}
+
+/* ---- Wake-ups ---- */
+
+static void on_inbox(h2o_socket_t *socket, const char *error)
+{
+    (void)error;
+    request_replies(socket->data);
+}
+
+static void on_passwords(h2o_socket_t *socket, const char *error)
+{
+    (void)error;
+    password_replies(socket->data);
+}
+
+static void on_questions(h2o_socket_t *socket, const char *error)
+{
+    (void)error;
+    report_questions_take(socket->data);
+}
+
+static void on_reader(h2o_socket_t *socket, const char *error)
+{
+    struct loop *loop = socket->data;
+
+    (void)error;
+    tiers_reader_complete(loop->reader);
+}
+
+/* ---- The thread ---- */
+
+static void round_of(struct loop *loop)
+{
+    h2o_evloop_run(loop->context.loop,
+                   watching_is_due(loop) || topics_are_due(loop) || grpc_is_due(loop)
+                       ? 0
+                       : runners_sleep_ms(loop, rooms_wait(loop) ? ROOMS_MS : ROUND_MS_MAX));
+    if (rooms_wait(loop)) {
+        buffers_recount(loop);
+        rooms_turn(loop);
+    }
+    runners_prepare(loop);
+    topics_turn(loop);
+    watching_turn(loop);
+    runners_turn(loop);
+    request_consistent_flush(loop);
+    request_outgoing_flush(loop);
+    request_expire(loop);
+    grpc_turn(loop);
+    patrol_check(loop);
+    linger_check(loop);
+    if (loop->accept_again_ms != 0 && clock_now_ms() >= loop->accept_again_ms) {
+        loop->accept_again_ms = 0;
+        accept_go_on(loop);
+    }
+}
+
+static void stop_listening(struct loop *loop)
+{
+    while (loop->n_listeners > 0) {
+        h2o_socket_t *listener = loop->listeners[--loop->n_listeners];
+        h2o_socket_read_stop(listener);
+        h2o_socket_close(listener);
+    }
+}
+
+static int is_under_way(h2o_req_t *req, void *unused)
+{
+    (void)unused;
+    return req->input.method.base != NULL; /* Set while there is a request */
+}
+
+/* Whether any request waits, or any answer is not completely sent. */
+static bool any_under_way(struct loop *loop)
+{
+    const h2o_globalconf_t *config = loop->context.globalconf;
+
+    return grpc_is_busy(loop) ||
+           config->http1.callbacks.foreach_request(&loop->context, is_under_way, NULL) != 0 ||
+           config->http2.callbacks.foreach_request(&loop->context, is_under_way, NULL) != 0;
+}
+
+static void shut_down_all(struct loop *loop, int how)
+{
+    for (struct connection *connection = loop->connections; connection != NULL;
+         connection = connection->next) {
+        shutdown(h2o_socket_get_fd(connection->socket), how);
+    }
+}
+
+/* Closes all connections. */
+static void connections_drain(struct loop *loop)
+{
+    uint64_t began = clock_now_ms(), until = atomic_load(&loop->drain_until);
+
+    stop_listening(loop);
+    guard_stop_begin(loop);
+    watching_stop(loop);
+    grpc_stop_begin(loop);
+    while (loop->connections != NULL && clock_now_ms() < until &&
+           (clock_now_ms() < began + GOAWAY_MS || any_under_way(loop))) {
+        round_of(loop);
+        if (clock_now_ms() >= began + LAST_REQUESTS_MS) {
+            guard_stop_go_on(loop);
+            grpc_stop_go_on(loop);
+        }
+    }
+    rooms_end(loop);
+    request_end_all(loop);
+    grpc_stop_end(loop);
+    h2o_evloop_run(loop->context.loop, 0); /* libh2o writes HTTP/2 answers at the end of a turn */
+    /* A connection closes when the peer's input ends, but sends its current answer first. */
+    shut_down_all(loop, SHUT_RD);
+    until = clock_now_ms() + CLOSE_MS_MAX;
+    while (loop->connections != NULL && clock_now_ms() < until) {
+        round_of(loop);
+        rooms_end(loop);
+        request_end_all(loop);
+    }
+    while (loop->connections != NULL) {
+        shut_down_all(loop, SHUT_RDWR);
+        round_of(loop);
+        rooms_end(loop);
+        request_end_all(loop);
+    }
+}
+
+static void loop_run(void *argument)
+{
+    struct loop *loop = argument;
+
+    while (!atomic_load_explicit(&loop->stopping, memory_order_acquire)) {
+        round_of(loop);
+    }
+    connections_drain(loop);
+    /* Operations of the last turn go to the replica, too. loop_free() takes them back. */
+    request_consistent_flush(loop);
+    request_outgoing_flush(loop);
+}
+
+/* ---- Opening and closing ---- */
+
+static void listeners_add(struct loop *loop, const struct listeners *listeners)
+{
+    for (size_t i = 0; i < listeners->n; i++) {
+        h2o_socket_t *listener = h2o_evloop_socket_create(loop->context.loop, listeners->fds[i],
+                                                          H2O_SOCKET_FLAG_DONT_READ);
+        listener->data = loop;
+        loop->listeners[loop->n_listeners++] = listener;
+    }
+}
+
+static bool questions_watch(struct loop *loop)
+{
+    const int fd = inbox_fd(replica_questions(loop->server->options.replica));
+
+    loop->questions_socket = loop_descriptor_watch(loop, fd, on_questions);
+    return loop->questions_socket != NULL;
+}
+
+int loop_open(struct loop *loop, struct http_server *server, const struct listeners *listeners,
+              const struct listeners *etcd_listeners, char *error_text, size_t error_text_size)
+{
+    int rv;
+
+    memset(loop, 0, sizeof(*loop));
+    loop->server = server;
+    rooms_open(loop);
+    h2o_context_init(&loop->context, h2o_evloop_create(), &server->config);
+    loop->accept = (h2o_accept_ctx_t){.ctx = &loop->context, .hosts = server->config.hosts};
+    listeners_add(loop, listeners);
+    loop->n_http_listeners = loop->n_listeners;
+    listeners_add(loop, etcd_listeners);
+    accept_go_on(loop);
+    rv = tiers_reader_open(server->options.tiers, &loop->reader);
+    if (rv != 0) {
+        snprintf(error_text, error_text_size, "reader of the tiers: %s", tiers_strerror(rv));
+        goto fail;
+    }
+    tiers_reader_observe(loop->reader, top_add, NULL);
+    if (server->options.trace != NULL &&
+        (loop->trace = access_lane_open(server->options.trace)) == NULL) {
+        snprintf(error_text, error_text_size, "access trace: out of memory");
+        goto fail;
+    }
+    loop->inbox = inbox_new();
+    loop->passwords = inbox_new();
+    if (loop->inbox == NULL || loop->passwords == NULL ||
+        (loop->passwords_socket =
+             loop_descriptor_watch(loop, inbox_fd(loop->passwords), on_passwords)) == NULL ||
+        (loop->inbox_socket = loop_descriptor_watch(loop, inbox_fd(loop->inbox), on_inbox)) ==
+            NULL ||
+        (loop->reader_socket =
+             loop_descriptor_watch(loop, tiers_reader_fd(loop->reader), on_reader)) == NULL ||
+        watching_open(loop) != 0 || topics_open(loop) != 0 || !runners_open(loop) ||
+        (loop == server->loops && !questions_watch(loop))) {
+        snprintf(error_text, error_text_size, "descriptors: %s", strerror(errno));
+        goto fail;
+    }
+    if ((etcd_listeners->n > 0 && grpc_open(loop) != 0) ||
+        (tls_mode(server->options.tls, TLS_CLIENTS) != TLS_OFF &&
+         (loop->handshakes.room = tls_socket_room_new()) == NULL)) {
+        snprintf(error_text, error_text_size, "out of memory");
+        goto fail;
+    }
+    return 0;
+fail:
+    loop_close(loop);
+    loop_free(loop);
+    return -1;
+}
+
+int loop_start(struct loop *loop)
+{
+    return thread_start(&loop->thread, "http", loop_run, loop);
+}
+
+void loop_close(struct loop *loop)
+{
+    stop_listening(loop);
+    runners_close(loop);
+    topics_close(loop);
+    watching_close(loop);
+    if (loop->inbox_socket != NULL) {
+        h2o_socket_close(loop->inbox_socket);
+    }
+    if (loop->passwords_socket != NULL) {
+        h2o_socket_close(loop->passwords_socket);
+    }
+    if (loop->questions_socket != NULL) {
+        h2o_socket_close(loop->questions_socket);
+    }
+    if (loop->reader_socket != NULL) {
+        h2o_socket_close(loop->reader_socket);
+    }
+    if (loop->reader != NULL) {
+        tiers_reader_close(loop->reader);
+    }
+    free(loop->spare);
+    grpc_close(loop);
+    access_lane_close(loop->trace);
+    linger_end_all(loop);
+    tls_socket_room_free(loop->handshakes.room);
+    h2o_context_dispose(&loop->context);
+    h2o_evloop_destroy(loop->context.loop); /* Frees the closed sockets, too */
+}
+
+void loop_free(struct loop *loop)
+{
+    if (loop->inbox != NULL) {
+        request_replies(loop);
+    }
+    if (loop->passwords != NULL) {
+        password_replies(loop);
+    }
+    watching_free(loop);
+    grants_release(loop->grants);
+    inbox_free(loop->passwords);
+    inbox_free(loop->inbox);
+}

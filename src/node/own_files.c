@@ -1,0 +1,177 @@
+/* See own_files.h. */
+#include "node/own_files.h"
+
+#include "base/file.h"
+#include "base/named_files.h"
+#include "cluster/history/folder.h"
+#include "cluster/log/files.h"
+#include "node/owner.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define SEGMENT_NAMES "[0-9a-f]{16}\\.seg"
+#define WARM_NAMES    "(data|lock|new)\\.mdb|LOCK|probe|heat(\\.new)?|\\.store"
+#define STATE_NAMES   SEGMENT_NAMES "|\\.probe|\\.store|manifest(\\.new)?"
+
+static int fail(const struct own_files *own, const char *action, const char *path)
+{
+    return file_explain(action, path, own->error_text, own->error_text_size);
+}
+
+static int files_count(const struct own_files *own, const char *folder, const char *names)
+{
+    const int n = named_files_count(folder, names);
+    return n >= 0 ? n : fail(own, "read", folder);
+}
+
+int own_files_remove(const struct own_files *own, const char *folder, const char *names)
+{
+    return named_files_remove(folder, names) == 0 ? 0 : fail(own, "remove files in", folder);
+}
+
+static int below_remove(const struct own_files *own, const char *parent, const char *folder,
+                        const char *names)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/%s", parent, folder);
+    return own_files_remove(own, path, names);
+}
+
+/* ---- States ---- */
+
+static const char *state_path(const char *parent, uint64_t state, const char *below,
+                              char ret_path[PATH_MAX])
+{
+    snprintf(ret_path, PATH_MAX, "%s/%" PRIu64 "%s", parent, state, below);
+    return ret_path;
+}
+
+int own_state_is_free(const struct own_files *own, const char *parent, uint64_t state)
+{
+    char path[PATH_MAX];
+    struct stat status;
+    if (lstat(state_path(parent, state, "", path), &status) != 0) {
+        return errno == ENOENT ? 1 : fail(own, "look for", path);
+    }
+    const int all = S_ISDIR(status.st_mode) ? files_count(own, path, ".*") : INT_MAX;
+    return all < 0 ? -1 : all == named_files_count(path, OWNER_NAMES);
+}
+
+int own_state_is_marked(const struct own_files *own, const char *parent, uint64_t state)
+{
+    char path[PATH_MAX];
+    struct owner owner;
+    if (owner_read(state_path(parent, state, "", path), &owner) != 0) {
+        return errno == EACCES ? 0 : fail(own, "read the owner of", path);
+    }
+    return owner.id != 0 && owner.id == own->id && owner.state == state;
+}
+
+int own_state_mark(const struct own_files *own, const char *parent, uint64_t state)
+{
+    char path[PATH_MAX];
+    const struct owner owner = {.id = own->id, .state = state};
+    return owner_write(state_path(parent, state, "", path), &owner) == 0
+               ? 0
+               : fail(own, "write to", path);
+}
+
+/* The owner goes last, so that the next start completes the work after a crash. */
+int own_state_remove(const struct own_files *own, const char *parent, uint64_t state)
+{
+    char path[PATH_MAX];
+    return own_files_remove(own, state_path(parent, state, "/warm", path), WARM_NAMES) == 0 &&
+                   own_files_remove(own, state_path(parent, state, "", path), STATE_NAMES) == 0
+               ? own_files_remove(own, path, OWNER_NAMES)
+               : -1;
+}
+
+/* The next entry whose name is a number. 0: there is none; errno is then 0 unless reading has failed. */
+static uint64_t state_next(DIR *parent)
+{
+    const struct dirent *entry;
+    while ((errno = 0, entry = readdir(parent)) != NULL) {
+        const char *name = entry->d_name;
+        const size_t digits = strspn(name, "0123456789");
+        if (digits > 0 && digits < 20 && name[0] != '0' && name[digits] == '\0') {
+            return strtoull(name, NULL, 10);
+        }
+    }
+    return 0;
+}
+
+/* The sum of what `visit` returns for the numbers in the folder, or -1. *ret_state: one for which it returned 1. */
+static int states_visit(const struct own_files *own, const char *parent, uint64_t but,
+                        int (*visit)(const struct own_files *, const char *parent, uint64_t state),
+                        uint64_t *ret_state)
+{
+    DIR *stream = opendir(parent);
+    if (stream == NULL) {
+        return errno == ENOENT ? 0 : fail(own, "read", parent);
+    }
+    int n = 0;
+    for (uint64_t state; n >= 0 && (state = state_next(stream)) != 0;) {
+        const int result = state != but ? visit(own, parent, state) : 0;
+        *ret_state = result > 0 ? state : *ret_state;
+        n = result < 0 ? -1 : n + result;
+    }
+    n = n >= 0 && errno != 0 ? fail(own, "read", parent) : n;
+    closedir(stream);
+    return n;
+}
+
+static int marked_remove(const struct own_files *own, const char *parent, uint64_t state)
+{
+    const int is_marked = own_state_is_marked(own, parent, state);
+    return is_marked > 0 ? own_state_remove(own, parent, state) : is_marked;
+}
+
+int own_states_remove(const struct own_files *own, const char *parent, uint64_t kept)
+{
+    uint64_t unused = 0;
+    return states_visit(own, parent, kept, marked_remove, &unused);
+}
+
+/* A folder that this user may not read is an operator's. */
+static int has_data(const struct own_files *own, const char *parent, uint64_t state)
+{
+    char path[PATH_MAX];
+    const int n = named_files_count(state_path(parent, state, "", path), "warm|" SEGMENT_NAMES);
+    return n >= 0 ? n > 0 : errno == EACCES ? 0 : fail(own, "read", path);
+}
+
+int own_states_count(const struct own_files *own, const char *parent, uint64_t *ret_state)
+{
+    *ret_state = 0;
+    return states_visit(own, parent, 0, has_data, ret_state);
+}
+
+/* ---- History, log and identity ---- */
+
+int own_history_count(const struct own_files *own, const char *history)
+{
+    return files_count(own, history, HISTORY_VOLUME_NAMES);
+}
+
+int own_history_remove(const struct own_files *own, const char *history)
+{
+    errno = -history_folder_remove(history);
+    return errno == 0 ? 0 : fail(own, "remove files in", history);
+}
+
+int own_identity_remove(const struct own_files *own, const char *directory)
+{
+    return below_remove(own, directory, "log", LOG_FILE_NAMES) == 0 &&
+                   below_remove(own, directory, "log.new", LOG_FILE_NAMES) == 0 &&
+                   below_remove(own, directory, "raft", LOG_FORMER_FILE_NAMES) == 0
+               ? own_files_remove(own, directory, "node(\\.new)?")
+               : -1;
+}

@@ -1,0 +1,241 @@
+/* See trace.h. Lanes are in a list that only grows, so that the writing thread walks it without a lock. */
+#include "runtime/access_trace/trace.h"
+
+#include "base/clock.h"
+#include "base/thread.h"
+#include "runtime/access_trace/file.h"
+#include "runtime/access_trace/hasher.h"
+#include "runtime/metrics.h"
+#include "tiers/tiers.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* A ring holds what a thread can serve in this time, several times over. */
+#define PAUSE_MS 20
+/* A disk or a pipe that hangs must not hold up the end of the process. */
+#define STOP_MS 1000
+
+_Static_assert(TIERS_VALUE_BYTES_MAX < ACCESS_SIZE_UNKNOWN, "an access has room for each size");
+
+struct access_lane {
+    struct access_lane *next; /* Never changes */
+    struct hasher *hasher;
+    uint32_t sample_millionths;
+    _Atomic bool in_use;
+    struct access_ring ring;
+    _Atomic uint64_t n_lost; /* And not told yet */
+};
+
+struct access_trace {
+    struct hasher_secret secret;
+    uint32_t sample_millionths;
+    struct access_lane *_Atomic lanes;
+    struct thread thread;
+    struct access_file *file; /* Only for the thread */
+};
+
+/* ---- Lanes ---- */
+
+struct access_lane *access_lane_open(struct access_trace *trace)
+{
+    for (struct access_lane *lane = trace->lanes; lane != NULL; lane = lane->next) {
+        if (!atomic_exchange(&lane->in_use, true)) {
+            return lane;
+        }
+    }
+    struct hasher *hasher = hasher_new(&trace->secret);
+    struct access_lane *lane =
+        hasher != NULL ? aligned_alloc(alignof(struct access_lane), sizeof(*lane)) : NULL;
+    if (lane == NULL) {
+        hasher_free(hasher);
+        return NULL;
+    }
+    memset(lane, 0, sizeof(*lane));
+    lane->hasher = hasher;
+    lane->sample_millionths = trace->sample_millionths;
+    lane->in_use = true;
+    while (!atomic_compare_exchange_weak(&trace->lanes, &lane->next, lane)) {
+    }
+    return lane;
+}
+
+void access_lane_close(struct access_lane *lane)
+{
+    if (lane != NULL) {
+        lane->in_use = false;
+    }
+}
+
+static void lane_lose(struct access_lane *lane)
+{
+    atomic_fetch_add_explicit(&lane->n_lost, 1, memory_order_relaxed);
+    metrics_add(METRIC_ACCESS_TRACE_LOST, 1);
+}
+
+static void lane_put(struct access_lane *lane, const void *key, size_t key_len,
+                     struct access_event event)
+{
+    struct key_hash hash;
+    if (!hasher_hash(lane->hasher, key, key_len, &hash)) {
+        lane_lose(lane);
+    } else if (hash.lot % ACCESS_TRACE_SAMPLE_ALL < lane->sample_millionths) {
+        event.name = hash.name;
+        event.time_ns = clock_now_ns();
+        if (!access_ring_put(&lane->ring, &event)) {
+            lane_lose(lane);
+        }
+    }
+}
+
+void access_lane_hit(struct access_lane *lane, const struct tiers_record *record)
+{
+    lane_put(lane, tiers_record_key(record), record->key_len,
+             (struct access_event){.op = ACCESS_READ, .size = record->value_len});
+}
+
+void access_lane_miss(struct access_lane *lane, const void *key, size_t key_len)
+{
+    lane_put(lane, key, key_len,
+             (struct access_event){.op = ACCESS_READ, .size = ACCESS_SIZE_UNKNOWN});
+}
+
+/* Rounded up. Only a key that never ends has 0. */
+static uint32_t ttl_s_of(uint64_t expires_ms, uint64_t time_ms)
+{
+    if (expires_ms <= time_ms) {
+        return expires_ms != 0;
+    }
+    const uint64_t ttl_s = (expires_ms - time_ms - 1) / 1000 + 1;
+    return ttl_s < UINT32_MAX ? (uint32_t)ttl_s : UINT32_MAX;
+}
+
+void access_lane_change(struct access_lane *lane, const struct tiers_record *record,
+                        uint64_t time_ms)
+{
+    struct access_event event = {.op = ACCESS_DELETE, .size = ACCESS_SIZE_UNKNOWN};
+    if (!record->tombstone) {
+        event.op = ACCESS_WRITE;
+        event.size = record->value_len;
+        event.ttl_s = ttl_s_of(tiers_record_meta(record)->expires_ms, time_ms);
+    }
+    lane_put(lane, tiers_record_key(record), record->key_len, event);
+}
+
+/* ---- The thread ---- */
+
+/* The ring with the oldest access up to that time, or NULL. */
+static struct access_ring *oldest_ring(struct access_lane *lanes, uint64_t until_ns)
+{
+    struct access_ring *oldest = NULL;
+    for (struct access_lane *lane = lanes; lane != NULL; lane = lane->next) {
+        const struct access_event *first = access_ring_first(&lane->ring);
+        if (first != NULL && first->time_ns <= until_ns) {
+            until_ns = first->time_ns;
+            oldest = &lane->ring;
+        }
+    }
+    return oldest;
+}
+
+/* Accesses after the beginning of a pass wait for the next one. Otherwise a read could overtake the write
+ * that it has seen, if the ring of that write was looked at first. */
+static void lanes_write(struct access_trace *trace)
+{
+    const uint64_t until_ns = clock_now_ns();
+    struct access_lane *lanes = trace->lanes;
+    uint64_t n_lost = 0;
+    for (struct access_lane *lane = lanes; lane != NULL; lane = lane->next) {
+        n_lost += atomic_exchange(&lane->n_lost, 0);
+        access_ring_look(&lane->ring);
+    }
+    for (struct access_ring *ring; (ring = oldest_ring(lanes, until_ns)) != NULL;) {
+        access_file_add(trace->file, access_ring_first(ring));
+        access_ring_drop(ring);
+    }
+    access_file_flush(trace->file, n_lost);
+}
+
+static void trace_run(void *owner)
+{
+    struct access_trace *trace = owner;
+    for (bool goes_on = true; goes_on;) {
+        goes_on = thread_pause(&trace->thread, PAUSE_MS);
+        lanes_write(trace);
+    }
+}
+
+/* ---- Opening and closing ---- */
+
+static void trace_free(void *owner)
+{
+    struct access_trace *trace = owner;
+    for (struct access_lane *lane = trace->lanes, *next; lane != NULL; lane = next) {
+        next = lane->next;
+        hasher_free(lane->hasher);
+        free(lane);
+    }
+    access_file_close(trace->file);
+    free(trace);
+}
+
+/* These two return the cause of a failure, or NULL. No key is empty, so the id is the name of none. */
+static const char *hash_id_find(const struct hasher_secret *secret, uint32_t *ret_id)
+{
+    struct hasher *hasher = hasher_new(secret);
+    struct key_hash hash;
+    const bool hashed = hasher != NULL && hasher_hash(hasher, "", 0, &hash);
+    hasher_free(hasher);
+    if (!hashed) {
+        return "this OpenSSL offers no SipHash, which hashes the keys";
+    }
+    *ret_id = (uint32_t)hash.name;
+    return NULL;
+}
+
+static const char *trace_start(struct access_trace *trace,
+                               const struct access_trace_options *options)
+{
+    uint32_t hash_id = 0;
+    const char *cause = hash_id_find(&trace->secret, &hash_id);
+    if (cause == NULL) {
+        cause = access_file_open(options, hash_id, &trace->file);
+    }
+    trace->thread.release = trace_free;
+    return cause == NULL && thread_start(&trace->thread, "access trace", trace_run, trace) != 0
+               ? strerror(errno)
+               : cause;
+}
+
+int access_trace_open(const struct access_trace_options *options, struct access_trace **ret_trace,
+                      char *error_text, size_t error_text_size)
+{
+    struct hasher_secret secret;
+    if (hasher_secret_load(options->secret_path, &secret, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    struct access_trace *trace = calloc(1, sizeof(*trace));
+    if (trace == NULL) {
+        snprintf(error_text, error_text_size, "out of memory");
+        return -1;
+    }
+    trace->secret = secret;
+    trace->sample_millionths = options->sample_millionths;
+    const char *cause = trace_start(trace, options);
+    if (cause != NULL) {
+        snprintf(error_text, error_text_size, "access-trace %s: %s", options->path, cause);
+        trace_free(trace);
+        return -1;
+    }
+    *ret_trace = trace;
+    return 0;
+}
+
+void access_trace_close(struct access_trace *trace)
+{
+    if (trace != NULL) {
+        thread_stop_or_leave(&trace->thread, STOP_MS);
+    }
+}

@@ -1,0 +1,21 @@
+/* Reads texts of the form HOST:PORT. No I/O. */
+#ifndef TIERKV_RUNTIME_ADDRESS_H
+#define TIERKV_RUNTIME_ADDRESS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct address {
+    char host[256]; /* Without the brackets of an IPv6 address */
+    uint16_t port;
+};
+
+/* HOST is a name, an IPv4 address, or an IPv6 address in brackets. Returns false for any other
+ * text. */
+bool address_parse(const char *text, struct address *ret_address);
+
+/* Whether the address means all addresses of the machine: "0.0.0.0" and its IPv6 forms. Other
+ * machines cannot connect to such an address. */
+bool address_is_wildcard(const struct address *address);
+
+#endif

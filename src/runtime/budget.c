@@ -1,0 +1,303 @@
+/* See budget.h. Taking and giving need no lock; the mutex guards only the queue. */
+#include "runtime/budget.h"
+
+#include <assert.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+
+/* An account counts in such steps, so that few of its takes touch the shared counter. */
+#define STEP_BYTES (16u << 10)
+/* A request does not know its size. It begins again at most a few times if it asks for so much more. */
+#define GROWTH 4
+/* A small request uses at most so much, and at most this part of the budget. */
+#define SMALL_BYTES (256u << 10)
+#define SMALL_PART  64
+
+struct budget {
+    size_t bytes_max;
+    _Atomic size_t used;
+    _Atomic size_t borrowed;
+    _Atomic size_t wanted; /* By `oldest` */
+    pthread_mutex_t mutex;
+    struct account *oldest, *newest;
+    uint64_t tickets;
+};
+
+struct budget *budget_new(size_t bytes_max)
+{
+    struct budget *budget = calloc(1, sizeof(*budget));
+
+    if (budget != NULL) {
+        budget->bytes_max = bytes_max;
+        pthread_mutex_init(&budget->mutex, NULL);
+    }
+    return budget;
+}
+
+void budget_free(struct budget *budget)
+{
+    if (budget != NULL) {
+        assert(budget->oldest == NULL);
+        pthread_mutex_destroy(&budget->mutex);
+        free(budget);
+    }
+}
+
+size_t budget_used(const struct budget *budget)
+{
+    return atomic_load_explicit(&budget->used, memory_order_relaxed);
+}
+
+size_t budget_max(const struct budget *budget)
+{
+    return budget->bytes_max;
+}
+
+size_t budget_request_max(const struct budget *budget)
+{
+    return budget->bytes_max - budget->bytes_max / 8;
+}
+
+size_t budget_wanted(const struct budget *budget)
+{
+    return atomic_load_explicit(&budget->wanted, memory_order_relaxed);
+}
+
+bool budget_take_below(struct budget *budget, size_t bytes, size_t used_max)
+{
+    size_t used = budget_used(budget);
+
+    do {
+        if (used > used_max) {
+            return false;
+        }
+    } while (!atomic_compare_exchange_weak_explicit(&budget->used, &used, used + bytes,
+                                                    memory_order_relaxed, memory_order_relaxed));
+    return true;
+}
+
+static bool take_leaving(struct budget *budget, size_t bytes, size_t left)
+{
+    return bytes <= budget->bytes_max && left <= budget->bytes_max - bytes &&
+           budget_take_below(budget, bytes, budget->bytes_max - bytes - left);
+}
+
+bool budget_take(struct budget *budget, size_t bytes)
+{
+    return take_leaving(budget, bytes, budget_wanted(budget));
+}
+
+void budget_force(struct budget *budget, size_t bytes)
+{
+    atomic_fetch_add_explicit(&budget->used, bytes, memory_order_relaxed);
+}
+
+void budget_give(struct budget *budget, size_t bytes)
+{
+    const size_t before = atomic_fetch_sub_explicit(&budget->used, bytes, memory_order_relaxed);
+
+    assert(before >= bytes);
+}
+
+size_t budget_reserve_max(const struct budget *budget)
+{
+    return budget->bytes_max / 8;
+}
+
+bool budget_borrow(struct budget *budget, size_t bytes)
+{
+    size_t borrowed = atomic_load(&budget->borrowed);
+
+    do {
+        if (bytes > budget_reserve_max(budget) - borrowed) {
+            return false;
+        }
+    } while (!atomic_compare_exchange_weak(&budget->borrowed, &borrowed, borrowed + bytes));
+    return true;
+}
+
+void budget_return(struct budget *budget, size_t bytes)
+{
+    const size_t before = atomic_fetch_sub(&budget->borrowed, bytes);
+
+    assert(before >= bytes);
+}
+
+/* ---- Accounts ---- */
+
+static bool is_small(const struct budget *budget, size_t used)
+{
+    return used <= SMALL_BYTES && used <= budget->bytes_max / SMALL_PART;
+}
+
+bool account_is_small(const struct account *account)
+{
+    return is_small(account->budget, account->used);
+}
+
+/* For a request that will use so much. */
+static bool small_take(struct budget *budget, size_t bytes, size_t used)
+{
+    return is_small(budget, used) &&
+           budget_take_below(budget, bytes, budget->bytes_max + budget->bytes_max / 16);
+}
+
+/* How much must be counted for the account to use so many bytes. */
+static size_t shortfall(const struct account *account, size_t used)
+{
+    const size_t covered = account->counted + ACCOUNT_FREE_BYTES;
+
+    return used > covered ? used - covered : 0;
+}
+
+bool account_reserve(struct account *account, size_t bytes)
+{
+    const size_t used = bytes < SIZE_MAX / 2 ? account->used + bytes : SIZE_MAX / 2;
+    size_t more = account->budget != NULL ? shortfall(account, used) : 0;
+
+    if (more == 0) {
+        return true;
+    }
+    more = more > STEP_BYTES ? more : STEP_BYTES;
+    if (account->forces) {
+        budget_force(account->budget, more);
+    } else if (used > budget_request_max(account->budget) ||
+               !(budget_take(account->budget, more) || small_take(account->budget, more, used))) {
+        account->lacked = used;
+        return false;
+    }
+    account->counted += more;
+    return true;
+}
+
+bool account_take(struct account *account, size_t bytes)
+{
+    if (!account_reserve(account, bytes)) {
+        return false;
+    }
+    account->used += bytes;
+    return true;
+}
+
+void account_give(struct account *account, size_t bytes)
+{
+    assert(account->used >= bytes);
+    account->used -= bytes;
+}
+
+void account_pass(struct account *account, size_t bytes)
+{
+    const size_t counted = bytes < account->counted ? bytes : account->counted;
+
+    account_give(account, bytes);
+    account->counted -= counted;
+    if (account->budget != NULL && counted < bytes) {
+        budget_force(account->budget, bytes - counted);
+    }
+}
+
+/* ---- The queue ---- */
+
+static void first_publish(struct budget *budget)
+{
+    atomic_store_explicit(&budget->wanted, budget->oldest != NULL ? budget->oldest->wanted : 0,
+                          memory_order_relaxed);
+}
+
+static void queue_join(struct account *account, size_t wanted)
+{
+    struct budget *budget = account->budget;
+
+    pthread_mutex_lock(&budget->mutex);
+    account->wanted = wanted;
+    account->ticket = account->ticket != 0 ? account->ticket : ++budget->tickets;
+    account->older = budget->newest;
+    account->newer = NULL;
+    while (account->older != NULL && account->older->ticket > account->ticket) {
+        account->newer = account->older;
+        account->older = account->older->older;
+    }
+    *(account->older != NULL ? &account->older->newer : &budget->oldest) = account;
+    *(account->newer != NULL ? &account->newer->older : &budget->newest) = account;
+    first_publish(budget);
+    pthread_mutex_unlock(&budget->mutex);
+}
+
+/* The caller has the mutex. */
+static void queue_leave(struct account *account)
+{
+    struct budget *budget = account->budget;
+
+    *(account->older != NULL ? &account->older->newer : &budget->oldest) = account->newer;
+    *(account->newer != NULL ? &account->newer->older : &budget->newest) = account->older;
+    account->wanted = 0;
+    first_publish(budget);
+}
+
+void account_settle(struct account *account)
+{
+    const size_t needed =
+        account->used > ACCOUNT_FREE_BYTES ? account->used - ACCOUNT_FREE_BYTES : 0;
+
+    if (account->wanted != 0) {
+        pthread_mutex_lock(&account->budget->mutex);
+        queue_leave(account);
+        pthread_mutex_unlock(&account->budget->mutex);
+    }
+    if (account->counted > needed) {
+        budget_give(account->budget, account->counted - needed);
+        account->counted = needed;
+    }
+}
+
+bool account_wait(struct account *account)
+{
+    struct budget *budget = account->budget;
+    const size_t most = budget_request_max(budget), lacked = account->lacked;
+
+    assert(lacked > account->used && account->wanted == 0);
+    account->lacked = 0;
+    account_settle(account);
+    if (lacked > most) {
+        return false;
+    }
+    /* Half of the budget comes free sooner than all of it, and is often enough. */
+    const size_t limit = lacked < most / 2 ? most / 2 : most;
+    account->least = lacked + lacked / 8;
+    account->passes = true;
+    queue_join(account, (lacked < limit / GROWTH ? GROWTH * lacked : limit) - account->counted);
+    return true;
+}
+
+void account_wait_for(struct account *account, size_t bytes)
+{
+    assert(account->wanted == 0 && bytes > 0 && bytes <= budget_request_max(account->budget));
+    account->least = bytes;
+    account->passes = false;
+    account->ticket = 0;
+    queue_join(account, bytes);
+}
+
+bool account_has_turn(struct account *account, bool is_modest)
+{
+    struct budget *budget = account->budget;
+    size_t bytes = account->wanted;
+
+    assert(bytes != 0);
+    pthread_mutex_lock(&budget->mutex);
+    const bool is_first = account == budget->oldest;
+    const size_t used = budget_used(budget);
+    if (is_first && is_modest && used + bytes > budget->bytes_max &&
+        used + account->least <= budget->bytes_max) {
+        bytes = budget->bytes_max - used;
+    }
+    const bool has_turn = take_leaving(budget, bytes, is_first ? 0 : budget->oldest->wanted) ||
+                          (account->passes && small_take(budget, bytes, account->least));
+    if (has_turn) {
+        account->counted += bytes;
+        queue_leave(account);
+    }
+    pthread_mutex_unlock(&budget->mutex);
+    return has_turn;
+}

@@ -1,0 +1,107 @@
+/* See crash.h. The handler runs in the thread that has crashed. It takes no memory from the heap, which may be damaged.
+ * It may meet a lock that the thread holds, or a log that nobody reads: a timer then kills the process. */
+#include "runtime/crash.h"
+
+#include "base/thread.h"
+#include "runtime/log.h"
+
+#include <dlfcn.h>
+#include <execinfo.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <time.h>
+#include <unistd.h>
+
+#define FRAMES_MAX        48
+#define FRAMES_OF_HANDLER 2 /* Its own, and the kernel's return address */
+#define REPORT_S_MAX      3
+
+static struct {
+    int number;
+    const char *name;
+    struct sigaction former; /* The default, or a sanitizer's */
+} defects[] = {{.number = SIGSEGV, .name = "SIGSEGV"}, {.number = SIGBUS, .name = "SIGBUS"},
+               {.number = SIGABRT, .name = "SIGABRT"}, {.number = SIGFPE, .name = "SIGFPE"},
+               {.number = SIGILL, .name = "SIGILL"},   {.number = SIGTRAP, .name = "SIGTRAP"},
+               {.number = SIGSYS, .name = "SIGSYS"},   {.number = SIGQUIT, .name = "SIGQUIT"}};
+
+static const char *program_version;
+static atomic_flag is_reporting = ATOMIC_FLAG_INIT;
+
+static void frames_print(void *const *frames, int n, char *ret_text, size_t size)
+{
+    size_t used = 0;
+    for (int i = 0; i < n && used < size; i++) {
+        /* All but the first are return addresses, which may belong to the next line already. */
+        const char *address = (const char *)frames[i] - (i > 0);
+        Dl_info info = {0};
+        const char *file = dladdr(address, &info) != 0 ? info.dli_fname : "?";
+        const char *slash = strrchr(file, '/');
+        used += (size_t)snprintf(ret_text + used, size - used, "%s%s+%#zx", i > 0 ? " " : "",
+                                 slash != NULL ? slash + 1 : file,
+                                 (size_t)((uintptr_t)address - (uintptr_t)info.dli_fbase));
+    }
+}
+
+static bool deadline_set(timer_t *ret_timer)
+{
+    struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGKILL};
+    const struct itimerspec time = {.it_value.tv_sec = REPORT_S_MAX};
+    return timer_create(CLOCK_MONOTONIC, &event, ret_timer) == 0 &&
+           timer_settime(*ret_timer, 0, &time, NULL) == 0;
+}
+
+static void on_defect(int number, siginfo_t *info, void *context)
+{
+    static char trace[3072];
+    char thread[16] = "";
+    void *frames[FRAMES_MAX];
+    size_t i = 0;
+    (void)context;
+    while (atomic_flag_test_and_set(&is_reporting)) {
+        pause(); /* The first thread ends the process */
+    }
+    timer_t timer;
+    const bool has_deadline = deadline_set(&timer);
+    while (defects[i].number != number) {
+        i++;
+    }
+    (void)prctl(PR_GET_NAME, thread);
+    const int n = backtrace(frames, FRAMES_MAX);
+    frames_print(frames + FRAMES_OF_HANDLER, n - FRAMES_OF_HANDLER, trace, sizeof(trace));
+    const bool is_fault = info->si_code > 0 && number != SIGQUIT;
+    const struct log_field fields[] = {LOG_TEXT("signal", defects[i].name),
+                                       LOG_TEXT("version", program_version),
+                                       LOG_TEXT("thread", thread),
+                                       is_fault ? LOG_HEX("address", (uintptr_t)info->si_addr)
+                                                : LOG_I64("from_process", info->si_pid),
+                                       LOG_TEXT("backtrace", trace)};
+    log_error_at_once("crashed", fields, sizeof(fields) / sizeof(fields[0]));
+    log_flush();
+    if (has_deadline) {
+        timer_delete(timer); /* It would cut a core dump short */
+    }
+
+    /* A bad access happens again after the return, and so shows in the core dump as it was. */
+    sigaction(number, &defects[i].former, NULL);
+    if (!is_fault || number != SIGSEGV) {
+        raise(number);
+    }
+}
+
+void crash_open(const char *version)
+{
+    static char bytes[THREAD_SIGNAL_STACK_BYTES];
+    void *frame;
+    program_version = version;
+    (void)backtrace(&frame, 1); /* The first call loads a library */
+    (void)thread_signal_stack_set(bytes);
+    struct sigaction action = {.sa_sigaction = on_defect, .sa_flags = SA_SIGINFO | SA_ONSTACK};
+    sigfillset(&action.sa_mask);
+    for (size_t i = 0; i < sizeof(defects) / sizeof(defects[0]); i++) {
+        sigaction(defects[i].number, &action, &defects[i].former);
+    }
+}

@@ -1,0 +1,11 @@
+/* Reports a crash in one log line: signal, version, thread and backtrace. The process then ends by that signal, with
+ * a core dump where the system makes them.
+ *
+ * A frame is FILE+OFFSET, which addr2line takes. If the report cannot be written, the process still ends. */
+#ifndef TIERKV_RUNTIME_CRASH_H
+#define TIERKV_RUNTIME_CRASH_H
+
+/* Before any other thread exists. `version` is borrowed for ever. */
+void crash_open(const char *version);
+
+#endif

@@ -1,0 +1,156 @@
+/* See inbox.h. Producers push to a stack with one compare-and-swap. The consumer takes the whole
+ * stack and reverses it. Nobody removes single items, so that a reused address does no harm (no ABA
+ * problem).
+ *
+ * No wake-up is lost. A producer that finds the stack empty writes the eventfd after its push. The
+ * consumer resets the eventfd before it takes the stack. A push onto a non-empty stack needs no
+ * write, because the consumer has yet to answer the push that made it non-empty.
+ */
+#include "runtime/inbox.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <sched.h>
+#include <stdalign.h>
+#include <stdatomic.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+struct inbox {
+    alignas(64) _Atomic(struct inbox_item *) newest;
+    atomic_uint producers; /* In a put or wake; inbox_free() waits for them */
+    _Atomic uint64_t
+        signals; /* What the eventfd has, or is about to get. With none it needs no reset */
+    int fd;
+};
+
+struct inbox *inbox_new(void)
+{
+    struct inbox *inbox = aligned_alloc(alignof(struct inbox), sizeof(*inbox));
+    if (inbox == NULL) {
+        return NULL;
+    }
+    atomic_init(&inbox->newest, NULL);
+    atomic_init(&inbox->producers, 0);
+    atomic_init(&inbox->signals, 0);
+    inbox->fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    if (inbox->fd < 0) {
+        int error = errno;
+        free(inbox);
+        errno = error;
+        return NULL;
+    }
+    return inbox;
+}
+
+void inbox_free(struct inbox *inbox)
+{
+    if (inbox == NULL) {
+        return;
+    }
+    /* The consumer may have taken an item whose producer has yet to write the eventfd. */
+    while (atomic_load_explicit(&inbox->producers, memory_order_acquire) != 0) {
+        sched_yield();
+    }
+    close(inbox->fd);
+    free(inbox);
+}
+
+static void producer_enter(struct inbox *inbox)
+{
+    atomic_fetch_add_explicit(&inbox->producers, 1, memory_order_relaxed);
+}
+
+static void producer_leave(struct inbox *inbox)
+{
+    atomic_fetch_sub_explicit(&inbox->producers, 1, memory_order_release);
+}
+
+static void signal_consumer(struct inbox *inbox)
+{
+    const uint64_t one = 1;
+    ssize_t n;
+    atomic_fetch_add(&inbox->signals, one);
+    do {
+        n = write(inbox->fd, &one, sizeof(one));
+    } while (n < 0 && errno == EINTR);
+    /* EAGAIN: the counter is at its maximum, so that the descriptor is readable already. */
+    assert(n == (ssize_t)sizeof(one) || errno == EAGAIN);
+}
+
+/* Turns the links of a chain round. Returns its new first item. */
+static struct inbox_item *reversed(struct inbox_item *item)
+{
+    struct inbox_item *before = NULL;
+    while (item != NULL) {
+        struct inbox_item *next = item->next;
+        item->next = before;
+        before = item;
+        item = next;
+    }
+    return before;
+}
+
+/* True: the stack was empty. Afterwards the consumer owns the items. */
+static bool push(struct inbox *inbox, struct inbox_item *first, struct inbox_item *last)
+{
+    last->next = NULL;
+    struct inbox_item *newest = reversed(first);
+    struct inbox_item *before = atomic_load_explicit(&inbox->newest, memory_order_relaxed);
+    do {
+        first->next = before;
+    } while (!atomic_compare_exchange_weak(&inbox->newest, &before, newest));
+    return before == NULL;
+}
+
+void inbox_put_chain(struct inbox *inbox, struct inbox_item *first, struct inbox_item *last)
+{
+    producer_enter(inbox);
+    if (push(inbox, first, last)) {
+        signal_consumer(inbox);
+    }
+    producer_leave(inbox);
+}
+
+bool inbox_put_quietly(struct inbox *inbox, struct inbox_item *item)
+{
+    return push(inbox, item, item);
+}
+
+void inbox_wake(struct inbox *inbox)
+{
+    producer_enter(inbox);
+    signal_consumer(inbox);
+    producer_leave(inbox);
+}
+
+static void signals_reset(struct inbox *inbox)
+{
+    uint64_t count = 0;
+    ssize_t n;
+    do {
+        n = read(inbox->fd, &count, sizeof(count));
+    } while (n < 0 && errno == EINTR);
+    assert(n == (ssize_t)sizeof(count) || errno == EAGAIN);
+    atomic_fetch_sub(&inbox->signals, count);
+}
+
+struct inbox_item *inbox_take(struct inbox *inbox)
+{
+    if (atomic_load(&inbox->signals) != 0) {
+        signals_reset(inbox);
+    }
+    return reversed(atomic_exchange_explicit(&inbox->newest, NULL, memory_order_acquire));
+}
+
+bool inbox_is_empty(const struct inbox *inbox)
+{
+    return atomic_load(&inbox->newest) == NULL;
+}
+
+int inbox_fd(const struct inbox *inbox)
+{
+    return inbox->fd;
+}

@@ -1,0 +1,74 @@
+/* See memory_budget.h.
+ *
+ *   memory = the program itself
+ *          + an eighth for the kernel, the page cache, and what the allocator cannot return
+ *          + more page cache for the index
+ *          + hot tier + buffers + waiting writes + cached log + loops
+ *
+ * Beyond a certain size, more room for buffers, waiting writes and the log brings no gain, and a
+ * longer log delays the start after a crash. The hot tier gets six sevenths of the rest. So about a quarter of a large memory is left for the index.
+ */
+#include "runtime/memory_budget.h"
+
+#define MIB (1ull << 20)
+
+/* For code, other threads, flushes and the transactions of the index. */
+#define PROGRAM_BYTES (64 * MIB)
+/* For what each loop keeps: its stack, spare buffers, and the allocator's cache of its thread. */
+#define LOOP_BYTES (3 * MIB / 2)
+/* This part of what is left for the hot tier stays free for the pages of the index. */
+#define INDEX_DIVISOR 7
+/* The log in memory grows to this many times its setting while flushes are behind. */
+#define LOG_FACTOR 2
+
+struct share {
+    uint64_t permille; /* Of the rest after the program and the eighth */
+    uint64_t least, most;
+};
+
+static const struct share buffers_share = {300, 16 * MIB, 256 * MIB};
+static const struct share operations_share = {100, 8 * MIB, 64 * MIB};
+static const struct share log_cache_share = {40, 2 * MIB, 64 * MIB};
+static const struct share hot_share = {1000, 8 * MIB, UINT64_MAX};
+
+static uint64_t without(uint64_t whole, uint64_t part)
+{
+    return whole > part ? whole - part : 0;
+}
+
+static void part_fill(struct memory_part *part, const struct share *share, uint64_t left)
+{
+    if (part->fixed) {
+        return;
+    }
+    part->bytes = left / 1000 * share->permille + left % 1000 * share->permille / 1000;
+    part->bytes = part->bytes > share->least ? part->bytes : share->least;
+    part->bytes = part->bytes < share->most ? part->bytes : share->most;
+}
+
+uint64_t memory_budget_default(uint64_t container_bytes, uint64_t machine_bytes, bool hot_fixed)
+{
+    if (container_bytes < machine_bytes) {
+        return container_bytes;
+    }
+    return hot_fixed ? machine_bytes : machine_bytes / 4;
+}
+
+uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max, uint64_t loops,
+                             struct memory_budget *budget)
+{
+    const uint64_t left = without(without(memory_bytes, PROGRAM_BYTES), memory_bytes / 8);
+    struct share operations = operations_share;
+    if (operations.least < write_bytes_max) {
+        operations.least = write_bytes_max;
+        operations.most = operations.most > write_bytes_max ? operations.most : write_bytes_max;
+    }
+    part_fill(&budget->buffers, &buffers_share, left);
+    part_fill(&budget->operations, &operations, left);
+    part_fill(&budget->log_cache, &log_cache_share, left);
+    const uint64_t others = budget->buffers.bytes + budget->operations.bytes +
+                            LOG_FACTOR * budget->log_cache.bytes + loops * LOOP_BYTES;
+    const uint64_t rest = without(left, others);
+    part_fill(&budget->hot, &hot_share, rest - rest / INDEX_DIVISOR);
+    return (PROGRAM_BYTES + others + budget->hot.bytes) / 7 * 8;
+}

@@ -1,0 +1,25 @@
+/* Lists of IP networks as text: "10.0.0.0/8,fd00::/8,192.0.2.7". An IPv4 address and its IPv4-mapped
+ * form are the same address, which no IPv6 network contains. Any thread. */
+#ifndef TIERKV_RUNTIME_NETWORKS_H
+#define TIERKV_RUNTIME_NETWORKS_H
+
+#include <netinet/in.h>
+#include <stdbool.h>
+
+#define NETWORKS_LOOPBACK  "127.0.0.0/8,::1"
+#define NETWORKS_LOCALHOST "127.0.0.1,::1"
+
+/* The first element that is no network, with the rest of the list. NULL: there is none. */
+const char *networks_fault(const char *list);
+/* False also if `address` is no IP address. */
+bool networks_contain(const char *list, const char *address);
+/* Whether the host is a loopback address, or localhost. */
+bool networks_is_loopback(const char *host);
+/* Writes the IP address as text; an empty one for another family. */
+void networks_address_write(const struct sockaddr *address, char ret_text[static INET6_ADDRSTRLEN]);
+
+/* The addresses of this machine's interfaces, except link-local ones, as far as they fit. */
+#define NETWORKS_OWN_BYTES 1024
+void networks_own(char ret_list[static NETWORKS_OWN_BYTES]);
+
+#endif

@@ -1,0 +1,364 @@
+/* See config_file.h. libyaml builds the tree of the file's nodes. Each value is kept as a string, so
+ * that it goes through the same reader as a flag. What libyaml cannot read is mostly one of a few
+ * slips, and its own words name neither the slip nor always the line: so the lines are searched for
+ * these. */
+#include "runtime/settings/config_file.h"
+
+#include "base/nearest.h"
+#include "runtime/settings/config_name.h"
+#include "runtime/settings/config_prefixes.h"
+#include "runtime/settings/config_value.h"
+
+#include <errno.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <yaml.h>
+
+#define NO_BREAK_SPACE "\xc2\xa0"
+#define FILE_BYTES_MAX (1 << 20)
+
+struct config_file {
+    char *texts[CONFIG_SETTINGS_N];
+    size_t lines[CONFIG_SETTINGS_N];
+};
+
+struct reading {
+    const char *path;
+    const unsigned char *bytes;
+    size_t size;
+    yaml_document_t document;
+    struct config_file *file;
+    char *error_text;
+    size_t error_text_size;
+};
+
+__attribute__((format(printf, 3, 4))) static int fail_at(const struct reading *reading, size_t line,
+                                                         const char *format, ...)
+{
+    char reason[512];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(reason, sizeof(reason), format, arguments);
+    va_end(arguments);
+    snprintf(reading->error_text, reading->error_text_size, "%s, line %zu: %s", reading->path, line,
+             reason);
+    return -1;
+}
+
+static int fail_reading_memory(const struct reading *reading)
+{
+    snprintf(reading->error_text, reading->error_text_size, "%s: out of memory", reading->path);
+    return -1;
+}
+
+static size_t line_of(const yaml_node_t *node)
+{
+    return node->start_mark.line + 1;
+}
+
+/* ------------------------------------------------------------------------------------ mistakes */
+
+/* `name:value`, `name=value`, or a blank behind the colon that is none to YAML. */
+static int assignment_examine(const struct reading *reading, size_t number, const char *line)
+{
+    const size_t name_length =
+        strspn(line, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_-");
+    char name[CONFIG_NAME_BYTES];
+    if (name_length == 0 || name_length >= sizeof(name)) {
+        return 0;
+    }
+    memcpy(name, line, name_length);
+    name[name_length] = '\0';
+    const enum config_setting setting = config_setting_find(name);
+    const char *sign = line + name_length + strspn(line + name_length, " \t");
+    if (setting == CONFIG_SETTINGS_N || (*sign != ':' && *sign != '=')) {
+        return 0;
+    }
+    const char *value = sign + 1;
+    if (*sign == ':' && (*value == '\0' || *value == ' ' || *value == '\t')) {
+        return 0;
+    }
+    while (*value == ' ' || *value == '\t' || strncmp(value, NO_BREAK_SPACE, 2) == 0) {
+        value += *value == NO_BREAK_SPACE[0] ? 2 : 1;
+    }
+    return fail_at(reading, number, "write \"%s: %s\", with a colon and a space", name, value);
+}
+
+/* -1 if the line has one of the usual slips. */
+static int line_examine(const struct reading *reading, size_t number, const char *line)
+{
+    const char *text = line + strspn(line, " \t");
+    if (memchr(line, '\t', (size_t)(text - line)) != NULL && *text != '\0' && *text != '#') {
+        return fail_at(reading, number, "the line begins with a tab; YAML allows only spaces");
+    }
+    if (strncmp(text, "```", 3) == 0) {
+        return fail_at(reading, number, "``` is Markdown, not YAML; leave the line out");
+    }
+    return assignment_examine(reading, number, text);
+}
+
+/* What libyaml could not read. -1 */
+static int mistake_name(const struct reading *reading, const yaml_parser_t *parser)
+{
+    size_t number = 1;
+    if (parser->error == YAML_MEMORY_ERROR) {
+        return fail_reading_memory(reading);
+    }
+    if (parser->error == YAML_READER_ERROR) {
+        for (size_t i = 0; i < parser->problem_offset && i < reading->size; i++) {
+            number += reading->bytes[i] == '\n';
+        }
+        return fail_at(reading, number, "not UTF-8 text (%s); save the file as UTF-8",
+                       parser->problem);
+    }
+    const char *at = (const char *)reading->bytes;
+    const char *const end = at + reading->size;
+    for (; at < end; number++) {
+        char line[256];
+        const char *line_end = memchr(at, '\n', (size_t)(end - at));
+        line_end = line_end != NULL ? line_end : end;
+        snprintf(line, sizeof(line), "%.*s", (int)(line_end - at), at);
+        line[strcspn(line, "\r")] = '\0';
+        if (line_examine(reading, number, line) != 0) {
+            return -1;
+        }
+        at = line_end + 1;
+    }
+    return fail_at(reading, parser->problem_mark.line + 1,
+                   "not YAML of the form \"setting: value\": %s", parser->problem);
+}
+
+/* -------------------------------------------------------------------------------------- values */
+
+static bool is_null(const yaml_node_t *node)
+{
+    static const char *const nulls[] = {"", "~", "null", "Null", "NULL"};
+    if (node->type != YAML_SCALAR_NODE || node->data.scalar.style != YAML_PLAIN_SCALAR_STYLE) {
+        return false;
+    }
+    for (size_t i = 0; i < sizeof(nulls) / sizeof(nulls[0]); i++) {
+        if (strcmp((const char *)node->data.scalar.value, nulls[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Adds one text, which must be a scalar, to a value that may be a list. `is_prefix`: it is exactly one prefix. */
+static int text_add(const struct reading *reading, const char *name, const yaml_node_t *node,
+                    bool is_prefix, FILE *out)
+{
+    if (node->type != YAML_SCALAR_NODE) {
+        return fail_at(reading, line_of(node),
+                       "%s: the value must be a single text; put it in quotes", name);
+    }
+    const char *text = (const char *)node->data.scalar.value;
+    if (strlen(text) != node->data.scalar.length) {
+        return fail_at(reading, line_of(node), "%s: the value has a NUL byte", name);
+    }
+    if (is_prefix && *text == '\0') {
+        return fail_at(reading, line_of(node), "%s: a prefix is empty", name);
+    }
+    if (ftell(out) > 0) {
+        fputc(',', out);
+    }
+    if (is_prefix) {
+        config_prefix_quote(text, out);
+    } else {
+        fputs(text, out);
+    }
+    return 0;
+}
+
+static int value_write(struct reading *reading, const struct config_row *row,
+                       const yaml_node_t *node, FILE *out)
+{
+    if (node->type != YAML_SEQUENCE_NODE) {
+        return text_add(reading, row->name, node, false, out);
+    }
+    if (!config_value_is_list(row) && row->type != CONFIG_TYPE_figures) {
+        return fail_at(reading, line_of(node), "%s takes one value, not a list", row->name);
+    }
+    int result = 0;
+    for (yaml_node_item_t *item = node->data.sequence.items.start;
+         result == 0 && item < node->data.sequence.items.top; item++) {
+        result = text_add(reading, row->name, yaml_document_get_node(&reading->document, *item),
+                          row->type == CONFIG_TYPE_prefixes, out);
+    }
+    return result;
+}
+
+static int name_unknown(const struct reading *reading, size_t line, const char *name)
+{
+    const char *names[CONFIG_SETTINGS_N];
+    for (size_t i = 0; i < CONFIG_SETTINGS_N; i++) {
+        names[i] = config_rows[i].name;
+    }
+    const char *nearest = nearest_name(name, names, CONFIG_SETTINGS_N);
+    if (nearest != NULL) {
+        return fail_at(reading, line, "unknown setting %s; did you mean %s?", name, nearest);
+    }
+    return fail_at(reading, line, "unknown setting %s; tierkvd --help-all lists all", name);
+}
+
+static int setting_read(struct reading *reading, const yaml_node_t *key, const yaml_node_t *value)
+{
+    const char *name = (const char *)key->data.scalar.value;
+    if (key->type != YAML_SCALAR_NODE || strlen(name) != key->data.scalar.length) {
+        return fail_at(reading, line_of(key), "the name of a setting must be a plain word%s",
+                       key->type == YAML_SCALAR_NODE ? " without a NUL byte" : "");
+    }
+    const enum config_setting setting = config_setting_find(name);
+    if (setting == CONFIG_SETTINGS_N) {
+        return name_unknown(reading, line_of(key), name);
+    }
+    size_t *line = &reading->file->lines[setting];
+    if (*line != 0) {
+        return fail_at(reading, line_of(key), "%s is already set in line %zu",
+                       config_rows[setting].name, *line);
+    }
+    *line = line_of(key);
+    if (is_null(value)) {
+        return 0;
+    }
+    size_t length = 0;
+    FILE *out = open_memstream(&reading->file->texts[setting], &length);
+    if (out == NULL) {
+        return fail_reading_memory(reading);
+    }
+    int result = value_write(reading, &config_rows[setting], value, out);
+    if (fclose(out) != 0) {
+        result = fail_reading_memory(reading);
+    }
+    return result;
+}
+
+/* ------------------------------------------------------------------------------------ documents */
+
+static int settings_read(struct reading *reading)
+{
+    const yaml_node_t *root = yaml_document_get_root_node(&reading->document);
+    if (root == NULL || is_null(root)) {
+        return 0;
+    }
+    if (root->type != YAML_MAPPING_NODE) {
+        yaml_parser_t none = {.problem = "it names no settings", .problem_mark = root->start_mark};
+        return mistake_name(reading, &none);
+    }
+    for (yaml_node_pair_t *pair = root->data.mapping.pairs.start;
+         pair < root->data.mapping.pairs.top; pair++) {
+        if (setting_read(reading, yaml_document_get_node(&reading->document, pair->key),
+                         yaml_document_get_node(&reading->document, pair->value)) != 0) {
+            return -1;
+        }
+    }
+    return 0;
+}
+
+/* UTF-16 without its mark, as some editors save it: every other byte of plain words is 0. */
+static yaml_encoding_t encoding_guess(const unsigned char *bytes, size_t size)
+{
+    if (size >= 2 && bytes[0] != '\0' && bytes[1] == '\0') {
+        return YAML_UTF16LE_ENCODING;
+    }
+    if (size >= 2 && bytes[0] == '\0' && bytes[1] != '\0') {
+        return YAML_UTF16BE_ENCODING;
+    }
+    return YAML_ANY_ENCODING; /* libyaml looks for a mark */
+}
+
+/* Reads the settings of the first document, and checks that no other follows. */
+static int documents_read(struct reading *reading, yaml_parser_t *parser)
+{
+    if (!yaml_parser_load(parser, &reading->document)) {
+        return mistake_name(reading, parser);
+    }
+    int result = settings_read(reading);
+    yaml_document_delete(&reading->document);
+    if (result != 0) {
+        return result;
+    }
+    if (!yaml_parser_load(parser, &reading->document)) {
+        return mistake_name(reading, parser);
+    }
+    if (yaml_document_get_root_node(&reading->document) != NULL) {
+        result = fail_at(reading, reading->document.start_mark.line + 1,
+                         "a second document begins; put all settings into one");
+    }
+    yaml_document_delete(&reading->document);
+    return result;
+}
+
+/* The whole file, malloc'ed; NULL with errno (EFBIG: too large). */
+static unsigned char *read_whole(const char *path, size_t *ret_size)
+{
+    FILE *in = fopen(path, "re");
+    if (in == NULL) {
+        return NULL;
+    }
+    int error = ENOMEM;
+    unsigned char *bytes = malloc(FILE_BYTES_MAX + 1);
+    if (bytes != NULL) {
+        size_t size = fread(bytes, 1, FILE_BYTES_MAX + 1, in);
+        error = ferror(in) ? errno : size > FILE_BYTES_MAX ? EFBIG : 0;
+        *ret_size = size;
+    }
+    fclose(in);
+    if (error != 0) {
+        free(bytes);
+        bytes = NULL;
+    }
+    errno = error;
+    return bytes;
+}
+
+int config_file_load(const char *path, struct config_file **ret_file, char *error_text,
+                     size_t error_text_size)
+{
+    struct reading reading = {
+        .path = path, .error_text = error_text, .error_text_size = error_text_size};
+    unsigned char *bytes = read_whole(path, &reading.size);
+    if (bytes == NULL) {
+        snprintf(error_text, error_text_size, "cannot read the configuration file %s: %s", path,
+                 strerror(errno));
+        return -1;
+    }
+    yaml_parser_t parser;
+    int result;
+    reading.bytes = bytes;
+    reading.file = calloc(1, sizeof(*reading.file));
+    if (reading.file == NULL || !yaml_parser_initialize(&parser)) {
+        result = fail_reading_memory(&reading);
+    } else {
+        yaml_parser_set_input_string(&parser, bytes, reading.size);
+        yaml_parser_set_encoding(&parser, encoding_guess(bytes, reading.size));
+        result = documents_read(&reading, &parser);
+        yaml_parser_delete(&parser);
+    }
+    free(bytes);
+    if (result != 0) {
+        config_file_close(reading.file);
+        return result;
+    }
+    *ret_file = reading.file;
+    return 0;
+}
+
+const char *config_file_text(const struct config_file *file, enum config_setting setting)
+{
+    return file->texts[setting];
+}
+
+size_t config_file_line(const struct config_file *file, enum config_setting setting)
+{
+    return file->lines[setting];
+}
+
+void config_file_close(struct config_file *file)
+{
+    for (size_t i = 0; file != NULL && i < CONFIG_SETTINGS_N; i++) {
+        free(file->texts[i]);
+    }
+    free(file);
+}

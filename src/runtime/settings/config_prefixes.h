@@ -1,0 +1,26 @@
+/* Settings that are lists of key prefixes. Commas separate the prefixes, and %XX stands for any byte, as in
+ * the path of a request. Pure. */
+#ifndef TIERKV_RUNTIME_SETTINGS_CONFIG_PREFIXES_H
+#define TIERKV_RUNTIME_SETTINGS_CONFIG_PREFIXES_H
+
+#include <stddef.h>
+#include <stdio.h>
+
+#define CONFIG_PREFIX_BYTES_MAX 2048
+
+struct config_prefix {
+    size_t len;
+    unsigned char bytes[CONFIG_PREFIX_BYTES_MAX];
+};
+
+/* The number of prefixes in the list, valid or not. */
+size_t config_prefixes_count(const char *list);
+
+/* Decodes the prefix at *at, and moves *at to the next one. NULL, or what is wrong with the prefix: a
+ * constant text that continues a sentence about it. *at and *ret_prefix are then of no use. */
+const char *config_prefix_next(const char **at, struct config_prefix *ret_prefix);
+
+/* Writes an item of a YAML list so that its commas and blanks stay a part of it. */
+void config_prefix_quote(const char *item, FILE *out);
+
+#endif

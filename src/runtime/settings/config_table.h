@@ -1,0 +1,323 @@
+/* The table of settings: what there is, its default and range, and what users read about it. Flags,
+ * environment, YAML, checks, --help and docs/settings.md come from here.
+ *
+ * X(type, field, default as text, least, most, group, audience, help, advice)
+ *
+ * type      text, list (of words with commas between them) and figures (three decimal numbers):
+ *           least and most bound the length.
+ *           prefixes: a list of key prefixes, as config_prefixes.h describes it.
+ *           u64: a plain number. bytes: takes KiB, MiB, GiB, TiB. ms: takes ms, s, m, h, d.
+ *           share: as bytes, or auto: a share of memory_bytes.
+ *           fraction: 0.01 or 1%; least and most are millionths.
+ *           flag: true or false. choice: the help begins with the choices in braces.
+ * group     One of CONFIG_GROUPS. Settings of one group stand together.
+ * audience  MAIN: --help shows it. MORE: only --help-all does.
+ * help      One sentence: what the setting is.
+ * advice    When to change it. */
+#ifndef TIERKV_RUNTIME_SETTINGS_CONFIG_TABLE_H
+#define TIERKV_RUNTIME_SETTINGS_CONFIG_TABLE_H
+
+/* X(group, title) in the order of the table */
+#define CONFIG_GROUPS(X)                                                                           \
+    X(BASICS, "Basics")                                                                            \
+    X(NETWORK, "Network")                                                                          \
+    X(SECURITY, "Security")                                                                        \
+    X(CLUSTER, "Cluster")                                                                          \
+    X(MEMORY, "Memory and tiers")                                                                  \
+    X(DISKS, "Disks")                                                                              \
+    X(LIMITS, "Limits")                                                                            \
+    X(LOGGING, "Logging")                                                                          \
+    X(EXPERT, "Expert")
+
+#define CONFIG_TABLE(X)                                                                            \
+    X(text, data_dir, "", 0, 4096, BASICS, MAIN,                                                   \
+      "Directory of the Raft log and the warm tier; required.",                                    \
+      "Put it on an SSD: each write waits for an fsync here.")                                     \
+    X(text, cold_dir, "", 0, 4096, BASICS, MAIN,                                                   \
+      "Directory of the cold tier; if empty, DATA_DIR/cold.",                                      \
+      "Set it to use a large, slow disk for values that are rarely read.")                         \
+    X(text, node_id, "", 0, 64, BASICS, MAIN,                                                      \
+      "Name of this node; if empty, that in DATA_DIR, else that in its certificate, else node1.",  \
+      "Give each node of a cluster its own name.")                                                 \
+    X(text, http_listen, "127.0.0.1:8091", 1, 255, NETWORK, MAIN,                                  \
+      "HOST:PORT where clients connect; port 0 picks a free port.",                                \
+      "Set it to serve clients on other machines.")                                                \
+    X(text, http_address, "", 0, 255, NETWORK, MAIN,                                               \
+      "HOST:PORT that this node tells clients; if empty, http-listen.",                            \
+      "Set it if http-listen is 0.0.0.0, or if clients reach this node by another address.")       \
+    X(text, raft_listen, "127.0.0.1:8089", 1, 255, NETWORK, MAIN,                                  \
+      "HOST:PORT where other nodes connect; port 0 picks a free port.",                            \
+      "Set it for a cluster on several machines.")                                                 \
+    X(text, raft_address, "", 0, 255, NETWORK, MAIN,                                               \
+      "HOST:PORT that this node tells other nodes; if empty, raft-listen.",                        \
+      "Set it if raft-listen is 0.0.0.0, or if other nodes reach this node by another address.")   \
+    X(text, etcd_listen, "", 0, 255, NETWORK, MORE,                                                \
+      "HOST:PORT where clients of etcd connect, by gRPC or JSON; if empty, there is no gRPC.",     \
+      "Set it, for example to 127.0.0.1:2379, for etcdctl, Kubernetes and other gRPC clients.")    \
+    X(text, etcd_address, "", 0, 255, NETWORK, MORE,                                               \
+      "HOST:PORT that this node tells clients of etcd; if empty, etcd-listen.",                    \
+      "Set it if clients reach etcd-listen by another address. In place of 0.0.0.0 they are told " \
+      "the host of http-address.")                                                                 \
+    X(text, etcd_version, "3.5.26", 5, 15, NETWORK, MORE,                                          \
+      "Version of etcd that this node reports to clients. It changes no behaviour.",               \
+      "Raise it if kubeadm or another client asks for a later one.")                               \
+    X(text, dns_listen, "", 0, 255, NETWORK, MORE,                                                 \
+      "HOST:PORT where this node answers DNS queries for services; if empty, it answers none.",    \
+      "Set it, for example to 127.0.0.1:8600, if programs find services by names such as "         \
+      "web.service.consul.")                                                                       \
+    X(text, consul_listen, "", 0, 255, NETWORK, MORE,                                              \
+      "A second HOST:PORT that serves the same as http-listen; if empty, there is none.",          \
+      "Set it, for example to 127.0.0.1:8500, if clients of Consul expect their usual port.")      \
+    X(text, metrics_listen, "", 0, 255, NETWORK, MORE,                                             \
+      "HOST:PORT that serves only /metrics, /livez and /readyz, without TLS and authentication.",  \
+      "Set it, for example to 0.0.0.0:8093, so that Prometheus needs no user.")                    \
+    X(text, datacenter, "dc1", 1, 63, NETWORK, MORE,                                               \
+      "Name of the data centre, for clients of Consul and in DNS. The same on all nodes.",         \
+      "Set it if clients name the data centre of a Consul that this cluster replaces.")            \
+    X(list, http_allowed_origins, "", 0, 4096, NETWORK, MORE,                                      \
+      "Origins whose web pages may use this node, such as https://ui.example; * allows all.",      \
+      "Set it if a web page from another server calls the API.")                                   \
+    X(flag, console, "true", 0, 0, NETWORK, MORE, "Serves the web console at /ui/.",               \
+      "Turn it off if nobody is to use the cluster through a browser.")                            \
+    X(list, http_allowed_hosts, "", 0, 4096, NETWORK, MORE,                                        \
+      "More host names by which browsers may reach this node without TLS; * allows all.",          \
+      "Set it if a browser gets 421. IP addresses, localhost and the node's own names work.")      \
+    X(text, tls_certificate, "", 0, 4096, SECURITY, MAIN,                                          \
+      "PEM file with this node's certificate and its chain; if empty, there is no TLS.",           \
+      "Set it, with tls-key, if any port is not on loopback. A changed file is read again.")       \
+    X(text, tls_key, "", 0, 4096, SECURITY, MAIN, "PEM file with the key of tls-certificate.",     \
+      "Set it with tls-certificate.")                                                              \
+    X(text, tls_authority, "", 0, 4096, SECURITY, MAIN,                                            \
+      "PEM file with the authorities that sign the certificates of nodes and clients.",            \
+      "Set it with tls-certificate. It may also hold lists of revoked certificates.")              \
+    X(choice, tls_clients, "required", 0, 0, SECURITY, MORE,                                       \
+      "{required,optional,off} Whether clients use TLS, if there is a certificate.",               \
+      "Use optional while clients move to TLS: each port then takes both kinds.")                  \
+    X(choice, tls_peers, "required", 0, 0, SECURITY, MORE,                                         \
+      "{required,optional,off} Whether nodes use TLS with each other, if there is a certificate.", \
+      "Use optional while a running cluster moves to TLS, node by node.")                          \
+    X(text, peer_certificate, "", 0, 4096, SECURITY, MORE,                                         \
+      "Certificate that this node shows to other nodes; if empty, tls-certificate.",               \
+      "Set it, with peer-key, if clients get a certificate of a public authority.")                \
+    X(text, peer_key, "", 0, 4096, SECURITY, MORE, "PEM file with the key of peer-certificate.",   \
+      "Set it with peer-certificate.")                                                             \
+    X(text, peer_authority, "", 0, 4096, SECURITY, MORE,                                           \
+      "Authorities that sign the certificates of nodes; if empty, tls-authority.",                 \
+      "Set it if the authority of clients must not be able to add nodes.")                         \
+    X(u64, handshakes_per_second_max, "1000", 0, 1000000, SECURITY, MORE,                          \
+      "TLS connections that one address may open in a second; 0 means no limit.",                  \
+      "Raise it if many clients come through one proxy.")                                          \
+    X(flag, insecure, "false", 0, 0, SECURITY, MAIN,                                               \
+      "Allows other addresses than loopback without TLS, and clients there without users.",        \
+      "Set it only in a network where everybody may read and change everything.")                  \
+    X(list, check_networks, "", 0, 4096, SECURITY, MORE,                                           \
+      "Networks that any health check may call, such as 10.0.0.0/8. The same on all nodes.",       \
+      "Set it if services are registered from another address than their own.")                    \
+    X(ms, login_ttl, "15m", 1000, 86400000, SECURITY, MORE,                                        \
+      "Time for which a login with a password holds.",                                             \
+      "Raise it if clients cannot log in again by themselves.")                                    \
+    X(text, join_token_file, "", 0, 4096, SECURITY, MORE,                                          \
+      "File with a token by which this node joins, and asks other nodes for their status.",        \
+      "Set it if the cluster has users but its nodes have no certificates.")                       \
+    X(text, audit_log, "", 0, 4096, SECURITY, MORE,                                                \
+      "File that gets a line of JSON for each change, login and refusal; - is standard output.",   \
+      "Set it to know who changed what. A file that was renamed is followed by a new one.")        \
+    X(list, join, "", 0, 4096, CLUSTER, MAIN,                                                      \
+      "Client addresses of running nodes whose cluster this node joins; if empty, it founds one.", \
+      "Set it on each new node but the first. A node that belongs to a cluster needs it only "     \
+      "if all addresses have changed.")                                                            \
+    X(list, initial_cluster, "", 0, 4096, CLUSTER, MAIN,                                           \
+      "Client addresses of all nodes that form a new cluster together.",                           \
+      "Use it instead of join if all nodes start with the same settings. The first node in the "   \
+      "list founds the cluster when all others answer that they are empty.")                       \
+    X(flag, rejoin, "false", 0, 0, CLUSTER, MORE,                                                  \
+      "At a start, takes this node's place again if it has lost a disk or was removed.",           \
+      "Set it, with node-id and join or initial-cluster, if volumes may get lost. It needs a "     \
+      "quorum "                                                                                    \
+      "of the other nodes, and deletes the data that remains on the other disk.")                  \
+    X(flag, leave_on_stop, "false", 0, 0, CLUSTER, MORE,                                           \
+      "Leaves the cluster at a graceful shutdown, and joins again at the next start.",             \
+      "Set it on nodes that scaling down may remove. The nodes of initial-cluster stay, and so "   \
+      "do "                                                                                        \
+      "the last three voters.")                                                                    \
+    X(flag, observer, "false", 0, 0, CLUSTER, MAIN,                                                \
+      "Joins as an observer: a member that holds all data but has no vote.",                       \
+      "Set it on nodes that answer stale reads for many clients. It counts only when a node "      \
+      "joins; tierkv members promote and demote change the role later.")                           \
+    X(flag, forward, "false", 0, 0, CLUSTER, MORE,                                                 \
+      "Asks the leader in the place of clients, instead of redirecting them.",                     \
+      "Turn it on if clients cannot follow redirects or cannot reach all nodes.")                  \
+    X(ms, election_timeout, "1s", 50, 60000, CLUSTER, MAIN,                                        \
+      "Time without a leader's message after which the nodes elect a new leader.",                 \
+      "Raise it, and heartbeat, if the nodes are far apart or elections happen without a "         \
+      "failure.")                                                                                  \
+    X(ms, heartbeat, "100ms", 5, 10000, CLUSTER, MORE, "Interval of the leader's heartbeats.",     \
+      "Keep it at a tenth of election-timeout; more than half is refused.")                        \
+    X(bytes, log_retained_bytes, "1GiB", 0, 1099511627776, CLUSTER, MORE,                          \
+      "Disk space for log entries kept for members that are away.",                                \
+      "Raise it if nodes are often away for long. A member that needs older entries receives a "   \
+      "full copy of the state.")                                                                   \
+    X(bytes, transfer_log_bytes_max, "16GiB", 0, 1099511627776, CLUSTER, MORE,                     \
+      "Disk space for log entries kept while a node receives a full copy of the state.",           \
+      "Raise it if transfers start over because too much was written meanwhile.")                  \
+    X(bytes, transfer_bytes_per_second_max, "128MiB", 0, 1099511627776, CLUSTER, MORE,             \
+      "Rate at which the leader sends a full copy of the state; 0 means no limit.",                \
+      "Lower it if clients notice a transfer. Raise it if a new node takes too long.")             \
+    X(flag, force_new_cluster, "false", 0, 0, CLUSTER, MORE,                                       \
+      "Starts a new cluster of one node with this node's data.",                                   \
+      "Use it only if the majority is lost for good, or to restore a backup.")                     \
+    X(text, restore, "", 0, 4096, CLUSTER, MAIN,                                                   \
+      "Backup from which this node founds a new cluster; - reads standard input.",                 \
+      "Use it with data-dir and cold-dir empty. With initial-cluster only the first node "         \
+      "restores. "                                                                                 \
+      "Remove the setting afterwards.")                                                            \
+    X(ms, backup_keep, "5m", 0, 86400000, CLUSTER, MORE,                                           \
+      "Time for which the snapshot of an interrupted backup is kept, so that it can go on.",       \
+      "Raise it if connections to the machine that stores the backups fail for longer.")           \
+    X(bytes, memory_bytes, "0", 0, 1125899906842624, MEMORY, MAIN,                                 \
+      "Memory of the whole process; 0 means the container's limit, else a quarter of the "         \
+      "machine's memory.",                                                                         \
+      "Raise it on a machine that runs nothing else.")                                             \
+    X(share, hot_bytes, "auto", 1048576, 1125899906842624, MEMORY, MORE,                           \
+      "Memory of the hot tier; auto takes what other parts leave of memory-bytes.",                \
+      "Set it if you want a fixed size whatever memory the machine has. GET /tiers/curve "         \
+      "predicts the hit rate for other sizes.")                                                    \
+    X(bytes, warm_bytes, "4GiB", 1048576, 1125899906842624, MEMORY, MAIN,                          \
+      "Space of the warm tier; beyond it, values move to the cold tier.",                          \
+      "Raise it to the space that the SSD has for values.")                                        \
+    X(prefixes, keep_warm, "", 0, 16384, MEMORY, MORE,                                             \
+      "Key prefixes whose values never move to the cold tier, such as config/,/registry/leases/.", \
+      "Set it on all nodes for keys that are rarely read but must not wait for the hard disk. "    \
+      "Write %2C for a comma in a prefix, %25 for a percent sign, and %XX for any other byte.")    \
+    X(choice, policy, "lru", 0, 0, MEMORY, MAIN,                                                   \
+      "{lru,clock,slru,twoq,arc,s3fifo,sieve,wtinylfu,auto} Eviction policy of the hot tier; "     \
+      "auto picks the best one for the load.",                                                     \
+      "GET /tiers/curve predicts the hit rate of each policy.")                                    \
+    X(flag, curve, "true", 0, 0, MEMORY, MORE,                                                     \
+      "Samples keys to predict hit rates for GET /tiers/curve.",                                   \
+      "Turn it off to save the work. The policy auto needs it.")                                   \
+    X(figures, tier_prices, "4,0.1,0.02", 5, 64, MEMORY, MORE,                                     \
+      "Prices of memory, SSD and HDD per GB and month for GET /tiers/cost.",                       \
+      "Set them to what you pay.")                                                                 \
+    X(figures, tier_latencies, "1,100,8000", 5, 64, MEMORY, MORE,                                  \
+      "Latencies of a read from memory, SSD and HDD in microseconds for GET /tiers/cost.",         \
+      "Set them to what your disks need.")                                                         \
+    X(bytes, disk_free_bytes_min, "128MiB", 0, 1099511627776, DISKS, MORE,                         \
+      "Free space that writes leave on the disk of DATA_DIR; at least 48 MiB are always left.",    \
+      "Raise it if other programs need space on that disk.")                                       \
+    X(bytes, cold_write_bytes_per_second_max, "0", 0, 1125899906842624, DISKS, MORE,               \
+      "Limit on writes to the cold disk; 0 means no limit.",                                       \
+      "Set it if reads from the cold disk get slow. It does not hold while the warm tier is an "   \
+      "eighth over warm-bytes.")                                                                   \
+    X(bytes, compact_bytes_per_second_max, "0", 0, 1125899906842624, DISKS, MORE,                  \
+      "Limit on reads and writes of compaction; 0 means no limit.",                                \
+      "Set it if reads from the cold disk get slow during compaction.")                            \
+    X(bytes, history_bytes, "1GiB", 0, 1125899906842624, DISKS, MORE,                              \
+      "Space on the cold disk for earlier versions of all keys; 0 removes the history.",           \
+      "Raise it if earlier versions are gone too soon.")                                           \
+    X(ms, history_age, "168h", 1000, 3153600000000, DISKS, MORE,                                   \
+      "Age at which earlier versions are removed.",                                                \
+      "Raise it, together with history-bytes, to keep them for longer.")                           \
+    X(ms, scrub_interval, "168h", 0, 31536000000, DISKS, MORE,                                     \
+      "Time in which the warm and the cold tier are verified once; 0 means never.",                \
+      "Shorten it to find damaged data earlier.")                                                  \
+    X(bytes, scrub_bytes_per_second_max, "8MiB", 0, 1125899906842624, DISKS, MORE,                 \
+      "Limit on reads of the verification; 0 means no limit.",                                     \
+      "Raise it if the disks hold more than can be verified in scrub-interval.")                   \
+    X(ms, cold_disk_timeout, "8s", 100, 3600000, DISKS, MORE,                                      \
+      "Time without an answer after which the disk of cold-dir counts as hanging.",                \
+      "Raise it if a disk that is only slow makes its node not ready.")                            \
+    X(flag, direct_io, "true", 0, 0, DISKS, MORE,                                                  \
+      "Bypasses the page cache for the cold tier where the file system allows it.",                \
+      "Turn it off if the machine has memory to spare for the page cache.")                        \
+    X(bytes, max_value_bytes, "1536KiB", 1, 16777216, LIMITS, MAIN, "Largest size of a value.",    \
+      "Raise it for larger values. A larger value is refused with 413.")                           \
+    X(bytes, max_body_bytes, "4MiB", 64, 67108864, LIMITS, MORE,                                   \
+      "Largest size of the body of POST /key.",                                                    \
+      "Raise it to set more keys in one request. A larger body is refused with 413.")              \
+    X(u64, connections_max, "10000", 1, 1000000, LIMITS, MORE, "Client connections at one time.",  \
+      "Raise it, and the limit of open files, for more clients.")                                  \
+    X(ms, request_timeout, "10s", 10, 600000, LIMITS, MORE,                                        \
+      "Time after which a waiting write or consistent read is answered with 503.",                 \
+      "Set it below the timeout of your clients, so that they get the answer.")                    \
+    X(ms, idle_timeout, "60s", 100, 86400000, LIMITS, MORE,                                        \
+      "Time after which a connection without traffic is closed.",                                  \
+      "Raise it if clients reconnect too often.")                                                  \
+    X(ms, drain_timeout, "5s", 0, 600000, LIMITS, MORE,                                            \
+      "Time that running requests have to finish at shutdown.",                                    \
+      "Keep it below the time that your service manager allows for a stop.")                       \
+    X(u64, requests_in_flight_max, "16384", 1, 1000000, LIMITS, MORE,                              \
+      "Requests of one thread that may wait for a disk or for other nodes; beyond it, 503.",       \
+      "Lower it to refuse an overload earlier.")                                                   \
+    X(u64, watches_max, "10000", 1, 1000000, LIMITS, MORE,                                         \
+      "Requests that may wait for changes at one time; beyond it, 429.",                           \
+      "Raise it, and connections-max, for more waiting clients.")                                  \
+    X(u64, operations_max, "65536", 1, 10000000, LIMITS, MORE,                                     \
+      "Writes and consistent reads that may wait in the whole node; beyond it, 503.",              \
+      "Lower it to refuse an overload earlier.")                                                   \
+    X(share, operations_bytes_max, "auto", 1048576, 1099511627776, LIMITS, MORE,                   \
+      "Memory for waiting writes; beyond it, 503.",                                                \
+      "Set it only if auto does not fit: it must hold the largest write.")                         \
+    X(share, buffers_bytes_max, "auto", 1048576, 1099511627776, LIMITS, MORE,                      \
+      "Memory for request bodies and answers in progress.",                                        \
+      "Raise it if the log reports connections that were cut to save memory.")                     \
+    X(choice, log_level, "info", 0, 0, LOGGING, MAIN,                                              \
+      "{debug,info,warning,error} Least severe level that is logged.",                             \
+      "Use debug to look into a problem.")                                                         \
+    X(choice, log_format, "logfmt", 0, 0, LOGGING, MAIN, "{logfmt,json} Format of log lines.",     \
+      "Use json if your log system reads JSON.")                                                   \
+    X(text, access_trace, "", 0, 4096, LOGGING, MAIN,                                              \
+      "File that gets this node's reads and writes with hashed keys, for tierbench.",              \
+      "Set it to compare policies and sizes of tiers on your own load.")                           \
+    X(fraction, access_trace_sample, "1", 1, 1000000, LOGGING, MORE,                               \
+      "Share of the keys that access-trace follows, such as 0.01 or 1%.",                          \
+      "Lower it on a busy node, so that the file covers more time.")                               \
+    X(bytes, access_trace_bytes_max, "1GiB", 4096, 1125899906842624, LOGGING, MORE,                \
+      "Size at which access-trace pauses until its file is renamed or removed.",                   \
+      "Raise it for a longer trace: a request takes about 42 bytes.")                              \
+    X(u64, http_loops, "0", 0, 256, EXPERT, MORE,                                                  \
+      "Threads that serve clients; 0 means one for each core.",                                    \
+      "Lower it if other programs share the machine.")                                             \
+    X(bytes, entry_bytes_max, "1MiB", 4096, 8388608, EXPERT, MORE,                                 \
+      "Size up to which writes are gathered in one log entry.",                                    \
+      "Lower it if a slow network delays small writes behind large entries.")                      \
+    X(u64, entries_in_flight_max, "8", 1, 1024, EXPERT, MORE,                                      \
+      "Log entries that the leader has in progress at one time.",                                  \
+      "Raise it if the nodes are far apart and writes wait for the network.")                      \
+    X(flag, log_compression, "true", 0, 0, EXPERT, MORE,                                           \
+      "Compresses log entries of many or large writes.",                                           \
+      "Turn it off if values are already compressed.")                                             \
+    X(share, log_cache_bytes, "auto", 1048576, 1099511627776, EXPERT, MORE,                        \
+      "Memory for log entries that wait for a flush, or that followers may still need. "           \
+      "Under heavy load the log takes up to twice as much.",                                       \
+      "Raise it for larger flushes. A restart then replays more of the log.")                      \
+    X(bytes, warm_map_bytes, "1TiB", 16777216, 17592186044416, EXPERT, MORE,                       \
+      "Largest size of the warm tier's file, reserved as address space.",                          \
+      "Raise it if warm-bytes is to be larger. Lower it where address space is limited.")          \
+    X(bytes, cold_segment_bytes, "256MiB", 1048576, 4294967296, EXPERT, MORE,                      \
+      "Size at which a file of the cold tier is finished and a new one begins.",                   \
+      "Lower it to let compaction work in smaller steps.")                                         \
+    X(ms, flush_interval, "1s", 10, 600000, EXPERT, MORE,                                          \
+      "Age at which writes are flushed from memory to the warm tier. Unless you set it, "          \
+      "up to 8s while thousands of keys wait and more keep coming.",                               \
+      "Raise it to flush keys that change often only once. A restart then replays more of the "    \
+      "log.")                                                                                      \
+    X(bytes, flush_bytes, "32MiB", 65536, 1099511627776, EXPERT, MORE,                             \
+      "Amount at which writes are flushed from memory to the warm tier. Unless you set it, "       \
+      "at most a third of dirty-bytes-max.",                                                       \
+      "Lower it if a flush delays other reads and writes of the SSD.")                             \
+    X(bytes, dirty_bytes_max, "0", 0, 1125899906842624, EXPERT, MORE,                              \
+      "Limit of unflushed writes. From half of it on, writes are slowed. 0 means half of "         \
+      "hot-bytes, at most 128 MiB.",                                                               \
+      "Lower it for a faster restart after a crash. Raise it to absorb longer bursts of writes.")  \
+    X(u64, disk_reads_in_flight_max, "256", 1, 4096, EXPERT, MORE,                                 \
+      "Reads in progress at each of the two disks, for each thread that serves clients.",          \
+      "Lower it if a slow disk has long queues.")                                                  \
+    X(u64, warm_reader_threads, "32", 1, 256, EXPERT, MORE,                                        \
+      "Threads that wait for reads from the warm tier's disk, for the whole node.",                \
+      "Raise it if a fast SSD is not busy although reads wait for it.")                            \
+    X(u64, cold_read_percent_max, "5", 1, 100, EXPERT, MORE,                                       \
+      "Share of reads from the cold disk above which values return to the SSD sooner.",            \
+      "Lower it if too many reads wait for the cold disk.")
+
+#endif

@@ -1,0 +1,76 @@
+/* One setting: its row of the table, and its value as text. Used by the config_*.c files only. */
+#ifndef TIERKV_RUNTIME_SETTINGS_CONFIG_VALUE_H
+#define TIERKV_RUNTIME_SETTINGS_CONFIG_VALUE_H
+
+#include "runtime/settings/config.h"
+
+enum config_type {
+    CONFIG_TYPE_text,
+    CONFIG_TYPE_list,
+    CONFIG_TYPE_prefixes,
+    CONFIG_TYPE_figures,
+    CONFIG_TYPE_u64,
+    CONFIG_TYPE_bytes,
+    CONFIG_TYPE_share,
+    CONFIG_TYPE_ms,
+    CONFIG_TYPE_fraction,
+    CONFIG_TYPE_flag,
+    CONFIG_TYPE_choice
+};
+
+enum config_group {
+#define X(group, title) CONFIG_GROUP_##group,
+    CONFIG_GROUPS(X)
+#undef X
+        CONFIG_GROUPS_N
+};
+
+enum config_audience { CONFIG_AUDIENCE_MAIN, CONFIG_AUDIENCE_MORE };
+
+struct config_row {
+    enum config_type type;
+    const char *name;
+    size_t offset; /* In struct config */
+    const char *default_text;
+    uint64_t least, most;
+    enum config_group group;
+    enum config_audience audience;
+    const char *help;
+    const char *advice;
+};
+
+extern const struct config_row config_rows[CONFIG_SETTINGS_N];
+extern const char *const config_group_titles[CONFIG_GROUPS_N];
+
+#define CONFIG_VALUE_TEXT_BYTES 32
+#define CONFIG_RANGE_TEXT_BYTES 128
+
+/* Reads a text into the setting's field. False: the text is not allowed, or memory is short
+ * (errno is ENOMEM then, else 0). An earlier value is freed. */
+bool config_value_set(struct config *config, const struct config_row *row, const char *text);
+/* Does it take any number of items? */
+bool config_value_is_list(const struct config_row *row);
+/* Is the text one of the words for true and false? */
+bool config_value_is_flag(const char *text);
+void config_value_free(struct config *config, const struct config_row *row);
+
+bool config_value_is_same(const struct config *a, const struct config *b,
+                          const struct config_row *row);
+void config_value_swap(struct config *a, struct config *b, const struct config_row *row);
+
+#define CONFIG_FIGURES_N 3
+
+/* Three decimal numbers of 0 or more, separated by commas. False: the text is something else. */
+bool config_figures_parse(const char *text, double ret_figures[static CONFIG_FIGURES_N]);
+
+/* The field as YAML that config_value_set would read back. */
+void config_value_print(const struct config *config, const struct config_row *row, FILE *out);
+
+/* The values that the setting takes, such as "5ms to 10s" or "text". */
+void config_value_range(const struct config_row *row, char *ret_text, size_t text_size);
+/* What is allowed, as the end of the sentence "… must be …". */
+void config_value_allowed(const struct config_row *row, char *ret_text, size_t text_size);
+/* The help without the choices at its beginning. */
+const char *config_value_help(const struct config_row *row);
+
+#endif

@@ -1,0 +1,70 @@
+/* See packer.h. */
+#include "state/backup/packer.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <zstd.h>
+
+#define LEVEL_ZSTD 3
+
+int backup_packer_open(struct backup_packer *packer, uint64_t id, uint32_t number,
+                       backup_packer_give give, void *context)
+{
+    *packer = (struct backup_packer){.id = id,
+                                     .number = number,
+                                     .give = give,
+                                     .context = context,
+                                     .plain = malloc(BACKUP_PART_BYTES),
+                                     .compressor = ZSTD_createCCtx()};
+    return packer->plain != NULL && packer->compressor != NULL ? 0 : BACKUP_PACKER_NO_MEMORY;
+}
+
+void backup_packer_close(struct backup_packer *packer)
+{
+    free(packer->plain);
+    ZSTD_freeCCtx(packer->compressor);
+}
+
+static int part_give(struct backup_packer *packer)
+{
+    size_t room = ZSTD_compressBound(packer->n), stored = 0;
+    unsigned char *bytes = malloc(BACKUP_PART_HEAD_BYTES + room);
+    if (bytes == NULL) {
+        return BACKUP_PACKER_NO_MEMORY;
+    }
+    unsigned char *out = bytes + BACKUP_PART_HEAD_BYTES;
+    if (packer->n > 0) {
+        stored =
+            ZSTD_compressCCtx(packer->compressor, out, room, packer->plain, packer->n, LEVEL_ZSTD);
+    }
+    if (ZSTD_isError(stored)) {
+        free(bytes);
+        return BACKUP_PACKER_NO_MEMORY;
+    }
+    backup_part_encode(packer->id, packer->number++, packer->n, out, stored, bytes);
+    packer->n = 0;
+    return packer->give(packer->context, bytes, BACKUP_PART_HEAD_BYTES + stored);
+}
+
+int backup_packer_put(void *context, const void *bytes, size_t n)
+{
+    struct backup_packer *packer = context;
+    const unsigned char *from = bytes;
+    int error = 0;
+    while (n > 0 && error == 0) {
+        size_t room = BACKUP_PART_BYTES - packer->n;
+        size_t piece = n < room ? n : room;
+        memcpy(packer->plain + packer->n, from, piece);
+        packer->n += piece;
+        from += piece;
+        n -= piece;
+        error = packer->n == BACKUP_PART_BYTES ? part_give(packer) : 0;
+    }
+    return error;
+}
+
+int backup_packer_end(struct backup_packer *packer)
+{
+    int error = packer->n > 0 ? part_give(packer) : 0;
+    return error == 0 ? part_give(packer) : error;
+}

@@ -1,0 +1,90 @@
+/* See request.h. Puts and deletes have the same bytes in COMMAND_WRITE and in COMMAND_TXN, so that
+ * they are copied as they are. */
+#include "state/command/request.h"
+
+#include "base/bytes.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define HEAD_BYTES    16
+#define OPS_AT        2 /* Where the head has the number of operations */
+#define OP_HEAD_BYTES 24
+#define OPTIONS_AT    1 /* In the head of an operation */
+#define FLAGS_AT      8
+#define EXPIRES_AT    16
+
+static enum command_type type_of(const void *command)
+{
+    return (enum command_type) * (const unsigned char *)command;
+}
+
+size_t command_ops(const void *command)
+{
+    return little_endian_get((const unsigned char *)command + OPS_AT, 2);
+}
+
+static bool may_have_request(const void *command)
+{
+    return type_of(command) == COMMAND_TXN || type_of(command) == COMMAND_NAMING ||
+           type_of(command) == COMMAND_GRANT;
+}
+
+bool command_has_request(const void *command)
+{
+    return ((const unsigned char *)command)[HEAD_BYTES] == COMMAND_OP_REQUEST;
+}
+
+bool command_takes_request(const void *command)
+{
+    return type_of(command) == COMMAND_WRITE ||
+           (may_have_request(command) && !command_has_request(command));
+}
+
+bool command_takes_client_request(const void *command)
+{
+    return command_takes_request(command) ||
+           ((type_of(command) == COMMAND_LEASE_SET || type_of(command) == COMMAND_LEASE_END) &&
+            !command_has_request(command));
+}
+
+void *command_with_request(const void *command, size_t bytes,
+                           const unsigned char id[COMMAND_REQUEST_BYTES], size_t *ret_bytes)
+{
+    const size_t added = OP_HEAD_BYTES + COMMAND_REQUEST_BYTES;
+    unsigned char *changed = malloc(bytes + added);
+    if (changed == NULL) {
+        return NULL;
+    }
+    assert(command_takes_client_request(command));
+    memcpy(changed, command, HEAD_BYTES);
+    changed[0] = type_of(command) == COMMAND_WRITE ? COMMAND_TXN : type_of(command);
+    little_endian_put(changed + OPS_AT, command_ops(command) + 1, 2);
+    unsigned char *op = changed + HEAD_BYTES;
+    memset(op, 0, OP_HEAD_BYTES);
+    op[0] = COMMAND_OP_REQUEST;
+    little_endian_put(op + 2, COMMAND_REQUEST_BYTES, 2);
+    memcpy(op + OP_HEAD_BYTES, id, COMMAND_REQUEST_BYTES);
+    memcpy(op + added, (const unsigned char *)command + HEAD_BYTES, bytes - HEAD_BYTES);
+    *ret_bytes = bytes + added;
+    return changed;
+}
+
+void command_request_since_set(void *command, uint64_t index)
+{
+    assert(command_has_request(command));
+    little_endian_put((unsigned char *)command + HEAD_BYTES + FLAGS_AT, index, 8);
+}
+
+void command_request_waits_set(void *command)
+{
+    assert(command_has_request(command));
+    ((unsigned char *)command)[HEAD_BYTES + OPTIONS_AT] = COMMAND_REQUEST_WAITS;
+}
+
+void command_request_elapsed_set(void *command, uint64_t elapsed_ms)
+{
+    assert(command_has_request(command));
+    little_endian_put((unsigned char *)command + HEAD_BYTES + EXPIRES_AT, elapsed_ms, 8);
+}

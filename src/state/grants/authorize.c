@@ -1,0 +1,193 @@
+/* See authorize.h. An identity has the roles of its user, and those of the user anonymous. */
+#include "state/grants/authorize.h"
+
+#include "base/key.h"
+
+#include <string.h>
+
+static bool proof_holds(const struct grants_user *user, const struct client_identity *identity)
+{
+    switch (identity->kind) {
+    case IDENTITY_WRONG:
+        return false;
+    case IDENTITY_PASSWORD:
+        return user != NULL && user->password[0] != '\0' && user->password_id == identity->proof;
+    case IDENTITY_TOKEN:
+        for (size_t i = 0; user != NULL && i < user->n_tokens; i++) {
+            if (grants_token_id(&user->tokens[i]) == identity->proof) {
+                return true;
+            }
+        }
+        return false;
+    default:
+        return true;
+    }
+}
+
+static const struct grants_user *user_of(const struct grants *grants,
+                                         const struct client_identity *identity)
+{
+    return identity->kind == IDENTITY_NONE || identity->kind == IDENTITY_NODE
+               ? NULL
+               : grants_user(grants, identity->name);
+}
+
+bool identity_holds(const struct grants *grants, const struct client_identity *identity)
+{
+    return proof_holds(user_of(grants, identity), identity);
+}
+
+bool identity_is_founder(const struct grants *grants, const struct client_identity *identity)
+{
+    return !grants->enabled && identity->kind == IDENTITY_CERTIFICATE &&
+           strcmp(identity->name, GRANTS_ROOT) == 0 && grants_user(grants, GRANTS_ROOT) == NULL;
+}
+
+static void roles_add(const struct grants *grants, const struct grants_user *user,
+                      struct held_rights *held)
+{
+    for (size_t i = 0; user != NULL && i < user->n_roles; i++) {
+        const struct grants_role *role = grants_role(grants, user->roles[i]);
+        if (strcmp(user->roles[i], GRANTS_ROOT) == 0) {
+            held->rights |= RIGHT_ADMIN;
+        } else if (role != NULL) {
+            held->rights |= role->rights;
+            held->roles[held->n++] = role;
+        }
+    }
+}
+
+bool identity_rights(const struct grants *grants, const struct client_identity *identity,
+                     struct held_rights *ret_held)
+{
+    ret_held->n = 0;
+    if (!identity_is_checked(grants, identity) || identity_is_founder(grants, identity)) {
+        ret_held->rights = RIGHT_ADMIN;
+        return true;
+    }
+    const struct grants_user *user = user_of(grants, identity);
+    ret_held->rights = (identity->kind != IDENTITY_NONE ? RIGHT_SELF : 0) |
+                       (identity->kind == IDENTITY_NODE ? RIGHT_MONITOR : 0);
+    roles_add(grants, user, ret_held);
+    roles_add(grants, grants_user(grants, GRANTS_ANONYMOUS), ret_held);
+    return proof_holds(user, identity);
+}
+
+static bool is_before_end(const void *name, size_t n, const void *end, size_t end_len)
+{
+    return end_len == 0 || key_compare(name, n, end, end_len) < 0;
+}
+
+/* Among the grants of these rights that end behind the scope's `from`, the one that begins first. */
+static const struct grant *grant_next(const struct held_rights *held, unsigned rights,
+                                      const struct scope *scope)
+{
+    const struct grant *first = NULL;
+    for (size_t r = 0; r < held->n; r++) {
+        for (size_t i = 0; i < held->roles[r]->n_grants; i++) {
+            const struct grant *grant = &held->roles[r]->grants[i];
+            if (grant->space != scope->space || (grant->rights & rights) == 0 ||
+                !is_before_end(scope->from, scope->from_len, grant->to, grant->to_len)) {
+                continue;
+            }
+            if (first == NULL ||
+                key_compare(grant->from, grant->from_len, first->from, first->from_len) < 0) {
+                first = grant;
+            }
+            break; /* The role's others begin later */
+        }
+    }
+    return first;
+}
+
+/* No name is empty, so that a grant from "\0" on leaves none out. */
+static bool begins_by(const struct grant *grant, const struct scope *scope)
+{
+    return grant != NULL &&
+           key_compare(grant->from, grant->from_len, scope->from_len > 0 ? scope->from : "",
+                       scope->from_len > 0 ? scope->from_len : 1) <= 0;
+}
+
+/* Follows grants that touch each other, from one that has the scope's `from`. Returns the last one that
+ * is needed for the scope. */
+static const struct grant *grant_last(const struct held_rights *held, unsigned rights,
+                                      struct scope scope, const struct grant *grant)
+{
+    while (grant->to_len > 0 && is_before_end(grant->to, grant->to_len, scope.to, scope.to_len)) {
+        scope.from = grant->to;
+        scope.from_len = grant->to_len;
+        const struct grant *next = grant_next(held, rights, &scope);
+        if (!begins_by(next, &scope)) {
+            break;
+        }
+        grant = next;
+    }
+    return grant;
+}
+
+static bool ends_within(const struct grant *grant, const struct scope *scope)
+{
+    return grant->to_len > 0 && is_before_end(grant->to, grant->to_len, scope->to, scope->to_len);
+}
+
+static bool covers(const struct held_rights *held, unsigned rights, const struct scope *scope)
+{
+    const struct grant *grant = grant_next(held, rights, scope);
+    if (scope->shape == SCOPE_SOME) {
+        return grant != NULL;
+    }
+    return begins_by(grant, scope) &&
+           (scope->shape == SCOPE_ONE ||
+            !ends_within(grant_last(held, rights, *scope, grant), scope));
+}
+
+static bool is_own_node(const struct client_identity *identity, const struct scope *scope)
+{
+    return identity->kind == IDENTITY_NODE &&
+           (scope->shape == SCOPE_SOME ||
+            (scope->shape == SCOPE_NODE && key_compare(identity->name, strlen(identity->name),
+                                                       scope->from, scope->from_len) == 0));
+}
+
+enum verdict authorize(const struct grants *grants, const struct client_identity *identity,
+                       unsigned rights, struct scope scope)
+{
+    struct held_rights held;
+    if (!identity_rights(grants, identity, &held)) {
+        return VERDICT_UNKNOWN;
+    }
+    const bool on_names = scope.shape != SCOPE_CLUSTER && scope.shape != SCOPE_NODE;
+    if ((held.rights & (rights | RIGHT_ADMIN)) != 0 ||
+        (on_names && covers(&held, rights, &scope)) ||
+        ((rights & RIGHT_JOIN) != 0 && is_own_node(identity, &scope))) {
+        return VERDICT_ALLOWED;
+    }
+    return identity->kind == IDENTITY_NONE ? VERDICT_UNKNOWN : VERDICT_DENIED;
+}
+
+bool authorize_part(const struct grants *grants, const struct client_identity *identity,
+                    unsigned rights, struct scope *scope)
+{
+    struct held_rights held;
+    if (!identity_rights(grants, identity, &held) ||
+        !is_before_end(scope->from, scope->from_len, scope->to, scope->to_len)) {
+        return false;
+    }
+    if ((held.rights & RIGHT_ADMIN) != 0) {
+        return true;
+    }
+    const struct grant *grant = grant_next(&held, rights, scope);
+    if (grant == NULL || !is_before_end(grant->from, grant->from_len, scope->to, scope->to_len)) {
+        return false;
+    }
+    if (!begins_by(grant, scope)) {
+        scope->from = grant->from;
+        scope->from_len = grant->from_len;
+    }
+    grant = grant_last(&held, rights, *scope, grant);
+    if (ends_within(grant, scope)) {
+        scope->to = grant->to;
+        scope->to_len = grant->to_len;
+    }
+    return true;
+}

@@ -1,0 +1,431 @@
+/* See change.h. A change is a JSON object with the members of struct grants_change; grants and tokens look
+ * as in rows.h. It edits the JSON of a row. The draft then reads that row, and so checks it. */
+#include "state/grants/change.h"
+
+#include "state/grants/rows.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static const char *const verb_names[] = {
+#define X(id, name) name,
+    GRANTS_VERBS(X)
+#undef X
+};
+
+const char *grants_verb_name(enum grants_verb verb)
+{
+    return verb_names[verb];
+}
+
+const char *grants_refusal_text(enum grants_refusal refusal)
+{
+    static const char *const texts[] = {
+#define X(id, sentence) (sentence),
+        GRANTS_REFUSALS(X)
+#undef X
+    };
+    return texts[refusal < GRANTS_REFUSALS_N ? refusal : GRANTS_INVALID];
+}
+
+/* ---- Encoding ---- */
+
+char *grants_change_encode(const struct grants_change *change)
+{
+    json_t *roles = change->roles != NULL ? json_array() : NULL, *grants = json_array();
+    json_t *token = change->token != NULL ? row_token(change->token) : NULL;
+    bool whole =
+        (roles == NULL) == (change->roles == NULL) && (token == NULL) == (change->token == NULL);
+    for (size_t i = 0; i < change->n_roles && roles != NULL && whole; i++) {
+        whole = json_array_append_new(roles, json_string(change->roles[i])) == 0;
+    }
+    for (size_t i = 0; i < change->n_grants && whole; i++) {
+        whole = json_array_append_new(grants, row_grant(&change->grants[i])) == 0;
+    }
+    json_t *json =
+        json_pack("{ss ss so* ss* so* si so sb sb}", "verb", verb_names[change->verb], "name",
+                  change->name != NULL ? change->name : "", "roles", roles, "password",
+                  change->password, "token", token, "rights", (int)change->rights, "grants", grants,
+                  "enables", change->enables, "adds_root", change->adds_root);
+    char *text = whole && json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
+    json_decref(json);
+    return text;
+}
+
+/* ---- Decoding ---- */
+
+/* Borrows from the JSON of the change. */
+struct edit {
+    struct grants *draft;
+    enum grants_verb verb;
+    const char *name;
+    json_t *roles, *password, *token, *grants; /* Only `grants` is always there */
+    int rights, enables, adds_root;
+};
+
+static bool edit_read(json_t *json, struct edit *edit)
+{
+    const char *verb;
+    if (json_unpack(json, "{ss ss s?o s?o s?o si so sb sb}", "verb", &verb, "name", &edit->name,
+                    "roles", &edit->roles, "password", &edit->password, "token", &edit->token,
+                    "rights", &edit->rights, "grants", &edit->grants, "enables", &edit->enables,
+                    "adds_root", &edit->adds_root) != 0 ||
+        !json_is_array(edit->grants) || (edit->roles != NULL && !json_is_array(edit->roles)) ||
+        strlen(edit->name) > GRANTS_NAME_BYTES_MAX) {
+        return false;
+    }
+    for (edit->verb = 0; edit->verb < GRANTS_VERBS_N; edit->verb++) {
+        if (strcmp(verb, verb_names[edit->verb]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+struct decoded {
+    struct grants_change change;
+    struct grants_token token;
+    const char *roles[GRANTS_USER_ROLES_MAX];
+    struct grant grants[GRANTS_ROLE_GRANTS_MAX];
+    unsigned char
+        room[]; /* As large as the encoded change, which has more than its texts and bounds */
+};
+
+/* The text goes to *room, which moves on. NULL stays NULL. */
+static const char *text_keep(const char *text, unsigned char **room)
+{
+    if (text == NULL) {
+        return NULL;
+    }
+    const char *kept = memcpy(*room, text, strlen(text) + 1);
+    *room += strlen(text) + 1;
+    return kept;
+}
+
+static bool decoded_fill(const struct edit *edit, struct decoded *decoded)
+{
+    unsigned char *room = decoded->room;
+    struct grants_change *change = &decoded->change;
+    *change = (struct grants_change){.verb = edit->verb,
+                                     .roles = edit->roles != NULL ? decoded->roles : NULL,
+                                     .n_roles = json_array_size(edit->roles),
+                                     .token = edit->token != NULL ? &decoded->token : NULL,
+                                     .rights = (unsigned)edit->rights,
+                                     .grants = decoded->grants,
+                                     .n_grants = json_array_size(edit->grants),
+                                     .enables = edit->enables != 0,
+                                     .adds_root = edit->adds_root != 0};
+    change->name = text_keep(edit->name, &room);
+    change->password = text_keep(json_string_value(edit->password), &room);
+    bool valid = change->n_roles <= GRANTS_USER_ROLES_MAX &&
+                 change->n_grants <= GRANTS_ROLE_GRANTS_MAX &&
+                 (edit->token == NULL || row_token_read(edit->token, &decoded->token));
+    for (size_t i = 0; i < change->n_roles && valid; i++) {
+        decoded->roles[i] = text_keep(json_string_value(json_array_get(edit->roles, i)), &room);
+        valid = decoded->roles[i] != NULL;
+    }
+    for (size_t i = 0; i < change->n_grants && valid; i++) {
+        valid = row_grant_read(json_array_get(edit->grants, i), &room, &decoded->grants[i]);
+    }
+    return valid;
+}
+
+struct grants_change *grants_change_decode(const char *text, size_t bytes)
+{
+    json_t *json = NULL;
+    struct edit edit = {0};
+    struct decoded *decoded = row_parse(text, bytes, &json) == 0 && edit_read(json, &edit)
+                                  ? malloc(sizeof(*decoded) + bytes)
+                                  : NULL;
+    if (decoded != NULL && !decoded_fill(&edit, decoded)) {
+        free(decoded);
+        decoded = NULL;
+    }
+    json_decref(json);
+    return decoded != NULL ? &decoded->change : NULL;
+}
+
+/* ---- Rows ---- */
+
+#define USER_EMPTY "{\"roles\":[],\"password\":\"\",\"tokens\":[]}"
+#define USER_ROOT  "{\"roles\":[\"" GRANTS_ROOT "\"],\"password\":\"\",\"tokens\":[]}"
+#define ROLE_EMPTY "{\"rights\":0,\"grants\":[]}"
+
+/* Returns what a change returns. */
+typedef int (*row_editor)(const struct edit *edit, json_t *row);
+
+static int result_of(int error)
+{
+    return error == GRANTS_DAMAGED ? GRANTS_INVALID : error;
+}
+
+static int done(int jansson_result)
+{
+    return jansson_result == 0 ? GRANTS_ACCEPTED : GRANTS_NO_MEMORY;
+}
+
+static int row_edit(const struct edit *edit, enum grants_kind kind, const char *name,
+                    const char *before, row_editor editor)
+{
+    json_t *row = NULL;
+    int result = result_of(row_parse(before, strlen(before), &row));
+    result = result == 0 ? editor(edit, row) : result;
+    if (result == 0 && (json_array_size(json_object_get(row, "roles")) > GRANTS_USER_ROLES_MAX ||
+                        json_array_size(json_object_get(row, "tokens")) > GRANTS_USER_TOKENS_MAX ||
+                        json_array_size(json_object_get(row, "grants")) > GRANTS_ROLE_GRANTS_MAX)) {
+        result = GRANTS_TOO_MANY;
+    }
+    char *after = result == 0 ? json_dumps(row, JSON_COMPACT | JSON_SORT_KEYS) : NULL;
+    if (result == 0) {
+        result = after == NULL
+                     ? GRANTS_NO_MEMORY
+                     : result_of(grants_draft_set(edit->draft, kind, name, after, strlen(after)));
+    }
+    free(after);
+    json_decref(row);
+    return result;
+}
+
+/* Removes the elements for which `same` holds. Returns whether there was one. */
+static bool array_drop(json_t *array, const json_t *like,
+                       int (*same)(const json_t *, const json_t *))
+{
+    const size_t n = json_array_size(array);
+    for (size_t i = n; i > 0; i--) {
+        if (same(json_array_get(array, i - 1), like)) {
+            json_array_remove(array, i - 1);
+        }
+    }
+    return json_array_size(array) < n;
+}
+
+static bool same_member(const json_t *a, const json_t *b, const char *member)
+{
+    return json_equal(json_object_get(a, member), json_object_get(b, member));
+}
+
+/* ---- Users ---- */
+
+static int roles_grant(const struct edit *edit, json_t *row)
+{
+    json_t *roles = json_object_get(row, "roles");
+    int result = json_array_size(edit->roles) > GRANTS_USER_ROLES_MAX ? GRANTS_TOO_MANY : 0;
+    for (size_t i = 0; i < json_array_size(edit->roles) && result == 0; i++) {
+        json_t *role = json_array_get(edit->roles, i);
+        const char *name = json_is_string(role) ? json_string_value(role) : "";
+        if (strcmp(name, GRANTS_ROOT) != 0 && grants_role(edit->draft, name) == NULL) {
+            return GRANTS_NO_ROLE;
+        }
+        array_drop(roles, role, json_equal);
+        result = done(json_array_append(roles, role));
+    }
+    return result;
+}
+
+static int role_revoke(const struct edit *edit, json_t *row)
+{
+    return array_drop(json_object_get(row, "roles"), json_array_get(edit->roles, 0), json_equal)
+               ? GRANTS_ACCEPTED
+               : GRANTS_ROLE_NOT_HELD;
+}
+
+static bool is_anonymous(const struct edit *edit)
+{
+    return strcmp(edit->name, GRANTS_ANONYMOUS) == 0;
+}
+
+static int user_fill(const struct edit *edit, json_t *row)
+{
+    if (is_anonymous(edit) && json_string_length(edit->password) > 0) {
+        return GRANTS_BUILT_IN;
+    }
+    if (edit->password != NULL && json_object_set(row, "password", edit->password) != 0) {
+        return GRANTS_NO_MEMORY;
+    }
+    if (edit->roles != NULL) {
+        json_array_clear(json_object_get(row, "roles"));
+    }
+    return roles_grant(edit, row);
+}
+
+static int token_add(const struct edit *edit, json_t *row)
+{
+    if (is_anonymous(edit)) {
+        return GRANTS_BUILT_IN;
+    }
+    return edit->token == NULL
+               ? GRANTS_INVALID
+               : done(json_array_append(json_object_get(row, "tokens"), edit->token));
+}
+
+static int same_token(const json_t *a, const json_t *b)
+{
+    return same_member(a, b, "digest");
+}
+
+static int token_remove(const struct edit *edit, json_t *row)
+{
+    return array_drop(json_object_get(row, "tokens"), edit->token, same_token) ? GRANTS_ACCEPTED
+                                                                               : GRANTS_NO_TOKEN;
+}
+
+static int user_change(const struct edit *edit)
+{
+    static const row_editor editors[GRANTS_VERBS_N] = {
+        [GRANTS_USER_ADD] = user_fill,       [GRANTS_USER_SET] = user_fill,
+        [GRANTS_USER_UPDATE] = user_fill,    [GRANTS_USER_GRANT] = roles_grant,
+        [GRANTS_USER_REVOKE] = role_revoke,  [GRANTS_TOKEN_ADD] = token_add,
+        [GRANTS_TOKEN_REMOVE] = token_remove};
+    const struct grants_user *user = grants_user(edit->draft, edit->name);
+    if (user != NULL && edit->verb == GRANTS_USER_ADD) {
+        return GRANTS_USER_EXISTS;
+    }
+    if (user == NULL && edit->verb != GRANTS_USER_ADD && edit->verb != GRANTS_USER_SET) {
+        return GRANTS_NO_USER;
+    }
+    if (edit->verb == GRANTS_USER_REMOVE) {
+        return grants_draft_set(edit->draft, GRANTS_ROW_USER, edit->name, NULL, 0);
+    }
+    return row_edit(edit, GRANTS_ROW_USER, edit->name, user != NULL ? user->item.row : USER_EMPTY,
+                    editors[edit->verb]);
+}
+
+/* ---- Roles ---- */
+
+static int same_range(const json_t *a, const json_t *b)
+{
+    return same_member(a, b, "space") && same_member(a, b, "from") && same_member(a, b, "to");
+}
+
+static int grants_add(const struct edit *edit, json_t *row)
+{
+    json_t *rights = json_object_get(row, "rights"), *grants = json_object_get(row, "grants");
+    json_integer_set(rights, json_integer_value(rights) | edit->rights);
+    int result = json_array_size(edit->grants) > GRANTS_ROLE_GRANTS_MAX ? GRANTS_TOO_MANY : 0;
+    for (size_t i = 0; i < json_array_size(edit->grants) && result == 0; i++) {
+        array_drop(grants, json_array_get(edit->grants, i), same_range);
+        result = done(json_array_append(grants, json_array_get(edit->grants, i)));
+    }
+    return result;
+}
+
+static int grants_remove(const struct edit *edit, json_t *row)
+{
+    json_t *rights = json_object_get(row, "rights"), *grants = json_object_get(row, "grants");
+    bool had = (json_integer_value(rights) & edit->rights) == edit->rights;
+    json_integer_set(rights, json_integer_value(rights) & ~edit->rights);
+    for (size_t i = 0; i < json_array_size(edit->grants) && had; i++) {
+        had = array_drop(grants, json_array_get(edit->grants, i), same_range);
+    }
+    return had ? GRANTS_ACCEPTED : GRANTS_NO_GRANT;
+}
+
+static int role_remove(const struct edit *edit)
+{
+    const struct edit revoke = {.draft = edit->draft, .roles = json_pack("[s]", edit->name)};
+    int result = revoke.roles != NULL ? GRANTS_ACCEPTED : GRANTS_NO_MEMORY;
+    for (size_t i = 0; i < edit->draft->users.n && result == 0; i++) {
+        const struct grants_user *user = grants_user_at(edit->draft, i);
+        size_t k = 0;
+        while (k < user->n_roles && strcmp(user->roles[k], edit->name) != 0) {
+            k++;
+        }
+        if (k < user->n_roles) {
+            result =
+                row_edit(&revoke, GRANTS_ROW_USER, user->item.name, user->item.row, role_revoke);
+        }
+    }
+    json_decref(revoke.roles);
+    return result != 0 ? result
+                       : grants_draft_set(edit->draft, GRANTS_ROW_ROLE, edit->name, NULL, 0);
+}
+
+static int role_change(const struct edit *edit)
+{
+    const struct grants_role *role = grants_role(edit->draft, edit->name);
+    const bool anew = edit->verb == GRANTS_ROLE_ADD || edit->verb == GRANTS_ROLE_SET;
+    if (edit->verb == GRANTS_ROLE_SET && strcmp(edit->name, GRANTS_ROOT) == 0) {
+        return GRANTS_BUILT_IN;
+    }
+    if (role != NULL && edit->verb == GRANTS_ROLE_ADD) {
+        return GRANTS_ROLE_EXISTS;
+    }
+    if (role == NULL && !anew) {
+        return GRANTS_NO_ROLE;
+    }
+    if (edit->verb == GRANTS_ROLE_REMOVE) {
+        return role_remove(edit);
+    }
+    return row_edit(edit, GRANTS_ROW_ROLE, edit->name, anew ? ROLE_EMPTY : role->item.row,
+                    edit->verb == GRANTS_ROLE_REVOKE ? grants_remove : grants_add);
+}
+
+/* ---- The whole change ---- */
+
+static bool has_admin(const struct grants *grants)
+{
+    for (size_t i = 0; i < grants->users.n; i++) {
+        const struct grants_user *user = grants_user_at(grants, i);
+        if (strcmp(user->item.name, GRANTS_ANONYMOUS) != 0 && grants_is_admin(grants, user)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_a_token_twice(const struct grants *grants)
+{
+    for (size_t i = 1; i < grants->n_tokens; i++) {
+        if (grants_token_id(grants->tokens[i - 1].token) ==
+            grants_token_id(grants->tokens[i].token)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int edit_apply(const struct edit *edit, const struct grants *before)
+{
+    struct grants *draft = edit->draft;
+    int result = edit->verb <= GRANTS_TOKEN_REMOVE  ? user_change(edit)
+                 : edit->verb <= GRANTS_ROLE_REVOKE ? role_change(edit)
+                                                    : GRANTS_ACCEPTED;
+    if (result == 0 && edit->adds_root && grants_user(draft, GRANTS_ROOT) == NULL) {
+        result =
+            grants_draft_set(draft, GRANTS_ROW_USER, GRANTS_ROOT, USER_ROOT, strlen(USER_ROOT));
+    }
+    result = result == 0 ? grants_draft_end(draft) : result;
+    if (result != 0) {
+        return result;
+    }
+    if (draft->users.n > GRANTS_USERS_MAX || draft->roles.n > GRANTS_ROLES_MAX) {
+        return GRANTS_TOO_MANY;
+    }
+    if (has_a_token_twice(draft)) {
+        return GRANTS_TOKEN_EXISTS;
+    }
+    const bool has_one = has_admin(draft);
+    draft->enabled =
+        edit->verb != GRANTS_DISABLE && (draft->enabled || edit->verb == GRANTS_ENABLE ||
+                                         (edit->enables && has_one && !has_admin(before)));
+    draft->version++;
+    return draft->enabled && !has_one ? GRANTS_NO_ADMIN : GRANTS_ACCEPTED;
+}
+
+int grants_change_apply(const struct grants *before, const char *text, size_t bytes,
+                        struct grants **ret_after)
+{
+    json_t *json = NULL;
+    struct edit edit = {.draft = grants_draft(before)};
+    int result = edit.draft != NULL ? result_of(row_parse(text, bytes, &json)) : GRANTS_NO_MEMORY;
+    if (result == 0) {
+        result = edit_read(json, &edit) ? edit_apply(&edit, before) : GRANTS_INVALID;
+    }
+    json_decref(json);
+    if (result != 0) {
+        grants_release(edit.draft);
+        return result;
+    }
+    *ret_after = edit.draft;
+    return GRANTS_ACCEPTED;
+}

@@ -1,0 +1,281 @@
+/* See grants.h and draft.h. */
+#include "state/grants/grants.h"
+
+#include "base/array.h"
+#include "base/bytes.h"
+#include "base/key.h"
+#include "state/grants/rows.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static struct grants empty;
+
+/* ---- Reading ---- */
+
+const char *right_name(unsigned rights)
+{
+    static const char *const names[] = {"read",    "write", "watch", "lock",
+                                        "monitor", "join",  "admin", "self"};
+    return names[__builtin_ctz(rights | RIGHT_SELF)];
+}
+
+size_t grants_prefix_end(const void *prefix, size_t n, unsigned char *ret_end)
+{
+    while (n > 0 && ((const unsigned char *)prefix)[n - 1] == 0xff) {
+        n--;
+    }
+    if (n > 0) {
+        memcpy(ret_end, prefix, n);
+        ret_end[n - 1]++;
+    }
+    return n;
+}
+
+bool grants_name_valid(const char *name, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if ((unsigned char)name[i] < ' ' || name[i] == 0x7f) {
+            return false;
+        }
+    }
+    json_t *text = n > 0 && n <= GRANTS_NAME_BYTES_MAX ? json_stringn(name, n) : NULL;
+    const bool is_utf8 = text != NULL;
+    json_decref(text);
+    return is_utf8;
+}
+
+/* Where the name stands, or would. */
+static size_t item_place(const struct grants_items *items, const char *name, bool *ret_found)
+{
+    size_t low = 0, high = items->n;
+    while (low < high) {
+        const size_t middle = (low + high) / 2;
+        const int order = strcmp(items->items[middle]->name, name);
+        if (order == 0) {
+            *ret_found = true;
+            return middle;
+        }
+        low = order < 0 ? middle + 1 : low;
+        high = order < 0 ? high : middle;
+    }
+    *ret_found = false;
+    return low;
+}
+
+const struct grants_user *grants_user(const struct grants *grants, const char *name)
+{
+    bool found;
+    const size_t i = item_place(&grants->users, name, &found);
+    return found ? grants_user_at(grants, i) : NULL;
+}
+
+const struct grants_role *grants_role(const struct grants *grants, const char *name)
+{
+    bool found;
+    const size_t i = item_place(&grants->roles, name, &found);
+    return found ? grants_role_at(grants, i) : NULL;
+}
+
+static int token_order(const void *a, const void *b)
+{
+    return memcmp(((const struct grants_token_place *)a)->token->digest,
+                  ((const struct grants_token_place *)b)->token->digest, GRANTS_DIGEST_BYTES);
+}
+
+/* The time of this search tells something about digests, which does not help to find a secret. */
+const struct grants_token_place *grants_token(const struct grants *grants,
+                                              const unsigned char digest[GRANTS_DIGEST_BYTES])
+{
+    struct grants_token token;
+    memcpy(token.digest, digest, GRANTS_DIGEST_BYTES);
+    const struct grants_token_place wanted = {.token = &token};
+    return grants->n_tokens == 0
+               ? NULL
+               : bsearch(&wanted, grants->tokens, grants->n_tokens, sizeof(wanted), token_order);
+}
+
+uint64_t grants_token_id(const struct grants_token *token)
+{
+    return big_endian_get(token->digest, 8);
+}
+
+bool grants_is_admin(const struct grants *grants, const struct grants_user *user)
+{
+    for (size_t i = 0; i < user->n_roles; i++) {
+        const struct grants_role *role = grants_role(grants, user->roles[i]);
+        if (strcmp(user->roles[i], GRANTS_ROOT) == 0 ||
+            (role != NULL && (role->rights & RIGHT_ADMIN) != 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- References ---- */
+
+struct grants *grants_empty(void)
+{
+    return &empty;
+}
+
+struct grants *grants_retain(struct grants *grants)
+{
+    if (grants != &empty) {
+        atomic_fetch_add_explicit(&grants->references, 1, memory_order_relaxed);
+    }
+    return grants;
+}
+
+static void items_release(enum grants_kind kind, struct grants_items *items)
+{
+    for (size_t i = 0; i < items->n; i++) {
+        row_release(kind, items->items[i]);
+    }
+    free(items->items);
+}
+
+void grants_release(struct grants *grants)
+{
+    if (grants == NULL || grants == &empty ||
+        atomic_fetch_sub_explicit(&grants->references, 1, memory_order_acq_rel) != 1) {
+        return;
+    }
+    items_release(GRANTS_ROW_USER, &grants->users);
+    items_release(GRANTS_ROW_ROLE, &grants->roles);
+    free(grants->tokens);
+    free(grants);
+}
+
+/* ---- Drafts ---- */
+
+static bool items_copy(const struct grants_items *items, struct grants_items *ret_copy)
+{
+    ret_copy->items = calloc(items->n + 1, sizeof(*items->items));
+    for (size_t i = 0; i < items->n && ret_copy->items != NULL; i++) {
+        atomic_fetch_add_explicit(&items->items[i]->references, 1, memory_order_relaxed);
+        ret_copy->items[ret_copy->n++] = items->items[i];
+    }
+    return ret_copy->items != NULL;
+}
+
+struct grants *grants_draft(const struct grants *grants)
+{
+    struct grants *draft = calloc(1, sizeof(*draft));
+    if (draft == NULL) {
+        return NULL;
+    }
+    atomic_init(&draft->references, 1);
+    draft->version = grants->version;
+    draft->enabled = grants->enabled;
+    if (!items_copy(&grants->users, &draft->users) || !items_copy(&grants->roles, &draft->roles)) {
+        grants_release(draft);
+        return NULL;
+    }
+    return draft;
+}
+
+static int switch_set(struct grants *draft, const char *row, size_t bytes)
+{
+    json_t *json = NULL;
+    int enabled = 0;
+    json_int_t version = 0;
+    int error = row != NULL ? row_parse(row, bytes, &json) : GRANTS_DAMAGED;
+    if (error == 0 && json_unpack(json, "{sb sI}", "enabled", &enabled, "version", &version) != 0) {
+        error = GRANTS_DAMAGED;
+    }
+    json_decref(json);
+    if (error == 0) {
+        draft->enabled = enabled != 0;
+        draft->version = (uint64_t)version;
+    }
+    return error;
+}
+
+int grants_draft_set(struct grants *draft, enum grants_kind kind, const char *name, const char *row,
+                     size_t row_bytes)
+{
+    if (kind != GRANTS_ROW_USER && kind != GRANTS_ROW_ROLE) {
+        return kind == GRANTS_ROW_SWITCH ? switch_set(draft, row, row_bytes) : GRANTS_DAMAGED;
+    }
+    struct grants_items *items = kind == GRANTS_ROW_USER ? &draft->users : &draft->roles;
+    if (!array_resize(&items->items, items->n + 1)) {
+        return GRANTS_NO_MEMORY;
+    }
+    struct grants_item **array = items->items;
+    struct grants_item *item = NULL;
+    const int error = row != NULL ? grants_row_read(kind, name, row, row_bytes, &item) : 0;
+    if (error != 0) {
+        return error;
+    }
+    bool found;
+    const size_t i = item_place(items, name, &found);
+    if (found) {
+        row_release(kind, array[i]);
+        memmove(&array[i], &array[i + 1], (--items->n - i) * sizeof(*array));
+    }
+    if (item != NULL) {
+        memmove(&array[i + 1], &array[i], (items->n++ - i) * sizeof(*array));
+        array[i] = item;
+    }
+    return 0;
+}
+
+int grants_draft_end(struct grants *draft)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < draft->users.n; i++) {
+        n += grants_user_at(draft, i)->n_tokens;
+    }
+    draft->tokens = calloc(n + 1, sizeof(*draft->tokens));
+    if (draft->tokens == NULL) {
+        return GRANTS_NO_MEMORY;
+    }
+    for (size_t i = 0; i < draft->users.n; i++) {
+        const struct grants_user *user = grants_user_at(draft, i);
+        for (size_t k = 0; k < user->n_tokens; k++) {
+            draft->tokens[draft->n_tokens++] = (struct grants_token_place){&user->tokens[k], user};
+        }
+    }
+    qsort(draft->tokens, n, sizeof(*draft->tokens), token_order);
+    return 0;
+}
+
+/* Items that have not changed are the same objects. */
+static int items_differences(enum grants_kind kind, const struct grants_items *before,
+                             const struct grants_items *after, grants_row_visit visit,
+                             void *context)
+{
+    int error = 0;
+    for (size_t b = 0, a = 0; (b < before->n || a < after->n) && error == 0;) {
+        const int order = b == before->n  ? 1
+                          : a == after->n ? -1
+                                          : strcmp(before->items[b]->name, after->items[a]->name);
+        if (order < 0) {
+            error = visit(context, kind, before->items[b]->name, NULL);
+        } else if (order > 0 || before->items[b] != after->items[a]) {
+            error = visit(context, kind, after->items[a]->name, after->items[a]->row);
+        }
+        b += order <= 0;
+        a += order >= 0;
+    }
+    return error;
+}
+
+int grants_differences(const struct grants *before, const struct grants *after,
+                       grants_row_visit visit, void *context)
+{
+    int error = items_differences(GRANTS_ROW_ROLE, &before->roles, &after->roles, visit, context);
+    if (error == 0) {
+        error = items_differences(GRANTS_ROW_USER, &before->users, &after->users, visit, context);
+    }
+    if (error != 0 || (before->version == after->version && before->enabled == after->enabled)) {
+        return error;
+    }
+    char row[64];
+    snprintf(row, sizeof(row), "{\"enabled\":%s,\"version\":%" PRIu64 "}",
+             after->enabled ? "true" : "false", after->version);
+    return visit(context, GRANTS_ROW_SWITCH, "", row);
+}

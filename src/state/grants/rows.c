@@ -1,0 +1,234 @@
+/* See rows.h. Rows come from disk and from the network, so everything is checked. */
+#include "state/grants/rows.h"
+
+#include "base/key.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static const char digits[] = "0123456789abcdef";
+
+/* ---- Writing ---- */
+
+static json_t *bytes_write(const unsigned char *bytes, size_t n)
+{
+    char text[2 * GRANTS_BOUND_BYTES_MAX];
+    if (n > GRANTS_BOUND_BYTES_MAX) {
+        return NULL;
+    }
+    for (size_t i = 0; i < n; i++) {
+        text[2 * i] = digits[bytes[i] >> 4];
+        text[2 * i + 1] = digits[bytes[i] & 15];
+    }
+    return json_stringn(n > 0 ? text : "", 2 * n);
+}
+
+json_t *row_grant(const struct grant *grant)
+{
+    return json_pack("{si si so so}", "space", (int)grant->space, "rights", (int)grant->rights,
+                     "from", bytes_write(grant->from, grant->from_len), "to",
+                     bytes_write(grant->to, grant->to_len));
+}
+
+json_t *row_token(const struct grants_token *token)
+{
+    return json_pack("{so ss}", "digest", bytes_write(token->digest, sizeof(token->digest)),
+                     "label", token->label);
+}
+
+/* ---- Reading ---- */
+
+/* False: it is no hexadecimal text of at most bytes_max bytes. */
+static bool bytes_read(const char *text, size_t bytes_max, unsigned char *ret_bytes, size_t *ret_n)
+{
+    const size_t length = strlen(text);
+    if (length % 2 != 0 || length / 2 > bytes_max || strspn(text, digits) != length) {
+        return false;
+    }
+    for (size_t i = 0; i < length / 2; i++) {
+        ret_bytes[i] = (unsigned char)((strchr(digits, text[2 * i]) - digits) << 4 |
+                                       (strchr(digits, text[2 * i + 1]) - digits));
+    }
+    *ret_n = length / 2;
+    return true;
+}
+
+static bool text_read(const char *text, char *ret_text, size_t size)
+{
+    if (text == NULL || strlen(text) >= size) {
+        return false;
+    }
+    memcpy(ret_text, text, strlen(text) + 1);
+    return true;
+}
+
+bool row_token_read(json_t *json, struct grants_token *ret_token)
+{
+    const char *digest, *label;
+    size_t n;
+    return json_unpack(json, "{ss ss}", "digest", &digest, "label", &label) == 0 &&
+           bytes_read(digest, GRANTS_DIGEST_BYTES, ret_token->digest, &n) &&
+           n == GRANTS_DIGEST_BYTES && text_read(label, ret_token->label, sizeof(ret_token->label));
+}
+
+static int names_compare(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+/* FNV-1a. The hash of a password has a random salt, so that this differs each time. */
+static uint64_t password_id(const char *hash)
+{
+    uint64_t id = UINT64_C(0xcbf29ce484222325);
+    for (; *hash != '\0'; hash++) {
+        id = (id ^ (unsigned char)*hash) * UINT64_C(0x100000001b3);
+    }
+    return id;
+}
+
+static int user_read(json_t *json, struct grants_user *user)
+{
+    json_t *roles, *tokens;
+    const char *password;
+    if (json_unpack(json, "{so ss so}", "roles", &roles, "password", &password, "tokens",
+                    &tokens) != 0 ||
+        !json_is_array(roles) || json_array_size(roles) > GRANTS_USER_ROLES_MAX ||
+        !json_is_array(tokens) || json_array_size(tokens) > GRANTS_USER_TOKENS_MAX ||
+        !text_read(password, user->password, sizeof(user->password))) {
+        return GRANTS_DAMAGED;
+    }
+    user->password_id = password_id(password);
+    user->n_roles = json_array_size(roles);
+    user->n_tokens = json_array_size(tokens);
+    user->roles = calloc(user->n_roles + 1, sizeof(*user->roles));
+    user->tokens = calloc(user->n_tokens + 1, sizeof(*user->tokens));
+    if (user->roles == NULL || user->tokens == NULL) {
+        return GRANTS_NO_MEMORY;
+    }
+    bool valid = true;
+    for (size_t i = 0; i < user->n_roles && valid; i++) {
+        valid = text_read(json_string_value(json_array_get(roles, i)), user->roles[i],
+                          sizeof(*user->roles));
+    }
+    for (size_t i = 0; i < user->n_tokens && valid; i++) {
+        valid = row_token_read(json_array_get(tokens, i), &user->tokens[i]);
+    }
+    qsort(user->roles, user->n_roles, sizeof(*user->roles), names_compare);
+    return valid ? 0 : GRANTS_DAMAGED;
+}
+
+bool row_grant_read(json_t *json, unsigned char **room, struct grant *ret_grant)
+{
+    int space, rights;
+    const char *from, *to;
+    struct grant grant = {.from = *room};
+    if (json_unpack(json, "{si si ss ss}", "space", &space, "rights", &rights, "from", &from, "to",
+                    &to) != 0 ||
+        (space != GRANT_KEYS && space != GRANT_SERVICES) || (rights & ~RIGHTS_ON_KEYS) != 0 ||
+        !bytes_read(from, GRANTS_BOUND_BYTES_MAX, *room, &grant.from_len) ||
+        !bytes_read(to, GRANTS_BOUND_BYTES_MAX, *room + grant.from_len, &grant.to_len)) {
+        return false;
+    }
+    grant.space = (enum grant_space)space;
+    grant.rights = (unsigned)rights;
+    grant.to = grant.from + grant.from_len;
+    *room += grant.from_len + grant.to_len;
+    *ret_grant = grant;
+    return grant.to_len == 0 || key_compare(grant.from, grant.from_len, grant.to, grant.to_len) < 0;
+}
+
+static int grant_order(const void *first, const void *second)
+{
+    const struct grant *a = first, *b = second;
+    if (a->space != b->space) {
+        return (int)a->space - (int)b->space;
+    }
+    const int order = key_compare(a->from, a->from_len, b->from, b->from_len);
+    return order != 0 ? order : key_compare(a->to, a->to_len, b->to, b->to_len);
+}
+
+static int role_read(json_t *json, size_t row_bytes, struct grants_role *role)
+{
+    json_t *grants;
+    int rights;
+    if (json_unpack(json, "{si so}", "rights", &rights, "grants", &grants) != 0 ||
+        (rights & ~RIGHTS_ON_CLUSTER) != 0 || !json_is_array(grants) ||
+        json_array_size(grants) > GRANTS_ROLE_GRANTS_MAX) {
+        return GRANTS_DAMAGED;
+    }
+    role->rights = (unsigned)rights;
+    role->n_grants = json_array_size(grants);
+    /* The bounds follow the array. The row has two digits for each of their bytes. */
+    role->grants = malloc(role->n_grants * sizeof(*role->grants) + row_bytes / 2);
+    if (role->grants == NULL) {
+        return GRANTS_NO_MEMORY;
+    }
+    unsigned char *room = (unsigned char *)(role->grants + role->n_grants);
+    for (size_t i = 0; i < role->n_grants; i++) {
+        if (!row_grant_read(json_array_get(grants, i), &room, &role->grants[i])) {
+            return GRANTS_DAMAGED;
+        }
+    }
+    qsort(role->grants, role->n_grants, sizeof(*role->grants), grant_order);
+    return 0;
+}
+
+int row_parse(const char *row, size_t bytes, json_t **ret_json)
+{
+    json_error_t error;
+    json_t *json = json_loadb(row, bytes, 0, &error);
+    if (json == NULL) { /* Some failures of memory leave no text */
+        return error.text[0] == '\0' || json_error_code(&error) == json_error_out_of_memory
+                   ? GRANTS_NO_MEMORY
+                   : GRANTS_DAMAGED;
+    }
+    *ret_json = json;
+    return 0;
+}
+
+int grants_row_read(enum grants_kind kind, const char *name, const char *row, size_t bytes,
+                    struct grants_item **ret_item)
+{
+    json_t *json = NULL;
+    int error =
+        grants_name_valid(name, strlen(name)) ? row_parse(row, bytes, &json) : GRANTS_DAMAGED;
+    if (error != 0) {
+        return error;
+    }
+    const bool is_user = kind == GRANTS_ROW_USER;
+    struct grants_item *item =
+        calloc(1, is_user ? sizeof(struct grants_user) : sizeof(struct grants_role));
+    if (item == NULL) {
+        json_decref(json);
+        return GRANTS_NO_MEMORY;
+    }
+    atomic_init(&item->references, 1);
+    item->name = strdup(name);
+    item->row = strndup(row, bytes);
+    error = item->name == NULL || item->row == NULL ? GRANTS_NO_MEMORY
+            : is_user                               ? user_read(json, (struct grants_user *)item)
+                      : role_read(json, bytes, (struct grants_role *)item);
+    json_decref(json);
+    if (error != 0) {
+        row_release(kind, item);
+        return error;
+    }
+    *ret_item = item;
+    return 0;
+}
+
+void row_release(enum grants_kind kind, struct grants_item *item)
+{
+    if (atomic_fetch_sub_explicit(&item->references, 1, memory_order_acq_rel) != 1) {
+        return;
+    }
+    if (kind == GRANTS_ROW_USER) {
+        free(((struct grants_user *)item)->roles);
+        free(((struct grants_user *)item)->tokens);
+    } else {
+        free(((struct grants_role *)item)->grants);
+    }
+    free(item->name);
+    free(item->row);
+    free(item);
+}

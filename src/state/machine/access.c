@@ -1,0 +1,85 @@
+/* See access.h. */
+#include "state/machine/access.h"
+
+#include "state/grants/change.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define KEY_HEAD_BYTES 2
+
+static int error_of(int grants_error)
+{
+    return grants_error == 0                  ? 0
+           : grants_error == GRANTS_NO_MEMORY ? TIERS_NO_MEMORY
+                                              : TIERS_CORRUPT;
+}
+
+static int row_load(void *context, const struct tiers_row *row)
+{
+    const char *key = row->key;
+    char name[GRANTS_NAME_BYTES_MAX + 1] = "";
+    if (row->key_len < KEY_HEAD_BYTES || row->key_len - KEY_HEAD_BYTES >= sizeof(name) ||
+        row->value == NULL) {
+        return TIERS_CORRUPT;
+    }
+    memcpy(name, key + KEY_HEAD_BYTES, row->key_len - KEY_HEAD_BYTES);
+    return error_of(
+        grants_draft_set(context, (enum grants_kind)key[1], name, row->value, row->value_len));
+}
+
+int access_open(struct access *access, struct store *store)
+{
+    static const char from[] = {STORE_ROW_ACCESS}, to[] = {STORE_ROW_ACCESS + 1};
+    *access = (struct access){
+        .store = store, .grants = grants_draft(grants_empty()), .registry = grants_registry_new()};
+    if (access->grants == NULL || access->registry == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    int error =
+        tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, from, 1, to, 1, row_load, access->grants);
+    error = error == 0 ? error_of(grants_draft_end(access->grants)) : error;
+    if (error == 0) {
+        grants_registry_publish(access->registry, access->grants);
+    }
+    return error;
+}
+
+void access_close(struct access *access)
+{
+    grants_release(access->grants);
+    grants_registry_free(access->registry);
+}
+
+static int row_store(void *context, enum grants_kind kind, const char *name, const char *row)
+{
+    char key[KEY_HEAD_BYTES + GRANTS_NAME_BYTES_MAX + 1];
+    const size_t n = (size_t)snprintf(key, sizeof(key), "%c%c%s", STORE_ROW_ACCESS, kind, name);
+    return row != NULL ? store_row_put(context, key, n, row, strlen(row))
+                       : store_row_delete(context, key, n);
+}
+
+int access_apply(struct access *access, struct command_view command,
+                 struct state_result *ret_result)
+{
+    struct command_op op = {0};
+    for (size_t i = 0; i < command.n_ops; i++) { /* The change is the last one */
+        command_view_next(&command, &op);
+    }
+    struct grants *after;
+    access->store->entry_work += access->grants->users.n / 4; /* A change copies all of them */
+    const int refusal = grants_change_apply(access->grants, op.value, op.value_len, &after);
+    if (refusal == GRANTS_NO_MEMORY) {
+        return TIERS_NO_MEMORY;
+    }
+    if (refusal != GRANTS_ACCEPTED) {
+        ret_result->status = STATE_REFUSED;
+        ret_result->present = (uint64_t)refusal;
+        return 0;
+    }
+    const int error = grants_differences(access->grants, after, row_store, access->store);
+    grants_release(access->grants);
+    access->grants = after;
+    grants_registry_publish(access->registry, after);
+    return error;
+}

@@ -1,0 +1,759 @@
+/* Applies committed entries to the engine. Raft loop only.
+ *
+ * An entry is checked to its last byte before its group begins, so a damaged entry changes nothing.
+ * After that only the engine can fail, which is fatal. The group then stays open, and an open group
+ * never becomes durable.
+ *
+ * The result depends only on the state and the entry: not on a clock, on random numbers, or on the
+ * tier of a key. A command that changes nothing takes no revision. At cluster version 0, where nodes of
+ * release 0.1 apply the same entries, every write takes one. */
+#include "state/command/codec.h"
+#include "state/command/compression.h"
+#include "state/command/request.h"
+#include "state/machine/access.h"
+#include "state/machine/cluster.h"
+#include "state/machine/effects.h"
+#include "state/machine/lease.h"
+#include "state/machine/names.h"
+#include "state/machine/once.h"
+#include "state/machine/preload.h"
+#include "state/machine/state.h"
+#include "state/machine/store.h"
+#include "state/machine/txn.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define CLUSTER_VERSION_KEY "level"
+#define COMPACTED_KEY       "compacted"
+/* Revisions that a reset of the cluster leaves out if it names none, as those of release 0.2 */
+#define RESET_BUMP        1000000
+#define VERSION_OF_LIMITS 2
+#define VERSION_OF_KEEP   2
+/* Before it, a member may need a state transfer, or a downgrade, without compressed values. */
+#define VERSION_OF_COMPRESSION 2
+/* The same for the warm tier's sorted runs. */
+#define VERSION_OF_RUNS 3
+
+struct state {
+    struct store store;
+    struct command_decompressor *decompressor;
+    uint64_t cluster_version;
+    uint64_t compacted;    /* See COMMAND_COMPACT */
+    uint64_t index;        /* Of the current entry */
+    uint64_t skipped_last; /* Of the current COMMAND_CLUSTER_RESET */
+    bool is_applying;      /* An entry: hooks must not call what needs the state between entries */
+    bool members_changed;  /* The current entry has changed the cluster */
+    bool is_repeated;      /* The current command has got the result of an earlier one */
+    struct cluster cluster;
+    struct access access;
+    struct names names;
+    struct once once;
+    struct effects effects;
+    struct state_hooks hooks;
+    struct preload preload; /* For entries up to `preloaded` */
+    uint64_t preloaded;
+    /* That entry, if it is still decoded; else NULL. So most entries are decompressed once */
+    const void *decoded_entry;
+    struct command_entry_view decoded;
+    struct preload leases;      /* For state_leases_preload */
+    uint64_t leases_id;         /* For which it was begun, if it has ranges */
+    struct preload expiring;    /* For state_expiring */
+    uint64_t expiring_until_ms; /* The time for which it was begun; 0: it was not */
+    struct preload readers[STATE_READERS];
+};
+
+/* ---- Open and close ---- */
+
+static bool row_has_key(const struct tiers_row *row, const char *key)
+{
+    return row->key_len == strlen(key) && memcmp(row->key, key, row->key_len) == 0;
+}
+
+static int row_load(void *context, const struct tiers_row *row)
+{
+    struct state *state = context;
+    bool is_cluster_version = row_has_key(row, CLUSTER_VERSION_KEY);
+    if (is_cluster_version || row_has_key(row, COMPACTED_KEY)) {
+        if (row->value_len != COMMAND_ID_BYTES || row->value == NULL) {
+            return TIERS_CORRUPT;
+        }
+        uint64_t number = command_id_decode(row->value);
+        *(is_cluster_version ? &state->cluster_version : &state->compacted) = number;
+        return is_cluster_version && number > COMMAND_CLUSTER_VERSION_NOW ? TIERS_VERSION : 0;
+    }
+    if (store_load(&state->store, row)) {
+        return 0;
+    }
+    return cluster_load(&state->cluster, row->key, row->key_len, row->value, row->value_len);
+}
+
+static void cluster_version_follow(struct state *state)
+{
+    state->store.has_limits = state->cluster_version >= VERSION_OF_LIMITS;
+    state->once.is_strict = state->cluster_version >= COMMAND_VERSION_OF_STRICT_IDS;
+    state->effects.with_expiry = state->cluster_version >= VERSION_OF_KEEP;
+    if (state->cluster_version >= VERSION_OF_RUNS) {
+        tiers_runs_begin(state->store.tiers);
+    } else if (state->cluster_version >= VERSION_OF_COMPRESSION) {
+        tiers_compression_begin(state->store.tiers);
+    }
+}
+
+int state_open(struct tiers *tiers, struct state **ret_state)
+{
+    struct state *state = calloc(1, sizeof(*state));
+    if (state == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    state->decompressor = command_decompressor_new();
+    struct tiers_position position;
+    tiers_position_applied(tiers, &position);
+    state->store = (struct store){.tiers = tiers, .revision = position.revision};
+    int error = state->decompressor != NULL
+                    ? tiers_scan(tiers, TIERS_SPACE_SYSTEM, "a", 1, NULL, 0, row_load, state)
+                    : TIERS_NO_MEMORY;
+    cluster_version_follow(state);
+    error = error == 0 ? preload_open(&state->preload, &state->store) : error;
+    error = error == 0 ? preload_open(&state->leases, &state->store) : error;
+    error = error == 0 ? preload_open(&state->expiring, &state->store) : error;
+    for (size_t i = 0; i < STATE_READERS && error == 0; i++) {
+        error = preload_open(&state->readers[i], &state->store);
+    }
+    error = error == 0 ? once_load(&state->once, &state->store) : error;
+    error = error == 0 ? access_open(&state->access, &state->store) : error;
+    if (error == 0) {
+        error = names_open(&state->names, &state->store, &state->hooks, &state->cluster.members);
+    }
+    if (error != 0) {
+        state_close(state);
+        return error;
+    }
+    *ret_state = state;
+    return 0;
+}
+
+void state_close(struct state *state)
+{
+    preload_close(&state->preload);
+    preload_close(&state->leases);
+    preload_close(&state->expiring);
+    for (size_t i = 0; i < STATE_READERS; i++) {
+        preload_close(&state->readers[i]);
+    }
+    effects_free(&state->effects);
+    access_close(&state->access);
+    names_close(&state->names);
+    once_free(&state->once);
+    command_decompressor_free(state->decompressor);
+    free(state);
+}
+
+static void compacted_tell(const struct state *state)
+{
+    if (state->hooks.compacted != NULL) {
+        state->hooks.compacted(state->hooks.context, state->compacted);
+    }
+}
+
+void state_hooks_set(struct state *state, const struct state_hooks *hooks)
+{
+    state->hooks = *hooks;
+    effects_want(&state->effects, state->store.tiers, hooks);
+    compacted_tell(state);
+}
+
+struct naming_registry *state_naming(const struct state *state)
+{
+    return state->names.registry;
+}
+
+struct grants_registry *state_grants(const struct state *state)
+{
+    return state->access.registry;
+}
+
+uint64_t state_grants_version(const struct state *state)
+{
+    return state->access.grants->version;
+}
+
+unsigned state_cluster_version(const struct state *state)
+{
+    return (unsigned)state->cluster_version;
+}
+
+const struct state_clock *state_clock(const struct state *state)
+{
+    return &state->store.clock;
+}
+
+size_t state_members_max(const struct state *state)
+{
+    return state->cluster_version == 0 ? 16 : STATE_MEMBERS_MAX;
+}
+
+const struct command_member *state_members(const struct state *state, size_t *ret_n)
+{
+    *ret_n = state->cluster.members.n;
+    return state->cluster.members.rows;
+}
+
+const struct command_member *state_member_find(const struct state *state, uint64_t raft_id)
+{
+    return member_table_find(&state->cluster.members, raft_id);
+}
+
+uint64_t state_cluster_id(const struct state *state)
+{
+    return state->cluster.id;
+}
+
+uint64_t state_cluster_id_before(const struct state *state)
+{
+    return state->cluster.id_before;
+}
+
+/* ---- Single commands ---- */
+
+/* Announces the keys of the command's next operations, from the i-th on. */
+static void prefetch_ops(const struct state *state, struct command_view command, size_t i)
+{
+    struct tiers_key keys[TIERS_PREFETCH_MAX];
+    size_t n = 0;
+    for (; n < TIERS_PREFETCH_MAX && i + n < command.n_ops; n++) {
+        struct command_op op;
+        command_view_next(&command, &op);
+        keys[n] = (struct tiers_key){.bytes = op.key, .len = op.key_len};
+    }
+    tiers_prefetch(state->store.tiers, TIERS_SPACE_USER, keys, n);
+}
+
+/* Announces the keys of the entry's next commands, from the i-th on, if they write one key each. */
+static void prefetch_commands(const struct state *state, struct command_entry_view entry, size_t i)
+{
+    struct tiers_key keys[TIERS_PREFETCH_MAX];
+    size_t n = 0;
+    for (size_t end = i + TIERS_PREFETCH_MAX; i < entry.count && i < end; i++) {
+        struct command_view command;
+        struct command_op op;
+        command_entry_view_next(&entry, &command);
+        if ((command.type != COMMAND_WRITE && command.type != COMMAND_TXN) || command.n_ops > 4) {
+            continue;
+        }
+        for (size_t k = 0; k < command.n_ops; k++) { /* The last operation is a change */
+            command_view_next(&command, &op);
+        }
+        keys[n++] = (struct tiers_key){.bytes = op.key, .len = op.key_len};
+    }
+    tiers_prefetch(state->store.tiers, TIERS_SPACE_USER, keys, n);
+}
+
+static int apply_write(struct state *state, struct command_view *command)
+{
+    struct store *store = &state->store;
+    if (state->cluster_version == 0) {
+        (void)store_revision(store);
+    }
+    for (size_t i = 0; i < command->n_ops; i++) {
+        struct command_op op;
+        if (command->n_ops > 1 && i % TIERS_PREFETCH_MAX == 0) {
+            prefetch_ops(state, *command, i);
+        }
+        command_view_next(command, &op);
+        bool existed;
+        int error = op.type == COMMAND_OP_PUT ? txn_put_plain(store, &op)
+                                              : store_delete(store, op.key, op.key_len, &existed);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return 0;
+}
+
+static int apply_lease(struct state *state, struct command_view command, int *ret_status)
+{
+    struct state_lease lease = {0};
+    int error = 0;
+    for (size_t i = 0; i < command.n_ops && error == 0; i++) {
+        struct command_op op;
+        command_view_next(&command, &op);
+        if (op.type == COMMAND_OP_REQUEST) {
+            continue;
+        }
+        if (command.type == COMMAND_LEASE_SET) {
+            error = lease_set(&state->store, &op, &lease, ret_status);
+        } else if (command.type == COMMAND_LEASE_LEFT) {
+            error = lease_left(&state->store, &op, &lease, ret_status);
+        } else {
+            error = lease_end(&state->store, command_id_decode(op.key), &lease, ret_status);
+        }
+        if (error == 0 && (*ret_status == 0 || *ret_status == STATE_MORE) &&
+            state->hooks.lease != NULL) {
+            state->hooks.lease(state->hooks.context, &lease);
+        }
+        if (error == 0 && *ret_status == 0) {
+            error = names_lease_changed(&state->names, &lease);
+        }
+    }
+    return error;
+}
+
+static int apply_new(struct state *state, const struct command_view *command,
+                     struct state_result *ret_result)
+{
+    if (command->type == COMMAND_TXN) {
+        return txn_apply(&state->store, *command, ret_result);
+    }
+    if (command->type != COMMAND_LEASE_SET && store_entry_is_full(&state->store)) {
+        ret_result->status = STATE_POSTPONED;
+        return 0;
+    }
+    return command->type == COMMAND_NAMING  ? names_apply(&state->names, *command, ret_result)
+           : command->type == COMMAND_GRANT ? access_apply(&state->access, *command, ret_result)
+                                            : apply_lease(state, *command, &ret_result->status);
+}
+
+/* A repetition of a client's request needs these to give the first answer. */
+static void marks_add(const struct state *state, enum command_type type,
+                      struct state_result *result)
+{
+    const struct grants *grants = state->access.grants;
+    result->refused_at = COMMAND_KEPT | (state->store.taken ? COMMAND_CHANGED : 0);
+    result->present = type == COMMAND_GRANT ? 2 * grants->version + grants->enabled : 0;
+}
+
+static int apply_once(struct state *state, const struct command_view *command,
+                      struct state_result *ret_result)
+{
+    assert(!state->store.taken);
+    struct command_view rest = *command;
+    struct command_op first;
+    command_view_next(&rest, &first);
+    const bool has_id = first.type == COMMAND_OP_REQUEST;
+    bool is_new = true;
+    int error =
+        has_id ? once_check(&state->once, &state->store, state->index, command, ret_result, &is_new)
+               : 0;
+    if (error != 0 || !is_new) {
+        state->is_repeated = true;
+        return error;
+    }
+    error = apply_new(state, command, ret_result);
+    ret_result->revision = state->store.revision;
+    if (error != 0 || !has_id || ret_result->status == STATE_POSTPONED) {
+        return error;
+    }
+    if (ret_result->status == 0 && first.flags == 0 && state->once.is_strict) {
+        marks_add(state, command->type, ret_result);
+    }
+    return once_save(&state->once, state->index, command, ret_result);
+}
+
+/* The cluster goes on without writes that its other members had. Clients may know their revisions. If they
+ * were given again, a watch after such a revision would miss changes, and an old ETag could match. */
+static void reset_bump_revision(struct state *state)
+{
+    const uint64_t fixed = state->cluster_version > 0 ? state->store.revision + RESET_BUMP : 0;
+    tiers_revision_skip(state->store.tiers, state->skipped_last != 0 ? state->skipped_last : fixed);
+    state->effects.changes_lost = true;
+}
+
+bool state_revision_is_lost(struct state *state, uint64_t revision, uint64_t *ret_oldest)
+{
+    assert(!state->is_applying);
+    struct tiers *tiers = state->store.tiers;
+    struct tiers_meta before, now;
+    if (state->cluster.id_before == 0 ||
+        tiers_lookup_meta(tiers, TIERS_SPACE_SYSTEM, CLUSTER_KEY_BEFORE, strlen(CLUSTER_KEY_BEFORE),
+                          &before) != 0 ||
+        tiers_lookup_meta(tiers, TIERS_SPACE_SYSTEM, CLUSTER_KEY, strlen(CLUSTER_KEY), &now) != 0 ||
+        revision < before.mod_revision || revision + 1 >= now.mod_revision) {
+        return false;
+    }
+    *ret_oldest = now.mod_revision;
+    return true;
+}
+
+static int cluster_change(void *context, const char *key, const void *value, size_t bytes)
+{
+    struct state *state = context;
+    struct store *store = &state->store;
+    state->members_changed = true;
+    store_command(store); /* Each of these changes takes a revision */
+    (void)store_revision(store);
+    int error = value != NULL ? store_row_put(store, key, strlen(key), value, bytes)
+                              : store_row_delete(store, key, strlen(key));
+    if (strcmp(key, CLUSTER_KEY_BEFORE) == 0) {
+        reset_bump_revision(state);
+    } else if (strcmp(key, CLUSTER_KEY) == 0) {
+        naming_registry_forget(state->names.registry, store->revision);
+    }
+    return error;
+}
+
+static uint64_t flags_of(struct command_view command)
+{
+    struct command_op op;
+    command_view_next(&command, &op);
+    return op.flags;
+}
+
+static int apply_cluster_version(struct state *state, struct command_view *command)
+{
+    struct command_op op;
+    command_view_next(command, &op);
+    uint64_t cluster_version = command_id_decode(op.key);
+    if (cluster_version <= state->cluster_version) {
+        return 0;
+    }
+    if (cluster_version > COMMAND_CLUSTER_VERSION_NOW) {
+        return TIERS_VERSION;
+    }
+    state->cluster_version = cluster_version;
+    cluster_version_follow(state);
+    state->members_changed = true;
+    return store_row_put(&state->store, CLUSTER_VERSION_KEY, strlen(CLUSTER_VERSION_KEY), op.key,
+                         op.key_len);
+}
+
+static int apply_compact(struct state *state, struct command_view *command, int *ret_status)
+{
+    struct command_op op;
+    command_view_next(command, &op);
+    uint64_t revision = command_id_decode(op.key);
+    if (revision <= state->compacted || revision > state->store.revision) {
+        *ret_status = STATE_REFUSED;
+        return 0;
+    }
+    state->compacted = revision;
+    compacted_tell(state);
+    return store_row_put(&state->store, COMPACTED_KEY, strlen(COMPACTED_KEY), op.key, op.key_len);
+}
+
+static int apply_clock(struct state *state, struct command_view *command)
+{
+    struct command_op op;
+    command_view_next(command, &op);
+    const struct state_clock clock = {.time_ms = op.flags,
+                                      .unix_ahead_ms = (int64_t)(command->time_ms - op.flags),
+                                      .machine = command_id_decode(op.key),
+                                      .machine_ms = op.expires_ms};
+    return store_clock_put(&state->store, &clock);
+}
+
+static int apply_command(struct state *state, struct command_view *command,
+                         struct state_result *ret_result)
+{
+    *ret_result = (struct state_result){0};
+    state->is_repeated = false;
+    store_command(&state->store);
+    state->store.time_ms = store_time(&state->store, command->time_ms);
+    if (command->type > COMMAND_CLUSTER_VERSION && state->cluster_version == 0) {
+        ret_result->status = STATE_TOO_EARLY;
+        ret_result->revision = state->store.revision;
+        return 0;
+    }
+    int error = 0;
+    switch (command->type) {
+    case COMMAND_WRITE:
+        error = apply_write(state, command);
+        break;
+    case COMMAND_GRANT:
+    case COMMAND_NAMING:
+    case COMMAND_LEASE_SET:
+    case COMMAND_LEASE_END:
+    case COMMAND_TXN: /* A repeated one has the revision of the first */
+        return apply_once(state, command, ret_result);
+    case COMMAND_LEASE_LEFT:
+        error = apply_lease(state, *command, &ret_result->status);
+        break;
+    case COMMAND_EXPIRE:
+        error = lease_expire(&state->store, command);
+        break;
+    case COMMAND_COMPACT:
+        error = apply_compact(state, command, &ret_result->status);
+        break;
+    case COMMAND_CLOCK:
+        error = apply_clock(state, command);
+        break;
+    case COMMAND_CLUSTER_VERSION:
+        error = apply_cluster_version(state, command);
+        break;
+    case COMMAND_MEMBER_SET:
+    case COMMAND_MEMBER_REMOVE:
+    case COMMAND_CLUSTER_INIT:
+    case COMMAND_CLUSTER_RESET:
+        state->skipped_last = flags_of(*command);
+        state->cluster.members_max = state_members_max(state);
+        error = cluster_apply(&state->cluster, command, cluster_change, state, &ret_result->status);
+        error = error == 0 ? names_members_changed(&state->names, &state->cluster.members) : error;
+        break;
+    }
+    ret_result->revision = state->store.revision;
+    return error;
+}
+
+/* ---- Entries ---- */
+
+/* Checks the members' JSON texts, which the codec does not read. */
+static int check_members(struct command_entry_view entry)
+{
+    for (size_t i = 0; i < entry.count; i++) {
+        struct command_view command;
+        command_entry_view_next(&entry, &command);
+        if (command.type != COMMAND_MEMBER_SET) {
+            continue;
+        }
+        struct command_op op;
+        command_view_next(&command, &op);
+        struct command_member member;
+        int error =
+            command_member_decode(command_id_decode(op.key), op.value, op.value_len, &member);
+        if (error != 0) {
+            return error;
+        }
+    }
+    return 0;
+}
+
+/* The view is valid until the next call. */
+static int entry_decode(struct state *state, const void *entry, size_t bytes,
+                        struct command_entry_view *ret_view)
+{
+    state->decoded_entry = NULL;
+    int error = command_entry_decompress(state->decompressor, entry, bytes, &entry, &bytes);
+    return error == 0 ? command_entry_decode(entry, bytes, ret_view) : error;
+}
+
+bool state_preload_run(struct state *state)
+{
+    assert(!state->is_applying);
+    return preload_run(&state->preload);
+}
+
+uint64_t state_preloaded(const struct state *state)
+{
+    return state->preloaded;
+}
+
+bool state_preload_entry(struct state *state, uint64_t index, const void *entry, size_t bytes)
+{
+    assert(!state->is_applying);
+    state->preloaded = index;
+    state->decoded_entry = NULL;
+    if (entry == NULL || entry_decode(state, entry, bytes, &state->decoded) != 0) {
+        return false;
+    }
+    state->decoded_entry = entry;
+    return preload_entry(&state->preload, &state->names, index, state->decoded);
+}
+
+uint64_t state_preload_progress(const struct state *state)
+{
+    uint64_t progress = tiers_preload_progress(state->preload.engine) +
+                        tiers_preload_progress(state->leases.engine) +
+                        tiers_preload_progress(state->expiring.engine);
+    for (size_t i = 0; i < STATE_READERS; i++) {
+        progress += tiers_preload_progress(state->readers[i].engine);
+    }
+    return progress;
+}
+
+bool state_ranges_preload(struct state *state, enum state_reader reader,
+                          void (*announce)(void *context, struct tiers_preload *preload),
+                          void *context)
+{
+    struct preload *preload = &state->readers[reader];
+    /* The first time, the engine may only find out that pages are missing. */
+    for (int i = 0; i < 2 && !preload->has_ranges; i++) {
+        preload->has_ranges = tiers_preload_is_needed(preload->engine);
+        announce(context, preload->engine);
+    }
+    if (!preload_run(preload)) {
+        return false;
+    }
+    preload_clear(preload);
+    return true;
+}
+
+static void group_end(struct state *state, uint64_t index)
+{
+    tiers_apply_end(state->store.tiers);
+    if (index == state->preloaded && preload_run(&state->preload)) {
+        preload_clear(&state->preload);
+    }
+}
+
+bool state_entry_member(struct state *state, const void *entry, size_t bytes, uint64_t raft_id,
+                        struct command_member *ret_member)
+{
+    assert(!state->is_applying);
+    struct command_entry_view view;
+    bool found = false;
+    if (entry_decode(state, entry, bytes, &view) != 0) {
+        return false;
+    }
+    for (size_t i = 0; i < view.count; i++) {
+        struct command_view command;
+        command_entry_view_next(&view, &command);
+        if (command.type != COMMAND_MEMBER_SET) {
+            continue;
+        }
+        struct command_op op;
+        command_view_next(&command, &op);
+        found = (command_id_decode(op.key) == raft_id &&
+                 command_member_decode(raft_id, op.value, op.value_len, ret_member) == 0) ||
+                found;
+    }
+    return found;
+}
+
+/* Applies the commands of an open group. */
+static int apply_commands(struct state *state, struct command_entry_view view,
+                          struct state_result *results, size_t n_results)
+{
+    int error = 0;
+    for (size_t i = 0; i < view.count && error == 0; i++) {
+        struct command_view command;
+        if (view.count > 1 && i % TIERS_PREFETCH_MAX == 0) {
+            prefetch_commands(state, view, i);
+        }
+        command_entry_view_next(&view, &command);
+        effects_command(&state->effects, i, store_time(&state->store, command.time_ms));
+        const struct command_view whole = command;
+        struct state_result result;
+        error = apply_command(state, &command, &result);
+        if (state->hooks.carried_out != NULL && error == 0 && result.status == 0 &&
+            !state->is_repeated) {
+            state->hooks.carried_out(state->hooks.context, state->index, (uint32_t)i, &whole,
+                                     result.revision);
+        }
+        assert(error != 0 || result.status != STATE_POSTPONED ||
+               !state->store.taken); /* It comes again */
+        effects_order(&state->effects, command.type);
+        if (error == 0 && results != NULL && i < n_results) {
+            results[i] = result;
+        } else {
+            free(result.counts);
+        }
+    }
+    return error != 0 ? error : once_end(&state->once, &state->store, state->index);
+}
+
+int state_apply_entry(struct state *state, uint64_t index, const void *entry, size_t bytes,
+                      struct state_result *results, size_t n_results,
+                      struct state_effects *ret_effects)
+{
+    assert(!state->is_applying);
+    struct command_entry_view view = state->decoded;
+    const bool is_decoded =
+        entry != NULL && entry == state->decoded_entry && index == state->preloaded;
+    int error = is_decoded ? 0 : entry_decode(state, entry, bytes, &view);
+    if (error == 0) {
+        error = check_members(view);
+    }
+    if (error != 0) {
+        return error;
+    }
+
+    state->members_changed = false;
+    state->index = index;
+    store_entry(&state->store);
+    names_begin(&state->names, index);
+    effects_begin(&state->effects, view);
+    if (state->effects.needed && state->hooks.outcome_due != NULL) {
+        state->hooks.outcome_due(state->hooks.context, index);
+    }
+    tiers_apply_begin(state->store.tiers, index);
+    state->is_applying = true;
+    error = apply_commands(state, view, results, n_results);
+    state->is_applying = false;
+    if (error != 0) {
+        return error;
+    }
+    group_end(state, index);
+    effects_end(&state->effects, state->store.revision, ret_effects);
+    ret_effects->members_changed = state->members_changed;
+    return names_publish(&state->names);
+}
+
+void state_effects_release(struct state *state)
+{
+    assert(!state->is_applying);
+    effects_release(&state->effects);
+}
+
+int state_apply_empty(struct state *state, uint64_t index)
+{
+    assert(!state->is_applying);
+    tiers_apply_begin(state->store.tiers, index);
+    group_end(state, index);
+    return 0;
+}
+
+/* ---- Leases ---- */
+
+int state_leases(struct state *state, state_lease_visit visit, void *context)
+{
+    assert(!state->is_applying);
+    return lease_each(&state->store, visit, context);
+}
+
+int state_lease_find(struct state *state, uint64_t lease, state_lease_visit visit, void *context)
+{
+    assert(!state->is_applying);
+    unsigned char text[COMMAND_LEASE_TEXT_MAX];
+    struct state_lease found;
+    int error = lease_get(&state->store, lease, &found, text);
+    return error == 0 ? visit(context, &found) : error;
+}
+
+int state_lease_keys(struct state *state, uint64_t lease, state_key_visit visit, void *context)
+{
+    assert(!state->is_applying);
+    return lease_keys(&state->store, lease, visit, context);
+}
+
+uint64_t state_expires_first_ms(const struct state *state)
+{
+    return state->store.expires_first_ms;
+}
+
+bool state_leases_preload(struct state *state, uint64_t lease, size_t keys_max)
+{
+    if (preload_run(&state->leases) && (!state->leases.has_ranges || state->leases_id != lease)) {
+        preload_clear(&state->leases);
+        preload_leases(&state->leases, lease, keys_max);
+        state->leases_id = lease;
+    }
+    if (state->leases_id != lease || !preload_run(&state->leases)) {
+        return false;
+    }
+    preload_clear(&state->leases);
+    return true;
+}
+
+bool state_expiring_preload(struct state *state, uint64_t *until_ms, size_t n_max)
+{
+    assert(!state->is_applying);
+    if (state->expiring_until_ms == 0) {
+        state->expiring_until_ms = *until_ms;
+        preload_expiring(&state->expiring, *until_ms, n_max);
+    }
+    *until_ms = *until_ms < state->expiring_until_ms ? *until_ms : state->expiring_until_ms;
+    return preload_run(&state->expiring);
+}
+
+int state_expiring(struct state *state, uint64_t until_ms, size_t n_max, state_expiring_visit visit,
+                   void *context)
+{
+    assert(!state->is_applying);
+    int error = lease_expiring(&state->store, until_ms, n_max, visit, context);
+    if (preload_run(&state->expiring)) {
+        preload_clear(&state->expiring);
+        state->expiring_until_ms = 0;
+    }
+    return error;
+}

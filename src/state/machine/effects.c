@@ -1,0 +1,143 @@
+/* See effects.h. */
+#include "state/machine/effects.h"
+
+#include "base/array.h"
+#include "base/key.h"
+#include "tiers/replaced.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* A larger buffer is not kept for the next entry: one large delete must not hold memory for ever. */
+#define OUTCOME_KEPT_BYTES_MAX (1u << 20)
+#define FORMERS_BYTES_MAX      (256u << 10)
+
+static void change_keep(struct effects *effects, const struct tiers_record *record)
+{
+    if (!array_reserve(&effects->changes, &effects->capacity, effects->n_changes + 1)) {
+        effects->changes_lost = true;
+        return;
+    }
+    tiers_record_retain(record);
+    effects->changes[effects->n_changes++] = record;
+}
+
+static void changed(void *context, const struct tiers_record *record)
+{
+    struct effects *effects = context;
+    if (record->space != TIERS_SPACE_USER) {
+        return;
+    }
+    if (effects->needed) {
+        outcome_add(&effects->outcome, effects->command, record, effects->with_expiry);
+    } else if (effects->wanted.outcomes) {
+        outcome_add_put(&effects->outcome, tiers_record_meta(record), tiers_record_claims(record));
+    }
+    if (effects->wanted.changes) {
+        change_keep(effects, record);
+    }
+    if (effects->wanted.key_changed != NULL) {
+        effects->wanted.key_changed(effects->wanted.context, record, effects->time_ms);
+    }
+}
+
+static void former_keep(void *context, const struct tiers_record *record)
+{
+    struct effects *effects = context;
+    if (effects->n_formers < EFFECTS_FORMERS_MAX &&
+        effects->formers_bytes + record->charge <= FORMERS_BYTES_MAX) {
+        tiers_record_retain(record);
+        effects->formers[effects->n_formers++] = record;
+        effects->formers_bytes += record->charge;
+    }
+}
+
+static void changes_release(struct effects *effects)
+{
+    for (size_t i = 0; i < effects->n_changes; i++) {
+        tiers_record_release(effects->changes[i]);
+    }
+    for (size_t i = 0; i < effects->n_formers; i++) {
+        tiers_record_release(effects->formers[i]);
+    }
+    effects->n_changes = effects->n_formers = effects->formers_bytes = 0;
+    effects->changes_lost = false;
+}
+
+void effects_want(struct effects *effects, struct tiers *tiers, const struct state_hooks *wanted)
+{
+    effects->tiers = tiers;
+    effects->wanted = *wanted;
+    tiers_apply_observe_former(tiers, wanted->formers ? former_keep : NULL, effects);
+}
+
+void effects_free(struct effects *effects)
+{
+    if (effects->observes) {
+        tiers_apply_observe(effects->tiers, NULL, NULL);
+    }
+    if (effects->wanted.formers) {
+        tiers_apply_observe_former(effects->tiers, NULL, NULL);
+    }
+    changes_release(effects);
+    free(effects->changes);
+    free(effects->outcome.bytes);
+}
+
+void effects_release(struct effects *effects)
+{
+    changes_release(effects);
+    if (effects->outcome.capacity > OUTCOME_KEPT_BYTES_MAX) {
+        free(effects->outcome.bytes);
+        effects->outcome = (struct outcome){0};
+    }
+}
+
+void effects_begin(struct effects *effects, struct command_entry_view entry)
+{
+    effects_release(effects);
+    effects->needed = effects->wanted.outcomes && outcome_is_needed(entry);
+    if (effects->wanted.outcomes) {
+        outcome_begin(&effects->outcome);
+    }
+    bool observe =
+        effects->wanted.outcomes || effects->wanted.changes || effects->wanted.key_changed != NULL;
+    if (observe != effects->observes) {
+        effects->observes = observe;
+        tiers_apply_observe(effects->tiers, observe ? changed : NULL, effects);
+    }
+}
+
+static int records_compare(const void *a, const void *b)
+{
+    const struct tiers_record *x = *(const struct tiers_record *const *)a;
+    const struct tiers_record *y = *(const struct tiers_record *const *)b;
+    return key_compare(tiers_record_key(x), x->key_len, tiers_record_key(y), y->key_len);
+}
+
+/* No operation names the keys that end with a lease, so they come in their own order. */
+void effects_order(struct effects *effects, enum command_type type)
+{
+    assert(effects->n_before <= effects->n_changes);
+    size_t n = effects->n_changes - effects->n_before;
+    if (n > 1 && (type == COMMAND_LEASE_END || type == COMMAND_NAMING)) {
+        qsort(effects->changes + effects->n_before, n, sizeof(*effects->changes), records_compare);
+    }
+}
+
+void effects_end(struct effects *effects, uint64_t revision, struct state_effects *ret_effects)
+{
+    *ret_effects = (struct state_effects){.revision = revision,
+                                          .changes = effects->changes,
+                                          .n_changes = effects->n_changes,
+                                          .changes_lost = effects->changes_lost,
+                                          .formers = effects->formers,
+                                          .n_formers = effects->n_formers};
+    if (effects->wanted.outcomes) {
+        ret_effects->outcome_needed = effects->needed;
+        ret_effects->outcome =
+            outcome_end(&effects->outcome, revision) ? effects->outcome.bytes : NULL;
+        ret_effects->outcome_bytes = effects->outcome.n;
+    }
+}

@@ -1,0 +1,375 @@
+/* See lease.h. */
+#include "state/machine/lease.h"
+
+#include "base/bytes.h"
+#include "state/machine/session.h"
+
+#include <assert.h>
+#include <string.h>
+
+/* u64 ttl_ms, u64 left_ms, u64 enum command_lease; little-endian. */
+#define ROW_BYTES 24
+
+struct row_key {
+    unsigned char bytes[1 + sizeof(uint64_t)];
+};
+
+/* The key of a lease's row, or what the rows of its keys begin with. */
+static struct row_key row_key(enum store_row row, uint64_t number)
+{
+    struct row_key key = {{(unsigned char)row}};
+    big_endian_put(key.bytes + 1, number, 8);
+    return key;
+}
+
+static uint64_t row_number(const void *key)
+{
+    return big_endian_get((const char *)key + 1, 8);
+}
+
+/* Calls `visit` for the rows with numbers from `first` on and before `end`; end 0: there is none. */
+static int rows_scan(struct store *store, enum store_row row, uint64_t first, uint64_t end,
+                     int (*visit)(void *context, const struct tiers_row *row), void *context)
+{
+    struct row_key from = row_key(row, first);
+    struct row_key to = row_key(end != 0 ? row : (enum store_row)(row + 1), end);
+    return tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, from.bytes, sizeof(from.bytes), to.bytes,
+                      end != 0 ? sizeof(to.bytes) : 1, visit, context);
+}
+
+/* ---- Leases ---- */
+
+static void kind_read(uint64_t kind, struct state_lease *lease)
+{
+    lease->deletes = (kind & COMMAND_LEASE_DELETES) != 0;
+    lease->is_session = (kind & COMMAND_LEASE_SESSION) != 0;
+    lease->delay_ms = kind >> COMMAND_LEASE_DELAY_SHIFT;
+}
+
+static uint64_t kind_of(const struct state_lease *lease)
+{
+    return (lease->deletes ? COMMAND_LEASE_DELETES : 0u) |
+           (lease->is_session ? COMMAND_LEASE_SESSION : 0u) |
+           lease->delay_ms << COMMAND_LEASE_DELAY_SHIFT;
+}
+
+static int lease_read(const struct tiers_row *row, struct state_lease *ret_lease)
+{
+    const unsigned char *value = row->value;
+    if (row->key_len != sizeof(struct row_key) || row->value_len < ROW_BYTES || value == NULL) {
+        return TIERS_CORRUPT;
+    }
+    *ret_lease = (struct state_lease){.id = row_number(row->key),
+                                      .ttl_ms = little_endian_get(value, 8),
+                                      .left_ms = little_endian_get(value + 8, 8),
+                                      .text = value + ROW_BYTES,
+                                      .text_len = row->value_len - ROW_BYTES};
+    kind_read(little_endian_get(value + 16, 8), ret_lease);
+    return 0;
+}
+
+static int row_write(struct store *store, const struct state_lease *lease)
+{
+    unsigned char value[ROW_BYTES + COMMAND_LEASE_TEXT_MAX];
+    struct row_key key = row_key(STORE_ROW_LEASE, lease->id);
+    little_endian_put(value, lease->ttl_ms, 8);
+    little_endian_put(value + 8, lease->left_ms, 8);
+    little_endian_put(value + 16, kind_of(lease), 8);
+    if (lease->text_len > 0) {
+        memcpy(value + ROW_BYTES, lease->text, lease->text_len);
+    }
+    return store_row_put(store, key.bytes, sizeof(key.bytes), value, ROW_BYTES + lease->text_len);
+}
+
+/* A row's text is gone after the scan. */
+struct copy {
+    struct state_lease *lease;
+    unsigned char *text;
+};
+
+static int visit_one(void *context, const struct tiers_row *row)
+{
+    const struct copy *copy = context;
+    int error = lease_read(row, copy->lease);
+    if (error != 0) {
+        return error;
+    }
+    if (copy->lease->text_len > COMMAND_LEASE_TEXT_MAX) {
+        return TIERS_CORRUPT;
+    }
+    memcpy(copy->text, copy->lease->text, copy->lease->text_len);
+    copy->lease->text = copy->text;
+    return 1;
+}
+
+int lease_get(struct store *store, uint64_t id, struct state_lease *ret_lease,
+              unsigned char text[static COMMAND_LEASE_TEXT_MAX])
+{
+    struct copy copy = {.lease = ret_lease, .text = text};
+    int found = rows_scan(store, STORE_ROW_LEASE, id, id + 1, visit_one, &copy);
+    return found == 0 ? TIERS_NOT_FOUND : found > 0 ? 0 : found;
+}
+
+struct each {
+    state_lease_visit visit;
+    void *context;
+};
+
+static int visit_each(void *context, const struct tiers_row *row)
+{
+    const struct each *each = context;
+    struct state_lease lease;
+    int error = lease_read(row, &lease);
+    return error != 0 ? error : each->visit(each->context, &lease);
+}
+
+int lease_each(struct store *store, state_lease_visit visit, void *context)
+{
+    return rows_scan(store, STORE_ROW_LEASE, 0, 0, visit_each,
+                     &(struct each){.visit = visit, .context = context});
+}
+
+int lease_set(struct store *store, const struct command_op *op, struct state_lease *ret_lease,
+              int *ret_status)
+{
+    bool exists;
+    *ret_lease = (struct state_lease){.id = command_id_decode(op->key),
+                                      .ttl_ms = op->flags,
+                                      .left_ms = op->flags,
+                                      .text = op->value,
+                                      .text_len = op->value_len};
+    kind_read(op->expires_ms, ret_lease);
+    int error = store_lease_exists(store, ret_lease->id, &exists);
+    *ret_status = exists ? STATE_LEASE_EXISTS : 0;
+    if (error != 0 || exists) {
+        return error;
+    }
+    if (ret_lease->is_session) {
+        (void)store_revision(store);
+    }
+    error = store_bind(store);
+    return error == 0 ? row_write(store, ret_lease) : error;
+}
+
+int lease_left(struct store *store, const struct command_op *op, struct state_lease *ret_lease,
+               int *ret_status)
+{
+    unsigned char text[COMMAND_LEASE_TEXT_MAX];
+    int error = lease_get(store, command_id_decode(op->key), ret_lease, text);
+    *ret_status = error == TIERS_NOT_FOUND ? STATE_NO_LEASE : 0;
+    if (error != 0) {
+        return error == TIERS_NOT_FOUND ? 0 : error;
+    }
+    ret_lease->left_ms = op->flags;
+    error = row_write(store, ret_lease);
+    ret_lease->text = NULL;
+    ret_lease->text_len = 0;
+    return error;
+}
+
+/* ---- Their keys ---- */
+
+struct key_each {
+    state_key_visit visit;
+    void *context;
+};
+
+static int visit_key(void *context, const struct tiers_row *row)
+{
+    const struct key_each *each = context;
+    return row->value == NULL ? TIERS_CORRUPT
+                              : each->visit(each->context, row->value, row->value_len);
+}
+
+int lease_keys(struct store *store, uint64_t id, state_key_visit visit, void *context)
+{
+    return rows_scan(store, STORE_ROW_LEASE_KEY, id, id + 1, visit_key,
+                     &(struct key_each){.visit = visit, .context = context});
+}
+
+/* From cluster version 2 on: of the keys in one part, if a lease cannot end at once. A part has keys from
+ * everywhere, and the engine holds a page for each of them until it has flushed the entry. */
+#define PART_BYTES (1u << 20)
+/* Keys that are longer on average end at once only if they fit into four parts. */
+#define LONG_KEY_BYTES (COMMAND_DELETED_BYTES_MAX / COMMAND_RANGE_KEYS_MAX)
+
+struct ending {
+    struct store_keys keys;
+    size_t n_max, bytes, bytes_max;
+};
+
+static int key_collect(void *context, const void *key, size_t key_len)
+{
+    struct ending *ending = context;
+    if (ending->keys.n == ending->n_max || ending->bytes + key_len > ending->bytes_max) {
+        return 1;
+    }
+    ending->bytes += key_len;
+    return store_keys_add(&ending->keys, key, key_len);
+}
+
+static int keys_collect_up_to(struct store *store, uint64_t id, size_t bytes_max,
+                              struct ending *ret_ending)
+{
+    *ret_ending = (struct ending){.n_max = COMMAND_RANGE_KEYS_MAX, .bytes_max = SIZE_MAX};
+    if (store->has_limits) {
+        ret_ending->n_max -= store->n_ended;
+        ret_ending->bytes_max = bytes_max > store->ended_bytes ? bytes_max - store->ended_bytes : 0;
+    }
+    return lease_keys(store, id, key_collect, ret_ending);
+}
+
+/* The keys that the present command ends. 1: the lease has more. */
+static int keys_collect(struct store *store, const struct state_lease *lease,
+                        struct ending *ret_ending)
+{
+    const bool has_begun = lease->left_ms == STATE_LEASE_ENDS;
+    int more = keys_collect_up_to(store, lease->id,
+                                  has_begun ? PART_BYTES : COMMAND_DELETED_BYTES_MAX, ret_ending);
+    const bool are_long = ret_ending->bytes > 4 * PART_BYTES &&
+                          ret_ending->bytes > ret_ending->keys.n * LONG_KEY_BYTES;
+    if (more >= 0 && store->has_limits &&
+        (are_long || (more > 0 && ret_ending->bytes > PART_BYTES))) {
+        store_keys_free(&ret_ending->keys);
+        more = keys_collect_up_to(store, lease->id, PART_BYTES, ret_ending);
+    }
+    store->n_ended += ret_ending->keys.n;
+    store->ended_bytes += ret_ending->bytes;
+    store->entry_work += ret_ending->keys.n + ret_ending->bytes / STORE_WORK_BYTES;
+    assert(!store->has_limits || store->n_ended <= COMMAND_RANGE_KEYS_MAX);
+    return more;
+}
+
+/* Ends what the lease claims of a key. */
+static int key_end(struct store *store, const struct state_lease *lease, const void *key,
+                   size_t key_len)
+{
+    struct tiers_meta meta;
+    struct tiers_claims claims = {0};
+    int error = tiers_lookup(store->tiers, TIERS_SPACE_USER, key, key_len, &meta, &claims);
+    bool holds = claims.holder == lease->id;
+    if (error == 0 && holds && lease->delay_ms > 0) {
+        error = session_delay_begin(store, key, key_len, lease->delay_ms);
+    }
+    if (error == 0 && (claims.lease == lease->id || (holds && lease->deletes))) {
+        bool existed;
+        return store_delete(store, key, key_len, &existed);
+    }
+    /* The key stays. Its holder is over, so the lock is free. */
+    if (error == 0 && holds && lease->is_session) {
+        error = session_orphan_add(store, lease->id, key, key_len);
+    }
+    unsigned char row[STORE_ROW_KEY_BYTES];
+    store_row_key(STORE_ROW_LEASE_KEY, lease->id, key, key_len, row);
+    return error == 0 || error == TIERS_NOT_FOUND ? store_row_delete(store, row, sizeof(row))
+                                                  : error;
+}
+
+int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, int *ret_status)
+{
+    struct state_lease lease;
+    struct ending ending;
+    unsigned char text[COMMAND_LEASE_TEXT_MAX];
+    int error = lease_get(store, id, &lease, text);
+    *ret_status = 0;
+    if (error == TIERS_NOT_FOUND) {
+        bool has_orphans;
+        error = session_has_orphans(store, id, &has_orphans);
+        *ret_lease = (struct state_lease){.id = id};
+        *ret_status = has_orphans ? STATE_MORE : STATE_NO_LEASE;
+        return error;
+    }
+    if (error == 0 && lease.is_session) {
+        (void)store_revision(store);
+        error = session_delays_sweep(store);
+    }
+    if (error != 0) {
+        return error;
+    }
+    const int more = keys_collect(store, &lease, &ending);
+    error = more < 0 ? more : 0;
+    for (size_t i = 0, at = 0; i < ending.keys.n && error == 0; i++) {
+        size_t key_len;
+        const void *key = store_keys_next(&ending.keys, &at, &key_len);
+        error = key_end(store, &lease, key, key_len);
+    }
+    store_keys_free(&ending.keys);
+    *ret_lease = (struct state_lease){
+        .id = id, .is_session = lease.is_session, .left_ms = more > 0 ? STATE_LEASE_ENDS : 0};
+    if (error == 0 && more > 0) {
+        *ret_status = STATE_MORE;
+        lease.left_ms = STATE_LEASE_ENDS;
+        error = row_write(store, &lease);
+    } else if (error == 0) {
+        struct row_key row = row_key(STORE_ROW_LEASE, id);
+        error = store_row_delete(store, row.bytes, sizeof(row.bytes));
+    }
+    return error;
+}
+
+/* ---- Keys that end at a time ---- */
+
+struct expiring {
+    struct store_keys keys; /* By twos: the time, then the key */
+    size_t n_max;
+    uint64_t until_ms;
+    uint64_t first_ms; /* Of the first key, whether it ends by then or not */
+};
+
+static int visit_expiring(void *context, const struct tiers_row *row)
+{
+    struct expiring *expiring = context;
+    uint64_t expires_ms = row_number(row->key);
+    if (row->value == NULL) {
+        return TIERS_CORRUPT;
+    }
+    if (expiring->first_ms == UINT64_MAX) {
+        expiring->first_ms = expires_ms;
+    }
+    if (expires_ms > expiring->until_ms || expiring->keys.n >= 2 * expiring->n_max) {
+        return 1;
+    }
+    int error = store_keys_add(&expiring->keys, &expires_ms, sizeof(expires_ms));
+    return error == 0 ? store_keys_add(&expiring->keys, row->value, row->value_len) : error;
+}
+
+int lease_expiring(struct store *store, uint64_t until_ms, size_t n_max, state_expiring_visit visit,
+                   void *context)
+{
+    struct expiring expiring = {.n_max = n_max, .until_ms = until_ms, .first_ms = UINT64_MAX};
+    int error = rows_scan(store, STORE_ROW_EXPIRES, 0, 0, visit_expiring, &expiring);
+    error = error > 0 ? 0 : error;
+    assert(error != 0 || expiring.keys.n % 2 == 0);
+    if (error == 0) {
+        store->expires_first_ms = expiring.first_ms;
+    }
+    for (size_t i = 0, at = 0; i < expiring.keys.n && error == 0; i += 2) {
+        size_t key_len;
+        uint64_t expires_ms;
+        struct tiers_meta meta;
+        memcpy(&expires_ms, store_keys_next(&expiring.keys, &at, &key_len), sizeof(expires_ms));
+        const void *key = store_keys_next(&expiring.keys, &at, &key_len);
+        error = tiers_lookup_meta(store->tiers, TIERS_SPACE_USER, key, key_len, &meta);
+        error = error == 0 ? visit(context, key, key_len, meta.mod_revision, expires_ms) : error;
+    }
+    store_keys_free(&expiring.keys);
+    return error;
+}
+
+int lease_expire(struct store *store, struct command_view *command)
+{
+    int error = 0;
+    for (size_t i = 0; i < command->n_ops && error == 0; i++) {
+        struct command_op op;
+        struct tiers_meta meta;
+        command_view_next(command, &op);
+        error = tiers_lookup_meta(store->tiers, TIERS_SPACE_USER, op.key, op.key_len, &meta);
+        bool existed;
+        if (error == TIERS_NOT_FOUND || (error == 0 && meta.mod_revision != op.flags)) {
+            error = 0; /* It was written again, and has another end */
+        } else if (error == 0) {
+            error = store_delete(store, op.key, op.key_len, &existed);
+        }
+    }
+    return error;
+}

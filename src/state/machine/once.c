@@ -1,0 +1,247 @@
+/* See once.h. */
+#include "state/machine/once.h"
+
+#include "base/array.h"
+#include "state/command/request.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+#define AGE_STEP_MS_MAX 60000
+/* A block of fingerprints has at least so many, so that its row and its head weigh little. */
+#define BLOCK_IDS_MIN 256
+
+int once_load(struct once *once, struct store *store)
+{
+    once->clients_bytes_max = ONCE_CLIENTS_BYTES_MAX;
+    once->forwarded_bytes_max = ONCE_FORWARDED_BYTES_MAX;
+    once->forgotten_max = ONCE_FORGOTTEN_MAX;
+    int error = requests_load(&once->clients, store, STORE_ROW_REQUESTS);
+    error = error == 0 ? requests_load(&once->forwarded, store, STORE_ROW_FORWARDED) : error;
+    return error == 0 ? forgotten_load(&once->forgotten, store) : error;
+}
+
+void once_free(struct once *once)
+{
+    requests_free(&once->clients);
+    requests_free(&once->forwarded);
+    forgotten_free(&once->forgotten);
+}
+
+static struct command_op request_of(struct command_view command)
+{
+    struct command_op op;
+    command_view_next(&command, &op);
+    assert(op.type == COMMAND_OP_REQUEST);
+    return op;
+}
+
+/* ---- Age ---- */
+
+static void age_add(struct once *once, uint64_t step_ms)
+{
+    once->clients.age_ms += step_ms < AGE_STEP_MS_MAX ? step_ms : AGE_STEP_MS_MAX;
+}
+
+/* Before cluster version 3. The clocks of nodes may differ by hours, so the latest time of all counts. */
+static void wall_clock_follow(struct once *once, uint64_t time_ms)
+{
+    struct requests *clients = &once->clients;
+    if (clients->newest != NULL && time_ms > clients->mark) {
+        age_add(once, time_ms - clients->mark);
+    }
+    clients->mark = time_ms > clients->mark ? time_ms : clients->mark;
+}
+
+/* What has a lower age is over. The leader reports time in steps, so a row may seem a step older than it is. */
+static uint64_t age_kept_ms(const struct once *once)
+{
+    const uint64_t span_ms = ONCE_AGE_MS + (once->is_strict ? COMMAND_ELAPSED_MS_MIN : 0);
+    return once->clients.age_ms > span_ms ? once->clients.age_ms - span_ms : 0;
+}
+
+/* ---- A repetition ---- */
+
+/* The number of operations before the guards: the id, the author and the note. */
+static uint32_t leading_count(struct command_view command)
+{
+    uint32_t n = 0;
+    for (; n < command.n_ops; n++) {
+        struct command_op op;
+        command_view_next(&command, &op);
+        if (op.type != COMMAND_OP_REQUEST && op.type != COMMAND_OP_AUTHOR &&
+            op.type != COMMAND_OP_NOTE) {
+            break;
+        }
+    }
+    return n;
+}
+
+static bool has_counts(struct command_view command)
+{
+    for (size_t i = 0; i < command.n_ops && command.type == COMMAND_TXN; i++) {
+        struct command_op op;
+        command_view_next(&command, &op);
+        if (op.type == COMMAND_OP_DELETE || op.type == COMMAND_OP_DELETE_RANGE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A result names operations by their places, and a repetition may differ in its author and its note. So the places
+ * move. Counts that cannot be those of this command are given to nobody. */
+static int result_fit(const struct state_result *first, const struct command_view *command,
+                      struct state_result *ret_result)
+{
+    const uint32_t n_leading = leading_count(*command);
+    const size_t n_own = command->n_ops - n_leading;
+    *ret_result = (struct state_result){.status = first->status,
+                                        .revision = first->revision,
+                                        .refused_at = first->refused_at,
+                                        .present = first->present};
+    if (first->status != 0 && first->n_leading != 0 && first->refused_at >= first->n_leading) {
+        ret_result->refused_at = first->refused_at - first->n_leading + n_leading;
+    }
+    if (first->status == 0 && first->refused_at != 0) {
+        ret_result->refused_at |= COMMAND_REPEATED;
+    }
+    if (first->status != 0 || !has_counts(*command)) {
+        return 0;
+    }
+    if (first->n_counts <= n_own ||
+        (first->n_leading != 0 && first->n_counts != first->n_leading + n_own)) {
+        ret_result->status = STATE_FORGOTTEN;
+        return 0;
+    }
+    ret_result->counts = calloc(command->n_ops, sizeof(*ret_result->counts));
+    if (ret_result->counts == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    ret_result->n_counts = command->n_ops;
+    for (size_t i = 0; i < n_own; i++) {
+        ret_result->counts[n_leading + i] = first->counts[first->n_counts - n_own + i];
+    }
+    return 0;
+}
+
+/* For an id without a saved result. 0: it is new, and there is room for it. */
+static int absent_status(const struct once *once, const struct command_op *request)
+{
+    if (request->flags != 0) {
+        return request->flags < once->forwarded.mark ? STATE_FORGOTTEN : 0;
+    }
+    if (forgotten_has(&once->forgotten, request->key)) {
+        return STATE_FORGOTTEN;
+    }
+    return forgotten_count(&once->forgotten) >= once->forgotten_max ? STATE_TOO_MANY_IDS : 0;
+}
+
+static struct requests *table_of(struct once *once, const struct command_op *request)
+{
+    return request->flags != 0 ? &once->forwarded : &once->clients;
+}
+
+int once_check(struct once *once, const struct store *store, uint64_t index,
+               const struct command_view *command, struct state_result *ret_result,
+               bool *ret_is_new)
+{
+    const struct command_op request = request_of(*command);
+    *ret_is_new = false;
+    if (request.expires_ms != 0) { /* A row stores the age, even if all commands are refused */
+        age_add(once, request.expires_ms);
+        const int error = requests_begin(&once->clients, index);
+        if (error != 0) {
+            return error;
+        }
+    }
+    const struct state_result *first = requests_find(table_of(once, &request), request.key);
+    if (first != NULL) {
+        return result_fit(first, command, ret_result);
+    }
+    *ret_result =
+        (struct state_result){.status = absent_status(once, &request), .revision = store->revision};
+    *ret_is_new = ret_result->status == 0;
+    return 0;
+}
+
+int once_save(struct once *once, uint64_t index, const struct command_view *command,
+              const struct state_result *result)
+{
+    const struct command_op request = request_of(*command);
+    struct requests *table = table_of(once, &request);
+    struct state_result saved = *result;
+    assert(result->status != STATE_POSTPONED); /* The command is yet to be carried out */
+    if (result->status == STATE_REFUSED && request.options == COMMAND_REQUEST_WAITS) {
+        return 0;
+    }
+    saved.n_leading = leading_count(*command);
+    if (!once->is_strict && table->open == NULL) {
+        wall_clock_follow(once, command->time_ms);
+    }
+    const int error = requests_begin(table, index);
+    return error == 0 ? requests_add(table, request.key, &saved) : error;
+}
+
+/* ---- The end of an entry ---- */
+
+/* Replaces the oldest results with a block of their fingerprints. */
+static int clients_shrink(struct once *once, struct store *store, uint64_t index)
+{
+    struct requests_oldest oldest;
+    unsigned char(*ids)[COMMAND_REQUEST_BYTES] = NULL;
+    size_t n = 0, capacity = 0;
+    uint64_t age_ms = 0;
+    int error = 0;
+    while (error == 0 && (once->clients.bytes > once->clients_bytes_max || n < BLOCK_IDS_MIN) &&
+           requests_oldest(&once->clients, &oldest)) {
+        if (!array_reserve(&ids, &capacity, n + oldest.n + 1)) {
+            error = TIERS_NO_MEMORY;
+            break;
+        }
+        error = requests_remove(&once->clients, store, ids + n);
+        n += oldest.n;
+        age_ms = oldest.age_ms;
+    }
+    if (error == 0 && n > 0) {
+        error = forgotten_add(&once->forgotten, store, index, age_ms, ids, n);
+    }
+    free(ids);
+    return error;
+}
+
+static int clients_end(struct once *once, struct store *store, uint64_t index)
+{
+    struct requests *clients = &once->clients;
+    struct requests_oldest oldest;
+    int error = requests_end(clients, store, once->is_strict);
+    while (error == 0 && requests_oldest(clients, &oldest) &&
+           (oldest.age_ms < age_kept_ms(once) ||
+            (!once->is_strict && clients->bytes > once->clients_bytes_max))) {
+        error = requests_remove(clients, store, NULL);
+    }
+    error = error == 0 ? forgotten_expire(&once->forgotten, store, age_kept_ms(once)) : error;
+    return error == 0 && once->is_strict && clients->bytes > once->clients_bytes_max
+               ? clients_shrink(once, store, index)
+               : error;
+}
+
+static int forwarded_end(struct once *once, struct store *store)
+{
+    struct requests *forwarded = &once->forwarded;
+    struct requests_oldest oldest;
+    int error = 0;
+    while (error == 0 && requests_oldest(forwarded, &oldest) &&
+           (oldest.age_ms < age_kept_ms(once) || forwarded->bytes > once->forwarded_bytes_max)) {
+        forwarded->mark = oldest.index;
+        error = requests_remove(forwarded, store, NULL);
+    }
+    forwarded->age_ms = once->clients.age_ms;
+    return error == 0 ? requests_end(forwarded, store, true) : error;
+}
+
+int once_end(struct once *once, struct store *store, uint64_t index)
+{
+    const int error = once->clients.open != NULL ? clients_end(once, store, index) : 0;
+    return error == 0 && once->forwarded.open != NULL ? forwarded_end(once, store) : error;
+}

@@ -1,0 +1,395 @@
+/* See preload.h. Errors are ignored: applying meets them again, or only waits for the disk. */
+#include "state/machine/preload.h"
+
+#include "state/machine/ranges.h"
+#include "state/naming/catalog_txn.h"
+
+#include <string.h>
+
+/* Operations from which on no further entry is added. */
+#define OPS_ENOUGH 1024
+/* What a scan counts beside its keys: it may pass many deleted ones. */
+#define SCAN_KEYS 128
+
+int preload_open(struct preload *preload, struct store *store)
+{
+    *preload = (struct preload){.store = store};
+    return tiers_preload_open(store->tiers, &preload->engine);
+}
+
+void preload_close(struct preload *preload)
+{
+    tiers_preload_close(preload->engine);
+    store_keys_free(&preload->scans);
+    store_keys_free(&preload->keys);
+}
+
+void preload_clear(struct preload *preload)
+{
+    tiers_preload_clear(preload->engine);
+    preload->n_ops = 0;
+    preload->has_ranges = false;
+}
+
+/* ---- Keys and rows ---- */
+
+static void key_add(struct preload *preload, const void *key, size_t key_len)
+{
+    if (tiers_preload_key(preload->engine, TIERS_SPACE_USER, key, key_len) &&
+        preload->store->bound) {
+        (void)store_keys_add(&preload->keys, key, key_len);
+    }
+}
+
+static void row_add(struct preload *preload, enum store_row row, uint64_t number, const void *key,
+                    size_t key_len)
+{
+    unsigned char row_key[STORE_ROW_KEY_BYTES];
+    store_row_key(row, number, key, key_len, row_key);
+    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, row_key, sizeof(row_key));
+}
+
+/* The rows that belong to a version of a key. */
+static void bonds_add(struct preload *preload, const void *key, size_t key_len, uint64_t expires_ms,
+                      const struct tiers_claims *claims)
+{
+    if (expires_ms != 0) {
+        row_add(preload, STORE_ROW_EXPIRES, expires_ms, key, key_len);
+    }
+    if (claims->lease != 0) {
+        row_add(preload, STORE_ROW_LEASE_KEY, claims->lease, key, key_len);
+    }
+    if (claims->holder != 0) {
+        row_add(preload, STORE_ROW_LEASE_KEY, claims->holder, key, key_len);
+        row_add(preload, STORE_ROW_ORPHAN, claims->holder, key, key_len);
+        row_add(preload, STORE_ROW_DELAY, 0, key, key_len);
+    }
+}
+
+/* With `is_followed`, round 2 looks at the keys of the range. */
+static void range_add(struct preload *preload, enum tiers_space space, const void *from,
+                      size_t from_len, const void *to, size_t to_len, size_t keys_max,
+                      bool is_followed)
+{
+    const unsigned char space_byte = (unsigned char)space;
+    if (!tiers_preload_range(preload->engine, space, from, from_len, to, to_len,
+                             (uint32_t)keys_max)) {
+        return;
+    }
+    preload->has_ranges = true;
+    if (is_followed && (store_keys_add(&preload->scans, &space_byte, 1) != 0 ||
+                        store_keys_add(&preload->scans, from, from_len) != 0 ||
+                        store_keys_add(&preload->scans, to, to_len) != 0)) {
+        store_keys_free(&preload->scans);
+    }
+}
+
+/* The rows with numbers from `first` to `last`. */
+static void rows_add(struct preload *preload, enum store_row row, uint64_t first, uint64_t last,
+                     size_t keys_max, bool is_followed)
+{
+    unsigned char from[1 + COMMAND_ID_BYTES] = {(unsigned char)row};
+    unsigned char to[STORE_ROW_KEY_BYTES + 1];
+    memset(to, 0xff, sizeof(to));
+    to[0] = from[0];
+    command_id_encode(first, from + 1);
+    command_id_encode(last, to + 1);
+    range_add(preload, TIERS_SPACE_SYSTEM, from, sizeof(from), to, sizeof(to), keys_max,
+              is_followed);
+}
+
+static void numbered_add(struct preload *preload, enum store_row row, uint64_t number)
+{
+    unsigned char key[1 + COMMAND_ID_BYTES] = {(unsigned char)row};
+    command_id_encode(number, key + 1);
+    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, key, sizeof(key));
+}
+
+static void lease_add(struct preload *preload, uint64_t lease)
+{
+    numbered_add(preload, STORE_ROW_LEASE, lease);
+}
+
+/* What the end of a lease changes. */
+static void lease_keys_add(struct preload *preload, uint64_t lease)
+{
+    rows_add(preload, STORE_ROW_LEASE_KEY, lease, lease, COMMAND_RANGE_KEYS_MAX, true);
+    rows_add(preload, STORE_ROW_ORPHAN, lease, lease, 1, false);
+}
+
+/* ---- The naming service ---- */
+
+/* Its row, its node's row, and its timer or session. */
+static void item_add(struct preload *preload, const struct naming_item *item)
+{
+    const struct naming_item node = {.kind = NAMING_NODE, .node = item->node};
+    unsigned char key[TIERS_KEY_BYTES_MAX];
+    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, key, names_row_key(item, key));
+    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, key, names_row_key(&node, key));
+    if (item->lease != 0) {
+        lease_add(preload, item->lease);
+    }
+}
+
+/* The sessions that end if this check fails or goes. NULL: all of the node. */
+static void sessions_add(struct preload *preload, const struct names *names, const char *node,
+                         const char *check)
+{
+    struct naming_cursor cursor;
+    naming_seek(&names->stored, NAMING_SESSION_CHECKS, node, check, &cursor);
+    for (const struct naming_item *session; (session = naming_next(&cursor)) != NULL;) {
+        item_add(preload, session);
+        lease_keys_add(preload, session->lease);
+    }
+}
+
+/* The checks that go with this service, and their timers and sessions. NULL: all of the node. */
+static void checks_add(struct preload *preload, const struct names *names, const char *node,
+                       const char *service)
+{
+    struct naming_cursor cursor;
+    naming_seek(&names->stored, NAMING_CHECKS_BY_SERVICE, node, service, &cursor);
+    for (const struct naming_item *check; (check = naming_next(&cursor)) != NULL;) {
+        item_add(preload, check);
+        if (service != NULL) {
+            sessions_add(preload, names, node, check->id);
+        }
+    }
+    if (service == NULL) {
+        sessions_add(preload, names, node, NULL);
+    }
+}
+
+/* What may go with the item: the rows of its node that are of a later kind. */
+static void dependents_add(struct preload *preload, const struct naming_item *item)
+{
+    const struct naming_item node = {.kind = NAMING_NODE, .node = item->node};
+    unsigned char from[TIERS_KEY_BYTES_MAX], to[TIERS_KEY_BYTES_MAX];
+    const size_t n = names_row_key(&node, from);
+    memcpy(to, from, n);
+    to[n - 1]++;
+    for (uint64_t kind = item->kind + 1; kind <= NAMING_SESSION_CHECK; kind++) {
+        from[1] = to[1] = (unsigned char)kind;
+        range_add(preload, TIERS_SPACE_SYSTEM, from, n, to, n, COMMAND_RANGE_KEYS_MAX, false);
+    }
+}
+
+static void step_add(struct preload *preload, const struct names *names,
+                     const struct command_op *op)
+{
+    struct naming_item item;
+    if (op->value_len > NAMING_ITEM_BYTES_MAX ||
+        !naming_item_decode(op->value, op->value_len, &item)) {
+        return;
+    }
+    const struct naming_item *stored = naming_find_same(&names->stored, &item);
+    const unsigned char verb = *(const unsigned char *)op->key;
+    item_add(preload, stored != NULL ? stored : &item);
+    if (stored != NULL && (verb == NAMING_REMOVE || verb == NAMING_TRIM)) {
+        dependents_add(preload, stored);
+        if (stored->kind <= NAMING_SERVICE) {
+            checks_add(preload, names, stored->node,
+                       stored->kind == NAMING_SERVICE ? stored->id : NULL);
+        }
+    }
+    if (stored != NULL && stored->kind == NAMING_CHECK &&
+        (verb == NAMING_REMOVE || item.status == NAMING_CRITICAL)) {
+        sessions_add(preload, names, stored->node, stored->id);
+    }
+}
+
+/* ---- Round 1 ---- */
+
+static void op_add(struct preload *preload, const struct command_op *op)
+{
+    if (ranges_has(op)) {
+        range_add(preload, TIERS_SPACE_USER, op->key, op->key_len, op->value, op->value_len,
+                  COMMAND_RANGE_KEYS_MAX,
+                  op->type == COMMAND_OP_DELETE_RANGE && preload->store->bound);
+        return;
+    }
+    key_add(preload, op->key, op->key_len);
+    if ((op->lease != 0 || op->expires_ms != 0) && tiers_preload_is_needed(preload->engine)) {
+        const struct tiers_claims claims = {.lease = op->lease,
+                                            .holder = op->type == COMMAND_OP_LOCK ? op->lease : 0};
+        bonds_add(preload, op->key, op->key_len, op->expires_ms, &claims);
+        if (op->lease != 0) {
+            lease_add(preload, op->lease);
+        }
+    }
+}
+
+static void lease_op_add(struct preload *preload, const struct names *names,
+                         const struct command_view *command, uint64_t lease)
+{
+    if (command->type == COMMAND_LEASE_SET) {
+        lease_add(preload, lease);
+        return;
+    }
+    rows_add(preload, STORE_ROW_LEASE, lease, lease, 1, false);
+    if (command->type == COMMAND_LEASE_END) {
+        lease_keys_add(preload, lease);
+        const struct naming_item *item = naming_find_lease(&names->stored, lease);
+        if (item != NULL) {
+            item_add(preload, item);
+        }
+        if (item != NULL && item->kind == NAMING_CHECK) { /* It fails, or takes its service along */
+            const struct naming_item service = {
+                .kind = NAMING_SERVICE, .node = item->node, .id = item->service};
+            item_add(preload, &service);
+            checks_add(preload, names, item->node, item->service);
+        }
+    }
+}
+
+static void commands_add(struct preload *preload, const struct names *names, uint64_t index,
+                         struct command_entry_view entry)
+{
+    uint64_t ended_ms = 0; /* When a lease last ended */
+    bool has_requests = false;
+    for (size_t i = 0; i < entry.count; i++) {
+        struct command_view command;
+        command_entry_view_next(&entry, &command);
+        const enum command_type type = command.type;
+        const bool has_keys =
+            type == COMMAND_WRITE || type == COMMAND_TXN || type == COMMAND_EXPIRE;
+        const bool has_leases =
+            type == COMMAND_LEASE_SET || type == COMMAND_LEASE_END || type == COMMAND_LEASE_LEFT;
+        for (size_t k = 0; k < command.n_ops; k++) {
+            struct command_op op;
+            command_view_next(&command, &op);
+            if (op.type == COMMAND_OP_REQUEST || op.type == COMMAND_OP_AUTHOR ||
+                op.type == COMMAND_OP_NOTE) {
+                has_requests |= op.type == COMMAND_OP_REQUEST;
+            } else if (has_keys) {
+                op_add(preload, &op);
+            } else if (has_leases) {
+                lease_op_add(preload, names, &command, command_id_decode(op.key));
+            } else if (type == COMMAND_NAMING) {
+                step_add(preload, names, &op);
+            }
+        }
+        if (type == COMMAND_NAMING || type == COMMAND_LEASE_END) {
+            lease_add(preload, names_first_timer(index));
+        } else if (type == COMMAND_GRANT) {
+            static const char from = STORE_ROW_ACCESS, to = STORE_ROW_ACCESS + 1;
+            range_add(preload, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, COMMAND_RANGE_KEYS_MAX, false);
+        }
+        preload->n_ops += command.n_ops;
+        ended_ms =
+            type == COMMAND_LEASE_END ? store_time(preload->store, command.time_ms) : ended_ms;
+    }
+    static const enum store_row of_ids[] = {STORE_ROW_REQUESTS, STORE_ROW_FORWARDED,
+                                            STORE_ROW_FORGOTTEN};
+    /* The entry adds the newest rows, and may remove the oldest */
+    for (size_t i = 0; has_requests && i < sizeof(of_ids) / sizeof(of_ids[0]); i++) {
+        numbered_add(preload, of_ids[i], index);
+        numbered_add(preload, of_ids[i], 0);
+    }
+    if (ended_ms != 0) { /* See session_delays_sweep */
+        rows_add(preload, STORE_ROW_DELAY, 1, ended_ms, COMMAND_RANGE_KEYS_MAX, false);
+    }
+}
+
+bool preload_entry(struct preload *preload, const struct names *names, uint64_t index,
+                   struct command_entry_view entry)
+{
+    if (!tiers_preload_is_needed(preload->engine)) {
+        commands_add(preload, names, index, entry); /* The engine checks a sample */
+        if (!tiers_preload_is_needed(preload->engine)) {
+            return false;
+        }
+    }
+    commands_add(preload, names, index, entry);
+    preload->scan_keys_max = COMMAND_RANGE_KEYS_MAX + STORE_ENTRY_WORK;
+    /* The limits on ranges are those of one entry. */
+    return preload->n_ops < OPS_ENOUGH && !preload->has_ranges;
+}
+
+void preload_leases(struct preload *preload, uint64_t lease, size_t keys_max)
+{
+    /* The first time, the engine may only find out that pages are missing. */
+    for (int i = 0; i < 2 && !preload->has_ranges; i++) {
+        if (lease == 0) {
+            rows_add(preload, STORE_ROW_LEASE, 0, UINT64_MAX, UINT32_MAX, false);
+        } else {
+            rows_add(preload, STORE_ROW_LEASE_KEY, lease, lease, keys_max, false);
+            rows_add(preload, STORE_ROW_LEASE, lease, lease, 1, false);
+        }
+    }
+}
+
+void preload_expiring(struct preload *preload, uint64_t until_ms, size_t n_max)
+{
+    preload->scan_keys_max = SCAN_KEYS + n_max;
+    rows_add(preload, STORE_ROW_EXPIRES, 0, until_ms, n_max, true);
+    if (!preload->has_ranges) { /* The engine has checked a page, which may have been missing */
+        rows_add(preload, STORE_ROW_EXPIRES, 0, until_ms, n_max, true);
+    }
+}
+
+/* ---- Rounds 2 and 3 ---- */
+
+static int user_row_follow(void *context, const struct tiers_row *row)
+{
+    struct preload *preload = context;
+    bonds_add(preload, row->key, row->key_len, row->meta.expires_ms, &row->claims);
+    return --preload->scan_keys_max == 0;
+}
+
+static int system_row_follow(void *context, const struct tiers_row *row)
+{
+    struct preload *preload = context;
+    key_add(preload, row->value, row->value_len);
+    return --preload->scan_keys_max == 0;
+}
+
+static void scans_follow(struct preload *preload)
+{
+    const struct store_keys *scans = &preload->scans;
+    for (size_t i = 0, at = 0; i < scans->n && preload->scan_keys_max > SCAN_KEYS; i += 3) {
+        size_t from_len, to_len;
+        const unsigned char *space = store_keys_next(scans, &at, &from_len);
+        const void *from = store_keys_next(scans, &at, &from_len);
+        const void *to = store_keys_next(scans, &at, &to_len);
+        preload->scan_keys_max -= SCAN_KEYS;
+        struct tiers *tiers = preload->store->tiers;
+        if (*space == TIERS_SPACE_USER) {
+            (void)tiers_scan_keys(tiers, TIERS_SPACE_USER, from, from_len, to, to_len,
+                                  user_row_follow, preload);
+        } else {
+            (void)tiers_scan(tiers, TIERS_SPACE_SYSTEM, from, from_len, to, to_len,
+                             system_row_follow, preload);
+        }
+    }
+    store_keys_free(&preload->scans);
+}
+
+static void keys_follow(struct preload *preload)
+{
+    for (size_t i = 0, at = 0; i < preload->keys.n; i++) {
+        size_t key_len;
+        struct tiers_meta meta;
+        struct tiers_claims claims;
+        const void *key = store_keys_next(&preload->keys, &at, &key_len);
+        if (tiers_lookup(preload->store->tiers, TIERS_SPACE_USER, key, key_len, &meta, &claims) ==
+            0) {
+            bonds_add(preload, key, key_len, meta.expires_ms, &claims);
+        }
+    }
+    store_keys_free(&preload->keys);
+}
+
+bool preload_run(struct preload *preload)
+{
+    while (tiers_preload_run(preload->engine)) {
+        if (preload->scans.n > 0) {
+            scans_follow(preload);
+        } else if (preload->keys.n > 0) {
+            keys_follow(preload);
+        } else {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,197 @@
+/* See ranges.h. A scan also passes the deleted keys that are not flushed yet. Their number differs between nodes,
+ * so no limit may count them. That is why no piece is scanned more often than it must be. */
+#include "state/machine/ranges.h"
+
+#include "base/key.h"
+#include "state/machine/state.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define REFILLS_MAX 64
+
+/* The keys from `key` on and before the next piece. */
+struct piece {
+    const void *key;
+    size_t key_len;
+    size_t n;        /* Its keys before the transaction */
+    size_t bytes;    /* Of those keys */
+    uint64_t newest; /* The last revision that changed one of them */
+    bool is_scanned;
+    bool is_deleted, is_refilled; /* By the operations that are checked so far */
+    bool has_keys;                /* May have some, after the changes so far */
+};
+
+/* ---- Pieces ---- */
+
+static int pieces_compare(const void *a, const void *b)
+{
+    const struct piece *x = a, *y = b;
+    return key_compare(x->key, x->key_len, y->key, y->key_len);
+}
+
+int ranges_open(struct ranges *ranges, struct command_view command)
+{
+    assert(ranges->n == 0);
+    struct piece *pieces = calloc(1 + 2 * (size_t)command.n_ops, sizeof(*pieces));
+    size_t n = 1; /* The first piece begins before all keys */
+    if (pieces == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    for (size_t i = 0; i < command.n_ops; i++) {
+        struct command_op op;
+        command_view_next(&command, &op);
+        if (ranges_has(&op)) {
+            pieces[n++] = (struct piece){.key = op.key, .key_len = op.key_len};
+            pieces[n++] = (struct piece){.key = op.value, .key_len = op.value_len};
+        }
+    }
+    qsort(pieces, n, sizeof(*pieces), pieces_compare);
+    *ranges = (struct ranges){.pieces = pieces, .n = 1};
+    for (size_t i = 1; i < n; i++) {
+        if (pieces_compare(&pieces[ranges->n - 1], &pieces[i]) != 0) {
+            pieces[ranges->n++] = pieces[i];
+        }
+    }
+    return 0;
+}
+
+void ranges_close(struct ranges *ranges)
+{
+    free(ranges->pieces);
+}
+
+/* The piece that contains the key. */
+static struct piece *piece_find(const struct ranges *ranges, const void *key, size_t key_len)
+{
+    assert(ranges->n > 0);
+    const struct piece wanted = {.key = key, .key_len = key_len};
+    size_t low = 0, high = ranges->n;
+    while (high - low > 1) {
+        const size_t middle = low + (high - low) / 2;
+        *(pieces_compare(&ranges->pieces[middle], &wanted) <= 0 ? &low : &high) = middle;
+    }
+    return &ranges->pieces[low];
+}
+
+/* The first piece behind the operation's range. */
+static const struct piece *piece_behind(const struct ranges *ranges, const struct command_op *op)
+{
+    return op->value_len > 0 ? piece_find(ranges, op->value, op->value_len)
+                             : ranges->pieces + ranges->n;
+}
+
+static int piece_scan(const struct ranges *ranges, const struct store *store,
+                      const struct piece *piece,
+                      int (*visit)(void *context, const struct tiers_row *row), void *context)
+{
+    const bool is_last = piece + 1 == ranges->pieces + ranges->n;
+    const int error = tiers_scan_keys(store->tiers, TIERS_SPACE_USER, piece->key, piece->key_len,
+                                      is_last ? NULL : piece[1].key, is_last ? 0 : piece[1].key_len,
+                                      visit, context);
+    return error < 0 ? error : 0;
+}
+
+/* ---- Checks ---- */
+
+static int key_count(void *context, const struct tiers_row *row)
+{
+    struct piece *piece = context;
+    piece->newest = row->meta.mod_revision > piece->newest ? row->meta.mod_revision : piece->newest;
+    piece->bytes += row->key_len;
+    return ++piece->n > COMMAND_RANGE_KEYS_MAX;
+}
+
+static int piece_check(struct ranges *ranges, struct store *store, struct piece *piece,
+                       bool deletes)
+{
+    int error = 0;
+    if (!piece->is_scanned) {
+        error = piece_scan(ranges, store, piece, key_count, piece);
+        piece->is_scanned = true;
+        piece->has_keys = piece->n > 0;
+        ranges->n_scanned += piece->n;
+        store->entry_work += 1 + piece->n;
+    }
+    if (deletes) {
+        if (!piece->is_deleted) {
+            ranges->n_deleted += piece->n;
+            ranges->deleted_bytes += piece->bytes;
+            store->entry_work += piece->bytes / STORE_WORK_BYTES;
+        }
+        ranges->n_refills += piece->is_refilled;
+        piece->is_deleted = true;
+        piece->is_refilled = false;
+    }
+    return error;
+}
+
+static bool are_too_many(const struct ranges *ranges, const struct store *store)
+{
+    return store->has_limits &&
+           (ranges->n_deleted > COMMAND_RANGE_KEYS_MAX ||
+            ranges->deleted_bytes > COMMAND_DELETED_BYTES_MAX ||
+            ranges->n_scanned > COMMAND_SCANNED_KEYS_MAX || ranges->n_refills > REFILLS_MAX);
+}
+
+int ranges_check(struct ranges *ranges, struct store *store, const struct command_op *op,
+                 int *ret_status)
+{
+    struct piece *piece = piece_find(ranges, op->key, op->key_len);
+    if (!ranges_has(op)) {
+        piece->is_refilled = piece->is_deleted;
+        return 0;
+    }
+    size_t n = 0;
+    uint64_t newest = 0;
+    for (const struct piece *behind = piece_behind(ranges, op); piece < behind; piece++) {
+        const int error = piece_check(ranges, store, piece, op->type == COMMAND_OP_DELETE_RANGE);
+        n += piece->n;
+        newest = piece->newest > newest ? piece->newest : newest;
+        if (error != 0 || n > COMMAND_RANGE_KEYS_MAX || are_too_many(ranges, store)) {
+            *ret_status = STATE_TOO_MANY;
+            return error;
+        }
+    }
+    if (op->type == COMMAND_OP_GUARD_RANGE &&
+        ((op->flags != COMMAND_ANY_NUMBER && op->flags != n) || newest > op->expires_ms)) {
+        *ret_status = STATE_REFUSED;
+    }
+    return 0;
+}
+
+/* ---- Changes ---- */
+
+void ranges_put(struct ranges *ranges, const struct command_op *op)
+{
+    piece_find(ranges, op->key, op->key_len)->has_keys = true;
+}
+
+static int key_collect(void *context, const struct tiers_row *row)
+{
+    return store_keys_add(context, row->key, row->key_len);
+}
+
+int ranges_delete(struct ranges *ranges, struct store *store, const struct command_op *op,
+                  uint32_t *ret_count)
+{
+    struct store_keys keys = {0};
+    struct piece *piece = piece_find(ranges, op->key, op->key_len);
+    int error = 0;
+    for (const struct piece *behind = piece_behind(ranges, op); piece < behind && error == 0;
+         piece++) {
+        assert(piece->is_scanned && piece->is_deleted); /* ranges_check has counted it */
+        error = piece->has_keys ? piece_scan(ranges, store, piece, key_collect, &keys) : 0;
+        piece->has_keys = false;
+    }
+    for (size_t i = 0, at = 0; i < keys.n && error == 0; i++) {
+        size_t key_len;
+        bool existed;
+        const void *key = store_keys_next(&keys, &at, &key_len);
+        error = store_delete(store, key, key_len, &existed);
+    }
+    *ret_count = (uint32_t)keys.n;
+    store_keys_free(&keys);
+    return error;
+}

@@ -1,0 +1,97 @@
+/* See restore.h. */
+#include "state/machine/restore.h"
+
+#include <time.h>
+
+/* In the year 2223. JavaScript counts exactly up to 2^53, which leaves 10^15 revisions. */
+#define SECONDS_MAX INT64_C(8000000000)
+#define BUMP_GUESS  100000000
+
+bool bump_revision_choose(uint64_t revision, uint64_t *ret_last)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_REALTIME, &now);
+    const uint64_t now_us = (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+    const bool is_plausible = now.tv_sec < SECONDS_MAX && now_us > revision;
+    *ret_last = is_plausible ? now_us : revision + BUMP_GUESS;
+    return is_plausible;
+}
+
+void bump_revision(struct tiers *tiers, uint64_t last)
+{
+    struct tiers_position position;
+    tiers_position_applied(tiers, &position);
+    tiers_apply_begin(tiers, position.index + 1);
+    tiers_revision_skip(tiers, last);
+    tiers_apply_end(tiers);
+}
+
+static int row_load(void *context, const struct tiers_row *row)
+{
+    (void)store_load(context, row);
+    return 0;
+}
+
+int rollback_open(struct tiers *tiers, struct store *ret_store)
+{
+    struct tiers_position position;
+    tiers_position_applied(tiers, &position);
+    *ret_store = (struct store){.tiers = tiers, .revision = position.revision};
+    return tiers_scan(tiers, TIERS_SPACE_SYSTEM, "a", 1, NULL, 0, row_load, ret_store);
+}
+
+/* Frees the key of a holder that is over. *ret_ends: the key has ended with its lease or its holder. The state
+ * does not tell whether an ended session deleted its keys, so a key counts as deleted unless it is still there. */
+static int claims_check(struct store *store, const struct rollback_key *earlier,
+                        struct tiers_claims *claims, bool *ret_ends)
+{
+    struct store_key present = {0};
+    bool lasts = true, holds = true;
+    int error = claims->lease != 0 ? store_lease_exists(store, claims->lease, &lasts) : 0;
+    if (error == 0 && claims->holder != 0) {
+        error = store_lease_exists(store, claims->holder, &holds);
+    }
+    if (error == 0 && !holds) {
+        error = store_look(store, earlier->key, earlier->key_len, &present);
+    }
+    const bool has_stayed =
+        present.exists && present.meta.create_revision <= earlier->meta.mod_revision;
+    claims->holder = holds ? claims->holder : 0;
+    claims->lock_token = holds ? claims->lock_token : 0;
+    *ret_ends = !lasts || (!holds && !has_stayed);
+    return error;
+}
+
+static int key_put(struct store *store, const struct rollback_key *earlier,
+                   const struct tiers_claims *claims)
+{
+    const struct command_op op = {.key = earlier->key,
+                                  .key_len = earlier->key_len,
+                                  .value = earlier->value,
+                                  .value_len = earlier->value_len};
+    struct tiers_meta meta = earlier->meta;
+    meta.create_revision = meta.create_revision != 0 ? meta.create_revision : meta.mod_revision;
+    meta.version = meta.version != 0 ? meta.version : 1;
+    meta.expires_ms = meta.expires_ms != 0 ? store_time(store, meta.expires_ms) : 0;
+    return store_put_meta(store, &op, &meta, claims);
+}
+
+/* The key is deleted first, so that no lease, holder or end of its present version lasts. */
+int rollback_put(struct store *store, uint64_t index, const struct rollback_key *earlier)
+{
+    struct tiers_claims claims = earlier->claims;
+    bool existed, ends = false;
+    if (earlier->meta.mod_revision > store->revision ||
+        earlier->meta.create_revision > store->revision) {
+        return TIERS_INVALID;
+    }
+    store->taken = true; /* No change takes a new revision */
+    tiers_apply_begin(store->tiers, index);
+    int error = claims_check(store, earlier, &claims, &ends);
+    error = error == 0 ? store_delete(store, earlier->key, earlier->key_len, &existed) : error;
+    if (error == 0 && earlier->value != NULL && !ends) {
+        error = key_put(store, earlier, &claims);
+    }
+    tiers_apply_end(store->tiers);
+    return error == 0 && ends ? ROLLBACK_ENDED : error;
+}

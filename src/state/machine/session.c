@@ -1,0 +1,149 @@
+/* See session.h. */
+#include "state/machine/session.h"
+
+#include "state/command/codec.h"
+
+#include <string.h>
+
+#define ROW_HEAD_BYTES (1 + COMMAND_ID_BYTES) /* The letter and the number */
+/* A delay that ends later than that from now was begun by a wrong clock, and does not count. */
+#define DELAY_AHEAD_MS_MAX (2 * COMMAND_LEASE_DELAY_MS_MAX)
+
+/* ---- Orphans ---- */
+
+int session_orphan_add(struct store *store, uint64_t lease, const void *key, size_t key_len)
+{
+    unsigned char row[STORE_ROW_KEY_BYTES];
+    store_row_key(STORE_ROW_ORPHAN, lease, key, key_len, row);
+    return store_row_put(store, row, sizeof(row), key, key_len);
+}
+
+static const unsigned char orphans_first[STORE_ROW_KEY_BYTES] = {STORE_ROW_ORPHAN};
+static const unsigned char orphans_end[] = {STORE_ROW_ORPHAN + 1};
+
+int session_orphan_rows(struct tiers *tiers, const unsigned char from[STORE_ROW_KEY_BYTES],
+                        int (*visit)(void *context, const struct tiers_row *row), void *context)
+{
+    return tiers_scan(tiers, TIERS_SPACE_SYSTEM, from != NULL ? from : orphans_first,
+                      sizeof(orphans_first), orphans_end, sizeof(orphans_end), visit, context);
+}
+
+void session_orphan_rows_announce(struct tiers_preload *preload,
+                                  const unsigned char from[STORE_ROW_KEY_BYTES], uint32_t rows_max)
+{
+    (void)tiers_preload_range(preload, TIERS_SPACE_SYSTEM, from != NULL ? from : orphans_first,
+                              sizeof(orphans_first), orphans_end, sizeof(orphans_end), rows_max);
+}
+
+static int row_stop(void *context, const struct tiers_row *row)
+{
+    (void)context;
+    (void)row;
+    return 1;
+}
+
+int session_has_orphans(const struct store *store, uint64_t lease, bool *ret_has)
+{
+    unsigned char behind[STORE_ROW_KEY_BYTES + 1];
+    memset(behind, 0xff, sizeof(behind));
+    behind[0] = STORE_ROW_ORPHAN;
+    command_id_encode(lease, behind + 1);
+    int found = tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, behind, ROW_HEAD_BYTES, behind,
+                           sizeof(behind), row_stop, NULL);
+    *ret_has = found > 0;
+    return found < 0 ? found : 0;
+}
+
+/* ---- Lock delays ---- */
+
+static int end_note(void *context, const struct tiers_row *row)
+{
+    if (row->value == NULL || row->value_len != COMMAND_ID_BYTES) {
+        return TIERS_CORRUPT;
+    }
+    *(uint64_t *)context = command_id_decode(row->value);
+    return 0;
+}
+
+/* *ret_end_ms 0: the key has no delay. Most have none, which a look-up tells faster than a scan. */
+static int delay_find(const struct store *store, const void *key, size_t key_len,
+                      uint64_t *ret_end_ms)
+{
+    unsigned char row[STORE_ROW_KEY_BYTES + 1] = {0};
+    struct tiers_meta meta;
+    store_row_key(STORE_ROW_DELAY, 0, key, key_len, row);
+    *ret_end_ms = 0;
+    int error =
+        tiers_lookup_meta(store->tiers, TIERS_SPACE_SYSTEM, row, STORE_ROW_KEY_BYTES, &meta);
+    if (error != 0) {
+        return error == TIERS_NOT_FOUND ? 0 : error;
+    }
+    return tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, row, STORE_ROW_KEY_BYTES, row, sizeof(row),
+                      end_note, ret_end_ms);
+}
+
+static int delay_remove(struct store *store, const void *key, size_t key_len)
+{
+    unsigned char row[STORE_ROW_KEY_BYTES];
+    uint64_t end_ms;
+    int error = delay_find(store, key, key_len, &end_ms);
+    if (error != 0 || end_ms == 0) {
+        return error;
+    }
+    store_row_key(STORE_ROW_DELAY, 0, key, key_len, row);
+    error = store_row_delete(store, row, sizeof(row));
+    store_row_key(STORE_ROW_DELAY, end_ms, key, key_len, row);
+    return error == 0 ? store_row_delete(store, row, sizeof(row)) : error;
+}
+
+int session_delay_begin(struct store *store, const void *key, size_t key_len, uint64_t delay_ms)
+{
+    unsigned char row[STORE_ROW_KEY_BYTES], end[COMMAND_ID_BYTES];
+    uint64_t end_ms = store->time_ms + delay_ms;
+    int error = delay_remove(store, key, key_len);
+    command_id_encode(end_ms, end);
+    store_row_key(STORE_ROW_DELAY, end_ms, key, key_len, row);
+    error = error == 0 ? store_row_put(store, row, sizeof(row), key, key_len) : error;
+    store_row_key(STORE_ROW_DELAY, 0, key, key_len, row);
+    return error == 0 ? store_row_put(store, row, sizeof(row), end, sizeof(end)) : error;
+}
+
+int session_is_delayed(const struct store *store, const void *key, size_t key_len,
+                       bool *ret_delayed)
+{
+    uint64_t end_ms;
+    int error = delay_find(store, key, key_len, &end_ms);
+    *ret_delayed = store->time_ms < end_ms && end_ms - store->time_ms <= DELAY_AHEAD_MS_MAX;
+    return error;
+}
+
+static int delayed_collect(void *context, const struct tiers_row *row)
+{
+    struct store_keys *keys = context;
+    if (row->value == NULL) {
+        return TIERS_CORRUPT;
+    }
+    return keys->n == COMMAND_RANGE_KEYS_MAX ? 1 : store_keys_add(keys, row->value, row->value_len);
+}
+
+int session_delays_sweep(struct store *store)
+{
+    unsigned char from[ROW_HEAD_BYTES] = {STORE_ROW_DELAY}, to[ROW_HEAD_BYTES] = {STORE_ROW_DELAY};
+    struct store_keys keys = {0};
+    if (store->has_limits && store->has_swept) {
+        return 0;
+    }
+    store->has_swept = true;
+    command_id_encode(1, from + 1);
+    command_id_encode(store->time_ms + 1, to + 1);
+    int error = tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, from, sizeof(from), to, sizeof(to),
+                           delayed_collect, &keys);
+    for (size_t i = 0, at = 0; i < keys.n && error >= 0; i++) {
+        size_t key_len;
+        const void *key = store_keys_next(&keys, &at, &key_len);
+        error = delay_remove(store, key, key_len);
+    }
+    store->entry_work += keys.n;
+    store_keys_free(&keys);
+    return error < 0 ? error : 0;
+}

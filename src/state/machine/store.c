@@ -1,0 +1,269 @@
+/* See store.h. */
+#include "state/machine/store.h"
+
+#include "base/array.h"
+#include "base/bytes.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#define BOUND_KEY "bound"
+/* Its value is the four numbers of struct state_clock, little-endian. */
+#define CLOCK_KEY   "clock"
+#define CLOCK_BYTES 32
+
+static bool row_has_key(const struct tiers_row *row, const char *key)
+{
+    return row->key_len == strlen(key) && memcmp(row->key, key, row->key_len) == 0;
+}
+
+bool store_load(struct store *store, const struct tiers_row *row)
+{
+    const unsigned char *value = row->value;
+    if (row_has_key(row, CLOCK_KEY) && value != NULL && row->value_len == CLOCK_BYTES) {
+        store->clock = (struct state_clock){
+            little_endian_get(value, 8), (int64_t)little_endian_get(value + 8, 8),
+            little_endian_get(value + 16, 8), little_endian_get(value + 24, 8)};
+        return true;
+    }
+    const bool is_bound = row_has_key(row, BOUND_KEY);
+    store->bound = store->bound || is_bound;
+    return is_bound;
+}
+
+int store_clock_put(struct store *store, const struct state_clock *clock)
+{
+    unsigned char value[CLOCK_BYTES];
+    little_endian_put(value, clock->time_ms, 8);
+    little_endian_put(value + 8, (uint64_t)clock->unix_ahead_ms, 8);
+    little_endian_put(value + 16, clock->machine, 8);
+    little_endian_put(value + 24, clock->machine_ms, 8);
+    store->clock = *clock;
+    return store_row_put(store, CLOCK_KEY, strlen(CLOCK_KEY), value, sizeof(value));
+}
+
+uint64_t store_revision(struct store *store)
+{
+    if (!store->taken) {
+        store->revision = tiers_revision_next(store->tiers);
+        store->taken = true;
+    }
+    return store->revision;
+}
+
+/* ---- Rows ---- */
+
+int store_row_put(struct store *store, const void *key, size_t key_len, const void *value,
+                  size_t value_len)
+{
+    return tiers_put(store->tiers, TIERS_SPACE_SYSTEM, key, key_len, value, value_len, 0, 0,
+                     store->revision);
+}
+
+int store_row_delete(struct store *store, const void *key, size_t key_len)
+{
+    bool existed;
+    return tiers_delete(store->tiers, TIERS_SPACE_SYSTEM, key, key_len, store->revision, &existed);
+}
+
+int store_bind(struct store *store)
+{
+    if (store->bound) {
+        return 0;
+    }
+    store->bound = true;
+    return store_row_put(store, BOUND_KEY, strlen(BOUND_KEY), NULL, 0);
+}
+
+void store_row_key(enum store_row row, uint64_t number, const void *key, size_t key_len,
+                   unsigned char ret_key[static STORE_ROW_KEY_BYTES])
+{
+    assert(row == STORE_ROW_LEASE_KEY || row == STORE_ROW_EXPIRES || row == STORE_ROW_DELAY ||
+           row == STORE_ROW_ORPHAN);
+    XXH128_canonical_t hash;
+    XXH128_canonicalFromHash(&hash, XXH3_128bits(key, key_len));
+    ret_key[0] = (unsigned char)row;
+    big_endian_put(ret_key + 1, number, 8);
+    memcpy(ret_key + 1 + 8, &hash, sizeof(hash));
+}
+
+/* Adds or removes the row by which a key is found. Number 0 has none. */
+static int row_set(struct store *store, enum store_row row, uint64_t number, const void *key,
+                   size_t key_len, bool exists)
+{
+    unsigned char row_key[STORE_ROW_KEY_BYTES];
+    if (number == 0) {
+        return 0;
+    }
+    store_row_key(row, number, key, key_len, row_key);
+    return exists ? store_row_put(store, row_key, sizeof(row_key), key, key_len)
+                  : store_row_delete(store, row_key, sizeof(row_key));
+}
+
+struct bonds {
+    uint64_t expires_ms, lease, holder, former_holder;
+};
+
+static struct bonds bonds_of(const struct store_key *key)
+{
+    return (struct bonds){.expires_ms = key->meta.expires_ms,
+                          .lease = key->claims.lease,
+                          .holder = key->claims.holder,
+                          .former_holder = key->former_holder};
+}
+
+/* A key is found by its lease and by its holder, with one row if they are the same. */
+static int rows_change(struct store *store, const void *key, size_t key_len,
+                       const struct bonds *old, const struct bonds *new)
+{
+    int error = row_set(store, STORE_ROW_ORPHAN, old->former_holder, key, key_len, false);
+    if (error == 0 && old->expires_ms != new->expires_ms) {
+        error = row_set(store, STORE_ROW_EXPIRES, old->expires_ms, key, key_len, false);
+        error = error == 0 ? row_set(store, STORE_ROW_EXPIRES, new->expires_ms, key, key_len, true)
+                           : error;
+        if (new->expires_ms != 0 && new->expires_ms < store->expires_first_ms) {
+            store->expires_first_ms = new->expires_ms;
+        }
+    }
+    const uint64_t before[] = {old->lease, old->holder != old->lease ? old->holder : 0};
+    const uint64_t after[] = {new->lease, new->holder != new->lease ? new->holder : 0};
+    for (size_t i = 0; i < 2 && error == 0; i++) {
+        if (before[i] != after[0] && before[i] != after[1]) {
+            error = row_set(store, STORE_ROW_LEASE_KEY, before[i], key, key_len, false);
+        }
+    }
+    for (size_t i = 0; i < 2 && error == 0; i++) {
+        if (after[i] != before[0] && after[i] != before[1]) {
+            error = row_set(store, STORE_ROW_LEASE_KEY, after[i], key, key_len, true);
+        }
+    }
+    return error;
+}
+
+/* ---- User keys ---- */
+
+int store_lease_exists(struct store *store, uint64_t lease, bool *ret_exists)
+{
+    unsigned char key[1 + sizeof(lease)] = {STORE_ROW_LEASE};
+    struct tiers_meta meta;
+    big_endian_put(key + 1, lease, 8);
+    int error = tiers_lookup_meta(store->tiers, TIERS_SPACE_SYSTEM, key, sizeof(key), &meta);
+    *ret_exists = error == 0;
+    return error == TIERS_NOT_FOUND ? 0 : error;
+}
+
+/* Whether the lease still claims the key. A lease that has ended does not, even if another one has got
+ * its id. */
+static int key_is_claimed(struct store *store, uint64_t lease, const void *key, size_t key_len,
+                          bool *ret_claimed)
+{
+    unsigned char row_key[STORE_ROW_KEY_BYTES];
+    struct tiers_meta meta;
+    store_row_key(STORE_ROW_LEASE_KEY, lease, key, key_len, row_key);
+    int error =
+        tiers_lookup_meta(store->tiers, TIERS_SPACE_SYSTEM, row_key, sizeof(row_key), &meta);
+    *ret_claimed = error == 0;
+    return error == TIERS_NOT_FOUND ? 0 : error;
+}
+
+int store_look(struct store *store, const void *key, size_t key_len, struct store_key *ret_key)
+{
+    struct store_key found = {0};
+    int error =
+        tiers_lookup(store->tiers, TIERS_SPACE_USER, key, key_len, &found.meta, &found.claims);
+    found.exists = error == 0;
+    if (error == 0 && found.claims.holder != 0) {
+        bool holds;
+        error = key_is_claimed(store, found.claims.holder, key, key_len, &holds);
+        if (!holds) {
+            found.former_holder = found.claims.holder;
+            found.claims.holder = found.claims.lock_token = 0;
+        }
+    }
+    *ret_key = found;
+    return error == TIERS_NOT_FOUND ? 0 : error;
+}
+
+static int key_bind(struct store *store, const struct command_op *op, const struct bonds *old,
+                    uint64_t expires_ms, const struct tiers_claims *claims)
+{
+    const struct bonds new = {
+        .expires_ms = expires_ms, .lease = claims->lease, .holder = claims->holder};
+    int error = new.expires_ms != 0 || new.lease != 0 || new.holder != 0 ? store_bind(store) : 0;
+    return error != 0 ? error : rows_change(store, op->key, op->key_len, old, &new);
+}
+
+int store_put(struct store *store, const struct command_op *op, uint64_t flags,
+              const struct tiers_claims *claims, const struct store_key *old)
+{
+    const struct bonds was = old != NULL ? bonds_of(old) : (struct bonds){0};
+    uint64_t revision = store_revision(store);
+    int error = key_bind(store, op, &was, op->expires_ms, claims);
+    return error != 0
+               ? error
+               : tiers_put_claimed(store->tiers, TIERS_SPACE_USER, op->key, op->key_len, op->value,
+                                   op->value_len, flags, op->expires_ms, claims, revision);
+}
+
+int store_put_meta(struct store *store, const struct command_op *op, const struct tiers_meta *meta,
+                   const struct tiers_claims *claims)
+{
+    assert(store->taken); /* The key keeps its own revisions */
+    int error = key_bind(store, op, &(struct bonds){0}, meta->expires_ms, claims);
+    return error != 0 ? error
+                      : tiers_put_meta(store->tiers, TIERS_SPACE_USER, op->key, op->key_len,
+                                       op->value, op->value_len, meta, claims);
+}
+
+int store_delete(struct store *store, const void *key, size_t key_len, bool *ret_existed)
+{
+    struct store_key old = {0};
+    int error = store_look(store, key, key_len, &old);
+    *ret_existed = old.exists;
+    if (error != 0 || !old.exists) {
+        return error;
+    }
+    uint64_t revision = store_revision(store);
+    if (store->bound) {
+        const struct bonds was = bonds_of(&old);
+        error = rows_change(store, key, key_len, &was, &(struct bonds){0});
+    }
+    return error != 0
+               ? error
+               : tiers_delete(store->tiers, TIERS_SPACE_USER, key, key_len, revision, ret_existed);
+}
+
+/* ---- Lists of keys ---- */
+
+void store_keys_free(struct store_keys *keys)
+{
+    free(keys->bytes);
+    *keys = (struct store_keys){0};
+}
+
+int store_keys_add(struct store_keys *keys, const void *key, size_t key_len)
+{
+    uint16_t length = (uint16_t)key_len;
+    if (!array_reserve(&keys->bytes, &keys->capacity, keys->used + sizeof(length) + key_len)) {
+        return TIERS_NO_MEMORY;
+    }
+    memcpy(keys->bytes + keys->used, &length, sizeof(length));
+    memcpy(keys->bytes + keys->used + sizeof(length), key, key_len);
+    keys->used += sizeof(length) + key_len;
+    keys->n++;
+    return 0;
+}
+
+const void *store_keys_next(const struct store_keys *keys, size_t *at, size_t *ret_key_len)
+{
+    assert(*at < keys->used);
+    uint16_t length;
+    memcpy(&length, keys->bytes + *at, sizeof(length));
+    const void *key = keys->bytes + *at + sizeof(length);
+    *at += sizeof(length) + length;
+    *ret_key_len = length;
+    return key;
+}

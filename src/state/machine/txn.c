@@ -1,0 +1,254 @@
+/* See txn.h. Guards and locks are checked first, against the state before the transaction. Only then
+ * does anything change. So nothing has to be taken back. */
+#include "state/machine/txn.h"
+
+#include "state/machine/ranges.h"
+#include "state/machine/session.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+/* What a transaction with ranges counts beside its keys: its scans may pass many deleted ones. */
+#define RANGES_WORK 128
+
+/* ---- Guards ---- */
+
+static uint64_t field_of(const struct store_key *key, enum command_field field)
+{
+    switch (field) {
+    case COMMAND_MOD_REVISION:
+        return key->meta.mod_revision;
+    case COMMAND_CREATE_REVISION:
+        return key->meta.create_revision;
+    case COMMAND_VERSION:
+        return key->meta.version;
+    case COMMAND_KEY_LEASE:
+        return key->claims.lease;
+    case COMMAND_HOLDER:
+        return key->claims.holder;
+    case COMMAND_LOCK_TOKEN:
+        return key->claims.lock_token;
+    case COMMAND_IS_DATA:
+        return key->exists && (key->claims.holder == 0 || key->claims.holder != key->claims.lease);
+    }
+    return 0;
+}
+
+static bool compares(uint64_t value, enum command_comparison comparison, uint64_t with)
+{
+    switch (comparison) {
+    case COMMAND_EQUAL:
+        return value == with;
+    case COMMAND_NOT_EQUAL:
+        return value != with;
+    case COMMAND_LESS:
+        return value < with;
+    case COMMAND_GREATER:
+        return value > with;
+    }
+    return false;
+}
+
+/* ---- What may refuse a transaction ---- */
+
+static int check_lease(struct store *store, uint64_t lease, int *ret_status)
+{
+    bool exists = true;
+    int error = lease != 0 ? store_lease_exists(store, lease, &exists) : 0;
+    *ret_status = exists ? *ret_status : STATE_NO_LEASE;
+    return error;
+}
+
+/* Locks that end with their holder have fencing tokens, and need no delay. */
+static int check_lock(struct store *store, const struct command_op *op, int *ret_status)
+{
+    bool delayed = false;
+    int error = (op->options & COMMAND_LOCK_ENDS) == 0
+                    ? session_is_delayed(store, op->key, op->key_len, &delayed)
+                    : 0;
+    *ret_status = delayed ? STATE_REFUSED : 0;
+    return error == 0 ? check_lease(store, op->lease, ret_status) : error;
+}
+
+static int check_key(struct store *store, const struct command_op *op, struct state_result *result)
+{
+    struct store_key key;
+    int error = store_look(store, op->key, op->key_len, &key);
+    bool holds = true;
+    result->present = key.meta.mod_revision;
+    if (op->type == COMMAND_OP_GUARD) {
+        holds = compares(field_of(&key, (enum command_field)(op->options & 15)),
+                         (enum command_comparison)(op->options >> 4), op->flags);
+    } else if ((op->options & COMMAND_HOLDER_CHECKED) == 0) {
+        holds = key.claims.holder == op->lease ||
+                (op->type == COMMAND_OP_LOCK && key.claims.holder == 0);
+    }
+    result->status = holds ? 0 : STATE_REFUSED;
+    return error == 0 && op->type == COMMAND_OP_LOCK && holds
+               ? check_lock(store, op, &result->status)
+               : error;
+}
+
+static bool is_put(const struct command_op *op)
+{
+    return op->type == COMMAND_OP_PUT || op->type == COMMAND_OP_LOCK ||
+           op->type == COMMAND_OP_UNLOCK;
+}
+
+static int check(struct store *store, struct ranges *ranges, const struct command_op *op,
+                 struct state_result *result)
+{
+    const int error = ranges->n > 0 && (ranges_has(op) || is_put(op))
+                          ? ranges_check(ranges, store, op, &result->status)
+                          : 0;
+    switch (op->type) {
+    case COMMAND_OP_GUARD:
+    case COMMAND_OP_LOCK:
+    case COMMAND_OP_UNLOCK:
+        return check_key(store, op, result);
+    case COMMAND_OP_PUT:
+        return check_lease(store, op->lease, &result->status);
+    case COMMAND_OP_GUARD_RANGE:
+    case COMMAND_OP_DELETE_RANGE:
+    case COMMAND_OP_DELETE:
+    case COMMAND_OP_REQUEST:
+    case COMMAND_OP_AUTHOR:
+    case COMMAND_OP_NOTE:
+        break;
+    }
+    return error;
+}
+
+/* ---- Changes ---- */
+
+static int put(struct store *store, const struct command_op *op)
+{
+    struct store_key old = {0};
+    if (!store->bound && op->lease == 0 && op->options == 0) {
+        return store_put(store, op, op->flags, &old.claims, NULL);
+    }
+    int error = store_look(store, op->key, op->key_len, &old);
+    if (error != 0) {
+        return error;
+    }
+    struct tiers_claims claims = old.claims;
+    /* A lock that ends with its holder stays so, whoever writes the key. */
+    bool keeps_lease = (op->options & COMMAND_KEEP_LEASE) != 0 ||
+                       (op->lease == 0 && claims.lease == claims.holder);
+    claims.lease = keeps_lease ? claims.lease : op->lease;
+    if (op->type == COMMAND_OP_LOCK && claims.holder != op->lease) {
+        claims.holder = op->lease;
+        claims.lock_index++;
+        claims.lock_token = store_revision(store);
+    }
+    if (op->type == COMMAND_OP_LOCK) {
+        claims.lease = (op->options & COMMAND_LOCK_ENDS) != 0 ? op->lease : old.claims.lease;
+    } else if (op->type == COMMAND_OP_UNLOCK) {
+        claims.lease = old.claims.lease != op->lease ? old.claims.lease : 0;
+        claims.holder = claims.lock_token = 0;
+    }
+    uint64_t flags = (op->options & COMMAND_KEEP_FLAGS) != 0 ? old.meta.flags : op->flags;
+    struct command_op timed = *op;
+    timed.expires_ms =
+        (op->options & COMMAND_KEEP_EXPIRY) != 0 ? old.meta.expires_ms : op->expires_ms;
+    return store_put(store, &timed, flags, &claims, &old);
+}
+
+int txn_put_plain(struct store *store, const struct command_op *op)
+{
+    return put(store, op);
+}
+
+static int change(struct store *store, struct ranges *ranges, const struct command_op *op,
+                  uint32_t *ret_count)
+{
+    bool existed = true;
+    int error = 0;
+    switch (op->type) {
+    case COMMAND_OP_PUT:
+    case COMMAND_OP_LOCK:
+    case COMMAND_OP_UNLOCK:
+        if (ranges->n > 0) {
+            ranges_put(ranges, op);
+        }
+        error = put(store, op);
+        break;
+    case COMMAND_OP_DELETE:
+        error = store_delete(store, op->key, op->key_len, &existed);
+        break;
+    case COMMAND_OP_DELETE_RANGE:
+        return ranges_delete(ranges, store, op, ret_count);
+    case COMMAND_OP_GUARD:
+    case COMMAND_OP_GUARD_RANGE:
+    case COMMAND_OP_REQUEST:
+    case COMMAND_OP_AUTHOR:
+    case COMMAND_OP_NOTE:
+        existed = false;
+        break;
+    }
+    *ret_count = existed;
+    return error;
+}
+
+static int check_and_change(struct store *store, struct ranges *ranges, struct command_view command,
+                            struct state_result *ret_result)
+{
+    struct command_view ops = command;
+    bool deletes = false;
+    for (size_t i = 0; i < command.n_ops; i++) {
+        struct command_op op;
+        command_view_next(&ops, &op);
+        ret_result->present = 0; /* Of the operation before */
+        int error = 0;
+        if (ranges_has(&op) && ranges->n == 0) {
+            if (store_entry_is_full(store)) {
+                ret_result->status = STATE_POSTPONED;
+                return 0;
+            }
+            store->entry_work += RANGES_WORK;
+            error = ranges_open(ranges, command);
+        }
+        error = error == 0 ? check(store, ranges, &op, ret_result) : error;
+        if (error != 0) {
+            return error;
+        }
+        if (ret_result->status != 0) {
+            ret_result->refused_at = (uint32_t)i;
+            return 0;
+        }
+        deletes = deletes || op.type == COMMAND_OP_DELETE || op.type == COMMAND_OP_DELETE_RANGE;
+    }
+    ret_result->present = 0;
+    assert(!store->taken); /* The checks have changed nothing */
+    if (deletes) {
+        ret_result->counts = calloc(command.n_ops, sizeof(*ret_result->counts));
+        ret_result->n_counts = command.n_ops;
+        if (ret_result->counts == NULL) {
+            return TIERS_NO_MEMORY;
+        }
+    }
+    for (size_t i = 0; i < command.n_ops; i++) {
+        struct command_op op;
+        uint32_t count;
+        command_view_next(&command, &op);
+        int error = change(store, ranges, &op, &count);
+        if (error != 0) {
+            return error;
+        }
+        if (deletes) {
+            ret_result->counts[i] = count;
+        }
+    }
+    return 0;
+}
+
+int txn_apply(struct store *store, struct command_view command, struct state_result *ret_result)
+{
+    struct ranges ranges = {0};
+    const int error = check_and_change(store, &ranges, command, ret_result);
+    assert(ret_result->status == 0 || !store->taken); /* A refusal changes nothing */
+    if (ranges.n > 0) {
+        ranges_close(&ranges);
+    }
+    return error;
+}

@@ -1,0 +1,35 @@
+/* See reach.h. */
+#include "state/naming/reach.h"
+
+bool naming_reach_of_item(const struct naming_catalog *catalog, const struct naming_item *item,
+                          naming_reach_visit visit, void *context)
+{
+    if (item == NULL || item->kind == NAMING_SESSION_CHECK) {
+        return true;
+    }
+    if (item->kind == NAMING_SERVICE) {
+        return visit(context, item->name);
+    }
+    struct naming_cursor cursor;
+    naming_seek(catalog, NAMING_SERVICES, item->node,
+                item->kind == NAMING_CHECK && *item->service != '\0' ? item->service : NULL,
+                &cursor);
+    for (const struct naming_item *service; (service = naming_next(&cursor)) != NULL;) {
+        if (!visit(context, service->name)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A service that has left the catalog, or has got another name, is found by its own change. */
+bool naming_reach_of_txn(const struct catalog_txn *txn, naming_reach_visit visit, void *context)
+{
+    for (size_t i = 0; i < txn->n_changes; i++) {
+        if (!naming_reach_of_item(&txn->catalog, txn->changes[i].before, visit, context) ||
+            !naming_reach_of_item(&txn->catalog, txn->changes[i].after, visit, context)) {
+            return false;
+        }
+    }
+    return true;
+}

@@ -1,0 +1,211 @@
+/* See tree.h. */
+#include "state/naming/tree.h"
+
+#include <assert.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <strings.h>
+
+enum { LEFT, RIGHT };
+
+struct naming_tree {
+    _Atomic uint32_t references;
+    int height;
+    const struct naming_item *item;
+    struct naming_tree *sides[2];
+};
+
+static int key_compare(const struct naming_key *wanted, struct naming_key key)
+{
+    if (wanted->lease != key.lease) {
+        return wanted->lease < key.lease ? -1 : 1;
+    }
+    for (size_t i = 0; i < 3 && wanted->texts[i] != NULL; i++) {
+        const int order = strcasecmp(wanted->texts[i], key.texts[i]);
+        if (order != 0) {
+            return order;
+        }
+    }
+    return wanted->session == 0 ? 0
+                                : (wanted->session > key.session) - (wanted->session < key.session);
+}
+
+/* ---- Sharing ---- */
+
+struct naming_tree *naming_tree_retain(struct naming_tree *tree)
+{
+    if (tree != NULL) {
+        atomic_fetch_add(&tree->references, 1);
+    }
+    return tree;
+}
+
+void naming_tree_release(struct naming_tree *tree)
+{
+    if (tree != NULL && atomic_fetch_sub(&tree->references, 1) == 1) {
+        naming_item_release(tree->item);
+        naming_tree_release(tree->sides[LEFT]);
+        naming_tree_release(tree->sides[RIGHT]);
+        free(tree);
+    }
+}
+
+static int height_of(const struct naming_tree *tree)
+{
+    return tree != NULL ? tree->height : 0;
+}
+
+static void height_set(struct naming_tree *tree)
+{
+    const int left = height_of(tree->sides[LEFT]), right = height_of(tree->sides[RIGHT]);
+    tree->height = 1 + (left > right ? left : right);
+}
+
+static struct naming_tree *branch_new(const struct naming_item *item, struct naming_tree *left,
+                                      struct naming_tree *right)
+{
+    struct naming_tree *tree = malloc(sizeof(*tree));
+    if (tree != NULL) {
+        atomic_init(&tree->references, 1);
+        tree->item = naming_item_retain(item);
+        tree->sides[LEFT] = naming_tree_retain(left);
+        tree->sides[RIGHT] = naming_tree_retain(right);
+        height_set(tree);
+    }
+    return tree;
+}
+
+/* Makes sure that nobody else holds the branch. Nobody else must hold the place of `link`. */
+static bool branch_own(struct naming_tree **link)
+{
+    struct naming_tree *shared = *link;
+    assert(shared != NULL);
+    if (atomic_load(&shared->references) == 1) {
+        return true;
+    }
+    struct naming_tree *own = branch_new(shared->item, shared->sides[LEFT], shared->sides[RIGHT]);
+    if (own == NULL) {
+        return false;
+    }
+    *link = own;
+    naming_tree_release(shared);
+    return true;
+}
+
+/* ---- Changes ---- */
+
+/* The child on that side takes the place of its parent. */
+static bool branch_rotate(struct naming_tree **link, int side)
+{
+    if (!branch_own(link) || !branch_own(&(*link)->sides[side])) {
+        return false;
+    }
+    struct naming_tree *parent = *link, *child = parent->sides[side];
+    parent->sides[side] = child->sides[!side];
+    child->sides[!side] = parent;
+    height_set(parent);
+    height_set(child);
+    *link = child;
+    return true;
+}
+
+static bool branch_balance(struct naming_tree **link)
+{
+    struct naming_tree *tree = *link;
+    const int side = height_of(tree->sides[RIGHT]) > height_of(tree->sides[LEFT]);
+    const struct naming_tree *higher = tree->sides[side];
+    if (higher == NULL || higher->height - height_of(tree->sides[!side]) < 2) {
+        height_set(tree);
+        return true;
+    }
+    const bool is_bent = height_of(higher->sides[!side]) > height_of(higher->sides[side]);
+    return (!is_bent || branch_rotate(&tree->sides[side], !side)) && branch_rotate(link, side);
+}
+
+static void item_replace(struct naming_tree *tree, const struct naming_item *item)
+{
+    const struct naming_item *before = tree->item;
+    tree->item = naming_item_retain(item);
+    naming_item_release(before);
+}
+
+bool naming_tree_put(struct naming_tree **tree, naming_key_of key_of,
+                     const struct naming_item *item)
+{
+    if (*tree == NULL) {
+        *tree = branch_new(item, NULL, NULL);
+        return *tree != NULL;
+    }
+    if (!branch_own(tree)) {
+        return false;
+    }
+    const struct naming_key key = key_of(item);
+    const int order = key_compare(&key, key_of((*tree)->item));
+    if (order == 0) {
+        item_replace(*tree, item);
+        return true;
+    }
+    return naming_tree_put(&(*tree)->sides[order > 0], key_of, item) && branch_balance(tree);
+}
+
+bool naming_tree_remove(struct naming_tree **tree, naming_key_of key_of,
+                        const struct naming_item *item)
+{
+    if (*tree == NULL) {
+        return true;
+    }
+    if (!branch_own(tree)) {
+        return false;
+    }
+    struct naming_tree *top = *tree;
+    const struct naming_key key = key_of(item);
+    const int order = key_compare(&key, key_of(top->item));
+    if (order != 0) {
+        return naming_tree_remove(&top->sides[order > 0], key_of, item) && branch_balance(tree);
+    }
+    const struct naming_tree *next = top->sides[RIGHT];
+    if (next == NULL) {
+        *tree = naming_tree_retain(top->sides[LEFT]);
+        naming_tree_release(top);
+        return true;
+    }
+    while (next->sides[LEFT] != NULL) {
+        next = next->sides[LEFT];
+    }
+    item_replace(top, next->item);
+    return naming_tree_remove(&top->sides[RIGHT], key_of, top->item) && branch_balance(tree);
+}
+
+/* ---- Cursors ---- */
+
+/* Notes the branches that match, on the way down to the first of them. */
+static void cursor_descend(struct naming_cursor *cursor, const struct naming_tree *tree)
+{
+    while (tree != NULL) {
+        const int order = key_compare(&cursor->key, cursor->key_of(tree->item));
+        if (order == 0) {
+            assert(cursor->n < NAMING_TREE_HEIGHT_MAX);
+            cursor->ahead[cursor->n++] = tree;
+        }
+        tree = tree->sides[order > 0];
+    }
+}
+
+void naming_tree_seek(const struct naming_tree *tree, naming_key_of key_of, struct naming_key key,
+                      struct naming_cursor *ret_cursor)
+{
+    ret_cursor->key_of = key_of;
+    ret_cursor->key = key;
+    ret_cursor->n = 0;
+    cursor_descend(ret_cursor, tree);
+}
+
+const struct naming_item *naming_next(struct naming_cursor *cursor)
+{
+    if (cursor->n == 0) {
+        return NULL;
+    }
+    const struct naming_tree *tree = cursor->ahead[--cursor->n];
+    cursor_descend(cursor, tree->sides[RIGHT]);
+    return tree->item;
+}

@@ -1,0 +1,233 @@
+/* See disks.h. */
+#include "chaos/disks.h"
+
+#include "chaos/nodes.h"
+#include "lib/hosts.h"
+#include "lib/http.h"
+#include "lib/random.h"
+#include "lib/temp_folder.h"
+#include "lib/wait.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/ioctl.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <sys/ioctl.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/wait.h>
+
+/* <linux/fs.h> has the first two, but does not go with <sys/mount.h>. */
+#define IOCTL_FREEZE         _IOWR('X', 119, int)
+#define IOCTL_THAW           _IOWR('X', 120, int)
+#define IOCTL_SHUTDOWN       _IOR('X', 125, uint32_t)
+#define SHUTDOWN_NO_LOGFLUSH 2
+
+#define DISK_BYTES  (512u << 20) /* Takes memory only for what is written */
+#define SLOW_MS_MIN 30
+#define SLOW_MS_MAX 300
+#define PATH_BYTES  (TEMP_FOLDER_PATH_BYTES + 32)
+
+struct disk {
+    char folder[PATH_BYTES], image[PATH_BYTES], filler[PATH_BYTES];
+    bool has_failed;
+    uint64_t n_replaced;
+};
+
+static struct disk disks[NODES_N * DISK_KINDS_N];
+#define DISKS_N (sizeof(disks) / sizeof(disks[0]))
+
+static struct {
+    pthread_t thread;
+    struct disk *disk; /* NULL: none is slow */
+    struct random random;
+    _Atomic bool stops;
+} slow;
+
+/* Only for a folder on which the disk is mounted: else it would hit the file system around it. */
+static int control(const struct disk *disk, unsigned long request, uint32_t argument)
+{
+    const int fd = open(disk->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct stat own, around;
+    char parent[PATH_BYTES + 4];
+
+    snprintf(parent, sizeof(parent), "%s/..", disk->folder);
+    const bool is_mounted = fd >= 0 && fstat(fd, &own) == 0 && stat(parent, &around) == 0 &&
+                            own.st_dev != around.st_dev;
+    const int result = is_mounted ? ioctl(fd, request, &argument) : -1;
+    if (fd >= 0) {
+        close(fd);
+    }
+    return result;
+}
+
+/* The guard waits for the end of a pipe that only the round holds. It is no child of the round and
+ * has a session of its own, so that it outlives whatever ends the test. */
+static void guard_start(void)
+{
+    int ends[2];
+    char byte;
+
+    assert_int_equal(pipe2(ends, O_CLOEXEC), 0);
+    const pid_t pid = fork();
+    assert_true(pid >= 0);
+    if (pid > 0) {
+        close(ends[0]);
+        waitpid(pid, NULL, 0);
+        return;
+    }
+    close(ends[1]);
+    setsid();
+    signal(SIGTERM, SIG_IGN);
+    if (fork() == 0) {
+        while (read(ends[0], &byte, 1) < 0 && errno == EINTR) {
+        }
+        for (size_t i = 0; i < DISKS_N; i++) {
+            control(&disks[i], IOCTL_THAW, 0);
+        }
+    }
+    _exit(0);
+}
+
+bool disks_open(const char *folder)
+{
+    char base[TEMP_FOLDER_PATH_BYTES + 8];
+
+    snprintf(base, sizeof(base), "%s/disks", folder);
+    assert_int_equal(mkdir(base, 0700), 0);
+    if (getenv("TIERKV_KEEP") == NULL && mount("tmpfs", base, "tmpfs", 0, "mode=700") != 0) {
+        return false;
+    }
+    for (size_t i = 0; i < DISKS_N; i++) {
+        struct disk *disk = &disks[i];
+        const char *kind = i % DISK_KINDS_N == DISK_DATA ? "data" : "cold";
+        const unsigned char node = i / DISK_KINDS_N;
+        snprintf(disk->folder, PATH_BYTES, "%s/n%u-%s", base, node, kind);
+        snprintf(disk->image, PATH_BYTES, "%s/n%u-%s.image", base, node, kind);
+        snprintf(disk->filler, PATH_BYTES, "%s/n%u-%s/filler", base, node, kind);
+        assert_int_equal(mkdir(disk->folder, 0700), 0);
+        if (!hosts_mount_small(disk->folder, disk->image, DISK_BYTES)) {
+            return false;
+        }
+    }
+    guard_start();
+    return true;
+}
+
+struct disk *disk_of(size_t node, enum disk_kind kind)
+{
+    return &disks[node * DISK_KINDS_N + kind];
+}
+
+const char *disk_folder(const struct disk *disk)
+{
+    return disk->folder;
+}
+
+uint64_t disk_generation(const struct disk *disk)
+{
+    return disk->n_replaced + 1;
+}
+
+/* ---- Hanging and slow ---- */
+
+void disk_freeze(struct disk *disk)
+{
+    assert_int_equal(control(disk, IOCTL_FREEZE, 0), 0);
+}
+
+void disk_thaw(struct disk *disk)
+{
+    assert_int_equal(control(disk, IOCTL_THAW, 0), 0);
+}
+
+static void *slow_run(void *argument)
+{
+    while (!slow.stops) {
+        disk_freeze(slow.disk);
+        test_sleep_ms(SLOW_MS_MIN + random_below(&slow.random, SLOW_MS_MAX - SLOW_MS_MIN));
+        disk_thaw(slow.disk);
+        test_sleep_ms(random_below(&slow.random, 3));
+    }
+    return NULL;
+}
+
+void disk_slow_down(struct disk *disk, uint64_t seed)
+{
+    assert_null(slow.disk);
+    slow.disk = disk;
+    slow.stops = false;
+    random_init(&slow.random, seed);
+    assert_int_equal(pthread_create(&slow.thread, NULL, slow_run, NULL), 0);
+}
+
+void disk_steady(void)
+{
+    if (slow.disk != NULL) {
+        slow.stops = true;
+        pthread_join(slow.thread, NULL);
+        slow.disk = NULL;
+    }
+}
+
+/* ---- Full ---- */
+
+void disk_fill(struct disk *disk, uint64_t left_bytes)
+{
+    const int fd = open(disk->filler, O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
+    struct statvfs room;
+
+    assert_true(fd >= 0);
+    assert_int_equal(fstatvfs(fd, &room), 0);
+    const uint64_t free_bytes = (uint64_t)room.f_bavail * room.f_frsize;
+    assert_true(free_bytes > left_bytes);
+    /* The node writes meanwhile. */
+    assert_true(fallocate(fd, 0, 0, (off_t)(free_bytes - left_bytes)) == 0 || errno == ENOSPC);
+    close(fd);
+}
+
+void disk_free(struct disk *disk)
+{
+    const int fd = open(disk->folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    assert_int_equal(unlink(disk->filler), 0);
+    assert_int_equal(fsync(fd), 0); /* Or a power cut would bring the filler back */
+    close(fd);
+}
+
+/* ---- Failing ---- */
+
+void disk_fail(struct disk *disk)
+{
+    disk->has_failed = true;
+    assert_int_equal(control(disk, IOCTL_SHUTDOWN, SHUTDOWN_NO_LOGFLUSH), 0);
+}
+
+bool disk_has_failed(const struct disk *disk)
+{
+    return disk->has_failed;
+}
+
+/* The kernel closes the files of an io_uring a little after the end of their process. */
+static void unmount(struct disk *disk)
+{
+    WAIT_UNTIL(umount(disk->folder) == 0);
+    disk->has_failed = false;
+}
+
+void disk_remount(struct disk *disk)
+{
+    unmount(disk);
+    assert_true(hosts_mount_again(disk->folder, disk->image));
+}
+
+void disk_replace(struct disk *disk)
+{
+    unmount(disk);
+    assert_int_equal(unlink(disk->image), 0);
+    disk->n_replaced++;
+    assert_true(hosts_mount_small(disk->folder, disk->image, DISK_BYTES));
+}

@@ -1,0 +1,42 @@
+/* The two disks of each node: small ext4 file systems on loop devices, and what can befall them.
+ *
+ * The images are in memory, and go with the round. With TIERKV_KEEP=1 they are files in its folder.
+ * A process of its own thaws all disks when the round ends, however it ends. Main thread only. */
+#ifndef TIERKV_TESTS_DISTURBANCE_DISKS_H
+#define TIERKV_TESTS_DISTURBANCE_DISKS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum disk_kind { DISK_DATA, DISK_COLD, DISK_KINDS_N };
+
+struct disk;
+
+/* After hosts_open(), before any thread starts. Returns false without loop devices. */
+bool disks_open(const char *folder);
+struct disk *disk_of(size_t node, enum disk_kind kind);
+/* Where it is mounted. Borrowed. */
+const char *disk_folder(const struct disk *disk);
+/* Counts from 1 how often it has got a new file system. */
+uint64_t disk_generation(const struct disk *disk);
+
+/* Writes wait until disk_thaw(). So does the end of a process that writes. */
+void disk_freeze(struct disk *disk);
+void disk_thaw(struct disk *disk);
+/* Until disk_steady(), writes take up to some tenths of a second. One disk at a time. */
+void disk_slow_down(struct disk *disk, uint64_t seed);
+void disk_steady(void);
+
+/* Takes all room but `left_bytes`, until disk_free(). */
+void disk_fill(struct disk *disk, uint64_t left_bytes);
+void disk_free(struct disk *disk);
+
+/* Drops all that was not synced. Each access then gets an I/O error, until disk_remount(). */
+void disk_fail(struct disk *disk);
+bool disk_has_failed(const struct disk *disk);
+/* The node must have ended for these two. */
+void disk_remount(struct disk *disk);
+void disk_replace(struct disk *disk);
+
+#endif

@@ -1,0 +1,108 @@
+/* See links.h. tc(8) shapes what the bridge gives to a host, and nft(8) drops packets on the bridge.
+ * The kernel needs no netem. */
+#include "chaos/links.h"
+
+#include "chaos/client.h"
+#include "lib/hosts.h"
+#include "lib/process.h"
+#include "lib/test.h"
+
+#include <net/if.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define COMMAND_MS_MAX 60000
+
+/* Runs a line of shell. Returns its output, which the caller frees; NULL: it has failed. */
+__attribute__((format(printf, 1, 2))) static char *run(const char *format, ...)
+{
+    char line[1024];
+    va_list arguments;
+
+    va_start(arguments, format);
+    assert_in_range(vsnprintf(line, sizeof(line), format, arguments), 1, sizeof(line) - 1);
+    va_end(arguments);
+    struct process_result result =
+        process_run_list(COMMAND_MS_MAX, "/usr/bin/env", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "sh",
+                         "-ec", line, NULL);
+    char *output = result.status == 0 ? strdup(result.output) : NULL;
+    fputs(result.errors, stderr);
+    process_result_free(&result);
+    return output;
+}
+
+static void expect_done(char *output)
+{
+    assert_non_null(output);
+    free(output);
+}
+
+static const char *device_of(size_t host)
+{
+    static char name[IF_NAMESIZE];
+
+    assert_non_null(if_indextoname((unsigned)hosts_interface(host), name));
+    return name;
+}
+
+/* The class 1:2 has the port for peers, and 1:3 the rest. Both borrow from 1:1. The hosts are the first
+ * addresses of their network, and the clients' address is the last. */
+bool links_narrow(size_t host, unsigned mbit_per_s)
+{
+    char *output = run(
+        "on='dev %s' all='ceil %umbit burst 64k cburst 64k quantum 1514'; from='match ip src "
+        "%s/28';"
+        "tc qdisc add $on root handle 1: htb;"
+        "tc class add $on parent 1: classid 1:1 htb rate %umbit $all;"
+        "for class in 1:2 1:3; do tc class add $on parent 1:1 classid $class htb rate 8kbit $all;"
+        " tc qdisc add $on parent $class bfifo limit 150000; done;"
+        "tc filter add $on parent 1: protocol ip prio 1 u32 $from match ip dport %d 0xffff flowid "
+        "1:2;"
+        "tc filter add $on parent 1: protocol ip prio 2 u32 $from flowid 1:3",
+        device_of(host), mbit_per_s, hosts_address(host), mbit_per_s, PEER_PORT);
+    const bool is_done = output != NULL;
+
+    free(output);
+    return is_done;
+}
+
+uint64_t links_carried(size_t host)
+{
+    char *output = run("tc -s class show dev %s classid 1:2", device_of(host));
+
+    assert_non_null(output);
+    const char *sent = strstr(output, "Sent ");
+    assert_non_null(sent);
+    const uint64_t bytes = strtoull(sent + strlen("Sent "), NULL, 10);
+    free(output);
+    return bytes;
+}
+
+void links_widen(size_t host)
+{
+    expect_done(run("tc qdisc del dev %s root 2>/dev/null || true", device_of(host)));
+}
+
+void links_lose(size_t host, unsigned percent)
+{
+    expect_done(run(
+        "nft 'add table bridge losses;"
+        " add chain bridge losses forward { type filter hook forward priority 1; }';"
+        "for end in saddr daddr; do"
+        " nft add rule bridge losses forward ip $end %s numgen random mod 100 '<' %u counter drop;"
+        " done",
+        hosts_address(host), percent));
+}
+
+uint64_t links_keep(void)
+{
+    char *rules = run("nft list table bridge losses; nft delete table bridge losses");
+    uint64_t n = 0;
+
+    assert_non_null(rules);
+    for (const char *at = rules; (at = strstr(at, " packets ")) != NULL; at++) {
+        n += strtoull(at + strlen(" packets "), NULL, 10);
+    }
+    free(rules);
+    return n;
+}

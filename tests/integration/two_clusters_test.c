@@ -1,0 +1,116 @@
+/* Two clusters of one origin: both sides report it and go on serving, until one is gone. */
+#include "lib/cluster.h"
+#include "lib/http.h"
+#include "lib/process.h"
+#include "lib/temp_folder.h"
+#include "lib/wait.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define LOGGED "two clusters of one origin run"
+
+static const char *const flags[] = {"--election-timeout=300ms", "--heartbeat=50ms", NULL};
+
+static bool reports(const struct cluster *cluster, size_t node)
+{
+    return http_metric(cluster_address(cluster, node), "tierkv_two_clusters") == 1;
+}
+
+static bool health_reports(const struct cluster *cluster, size_t node)
+{
+    struct process_result result = process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-t", "60s", "-e",
+                                                    cluster_address(cluster, node), "health", NULL);
+    const bool does = result.status == 3 &&
+                      strstr(result.output, "critical: writes are not safe") != NULL &&
+                      strstr(result.output, LOGGED) != NULL;
+    assert_true(!does || strstr(result.output, "empty") == NULL);
+    process_result_free(&result);
+    return does;
+}
+
+static void expect_reported(const struct cluster *cluster, size_t node)
+{
+    WAIT_UNTIL(reports(cluster, node));
+    cluster_wait_logged(cluster, node, LOGGED, 1);
+    WAIT_UNTIL(health_reports(cluster, node));
+}
+
+static void a_standby_has_taken_over_and_the_old_site_returns(void **state)
+{
+    struct cluster *cluster = cluster_new(2, flags);
+    cluster_node_flag(cluster, 1, "--observer");
+    cluster_node_run(cluster, 0);
+    cluster_node_run(cluster, 1);
+    cluster_expect_agreement(cluster);
+    cluster_node_kill(cluster, 0);
+    cluster_node_stop(cluster, 1);
+    cluster_node_drop_flags(cluster, 1, "--observer");
+    cluster_node_drop_flags(cluster, 1, "--join");
+    cluster_node_flag(cluster, 1, "--force-new-cluster");
+    cluster_node_run(cluster, 1);
+    assert_false(reports(cluster, 1));
+
+    cluster_node_run(cluster, 0);
+    for (size_t node = 0; node < 2; node++) {
+        expect_reported(cluster, node);
+        cluster_node_wait_ready(cluster, node);
+    }
+    cluster_node_kill(cluster, 0);
+    WAIT_UNTIL(!reports(cluster, 1));
+    cluster_wait_logged(cluster, 1, "the other cluster is gone", 1);
+    cluster_stop(cluster);
+}
+
+static void an_emptied_majority_has_founded_a_cluster_and_a_member_returns(void **state)
+{
+    struct cluster *cluster = cluster_start(3, flags);
+    cluster_expect_agreement(cluster);
+    cluster_kill(cluster);
+    for (size_t node = 0; node < 2; node++) {
+        temp_folder_remove(cluster_directory(cluster, node));
+        cluster_node_run(cluster, node);
+    }
+    cluster_node_start(cluster, 2);
+    expect_reported(cluster, 0);
+    expect_reported(cluster, 2);
+    cluster_node_wait_ready(cluster, 0);
+    cluster_stop(cluster);
+}
+
+static void a_stranger_at_the_address_of_a_member_is_no_such_case(void **state)
+{
+    struct cluster *cluster = cluster_new(2, flags);
+    cluster_node_flag(cluster, 1, "--observer");
+    cluster_node_run(cluster, 0);
+    cluster_node_run(cluster, 1);
+    cluster_node_kill(cluster, 1);
+    temp_folder_remove(cluster_directory(cluster, 1));
+    cluster_node_drop_flags(cluster, 1, "--observer");
+    cluster_node_drop_flags(cluster, 1, "--join");
+    cluster_node_drop_flags(cluster, 1, "--node-id");
+    cluster_node_flag(cluster, 1, "--node-id=stranger");
+    cluster_node_run(cluster, 1);
+    cluster_wait_logged(cluster, 1, "it is meant for another node", 1);
+
+    /* Each look at the counter adds one request. Others come from n0, which asks who is there. */
+    const char *stranger = cluster_address(cluster, 1);
+    const char *requests = "tierkv_http_requests_total{method=\"GET\"}";
+    uint64_t own = http_metric(stranger, requests);
+    WAIT_UNTIL(http_metric(stranger, requests) >= ++own + 2);
+    assert_false(reports(cluster, 0) || reports(cluster, 1));
+    cluster_stop(cluster);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_standby_has_taken_over_and_the_old_site_returns,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(an_emptied_majority_has_founded_a_cluster_and_a_member_returns,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(a_stranger_at_the_address_of_a_member_is_no_such_case,
+                                  cluster_teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

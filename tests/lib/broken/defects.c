@@ -1,0 +1,154 @@
+/* Defects put into a tierkvd of the tests' own, tierkvd_broken, to show that the judges of
+ * histories find them. The linker puts these functions in the place of the driver's; BROKEN in the
+ * environment says which defect it has. Nothing of this is in tierkvd. */
+#include "cluster/replica/replica_private.h"
+#include "state/command/codec.h"
+#include "state/machine/requests.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+/* Of watch/hub.h, whose other names meet those of the replica. */
+struct hub;
+struct range_keys;
+struct watcher;
+struct watcher_type;
+
+int read_really(struct driver *driver, struct driver_witness witness, driver_read_done done,
+                void *owner) __asm__("__real_driver_read_witnessed");
+int read_maybe(struct driver *driver, struct driver_witness witness, driver_read_done done,
+               void *owner) __asm__("__wrap_driver_read_witnessed");
+int submit_really(struct driver *driver, enum raft_entry_type type, struct raft_buffer payload,
+                  raft_index *ret_index) __asm__("__real_driver_submit");
+int submit_and_tell(struct driver *driver, enum raft_entry_type type, struct raft_buffer payload,
+                    raft_index *ret_index) __asm__("__wrap_driver_submit");
+
+const struct state_result *find_really(const struct requests *requests,
+                                       const void *id) __asm__("__real_requests_find");
+const struct state_result *find_maybe(const struct requests *requests,
+                                      const void *id) __asm__("__wrap_requests_find");
+void next_really(struct command_view *view,
+                 struct command_op *ret_op) __asm__("__real_command_view_next");
+void next_maybe(struct command_view *view,
+                struct command_op *ret_op) __asm__("__wrap_command_view_next");
+bool add_really(struct hub *hub, struct watcher *watcher, const struct watcher_type *type,
+                const struct range_keys *keys, uint64_t after) __asm__("__real_watcher_add");
+bool add_maybe(struct hub *hub, struct watcher *watcher, const struct watcher_type *type,
+               const struct range_keys *keys, uint64_t after) __asm__("__wrap_watcher_add");
+int time_really(clockid_t clock, struct timespec *ret_time) __asm__("__real_clock_gettime");
+int time_maybe(clockid_t clock, struct timespec *ret_time) __asm__("__wrap_clock_gettime");
+bool ready_really(struct tiers *tiers) __asm__("__real_tiers_apply_ready");
+bool ready_maybe(struct tiers *tiers) __asm__("__wrap_tiers_apply_ready");
+
+static atomic_bool is_ahead;
+
+static bool is_broken(const char *how)
+{
+    const char *broken = getenv("BROKEN");
+
+    return broken != NULL && strcmp(broken, how) == 0;
+}
+
+/* A leader answers consistent reads without asking whether it still is one. */
+int read_maybe(struct driver *driver, struct driver_witness witness, driver_read_done done,
+               void *owner)
+{
+    if (!is_broken("read without a quorum") || !driver_is_leader(driver)) {
+        return read_really(driver, witness, done, owner);
+    }
+    done(owner, 0, driver->applied);
+    return 0;
+}
+
+/* Of the entry that was just submitted, which must not have been applied at once. */
+static void batch_acknowledge(struct replica *replica)
+{
+    struct propose_batch *batch = replica->propose.batches;
+
+    while (batch != NULL && batch->next != NULL) {
+        batch = batch->next;
+    }
+    for (size_t i = 0; batch != NULL && i < batch->n; i++) {
+        batch->operations[i]->index = batch->index;
+        queue_return(replica, batch->operations[i], 0);
+    }
+    if (batch != NULL) {
+        batch->n = 0;
+    }
+}
+
+/* A leader acknowledges what only it has. */
+int submit_and_tell(struct driver *driver, enum raft_entry_type type, struct raft_buffer payload,
+                    raft_index *ret_index)
+{
+    int rv = submit_really(driver, type, payload, ret_index);
+    struct replica *replica = driver->context;
+
+    /* Not the very first write, for which there is no room for results yet. */
+    if (rv == 0 && type == RAFT_COMMAND && replica->propose.results != NULL &&
+        is_broken("answer before commit")) {
+        batch_acknowledge(replica);
+    }
+    return rv;
+}
+
+/* A change that is sent again is carried out again. */
+const struct state_result *find_maybe(const struct requests *requests, const void *id)
+{
+    return is_broken("request forgotten") ? NULL : find_really(requests, id);
+}
+
+static bool puts_key(const struct command_op *op, const char *key)
+{
+    return op->type == COMMAND_OP_PUT && op->key_len == strlen(key) &&
+           memcmp(op->key, key, op->key_len) == 0;
+}
+
+/* Defects that a test sets off by writing a key. */
+static void key_obey(struct command_op *op)
+{
+    if ((puts_key(op, "ahead") || puts_key(op, "right")) && is_broken("clock steps at a key")) {
+        is_ahead = puts_key(op, "ahead");
+    } else if (puts_key(op, "misread") && is_broken("misreads a key, and stalls")) {
+        op->value_len /= 2;
+    }
+}
+
+int time_maybe(clockid_t clock, struct timespec *ret_time)
+{
+    const int rv = time_really(clock, ret_time);
+    if (clock == CLOCK_REALTIME && is_ahead) {
+        ret_time->tv_sec += (time_t)2 * 86400;
+    }
+    return rv;
+}
+
+/* A node applies only one entry after its first mark. */
+bool ready_maybe(struct tiers *tiers)
+{
+    struct tiers_position position;
+    tiers_position_applied(tiers, &position);
+    return (position.index < PULSE_MARK_ENTRIES + 1 || !is_broken("misreads a key, and stalls")) &&
+           ready_really(tiers);
+}
+
+/* Any token will do: the guard compares something that always holds. */
+void next_maybe(struct command_view *view, struct command_op *ret_op)
+{
+    next_really(view, ret_op);
+    key_obey(ret_op);
+    if (ret_op->type == COMMAND_OP_GUARD &&
+        ret_op->options == COMMAND_GUARD(COMMAND_LOCK_TOKEN, COMMAND_EQUAL) &&
+        is_broken("token ignored")) {
+        ret_op->options = COMMAND_GUARD(COMMAND_VERSION, COMMAND_LESS);
+        ret_op->flags = UINT64_MAX;
+    }
+}
+
+/* A client that comes again misses the next change. */
+bool add_maybe(struct hub *hub, struct watcher *watcher, const struct watcher_type *type,
+               const struct range_keys *keys, uint64_t after)
+{
+    return add_really(hub, watcher, type, keys, after + is_broken("watch goes on too late"));
+}

@@ -1,0 +1,483 @@
+"""Checks login, Keys, Changes and search as a user meets them. See `run`."""
+import http.client
+import json
+import random
+from contextlib import contextmanager
+from typing import Any, Iterator
+from urllib.parse import quote
+
+from console import ConsoleCase, main
+from harness import ROOT_TOKEN, wait
+
+MARKUP = "<img src=x onerror=alert(1)>"
+PASSWORD = "a password for the tests"
+EDITOR = "document.querySelector('.CodeMirror')?.CodeMirror"
+CHECKOUT = json.dumps({"currency": "EUR", "payment": {"timeout_ms": 2500, "retries": 2},
+                       "database": {"host": "orders.internal", "pool_size": 32}}, indent=2).encode()
+
+
+class KeysCase(ConsoleCase):
+    """Each test has a prefix of its own."""
+
+    def put(self, key: str | bytes, value: bytes, query: str = "", **options: Any) -> int:
+        return int(self.api("PUT", f"/key/{quote(key)}?{query}", value, **options)["revision"])
+
+    def value(self, key: str | bytes) -> bytes | None:
+        status, content = self.entry.request("GET", f"/key/{quote(key)}?raw")
+        self.assertIn(status, (200, 404))
+        return content if status == 200 else None
+
+    def revisions(self, prefix: str) -> Any:
+        return self.api("GET", f"/history?prefix={prefix}")["revisions"]
+
+    def add_user(self, name: str, prefix: str, rights: str = "read write watch") -> str:
+        """Returns a token of the user."""
+        role = prefix.strip("/")
+        self.api("PUT", f"/roles/{role}", {"allow": ["monitor"],
+                                           "grants": [{"prefix": prefix, "allow": rights.split()}]})
+        self.api("PUT", f"/users/{quote(name)}", {"roles": [role]})
+        return str(self.api("POST", f"/users/{quote(name)}/tokens")["token"])
+
+    def watch(self, prefix: str, client: str) -> None:
+        """Watches on the leader, which is not the node of the browser."""
+        connection = http.client.HTTPConnection(self.cluster.leader().address)
+        connection.request("GET", f"/watch?prefix={prefix}", headers={
+            "accept": "text/event-stream", "authorization": f"Bearer {ROOT_TOKEN}", "tierkv-client": client})
+        self.addCleanup(connection.getresponse().close)
+        self.addCleanup(connection.close)
+
+    def replace(self, old: str, new: str) -> None:
+        """Types over the first `old` in the editor."""
+        self.until(f"{EDITOR}?.getValue().includes({json.dumps(old)})")
+        if self.texts(".value h2") == ["Value"]:
+            self.click("Edit")
+        self.browser.evaluate(f"""{{
+            const view = {EDITOR}, at = view.getValue().indexOf({json.dumps(old)});
+            view.focus();
+            view.setSelection(view.posFromIndex(at), view.posFromIndex(at + {len(old)})); }}""")
+        self.browser.type(new)
+        self.see(new, ".review .line.ins")
+
+    def publish(self, note: str = "") -> None:
+        if note:
+            self.fill("Note", note)
+        self.click("Publish")
+        self.see("Published", ".review h2")
+
+    def events(self, method: str) -> list[Any]:
+        self.browser.call("Browser.getVersion")  # Receives the pending events.
+        return self.browser.seen(method)
+
+    def event(self, method: str, **wanted: Any) -> Any:
+        """Waits for an event of the browser, but not forever while others keep coming."""
+        return wait(lambda: [event for event in self.events(method) if wanted.items() <= event.items()],
+                    lambda: self.describe(method))[0]
+
+    @contextmanager
+    def publish_held(self, stage: str) -> Iterator[str]:
+        """Clicks Publish, and holds back its "Request" or its "Response". Yields the id of the request."""
+        self.browser.call("Fetch.enable", patterns=[{"urlPattern": "*/txn", "requestStage": stage}])
+        self.click("Publish")
+        yield self.event("Fetch.requestPaused")["requestId"]
+        self.browser.call("Fetch.disable")
+
+    def tab_to(self, name: str, chord: str = "Tab") -> None:
+        """Tabs until the label or text of the focused control contains `name`."""
+        for _ in range(60):
+            self.browser.press(chord)
+            if name in self.browser.evaluate("""{ const focused = document.activeElement;
+                    focused === document.body ? '' : focused.ariaLabel ?? focused.innerText }"""):
+                return
+        self.fail(self.describe(name))
+
+    def activate(self, name: str, within: str = "body") -> None:
+        self.see(name, within)
+        self.tab_to(name)
+        self.browser.press("Enter")
+
+    def with_module(self, path: str, function: str) -> Any:
+        """Calls a function of JavaScript with a module of the page."""
+        return self.browser.evaluate(f"import(new URL('{path}', document.scripts[0].src)).then({function})")
+
+
+class KeysTest(KeysCase):
+    def test_two_drafts_become_one_revision_and_can_be_restored(self) -> None:
+        self.put("shop/express", b"false")
+        self.put("shop/legacy", b"old", f"flags={2**64 - 1}&ttl=1h")
+        self.api("POST", "/lease", {"ttl": "1h", "lease": "70"})
+        self.put("shop/web1", b"up", "lease=70")
+        self.put("shop/checkout.json", CHECKOUT, headers={"tierkv-note": "First release"})
+        self.watch("shop/", "checkout-1")
+        self.open("keys/shop/express")
+        self.replace("false", "true")
+        self.click("checkout.json", ".tree")
+        self.replace("32", "48")
+        self.assertEqual(self.texts(".review mark"), ["false", "true", "32", "48"])
+        self.assertEqual(self.value("shop/express"), b"false")
+        self.see("checkout-1", ".watchers")
+        self.publish("Größer: 100% ✓")
+        self.see("1 of 1 has been sent", ".review")
+        self.see("Größer: 100% ✓", ".history")
+        newest, *older = self.revisions("shop/")
+        self.assertEqual((newest["note"], len(newest["changes"]), len(older)), ("Größer: 100% ✓", 2, 4))
+
+        self.click("root", ".history")
+        self.click("Restore…")
+        self.click("Create draft")
+        self.publish()
+        self.assertEqual([self.value("shop/checkout.json"), self.value("shop/express")], [CHECKOUT, b"true"])
+
+        self.api("POST", "/txn", {"then": [{"delete": "shop/legacy"}, {"put": "shop/new", "value": "1"}]})
+        self.api("DELETE", "/lease/70")
+        self.api("POST", "/lock/shop/web2", {"ttl": "1h", "value": "up"})
+        self.see("No difference", ".history")
+        self.until("document.querySelectorAll('.history li').length === 3")
+        self.click("Restore all of shop/")
+        self.see("changes 1 key, brings back 1 and deletes 1", "dialog")
+        self.see("Leaves out 2 keys", "dialog")
+        self.click("Create drafts")
+        self.publish()
+        rows = self.api("GET", "/key?prefix=shop/")["keys"]
+        self.assertEqual([(row["value"], row.get("flags")) for row in rows],
+                         [(CHECKOUT.decode(), None), ("false", None), ("old", 2**64 - 1), ("up", None)])
+        self.assertEqual(["expires_ms" in rows[2], "lock" in rows[3]], [True, True])
+
+    def test_the_keyboard_is_enough_to_publish_and_restore(self) -> None:
+        self.api("POST", "/key", {"typed/a": "one", "typed/b": "two"}, headers={"tierkv-note": "Start"})
+        self.open("keys", self.add_user("typist", "typed/"))
+        self.see("typed/", ".tree")
+        self.tab_to("New")
+        self.browser.press("Tab", "ArrowRight")
+        self.see("b", ".is-key .key")
+        for value in ("one", "two"):
+            self.browser.press("ArrowDown", "Enter")
+            self.see(value, ".editor")
+            self.activate("Edit")
+            self.browser.press("x")
+            self.see(f"x{value}", ".review")
+            self.tab_to("Keys", "Shift+Tab")
+        self.tab_to("Note")
+        self.browser.type("No ")
+        self.with_module("keys/drafts.js", "({drafts}) => drafts.set()")  # A redraw must leave the focus.
+        self.browser.type("mouse")
+        self.activate("Publish 2 keys")
+        self.see("No mouse", ".history")
+        self.assertEqual([change["value"] for change in self.revisions("typed/")[0]["changes"]],
+                         ["xone", "xtwo"])
+        self.activate("Start", ".history")
+        for restore, values in (("Restore…", [b"xone", b"two"]), ("Restore all", [b"one", b"two"])):
+            self.activate(restore)
+            self.see("until you publish", "dialog")
+            self.activate("Create draft")
+            self.activate("Publish 1 key")
+            self.see("Published", ".review h2")
+            self.assertEqual([self.value("typed/a"), self.value("typed/b")], values)
+
+    def test_a_second_writer_is_never_overwritten(self) -> None:
+        theirs = CHECKOUT.replace(b"2500", b"4000")
+        self.api("POST", "/key", {"race/a": "calm", "race/b": CHECKOUT.decode()})
+        self.open("keys/race/a")
+        self.replace("calm", "mine")
+        self.go("keys/race/b")
+        self.replace("32", "48")
+        with self.publish_held("Request"):
+            self.put("race/b", theirs)
+        self.see("Nothing was written")
+        for pane, text in (("Base", "2500"), ("Theirs", "4000"), ("Mine", "48")):
+            self.see(text, f".conflict [aria-label={pane}]")
+        self.assertEqual([self.value("race/a"), self.value("race/b")], [b"calm", theirs])
+        self.assert_accessible("conflict")
+        self.click("Merge both")
+        self.publish()
+        self.assertEqual(self.value("race/b"), theirs.replace(b"32", b"48"))
+
+    def test_a_leader_that_dies_during_publish_leaves_one_revision(self) -> None:
+        self.put("failover/a", b"before")
+        self.open("keys/failover/a")
+        self.replace("before", "after")
+        with self.publish_held("Response") as request:
+            self.cluster.leader().kill()
+            self.browser.call("Fetch.failRequest", requestId=request, errorReason="ConnectionReset")
+        self.see("Published", ".review h2")
+        published, _ = self.revisions("failover/")
+        self.see(f"as revision {published['revision']:,}", ".review h2")
+
+    def test_an_edit_keeps_all_other_bytes_and_the_metadata(self) -> None:
+        lease = self.api("POST", "/lease", {"ttl": "1h"})["lease"]
+        self.open("keys/bytes/")
+        for key, query, text in (
+                ("bytes/a", f"flags=7&lease={lease}",
+                 '\ufeff{"a":9007199254740993,"a":"Q",\r\n"b":1.10}\r\n'),
+                ("bytes/b", "ttl=1h", "\0 \t\u00a0Q  \u200b\u202e😀\U000e0041\rx \r\nlast\n\n")):
+            self.put(key, text.encode(), query)
+            before = self.api("GET", f"/key/{key}?meta")
+            self.go(f"keys/{key}")
+            self.replace("Q", "Z")
+            spelled = self.texts(".editor .control")
+            self.publish()
+            after = self.api("GET", f"/key/{key}?meta")
+            self.assertEqual(after, {**before, "value": text.replace("Q", "Z"), "version": 2,
+                                     "revision": after["revision"]})
+        self.assertLessEqual({"NUL", "U+200B", "U+202E"}, set(spelled))
+
+    def test_the_draft_follows_edits_across_lines_and_their_undoing(self) -> None:
+        self.put("lines/a", "Q😀\r\none\n\ntwo\r\nthree\n".encode())
+        self.open("keys/lines/a")
+        self.replace("Q", "Z")
+        for edit in (r"replaceRange('x\r\ny\n', {line: 1, ch: 1}, {line: 3, ch: 2})", "undo()", "redo()",
+                     "replaceRange('', {line: 4, ch: 4}, {line: 5, ch: 0})"):
+            self.browser.evaluate(f"{EDITOR}.{edit}")
+        self.see("thre", ".review")
+        self.publish()
+        self.assertEqual(self.value("lines/a"), "Z😀\r\nox\r\ny\no\r\nthre".encode())
+
+    def test_broken_json_needs_consent_and_indent_changes_only_white_space(self) -> None:
+        self.put("json/a", b'{"a":1.10,"a":[],"b":" ,{"}\r\n')
+        self.open("keys/json/a")
+        self.click("Edit")
+        self.click("Indent")
+        self.replace("[]", "[,]")
+        self.browser.press("Enter")
+        self.click("Publish")
+        self.see('line 3: "a": [,]', "dialog")
+        self.assertEqual(len(self.revisions("json/")), 1)
+        self.click("Publish anyway")
+        self.see("Published", ".review h2")
+        self.assertEqual(self.value("json/a"),
+                         b'{\r\n  "a": 1.10,\r\n  "a": [,]\r\n  ,\r\n  "b": " ,{"\r\n}\r\n')
+
+    def test_bytes_and_json_are_judged_as_python_does(self) -> None:
+        def is_json(text: str) -> bool:
+            try:
+                json.loads(text)
+            except ValueError:
+                return False
+            return True
+
+        dice = random.Random(36)
+        edges = b"a%\0\x80\x8f\x90\x9f\xa0\xbf\xc0\xc2\xe0\xed\xef\xf0\xf4\xff"
+        names = [bytes(dice.choices(edges, k=6)) for _ in range(2000)]
+        tokens = [*'{}[],:" 01-', '"a"', '{"a":', "null", "[1]", "1}"]
+        texts = ["".join(dice.choices(tokens, k=dice.randrange(6))) for _ in range(5000)]
+        self.open("changes/none/")
+        self.assertEqual(self.with_module("bytes.js", f"""({{decode, encode}}) =>
+            {[quote(name) for name in names]}.map(decode).map(text => [[...text].length, encode(text)])"""),
+                         [[len(name.decode(errors="surrogateescape")), quote(name)] for name in names])
+        self.assertEqual(self.with_module("keys/json.js", f"m => {texts}.filter(t => !m.faultyLine(t))"),
+                         list(filter(is_json, texts)))
+
+    def test_odd_names_are_text_and_can_be_edited(self) -> None:
+        keys = [b".", b"..", b"odd/", b"odd/a/../b", b"odd/%41 + ?#", b"odd/\xff/\xfe",
+                f"odd/{MARKUP}".encode()]
+        token = self.add_user(MARKUP, "odd/")
+        for i, key in enumerate(keys):
+            self.put(key, f"{MARKUP} old{i}".encode(), token=token if b"/" in key else ROOT_TOKEN,
+                     headers={"tierkv-note": f"note {MARKUP}"})
+        self.open("keys")
+        for i, steps in enumerate(([".\n"], [".."], ["odd/", "the folder"], ["a/", "../", "b\n"],
+                                   ["%41 + ?#"], ["\\xFF", "\\xFE"], [MARKUP])):
+            for name in steps:
+                self.click(name, ".tree")
+            self.replace(f"old{i}", f"new{i}")
+            self.see(f"note {MARKUP}", ".history")
+        self.assertEqual(self.texts("h1, .history b"), [f"odd/{MARKUP}", MARKUP])
+        self.assertEqual(self.texts("img"), [])
+        self.publish()
+        self.assertEqual([self.value(key) for key in keys],
+                         [f"{MARKUP} new{i}".encode() for i in range(len(keys))])
+
+    def test_a_proxy_that_rewrites_paths_cannot_swap_keys(self) -> None:
+        keys = ["/proxy", "proxy//a", "proxy/./a", "proxy/b/../a", "proxy/\0"]
+        self.open("keys/proxy/")
+        for i, key in enumerate(keys):
+            self.put(key, f"value{i}".encode(), headers={"tierkv-note": f"note{i}"})
+            self.go(f"keys/{quote(key)}")
+            self.see(f"value{i}", ".editor")
+            self.see(f"note{i}", ".history")
+        self.assertEqual([url for url in self.requests() if "/key/" in url or "/history/" in url], [])
+
+        self.api("POST", "/key", {"proxy/A": "upper", "proxy/a": "lower"})
+        self.browser.call("Fetch.enable", patterns=[{"urlPattern": "*/key/*"}])
+        self.go("keys/proxy/A")
+        held = self.event("Fetch.requestPaused")
+        self.browser.call("Fetch.continueRequest", requestId=held["requestId"],
+                          url=held["request"]["url"].lower())
+        self.see("a proxy has changed the path", ".value")
+
+    def test_binary_values_go_through_files_and_drafts_outlast_a_reload(self) -> None:
+        old, new = b"\xff\0" + "é".encode(), bytes(range(256))
+        self.put("files/blob", old)
+        self.open("keys/files/blob")
+        self.see("FF 00 C3 A9", ".preview")
+        self.browser.call("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(self.folder))
+        self.click("Download", ".value")
+        file = self.folder / "blob"
+        wait(lambda: file.exists() and file.read_bytes() == old)
+        file.write_bytes(new)
+        self.click("Upload", ".value")
+        field = self.browser.call("Runtime.evaluate", expression="document.querySelector('[type=file]')")
+        self.browser.call("DOM.setFileInputFiles", files=[str(file)], objectId=field["result"]["objectId"])
+        self.click("Create draft")
+        self.see("256 B", ".review")
+        self.browser.evaluate("window.isOld = true")
+        self.browser.call("Page.reload")
+        self.until("!window.isOld")
+        self.publish()
+        self.assertEqual(self.value("files/blob"), new)
+
+    def test_a_folder_is_made_and_deleted_through_drafts(self) -> None:
+        self.open("keys/made/")
+        self.see("No keys here")
+        self.click("New")
+        self.see("New key", "dialog")
+        self.browser.type("first")
+        self.browser.press("Enter")
+        self.replace("", "hello")
+        self.publish()
+        self.assertEqual(self.value("made/first"), b"hello")
+        self.put("made/sub/second", b"")
+        self.click("made/", "h1")
+        self.see("made/sub/second", ".revisions")
+        self.click("More actions")
+        self.click("Delete this folder")
+        self.see("This deletes 2 keys")
+        self.fill("Type the prefix", "made")
+        self.browser.press("Enter")
+        self.see("That is not the prefix")
+        self.browser.press("/", "Enter")
+        self.see("Review 2 keys")
+        self.publish()
+        self.assertEqual(self.api("GET", "/key?prefix=made/")["keys"], [])
+
+    def test_a_reader_of_one_prefix_sees_no_other_name_and_cannot_publish(self) -> None:
+        keys = {"team/needle": "a thread", "secret/needle": "a thread"}
+        self.api("POST", "/key", keys)
+        self.open("keys", self.add_user("reader", "team/", "read"))
+        self.see("team/", ".tree")
+        self.assertEqual(self.texts(".tree .key"), ["team/"])
+        self.see("needs the right write", ".watchers")
+        self.click("Changes")
+        self.see("team/needle", ".changes")
+        self.assertEqual(self.texts(".what"), ["created team/needle"])
+
+        def both_are_most_read() -> bool:
+            for key in 64 * list(keys):
+                leader.api("GET", f"/key/{key}")
+            return keys.keys() <= {row.get("key") for row in leader.api("GET", "/tiers/top?by=key")["top"]}
+
+        leader = self.cluster.leader()
+        wait(both_are_most_read)
+        self.click("Overview")
+        self.see("team/", "[aria-label='Most read']")
+        self.assertNotIn("secret", self.texts("body")[0])
+        self.browser.press("/", "z", "q")
+        self.see("Search the values", "dialog")
+        self.assertEqual(self.browser.evaluate("document.activeElement.value"), "zq")
+        for place, text in (("Names", "NEEDLE"), ("Values", "thread")):
+            self.click(place, "dialog")
+            self.fill("Find", text, "dialog")
+            self.see(text.lower(), "dialog mark")
+            self.assertEqual(self.texts("dialog .key"), ["team/needle"])
+        self.assert_accessible("search")
+        self.browser.press("ArrowDown", "Enter")
+        self.see("Editing needs the right write", ".value")
+        self.click("New")
+        self.see("New key", "dialog")
+        self.browser.press("x", "Enter")
+        self.see("team/x new You may not write this key", ".review")
+        self.see("needs the right write", ".review")
+        self.assertEqual(self.texts("[aria-disabled=true]"), ["Publish 1 key"])
+
+    def test_an_expired_login_keeps_the_draft_and_signing_out_drops_it(self) -> None:
+        def sign_in(password: str) -> None:
+            self.fill("User", "editor")
+            self.browser.press("Tab")
+            self.browser.type(password)
+            self.browser.press("Enter")
+
+        self.api("PUT", "/users/editor", {"password": PASSWORD, "roles": ["root"]})
+        self.put("login/a", b"before")
+        self.open("keys/login/a", token="")
+        sign_in("wrong")
+        self.see("password is wrong")
+        sign_in(PASSWORD)
+        self.replace("before", "after")
+
+        # Only this one login is short, so that a busy machine has time for the other steps.
+        hasty = self.cluster.followers()[1]
+        hasty.kill()
+        hasty.command.append("--login-ttl=1s")
+        self.cluster.heal()
+        login = hasty.api("POST", "/login", {"user": "editor", "password": PASSWORD}, token="")
+        self.browser.evaluate(f"sessionStorage.token = {json.dumps(login['token'])}")
+        self.see("Your session has ended")
+        sign_in(PASSWORD)
+        self.see("after", ".review")
+        responses = [event["response"] for event in self.browser.seen("Network.responseReceived")]
+        self.assertEqual({response["headers"]["www-authenticate"].split()[0]
+                          for response in responses if response["status"] == 401}, {"Bearer"})
+        self.click("Account")
+        self.click("Sign out")
+        self.click("Discard", "dialog")
+        self.see("Sign in to TierKV")
+        self.assertEqual(self.browser.evaluate("sessionStorage.length"), 0)
+
+    def test_changes_are_live_keep_the_focus_and_can_be_undone(self) -> None:
+        self.open("changes/live/")
+        self.see("No changes since")
+        stream = wait(lambda: [
+            event["requestId"] for event in self.events("Network.responseReceived")
+            if "/watch?" in event["response"]["url"]])[0]
+        self.put("live/a", CHECKOUT)
+        self.put("live/a", CHECKOUT.replace(b"32", b"48"), headers={"tierkv-note": "A larger pool"})
+        self.see("A larger pool")
+        self.click("root", ".revisions")
+        self.see("48", ".ins mark")
+        self.api("POST", "/key", {f"live/flood/{i}": "" for i in range(300)})
+        self.see("and 297 more keys")
+        self.event("Network.loadingFailed", requestId=stream, canceled=True)
+        self.put("live/polled", b"")
+        self.see("live/polled")
+        self.assertIn("A larger pool", self.texts(":focus")[0])
+        self.assert_accessible("changes")
+        self.click("Undo")
+        self.click("Create draft")
+        self.publish()
+        self.assertEqual(self.value("live/a"), CHECKOUT)
+
+    def test_a_keystroke_in_a_mebibyte_of_json_takes_at_most_30_ms(self) -> None:
+        value = json.dumps({f"setting-{i:05}": f"value-{i:05}" for i in range(30800)}, indent=2).encode()
+        self.assertAlmostEqual(len(value), 2**20, delta=2000)
+        self.put("large/a.json", value)
+        self.open("keys/large/a.json")
+        self.replace("value-00003", "typed")
+        # Other programs make the processor slower for a while, so one quiet round counts.
+        for rounds in range(1, 11):
+            costs_ms = []
+            for _ in range(15):
+                started_ms = self.processor_ms()
+                self.browser.press("x")
+                self.browser.evaluate("new Promise(done => requestAnimationFrame(() => setTimeout(done)))")
+                costs_ms.append(self.processor_ms() - started_ms)
+            self.see("typed" + 15 * rounds * "x", ".review")
+            if sorted(costs_ms)[7] <= 30:
+                break
+        self.assertLessEqual(sorted(costs_ms)[7], 30)
+
+    def test_a_wide_folder_opens_within_its_budget(self) -> None:
+        self.api("POST", "/key", {f"wide/{i:04}{'/a' * (i % 2)}": "" for i in range(4000)})
+        self.open("keys", self.add_user("browser", "wide/"))
+        self.see("4,000", ".tree")
+        started_ms = self.processor_ms()
+        self.browser.click(".is-folder .icon")
+        self.see("0001/", ".tree")
+        self.assertLessEqual(self.processor_ms() - started_ms, 200)
+        for first in ("0200", "0400", "0600"):
+            self.browser.press("End", "Enter")
+            self.see(first, ".tree .active")
+        self.assertLessEqual(len(self.texts(".tree *")), 2000)
+        self.assertFalse([url for url in self.requests() if "usage?prefix=wide/0101/" in url])
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,141 @@
+"""Does what docs/configuration.md says, and runs its examples, while leaders are killed."""
+import json
+import os
+import re
+import select
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+from harness import ROOT, WAIT_S_MAX, Cluster, Node, Stage, wait
+
+DOCS = ROOT / "docs"
+EXAMPLES = ("node config.mjs", "python3 config.py")
+TIERKVD = sys.argv.pop(1)
+
+
+def end(process: subprocess.Popen[str]) -> None:
+    if process.returncode is None:
+        os.killpg(process.pid, signal.SIGKILL)
+        process.communicate()
+
+
+def relay_until_written(listener: socket.socket, node: Node) -> None:
+    """Passes requests on to the node, and hangs up in place of the response to a write."""
+    host, port = node.address.split(":")
+    while True:
+        with listener.accept()[0] as client, socket.create_connection((host, int(port))) as server:
+            while data := (source := select.select([client, server], [], [], WAIT_S_MAX)[0][0]).recv(65536):
+                if b'{"revision":' in data:
+                    return
+                (server if source is client else client).sendall(data)
+
+
+class Guide(unittest.TestCase):
+    folder: Path
+    cluster: Cluster
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        stage = cls.enterClassContext(Stage("guide"))
+        cls.folder = stage.folder
+        shutil.copytree(DOCS / "examples", cls.folder, dirs_exist_ok=True)
+        (cls.folder / ".gitconfig").write_text("[user]\nname = test\nemail = test@localhost\n")
+        cls.cluster = Cluster(stage, TIERKVD, "--election-timeout=3s")
+
+    def setUp(self) -> None:
+        self.cluster.heal()
+        # Clients begin with the node that will be killed.
+        leader = self.cluster.leader()
+        nodes = sorted(self.cluster.nodes, key=lambda node: node is not leader)
+        self.endpoints = ",".join(node.address for node in nodes)
+
+    def start(self, command: str) -> subprocess.Popen[str]:
+        patient = f'tierkv() {{ command tierkv --timeout {WAIT_S_MAX}s "$@"; }}'  # For a busy machine
+        variables = {"PATH": os.environ["PATH"], "HOME": str(self.folder), "TIERKV_ENDPOINTS": self.endpoints}
+        process = subprocess.Popen(["bash", "-c", f"{patient}; {command}"], cwd=self.folder, env=variables,
+                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True,
+                                   start_new_session=True)
+        self.addCleanup(end, process)
+        return process
+
+    def finish(self, process: subprocess.Popen[str]) -> str:
+        output = process.communicate(timeout=2 * WAIT_S_MAX)[0].strip()
+        self.assertEqual(process.returncode, 0, f"{process.args!r}: {output}")
+        return output
+
+    def shell(self, command: str) -> str:
+        return self.finish(self.start(command))
+
+    def type_line(self, line: str, revisions: dict[str, str]) -> None:
+        """`revisions` maps those of the page to the real ones."""
+        print("$", line, flush=True)
+        command, _, expected = (part.strip() for part in line.partition(" # "))
+        pattern = re.escape(expected or "…").replace("…", ".*")
+        pattern = "(?s)^" + re.sub(r"(?<=revision\\ )\d+", "[0-9]+", pattern) + "$"
+        if command.startswith("tierkv rollback"):
+            command = re.sub(r"\d+$", lambda number: revisions[number[0]], command)
+        if command.endswith("&"):
+            self.start(command[:-1])
+        elif command.startswith(("curl", "cat", "tail")):  # They look at what happens in the background
+            wait(lambda: re.match(pattern, self.shell(f"{command} || true")), lambda: self.shell(command))
+        else:
+            output = self.shell(command)
+            self.assertRegex(output, pattern)
+            if "revision" in expected:
+                revisions[expected.split()[-1]] = output.split()[-1]
+
+    def test_the_page(self) -> None:
+        address = self.cluster.stage.free_address()
+        page = (DOCS / "configuration.md").read_text().replace("127.0.0.1:8080", address)
+        revisions: dict[str, str] = {}
+        for language, block in re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", page):
+            if language != "sh":  # A file, whose first line has its name
+                file = self.folder / block.split()[1]
+                file.parent.mkdir(exist_ok=True)
+                file.write_text(block)
+                continue
+            if "tierkv rollback" in block:
+                self.cluster.leader().kill()
+            for line in block.replace("\\\n", "").splitlines():
+                self.type_line(line, revisions)
+        self.assertEqual(sum(node.killed for node in self.cluster.nodes), 1)
+
+    def test_the_examples_follow_and_edit_through_a_failover(self) -> None:
+        def all_see(keys: dict[str, str]) -> None:
+            for log in logs:
+                wait(lambda: (text := log.read_text()).endswith("\n")
+                     and json.loads(text.splitlines()[-1]) == keys, log.read_text)
+
+        logs = [self.folder / f"{example}.log" for example in EXAMPLES]
+        self.shell("tierkv put 'a +ü/count' 0 && tierkv put 'a +ü/old' é")
+        for example, log in zip(EXAMPLES, logs):
+            log.touch()
+            self.start(f"{example} follow 'a +ü/' > '{log}'")
+        all_see({"a +ü/count": "0", "a +ü/old": "é"})
+        self.cluster.leader().kill()
+        # They all wait for the election, and then compete.
+        editors = [self.start(f"{example} increment 'a +ü/count'") for example in EXAMPLES * 3]
+        self.assertCountEqual(map(self.finish, editors), "123456")
+        self.shell("tierkv del 'a +ü/old'")
+        all_see({"a +ü/count": "6"})
+
+    def test_an_edit_whose_response_is_lost_counts_once(self) -> None:
+        for example in EXAMPLES:
+            with self.subTest(example):
+                self.shell("tierkv put large 9007199254740992")
+                with socket.create_server(("127.0.0.1", 0)) as listener:
+                    listener.settimeout(WAIT_S_MAX)
+                    endpoints = f"127.0.0.1:{listener.getsockname()[1]},{self.endpoints}"
+                    editor = self.start(f"TIERKV_ENDPOINTS={endpoints} {example} increment large")
+                    relay_until_written(listener, self.cluster.leader())
+                self.assertEqual(self.finish(editor), "9007199254740993")
+                self.assertEqual(self.shell("tierkv get large"), "9007199254740993")
+
+
+if __name__ == "__main__":
+    unittest.main()

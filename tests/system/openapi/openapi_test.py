@@ -1,0 +1,170 @@
+"""docs/openapi.json and the server agree, in both directions. See `run`."""
+import http.client
+import json
+import re
+import sys
+import unittest
+from contextlib import closing
+from typing import Any
+
+from description import FILE, OPERATIONS, ROOT, TEXT, check, operation_of, query_of, validate
+from harness import PATIENT, ROOT_TOKEN, WAIT_S_MAX, Cluster, Stage, send, wait
+
+FOLDERS = "api/native api/ops api/access front base/json".split()
+SOURCES = "".join(file.read_text() for folder in FOLDERS for file in (ROOT / "src" / folder).rglob("*.c"))
+METHODS = {"GET", "PUT", "PATCH", "POST", "DELETE"}
+CONSOLE = {"/", "/ui", "/ui/"}
+# Release 0.1 took these everywhere, also where they have no effect.
+TOLERATED = {"level", "max_stale", "raw", "force"}
+
+
+def routes() -> list[tuple[str, set[str], set[str]]]:
+    """Returns the server's table: a regular expression for the path, methods and rights."""
+    text = (ROOT / "src/api/routes.c").read_text() + (ROOT / "src/core/kv/lease_rule.h").read_text()
+    for name, value in re.findall(r"#define (READS|\w+_RIGHTS) +(.*)", text):
+        text = re.sub(rf"\b{name}\b", value, text)
+    rows = re.findall(r'ROUTE_(AT|BELOW|LIKE)\("(.*?)"(?:, "(.*?)")?\)(.*)', text)
+    return [(path + (".*" if kind == "BELOW" else pattern.replace("*", "[^/]+")),
+             METHODS & set(re.findall(r"\w+", rest)),
+             {right.lower() for right in re.findall(r"RIGHT_(\w+)", rest)} or {"none"})
+            for kind, path, pattern, rest in rows if path not in CONSOLE]
+
+
+class OpenApi(unittest.TestCase):
+    cluster: Cluster
+    answered: set[str] = set()
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = Cluster(cls.enterClassContext(Stage("openapi")), sys.argv[1], *PATIENT)
+        cls.cluster.add_root()
+
+    def probe(self, method: str, path: str, query: str = "") -> tuple[int, bytes]:
+        """Sends a request whose body no change of members or rights would take."""
+        target = re.sub(r"{\w+}", "1", path) + query
+        return self.cluster.nodes[0].request(method, target, b"" if method in ("GET", "DELETE") else b"?")
+
+    def call(self, request: str, body: Any = None, token: str = ROOT_TOKEN, status: int = 200) -> Any:
+        method, target = request.split()
+        operation = operation_of(method, target)
+        headers = {"authorization": f"Bearer {token}"}
+        if body is not None:
+            [(headers["content-type"], content)] = operation["requestBody"]["content"].items()
+            validate(content["schema"], body)
+
+        def attempt() -> Any:
+            with closing(http.client.HTTPConnection(self.cluster.nodes[0].address, None, WAIT_S_MAX)) as link:
+                answer = send(link, method, target, body, headers)
+            check(method, target, *answer)
+            return answer[0] != 503 and answer
+
+        got, kind, answer = wait(attempt, lambda: request)
+        self.assertIn(got, (status, 202), f"{request}: {answer!r}")
+        self.answered.add(operation["operationId"])
+        return json.loads(answer) if kind == "application/json" else answer
+
+    def test_routes_and_rights(self) -> None:
+        table, used = routes(), set()
+        for (method, path), operation in OPERATIONS.items():
+            row = next(i for i, (paths, methods, _) in enumerate(table)
+                       if method in methods and re.fullmatch(paths, path))
+            used.add(row)
+            # The table has one of two rights that are both needed.
+            self.assertIn(table[row][2], [set(either.split(" or "))
+                                          for either in operation["x-right"].split(" and ")], path)
+        self.assertEqual([row for i, row in enumerate(table) if i not in used], [])
+
+    def test_other_methods_are_refused(self) -> None:
+        self.assertEqual([(method, path) for path in FILE["paths"] for method in METHODS
+                          if (method, path) not in OPERATIONS and self.probe(method, path)[0] != 405], [])
+
+    def test_query_parameters(self) -> None:
+        """The server knows a name if it treats it unlike a made-up one."""
+        names = re.findall(r'{(?:\.name = )?"(\w+)",\s+(?:\.kind = )?(?:PARAMETER_|offsetof)', SOURCES)
+        values = dict.fromkeys(names, "!") | {"by": "key", "exclude": "no_space"}
+        values |= dict.fromkeys(("key", "prefix"), "!" * 3000)  # Too long, so that no watch waits
+        values = {name: "!" for operation in OPERATIONS.values() for name in query_of(operation)} | values
+
+        def refusal(method: str, path: str, name: str) -> bytes:
+            status, body = self.probe(method, path, f"?{name}={values.get(name, '!')}")
+            return b"unknown" if b"unknown parameter" in body else body if status in (400, 404) else b""
+
+        for (method, path), operation in OPERATIONS.items():
+            unknown = refusal(method, path, "made_up")
+            known = {name for name in values if refusal(method, path, name) != unknown}
+            described = set(query_of(operation))
+            with self.subTest(f"{method} {path}"):
+                self.assertEqual(known - (TOLERATED - described), described)
+
+    def test_error_codes(self) -> None:
+        before = (r'\b[345]\d\d(?: [\w ]+")?,|respond_unavailable\([^"]*|send_error\(req,|\\"code\\":\\'
+                  r'|\? "(?:shutting_down|invalid_query)" :')
+        self.assertEqual(set(re.findall(rf'(?:{before})\s*"([a-z_]+)(?=\\?"[,}}])', SOURCES)),
+                         set(FILE["components"]["schemas"]["Cause"]["properties"]["code"]["enum"]))
+
+    def use_keys(self) -> None:
+        self.call("POST /lease", {"ttl": "1h", "lease": "7"})
+        self.call("POST /lock/l", {"lease": "7", "value": "me"})
+        self.call("POST /lock/l", {}, status=409)
+        self.call("POST /key", {"a/b": {"c": 1}})
+        self.call("PUT /key/%FF%2Fx?ttl=1h&flags=1", "")
+        self.call("PATCH /key/a%2Fb", {"c": 2})
+        self.call("POST /txn", {"if": [{"key": "a/b", "exists": True}], "then": [
+            {"put": "t", "value": 1}, {"get": "l"}, {"get": "no"}, {"delete": "u"},
+            {"delete": "v", "prefix": True}]})
+        for _ in range(200):  # Enough for /tiers/top to have a sample
+            self.assertEqual(self.call("GET /key/a%2Fb?pointer=/c"), 2)
+        self.call("DELETE /key/t")
+        self.call("GET /history/never", status=404)
+        for target in ("key/l?raw key?prefix=&details&limit=2 key?prefix=&delimiter=/ watch?prefix=&after=1 "
+                       "key?prefix=&contains=c&in=values watchers?prefix= history?prefix= history/t lease "
+                       "lease/7 lock tiers/usage?prefix=").split():
+            self.call(f"GET /{target}")
+        for request in ("POST /lease/7", "DELETE /lock/l?lease=7", "DELETE /lease/7", "DELETE /key?prefix=a"):
+            self.call(request)
+
+    def use_rights(self) -> None:
+        role = {"allow": ["monitor"], "grants": [{"from": "a", "to": "c", "allow": ["read"]}]}
+        for request in ("PUT /roles/r", "POST /roles/r/revoke", "POST /roles/r/grant"):
+            self.call(request, role)
+        self.call("PUT /auth", {"enabled": True})
+        self.call("PUT /users/u", {"password": "a password"})
+        self.call("PUT /users/u/roles/r")
+        token = self.call("POST /users/u/tokens", {"label": "ci"})["id"]
+        login = self.call("POST /login", {"user": "u", "password": "a password"})["token"]
+        self.call("GET /whoami", token=login)
+        self.call("PUT /whoami/password", {"password": "another one"}, login)
+        for target in "auth users users/u roles roles/r".split():
+            self.call(f"GET /{target}")
+        for target in f"users/u/tokens/{token} users/u/roles/r users/u roles/r".split():
+            self.call(f"DELETE /{target}")
+
+    def use_members(self) -> None:
+        token = self.cluster.stage.write("token", ROOT_TOKEN)
+        self.cluster.add("node4", "--observer", f"--join-token-file={token}")
+        self.call("POST /members/node4/promote")
+        self.call("POST /members/node4/demote")
+        [node] = [{name: member[name] for name in ("id", "httpAddr", "raftAddr")}
+                  for member in self.call("GET /members")["members"] if member["id"] == "node4"]
+        self.call("POST /observers", node)
+        self.call("DELETE /members/node4")
+        self.call("POST /leave", node)
+        self.call("POST /members/node3/replace?force", node)
+        self.call("POST /join", node)
+
+    def test_the_answers_of_each_operation(self) -> None:
+        self.assertEqual(self.call("GET /openapi.json", token=""), json.loads(TEXT))
+        self.assertEqual(self.call("GET /status")["version"], FILE["info"]["version"])
+        self.use_keys()
+        self.use_rights()
+        self.call("POST /transfer", {"id": "node1"})
+        self.call("POST /defragment")
+        for target in ("leader livez readyz metrics backup status/series status/events tiers tiers/curve "
+                       "tiers/cost?quantile=0.9&hot_bytes=9999999 tiers/top").split():
+            self.call(f"GET /{target}")
+        self.use_members()
+        self.assertEqual(self.answered, {operation["operationId"] for operation in OPERATIONS.values()})
+
+
+if __name__ == "__main__":
+    unittest.main(argv=[sys.argv[0], "-v", *sys.argv[2:]])

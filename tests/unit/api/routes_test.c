@@ -1,0 +1,138 @@
+/* What holds for all routes: no write ignores a parameter that its client relies on. */
+#include "unit/front/server_fixture.h"
+
+#include "api/consul/consul.h"
+#include "api/routes.h"
+#include "front/http/route.h"
+
+static const char *const methods[] = {"PUT", "POST", "PATCH", "DELETE"};
+
+/* The status. A 400 counts only if it names the parameter: otherwise the result is 0. */
+static long status_with(struct fixture *f, const char *method, const char *path, const char *rest,
+                        const char *parameter)
+{
+    struct http_answer answer;
+    char target[160];
+
+    snprintf(target, sizeof(target), "%s%s?_=1&%s", path, rest, parameter);
+    http_run(&(struct http_request){.method = method,
+                                    .address = f->address,
+                                    .path = target,
+                                    .body = "{}",
+                                    .version = HTTP_2},
+             &answer);
+    const long status =
+        answer.status != 400 || strstr(answer.body, parameter) != NULL ? answer.status : 0;
+    http_free(&answer);
+    return status;
+}
+
+static void no_native_write_ignores_a_parameter(void **state)
+{
+    struct fixture *f = start(state);
+    size_t n_refused = 0;
+
+    for (const struct route *row = native_routes.rows; row < native_routes.rows + native_routes.n;
+         row++) {
+        char rest[32];
+        snprintf(rest, sizeof(rest), "%s",
+                 row->pattern != NULL ? row->pattern
+                 : row->has_rest      ? "*"
+                                      : "");
+        for (char *star; (star = strchr(rest, '*')) != NULL;) {
+            *star = '7';
+        }
+        for (size_t k = 0; k < sizeof(methods) / sizeof(methods[0]) && !row->passes_on; k++) {
+            const long status = status_with(f, methods[k], row->path, rest, "rehearsal");
+            const bool is_own = strcmp(row->methods, methods[k]) == 0;
+            if (status != 400 && (status != 405 || is_own)) {
+                fail_msg("%s %s%s: %ld", methods[k], row->path, rest, status);
+            }
+            assert_true(!is_own || row->write != NULL);
+            n_refused += status == 400;
+        }
+    }
+    assert_true(n_refused >= 50);
+}
+
+static void consistent_reads_of_all_apis_have_their_latency_recorded(void **state)
+{
+    static const char metric[] = "tierkv_consistent_read_latency_seconds_count";
+    static const struct {
+        const char *path, *body;
+    } reads[] = {{"/key/a?level=consistent", NULL},
+                 {"/key?prefix=a&level=consistent", NULL},
+                 {"/v1/kv/a?consistent", NULL},
+                 {"/v3/kv/range", "{\"key\":\"YQ==\"}"}};
+    struct fixture *f = start(state);
+
+    assert_int_equal(status_with(f, "PUT", "/key/", "a", ""), 200);
+    for (size_t i = 0; i < sizeof(reads) / sizeof(reads[0]); i++) {
+        const uint64_t before = http_metric(f->address, metric);
+        assert_int_equal(
+            http_status((struct http_request){.method = reads[i].body != NULL ? "POST" : "GET",
+                                              .address = f->address,
+                                              .path = reads[i].path,
+                                              .body = reads[i].body}),
+            200);
+        assert_int_equal(http_metric(f->address, metric), before + 1);
+    }
+}
+
+static void no_native_write_takes_two_values_of_a_parameter(void **state)
+{
+    struct fixture *f = start(state);
+
+    /* 0: a 400 that does not quote the whole query */
+    assert_int_equal(status_with(f, "PUT", "/key/", "a", "dry_run&&dry%5frun=false"), 0);
+    assert_int_equal(status_with(f, "DELETE", "/key", "", "prefix=zz&prefix=k"), 0);
+    assert_int_equal(status_with(f, "PUT", "/key/", "a", "flags=1&_=2&flags=1"), 200);
+}
+
+static void a_dry_run_revokes_no_lease(void **state)
+{
+    struct fixture *f = start(state);
+    struct http_answer answer;
+
+    http_run(&(struct http_request){.method = "POST",
+                                    .address = f->address,
+                                    .path = "/lease",
+                                    .body = "{\"ttl\":\"10m\",\"lease\":\"7\"}"},
+             &answer);
+    assert_int_equal(answer.status, 200);
+    http_free(&answer);
+    assert_int_equal(status_with(f, "DELETE", "/lease/", "7", "dry_run"), 400);
+    assert_int_equal(status_with(f, "DELETE", "/lease/", "7", ""), 200);
+}
+
+static void the_other_apis_refuse_a_dry_run(void **state)
+{
+    struct fixture *f = start(state);
+    size_t n_refused = 0;
+
+    for (const struct route *row = consul_routes.rows; row < consul_routes.rows + consul_routes.n;
+         row++) {
+        if (row->methods != NULL && strstr(row->methods, "PUT") != NULL) {
+            assert_int_equal(status_with(f, "PUT", row->path, row->has_rest ? "a" : "", "dry_run"),
+                             400);
+            n_refused++;
+        }
+    }
+    assert_true(n_refused >= 16);
+    assert_int_equal(status_with(f, "GET", "/v1/agent/service/deregister/", "a", "dry_run"), 400);
+    assert_int_equal(status_with(f, "DELETE", "/v1/kv/", "a", "dry_run"), 400);
+    assert_int_equal(status_with(f, "POST", "/v3/kv/txn", "", "dry_run"), 400);
+    assert_int_equal(status_with(f, "PUT", "/v1/kv/", "a", "rehearsal"), 200); /* As in Consul */
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(no_native_write_ignores_a_parameter),
+        TEST(no_native_write_takes_two_values_of_a_parameter),
+        TEST(consistent_reads_of_all_apis_have_their_latency_recorded),
+        TEST(a_dry_run_revokes_no_lease),
+        TEST(the_other_apis_refuse_a_dry_run),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

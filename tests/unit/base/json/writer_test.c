@@ -1,0 +1,100 @@
+/* The JSON writer: commas, escapes and base64, compared with what jansson reads. */
+#include "lib/test.h"
+
+#include "base/json/writer.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+static void expect(struct text *text, const char *json)
+{
+    text_add(text, "", 1);
+    assert_false(text->failed);
+    assert_string_equal(text->bytes, json);
+    free(text->bytes);
+}
+
+static void commas_stand_between_values_only(void **state)
+{
+    struct text text = {0};
+
+    json_object_begin(&text, NULL);
+    json_array_begin(&text, "a");
+    json_put_u64(&text, NULL, 0);
+    json_put_bool(&text, NULL, true);
+    json_put_raw(&text, NULL, "null", 4);
+    json_put_string(&text, NULL, "[");
+    json_object_begin(&text, NULL);
+    json_object_end(&text);
+    json_array_begin(&text, NULL);
+    json_array_end(&text);
+    json_array_end(&text);
+    json_put_u64(&text, "b", UINT64_MAX);
+    json_put_bool(&text, "c", false);
+    json_object_end(&text);
+    text_add_string(&text, "\n");
+    json_put_stringn(&text, NULL, NULL, 0);
+    expect(&text, "{\"a\":[0,true,null,\"[\",{},[]],\"b\":18446744073709551615,\"c\":false}\n\"\"");
+}
+
+static void bytes_that_are_not_utf8_become_base64(void **state)
+{
+    struct text text = {0};
+
+    json_put_bytes(&text, "a", "\xc3\xa4", 2);
+    json_put_bytes(&text, "b", "\"\n\0", 3);
+    json_put_bytes(&text, "c", "\xff", 1);
+    json_put_bytes(&text, "d", NULL, 0);
+    json_put_base64(&text, "e", "ab", 2);
+    json_put_base64(&text, "f", NULL, 0);
+    expect(&text, "\"a\":\"\xc3\xa4\",\"b\":\"\\\"\\n\\u0000\",\"c_base64\":\"/w==\",\"d\":\"\","
+                  "\"e\":\"YWI=\",\"f\":\"\"");
+}
+
+static void strings_of_any_length_and_with_any_share_of_escapes_are_read_back(void **state)
+{
+    char string[1500];
+
+    for (size_t n = 0; n <= sizeof(string); n++) {
+        struct text text = {0};
+        for (size_t i = 0; i < n; i++) {
+            string[i] = (char)(i % (1 + n % 7) == 0 ? i % 35 : 'x');
+        }
+        json_object_begin(&text, NULL);
+        json_put_stringn(&text, "a", string, n);
+        json_put_bytes(&text, "b", string, n);
+        json_object_end(&text);
+        json_t *read = json_loadb(text.bytes, text.n, JSON_ALLOW_NUL, NULL);
+        json_t *expected = json_pack("{s:s%,s:s%}", "a", string, n, "b", string, n);
+        assert_true(json_equal(read, expected));
+        json_decref(read);
+        json_decref(expected);
+        free(text.bytes);
+    }
+}
+
+static void a_text_that_has_failed_stays_as_it_is(void **state)
+{
+    struct text text = {.failed = true};
+
+    json_object_begin(&text, NULL);
+    json_put_string(&text, "a", "b");
+    json_put_bytes(&text, "a", "b", 1);
+    json_put_base64(&text, "a", "b", 1);
+    json_put_u64(&text, "a", 1);
+    json_object_end(&text);
+    assert_true(text.failed);
+    assert_int_equal(text.n, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(commas_stand_between_values_only),
+        cmocka_unit_test(bytes_that_are_not_utf8_become_base64),
+        cmocka_unit_test(strings_of_any_length_and_with_any_share_of_escapes_are_read_back),
+        cmocka_unit_test(a_text_that_has_failed_stays_as_it_is),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,750 @@
+/* The archive beside a model: random entries, crashes that lose what was not durable, and damage. */
+#include "lib/temp_folder.h"
+#include "lib/test.h"
+
+#include "cluster/history/eras.h"
+#include "cluster/history/history.h"
+#include "cluster/history/replaced.h"
+#include "tiers/replaced.h"
+#include "unit/cluster/history/story.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static struct story story;
+static struct past past;
+static struct archive_options options;
+static char directory[TEMP_FOLDER_PATH_BYTES + 16];
+/* What a crash cannot lose */
+static uint64_t synced_volume;
+static off_t synced_bytes;
+
+/* ---- The archive ---- */
+
+static off_t newest_bytes(void)
+{
+    struct stat status;
+    assert_int_equal(fstat(past.archive.writer.volume.fd, &status), 0);
+    return status.st_size;
+}
+
+static void synced(void)
+{
+    synced_volume = past.archive.writer.volume.number;
+    synced_bytes = newest_bytes();
+}
+
+static void archive_begin_again(void)
+{
+    assert_int_equal(eras_open(&past, &options), 0);
+    assert_in_range(past.archive.writer.place.index, 0, story.last);
+    synced();
+}
+
+/* Feeds what the archive lacks, as after a start. */
+static void archive_feed(void)
+{
+    while (past.archive.writer.place.index < story.last) {
+        uint64_t index = past.archive.writer.place.index + 1;
+        uint64_t volume = past.archive.writer.volume.number;
+        const struct log_entry *outcome = &story.outcomes[index];
+        bool lost = outcome->bytes == 0 || (story.loses && outcome->type != STORY_OUTCOME_NEEDED);
+        assert_int_equal(archive_add(&past.archive, index, &story.entries[index],
+                                     lost ? NULL : outcome->payload, outcome->bytes),
+                         0);
+        if (past.archive.writer.volume.number != volume) {
+            synced_volume = past.archive.writer.volume.number;
+            synced_bytes = 0;
+        }
+    }
+    struct tiers_position position;
+    tiers_position_applied(story.tiers, &position);
+    assert_int_equal(past.archive.writer.place.revision, position.revision);
+}
+
+static void trim(uint64_t now_ms)
+{
+    const uint64_t volume = past.archive.writer.volume.number;
+    uint64_t wanted;
+    assert_int_equal(eras_trim(&past, now_ms, UINT64_MAX, &wanted), 0);
+    synced_bytes = past.archive.writer.volume.number == volume ? synced_bytes : 0;
+}
+
+static void volume_path(uint64_t number, char ret_path[600])
+{
+    snprintf(ret_path, 600, "%s/" VOLUME_NAME, directory, (unsigned long long)number);
+}
+
+/* The power fails: the newest file loses a part of what was not synced. */
+static void crash(void)
+{
+    char path[600];
+    uint64_t newest = past.archive.writer.volume.number;
+    uint64_t durable = past.archive.writer.synced;
+    off_t bytes = newest_bytes();
+    off_t kept = newest == synced_volume ? synced_bytes : 0;
+    eras_close(&past);
+    volume_path(newest, path);
+    kept += (off_t)random_below(&story.random, (uint64_t)(bytes - kept) + 1);
+    assert_int_equal(truncate(path, kept), 0);
+    archive_begin_again();
+    assert_in_range(past.archive.writer.place.index, durable, story.last);
+}
+
+/* ---- Checks ---- */
+
+/* What a search must show, in its order. */
+struct check {
+    const struct story_change *changes[STORY_CHANGES_MAX];
+    size_t n, seen, enough;
+};
+
+static struct check check;
+
+/* Whether a later operation of the same command changes the key again. */
+static bool replaced(size_t i)
+{
+    for (size_t k = i + 1;
+         k < story.n_changes && story.changes[k].revision == story.changes[i].revision; k++) {
+        if (story.changes[k].key == story.changes[i].key) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void assert_put(const struct tiers_meta *meta, const struct tiers_claims *claims,
+                       const struct archive_change *change)
+{
+    static const struct tiers_claims none;
+    const struct outcome_put *put = &change->entry.put;
+    if (put->version == 0) {
+        assert_true(story.is_old);
+        assert_int_equal(put->created, 0);
+        return;
+    }
+    assert_int_equal(put->created, meta->create_revision);
+    assert_int_equal(put->version, meta->version);
+    assert_int_equal(change->entry.op.flags, meta->flags);
+    assert_memory_equal(&put->claims, claims != NULL ? claims : &none, sizeof(none));
+}
+
+static void assert_change(const struct story_change *wanted, const struct archive_change *change)
+{
+    char key[40];
+    size_t key_len = story_key(wanted->key, key);
+    assert_int_equal(change->revision, wanted->revision);
+    assert_int_equal(change->entry.time_ms, wanted->time_ms);
+    assert_int_equal(change->key_len, key_len);
+    assert_memory_equal(change->key, key, key_len);
+    const struct tiers_record *record = wanted->record;
+    assert_int_equal(change->entry.op.type == COMMAND_OP_DELETE, record->tombstone);
+    if (!record->tombstone) {
+        assert_int_equal(change->entry.op.value_len, record->value_len);
+        assert_memory_equal(change->entry.op.value, tiers_record_value(record), record->value_len);
+        assert_put(tiers_record_meta(record), tiers_record_claims(record), change);
+    }
+}
+
+static int change_seen(void *context, const struct archive_change *change)
+{
+    (void)context;
+    assert_true(check.seen < check.n);
+    assert_change(check.changes[check.seen++], change);
+    return check.seen == check.enough;
+}
+
+static void versions_check(void)
+{
+    struct random *random = &story.random;
+    unsigned key = (unsigned)random_below(random, STORY_KEYS);
+    uint64_t before = 1 + random_below(random, past.archive.writer.place.revision + 1);
+    check.n = check.seen = 0;
+    check.enough = random_below(random, 3) == 0 ? SIZE_MAX : 1;
+    for (size_t i = story.n_changes; i > 0; i--) {
+        const struct story_change *change = &story.changes[i - 1];
+        if (change->key == key && change->revision < before && !replaced(i - 1) &&
+            change->revision > archive_begin(&past.archive)) {
+            check.changes[check.n++] = change;
+        }
+    }
+    char text[40];
+    size_t length = story_key(key, text);
+    assert_int_equal(archive_versions(&past.archive, text, length, before, change_seen, NULL), 0);
+    assert_int_equal(check.seen, check.n < check.enough ? check.n : check.enough);
+}
+
+static int compare_changes(const void *a, const void *b)
+{
+    const struct story_change *x = *(const struct story_change *const *)a;
+    const struct story_change *y = *(const struct story_change *const *)b;
+    char left[40], right[40];
+    story_key(x->key, left);
+    story_key(y->key, right);
+    return x->revision != y->revision ? (x->revision < y->revision ? -1 : 1) : strcmp(left, right);
+}
+
+static void changes_check(void)
+{
+    struct random *random = &story.random;
+    char from[40], to[40], key[40];
+    size_t from_len = story_key((unsigned)random_below(random, STORY_KEYS), from);
+    size_t to_len = story_key((unsigned)random_below(random, STORY_KEYS), to);
+    uint64_t begin = archive_begin(&past.archive);
+    uint64_t after = begin + random_below(random, past.archive.writer.place.revision - begin + 1);
+    check.n = check.seen = 0;
+    check.enough = SIZE_MAX;
+    for (size_t i = story.n_changes; i > 0 && story.changes[i - 1].revision > after; i--) {
+        story_key(story.changes[i - 1].key, key);
+        if (strcmp(key, from) >= 0 && strcmp(key, to) < 0 && !replaced(i - 1)) {
+            check.changes[check.n++] = &story.changes[i - 1];
+        }
+    }
+    qsort(check.changes, check.n, sizeof(check.changes[0]), compare_changes);
+    assert_int_equal(
+        archive_changes(&past.archive, from, from_len, to, to_len, after, change_seen, NULL), 0);
+    assert_int_equal(check.seen, check.n);
+}
+
+/* ---- Stories ---- */
+
+/* The index of the entry that has made the revision. */
+static uint64_t entry_of(uint64_t revision)
+{
+    size_t i = 0;
+    while (story.changes[i].revision != revision) {
+        i++;
+    }
+    return (story.changes[i].time_ms - STORY_TIME_MS) / 1000;
+}
+
+static void begin_as(bool is_old, bool loses)
+{
+    story_open(&story, is_old, loses);
+    snprintf(directory, sizeof(directory), "%s/history", temp_folder);
+    options = (struct archive_options){.directory = directory,
+                                       .bytes_max = 700 << 10,
+                                       .age_ms_max = UINT64_MAX,
+                                       .command_type = STORY_COMMAND_TYPE};
+    archive_begin_again();
+}
+
+static void begin(void)
+{
+    begin_as(false, false);
+}
+
+static void end(void)
+{
+    eras_close(&past);
+    story_close(&story);
+}
+
+static void it_answers_as_the_model_over_crashes(void **unused)
+{
+    (void)unused;
+    begin();
+    while (story.last < 1500) {
+        story_go_on(&story);
+        archive_feed();
+        switch (random_below(&story.random, 24)) {
+        case 0:
+            crash();
+            archive_feed();
+            break;
+        case 1:
+            assert_int_equal(archive_sync(&past.archive), 0);
+            synced();
+            break;
+        case 2:
+            trim(STORY_TIME_MS);
+            break;
+        default:
+            versions_check();
+            changes_check();
+        }
+    }
+    assert_true(past.archive.n_volumes > 3);
+    assert_true(archive_begin(&past.archive) > 0);
+    end();
+}
+
+static void lost_outcomes_of_puts_are_derived(void **unused)
+{
+    (void)unused;
+    begin_as(false, true);
+    past.archive.options.bytes_max = UINT64_MAX;
+    while (past.archive.n_volumes < 3) {
+        story_go_on(&story);
+        archive_feed();
+        versions_check();
+        changes_check();
+    }
+    end();
+}
+
+/* Volumes of earlier builds do not tell everything. Their rows lead to the entries themselves, behind
+ * the outcomes. */
+static void it_reads_what_earlier_builds_have_written(void **unused)
+{
+    (void)unused;
+    begin_as(true, false);
+    while (past.archive.n_volumes < 2) {
+        story_go_on(&story);
+        archive_feed();
+    }
+    struct rows *rows = &past.archive.writer.rows;
+    while (rows->n == 0) {
+        story_go_on(&story);
+        archive_feed();
+    }
+    for (size_t i = 0; i < rows->n; i++) {
+        const struct log_entry *outcome = &story.outcomes[entry_of(rows->rows[i].revision)];
+        rows->rows[i].position += outcome->bytes > 0 ? log_group_bytes(outcome->bytes) : 0;
+    }
+    for (unsigned i = 0; i < 100; i++) {
+        versions_check();
+        changes_check();
+    }
+    end();
+}
+
+/* The next volume has not begun, and the directory of the last one is cut off. */
+static void a_crash_while_a_volume_is_finished_loses_none_of_its_entries(void **unused)
+{
+    char path[600];
+    (void)unused;
+    begin();
+    while (past.archive.n_volumes < 2) {
+        story_go_on(&story);
+        archive_feed();
+    }
+    const struct volume last = past.archive.volumes[1];
+    volume_path(past.archive.writer.volume.number, path);
+    eras_close(&past);
+    assert_int_equal(unlink(path), 0);
+    volume_path(last.number, path);
+    uint64_t cut = random_below(&story.random, last.bytes - last.entries_end);
+    assert_int_equal(truncate(path, (off_t)(last.entries_end + cut)), 0);
+    archive_begin_again();
+    assert_int_equal(past.archive.writer.place.index, last.last_index);
+    archive_feed();
+    for (unsigned i = 0; i < 100; i++) {
+        versions_check();
+        changes_check();
+    }
+    end();
+}
+
+static void it_begins_anew_where_it_is_told(void **unused)
+{
+    (void)unused;
+    begin();
+    for (unsigned i = 0; i < 100; i++) {
+        story_go_on(&story);
+    }
+    struct tiers_position position;
+    tiers_position_applied(story.tiers, &position);
+    archive_feed();
+    const struct history_place place = {.index = position.index, .revision = position.revision};
+    assert_int_equal(archive_restart(&past.archive, &place), 0);
+    assert_int_equal(archive_begin(&past.archive), position.revision);
+    for (unsigned i = 0; i < 100; i++) {
+        story_go_on(&story);
+        archive_feed(); /* Compares the revisions: the cluster must be the same */
+        versions_check();
+        changes_check();
+    }
+    end();
+}
+
+static void replaced_note(void *context, const struct tiers_record *by, uint64_t revision,
+                          const struct tiers_record *record, bool is_durable)
+{
+    const bool is_evicted = is_durable && revision % 2 == 0;
+    assert_true(
+        replaced_add(context, story.last, by, revision, is_evicted ? NULL : record, is_durable));
+}
+
+/* Adds an entry as the history's thread does. The engine flushes it only afterwards. */
+static void entry_add_with_replaced(void)
+{
+    struct replaced_list list = {0};
+    _Atomic uint64_t n_read = 0;
+    uint64_t n_lost = 0;
+    tiers_flush_limit(story.tiers, story.last + 1);
+    tiers_apply_observe_replaced(story.tiers, archive_begin(&past.archive), replaced_note, &list);
+    story_go_on(&story);
+    tiers_apply_observe_replaced(story.tiers, 0, NULL, NULL);
+    struct tiers_reader *reader = NULL;
+    assert_int_equal(
+        replaced_save(&list, story.tiers, &reader, &past, STORY_TIME_MS, &n_read, &n_lost), 0);
+    if (reader != NULL) {
+        tiers_reader_close(reader);
+    }
+    assert_int_equal(n_lost, 0);
+    replaced_clear(&list);
+    archive_feed();
+    tiers_flush_limit(story.tiers, UINT64_MAX);
+}
+
+static int version_seen(void *context, const struct archive_change *change)
+{
+    struct story_change wanted = *check.changes[0];
+    wanted.time_ms = change->entry.time_ms != 0 ? wanted.time_ms : 0; /* The engine knows none */
+    assert_change(&wanted, change);
+    return (int)++check.seen;
+}
+
+/* No version is taken for another one. None is missing that a change of the archive has replaced. */
+static void version_at_check(unsigned key, uint64_t revision)
+{
+    const struct story_change *version = NULL;
+    bool is_replaced = false;
+    char text[40];
+    for (size_t i = 0; i < story.n_changes && !is_replaced; i++) {
+        const struct story_change *change = &story.changes[i];
+        is_replaced = change->key == key && change->revision > revision;
+        version = change->key == key && !is_replaced ? change : version;
+    }
+    check.changes[0] = version;
+    check.seen = 0;
+    assert_int_equal(
+        past_versions(&past, text, story_key(key, text), revision + 1, false, version_seen, NULL),
+        0);
+    if (version != NULL && !version->record->tombstone && is_replaced &&
+        revision >= archive_begin(&past.archive)) {
+        assert_int_equal(check.seen, 1);
+    }
+}
+
+static void every_revision_of_the_archive_can_be_read(void **unused)
+{
+    (void)unused;
+    begin();
+    for (uint64_t begun = 0; story.last < 1200;) {
+        entry_add_with_replaced();
+        const struct history_place place = past.archive.writer.place;
+        const uint64_t step = random_below(&story.random, 40);
+        if (story.last % 500 ==
+            100) { /* As after a state transfer: once from memory, once from the disk */
+            assert_true(story.last == 100 || tiers_flush(story.tiers) == 0);
+            assert_int_equal(past_restart(&past, &place), 0);
+            assert_int_equal(archive_sync(&past.archive), 0);
+            synced();
+        } else if (step == 0) {
+            crash();
+            archive_feed();
+        } else if (step < 5) {
+            trim(STORY_TIME_MS);
+            assert_in_range(past_bytes(&past), 0, options.bytes_max);
+        }
+        const bool has_moved = begun != archive_begin(&past.archive);
+        begun = archive_begin(&past.archive);
+        for (unsigned key = 0; key < STORY_KEYS && (has_moved || step == 5); key++) {
+            version_at_check(key, begun);
+            version_at_check(key, random_below(&story.random, place.revision + 1));
+        }
+    }
+    end();
+}
+
+static void entries_add(unsigned n)
+{
+    while (n-- > 0) {
+        entry_add_with_replaced();
+    }
+}
+
+static void entries_skip(unsigned n)
+{
+    struct tiers_position position;
+    while (n-- > 0) {
+        story_go_on(&story);
+    }
+    tiers_position_applied(story.tiers, &position);
+    const struct history_place place = {.index = position.index, .revision = position.revision};
+    assert_int_equal(eras_skip(&past, &place), 0);
+    assert_int_equal(past_oldest(&past), position.revision + 1);
+}
+
+/* The first changes of the story can be read. */
+static void changes_are_kept(size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        version_at_check(story.changes[i].key, story.changes[i].revision);
+        assert_int_equal(check.seen, 1);
+    }
+}
+
+static void a_gap_costs_only_its_changes_and_hides_none_of_them(void **unused)
+{
+    (void)unused;
+    begin();
+    while (past.archive.n_volumes < 2) {
+        entries_add(1);
+    }
+    const size_t n_first = story.n_changes;
+    for (unsigned gap = 0; gap < 2 * PAST_ERAS_MAX; gap++) {
+        entries_skip(3);
+        entries_add(4);
+        for (unsigned key = 0; key < STORY_KEYS; key++) {
+            version_at_check(key,
+                             past.archive.writer.place.revision - random_below(&story.random, 20));
+        }
+    }
+    assert_int_equal(archive_sync(&past.archive), 0);
+    eras_close(&past);
+    archive_begin_again();
+    changes_are_kept(n_first);
+
+    /* The eras give way to newer changes, and at last their quiet keys age. */
+    for (const uint64_t begun = past_oldest(&past); past_oldest(&past) == begun;) {
+        entries_add(10);
+        trim(STORY_TIME_MS);
+        trim(STORY_TIME_MS);
+        assert_in_range(eras_bytes(&past), 0, options.bytes_max);
+    }
+    eras_close(&past);
+    options.age_ms_max = 1000;
+    archive_begin_again();
+    assert_non_null(past.older);
+    trim(2 * STORY_TIME_MS);
+    assert_null(past.older);
+    end();
+}
+
+/* The engine has flushed the entries, and has the replaced versions no more. */
+static void oldest_passes_a_lost_version_for_good(void **unused)
+{
+    struct replaced_list list = {0};
+    struct tiers_reader *reader = NULL;
+    _Atomic uint64_t n_read = 0;
+    uint64_t n_lost = 0;
+    (void)unused;
+    begin();
+    entries_skip(100);
+    const uint64_t begun = archive_begin(&past.archive);
+    const struct tiers_record *by =
+        tiers_record_make("x", 1, "", 0, &(struct tiers_meta){.mod_revision = begun + 5}, NULL);
+    assert_true(replaced_add(&list, story.last + 1, by, 1, NULL, true));
+    assert_int_equal(
+        replaced_save(&list, story.tiers, &reader, &past, STORY_TIME_MS, &n_read, &n_lost), 0);
+    assert_int_equal(n_lost, 1);
+    eras_close(&past);
+    archive_begin_again();
+    assert_int_equal(past_oldest(&past), begun + 6);
+    assert_int_equal(archive_begin(&past.archive), begun);
+    tiers_reader_close(reader);
+    tiers_record_release(by);
+    replaced_clear(&list);
+    end();
+}
+
+static void a_lower_limit_keeps_what_fits_of_a_large_volume(void **unused)
+{
+    (void)unused;
+    begin();
+    past.archive.writer.bytes_max = options.bytes_max + options.bytes_max / 4;
+    while (past.archive.n_volumes == 0) {
+        entry_add_with_replaced();
+    }
+    for (int start = 0; start < 2; start++) {
+        eras_close(&past);
+        archive_begin_again();
+        trim(STORY_TIME_MS);
+        assert_in_range(archive_bytes(&past.archive), options.bytes_max / 4, options.bytes_max);
+        assert_in_range(past_bytes(&past), 0, options.bytes_max);
+        for (unsigned key = 0; key < STORY_KEYS; key++) {
+            version_at_check(key, archive_begin(&past.archive));
+            versions_check();
+            changes_check();
+        }
+    }
+    end();
+}
+
+static void what_is_too_old_goes(void **unused)
+{
+    (void)unused;
+    begin();
+    past.archive.options.age_ms_max = 400 * 1000;
+    past.archive.options.bytes_max = UINT64_MAX;
+    for (unsigned i = 0; i < 1000; i++) {
+        story_go_on(&story);
+        archive_feed();
+        trim(STORY_TIME_MS + 1000 * story.last);
+    }
+    const struct volume *oldest = &past.archive.volumes[0];
+    assert_in_range(oldest->last_ms, STORY_TIME_MS + 600 * 1000, STORY_TIME_MS + 660 * 1000);
+    end();
+}
+
+static void it_begins_after_a_revision_whose_replaced_versions_had_no_room(void **unused)
+{
+    (void)unused;
+    begin();
+    past.archive.options.bytes_max = UINT64_MAX;
+    while (past.archive.n_volumes < 3 || past.archive.writer.rows.n == 0) {
+        story_go_on(&story);
+        archive_feed();
+    }
+    const uint64_t second_end = past.archive.volumes[1].last_revision;
+    past.overflow = past.archive.volumes[0].last_revision + 1;
+    trim(STORY_TIME_MS);
+    assert_int_equal(archive_begin(&past.archive), second_end);
+    past.overflow = past.archive.writer.place.revision;
+    trim(STORY_TIME_MS);
+    assert_int_equal(archive_begin(&past.archive), past.overflow);
+    end();
+}
+
+/* No disk has that much, so the room depends on the reusable bytes alone. */
+static void it_has_room_when_writes_have(void **unused)
+{
+    const uint64_t plenty = UINT64_C(1) << 56;
+    uint64_t wanted;
+    (void)unused;
+    begin();
+    past.archive.options.free_bytes_min = plenty;
+    assert_int_equal(past_trim(&past, STORY_TIME_MS, UINT64_MAX, &wanted), -ENOSPC);
+    past.archive.reusable_bytes = 2 * plenty;
+    trim(STORY_TIME_MS);
+    past.archive.options.log_free_bytes_min = plenty;
+    assert_int_equal(past_trim(&past, STORY_TIME_MS, UINT64_MAX, &wanted), -ENOSPC);
+    end();
+}
+
+static void it_gives_way_on_a_full_disk_only_as_far_as_it_is_told(void **unused)
+{
+    uint64_t wanted;
+    (void)unused;
+    begin();
+    while (past.archive.n_volumes < 3) {
+        entries_add(1);
+    }
+    past.archive.options.free_bytes_min = UINT64_C(1) << 56;
+    past.least_bytes = past_bytes(&past) - 1;
+    trim(STORY_TIME_MS);
+    assert_int_equal(past_trim(&past, STORY_TIME_MS, UINT64_MAX, &wanted), -ENOSPC);
+    assert_int_equal(past.archive.n_volumes, 2);
+    end();
+}
+
+static bool existed(const struct history_change *change)
+{
+    char key[40];
+    for (size_t i = story.n_changes; i > 0; i--) {
+        const struct story_change *earlier = &story.changes[i - 1];
+        if (earlier->revision < change->revision &&
+            story_key(earlier->key, key) == change->key_len &&
+            memcmp(key, change->key, change->key_len) == 0) {
+            return !earlier->record->tombstone;
+        }
+    }
+    return false;
+}
+
+static void it_tells_whether_a_key_existed_although_a_command_has_changed_it_twice(void **unused)
+{
+    (void)unused;
+    begin();
+    past.archive.options.bytes_max = UINT64_MAX;
+    for (size_t n_hidden = 0; n_hidden == 0;) { /* Until the last change alone would mislead */
+        struct history_changes found = {.after = past.archive.writer.place.revision,
+                                        .bytes_max = SIZE_MAX};
+        for (unsigned i = 0; i < 200; i++) {
+            assert_true(story.last + 1 < STORY_ENTRIES_MAX);
+            story_go_on(&story);
+            archive_feed();
+        }
+        assert_int_equal(history_changes_find(&past, &found, UINT64_MAX), 0);
+        for (size_t i = 0; i < found.n; i++) {
+            const struct history_change *change = &found.changes[i];
+            assert_int_equal(change->existed, existed(change));
+            n_hidden += change->existed != (change->deleted || change->created != change->revision);
+        }
+        history_changes_free(&found);
+    }
+    end();
+}
+
+/* Changes a byte of the volume. */
+static void damage(uint64_t number, off_t offset)
+{
+    char path[600];
+    unsigned char byte;
+    volume_path(number, path);
+    int fd = open(path, O_RDWR | O_CLOEXEC);
+    assert_true(fd >= 0);
+    assert_int_equal(pread(fd, &byte, 1, offset), 1);
+    byte ^= 1;
+    assert_int_equal(pwrite(fd, &byte, 1, offset), 1);
+    close(fd);
+}
+
+static int count(void *context, const struct archive_change *change)
+{
+    (void)change;
+    ++*(size_t *)context;
+    return 0;
+}
+
+static void damage_is_found(void **unused)
+{
+    (void)unused;
+    begin();
+    while (past.archive.n_volumes < 4) {
+        story_go_on(&story);
+        archive_feed();
+    }
+    const struct volume *volume = &past.archive.volumes[1];
+    size_t n = 0;
+    size_t n_found = 0;
+    size_t n_missed = 0; /* Outcomes, and entries without a key: they are not read */
+    for (off_t at = 4096; at < (off_t)(volume->filter * 4096); at += 1000) {
+        damage(volume->number, at);
+        int error = archive_changes(&past.archive, "", 0, NULL, 0, 0, count, &n);
+        assert_true(error == 0 || error == -EBADMSG);
+        n_found += error != 0;
+        n_missed += error == 0 && at < (off_t)volume->entries_end;
+        damage(volume->number, at);
+        past.archive.reader.volume = 0;
+    }
+    assert_true(n_found > 5 * n_missed);
+    /* One whose last block is damaged goes at the next start, with all before it. */
+    uint64_t begin = volume->last_revision;
+    damage(volume->number, (off_t)volume->bytes - 1);
+    eras_close(&past);
+    archive_begin_again();
+    assert_int_equal(archive_begin(&past.archive), begin);
+    assert_int_equal(past.archive.n_volumes, 2);
+    end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        IN_FOLDER(it_answers_as_the_model_over_crashes),
+        IN_FOLDER(lost_outcomes_of_puts_are_derived),
+        IN_FOLDER(it_reads_what_earlier_builds_have_written),
+        IN_FOLDER(a_crash_while_a_volume_is_finished_loses_none_of_its_entries),
+        IN_FOLDER(it_begins_anew_where_it_is_told),
+        IN_FOLDER(every_revision_of_the_archive_can_be_read),
+        IN_FOLDER(a_lower_limit_keeps_what_fits_of_a_large_volume),
+        IN_FOLDER(a_gap_costs_only_its_changes_and_hides_none_of_them),
+        IN_FOLDER(oldest_passes_a_lost_version_for_good),
+        IN_FOLDER(what_is_too_old_goes),
+        IN_FOLDER(it_begins_after_a_revision_whose_replaced_versions_had_no_room),
+        IN_FOLDER(it_tells_whether_a_key_existed_although_a_command_has_changed_it_twice),
+        IN_FOLDER(it_has_room_when_writes_have),
+        IN_FOLDER(it_gives_way_on_a_full_disk_only_as_far_as_it_is_told),
+        IN_FOLDER(damage_is_found),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,72 @@
+/* Outcomes wait for their entries in order, and within a limit. */
+#include "cluster/history/outcome_queue.h"
+
+#include "lib/test.h"
+
+#include <stdlib.h>
+
+/* Eight of them fill the queue. */
+#define LARGE_BYTES (OUTCOME_QUEUE_BYTES_MAX / 8 - sizeof(struct told_outcome))
+
+static struct outcome_queue queue;
+
+static bool add(uint64_t index, const void *outcome, size_t bytes, bool needed)
+{
+    struct told_outcome *told = told_outcome_new(index, outcome, bytes);
+    assert_non_null(told);
+    bool added = outcome_queue_add(&queue, told, needed);
+    if (!added) {
+        free(told);
+    }
+    return added;
+}
+
+static void an_entry_gets_its_own_outcome_and_earlier_ones_go(void **state)
+{
+    outcome_queue_init(&queue);
+    assert_true(add(3, "three", 5, true));
+    assert_true(add(5, "five", 4, false));
+    assert_true(add(7, "seven", 5, true));
+    assert_null(outcome_queue_take(&queue, 2));
+    assert_int_equal(outcome_queue_first_index(&queue), 3);
+    struct told_outcome *told = outcome_queue_take(&queue, 5);
+    assert_non_null(told);
+    assert_int_equal(told->bytes, 4);
+    assert_memory_equal(told->outcome, "five", 4);
+    free(told);
+    assert_int_equal(outcome_queue_first_index(&queue), 7);
+    assert_null(outcome_queue_take(&queue, 8));
+    assert_int_equal(outcome_queue_first_index(&queue), UINT64_MAX);
+    assert_true(add(9, "nine", 4, true));
+    assert_int_equal(outcome_queue_first_index(&queue), 9);
+    outcome_queue_clear(&queue);
+    assert_int_equal(outcome_queue_first_index(&queue), UINT64_MAX);
+}
+
+static void half_of_the_room_is_kept_for_needed_outcomes(void **state)
+{
+    static unsigned char large[LARGE_BYTES];
+    outcome_queue_init(&queue);
+    for (uint64_t index = 1; index <= 4; index++) {
+        assert_true(add(index, large, sizeof(large), false));
+    }
+    assert_false(add(5, "x", 1, false));
+    for (uint64_t index = 6; index <= 9; index++) {
+        assert_true(add(index, large, sizeof(large), true));
+    }
+    assert_false(add(10, "x", 1, true));
+    free(outcome_queue_take(&queue, 1));
+    assert_true(add(11, large, sizeof(large), true));
+    outcome_queue_clear(&queue);
+    assert_true(add(12, "x", 1, false));
+    outcome_queue_clear(&queue);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_entry_gets_its_own_outcome_and_earlier_ones_go),
+        cmocka_unit_test(half_of_the_room_is_kept_for_needed_outcomes),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

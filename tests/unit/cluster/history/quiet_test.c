@@ -1,0 +1,336 @@
+/* Which versions of quiet keys keep their place. */
+#include "cluster/history/past.h"
+
+#include "lib/random.h"
+#include "lib/temp_folder.h"
+#include "lib/test.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define PRESENT 100000
+#define SPAN    1000 /* Of the archive, in revisions */
+#define LIMIT   ((uint64_t)512 << 10)
+#define AGE_MS  ((uint64_t)3600 * 1000)
+#define KEYS    40000
+
+static struct past past;
+static char folder[TEMP_FOLDER_PATH_BYTES];
+static struct tiers_meta keys[KEYS]; /* The engine; a key is its number */
+static size_t n_keys, value_bytes;
+static uint64_t now_ms, bytes_max;
+
+static bool key_find(void *context, const void *key, size_t key_len, struct tiers_meta *ret_meta)
+{
+    size_t number;
+    assert_int_equal(key_len, sizeof(number));
+    memcpy(&number, key, key_len);
+    *ret_meta = keys[number];
+    return ret_meta->version > 0;
+}
+
+static void start(void)
+{
+    const struct archive_options options = {
+        .directory = folder, .bytes_max = bytes_max, .age_ms_max = AGE_MS, .command_type = 1};
+    assert_int_equal(past_open(&past, &options), 0);
+    assert_int_equal(
+        archive_restart(&past.archive, &(struct history_place){.revision = PRESENT - SPAN}), 0);
+    past.archive.writer.place.revision = PRESENT;
+    past.quiet.find = key_find;
+}
+
+static void restart(void)
+{
+    past_close(&past);
+    start();
+}
+
+static int set_up(void **state)
+{
+    temp_folder_make(folder);
+    n_keys = 0;
+    now_ms = AGE_MS;
+    value_bytes = 4096;
+    bytes_max = 8 * LIMIT;
+    start();
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    past_close(&past);
+    temp_folder_remove(folder);
+    return 0;
+}
+
+/* Offers the version before the present one. Its revision is its number. */
+static void offer(size_t key, const char *value)
+{
+    const struct tiers_meta *meta = &keys[key];
+    char text[4096];
+    random_text(key, text, sizeof(text) < value_bytes ? sizeof(text) : value_bytes);
+    const struct archive_change version = {
+        .key = &key,
+        .key_len = sizeof(key),
+        .revision = meta->version - 1,
+        .until = meta->version,
+        .entry = {.op = {.type = COMMAND_OP_PUT,
+                         .value = value != NULL ? value : text,
+                         .value_len = value_bytes},
+                  .put = {.created = meta->create_revision, .version = meta->version - 1}}};
+    const struct quiet_sequel sequel = {.last = meta->mod_revision, .n = 1};
+    assert_int_equal(quiet_keep(&past.quiet, &version, &sequel, now_ms), 0);
+}
+
+static struct tiers_meta settled(uint64_t writes)
+{
+    return (struct tiers_meta){.create_revision = 1, .mod_revision = writes, .version = writes};
+}
+
+static struct tiers_meta rising(uint64_t writes)
+{
+    return (struct tiers_meta){
+        .create_revision = PRESENT - SPAN, .mod_revision = PRESENT, .version = writes};
+}
+
+static size_t add(struct tiers_meta meta)
+{
+    assert_true(n_keys < KEYS);
+    keys[n_keys] = meta;
+    offer(n_keys, NULL);
+    return n_keys++;
+}
+
+static void sift(void)
+{
+    now_ms += 6000;
+    past.archive.writer.place.revision++;
+    assert_int_equal(quiet_sift(&past.quiet, now_ms, false), 0);
+}
+
+/* Offers twice what there is room for. Returns the first key. */
+static size_t flood(struct tiers_meta meta)
+{
+    const size_t first = n_keys;
+    for (size_t round = 0; round < 4; round++) {
+        for (size_t i = 0; i < 80; i++) {
+            add(meta);
+        }
+        sift();
+        assert_in_range(quiet_bytes(&past.quiet), 0, LIMIT + LIMIT / 8);
+    }
+    assert_true(quiet_bytes(&past.quiet) > LIMIT - LIMIT / 8);
+    return first;
+}
+
+static int version_count(void *context, const struct archive_change *version)
+{
+    (void)version;
+    ++*(size_t *)context;
+    return 0;
+}
+
+static size_t versions_of(size_t key)
+{
+    size_t n = 0;
+    assert_int_equal(past_sync(&past), 0);
+    assert_int_equal(past_versions(&past, &key, sizeof(key), PRESENT, true, version_count, &n), 0);
+    return n;
+}
+
+static void a_version_gives_way_only_to_quieter_keys(void **state)
+{
+    static const uint64_t writes[] = {5000, 300, 40, 30, 12, 3, 2};
+    const size_t n = sizeof(writes) / sizeof(writes[0]);
+    for (size_t i = 0; i < n; i++) {
+        add(settled(writes[i]));
+    }
+    for (size_t i = 0; i < n; i++) {
+        const size_t first = flood(settled(writes[i]));
+        for (size_t key = first; key < first + 80; key++) {
+            assert_int_equal(versions_of(key), 1);
+        }
+        for (size_t key = i; key < n; key++) {
+            assert_int_equal(versions_of(key), 1);
+        }
+        restart();
+    }
+}
+
+static void keys_that_have_become_busy_give_their_room_up(void **state)
+{
+    const size_t stays = add(settled(2)), deleted = add(settled(2)), first = flood(settled(2));
+    assert_int_equal(versions_of(add(settled(40))), 0);
+    keys[stays] = settled(QUIET_VERSIONS);
+    keys[deleted].version = 0;
+    for (size_t key = first; key < n_keys; key++) {
+        keys[key] = settled(QUIET_VERSIONS + 1);
+    }
+    past.archive.writer.place.revision++;
+    assert_int_equal(quiet_sift(&past.quiet, now_ms, true), 0);
+    assert_int_equal(versions_of(first), 0);
+    assert_int_equal(versions_of(flood(settled(40))), 1);
+    assert_int_equal(versions_of(stays), 1);
+    assert_int_equal(versions_of(deleted), 1);
+}
+
+static void new_keys_that_are_still_written_take_only_a_part(void **state)
+{
+    const size_t old = flood(settled(40));
+    assert_int_equal(versions_of(flood(rising(4))), 1);
+    assert_int_equal(versions_of(old + 50), 1);
+    assert_int_equal(versions_of(add(rising(16))), 1);
+}
+
+static void they_still_come_before_much_busier_keys(void **state)
+{
+    flood(settled(200));
+    assert_int_equal(versions_of(flood(rising(30)) + 50), 1);
+}
+
+static void a_burst_gets_all_the_room_of_busier_keys(void **state)
+{
+    size_t n = 0;
+    for (size_t key = flood(settled(200)); key < n_keys; key++) {
+        n += versions_of(key);
+    }
+    for (size_t i = 0; i < n - n / 10; i++) {
+        add(settled(2));
+    }
+    sift();
+    assert_int_equal(versions_of(n_keys - 1), 1);
+}
+
+static void a_few_busier_keys_stay_beside_many_quieter_ones(void **state)
+{
+    const size_t few = add(settled(40));
+    flood(settled(3));
+    flood(settled(2));
+    assert_int_equal(versions_of(few), 1);
+}
+
+static void writes_before_the_age_do_not_count(void **state)
+{
+    past.archive.writer.volume.first_ms = 1;
+    past.archive.writer.volume.last_ms = AGE_MS;
+    const size_t old = flood(settled(300));
+    flood((struct tiers_meta){
+        .create_revision = PRESENT - SPAN, .mod_revision = PRESENT - SPAN + 20, .version = 20});
+    assert_int_equal(versions_of(old + 50), 1);
+}
+
+static void versions_count_as_they_are_stored(void **state)
+{
+    static const char zeros[32 << 10];
+    value_bytes = sizeof(zeros);
+    for (; n_keys < 50; n_keys++) {
+        keys[n_keys] = settled(2);
+        offer(n_keys, zeros);
+    }
+    value_bytes = 4096;
+    flood(settled(40));
+    flood(settled(20));
+    assert_int_equal(versions_of(49), 1);
+}
+
+static void moved_versions_expire_in_time(void **state)
+{
+    const size_t old = add(settled(2));
+    now_ms += AGE_MS / 2;
+    const size_t young = add(settled(2));
+    flood(settled(40));
+    flood(settled(20));
+    assert_int_equal(quiet_expire(&past.quiet, AGE_MS), 0);
+    assert_int_equal(versions_of(old), 0);
+    assert_int_equal(versions_of(young), 1);
+}
+
+/* Twice, for both directions between the shelves. Key 0 has versions on both sides of the cut. */
+static void a_move_goes_on_after_a_start(void **state)
+{
+    bytes_max = 64 * LIMIT;
+    restart();
+    value_bytes = 256;
+    add(settled(2));
+    for (size_t round = 0; round < 2; round++) {
+        while (quiet_bytes(&past.quiet) < 7 * LIMIT) {
+            keys[add(settled(2))] = settled(100);
+        }
+        keys[0].version++;
+        offer(0, NULL);
+        for (size_t i = 0; shelf_bytes(past.quiet.next) == 0; i++) {
+            assert_true(i < 100);
+            sift();
+        }
+        restart();
+        assert_int_equal(past.quiet.phase, QUIET_MOVES);
+        keys[0].version++;
+        offer(0, NULL);
+        for (size_t i = 0; i < 5; i++) {
+            assert_int_equal(versions_of(0), keys[0].version - 1);
+            sift();
+        }
+        assert_true(quiet_bytes(&past.quiet) < LIMIT);
+    }
+}
+
+/* Under steady writes a shelf is always overfull again soon, and each move copies all of it. */
+static void a_large_shelf_takes_quieter_versions_while_it_rests(void **state)
+{
+    bytes_max = 64 * LIMIT;
+    restart();
+    value_bytes = 256;
+    for (uint64_t writes = 200; writes >= 50; writes /= 2) {
+        while (quiet_bytes(&past.quiet) < (writes == 200 ? 7 : 10) * LIMIT) {
+            add(settled(writes));
+        }
+        sift();
+        assert_true((past.quiet.phase == QUIET_RESTS) == (writes != 200));
+        assert_int_equal(versions_of(n_keys - 1), 1);
+        for (size_t i = 0; past.quiet.phase != QUIET_RESTS || quiet_bytes(&past.quiet) > 9 * LIMIT;
+             i++) {
+            assert_true(i < 200);
+            sift();
+        }
+    }
+}
+
+static void damage_costs_the_rest_of_its_volume(void **state)
+{
+    char path[TEMP_FOLDER_PATH_BYTES + 64];
+    flood(settled(40));
+    const size_t last = add(settled(2));
+    snprintf(path, sizeof(path), "%s/" VOLUME_NAME, past.quiet.kept->directory,
+             (unsigned long long)past.quiet.kept->archive.volumes[0].number);
+    const int fd = open(path, O_WRONLY);
+    assert_int_equal(pwrite(fd, "damage", 6, 10000), 6);
+    close(fd);
+    flood(settled(20));
+    assert_int_equal(versions_of(0), 0);
+    assert_int_equal(versions_of(last), 1);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_version_gives_way_only_to_quieter_keys),
+        TEST(keys_that_have_become_busy_give_their_room_up),
+        TEST(new_keys_that_are_still_written_take_only_a_part),
+        TEST(they_still_come_before_much_busier_keys),
+        TEST(a_burst_gets_all_the_room_of_busier_keys),
+        TEST(a_few_busier_keys_stay_beside_many_quieter_ones),
+        TEST(writes_before_the_age_do_not_count),
+        TEST(versions_count_as_they_are_stored),
+        TEST(moved_versions_expire_in_time),
+        TEST(a_move_goes_on_after_a_start),
+        TEST(a_large_shelf_takes_quieter_versions_while_it_rests),
+        TEST(damage_costs_the_rest_of_its_volume),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,56 @@
+/* The order of a volume's rows, beside the comparison that readers of the tree use. */
+#include "lib/test.h"
+
+#include "cluster/history/rows.h"
+#include "lib/random.h"
+#include "tiers/tiers.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* Keys share long beginnings, begin each other, and have zeros. Some commands change a key twice. */
+static void rows_invent(struct rows *rows, struct random *random, size_t n)
+{
+    size_t len_max = 1 + random_below(random, n % 2 == 0 ? 20 : TIERS_KEY_BYTES_MAX);
+    for (size_t i = 0; i < n; i++) {
+        unsigned char key[TIERS_KEY_BYTES_MAX] = {0};
+        struct tree_row row = {
+            .key = key, .key_len = 1 + random_below(random, len_max), .revision = i + 1};
+        key[random_below(random, len_max)] = (unsigned char)(85 * random_below(random, 4));
+        if (random_below(random, 8) == 0) {
+            assert_int_equal(rows_add(rows, &row), 0);
+        }
+        row.command = 1;
+        assert_int_equal(rows_add(rows, &row), 0);
+    }
+}
+
+static void rows_are_ordered_by_key_and_then_from_the_newest_on(void **state)
+{
+    struct random random = random_new();
+    for (size_t n = 0; n < 5000; n += 1 + n / 4) {
+        struct rows rows = {0};
+        rows_invent(&rows, &random, n);
+        size_t n_ordered, n_keys;
+        uint32_t *order = rows_order(&rows, &n_ordered, &n_keys);
+        assert_int_equal(n_ordered, n);
+        struct tree_row before = {.key = (const unsigned char *)""}, row;
+        for (size_t i = 0; i < n; i++, before = row) {
+            rows_get(&rows, order[i], &row);
+            assert_int_equal(row.command, 1);
+            assert_true(tree_compare(&before, row.key, row.key_len, row.revision) < 0);
+            n_keys -= tree_compare(&before, row.key, row.key_len, before.revision) != 0;
+        }
+        assert_int_equal(n_keys, 0);
+        free(order);
+        rows_free(&rows);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(rows_are_ordered_by_key_and_then_from_the_newest_on),
+    };
+    return cmocka_run_group_tests_name("rows", tests, NULL, NULL);
+}

@@ -1,0 +1,55 @@
+/* A random log, for the tests of the history: makes entries of all kinds, applies them to a state, and
+ * remembers what each has changed. */
+#ifndef TIERKV_TESTS_HISTORY_STORY_H
+#define TIERKV_TESTS_HISTORY_STORY_H
+
+#include "lib/random.h"
+
+#include "cluster/log/format.h"
+#include "state/command/command.h"
+#include "state/command/compression.h"
+#include "state/machine/state.h"
+
+#define STORY_COMMAND_TYPE   1
+#define STORY_OUTCOME_NEEDED 1
+#define STORY_KEYS           60
+#define STORY_COMMANDS_MAX   1000
+#define STORY_ENTRIES_MAX    3000
+#define STORY_CHANGES_MAX    60000
+#define STORY_TIME_MS        1000000000000 /* Of the first entry; one second later for each other */
+
+struct story_change {
+    uint64_t revision, time_ms;
+    unsigned key;
+    const struct tiers_record *record; /* A tombstone if the key was deleted */
+};
+
+struct story {
+    struct random random;
+    struct tiers *tiers;
+    struct state *state;
+    struct command_compressor *compressor;
+    bool is_old; /* Outcomes are those of earlier builds */
+    bool loses;  /* Crashes have lost the outcomes of puts alone. There are no transactions */
+
+    struct log_entry entries[STORY_ENTRIES_MAX]; /* By index */
+    struct log_entry outcomes[STORY_ENTRIES_MAX];
+    uint64_t last;
+    /* By revision; a later one of the same key and revision counts */
+    struct story_change changes[STORY_CHANGES_MAX];
+    size_t n_changes;
+};
+
+/* In the test's temporary folder. */
+void story_open(struct story *story, bool is_old, bool loses);
+/* Adds an entry. */
+void story_go_on(struct story *story);
+/* Adds an entry of n commands. Each has the next `each` operations, on keys of story_key. */
+void story_tell(struct story *story, enum command_type type, const struct command_op *ops, size_t n,
+                size_t each);
+void story_close(struct story *story);
+
+/* Writes the name of a key, and returns its length. */
+size_t story_key(unsigned key, char ret_text[40]);
+
+#endif

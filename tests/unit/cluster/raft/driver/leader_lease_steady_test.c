@@ -1,0 +1,65 @@
+/* Whether a leader is believed for as long as its followers answer, and no longer. On a simulated
+ * network, disk and clock. */
+#include "unit/cluster/raft/simulation.h"
+
+#include "cluster/raft/driver/leader_lease.h"
+
+#define TIMEOUTS 20
+
+/* Then no heartbeat is ever due. */
+static void a_leader_under_steady_writes_is_believed_all_the_time(void **state)
+{
+    struct sim *sim = sim_open(state, 3, 3);
+    const struct leader_lease lease = {0};
+    struct sim_node *leader = sim_wait_for_leader(sim);
+
+    for (int i = 0; i < TIMEOUTS * SIM_ELECTION_MS; i++) {
+        raft_index index;
+        if (i % 4 == 0) {
+            assert_int_equal(sim_write(leader, 8, &index), 0);
+        }
+        sim_turn(sim);
+        assert_true(leader_lease_until_ms(&lease, &leader->driver) > sim->now_ms);
+    }
+}
+
+static void a_leader_without_writes_is_believed_all_the_time(void **state)
+{
+    struct sim *sim = sim_open(state, 3, 3);
+    const struct leader_lease lease = {0};
+    const struct sim_node *leader = sim_wait_for_leader(sim);
+
+    for (int i = 0; i < TIMEOUTS * SIM_ELECTION_MS; i++) {
+        sim_turn(sim);
+        assert_true(leader_lease_until_ms(&lease, &leader->driver) > sim->now_ms);
+    }
+}
+
+/* One of three is no majority with the leader of five. */
+static void a_leader_is_not_believed_once_a_majority_may_have_elected_another(void **state)
+{
+    struct sim *sim = sim_open(state, 5, 5);
+    const struct leader_lease lease = {0};
+    const struct sim_node *leader = sim_wait_for_leader(sim);
+    size_t n_cut = 0;
+
+    sim_run(sim, SIM_ELECTION_MS);
+    for (size_t i = 0; i < sim->n && n_cut < 3; i++) {
+        if (&sim->nodes[i] != leader) {
+            sim->network.cut[i][leader->id - 1] = sim->network.cut[leader->id - 1][i] = true;
+            n_cut++;
+        }
+    }
+    sim_run(sim, SIM_ELECTION_MS);
+    assert_true(leader_lease_until_ms(&lease, &leader->driver) <= sim->now_ms);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SIM_TEST(a_leader_under_steady_writes_is_believed_all_the_time),
+        SIM_TEST(a_leader_without_writes_is_believed_all_the_time),
+        SIM_TEST(a_leader_is_not_believed_once_a_majority_may_have_elected_another),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

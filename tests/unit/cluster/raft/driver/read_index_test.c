@@ -1,0 +1,149 @@
+/* Read rounds that overlap. */
+#include "unit/cluster/raft/simulation.h"
+
+#define READS 200
+
+/* Static, since a test that fails leaves them to its teardown. */
+static struct reading {
+    bool done;
+    int status;
+    raft_index index;
+} readings[READS];
+
+static void read_done(void *owner, int status, raft_index index)
+{
+    struct reading *reading = owner;
+    assert_false(reading->done);
+    *reading = (struct reading){.done = true, .status = status, .index = index};
+}
+
+/* `witness` may be NULL. */
+static const struct reading *read_begin(struct sim_node *leader, size_t number,
+                                        const struct sim_node *witness)
+{
+    const struct driver_witness named = {.id = witness != NULL ? witness->id : 0,
+                                         .term = witness != NULL ? witness->driver.raft.current_term
+                                                                 : 0};
+    readings[number] = (struct reading){0};
+    assert_int_equal(driver_read_witnessed(&leader->driver, named, read_done, &readings[number]),
+                     0);
+    return &readings[number];
+}
+
+/* A leader that receives only what the test gives it. */
+static struct sim_node *leader_cut_off(struct sim *sim)
+{
+    struct sim_node *leader = sim_wait_for_leader(sim);
+    sim_write_everywhere(sim, leader);
+    sim_run(sim, 100);
+    sim_cut_off(sim, leader, true);
+    return leader;
+}
+
+/* What a follower has answered to that round, in the leader's term. */
+static void answer_arrives(struct sim_node *leader, uint64_t nonce)
+{
+    const struct sim_node *follower = sim_other_than(leader->sim, leader);
+    struct raft_message message = {
+        .type = RAFT_APPEND_ENTRIES_RESULT,
+        .server_id = follower->id,
+        .server_address = follower->address,
+        .append_entries_result = {.term = leader->driver.raft.current_term,
+                                  .rejected = DRIVER_NONCE_BASE + nonce}};
+    driver_receive(&leader->driver, &message);
+}
+
+static void a_followers_read_does_not_wait_for_the_rounds_of_others(void **state)
+{
+    struct sim *sim = sim_open(state, 3, 3);
+    struct sim_node *leader = leader_cut_off(sim);
+    const struct reading *own = read_begin(leader, 0, NULL);
+    const struct reading *forwarded = read_begin(leader, 1, sim_other_than(sim, leader));
+    assert_true(forwarded->done && forwarded->status == 0);
+    assert_false(own->done);
+}
+
+static void a_confirmed_read_waits_until_committed_entries_are_applied(void **state)
+{
+    struct sim *sim = sim_open(state, 3, 3);
+    struct sim_node *leader = sim_wait_for_leader(sim);
+    struct sim_node *follower = sim_other_than(sim, leader);
+    raft_index index;
+    leader->apply_paused = true;
+    assert_int_equal(sim_write(leader, 8, &index), 0);
+    sim_wait_until_applied(sim, follower, index);
+    const struct reading *own = read_begin(leader, 0, NULL);
+    const struct reading *forwarded = read_begin(leader, 1, follower);
+    sim_run(sim, 100);
+    assert_false(own->done || forwarded->done);
+    leader->apply_paused = false;
+    sim_turn(sim);
+    assert_true(own->done && own->index >= index);
+    assert_true(forwarded->done && forwarded->index >= index);
+}
+
+static void a_round_begins_while_the_last_is_under_way(void **state)
+{
+    struct sim *sim = sim_open(state, 3, 3);
+    struct sim_node *leader = leader_cut_off(sim);
+    const struct reading *first = read_begin(leader, 0, NULL);
+    const uint64_t nonce = leader->driver.nonce;
+    const struct reading *second = read_begin(leader, 1, NULL);
+    sim_run(sim, 3);
+    assert_int_equal(leader->driver.nonce, nonce + 1);
+    const struct reading *third = read_begin(leader, 2, NULL);
+
+    answer_arrives(leader, nonce);
+    assert_true(first->done && !second->done);
+    answer_arrives(leader, nonce + 1);
+    assert_true(second->done && !third->done);
+}
+
+static void few_rounds_are_under_way_however_many_reads_come(void **state)
+{
+    struct sim *sim = sim_open(state, 3, 3);
+    struct sim_node *leader = leader_cut_off(sim);
+    const uint64_t rounds = leader->driver.read_rounds;
+    for (size_t i = 0; i < READS; i++) {
+        read_begin(leader, i, NULL);
+        sim_turn(sim);
+    }
+    assert_in_range(leader->driver.read_rounds - rounds, 10, READS / 5);
+}
+
+static void a_late_answer_does_not_let_a_former_leader_serve_a_later_read(void **state)
+{
+    struct sim *sim = sim_open(state, 3, 3);
+    struct sim_node *former = leader_cut_off(sim);
+    const struct reading *early = read_begin(former, 0, NULL);
+    const uint64_t nonce = former->driver.nonce;
+
+    former->running = false; /* Its process is paused */
+    sim_run(sim, 1);
+    struct sim_node *leader = sim_wait_for_leader(sim);
+    raft_index index;
+    assert_int_equal(sim_write(leader, 8, &index), 0);
+    sim_wait_until_applied(sim, leader, index);
+    former->running = true;
+
+    const struct reading *late = read_begin(former, 1, NULL);
+    const struct reading *forwarded = read_begin(former, 2, leader);
+    answer_arrives(former, nonce);
+    assert_true(early->done && early->status == 0);
+    sim_run(sim, 10 * SIM_ELECTION_MS);
+    assert_true(late->done && forwarded->done);
+    assert_int_equal(late->status, RAFT_LEADERSHIPLOST);
+    assert_int_equal(forwarded->status, RAFT_LEADERSHIPLOST);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SIM_TEST(a_followers_read_does_not_wait_for_the_rounds_of_others),
+        SIM_TEST(a_confirmed_read_waits_until_committed_entries_are_applied),
+        SIM_TEST(a_round_begins_while_the_last_is_under_way),
+        SIM_TEST(few_rounds_are_under_way_however_many_reads_come),
+        SIM_TEST(a_late_answer_does_not_let_a_former_leader_serve_a_later_read),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,138 @@
+/* Operations and results survive the way through a batch, and damaged frames are refused. */
+#include "lib/test.h"
+
+#include "cluster/replica/forward/codec.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static const unsigned char *frame_of(const struct forward_batch *batch, size_t *ret_bytes)
+{
+    const size_t last = batch->n - 1;
+    *ret_bytes = batch->frames[last].bytes;
+    return batch->payload + batch->frames[last].at;
+}
+
+/* As another node reads it. */
+static struct replica_operation *request_pass(struct forward_batch *batch,
+                                              const struct replica_operation *operation)
+{
+    struct replica_operation *copy = calloc(1, sizeof(*copy));
+    size_t bytes;
+    assert_true(forward_request_encode(batch, 1, operation, 7));
+    const unsigned char *frame = frame_of(batch, &bytes);
+    assert_true(forward_request_decode(frame, bytes, copy));
+    assert_int_equal(copy->type, operation->type);
+    return copy;
+}
+
+static void requests_arrive_as_they_were_sent(void **state)
+{
+    struct forward_batch *batch = calloc(1, sizeof(*batch));
+    struct replica_operation *asked[] = {
+        replica_read_index_new(), replica_delete_new("key", 3),
+        replica_put_new(&(struct replica_put){"key", 3, "value", 5}, 1),
+        replica_lease_new(REPLICA_LEASE_RENEW, 12), replica_lease_new(REPLICA_LEASE_GET, 13)};
+    (void)state;
+    forward_batch_begin(batch, FORWARD_REQUESTS, 1);
+    for (size_t i = 0; i < sizeof(asked) / sizeof(asked[0]); i++) {
+        struct replica_operation *copy = request_pass(batch, asked[i]);
+        if (copy->type == REPLICA_WRITE) {
+            assert_int_equal(copy->deletes, i == 1);
+            assert_int_equal(copy->wait_ms, 7);
+            assert_int_equal(copy->command_bytes, asked[i]->command_bytes);
+            assert_memory_equal(copy->command, asked[i]->command, copy->command_bytes);
+        } else if (copy->type != REPLICA_READ_INDEX) {
+            assert_int_equal(copy->lease->id, asked[i]->lease->id);
+        }
+        replica_operation_free(copy);
+        replica_operation_free(asked[i]);
+    }
+    forward_batch_free(batch);
+    free(batch);
+}
+
+static char *copy_of(const char *text)
+{
+    char *copy = strdup(text);
+    assert_non_null(copy);
+    return copy;
+}
+
+static void a_lease_arrives_with_its_keys_and_no_frame_is_read_beyond_its_end(void **state)
+{
+    struct forward_batch *batch = calloc(1, sizeof(*batch));
+    struct replica_operation *known = replica_lease_new(REPLICA_LEASE_GET, 5);
+    size_t bytes;
+    (void)state;
+    known->index = 9;
+    *known->lease = (struct replica_lease){.id = 5,
+                                           .ttl_ms = 1000,
+                                           .left_ms = 900,
+                                           .text = copy_of("lock"),
+                                           .text_len = 4,
+                                           .keys = calloc(2, sizeof(struct tiers_key)),
+                                           .n_keys = 2,
+                                           .more_keys = true};
+    known->lease->keys[0] = (struct tiers_key){.bytes = copy_of("first"), .len = 5};
+    known->lease->keys[1] = (struct tiers_key){.bytes = copy_of("second"), .len = 6};
+    forward_batch_begin(batch, FORWARD_RESPONSES, 1);
+    assert_true(forward_response_encode(batch, 1, known));
+    const unsigned char *frame = frame_of(batch, &bytes);
+    for (size_t n = 0; n <= bytes; n++) {
+        struct replica_operation *asked = replica_lease_new(REPLICA_LEASE_GET, 5);
+        unsigned char *part = malloc(n + 1); /* A checker of memory notices reads behind it */
+        memcpy(part, frame, n);
+        bool read = forward_response_decode(part, n, false, asked);
+        free(part);
+        if (n == bytes) {
+            assert_true(read);
+            assert_int_equal(asked->status, 0);
+            assert_int_equal(asked->index, 9);
+            assert_int_equal(asked->lease->ttl_ms, 1000);
+            assert_int_equal(asked->lease->left_ms, 900);
+            assert_string_equal(asked->lease->text, "lock");
+            assert_int_equal(asked->lease->n_keys, 2);
+            assert_memory_equal(asked->lease->keys[1].bytes, "second", 6);
+            assert_true(asked->lease->more_keys);
+        } else if (n + 8 <= bytes) { /* The end may be padding */
+            assert_true(!read || asked->status != 0);
+        }
+        replica_operation_free(asked);
+    }
+    replica_operation_free(known);
+    forward_batch_free(batch);
+    free(batch);
+}
+
+/* The request may be sent again, and its response then fills the lease. */
+static void a_refusal_leaves_the_lease_empty(void **state)
+{
+    struct forward_batch *batch = calloc(1, sizeof(*batch));
+    struct replica_operation *refused = replica_lease_new(REPLICA_LEASE_GET, 5);
+    struct replica_operation *asked = replica_lease_new(REPLICA_LEASE_GET, 5);
+    size_t bytes;
+    (void)state;
+    refused->status = REPLICA_NOT_LEADER;
+    forward_batch_begin(batch, FORWARD_RESPONSES, 1);
+    assert_true(forward_response_encode(batch, 1, refused));
+    const unsigned char *frame = frame_of(batch, &bytes);
+    assert_true(forward_response_decode(frame, bytes, false, asked));
+    assert_int_equal(asked->status, REPLICA_NOT_LEADER);
+    assert_null(asked->lease->text);
+    assert_null(asked->lease->keys);
+    replica_operation_free(asked);
+    replica_operation_free(refused);
+    forward_batch_free(batch);
+    free(batch);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(requests_arrive_as_they_were_sent),
+        cmocka_unit_test(a_lease_arrives_with_its_keys_and_no_frame_is_read_beyond_its_end),
+        cmocka_unit_test(a_refusal_leaves_the_lease_empty),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,231 @@
+/* Which entries of the log's files the history may read. The test takes the place of the Raft loop. */
+#include "cluster/replica/replica_private.h"
+
+#include "cluster/history/history.h"
+#include "cluster/history/replaced.h"
+#include "lib/temp_folder.h"
+#include "lib/wait.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+struct fixture {
+    struct replica replica;
+    atomic_bool is_stopped;
+    char folder[TEMP_FOLDER_PATH_BYTES];
+    char paths[4][TEMP_FOLDER_PATH_BYTES + 16];
+};
+
+static const char *path_of(struct fixture *fixture, int number)
+{
+    snprintf(fixture->paths[number], sizeof(fixture->paths[number]), "%.*s/%d",
+             TEMP_FOLDER_PATH_BYTES, fixture->folder, number);
+    return fixture->paths[number];
+}
+
+/* The log's files have entry 1, and the state has applied an entry 1. */
+static int setup(void **state)
+{
+    struct fixture *fixture = *state = calloc(1, sizeof(*fixture));
+    struct replica *replica = &fixture->replica;
+    struct raft_configuration configuration;
+    struct tiers_options tiers;
+    char error[512];
+
+    temp_folder_make(fixture->folder);
+    tiers_options_init(&tiers);
+    tiers.warm_dir = path_of(fixture, 0);
+    tiers.cold_dir = path_of(fixture, 1);
+    tiers.hot_bytes = 8 << 20;
+    tiers.warm_bytes = 64 << 20;
+    tiers.warm_map_bytes = 1ull << 30;
+    replica->options = (struct replica_options){.directory = path_of(fixture, 2),
+                                                .history_directory = path_of(fixture, 3),
+                                                .history_bytes = 1 << 20,
+                                                .history_age_ms = 3600000};
+    assert_int_equal(mkdir(replica->options.directory, 0700), 0);
+    assert_int_equal(tiers_open(&tiers, &replica->tiers, error, sizeof(error)), 0);
+    assert_int_equal(state_open(replica->tiers, &replica->state), 0);
+    assert_int_equal(uv_loop_init(&replica->loop.uv), 0);
+    assert_int_equal(uv_async_init(&replica->loop.uv, &replica->loop.wake, NULL), 0);
+    assert_int_equal(backend_open(&replica->backend, &replica->loop.uv, replica->options.directory,
+                                  replica->state, 0, 0, error, sizeof(error)),
+                     0);
+    raft_configuration_init(&configuration);
+    assert_int_equal(raft_configuration_add(&configuration, 1, "a:1", RAFT_VOTER), 0);
+    assert_int_equal(backend_configure(&replica->backend, &configuration), 0);
+    raft_configuration_close(&configuration);
+    assert_int_equal(state_apply_empty(replica->state, 1), 0);
+    replica->driver.log.first = replica->driver.applied = 1;
+    assert_int_equal(history_feed_open(replica), 0);
+    (void)history_feed_hurry(replica, UINT64_MAX); /* It gathers no entries */
+    WAIT_UNTIL(history_asks(replica->history_feed.history) == 1);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct fixture *fixture = *state;
+    struct replica *replica = &fixture->replica;
+
+    if (!fixture->is_stopped) {
+        history_feed_stop(replica, 0);
+    }
+    history_feed_close(replica);
+    backend_close(&replica->backend);
+    uv_close((uv_handle_t *)&replica->loop.wake, NULL);
+    uv_run(&replica->loop.uv, UV_RUN_DEFAULT);
+    assert_int_equal(uv_loop_close(&replica->loop.uv), 0);
+    state_close(replica->state);
+    assert_int_equal(tiers_close(replica->tiers), 0);
+    temp_folder_remove(fixture->folder);
+    free(fixture);
+    return 0;
+}
+
+/* The entry is read only once the driver has both stored it and seen it committed. */
+static void expect_read_later(struct replica *replica)
+{
+    history_feed_turn(replica);
+    assert_int_equal(history_asks(replica->history_feed.history), 1);
+    replica->driver.committed_seen = replica->driver.raft.last_stored = 1;
+    history_feed_turn(replica);
+    WAIT_UNTIL(history_asks(replica->history_feed.history) == 2);
+}
+
+static void an_entry_that_was_replaced_in_memory_alone_is_not_read(void **state)
+{
+    struct replica *replica = *state;
+
+    replica->driver.committed_seen = 1;
+    expect_read_later(replica);
+}
+
+static void after_a_start_an_entry_of_an_earlier_term_is_read_once_it_is_committed(void **state)
+{
+    struct replica *replica = *state;
+
+    replica->driver.raft.last_stored = 1;
+    replica->driver.raft.current_term = 2;
+    expect_read_later(replica);
+}
+
+static void a_log_disk_that_hangs_lets_no_flush_overtake_the_history(void **state)
+{
+    struct replica *replica = *state;
+    const struct state_effects effects = {
+        .outcome = "x", .outcome_bytes = 1, .outcome_needed = true};
+
+    replica->driver.committed_seen = 1;
+    history_feed_applied(replica, 1, 1, &effects);
+    assert_false(history_feed_hurry(replica, 1));
+    replica->history_feed.limited_ms -= 60000;
+    assert_false(history_feed_hurry(replica, 1));
+}
+
+static void only_a_large_outcome_makes_the_next_entry_wait(void **state)
+{
+    static const unsigned char outcome[HISTORY_FEED_LARGE_BYTES + 1];
+    struct replica *replica = *state;
+    struct state_effects effects = {
+        .outcome = outcome, .outcome_bytes = sizeof(outcome) - 1, .outcome_needed = true};
+
+    history_feed_applied(replica, 1, 0, &effects);
+    assert_false(history_feed_is_busy(replica));
+    effects.outcome_bytes++;
+    history_feed_applied(replica, 2, 0, &effects);
+    assert_true(history_feed_is_busy(replica));
+    replica->history_feed.large_ms -= 60000; /* The history never gets there */
+    assert_false(history_feed_is_busy(replica));
+}
+
+static void *stop_run(void *context)
+{
+    struct fixture *fixture = context;
+
+    history_feed_stop(&fixture->replica, WAIT_MS_MAX);
+    fixture->is_stopped = true;
+    return NULL;
+}
+
+static bool has_stopped_after_a_turn(struct fixture *fixture)
+{
+    history_feed_turn(&fixture->replica);
+    return fixture->is_stopped;
+}
+
+/* The loop's time stands still, so the history is told the entry only because it stops. */
+static void a_stop_stores_the_outcomes_that_hold_the_last_flush_back(void **state)
+{
+    struct fixture *fixture = *state;
+    struct replica *replica = &fixture->replica;
+    const struct state_effects effects = {
+        .outcome = "x", .outcome_bytes = 1, .outcome_needed = true};
+    pthread_t thread;
+
+    replica->history_feed.urgent = 0;
+    replica->driver.committed_seen = replica->driver.raft.last_stored = 1;
+    history_feed_begin(replica, 1);
+    history_feed_applied(replica, 1, 1, &effects);
+    assert_int_equal(pthread_create(&thread, NULL, stop_run, fixture), 0);
+    WAIT_UNTIL(has_stopped_after_a_turn(fixture));
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_true(history_needs(replica->history_feed.history) == UINT64_MAX);
+}
+
+/* An entry that writes so many keys of 256 bytes. */
+static void keys_write(struct replica *replica, raft_index index, size_t n)
+{
+    const struct state_effects effects = {.outcome = "x", .outcome_bytes = 1};
+
+    history_feed_begin(replica, index);
+    tiers_apply_begin(replica->tiers, index);
+    for (size_t i = 0; i < n; i++) {
+        const size_t key[32] = {i};
+        assert_int_equal(tiers_put(replica->tiers, TIERS_SPACE_USER, key, sizeof(key), "", 0, 0, 0,
+                                   tiers_revision_next(replica->tiers)),
+                         0);
+    }
+    tiers_apply_end(replica->tiers);
+    history_feed_applied(replica, index, 0, &effects);
+}
+
+static void many_replaced_versions_make_entries_wait_once(void **state)
+{
+    enum { MANY = REPLACED_BYTES_MANY / 256 };
+    struct replica *replica = *state;
+
+    history_begin(replica->history_feed.history,
+                  &(struct history_place){.index = 1, .revision = UINT32_MAX});
+    keys_write(replica, 2, MANY);
+    keys_write(replica, 3, 100);
+    assert_false(history_feed_is_busy(replica));
+    keys_write(replica, 4, MANY);
+    assert_true(history_feed_is_busy(replica));
+    replica->history_feed.large_ms -= 60000;
+    keys_write(replica, 5, 100);
+    assert_false(history_feed_is_busy(replica));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(an_entry_that_was_replaced_in_memory_alone_is_not_read,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            after_a_start_an_entry_of_an_earlier_term_is_read_once_it_is_committed, setup,
+            teardown),
+        cmocka_unit_test_setup_teardown(a_log_disk_that_hangs_lets_no_flush_overtake_the_history,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(only_a_large_outcome_makes_the_next_entry_wait, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_stop_stores_the_outcomes_that_hold_the_last_flush_back,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(many_replaced_versions_make_entries_wait_once, setup,
+                                        teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,343 @@
+/* How the leader measures the time of leases: without a replica around it, by a clock that the test
+ * sets. The functions that leases.c calls are defined here. */
+#include "lib/test.h"
+
+#include "cluster/replica/replica_private.h"
+#include "state/command/codec.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define ELECTION_MS 1000
+#define LEASE       77
+
+static struct replica *tested;
+static uint64_t now_ms;
+static uint64_t stood_ms;   /* Since the beginning of the turn */
+static uint64_t deposed_ms; /* From then on another node may lead */
+static bool leads;
+static struct state_lease stored;  /* The only row; id 0: there is none */
+static struct command_op proposed; /* The last operation that was proposed */
+static enum command_type proposed_type;
+static unsigned n_proposed;
+static int returned; /* Status of the last operation that was returned */
+
+/* ---- What is around leases.c ---- */
+
+uint64_t replica_now_ms(const struct replica *replica)
+{
+    return now_ms;
+}
+
+void replica_time_update(struct replica *replica)
+{
+    now_ms += stood_ms;
+    stood_ms = 0;
+}
+
+int replica_not_leader_status(struct replica *replica)
+{
+    return REPLICA_NO_LEADER;
+}
+
+bool change_term_established(const struct replica *replica)
+{
+    return leads;
+}
+
+uint64_t change_wall_clock_ms(void)
+{
+    return 0;
+}
+
+bool timekeeper_is_ready(const struct replica *replica)
+{
+    return leads;
+}
+
+struct timekeeper_time timekeeper_now(const struct replica *replica)
+{
+    return (struct timekeeper_time){0};
+}
+
+bool status_leads(const struct replica *replica)
+{
+    return leads && now_ms < deposed_ms;
+}
+
+int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
+                          driver_read_done done, void *owner)
+{
+    done(owner, status_leads(tested) ? 0 : RAFT_NOTLEADER, 0);
+    return 0;
+}
+
+int state_leases(struct state *state, state_lease_visit visit, void *context)
+{
+    return stored.id != 0 ? visit(context, &stored) : 0;
+}
+
+int state_lease_find(struct state *state, uint64_t lease, state_lease_visit visit, void *context)
+{
+    return visit(context, &stored);
+}
+
+int state_lease_keys(struct state *state, uint64_t lease, state_key_visit visit, void *context)
+{
+    return 0;
+}
+
+uint64_t state_expires_first_ms(const struct state *state)
+{
+    return UINT64_MAX;
+}
+
+bool state_leases_preload(struct state *state, uint64_t lease, size_t keys_max)
+{
+    return true;
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): as state.h declares it */
+bool state_expiring_preload(struct state *state, uint64_t *until_ms, size_t n_max)
+{
+    return true;
+}
+
+int state_expiring(struct state *state, uint64_t until_ms, size_t n_max, state_expiring_visit visit,
+                   void *context)
+{
+    return 0;
+}
+
+void queue_return(struct replica *replica, struct replica_operation *operation, int status)
+{
+    returned = status;
+    free(operation->lease);
+    free(operation);
+}
+
+/* Applies nothing yet: see applied(). */
+void propose_internal(struct replica *replica, void *command, size_t bytes)
+{
+    struct command_view view;
+    assert_int_equal(command_decode(command, bytes, &view), 0);
+    proposed_type = view.type;
+    command_view_next(&view, &proposed);
+    assert_int_equal(command_id_decode(proposed.key), LEASE);
+    free(command);
+    n_proposed++;
+}
+
+/* ---- Tests ---- */
+
+/* The last command is committed, and changes the state. */
+static void applied(void)
+{
+    stored.left_ms = proposed_type == COMMAND_LEASE_LEFT ? proposed.flags : 0;
+    leases_changed(tested, &stored);
+    stored.id = stored.left_ms != 0 ? stored.id : 0;
+}
+
+static void pass(uint64_t ms)
+{
+    for (uint64_t end_ms = now_ms + ms; now_ms < end_ms;) {
+        now_ms += REPLICA_HOUSEKEEPING_MS;
+        leases_turn(tested);
+    }
+}
+
+static void lease_make(uint64_t ttl_ms)
+{
+    stored = (struct state_lease){.id = LEASE, .ttl_ms = ttl_ms, .left_ms = ttl_ms};
+    leases_changed(tested, &stored);
+}
+
+static int renew(void)
+{
+    struct replica_operation *operation = calloc(1, sizeof(*operation));
+    struct replica_lease *lease = calloc(1, sizeof(*lease));
+    assert_true(operation != NULL && lease != NULL);
+    lease->id = LEASE;
+    operation->type = REPLICA_LEASE_RENEW;
+    operation->lease = lease;
+    returned = 1;
+    leases_take(tested, operation);
+    return returned;
+}
+
+static void leader_change(void)
+{
+    leads = false;
+    leases_forget(tested, REPLICA_NO_LEADER);
+    pass(REPLICA_HOUSEKEEPING_MS);
+    leads = true;
+    pass(REPLICA_HOUSEKEEPING_MS);
+}
+
+static int set_up(void **state)
+{
+    tested = calloc(1, sizeof(*tested));
+    assert_non_null(tested);
+    tested->options.election_timeout_ms = ELECTION_MS;
+    now_ms = 5000000;
+    stood_ms = 0;
+    deposed_ms = UINT64_MAX;
+    leads = true;
+    stored = (struct state_lease){0};
+    n_proposed = 0;
+    leases_turn(tested);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    leases_forget(tested, REPLICA_SHUTDOWN);
+    free(tested);
+    return 0;
+}
+
+static void a_lease_ends_after_its_time(void **state)
+{
+    lease_make(30000);
+    pass(20000);
+    assert_int_equal(renew(), 0);
+    pass(30000);
+    assert_int_equal(n_proposed, 0);
+    pass(200);
+    assert_int_equal(n_proposed, 1);
+    assert_int_equal(proposed_type, COMMAND_LEASE_END);
+    assert_int_equal(renew(), REPLICA_NO_LEASE);
+}
+
+static void an_end_that_got_lost_is_proposed_again(void **state)
+{
+    lease_make(2000);
+    pass(2500);
+    assert_int_equal(n_proposed, 1);
+    pass(1000);
+    assert_int_equal(n_proposed, 2);
+    applied();
+    pass(5000);
+    assert_int_equal(n_proposed, 2);
+}
+
+static void time_in_which_the_loop_stands_still_does_not_count(void **state)
+{
+    lease_make(2000);
+    pass(1000);
+    now_ms += 60000;
+    pass(500);
+    assert_int_equal(n_proposed, 0);
+    pass(1000);
+    assert_int_equal(n_proposed, 1);
+}
+
+static void a_leader_whose_turn_stood_still_beyond_its_lease_renews_nothing(void **state)
+{
+    lease_make(2000);
+    deposed_ms = now_ms + ELECTION_MS;
+    stood_ms = 6000;
+    assert_int_equal(renew(), REPLICA_NO_LEADER);
+}
+
+static void a_renewal_just_before_a_late_turn_gives_the_whole_time(void **state)
+{
+    lease_make(2000);
+    now_ms += 500;
+    assert_int_equal(renew(), 0);
+    leases_turn(tested);
+    pass(1900);
+    assert_int_equal(n_proposed, 0);
+}
+
+static void a_new_leader_gives_a_short_lease_its_whole_time(void **state)
+{
+    lease_make(30000);
+    pass(25000);
+    leader_change();
+    pass(30000);
+    assert_int_equal(n_proposed, 0);
+    pass(ELECTION_MS + 200);
+    assert_int_equal(n_proposed, 1);
+}
+
+static void a_new_leader_goes_on_with_a_long_lease(void **state)
+{
+    lease_make(600000);
+    for (int i = 0; i < 5; i++) {
+        pass(60000);
+        assert_int_equal(proposed_type, COMMAND_LEASE_LEFT);
+        applied();
+    }
+    assert_in_range(stored.left_ms, 300000, 360000);
+    leader_change();
+    n_proposed = 0;
+    while (n_proposed == 0 || proposed_type != COMMAND_LEASE_END) {
+        unsigned n = n_proposed;
+        pass(REPLICA_HOUSEKEEPING_MS);
+        if (n_proposed > n && proposed_type == COMMAND_LEASE_LEFT) {
+            applied();
+        }
+    }
+    assert_in_range(now_ms - 5000000, 600000, 600000 + 60000 + 3 * ELECTION_MS);
+}
+
+/* Even if none leads for long. */
+static void a_long_lease_ends_though_leaders_change_often(void **state)
+{
+    lease_make(600000);
+    while (proposed_type != COMMAND_LEASE_END) {
+        pass(10000);
+        if (proposed_type == COMMAND_LEASE_LEFT) {
+            applied();
+        }
+        leader_change();
+        assert_true(now_ms < 5000000 + 2 * 600000);
+    }
+}
+
+static void a_renewal_waits_until_the_next_leader_would_know(void **state)
+{
+    lease_make(600000);
+    pass(120000);
+    applied();
+    n_proposed = 0;
+    assert_int_equal(renew(), 1); /* No answer yet */
+    assert_int_equal(n_proposed, 1);
+    assert_int_equal(proposed.flags, 600000);
+    applied();
+    assert_int_equal(returned, 0);
+    assert_int_equal(renew(), 0);
+    assert_int_equal(n_proposed, 1);
+    assert_int_equal(stored.left_ms, 600000);
+}
+
+static void who_waits_for_a_renewal_hears_of_the_leader_s_end(void **state)
+{
+    lease_make(600000);
+    pass(120000);
+    applied();
+    assert_int_equal(renew(), 1);
+    leases_forget(tested, REPLICA_NOT_LEADER);
+    assert_int_equal(returned, REPLICA_NOT_LEADER);
+    leads = false;
+    assert_int_equal(renew(), REPLICA_NO_LEADER);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+    const struct CMUnitTest tests[] = {
+        TEST(a_lease_ends_after_its_time),
+        TEST(an_end_that_got_lost_is_proposed_again),
+        TEST(time_in_which_the_loop_stands_still_does_not_count),
+        TEST(a_leader_whose_turn_stood_still_beyond_its_lease_renews_nothing),
+        TEST(a_renewal_just_before_a_late_turn_gives_the_whole_time),
+        TEST(a_new_leader_gives_a_short_lease_its_whole_time),
+        TEST(a_new_leader_goes_on_with_a_long_lease),
+        TEST(a_long_lease_ends_though_leaders_change_often),
+        TEST(a_renewal_waits_until_the_next_leader_would_know),
+        TEST(who_waits_for_a_renewal_hears_of_the_leader_s_end),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

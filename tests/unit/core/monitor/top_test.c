@@ -1,0 +1,129 @@
+/* The tables of the most read names, fed with samples directly. */
+#include "core/monitor/top.h"
+#include "lib/test.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define N_THREADS 16
+#define N_SAMPLES 20000
+
+static void add(const char *key, enum tiers_tier tier, uint32_t weight)
+{
+    top_add(NULL, &(struct tiers_observed){key, strlen(key), tier, weight});
+}
+
+/* `expected` has "NAME=SAMPLES " for each row. */
+static void expect(enum top_by by, const char *expected)
+{
+    struct top_list *list = top_list(by);
+    char text[256] = "";
+
+    for (const struct top_row *row = list->rows; row < list->rows + list->n; row++) {
+        snprintf(text + strlen(text), sizeof(text) - strlen(text), "%.*s=%d ", (int)row->name_len,
+                 row->name, (int)(row->reads / TIERS_OBSERVED_SHARE));
+    }
+    free(list);
+    assert_string_equal(text, expected);
+}
+
+static void a_key_counts_for_two_prefixes(void **state)
+{
+    top_reset(0);
+    add("a/b/c/d", TIERS_TIER_HOT, 5);
+    add("a/x", TIERS_TIER_COLD, 4);
+    add("/registry/pods/p", TIERS_TIER_HOT, 3);
+    add("alone", TIERS_TIER_WARM, 2);
+    expect(TOP_BY_KEY, "a/b/c/d=5 a/x=4 /registry/pods/p=3 alone=2 ");
+    expect(TOP_BY_PREFIX, "a/=9 a/b/=5 /registry/pods/=3 alone=2 ");
+    struct top_list *list = top_list(TOP_BY_PREFIX);
+    assert_int_equal(list->rows[0].reads_by_tier[TIERS_TIER_COLD], 4 * TIERS_OBSERVED_SHARE);
+    assert_true(list->rows[0].is_prefix && !list->rows[3].is_prefix);
+    free(list);
+}
+
+static void reads_are_forgotten_with_their_slice(void **state)
+{
+    top_reset(0);
+    add("old", TIERS_TIER_HOT, 100);
+    for (uint64_t i = 1; i < TOP_SLICES; i++) {
+        top_advance(i);
+        add("new", TIERS_TIER_HOT, 1);
+    }
+    expect(TOP_BY_KEY, "old=100 new=5 ");
+    top_advance(TOP_SLICES);
+    expect(TOP_BY_KEY, "new=5 ");
+    struct top_list *list = top_list(TOP_BY_KEY);
+    assert_int_equal(list->since_ms, 1);
+    free(list);
+}
+
+/* Each has 0.2 % of the reads, and comes when the table is full of keys with several reads. */
+static void fifty_frequent_keys_are_found_in_a_scan(void **state)
+{
+    char key[32];
+
+    top_reset(0);
+    for (int i = 0; i < 110000; i++) {
+        const bool is_frequent = i >= 10000 && i % 10 == 0;
+        snprintf(key, sizeof(key), "%c%d", is_frequent ? 'f' : 's', is_frequent ? i % 500 : i);
+        add(key, TIERS_TIER_HOT, i < 10000 ? 3 : 1);
+    }
+    struct top_list *list = top_list(TOP_BY_KEY);
+    for (size_t i = 0; i < 50; i++) {
+        assert_int_equal(list->rows[i].name[0], 'f');
+        assert_in_range(list->rows[i].reads / TIERS_OBSERVED_SHARE, 180, 200);
+    }
+    free(list);
+}
+
+static void long_names_take_bounded_memory(void **state)
+{
+    char key[TIERS_LONG_KEY_BYTES_MAX + 1];
+
+    top_reset(0);
+    for (int i = 0; i < 2000; i++) {
+        snprintf(key, sizeof(key), "%0*d", TIERS_LONG_KEY_BYTES_MAX, i);
+        add(key, TIERS_TIER_HOT, 1);
+    }
+    struct top_list *list = top_list(TOP_BY_KEY);
+    assert_in_range(list->n, 50, (192 << 10) / TIERS_LONG_KEY_BYTES_MAX);
+    free(list);
+}
+
+static void *samples_add(void *unused)
+{
+    for (int i = 0; i < N_SAMPLES; i++) {
+        add("key", TIERS_TIER_HOT, 1);
+    }
+    return NULL;
+}
+
+static void sixteen_loops_lose_no_sample(void **state)
+{
+    pthread_t threads[N_THREADS];
+
+    top_reset(0);
+    for (size_t i = 0; i < N_THREADS; i++) {
+        assert_int_equal(pthread_create(&threads[i], NULL, samples_add, NULL), 0);
+    }
+    for (size_t i = 0; i < N_THREADS; i++) {
+        free(top_list(TOP_BY_KEY));
+        pthread_join(threads[i], NULL);
+    }
+    expect(TOP_BY_KEY, "key=320000 ");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_key_counts_for_two_prefixes),
+        cmocka_unit_test(reads_are_forgotten_with_their_slice),
+        cmocka_unit_test(fifty_frequent_keys_are_found_in_a_scan),
+        cmocka_unit_test(long_names_take_bounded_memory),
+        cmocka_unit_test(sixteen_loops_lose_no_sample),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,78 @@
+/* Who is listed as a watcher, and for how long. */
+#include "core/watch/audience.h"
+
+#include "lib/test.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define KEYS(from, to)                                                                             \
+    (struct range_keys)                                                                            \
+    {                                                                                              \
+        (const void *)(from), (const void *)(to), strlen(from), strlen(to)                         \
+    }
+
+struct tally {
+    size_t n, client_len;
+    uint64_t revisions;
+};
+
+static void count(void *context, const struct spectator *spectator, uint64_t revision)
+{
+    struct tally *tally = context;
+    tally->n++;
+    tally->revisions += revision;
+    tally->client_len = strlen(spectator->client);
+}
+
+static struct tally tally_of(struct audience *audience, const char *from, const char *to)
+{
+    struct tally tally = {0};
+    audience_visit(audience, &KEYS(from, to), count, &tally);
+    return tally;
+}
+
+static struct seat *poll_begin(struct audience *audience, const char *client, uint64_t revision)
+{
+    const struct spectator spectator = {
+        .client = client, .user = "", .polls = true, .keys = KEYS("b", "d")};
+    return audience_enter(audience, &spectator, revision);
+}
+
+static void a_poll_stays_for_a_minute_and_counts_once(void **state)
+{
+    struct audience *audience = audience_new();
+    struct seat *gone = poll_begin(audience, "twin", 1), *other = poll_begin(audience, "twin", 10);
+    audience_leave(audience, gone, 1);
+    audience_leave(audience, other, 2);
+    audience_leave(audience, poll_begin(audience, "twin", 20), 3);
+    audience_sweep(audience, AUDIENCE_VACANT_MS);
+    assert_int_equal(tally_of(audience, "", "").revisions, 21);
+    audience_sweep(audience, AUDIENCE_VACANT_MS + 1);
+    assert_int_equal(tally_of(audience, "c", "e").revisions, 20);
+    assert_int_equal(tally_of(audience, "a", "b").n + tally_of(audience, "d", "").n, 0);
+    audience_free(audience);
+}
+
+static void ended_polls_and_their_names_are_bounded(void **state)
+{
+    enum { MOST = AUDIENCE_VACANT_BYTES_MAX / AUDIENCE_CLIENT_BYTES_MAX };
+    struct audience *audience = audience_new();
+    for (int i = 0; i < 2 * MOST; i++) {
+        char client[80];
+        snprintf(client, sizeof(client), "%063d\xc3\xa9", i);
+        audience_leave(audience, poll_begin(audience, client, 1), 1);
+    }
+    assert_in_range(tally_of(audience, "", "").n, MOST / 4, MOST);
+    assert_int_equal(tally_of(audience, "", "").client_len, 63);
+    audience_free(audience);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_poll_stays_for_a_minute_and_counts_once),
+        cmocka_unit_test(ended_polls_and_their_names_are_bounded),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,325 @@
+/* Responses to queries, with services in a table. */
+#include "unit/front/dns/ask.h"
+#include "unit/front/dns/table.h"
+
+static const char *ask_sized(const char *name, uint16_t type, uint16_t edns_bytes, bool by_udp)
+{
+    static uint8_t response[DNS_MESSAGE_BYTES_MAX];
+    uint8_t query[512];
+    const size_t n = query_write(name, type, edns_bytes, query, sizeof(query));
+    const size_t length = table_answer(query, n, by_udp, response);
+    assert_true(length > 0);
+    assert_true(!by_udp || length <= (edns_bytes > 512 ? edns_bytes : 512));
+    assert_memory_equal(response, query, 2);           /* The id */
+    assert_memory_equal(response + 12, query + 12, 1); /* The question, as sent */
+    return response_text(response, length);
+}
+
+static const char *ask(const char *name, uint16_t type)
+{
+    return ask_sized(name, type, 0, true);
+}
+
+#define NO_RECORD "authority: consul SOA ns.consul hostmaster.consul\n"
+
+static void a_service_has_the_addresses_of_its_instances(void **state)
+{
+    assert_string_equal(ask("web.service.consul", ns_t_a), "NOERROR\n"
+                                                           "web.service.consul A 10.0.0.1\n"
+                                                           "web.service.consul A 10.9.9.2\n");
+    assert_string_equal(ask("v1.web.service.consul", ns_t_a),
+                        "NOERROR\nv1.web.service.consul A 10.0.0.1\n");
+    assert_string_equal(ask("six.service.consul", ns_t_aaaa),
+                        "NOERROR\nsix.service.consul AAAA 2001:db8::6\n");
+}
+
+static void equal_addresses_are_named_once(void **state)
+{
+    assert_string_equal(ask("mixed.service.consul", ns_t_any),
+                        "NOERROR\n"
+                        "mixed.service.consul A 10.0.0.1\n"
+                        "mixed.service.consul AAAA 2001:db8::6\n");
+}
+
+static void servers_come_with_their_addresses(void **state)
+{
+    assert_string_equal(ask("_web._tcp.service.consul", ns_t_srv),
+                        "NOERROR\n"
+                        "_web._tcp.service.consul SRV 1 1 80 n1.node.dc1.consul\n"
+                        "_web._tcp.service.consul SRV 1 5 81 0a090902.addr.dc1.consul\n"
+                        "additional: 0a090902.addr.dc1.consul A 10.9.9.2\n"
+                        "additional: n1.node.dc1.consul A 10.0.0.1\n");
+    assert_string_equal(ask("outside.service.consul", ns_t_srv),
+                        "NOERROR\noutside.service.consul SRV 1 1 86 www.example.org\n");
+}
+
+static void metadata_of_nodes_are_texts(void **state)
+{
+    assert_string_equal(ask("described.service.consul", ns_t_srv),
+                        "NOERROR\n"
+                        "described.service.consul SRV 1 1 89 m.dot.node.dc1.consul\n"
+                        "additional: m.dot.node.dc1.consul A 10.0.1.1\n"
+                        "additional: m.dot.node.dc1.consul TXT rack=r1\n"
+                        "additional: m.dot.node.dc1.consul TXT text\n");
+    assert_string_equal(ask("m.dot.node.consul", ns_t_any), "NOERROR\n"
+                                                            "m.dot.node.consul A 10.0.1.1\n"
+                                                            "m.dot.node.consul TXT rack=r1\n"
+                                                            "m.dot.node.consul TXT text\n");
+}
+
+static void an_address_that_is_a_name_is_an_alias(void **state)
+{
+    assert_string_equal(ask("outside.service.consul", ns_t_a),
+                        "NOERROR\noutside.service.consul CNAME www.example.org\n");
+    assert_string_equal(ask("named.node.consul", ns_t_aaaa),
+                        "NOERROR\nnamed.node.consul CNAME host.example.org\n");
+    assert_string_equal(ask("mixed.service.consul", ns_t_a),
+                        "NOERROR\nmixed.service.consul A 10.0.0.1\n");
+}
+
+static void aliases_in_the_zone_are_followed(void **state)
+{
+    assert_string_equal(ask("alias.service.consul", ns_t_aaaa),
+                        "NOERROR\n"
+                        "alias.service.consul CNAME n6.node.consul\n"
+                        "n6.node.consul AAAA 2001:db8::6\n");
+    assert_string_equal(ask("alias.service.consul", ns_t_cname),
+                        "NOERROR\nalias.service.consul CNAME n6.node.consul\n");
+    assert_non_null(strstr(ask("alias.service.consul", ns_t_srv),
+                           "additional: n6.node.consul AAAA 2001:db8::6\n"));
+    /* The end of this one is the limit. */
+    assert_non_null(strstr(ask("circle.service.consul", ns_t_a), "CNAME circle.service.consul"));
+}
+
+static void what_is_not_there_differs_from_what_has_no_such_record(void **state)
+{
+    assert_string_equal(ask("none.service.consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
+    assert_string_equal(ask("v9.web.service.consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
+    assert_string_equal(ask("none.node.consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
+    assert_string_equal(ask("other.consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
+    assert_string_equal(ask("web.service.consul", ns_t_aaaa), "NOERROR\n" NO_RECORD);
+    assert_string_equal(ask("web.service.consul", ns_t_mx), "NOERROR\n" NO_RECORD);
+    assert_string_equal(ask("n1.node.consul", ns_t_srv), "NOERROR\n" NO_RECORD);
+}
+
+static void names_of_addresses_lead_to_them(void **state)
+{
+    assert_string_equal(ask("0a090902.addr.dc1.consul", ns_t_a),
+                        "NOERROR\n0a090902.addr.dc1.consul A 10.9.9.2\n");
+    assert_string_equal(ask("20010db8000000000000000000000006.addr.consul", ns_t_aaaa),
+                        "NOERROR\n20010db8000000000000000000000006.addr.consul AAAA 2001:db8::6\n");
+    assert_string_equal(ask("0a090902.addr.consul", ns_t_aaaa), "NOERROR\n" NO_RECORD);
+    assert_string_equal(ask("0a09.addr.consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
+    assert_string_equal(ask("0a09090x.addr.consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
+}
+
+static void the_zone_names_its_servers(void **state)
+{
+    assert_string_equal(ask("consul", ns_t_soa), "NOERROR\n"
+                                                 "consul SOA ns.consul hostmaster.consul\n"
+                                                 "authority: consul NS n1.node.dc1.consul\n"
+                                                 "additional: n1.node.dc1.consul A 10.0.0.1\n");
+    assert_string_equal(ask("consul", ns_t_ns), "NOERROR\n"
+                                                "consul NS n1.node.dc1.consul\n"
+                                                "additional: n1.node.dc1.consul A 10.0.0.1\n");
+}
+
+static void no_other_name_has_the_records_of_the_zone(void **state)
+{
+    for (int i = 0; i < 2; i++) {
+        const uint16_t type = i == 0 ? ns_t_soa : ns_t_ns;
+        assert_string_equal(ask("service.consul", type), "NOERROR\n" NO_RECORD);
+        assert_string_equal(ask("web.service.consul", type), "NOERROR\n" NO_RECORD);
+        assert_string_equal(ask("n1.node.consul", type), "NOERROR\n" NO_RECORD);
+        assert_string_equal(ask("none.service.consul", type), "NXDOMAIN\n" NO_RECORD);
+    }
+}
+
+/* A resolver may ask label by label, with any type, and stops at NXDOMAIN. */
+static void each_end_of_a_name_exists(void **state)
+{
+    static const char *const names[] = {"a.b.web.service.dc1.consul", "m.dot.node.consul",
+                                        "m.dot.node.dc1.consul",      "0a090902.addr.dc1.consul",
+                                        "_web._v1.service.consul",    "_web._tcp.consul",
+                                        "_web._v1.dc1.consul"};
+    static const uint16_t types[] = {ns_t_a, ns_t_ns, ns_t_srv, ns_t_any};
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        for (const char *end = names[i]; *end != '\0'; end++) {
+            for (size_t j = 0; j < 4 && (end == names[i] || end[-1] == '.'); j++) {
+                if (strncmp(ask(end, types[j]), "NOERROR\n", 8) != 0) {
+                    fail_msg("%s does not exist for type %u", end, types[j]);
+                }
+            }
+        }
+    }
+    assert_string_equal(ask("ot.node.consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
+    assert_string_equal(ask("b.six.service.consul", ns_t_a), "NXDOMAIN\n" NO_RECORD);
+}
+
+static void the_question_is_echoed_as_sent(void **state)
+{
+    assert_string_equal(ask("WeB.Service.CONSUL", ns_t_a), "NOERROR\n"
+                                                           "WeB.Service.CONSUL A 10.0.0.1\n"
+                                                           "WeB.Service.CONSUL A 10.9.9.2\n");
+}
+
+static void others_questions_are_refused(void **state)
+{
+    assert_string_equal(ask("example.org", ns_t_a), "REFUSED\n");
+    assert_string_equal(ask(".", ns_t_ns), "REFUSED\n");
+    assert_string_equal(ask("consul", ns_t_axfr), "NOTIMP\n");
+    assert_string_equal(ask("broken.service.consul", ns_t_a), "SERVFAIL\n");
+}
+
+static void a_node_with_an_impossible_name_is_given_by_its_address(void **state)
+{
+    assert_string_equal(ask("impossible.service.consul", ns_t_srv),
+                        "NOERROR\n"
+                        "impossible.service.consul SRV 1 1 90 0a000102.addr.dc1.consul\n"
+                        "impossible.service.consul SRV 1 1 90 n1.node.dc1.consul\n"
+                        "additional: 0a000102.addr.dc1.consul A 10.0.1.2\n"
+                        "additional: n1.node.dc1.consul A 10.0.0.1\n");
+}
+
+static size_t count(const char *text, const char *part)
+{
+    size_t n = 0;
+    for (; (text = strstr(text, part)) != NULL; text++) {
+        n++;
+    }
+    return n;
+}
+
+static void a_packet_has_as_many_instances_as_fit_with_their_addresses(void **state)
+{
+    static const uint16_t sizes[] = {0, 512, 900, 1232, 4096};
+    size_t before = 0;
+    for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+        const char *text = ask_sized("big.service.consul", ns_t_srv, sizes[i], true);
+        const size_t n = count(text, " SRV ");
+        assert_memory_equal(text, "NOERROR truncated", strlen("NOERROR truncated"));
+        assert_int_equal(count(text, "additional: "), n);
+        assert_true(n >= before && n > 5);
+        before = n;
+    }
+    assert_true(before < TABLE_BIG);
+    const char *text = ask_sized("big.service.consul", ns_t_srv, 0, false);
+    assert_null(strstr(text, "truncated"));
+    assert_int_equal(count(text, " SRV "), TABLE_BIG);
+    assert_int_equal(count(text, "additional: "), TABLE_BIG);
+}
+
+static void by_tcp_all_instances_are_named_or_the_response_is_marked(void **state)
+{
+    const char *text = ask_sized("full.service.consul", ns_t_srv, 0, false);
+    assert_null(strstr(text, "truncated"));
+    assert_int_equal(count(text, " SRV "), DNS_INSTANCES_MAX);
+    assert_non_null(strstr(ask_sized("huge.service.consul", ns_t_srv, 0, false), "truncated"));
+    assert_non_null(strstr(ask_sized("huge.service.consul", ns_t_a, 0, false), "truncated"));
+    assert_non_null(strstr(ask_sized("nameless.service.consul", ns_t_srv, 0, false), "truncated"));
+}
+
+static void instances_come_in_random_order(void **state)
+{
+    static uint8_t response[DNS_MESSAGE_BYTES_MAX];
+    uint8_t query[512];
+    const size_t n = query_write("web.service.consul", ns_t_a, 0, query, sizeof(query));
+    bool seen[2] = {false, false};
+    while (!seen[0] || !seen[1]) {
+        const size_t length = table_answer(query, n, true, response);
+        seen[response[length - 1] == 1] = true; /* 10.0.0.1 or 10.9.9.2 */
+    }
+}
+
+/* The first changes of each byte, and each shorter message. */
+static void damaged_queries_get_an_error_or_nothing(void **state)
+{
+    static uint8_t response[DNS_MESSAGE_BYTES_MAX];
+    uint8_t query[512], damaged[512];
+    const size_t n = query_write("web.service.consul", ns_t_a, 1232, query, sizeof(query));
+    for (size_t i = 0; i < n; i++) {
+        const size_t length = table_answer(query, i, true, response);
+        assert_int_equal(length, i < NS_HFIXEDSZ ? 0 : NS_HFIXEDSZ);
+        assert_true(length == 0 || (response[3] & 0xf) == ns_r_formerr);
+        for (unsigned change = 1; change < 256; change++) {
+            memcpy(damaged, query, n);
+            damaged[i] ^= (uint8_t)change;
+            const size_t changed = table_answer(damaged, n, true, response);
+            assert_true(changed == 0 || changed >= NS_HFIXEDSZ);
+        }
+    }
+}
+
+static void a_later_version_of_edns_is_refused(void **state)
+{
+    static uint8_t response[DNS_MESSAGE_BYTES_MAX];
+    uint8_t query[512];
+    const size_t n = query_write("web.service.consul", ns_t_a, 1232, query, sizeof(query));
+    query[n - 5] = 1;
+    const size_t length = table_answer(query, n, true, response);
+    assert_int_equal(response[3] & 0xf, 0);
+    assert_int_equal(response[length - 6], 1); /* BADVERS is 16 */
+}
+
+static void the_flags_of_dnssec_are_repeated(void **state)
+{
+    static uint8_t response[DNS_MESSAGE_BYTES_MAX];
+    uint8_t query[512];
+    const size_t n = query_write("web.service.consul", ns_t_a, 1232, query, sizeof(query));
+    for (int set = 0; set < 2; set++) {
+        query[3] = set ? 0x10 : 0;     /* CD */
+        query[n - 4] = set ? 0x80 : 0; /* DO */
+        const size_t length = table_answer(query, n, true, response);
+        assert_int_equal(response[3], query[3]);
+        assert_int_equal(response[length - 4], query[n - 4]);
+    }
+}
+
+static void a_second_record_of_edns_is_refused(void **state)
+{
+    static uint8_t response[DNS_MESSAGE_BYTES_MAX];
+    uint8_t query[512];
+    const size_t n = query_write("web.service.consul", ns_t_a, 1232, query, sizeof(query));
+    memcpy(query + n, query + n - 11, 11);
+    query[11] = 2;
+    assert_string_equal(response_text(response, table_answer(query, n + 11, true, response)),
+                        "FORMERR\n");
+}
+
+static void responses_get_no_response(void **state)
+{
+    static uint8_t response[DNS_MESSAGE_BYTES_MAX];
+    uint8_t query[512];
+    const size_t n = query_write("web.service.consul", ns_t_a, 0, query, sizeof(query));
+    query[2] |= 0x80;
+    assert_int_equal(table_answer(query, n, true, response), 0);
+}
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_service_has_the_addresses_of_its_instances),
+        cmocka_unit_test(equal_addresses_are_named_once),
+        cmocka_unit_test(servers_come_with_their_addresses),
+        cmocka_unit_test(metadata_of_nodes_are_texts),
+        cmocka_unit_test(an_address_that_is_a_name_is_an_alias),
+        cmocka_unit_test(aliases_in_the_zone_are_followed),
+        cmocka_unit_test(what_is_not_there_differs_from_what_has_no_such_record),
+        cmocka_unit_test(names_of_addresses_lead_to_them),
+        cmocka_unit_test(the_zone_names_its_servers),
+        cmocka_unit_test(the_question_is_echoed_as_sent),
+        cmocka_unit_test(others_questions_are_refused),
+        cmocka_unit_test(no_other_name_has_the_records_of_the_zone),
+        cmocka_unit_test(each_end_of_a_name_exists),
+        cmocka_unit_test(a_node_with_an_impossible_name_is_given_by_its_address),
+        cmocka_unit_test(by_tcp_all_instances_are_named_or_the_response_is_marked),
+        cmocka_unit_test(the_flags_of_dnssec_are_repeated),
+        cmocka_unit_test(a_second_record_of_edns_is_refused),
+        cmocka_unit_test(a_packet_has_as_many_instances_as_fit_with_their_addresses),
+        cmocka_unit_test(instances_come_in_random_order),
+        cmocka_unit_test(damaged_queries_get_an_error_or_nothing),
+        cmocka_unit_test(a_later_version_of_edns_is_refused),
+        cmocka_unit_test(responses_get_no_response),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,355 @@
+/* Calls of gRPC as clients see them, over real sockets. */
+#include "unit/front/grpc_fixture.h"
+
+#include "lib/wire.h"
+#include "unit/front/raw_client.h"
+
+#include <zlib.h>
+
+static void expect_result(const struct grpc_result *result, int code, const char *message)
+{
+    if (result->code != code || strcmp(result->message, message) != 0) {
+        fail_msg("status %d, HTTP %d: %s", result->code, result->http_status, result->message);
+    }
+}
+
+static void expect_echo(struct grpc_client *client, const char *bytes, size_t n)
+{
+    struct grpc_result result = grpc_client_unary(client, "/test.Test/Echo", bytes, n);
+
+    expect_result(&result, 0, "");
+    assert_int_equal(result.http_status, 200);
+    assert_int_equal(result.n, n);
+    assert_memory_equal(result.bytes, bytes, n);
+    free(result.bytes);
+}
+
+static void a_call_is_answered(void **state)
+{
+    struct fixture *f = grpc_start(state);
+    struct grpc_client *client = grpc_client_open(f->address);
+
+    expect_echo(client, "hello", 5);
+    expect_echo(client, "", 0);
+    expect_echo(client, "again", 5);
+    WAIT_UNTIL(calls_open == 0);
+    grpc_client_close(client);
+}
+
+static void a_blob_stands_inside_its_message(void **state)
+{
+    static const size_t sizes[] = {2, 3, 7003, 16379, 16380, 16381, 300000};
+    static char bytes[300000];
+    struct fixture *f = *state;
+
+    f->options.max_body_bytes = sizeof(bytes);
+    struct grpc_client *client = grpc_client_open(grpc_start(state)->address);
+    for (size_t i = 0; i < sizeof(bytes); i++) {
+        bytes[i] = (char)(i % 251);
+    }
+    for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+        struct grpc_result result = grpc_client_unary(client, "/test.Test/Blob", bytes, sizes[i]);
+        expect_result(&result, 0, "");
+        assert_int_equal(result.n, sizes[i]);
+        assert_memory_equal(result.bytes, bytes, sizes[i]);
+        free(result.bytes);
+    }
+    grpc_client_close(client);
+    WAIT_UNTIL(budget_used(f->server->budget) == 0);
+}
+
+static void a_port_serves_http_1_too(void **state)
+{
+    struct fixture *f = grpc_start(state);
+    struct http_answer answer = run(f, HTTP_1_1, "GET", "/version", NULL);
+
+    assert_int_equal(answer.status, 200);
+    http_free(&answer);
+    answer = run(f, HTTP_1_1, "PUT", "/key/a", "1");
+    assert_int_equal(answer.status, 200);
+    http_free(&answer);
+}
+
+static void errors_have_a_code_and_a_text(void **state)
+{
+    struct fixture *f = grpc_start(state);
+    struct grpc_client *client = grpc_client_open(f->address);
+    struct grpc_result result = grpc_client_unary(client, "/test.Test/Refuse", "", 0);
+
+    expect_result(&result, GRPC_INVALID_ARGUMENT, "no: 100%25 wrong%0A");
+    result = grpc_client_unary(client, "/test.Test/None", "", 0);
+    expect_result(&result, GRPC_UNIMPLEMENTED, "unknown method None for service test.Test");
+    result = grpc_client_unary(client, "/", "", 0);
+    expect_result(&result, GRPC_UNIMPLEMENTED, "malformed method name: \"/\"");
+    grpc_client_close(client);
+}
+
+static void streams_go_both_ways(void **state)
+{
+    struct fixture *f = grpc_start(state);
+    struct grpc_client *client = grpc_client_open(f->address);
+    struct grpc_client_call *call = grpc_client_begin(client, "/test.Test/EchoAll", NULL);
+    struct grpc_result result;
+    const char *bytes;
+    size_t n;
+
+    for (int i = 0; i < 10; i++) {
+        char text[16];
+        const size_t length = (size_t)snprintf(text, sizeof(text), "message %d", i);
+        grpc_client_send(call, text, length, false);
+        assert_true(grpc_client_next(call, &bytes, &n));
+        assert_int_equal(n, length);
+        assert_memory_equal(bytes, text, n);
+    }
+    expect_echo(client, "between", 7);
+    grpc_client_send(call, "last", 4, true);
+    assert_true(grpc_client_next(call, &bytes, &n));
+    assert_memory_equal(bytes, "last", 4);
+    result = grpc_client_wait(call);
+    expect_result(&result, 0, "");
+    grpc_client_close(client);
+}
+
+/* ---- Messages ---- */
+
+static struct grpc_client_call *begin_with(struct grpc_client *client, const char *path,
+                                           const char *name, const char *value)
+{
+    return grpc_client_begin(client, path, (const char *const[]){name, value, NULL});
+}
+
+static void expect_message(struct grpc_client_call *call, const char *wanted)
+{
+    const char *bytes;
+    size_t n;
+
+    assert_true(grpc_client_next(call, &bytes, &n));
+    assert_int_equal(n, strlen(wanted));
+    assert_memory_equal(bytes, wanted, n);
+}
+
+static void messages_may_be_cut_anywhere(void **state)
+{
+    static const char bytes[] = "\0\0\0\0\2ab\0\0\0\0\0\0\0\0\0\1c";
+    struct grpc_client *client = grpc_client_open(grpc_start(state)->address);
+    struct grpc_client_call *call = grpc_client_begin(client, "/test.Test/EchoAll", NULL);
+
+    for (size_t cut = 0; cut < sizeof(bytes); cut++) {
+        grpc_client_send_raw(call, bytes, cut, false);
+        grpc_client_send_raw(call, bytes + cut, sizeof(bytes) - 1 - cut, false);
+        expect_message(call, "ab");
+        expect_message(call, "");
+        expect_message(call, "c");
+    }
+    grpc_client_close(client);
+}
+
+static void a_wrong_call_is_refused_and_the_connection_goes_on(void **state)
+{
+    static const struct {
+        const char *name, *value;
+        char bytes[10];
+        size_t n;
+        int code;
+        const char *words;
+    } cases[] = {
+        {":method", "PUT", "", 5, GRPC_INTERNAL, "POST"},
+        {"content-type", "application/json", "", 5, GRPC_INVALID_ARGUMENT, "content-type"},
+        {"grpc-timeout", "1x", "", 5, GRPC_INTERNAL, "grpc-timeout"},
+        {"grpc-encoding", "snappy", "", 5, GRPC_UNIMPLEMENTED, "snappy"},
+        {"grpc-encoding", "gzip", "\1\0\0\0\2no", 7, GRPC_INTERNAL, "decompress"},
+        {NULL, NULL, "\1", 5, GRPC_INTERNAL, "compressed flag"},
+        {NULL, NULL, "", 0, GRPC_INTERNAL, "without a complete"},
+        {NULL, NULL, "\0\0\0\0\2a", 6, GRPC_INTERNAL, "without a complete"},
+        {NULL, NULL, "", 10, GRPC_INTERNAL, "more than one"},
+        {NULL, NULL, "\0\1", 5, GRPC_RESOURCE_EXHAUSTED, "larger than max"},
+    };
+    struct grpc_client *client = grpc_client_open(grpc_start(state)->address);
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct grpc_client_call *call =
+            begin_with(client, "/test.Test/Echo", cases[i].name, cases[i].value);
+        grpc_client_send_raw(call, cases[i].bytes, cases[i].n, true);
+        const struct grpc_result result = grpc_client_wait(call);
+        assert_int_equal(result.code, cases[i].code);
+        assert_non_null(strstr(result.message, cases[i].words));
+        expect_echo(client, "next", 4);
+    }
+    grpc_client_close(client);
+}
+
+static void any_authority_is_accepted(void **state)
+{
+    static const char *const authorities[] = {"http://127.0.0.1:2379", "#initially=[a:1;b:2]", ""};
+    struct grpc_client *client = grpc_client_open(grpc_start(state)->address);
+
+    for (size_t i = 0; i < sizeof(authorities) / sizeof(authorities[0]); i++) {
+        struct grpc_client_call *call =
+            begin_with(client, "/test.Test/Echo", ":authority", authorities[i]);
+        grpc_client_send(call, "a", 1, true);
+        expect_message(call, "a");
+    }
+    grpc_client_close(client);
+}
+
+static void send_gzip(struct grpc_client_call *call, char *text)
+{
+    uint8_t message[256] = {1};
+    z_stream zlib = {.next_in = (Bytef *)text,
+                     .avail_in = (uInt)strlen(text),
+                     .next_out = message + 5,
+                     .avail_out = sizeof(message) - 5};
+
+    assert_int_equal(deflateInit2(&zlib, 9, Z_DEFLATED, MAX_WBITS + 16, 8, 0), Z_OK);
+    assert_int_equal(deflate(&zlib, Z_FINISH), Z_STREAM_END);
+    message[4] = (uint8_t)zlib.total_out;
+    grpc_client_send_raw(call, message, 5 + zlib.total_out, false);
+    deflateEnd(&zlib);
+}
+
+static void compressed_messages_have_the_limit_of_plain_ones(void **state)
+{
+    static char text[BODY_BYTES_MAX + 2];
+    struct grpc_client *client = grpc_client_open(grpc_start(state)->address);
+    struct grpc_client_call *call =
+        begin_with(client, "/test.Test/EchoAll", "grpc-encoding", "gzip");
+
+    memset(text, 't', BODY_BYTES_MAX + 1);
+    send_gzip(call, text + 1);
+    expect_message(call, text + 1);
+    grpc_client_send(call, "plain", 5, false);
+    expect_message(call, "plain");
+    send_gzip(call, text);
+    assert_int_equal(grpc_client_wait(call).code, GRPC_RESOURCE_EXHAUSTED);
+    grpc_client_close(client);
+}
+
+static void a_stream_waits_for_its_reader(void **state)
+{
+    struct grpc_client *client = grpc_client_open(grpc_start(state)->address);
+    struct grpc_client_call *call = grpc_client_begin(client, "/test.Test/Fill", NULL);
+    const char *bytes;
+    size_t n, taken = 0;
+
+    grpc_client_send(call, "5000000", 7, true);
+    for (; grpc_client_next(call, &bytes, &n); taken += n) {
+        assert_true(bytes_made < taken + 600000);
+    }
+    assert_int_equal(taken, 5000000);
+    grpc_client_close(client);
+}
+
+/* ---- Ends ---- */
+
+static void a_deadline_ends_a_call_without_half_an_answer(void **state)
+{
+    struct grpc_client *client = grpc_client_open(grpc_start(state)->address);
+    struct grpc_client_call *call = begin_with(client, "/test.Test/Begin", "grpc-timeout", "50m");
+    const char *bytes;
+    size_t n;
+
+    grpc_client_send(call, "", 0, true);
+    assert_false(grpc_client_next(call, &bytes, &n));
+    assert_int_equal(grpc_client_wait(call).code, GRPC_DEADLINE_EXCEEDED);
+    grpc_client_close(client);
+}
+
+static void endpoints_hear_of_clients_that_give_up(void **state)
+{
+    struct grpc_client *client = grpc_client_open(grpc_start(state)->address);
+
+    grpc_client_send(grpc_client_begin(client, "/test.Test/HoldAll", NULL), "", 0, false);
+    for (int i = 0; i < 2000; i++) { /* As when all calls of a busy client run out of time */
+        struct grpc_client_call *call = grpc_client_begin(client, "/test.Test/Hold", NULL);
+        grpc_client_send(call, "", 0, true);
+        grpc_client_cancel(call);
+    }
+    expect_echo(client, "still", 5);
+    WAIT_UNTIL(calls_open == 1);
+    grpc_client_close(client);
+    WAIT_UNTIL(calls_open == 0);
+}
+
+static void a_call_may_need_a_leader(void **state)
+{
+    struct fixture *f = grpc_start(state);
+    struct grpc_client *client = grpc_client_open(f->address);
+
+    fake_replica_become(f->replica, REPLICA_FOLLOWER, "");
+    const struct grpc_result result =
+        grpc_client_wait(begin_with(client, "/test.Test/HoldAll", "hasleader", "true"));
+    expect_result(&result, GRPC_UNAVAILABLE, "etcdserver: no leader");
+    expect_echo(client, "others", 6);
+    grpc_client_close(client);
+}
+
+static void pings_are_answered_however_often_they_come(void **state)
+{
+    enum { PING = 6 };
+    const int fd = wire_connect(grpc_start(state)->address);
+    unsigned char frame[WIRE_FRAME_HEAD_BYTES + 8];
+
+    assert_true(wire_http2_begin(fd, 65535));
+    for (int i = 0; i < 20; i++) {
+        assert_true(wire_write(fd, frame, wire_frame(frame, PING, 0, 0, "anybody?", 8)));
+        free(raw_read_until(fd, "anybody?"));
+    }
+    close(fd);
+}
+
+static void clients_that_say_nothing_are_closed(void **state)
+{
+    struct fixture *f = *state;
+
+    f->options.idle_timeout_ms = 100;
+    struct grpc_client *client = grpc_client_open(grpc_start(state)->address);
+    const int undecided = wire_connect(f->address);
+    (void)wire_write(undecided, "PRI", 3);
+    grpc_client_send(grpc_client_begin(client, "/test.Test/HoldAll", NULL), "", 0, false);
+    assert_true(wire_wait_closed(grpc_client_fd(client), WAIT_MS_MAX)); /* It answers no PING */
+    assert_true(wire_wait_closed(undecided, WAIT_MS_MAX));
+    close(undecided);
+    grpc_client_close(client);
+}
+
+static void a_stop_ends_streams_and_lets_calls_finish(void **state)
+{
+    struct fixture *f = grpc_start(state);
+    struct grpc_client *client = grpc_client_open(f->address);
+    struct grpc_client_call *call = grpc_client_begin(client, "/test.Test/Echo", NULL);
+    struct grpc_client_call *stream = grpc_client_begin(client, "/test.Test/HoldAll", NULL);
+
+    expect_echo(client, "begun", 5);
+    stop_begin(f, WAIT_MS_MAX);
+    assert_int_equal(grpc_client_wait(stream).code, GRPC_UNAVAILABLE);
+    assert_true(grpc_client_is_sent_away(client));
+    assert_true(grpc_client_run(client, 200));
+    grpc_client_send(call, "late", 4, true);
+    expect_message(call, "late");
+    assert_int_equal(grpc_client_wait(call).code, 0);
+    stop_end(f);
+    grpc_client_close(client);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_call_is_answered),
+        TEST(a_blob_stands_inside_its_message),
+        TEST(a_port_serves_http_1_too),
+        TEST(errors_have_a_code_and_a_text),
+        TEST(streams_go_both_ways),
+        TEST(messages_may_be_cut_anywhere),
+        TEST(a_wrong_call_is_refused_and_the_connection_goes_on),
+        TEST(any_authority_is_accepted),
+        TEST(compressed_messages_have_the_limit_of_plain_ones),
+        TEST(a_stream_waits_for_its_reader),
+        TEST(a_deadline_ends_a_call_without_half_an_answer),
+        TEST(endpoints_hear_of_clients_that_give_up),
+        TEST(a_call_may_need_a_leader),
+        TEST(pings_are_answered_however_often_they_come),
+        TEST(clients_that_say_nothing_are_closed),
+        TEST(a_stop_ends_streams_and_lets_calls_finish),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,65 @@
+/* Bodies over HTTP/2 that are far too large: clients learn the limit, whether or not they told the
+ * size before. */
+#include "unit/front/server_fixture.h"
+
+#include "unit/front/frames.h"
+
+/* libh2o takes 2 * BODY_BYTES_MAX + 64 KiB. */
+#define FAR_TOO_LARGE 300000
+
+static void a_body_that_is_far_too_large_gets_the_same_answer_as_others(void **state)
+{
+    static const char *const methods[] = {"PUT", "POST"}, *const paths[] = {"/key/a", "/key"};
+    struct fixture *f = start(state);
+    char *body = malloc(FAR_TOO_LARGE + 1);
+
+    assert_non_null(body);
+    memset(body, ' ', FAR_TOO_LARGE);
+    body[FAR_TOO_LARGE] = '\0';
+    for (size_t i = 0; i < 2; i++) {
+        struct http_answer answer = run(f, HTTP_2, methods[i], paths[i], body);
+        expect_error_answer(&answer, 413, i == 0 ? "value_too_large" : "body_too_large",
+                            "not applied");
+        assert_non_null(strstr(answer.body, "has at least 98304 bytes; max_"));
+        http_free(&answer);
+    }
+    free(body);
+}
+
+/* Its end comes with DATA, or with the fields that may follow it. */
+static void so_does_one_whose_size_nobody_told_and_the_connection_stays(void **state)
+{
+    static const unsigned char trailer[] = {0, 1, 'x', 1, 'y'};
+    struct fixture *f = start(state);
+    struct frames frames = {0};
+    char part[FRAME_PAYLOAD_MAX] = "";
+    int fd = raw_connect(f->address);
+
+    raw_http2_begin(fd);
+    for (uint32_t stream = 1; stream <= 3; stream += 2) {
+        frames_add_request(&frames, 0, stream, "PUT", "/key/a");
+        for (size_t sent = 0; sent < FAR_TOO_LARGE; sent += sizeof(part)) {
+            frames_add(&frames, WIRE_DATA, 0, stream, part, sizeof(part));
+        }
+        if (stream == 1) {
+            frames_add(&frames, WIRE_DATA, WIRE_END_STREAM, stream, part, 1);
+        } else {
+            frames_add(&frames, WIRE_HEADERS, WIRE_END_STREAM | WIRE_END_HEADERS, stream, trailer,
+                       sizeof(trailer));
+        }
+        frames_send(&frames, fd);
+        free(raw_read_until(fd, "the value has at least 98304 bytes"));
+    }
+    raw_http2_request(fd, 5, "GET", "/livez");
+    free(raw_read_until(fd, "ok\n"));
+    close(fd);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_body_that_is_far_too_large_gets_the_same_answer_as_others),
+        TEST(so_does_one_whose_size_nobody_told_and_the_connection_stays),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

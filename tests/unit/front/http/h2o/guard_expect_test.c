@@ -1,0 +1,94 @@
+/* Clients that ask before they send a body: Expect: 100-continue. */
+#include "unit/front/server_fixture.h"
+
+#include "unit/front/frames.h"
+
+/* A PUT over HTTP/2 that asks. `flags` WIRE_END_STREAM: though it has no body. */
+static void add_asking(struct frames *frames, unsigned flags, uint32_t stream)
+{
+    static const char expect[] = "\0\6expect\14"
+                                 "100-continue";
+    unsigned char fields[WIRE_REQUEST_BYTES_MAX + sizeof(expect)];
+    size_t n = fields_write(fields, "PUT", "/key/a", 0);
+
+    memcpy(fields + n, expect, sizeof(expect) - 1);
+    frames_add(frames, WIRE_HEADERS, WIRE_END_HEADERS | flags, stream, fields,
+               n + sizeof(expect) - 1);
+}
+
+static void expect_fields(int fd, const void *wanted, size_t wanted_n)
+{
+    size_t n;
+    unsigned char *fields = frame_read(fd, WIRE_HEADERS, &n);
+
+    assert_true(n >= wanted_n);
+    assert_memory_equal(fields, wanted, wanted_n);
+    free(fields);
+}
+
+static void a_client_of_http_2_is_told_to_go_on_and_then_gets_its_answer(void **state)
+{
+    struct fixture *f = start(state);
+    struct frames frames = {0};
+    int fd = raw_connect(f->address);
+
+    raw_http2_begin(fd);
+    for (uint32_t stream = 1; stream <= 3; stream += 2) {
+        add_asking(&frames, 0, stream);
+        frames_send(&frames, fd);
+        expect_fields(fd,
+                      "\x08\x03"
+                      "100",
+                      5);
+        frames_add(&frames, WIRE_DATA, WIRE_END_STREAM, stream, "value", 5);
+        frames_send(&frames, fd);
+        expect_fields(fd, "\x88", 1); /* :status 200 */
+    }
+    close(fd);
+    expect_body(f, "/key/a?raw", "value", 5);
+}
+
+static void without_a_body_there_is_nothing_to_go_on_with(void **state)
+{
+    struct fixture *f = start(state);
+    struct frames frames = {0};
+    int fd = raw_connect(f->address);
+
+    raw_http2_begin(fd);
+    add_asking(&frames, WIRE_END_STREAM, 1);
+    frames_send(&frames, fd);
+    expect_fields(fd, "\x88", 1);
+    close(fd);
+}
+
+/* The first fields after it was made smaller must say so. */
+static void a_table_of_fields_that_was_made_smaller_is_told_first(void **state)
+{
+    static const unsigned char no_table[6] = {0, 1, 0, 0, 0, 0};
+    struct fixture *f = start(state);
+    struct frames frames = {0};
+    int fd = raw_connect(f->address);
+
+    raw_http2_begin(fd);
+    frames_add(&frames, WIRE_SETTINGS, 0, 0, no_table, sizeof(no_table));
+    add_asking(&frames, 0, 1);
+    frames_send(&frames, fd);
+    expect_fields(fd,
+                  "\x20\x20\x08\x03"
+                  "100",
+                  7);
+    frames_add(&frames, WIRE_DATA, WIRE_END_STREAM, 1, "value", 5);
+    frames_send(&frames, fd);
+    expect_fields(fd, "\x88", 1);
+    close(fd);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_client_of_http_2_is_told_to_go_on_and_then_gets_its_answer),
+        TEST(without_a_body_there_is_nothing_to_go_on_with),
+        TEST(a_table_of_fields_that_was_made_smaller_is_told_first),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,106 @@
+/* HTTP/1 that proxies may read otherwise than libh2o 2.2.5 would, against a real server. */
+#include "unit/front/server_fixture.h"
+
+#include "unit/front/raw_client.h"
+
+#include "lib/wire.h"
+
+#include <unistd.h>
+
+#define CHUNKED "PUT /key/a HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n"
+#define NEXT    "GET /livez HTTP/1.1\r\nhost: x\r\n\r\n"
+
+/* The request is refused, and what follows it is not taken for another. */
+static void expect_refused(const struct fixture *f, const char *request, const char *body)
+{
+    int fd = raw_connect(f->address);
+
+    raw_send(fd, request, strlen(request));
+    raw_send(fd, body, strlen(body));
+    raw_send(fd, NEXT, sizeof(NEXT) - 1);
+    char *answer = raw_read_until(fd, NULL);
+    if (strstr(answer, "HTTP/1.1 400 ") == NULL || strstr(answer, "HTTP/1.1 200 ") != NULL) {
+        fail_msg("%s%s: %s", request, body, answer);
+    }
+    free(answer);
+    close(fd);
+}
+
+static void a_body_in_chunks_may_come_in_pieces_of_any_size(void **state)
+{
+    static const char request[] =
+        CHUNKED "3;name=value\r\nabc\r\n00A \r\n0123456789\r\n0\r\ntrailer: x\r\n\r\n" NEXT;
+    struct fixture *f = start(state);
+
+    for (size_t piece = 1; piece < sizeof(request); piece += piece < 8 ? 1 : 13) {
+        int fd = raw_connect(f->address);
+        for (size_t at = 0; at < sizeof(request) - 1; at += piece) {
+            size_t left = sizeof(request) - 1 - at;
+            raw_send(fd, request + at, left < piece ? left : piece);
+        }
+        free(raw_read_until(fd, "ok\n"));
+        close(fd);
+        expect_body(f, "/key/a?raw", "abc0123456789", 13);
+        expect_status(f, "DELETE", "/key/a", NULL, 200);
+    }
+}
+
+static void chunks_that_do_not_end_as_they_must_are_refused(void **state)
+{
+    static const char *const bodies[] = {
+        "3\nabc\r\n0\r\n\r\n",      "3\r\nabc\n0\r\n\r\n",
+        "3\r\nabc\r\r\n0\r\n\r\n",  "3;x\ny\r\nabc\r\n0\r\n\r\n",
+        "3\r\nabc\r\n0\r\n\n",      "3\r\nabc\r\n0\r\nx: y\n\r\n",
+        "3x\r\nabc\r\n0\r\n\r\n",   "\r\nabc\r\n0\r\n\r\n",
+        "-3\r\nabc\r\n0\r\n\r\n",   "00000000000000003\r\nabc\r\n0\r\n\r\n",
+        "3 \rx\r\nabc\r\n0\r\n\r\n"};
+    struct fixture *f = start(state);
+
+    for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++) {
+        expect_refused(f, CHUNKED, bodies[i]);
+    }
+    expect_error(f, "GET", "/key/a", NULL, 404, "not_found", NULL);
+}
+
+static void what_stands_beside_the_data_of_chunks_is_bounded(void **state)
+{
+    struct fixture *f = start(state);
+    char extra[20001];
+
+    memset(extra, 'x', sizeof(extra) - 1);
+    extra[sizeof(extra) - 1] = '\0';
+    expect_refused(f, CHUNKED "1;", extra);
+    expect_refused(f, CHUNKED "0\r\n", extra);
+}
+
+static void a_field_over_several_lines_is_refused(void **state)
+{
+    struct fixture *f = start(state);
+
+    expect_refused(f, "PUT /key/a HTTP/1.1\r\nhost: x\r\nx: y\r\n content-length: 3\r\n\r\n", "");
+}
+
+static void blanks_after_a_value_are_no_part_of_it(void **state)
+{
+    static const char request[] =
+        "PUT /key/a HTTP/1.1\r\nhost: x \r\ncontent-length: 3 \t\r\nconnection: close \r\n\r\nabc";
+    struct fixture *f = start(state);
+    int fd = raw_connect(f->address);
+
+    raw_send(fd, request, sizeof(request) - 1);
+    free(raw_read_until(fd, "200 OK"));
+    close(fd);
+    expect_body(f, "/key/a?raw", "abc", 3);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_body_in_chunks_may_come_in_pieces_of_any_size),
+        TEST(chunks_that_do_not_end_as_they_must_are_refused),
+        TEST(what_stands_beside_the_data_of_chunks_is_bounded),
+        TEST(a_field_over_several_lines_is_refused),
+        TEST(blanks_after_a_value_are_no_part_of_it),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

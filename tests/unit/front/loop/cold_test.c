@@ -1,0 +1,104 @@
+/* A cold disk that answers nothing slows only the requests that need it. */
+#include "unit/front/cold_fixture.h"
+
+#define CROWD 60
+
+static struct fixture *start_with_cold_keys(void **state)
+{
+    struct fixture *f = *state;
+
+    keys_write(f, "warm/", 100, 1);
+    cold_keys_write(f, "cold/", 10 * CROWD);
+    f->options.buffers_bytes_max = 16 << 20;
+    (void)start(state);
+    cold_disk_hold();
+    return f;
+}
+
+/* Several rounds, so that the crowd has arrived before the last one. */
+static void others_are_answered(struct fixture *f)
+{
+    for (int i = 0; i < 10; i++) {
+        char path[64];
+        snprintf(path, sizeof(path), "/key?prefix=warm/00%d", i);
+        expect_status(f, "GET", path, NULL, 200);
+        expect_status(f, "GET", "/key?prefix=cold/&values=false&level=consistent", NULL, 200);
+        expect_status(f, "GET", "/key/warm/0001?level=consistent", NULL, 200);
+        expect_status(f, "PUT", "/key/new", "1", 200);
+    }
+}
+
+/* Reads the answer, and closes the connection. */
+static long status_read(int fd)
+{
+    char *answer = raw_read_until(fd, NULL);
+    const long status = strtol(answer + strlen("HTTP/1.1 "), NULL, 10);
+
+    free(answer);
+    close(fd);
+    return status;
+}
+
+static void lists_of_warm_folders_pass_those_of_cold_ones(void **state)
+{
+    struct fixture *f = start_with_cold_keys(state);
+    int crowd[CROWD];
+
+    for (int i = 0; i < CROWD; i++) {
+        char path[64];
+        snprintf(path, sizeof(path), "/key?prefix=cold/%03d", i);
+        crowd[i] = get_send(f, path, "");
+    }
+    others_are_answered(f);
+    for (int i = 0; i < CROWD; i += 2) { /* Those that leave give their turns to the others */
+        close(crowd[i]);
+    }
+    others_are_answered(f);
+    cold_disk_release();
+    for (int i = 1; i < CROWD; i += 2) {
+        assert_int_equal(status_read(crowd[i]), 200);
+    }
+}
+
+static void cold_reads_leave_room_for_other_requests(void **state)
+{
+    ((struct fixture *)*state)->options.requests_in_flight_max = 16;
+    struct fixture *f = start_with_cold_keys(state);
+    int crowd[CROWD], answered = 0, refused = 0;
+
+    for (int i = 0; i < CROWD; i++) {
+        char path[64];
+        snprintf(path, sizeof(path), "/key/cold/%04d?raw", 10 * i);
+        crowd[i] = get_send(f, path, "");
+    }
+    others_are_answered(f);
+    cold_disk_release();
+    for (int i = 0; i < CROWD; i++) {
+        const long status = status_read(crowd[i]);
+        answered += status == 200;
+        refused += status == 503;
+    }
+    assert_int_equal(answered + refused, CROWD);
+    assert_true(answered > 8); /* More than the engine takes at a time */
+}
+
+static void a_list_reads_neighbours_on_the_disk_together(void **state)
+{
+    struct fixture *f = *state;
+
+    keys_write(f, "cold/", 8000, 400);
+    WAIT_UNTIL(stats_of(f).cold_keys >= 6000);
+    const unsigned before = cold_disk.reads;
+    assert_int_equal(http_get_status(start(state)->address, "/key?prefix=cold/&limit=8000"), 200);
+    assert_in_range(cold_disk.reads - before, 1, 150);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        COLD_TEST(lists_of_warm_folders_pass_those_of_cold_ones),
+        COLD_TEST(cold_reads_leave_room_for_other_requests),
+        COLD_TEST(a_list_reads_neighbours_on_the_disk_together),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

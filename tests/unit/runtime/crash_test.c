@@ -1,0 +1,103 @@
+/* A process that crashes says how, and then ends by that signal. */
+#include "lib/test.h"
+
+#include "base/thread.h"
+#include "lib/process.h"
+#include "lib/wait.h"
+#include "runtime/crash.h"
+#include "runtime/log.h"
+
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+static volatile size_t depth_max = SIZE_MAX;
+
+static size_t descend(size_t depth) // NOLINT(misc-no-recursion)
+{
+    volatile char frame[256];
+    frame[0] = 1;
+    return depth < depth_max ? descend(depth + 1) + (size_t)frame[0] : 0;
+}
+
+static void crash(void *kind)
+{
+    if (strcmp(kind, "overflow") == 0) {
+        descend(0);
+    } else if (strcmp(kind, "access") == 0) {
+        *(volatile char *)mmap(NULL, 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) = 1;
+    }
+    abort();
+}
+
+/* In a process of its own. "blocked": nobody reads the log. */
+static int child_run(char *kind)
+{
+    struct thread thread = {.stack_bytes = 1u << 20};
+    int ends[2];
+    setrlimit(RLIMIT_CORE, &(struct rlimit){0});
+    signal(SIGSEGV, SIG_DFL); /* Instead of a sanitizer's handler */
+    crash_open("1.2.3");
+    log_start();
+    if (strcmp(kind, "blocked") == 0 && pipe(ends) == 0 && dup2(ends[1], STDERR_FILENO) >= 0) {
+        for (unsigned i = 0; i < 10000; i++) {
+            log_info("a line that fills the pipe");
+        }
+        log_flush();
+    }
+    log_info("last words");
+    thread_start(&thread, "victim", crash, kind);
+    thread_join(&thread);
+    return 0;
+}
+
+static void expect_report(const char *kind, int signal_number, const char *words)
+{
+    struct process_result result = process_run_list(WAIT_MS_MAX, "/proc/self/exe", kind, NULL);
+    assert_int_equal(result.status, 128 + signal_number);
+    if (strstr(result.errors, words) == NULL || strstr(result.errors, "last words") == NULL ||
+        strstr(result.errors, "exe+0x") == NULL) {
+        fail_msg("%s", result.errors);
+    }
+    process_result_free(&result);
+}
+
+static void a_bad_access_names_signal_version_thread_and_frames(void **state)
+{
+    expect_report("access", SIGSEGV,
+                  "level=error event=crashed signal=SIGSEGV version=1.2.3 thread=victim address=");
+}
+
+static void a_failed_assertion_is_reported(void **state)
+{
+    expect_report("abort", SIGABRT, "signal=SIGABRT version=1.2.3 thread=victim from_process=");
+}
+
+static void the_overflow_of_a_threads_stack_is_reported(void **state)
+{
+    expect_report("overflow", SIGSEGV, "signal=SIGSEGV version=1.2.3 thread=victim");
+}
+
+static void a_log_that_nobody_reads_does_not_keep_the_process_alive(void **state)
+{
+    struct process_result result = process_run_list(WAIT_MS_MAX, "/proc/self/exe", "blocked", NULL);
+    assert_true(result.status == 128 + SIGKILL || result.status == 128 + SIGABRT);
+    process_result_free(&result);
+}
+
+int main(int argc, char **argv)
+{
+    if (argc == 2) {
+        return child_run(argv[1]);
+    }
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_bad_access_names_signal_version_thread_and_frames),
+        cmocka_unit_test(a_failed_assertion_is_reported),
+        cmocka_unit_test(the_overflow_of_a_threads_stack_is_reported),
+        cmocka_unit_test(a_log_that_nobody_reads_does_not_keep_the_process_alive),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

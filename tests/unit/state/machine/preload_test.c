@@ -1,0 +1,224 @@
+/* A preloaded entry is applied without waiting for the SSD. Counts the page faults of this thread. */
+#include "unit/state/machine/node_fixture.h"
+
+#include "lib/wait.h"
+#include "state/naming/catalog_txn.h"
+#include "unit/tiers/evict.h"
+
+#include <sys/resource.h>
+
+#define KEYS    1200 /* They take at least 400 pages, and their rows 20 */
+#define LEASE   7
+#define ENDS_MS 5000
+/* For the pages that say where the trees begin. */
+#define FAULTS_MAX 6
+
+static char keys[KEYS][16];
+static struct command_op ops[KEYS];
+
+static long faults(void)
+{
+    struct rusage usage;
+    assert_int_equal(getrusage(RUSAGE_THREAD, &usage), 0);
+    return usage.ru_majflt;
+}
+
+static struct node *node_evict(struct node *node)
+{
+    char path[sizeof(node->warm) + 16];
+    node_close(node);
+    node_open(node, "a");
+    snprintf(path, sizeof(path), "%s/data.mdb", node->warm);
+    if (!evict_possible(path)) {
+        node_close(node);
+        skip();
+    }
+    return node;
+}
+
+/* A node whose keys are on the disk alone. Each has a lease and an end. */
+static struct node *node_evicted(void)
+{
+    static char value[1200];
+    struct node *node = node_new();
+    uint64_t noise = 1;
+    for (size_t i = 0; i + 1 < sizeof(value); i++) {
+        noise = noise * 6364136223846793005u + 1;
+        value[i] = (char)(noise >> 56 | 1);
+    }
+    assert_int_equal(
+        apply_one(node, COMMAND_LEASE_SET, lease_op(COMMAND_OP_PUT, LEASE, 60000)).status, 0);
+    for (size_t i = 0; i < KEYS; i++) {
+        snprintf(keys[i], sizeof(keys[i]), "key/%04zu", i);
+        ops[i] = leased(put(keys[i], value), LEASE);
+        ops[i].expires_ms = ENDS_MS;
+    }
+    assert_int_equal(apply(node, COMMAND_TXN, ops, KEYS).status, 0);
+    return node_evict(node);
+}
+
+static void apply_without_waiting(struct node *node, enum command_type type, size_t n_ops)
+{
+    struct command_entry_writer writer;
+    struct state_result result;
+    const size_t bytes = command_size(type, ops, n_ops);
+    const size_t entry_bytes = command_entry_begin_size() + command_entry_item_size(bytes);
+    void *command = malloc(entry_bytes), *entry = malloc(entry_bytes);
+    assert_true(bytes > 0 && command != NULL && entry != NULL);
+    command_encode(type, ops, n_ops, 1000, command);
+    command_entry_begin(&writer, entry);
+    command_entry_add(&writer, command, bytes);
+    command_entry_end(&writer);
+
+    const long before = faults();
+    (void)state_preload_entry(node->state, ++node->index, entry, entry_bytes);
+    WAIT_UNTIL(state_preload_run(node->state));
+    assert_int_equal(
+        state_apply_entry(node->state, node->index, entry, entry_bytes, &result, 1, &effects), 0);
+    assert_in_range(faults() - before, 0, FAULTS_MAX);
+    assert_int_equal(result.status, 0);
+    assert_int_equal(effects.n_changes, type == COMMAND_NAMING ? 0 : KEYS);
+    free(result.counts);
+    free(command);
+    free(entry);
+    node_close(node);
+}
+
+static void puts_find_their_keys_and_rows(void **state)
+{
+    struct node *node = node_evicted();
+    for (size_t i = 0; i < KEYS; i++) {
+        ops[i] = put(keys[i], "new");
+    }
+    apply_without_waiting(node, COMMAND_WRITE, KEYS);
+}
+
+static void a_range_finds_its_keys_and_rows(void **state)
+{
+    struct node *node = node_evicted();
+    ops[0] = range(COMMAND_OP_DELETE_RANGE, "key/", "key0");
+    apply_without_waiting(node, COMMAND_TXN, 1);
+}
+
+static void the_end_of_a_lease_finds_its_keys_and_rows(void **state)
+{
+    struct node *node = node_evicted();
+    ops[0] = lease_op(COMMAND_OP_DELETE, LEASE, 0);
+    apply_without_waiting(node, COMMAND_LEASE_END, 1);
+}
+
+/* Makes ops[i] a step for the node "n", or for one of its services, or for check number `port` of that. */
+static void step_set(size_t i, const unsigned char *verb, enum naming_kind kind, uint64_t port)
+{
+    static unsigned char bytes[KEYS][512];
+    char id[24], service[24], details[400];
+    snprintf(service, sizeof(service), "%zu", i);
+    snprintf(id, sizeof(id), "%zu", kind == NAMING_CHECK ? i + KEYS * (size_t)port : i);
+    snprintf(details, sizeof(details), "{\"a\":\"%0380d\"}", 0);
+    const struct naming_item item = {.kind = kind,
+                                     .node = "n",
+                                     .id = id,
+                                     .name = "web",
+                                     .details = details,
+                                     .port = port,
+                                     .service = kind == NAMING_CHECK ? service : NULL,
+                                     .ttl_ms = kind == NAMING_CHECK ? 60000 : 0};
+    naming_item_encode(&item, bytes[i]);
+    ops[i] = (struct command_op){.type = COMMAND_OP_PUT,
+                                 .key = verb,
+                                 .key_len = 1,
+                                 .value = bytes[i],
+                                 .value_len = naming_item_size(&item)};
+}
+
+static void services_set(uint64_t port)
+{
+    static const unsigned char verb = NAMING_SET;
+    for (size_t i = 0; i < KEYS; i++) {
+        step_set(i, &verb, i == 0 ? NAMING_NODE : NAMING_SERVICE, port);
+    }
+}
+
+static struct node *services_evicted(void)
+{
+    struct node *node = node_new();
+    services_set(80);
+    assert_int_equal(apply(node, COMMAND_NAMING, ops, KEYS).status, 0);
+    return node_evict(node);
+}
+
+static void registrations_find_their_rows(void **state)
+{
+    struct node *node = services_evicted();
+    services_set(81);
+    apply_without_waiting(node, COMMAND_NAMING, KEYS);
+}
+
+static void a_node_that_goes_finds_the_rows_of_its_services(void **state)
+{
+    static const unsigned char verb = NAMING_REMOVE;
+    struct node *node = services_evicted();
+    step_set(0, &verb, NAMING_NODE, 0);
+    apply_without_waiting(node, COMMAND_NAMING, 1);
+}
+
+static void a_node_that_goes_finds_the_timers_of_its_checks(void **state)
+{
+    static const unsigned char set = NAMING_SET, verb = NAMING_REMOVE;
+    struct node *node = services_evicted();
+    /* So many that they are not read ahead with their neighbours. */
+    for (uint64_t check = 0; check < 16; check++) {
+        for (size_t i = 1; i < KEYS; i++) {
+            step_set(i, &set, NAMING_CHECK, check);
+        }
+        assert_int_equal(apply(node, COMMAND_NAMING, ops, KEYS).status, 0);
+    }
+    step_set(0, &verb, NAMING_NODE, 0);
+    apply_without_waiting(node_evict(node), COMMAND_NAMING, 1);
+}
+
+static int expiring_count(void *context, const void *key, size_t key_len, uint64_t mod_revision,
+                          uint64_t expires_ms)
+{
+    return count_key(context, key, key_len);
+}
+
+static void the_leader_finds_the_keys_that_have_ended(void **state)
+{
+    struct node *node = node_evicted();
+    uint64_t until_ms = ENDS_MS;
+    unsigned n = 0;
+    const long before = faults();
+    WAIT_UNTIL(state_expiring_preload(node->state, &until_ms, KEYS));
+    assert_int_equal(state_expiring(node->state, until_ms, KEYS, expiring_count, &n), 0);
+    assert_in_range(faults() - before, 0, FAULTS_MAX);
+    assert_int_equal(n, KEYS);
+    node_close(node);
+}
+
+static void the_leader_finds_the_keys_of_a_lease(void **state)
+{
+    struct node *node = node_evicted();
+    unsigned n = 0;
+    const long before = faults();
+    WAIT_UNTIL(state_leases_preload(node->state, LEASE, KEYS));
+    assert_int_equal(state_lease_keys(node->state, LEASE, count_key, &n), 0);
+    assert_in_range(faults() - before, 0, FAULTS_MAX);
+    assert_int_equal(n, KEYS);
+    node_close(node);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        IN_FOLDER(puts_find_their_keys_and_rows),
+        IN_FOLDER(a_range_finds_its_keys_and_rows),
+        IN_FOLDER(the_end_of_a_lease_finds_its_keys_and_rows),
+        IN_FOLDER(registrations_find_their_rows),
+        IN_FOLDER(a_node_that_goes_finds_the_timers_of_its_checks),
+        IN_FOLDER(a_node_that_goes_finds_the_rows_of_its_services),
+        IN_FOLDER(the_leader_finds_the_keys_that_have_ended),
+        IN_FOLDER(the_leader_finds_the_keys_of_a_lease),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

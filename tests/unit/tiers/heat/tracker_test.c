@@ -1,0 +1,84 @@
+/* The tracker: counts and recency, aging, and which keys a full table keeps. */
+#include "lib/test.h"
+
+#include "tiers/heat/tracker.h"
+#include "unit/tiers/numbered.h"
+
+#define WORDS   1024
+#define ENTRIES (WORDS * TRACKER_KEYS_PER_WORD)
+
+static _Atomic uint64_t words[WORDS];
+static const struct tracker tracker = {.words = words, .n_words = WORDS};
+
+static int set_up(void **state)
+{
+    for (size_t i = 0; i < WORDS; i++) {
+        words[i] = 0;
+    }
+    return 0;
+}
+
+static void touch(unsigned number, unsigned times)
+{
+    for (unsigned i = 0; i < times; i++) {
+        tracker_touch(&tracker, numbered_key(number).hash);
+    }
+}
+
+static struct key_use use_of(unsigned number)
+{
+    return tracker_get(&tracker, numbered_key(number).hash);
+}
+
+static void assert_use(unsigned number, unsigned count, unsigned recency)
+{
+    assert_int_equal(use_of(number).count, count);
+    assert_int_equal(use_of(number).recency, recency);
+}
+
+static void touches_count_and_age_until_the_key_is_forgotten(void **state)
+{
+    touch(1, 100);
+    touch(2, 1);
+    assert_use(1, USE_MAX, USE_MAX);
+    assert_use(3, 0, 0);
+    tracker_age(&tracker, (struct use_aging){.ticks = 2});
+    assert_use(2, 1, USE_MAX - 2);
+    tracker_age(&tracker, (struct use_aging){.halve = true});
+    assert_use(1, USE_MAX / 2, USE_MAX - 2);
+    touch(1, 1);
+    assert_use(1, USE_MAX / 2 + 1, USE_MAX);
+    for (int i = 0; i < 4; i++) {
+        tracker_age(&tracker, (struct use_aging){.ticks = 6, .halve = true});
+    }
+    for (size_t i = 0; i < WORDS; i++) {
+        assert_int_equal(words[i], 0);
+    }
+}
+
+static void a_flood_of_new_keys_replaces_no_popular_one(void **state)
+{
+    enum { POPULAR = ENTRIES / 8, FLOOD = 10 * ENTRIES };
+    unsigned mistaken = 0;
+    for (unsigned i = 0; i < POPULAR; i++) {
+        touch(i, 5);
+    }
+    for (unsigned i = 0; i < FLOOD; i++) {
+        mistaken += use_of(POPULAR + i).count > 0;
+        touch(POPULAR + i, 1);
+        assert_int_equal(use_of(POPULAR + i).recency, USE_MAX);
+    }
+    for (unsigned i = 0; i < POPULAR; i++) {
+        assert_true(use_of(i).count >= 5);
+    }
+    assert_in_range(mistaken, 0, FLOOD / 25);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(touches_count_and_age_until_the_key_is_forgotten, set_up),
+        cmocka_unit_test_setup(a_flood_of_new_keys_replaces_no_popular_one, set_up),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

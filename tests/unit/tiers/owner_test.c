@@ -1,0 +1,163 @@
+/* An engine never changes the cold directory of another store, with marks or, as releases 0.1 to 0.3 left it, without. */
+#include "engine_fixture.h"
+
+#include "lib/folder_copy.h"
+
+#include <unistd.h>
+
+#define VALUE_BYTES 8000
+#define KEYS_COLD   600 /* So many do not fit the warm tier */
+
+/* The keys [from, to), closed. */
+static struct fixture *store_make(size_t from, size_t to)
+{
+    struct fixture *f = fixture_new();
+    f->options.now_ms = fixture_clock;
+    fixture_open(f, false);
+    fixture_fill(f, fixture_model(f, 2 * KEYS_COLD), from, to, VALUE_BYTES);
+    for (int window = 0; window < 4; window++) {
+        f->clock_ms += 2000;
+        fixture_settle(f);
+    }
+    assert_int_equal(fixture_stats(f).cold_keys > 0, to - from >= KEYS_COLD);
+    fixture_close(f);
+    return f;
+}
+
+static const char *path_in(const char *folder, const char *name)
+{
+    static char path[2 * TEMP_FOLDER_PATH_BYTES];
+    snprintf(path, sizeof(path), "%s/%s", folder, name);
+    return path;
+}
+
+static void marks_remove(const struct fixture *f)
+{
+    (void)unlink(path_in(f->warm_dir, ".store"));
+    (void)unlink(path_in(f->cold_dir, ".store"));
+}
+
+static void expect_refusal(struct fixture *f, const char *cold_dir, int error, const char *words)
+{
+    struct tiers_options options = f->options;
+    options.cold_dir = cold_dir;
+    assert_int_equal(engine_open(&options, false, &f->tiers, f->text, sizeof(f->text)), error);
+    if (strstr(f->text, words) == NULL) {
+        fail_msg("%s", f->text);
+    }
+}
+
+static void expect_whole(struct fixture *f)
+{
+    fixture_open(f, false);
+    model_expect_all(f->model, f->tiers);
+    fixture_close(f);
+}
+
+static void the_segments_of_another_store_are_refused_and_stay_whole(void **state)
+{
+    struct fixture *large = store_make(0, 2 * KEYS_COLD);
+    struct fixture *others[] = {store_make(0, 0), store_make(1, 10), store_make(1, KEYS_COLD + 1)};
+    for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++) {
+        for (unsigned unmarked = 0; unmarked < 3; unmarked++) {
+            if (unmarked > 0) {
+                marks_remove(unmarked == 1 ? others[i] : large);
+            }
+            expect_refusal(others[i], large->cold_dir, TIERS_CORRUPT, "belongs to another store");
+        }
+        expect_whole(large);
+        expect_whole(others[i]);
+        fixture_free(others[i]);
+    }
+    fixture_free(large);
+}
+
+static void a_replica_with_the_same_values_is_another_store(void **state)
+{
+    struct fixture *ahead = store_make(0, KEYS_COLD), *behind = store_make(0, 10);
+    expect_refusal(behind, ahead->cold_dir, TIERS_CORRUPT, "belongs to another store");
+    marks_remove(ahead);
+    marks_remove(behind);
+    expect_refusal(behind, ahead->cold_dir, TIERS_CORRUPT, "Nothing was changed");
+    expect_whole(ahead);
+    fixture_free(ahead);
+    fixture_free(behind);
+}
+
+/* The index is that of before the first demotion, and the segments those of after it. */
+static void what_a_crash_left_of_the_first_demotion_is_deleted(void **state)
+{
+    char before[2 * TEMP_FOLDER_PATH_BYTES];
+    for (int is_marked = 0; is_marked < 2; is_marked++) {
+        struct fixture *f = fixture_new();
+        f->options.now_ms = fixture_clock;
+        f->options.warm_bytes = 64u << 20;
+        fixture_open(f, false);
+        fixture_fill(f, fixture_model(f, KEYS_COLD), 0, KEYS_COLD, VALUE_BYTES);
+        fixture_close(f);
+        snprintf(before, sizeof(before), "%s/before", f->folder);
+        folder_copy(f->warm_dir, before);
+        f->options.warm_bytes = 1u << 20;
+        fixture_open(f, false);
+        for (int window = 0; window < 4; window++) {
+            f->clock_ms += 2000;
+            fixture_settle(f);
+        }
+        fixture_close(f);
+        assert_int_equal(access(path_in(f->cold_dir, "0000000000000001.seg"), F_OK), 0);
+        temp_folder_remove(f->warm_dir);
+        folder_copy(before, f->warm_dir);
+        if (!is_marked) {
+            marks_remove(f);
+        }
+        expect_whole(f);
+        assert_int_equal(access(path_in(f->cold_dir, "0000000000000001.seg"), F_OK), -1);
+        assert_int_equal(access(path_in(f->cold_dir, ".store"), F_OK), 0);
+        fixture_free(f);
+    }
+}
+
+static void an_older_copy_of_the_index_is_refused(void **state)
+{
+    char copy[2 * TEMP_FOLDER_PATH_BYTES];
+    struct fixture *f = store_make(0, KEYS_COLD);
+    snprintf(copy, sizeof(copy), "%s/copy", f->folder);
+    folder_copy(f->warm_dir, copy);
+    fixture_open(f, false);
+    fixture_fill(f, f->model, KEYS_COLD, 2 * KEYS_COLD, VALUE_BYTES);
+    for (int window = 0; window < 4; window++) {
+        f->clock_ms += 2000;
+        fixture_settle(f);
+    }
+    fixture_close(f);
+    f->options.warm_dir = copy;
+    expect_refusal(f, f->cold_dir, TIERS_CORRUPT, "has newer values than the index");
+    f->options.warm_dir = f->warm_dir;
+    expect_whole(f);
+    fixture_free(f);
+}
+
+static void a_cold_directory_without_records_serves_one_open_store(void **state)
+{
+    struct fixture *first = store_make(0, 10), *second = store_make(0, 0);
+    fixture_open(first, false);
+    expect_refusal(second, first->cold_dir, TIERS_LOCKED, "another store uses");
+    fixture_close(first);
+    second->options.cold_dir = first->cold_dir;
+    expect_whole(second);
+    expect_whole(first);
+    fixture_free(second);
+    fixture_free(first);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_segments_of_another_store_are_refused_and_stay_whole),
+        cmocka_unit_test(a_replica_with_the_same_values_is_another_store),
+        cmocka_unit_test(what_a_crash_left_of_the_first_demotion_is_deleted),
+        cmocka_unit_test(an_older_copy_of_the_index_is_refused),
+        cmocka_unit_test(a_cold_directory_without_records_serves_one_open_store),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,145 @@
+/* See cold/piece.h. Reads only up to the durable size: those bytes never change. */
+#include "cold/piece.h"
+
+#include "base/bytes.h"
+#include "base/file.h"
+#include "cold/internal.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#define PIECE_BYTES COLD_BUFFER_BYTES
+
+struct cold_piece {
+    struct cold *cold;
+    struct cold_file *file;
+    uint64_t file_bytes;
+    struct cold_codec *codec;
+    unsigned char *bytes; /* Of the file, in whole blocks */
+    uint64_t begin, end;
+    uint64_t offset; /* Of the next record, or of the padding before it */
+};
+
+/* Reads the blocks from that of the next record up to `end`, or to the end of the file. */
+static int blocks_read(struct cold_piece *piece, uint64_t end)
+{
+    piece->begin = cold_align_down(piece->offset);
+    piece->end = cold_align_up(end) < piece->file_bytes ? cold_align_up(end) : piece->file_bytes;
+    const size_t n_bytes = (size_t)(piece->end - piece->begin);
+    free(piece->bytes);
+    piece->bytes = aligned_alloc(COLD_BLOCK_BYTES, n_bytes);
+    if (piece->bytes == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    ssize_t n = file_read(piece->file->fd, piece->bytes, n_bytes, piece->begin);
+    if (n < 0 && errno == EINVAL) {
+        cold_files_refuse_direct(&piece->cold->files, piece->file->fd);
+        n = file_read(piece->file->fd, piece->bytes, n_bytes, piece->begin);
+    }
+    return n < 0 ? uring_status(errno) : (size_t)n < n_bytes ? TIERS_CORRUPT : 0;
+}
+
+static const unsigned char *next_bytes(const struct cold_piece *piece)
+{
+    return piece->bytes + (piece->offset - piece->begin);
+}
+
+/* Moves over padding, and tells where the next record ends. If not even its header is in the piece, that
+ * is where the header ends. TIERS_NOT_FOUND: nothing is left. */
+static int record_find(struct cold_piece *piece, uint64_t *ret_end)
+{
+    if (piece->offset < piece->end && piece->offset % COLD_BLOCK_BYTES != 0 &&
+        little_endian_get(next_bytes(piece), 4) == 0) {
+        piece->offset = cold_align_up(piece->offset);
+    }
+    if (piece->offset >= piece->end) {
+        return TIERS_NOT_FOUND;
+    }
+    size_t n_bytes = COLD_RECORD_HEADER_BYTES;
+    if (piece->offset + n_bytes <= piece->end &&
+        cold_record_size(next_bytes(piece), &n_bytes) != 0) {
+        return TIERS_CORRUPT;
+    }
+    *ret_end = piece->offset + n_bytes;
+    return *ret_end <= piece->file_bytes ? 0 : TIERS_CORRUPT;
+}
+
+static int piece_load(struct cold_piece *piece)
+{
+    if (piece->offset >= piece->file_bytes) {
+        return TIERS_NOT_FOUND;
+    }
+    int status = blocks_read(piece, piece->offset + PIECE_BYTES);
+    if (status == 0 && piece->offset == 0) {
+        struct cold_header header = {0};
+        status = cold_header_read(piece->file->id, piece->bytes, &header);
+        piece->offset = COLD_BLOCK_BYTES + cold_align_up(header.dictionary_bytes);
+    }
+    uint64_t end = 0;
+    status = status ? status : record_find(piece, &end);
+    return status == 0 && end > piece->end ? blocks_read(piece, end) : status;
+}
+
+int cold_piece_read(struct cold *cold, uint64_t segment, uint64_t offset,
+                    struct cold_piece **ret_piece)
+{
+    struct cold_piece *piece = calloc(1, sizeof(*piece));
+    if (piece == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    *piece = (struct cold_piece){.cold = cold, .offset = offset, .codec = cold_codec_new()};
+    /* Loads the dictionary, so that the records need no disk. */
+    int status = piece->codec == NULL ? TIERS_NO_MEMORY : cold_segment_prepare(cold, segment);
+    if (status == 0) {
+        status = cold_files_acquire(&cold->files, segment, &piece->file, &piece->file_bytes);
+    }
+    status = status ? status : piece_load(piece);
+    if (status != 0) {
+        cold_piece_close(piece);
+        return status;
+    }
+    *ret_piece = piece;
+    return 0;
+}
+
+void cold_piece_close(struct cold_piece *piece)
+{
+    if (piece->file != NULL) {
+        cold_files_release(&piece->cold->files, piece->file);
+    }
+    cold_codec_free(piece->codec);
+    free(piece->bytes);
+    free(piece);
+}
+
+int cold_piece_next(struct cold_piece *piece, struct cold_item *ret_item)
+{
+    uint64_t end = 0;
+    int status = record_find(piece, &end);
+    if (status != 0 || end > piece->end) {
+        return status != 0 ? status : TIERS_NOT_FOUND;
+    }
+    const uint32_t n_bytes = (uint32_t)(end - piece->offset);
+    const uint32_t id = cold_record_dictionary(next_bytes(piece));
+    struct cold_dictionary *dictionary = NULL;
+    if (id != 0) {
+        status = cold_dictionaries_get(&piece->cold->dictionaries, &piece->cold->files, piece->file,
+                                       id, &dictionary);
+    }
+    if (status != 0) {
+        return status == TIERS_NOT_FOUND ? TIERS_CORRUPT : status;
+    }
+    status = cold_record_decode(piece->codec, next_bytes(piece), n_bytes, dictionary, ret_item);
+    cold_dictionary_release(dictionary);
+    if (status == 0) {
+        ret_item->location = (struct cold_location){
+            .segment = piece->file->id, .offset = piece->offset, .bytes = n_bytes};
+        piece->offset = end;
+    }
+    return status;
+}
+
+uint64_t cold_piece_offset(const struct cold_piece *piece)
+{
+    return piece->offset;
+}

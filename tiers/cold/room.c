@@ -1,0 +1,64 @@
+/* Room on the cold disk: see cold.h.
+ *
+ * Demotion leaves a reserve. If both tiers share a disk, moving values to the cold tier frees no space.
+ * Only deletes do, and they need some. So does compaction, which may borrow half of what is left.
+ */
+#include "cold/internal.h"
+
+#include <sys/statvfs.h>
+
+#define RESERVE_BYTES ((uint64_t)32 << 20)
+/* A disk is short of space with less than this, or with less than a quarter if it is small. */
+#define SHORT_BYTES ((uint64_t)1 << 30)
+
+/* If the file system cannot tell, the disk does not count as full. */
+static uint64_t disk_free(const struct cold *cold, uint64_t *ret_disk_bytes)
+{
+    struct statvfs disk;
+    const bool tells = fstatvfs(cold->files.directory_fd, &disk) == 0 && disk.f_blocks > 0;
+    *ret_disk_bytes = tells ? (uint64_t)disk.f_blocks * disk.f_frsize : UINT64_MAX;
+    return tells ? (uint64_t)disk.f_bavail * disk.f_frsize : UINT64_MAX;
+}
+
+static uint64_t less(uint64_t from, uint64_t bytes)
+{
+    return from > bytes ? from - bytes : 0;
+}
+
+bool cold_room_is_short(const struct cold *cold, uint64_t kept_bytes)
+{
+    uint64_t disk_bytes;
+    const uint64_t free_bytes = disk_free(cold, &disk_bytes);
+    return free_bytes / 2 < RESERVE_BYTES || free_bytes / 2 < kept_bytes ||
+           (free_bytes < SHORT_BYTES && free_bytes < disk_bytes / 4);
+}
+
+uint64_t cold_room_claim(struct cold *cold, uint64_t bytes)
+{
+    uint64_t disk_bytes;
+    const uint64_t free_bytes = disk_free(cold, &disk_bytes);
+    const uint64_t left_bytes = free_bytes / 2 < RESERVE_BYTES ? free_bytes / 2 : RESERVE_BYTES;
+    cold->claim.bytes = bytes < free_bytes - left_bytes ? bytes : free_bytes - left_bytes;
+    /* Copies may be larger than their originals, and others write to the disk, too. */
+    cold->claim.leaves_bytes = left_bytes / 2;
+    return cold->claim.bytes;
+}
+
+void cold_room_claim_use(struct cold *cold, bool uses)
+{
+    cold->claim.is_used = uses;
+}
+
+void cold_room_claim_end(struct cold *cold)
+{
+    cold->claim = (struct cold_claim){0};
+}
+
+bool cold_room_has(const struct cold *cold, uint64_t bytes, uint64_t *ret_spare_bytes)
+{
+    uint64_t disk_bytes;
+    const uint64_t free_bytes = disk_free(cold, &disk_bytes);
+    *ret_spare_bytes = less(free_bytes, RESERVE_BYTES + cold->claim.bytes);
+    return bytes <=
+           (cold->claim.is_used ? less(free_bytes, cold->claim.leaves_bytes) : *ret_spare_bytes);
+}

@@ -1,0 +1,287 @@
+/* See fill.h.
+ *
+ * The happy path: a sweep goes over the segments by ascending id. A step reads one piece, looks its records
+ * up, and hands the live ones to the mover. The next step waits for their commit, so that it knows the room
+ * that is left. A sweep that runs out of room goes on at the same place when there is room again.
+ *
+ * Values must not go back and forth. So filling begins and ends below the level at which demotion ends. It
+ * also waits for some time after a demotion, and longer each time that a demotion has followed it.
+ *
+ * Failures: the sweep leaves a segment that it cannot read, and reports damage, so that compaction saves
+ * the rest. Another sweep follows one that has brought values up.
+ */
+#include "fetcher/fill.h"
+
+#include "cold/piece.h"
+#include "fetcher/fetcher.h"
+#include "fetcher/lifts.h"
+#include "mover/private.h"
+#include "tiers/room.h"
+
+#include <stdlib.h>
+
+/* Filling begins if a quarter of the budget is free, and leaves an eighth free. */
+#define BEGIN_SHARE 4
+#define END_SHARE   8
+
+/* The wait after a demotion, and after the start. */
+#define CALM_MS_MIN 5000
+#define CALM_MS_MAX 600000
+/* The wait after a sweep that has brought nothing up, unless there is a new budget or a demotion. */
+#define IN_VAIN_MS 3600000
+
+struct position {
+    uint64_t segment; /* 0: none */
+    uint64_t offset;
+    bool has_ended;
+};
+
+struct fill {
+    struct tiers *tiers;
+    struct lifts lifts;
+    _Atomic uint64_t segment;   /* See fill_segment */
+    _Atomic uint64_t evacuated; /* See fill_evacuate; 0: none */
+    _Atomic uint64_t promoted;
+    atomic_bool is_off;
+
+    /* Only for the fetcher. */
+    struct position sweep, evacuation;
+    bool is_filling;
+    uint64_t promoted_seen; /* At the beginning of the sweep */
+    uint64_t budget_seen, demoted_seen;
+    uint64_t rests_until_ms;
+    uint64_t calm_ms;
+    uint64_t filled_ms; /* The last step since the last demotion; 0: none */
+};
+
+struct fill *fill_new(struct tiers *tiers)
+{
+    struct fill *fill = calloc(1, sizeof(*fill));
+    if (fill != NULL) {
+        fill->tiers = tiers;
+        lifts_open(&fill->lifts);
+    }
+    return fill;
+}
+
+void fill_free(struct fill *fill)
+{
+    if (fill != NULL) {
+        lifts_close(&fill->lifts);
+        free(fill);
+    }
+}
+
+/* ---- Whether, and where ---- */
+
+/* Bytes by which the warm tier may grow until only this share of its budget is free. */
+static uint64_t warm_room_bytes(const struct fill *fill, unsigned share)
+{
+    struct warm_usage usage;
+    warm_usage(fill->tiers->warm, &usage);
+    const uint64_t budget = mover_warm_budget(fill->tiers->mover);
+    const uint64_t level = budget - budget / share;
+    return level > usage.used_bytes ? level - usage.used_bytes : 0;
+}
+
+static void changes_follow(struct fill *fill, uint64_t now_ms)
+{
+    const uint64_t budget = mover_warm_budget(fill->tiers->mover);
+    const uint64_t demoted = atomic_load(&fill->tiers->counters.demoted_keys);
+    if (budget != fill->budget_seen) {
+        fill->calm_ms = CALM_MS_MIN;
+        fill->rests_until_ms = fill->budget_seen == 0 ? now_ms + CALM_MS_MIN : 0;
+        fill->filled_ms = 0;
+    } else if (demoted != fill->demoted_seen) {
+        if (fill->filled_ms != 0) {
+            const uint64_t longer_ms =
+                now_ms - fill->filled_ms < CALM_MS_MAX ? 2 * fill->calm_ms : CALM_MS_MIN;
+            fill->calm_ms = longer_ms < CALM_MS_MAX ? longer_ms : CALM_MS_MAX;
+        }
+        fill->filled_ms = 0;
+        fill->is_filling = false;
+        fill->rests_until_ms = now_ms + fill->calm_ms;
+    }
+    fill->budget_seen = budget;
+    fill->demoted_seen = demoted;
+}
+
+/* The first segment above `id` that has live records; 0: none. */
+static uint64_t segment_after(const struct fill *fill, uint64_t id)
+{
+    struct warm_segment *segments = NULL;
+    size_t n = 0;
+    uint64_t found = 0;
+    if (warm_segments(fill->tiers->warm, &segments, &n) != 0) {
+        return 0;
+    }
+    for (size_t i = 0; i < n && found == 0; i++) {
+        found = segments[i].id > id && segments[i].live_bytes > 0 ? segments[i].id : 0;
+    }
+    free(segments);
+    return found;
+}
+
+static bool sweep_is_due(struct fill *fill, uint64_t now_ms)
+{
+    struct warm_usage usage;
+    warm_usage(fill->tiers->warm, &usage);
+    fill->is_filling = !atomic_load(&fill->is_off) && now_ms >= fill->rests_until_ms &&
+                       usage.cold_keys > 0 &&
+                       warm_room_bytes(fill, fill->is_filling ? END_SHARE : BEGIN_SHARE) > 0;
+    if (!fill->is_filling || (fill->sweep.segment != 0 && !fill->sweep.has_ended)) {
+        return fill->is_filling;
+    }
+    fill->sweep = (struct position){.segment = segment_after(fill, fill->sweep.segment)};
+    if (fill->sweep.segment == 0) {
+        const uint64_t promoted = atomic_load(&fill->promoted);
+        fill->rests_until_ms = promoted == fill->promoted_seen ? now_ms + IN_VAIN_MS : 0;
+        fill->promoted_seen = promoted;
+    }
+    return fill->sweep.segment != 0;
+}
+
+static bool evacuation_is_due(struct fill *fill)
+{
+    if (fill->evacuation.has_ended) {
+        fill->evacuation = (struct position){0};
+        atomic_store(&fill->evacuated, 0);
+    }
+    fill->evacuation.segment = atomic_load(&fill->evacuated);
+    return fill->evacuation.segment != 0;
+}
+
+bool fill_is_due(struct fill *fill)
+{
+    const uint64_t now_ms = engine_now_ms(fill->tiers);
+    changes_follow(fill, now_ms);
+    if (!lifts_are_done(&fill->lifts)) {
+        return false;
+    }
+    if (evacuation_is_due(fill) || sweep_is_due(fill, now_ms)) {
+        return true;
+    }
+    fill_rest(fill);
+    return false;
+}
+
+void fill_rest(struct fill *fill)
+{
+    atomic_store(&fill->segment, 0);
+}
+
+/* ---- One piece ---- */
+
+/* Room for the values of one step, by their plain size. */
+struct room {
+    uint64_t left_bytes;
+    bool is_untouched;
+    bool is_too_small; /* For the first value */
+};
+
+/* A value may take twice its size in pages that are not full. */
+static uint64_t item_cost_bytes(const struct cold_item *item)
+{
+    return 2 * (uint64_t)(item->key_len + item->value_len);
+}
+
+/* TIERS_BUSY: the record is live, but the step is full. */
+static int item_lift(struct fill *fill, struct warm_read *read, const struct cold_item *item,
+                     struct room *room)
+{
+    struct warm_item now;
+    int error = warm_get(read, item->space, item->key, item->key_len, &now);
+    /* Readers and the scrubber report a damaged item of the index. */
+    if (error || !now.cold || !copies_same_place(&now.location, &item->location)) {
+        return 0;
+    }
+    if (item_cost_bytes(item) > room->left_bytes || !lifts_have_room(&fill->lifts, 1)) {
+        room->is_too_small = room->is_untouched;
+        return TIERS_BUSY;
+    }
+    struct tiers_record *record = record_new(item->space, item->key, item->key_len, item->value,
+                                             item->value_len, &item->meta, &now.claims);
+    if (record == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    lifts_add(&fill->lifts, record);
+    tiers_record_release(record);
+    room->left_bytes -= item_cost_bytes(item);
+    room->is_untouched = false;
+    return 0;
+}
+
+/* Moves `at` behind the records that it has dealt with. 0 or TIERS_BUSY: the segment goes on. */
+static int piece_lift(struct fill *fill, struct warm_read *read, struct position *at,
+                      struct room *room)
+{
+    struct cold_piece *piece = NULL;
+    int status = cold_piece_read(fill->tiers->cold, at->segment, at->offset, &piece);
+    if (status != 0) {
+        return status;
+    }
+    status = warm_read_begin(read);
+    if (status == 0) {
+        while (status == 0) {
+            struct cold_item item;
+            at->offset = cold_piece_offset(piece);
+            status = cold_piece_next(piece, &item);
+            status = status ? status : item_lift(fill, read, &item, room);
+        }
+        warm_read_end(read);
+        /* A value that may never fit must not hold up those behind it. */
+        at->offset = room->is_too_small ? cold_piece_offset(piece) : at->offset;
+    }
+    cold_piece_close(piece);
+    lifts_hand_over(&fill->lifts);
+    return status == TIERS_NOT_FOUND ? 0 : status;
+}
+
+void fill_step(struct fill *fill, struct warm_read *read)
+{
+    const bool evacuates = fill->evacuation.segment != 0;
+    struct position *at = evacuates ? &fill->evacuation : &fill->sweep;
+    struct room room = {.left_bytes = UINT64_MAX, .is_untouched = true};
+    if (!evacuates) {
+        room.left_bytes = warm_room_bytes(fill, END_SHARE);
+        fill->filled_ms = engine_now_ms(fill->tiers);
+    }
+    atomic_store(&fill->segment, at->segment);
+    const int status = piece_lift(fill, read, at, &room);
+    if (status == TIERS_CORRUPT) {
+        mover_report_damage(fill->tiers->mover,
+                            &(struct cold_location){.segment = at->segment, .offset = at->offset});
+    }
+    at->has_ended = status != 0 && status != TIERS_BUSY;
+    if (room.is_too_small) {
+        fill->is_filling = false;
+        fill->rests_until_ms = engine_now_ms(fill->tiers) + CALM_MS_MIN;
+    }
+}
+
+/* ---- Other threads ---- */
+
+void tiers_room_fill(struct tiers *tiers, bool fills)
+{
+    atomic_store(&tiers->fill->is_off, !fills);
+}
+
+bool fill_promote(struct fill *fill, struct mover *mover)
+{
+    const size_t n = lifts_promote(&fill->lifts, mover);
+    engine_count(&fill->promoted, n);
+    return n > 0;
+}
+
+uint64_t fill_segment(const struct fill *fill)
+{
+    return atomic_load(&fill->segment);
+}
+
+void fill_evacuate(struct fill *fill, uint64_t segment)
+{
+    uint64_t none = 0;
+    if (atomic_compare_exchange_strong(&fill->evacuated, &none, segment)) {
+        fetcher_wake(fill->tiers->fetcher);
+    }
+}

@@ -1,0 +1,319 @@
+/* Heat: see heat.h for its contract.
+ *
+ * The sketch consists of blocks of one cache line, so that an access waits for memory once. The
+ * hash of a key selects a block, and one counter in each of its four rows. An access raises only
+ * those of the four counters that have the lowest value. Counters at their maximum are not written.
+ * So threads can share the cache lines of the hottest keys.
+ *
+ * Aging is spread over the accesses. Each access counts in one of several tallies; there are many,
+ * so that threads do not compete for a cache line. A full tally halves the next block of the
+ * sketch. With the size of the tallies, each block is halved once per SAMPLE_FACTOR accesses per
+ * counter.
+ *
+ * Sketch and tracker lie in address ranges for their largest sizes, of which only the used part takes
+ * memory. So a thread that still works with an old size does no harm.
+ *
+ * Only heat_new can fail. Any thread; all atomic operations are relaxed. A race may lose a tick,
+ * which delays aging by one access, or an increment of one counter.
+ */
+#include "heat/heat.h"
+
+#include "base/prefetch.h"
+#include "base/zero_pages.h"
+
+#include <assert.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdlib.h>
+
+#define ROWS               4
+#define WORDS_PER_BLOCK    ((size_t)8)
+#define COUNTERS_PER_WORD  16
+#define WORDS_PER_ROW      (WORDS_PER_BLOCK / ROWS)
+#define COUNTERS_PER_ROW   (WORDS_PER_ROW * COUNTERS_PER_WORD)
+#define COUNTERS_PER_BLOCK (WORDS_PER_BLOCK * COUNTERS_PER_WORD)
+#define TALLIES            64
+#define SAMPLE_FACTOR      10
+#define TICKS_PER_HALVING  (SAMPLE_FACTOR * COUNTERS_PER_BLOCK)
+
+#define MAPPED_BYTES    (HEAT_SKETCH_BYTES_MAX + HEAT_TRACKER_BYTES_MAX)
+#define HUGE_PAGE_BYTES ((size_t)2 << 20)
+
+/* Clears the bits that the shift moves from one counter into the next. */
+#define HALVED_MASK UINT64_C(0x7777777777777777)
+
+struct block {
+    _Atomic uint64_t words[WORDS_PER_BLOCK];
+} __attribute__((aligned(64)));
+
+struct tally {
+    _Atomic uint64_t ticks;
+} __attribute__((aligned(64)));
+
+struct heat {
+    struct tally tallies[TALLIES];
+    /* Number of the next halving. Modulo the number of blocks it gives the block */
+    _Atomic uint64_t halvings;
+    uint64_t halvings_seen;   /* Value of `halvings` at the last call of heat_age */
+    double owed;              /* The part of a block that heat_age has yet to halve */
+    _Atomic size_t n_blocks;  /* A power of two */
+    _Atomic size_t n_tallies; /* At most n_blocks, so that no block is halved twice in a round */
+    struct block *blocks;
+    struct tracker tracker;
+};
+
+/* One counter: its word, and its position there. */
+struct counter {
+    _Atomic uint64_t *word;
+    unsigned shift;
+};
+
+struct heat *heat_new(size_t counters)
+{
+    size_t n_blocks = 1;
+
+    /* A counter takes half a byte, so the number of bytes cannot overflow if `counters` did not. */
+    while (n_blocks < counters / COUNTERS_PER_BLOCK + (counters % COUNTERS_PER_BLOCK != 0)) {
+        n_blocks *= 2;
+    }
+    assert(n_blocks * sizeof(struct block) <= HEAT_SKETCH_BYTES_MAX);
+    struct heat *heat = aligned_alloc(_Alignof(struct heat), sizeof(*heat));
+    if (heat == NULL) {
+        return NULL;
+    }
+    void *mapped = mmap(NULL, MAPPED_BYTES, PROT_READ | PROT_WRITE,
+                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (mapped == MAP_FAILED) {
+        free(heat);
+        return NULL;
+    }
+    *heat = (struct heat){
+        .n_blocks = n_blocks,
+        .n_tallies = n_blocks < TALLIES ? n_blocks : TALLIES,
+        .blocks = mapped,
+        .tracker = {.words = (_Atomic uint64_t *)mapped + HEAT_SKETCH_BYTES_MAX / sizeof(uint64_t),
+                    .n_words = WORDS_PER_BLOCK}};
+    return heat;
+}
+
+void heat_free(struct heat *heat)
+{
+    if (heat == NULL) {
+        return;
+    }
+    munmap(heat->blocks, MAPPED_BYTES);
+    free(heat);
+}
+
+/* The higher one of each pair of counters. */
+static uint64_t counters_merged(uint64_t a, uint64_t b)
+{
+    uint64_t merged = 0;
+    for (uint64_t mask = HEAT_MAX; mask != 0; mask <<= 4) {
+        merged |= (a & mask) > (b & mask) ? a & mask : b & mask;
+    }
+    return merged;
+}
+
+/* The low bits of a hash choose its place. So a larger table begins as copies of the smaller one, and
+ * a smaller one as the larger one folded up. The words behind a table are zeros. */
+static void words_resize(void *table, size_t n, size_t n_next,
+                         uint64_t (*merged)(uint64_t, uint64_t))
+{
+    _Atomic uint64_t *words = table;
+    /* Small tables must not take a huge page, and large ones miss fewer translations with them. */
+    (void)madvise(table, n_next * sizeof(*words),
+                  n_next * sizeof(*words) >= HUGE_PAGE_BYTES ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
+    for (size_t i = 0; i < n; i++) {
+        const uint64_t word = atomic_load_explicit(&words[i], memory_order_relaxed);
+        for (size_t copy = i + n; word != 0 && copy < n_next; copy += n) {
+            atomic_store_explicit(&words[copy], word, memory_order_relaxed);
+        }
+        if (word != 0 && i >= n_next) {
+            _Atomic uint64_t *into = &words[i & (n_next - 1)];
+            atomic_store_explicit(into,
+                                  merged(atomic_load_explicit(into, memory_order_relaxed), word),
+                                  memory_order_relaxed);
+            atomic_store_explicit(&words[i], 0, memory_order_relaxed);
+        }
+    }
+}
+
+/* Gives back the memory behind a table. Huge pages would bring it in again. */
+static void words_trim(void *table, size_t bytes, size_t bytes_max)
+{
+    void *behind = (char *)table + bytes;
+    (void)madvise(behind, bytes_max - bytes, MADV_NOHUGEPAGE);
+    zero_pages_make(behind, bytes_max - bytes);
+}
+
+void heat_resize(struct heat *heat, size_t sketch_bytes, size_t tracker_bytes)
+{
+    assert(sketch_bytes >= sizeof(struct block) && sketch_bytes <= HEAT_SKETCH_BYTES_MAX);
+    assert(tracker_bytes >= sizeof(struct block) && tracker_bytes <= HEAT_TRACKER_BYTES_MAX);
+    void *sketch = heat->blocks, *tracker = (char *)sketch + HEAT_SKETCH_BYTES_MAX;
+    const size_t n_blocks = sketch_bytes / sizeof(struct block);
+    const size_t n_words = tracker_bytes / sizeof(uint64_t);
+
+    words_resize(sketch, heat->n_blocks * WORDS_PER_BLOCK, n_blocks * WORDS_PER_BLOCK,
+                 counters_merged);
+    heat->n_blocks = n_blocks;
+    heat->n_tallies = n_blocks < TALLIES ? n_blocks : TALLIES;
+    words_trim(sketch, sketch_bytes, HEAT_SKETCH_BYTES_MAX);
+
+    words_resize(tracker, heat->tracker.n_words, n_words, tracker_words_merged);
+    heat->tracker.n_words = n_words;
+    words_trim(tracker, tracker_bytes, HEAT_TRACKER_BYTES_MAX);
+}
+
+const struct tracker *heat_tracker(const struct heat *heat)
+{
+    return &heat->tracker;
+}
+
+size_t heat_bytes(const struct heat *heat)
+{
+    return sizeof(*heat) + heat_words(heat) * sizeof(uint64_t);
+}
+
+static struct block *block_of(const struct heat *heat, uint64_t key_hash)
+{
+    return &heat->blocks[key_hash & (heat->n_blocks - 1)];
+}
+
+/* The block and the counters must not depend on the same bits. So the hash is mixed again here. */
+static void find_counters(const struct heat *heat, uint64_t key_hash, struct counter found[ROWS])
+{
+    struct block *block = block_of(heat, key_hash);
+    uint64_t mixed = (key_hash ^ (key_hash >> 32)) * UINT64_C(0x9E3779B97F4A7C15);
+
+    for (unsigned row = 0; row < ROWS; row++) {
+        size_t number = (mixed >> (24 + 10 * row)) % COUNTERS_PER_ROW;
+        found[row].word = &block->words[row * WORDS_PER_ROW + number / COUNTERS_PER_WORD];
+        found[row].shift = (unsigned)(number % COUNTERS_PER_WORD) * 4;
+    }
+}
+
+static unsigned counter_value(uint64_t word, unsigned shift)
+{
+    return (unsigned)(word >> shift) & HEAT_MAX;
+}
+
+static unsigned counters_least(const struct counter counters[ROWS])
+{
+    unsigned lowest = HEAT_MAX;
+
+    for (unsigned row = 0; row < ROWS; row++) {
+        uint64_t word = atomic_load_explicit(counters[row].word, memory_order_relaxed);
+        unsigned value = counter_value(word, counters[row].shift);
+        if (value < lowest) {
+            lowest = value;
+        }
+    }
+    return lowest;
+}
+
+void heat_prefetch(const struct heat *heat, uint64_t key_hash)
+{
+    prefetch_line(block_of(heat, key_hash));
+    tracker_prefetch(&heat->tracker, key_hash);
+}
+
+unsigned heat_estimate(const struct heat *heat, uint64_t key_hash)
+{
+    struct counter counters[ROWS];
+
+    find_counters(heat, key_hash, counters);
+    return counters_least(counters);
+}
+
+static void halve_next_block(struct heat *heat)
+{
+    uint64_t number = atomic_fetch_add_explicit(&heat->halvings, 1, memory_order_relaxed);
+    struct block *block = &heat->blocks[number & (heat->n_blocks - 1)];
+
+    for (unsigned i = 0; i < WORDS_PER_BLOCK; i++) {
+        uint64_t word = atomic_load_explicit(&block->words[i], memory_order_relaxed);
+        while (word != 0 && !atomic_compare_exchange_weak_explicit(
+                                &block->words[i], &word, (word >> 1) & HALVED_MASK,
+                                memory_order_relaxed, memory_order_relaxed)) {
+        }
+    }
+}
+
+void heat_age(struct heat *heat, uint64_t accesses, uint64_t half_life)
+{
+    /* After four halvings every counter is zero. */
+    double half_lives = (double)accesses / (double)half_life;
+    heat->owed += (half_lives < 4 ? half_lives : 4) * (double)heat->n_blocks;
+    uint64_t halvings = atomic_load_explicit(&heat->halvings, memory_order_relaxed);
+    uint64_t done = halvings - heat->halvings_seen;
+    uint64_t due = (uint64_t)heat->owed;
+    heat->owed -= (double)due;
+    for (uint64_t i = done; i < due; i++) {
+        halve_next_block(heat);
+    }
+    heat->halvings_seen = atomic_load_explicit(&heat->halvings, memory_order_relaxed);
+}
+
+static void tally_count(struct heat *heat, uint64_t key_hash)
+{
+    _Atomic uint64_t *ticks = &heat->tallies[(key_hash >> 32) & (heat->n_tallies - 1)].ticks;
+    uint64_t now = atomic_load_explicit(ticks, memory_order_relaxed) + 1;
+    bool full = now >= TICKS_PER_HALVING;
+
+    atomic_store_explicit(ticks, full ? 0 : now, memory_order_relaxed);
+    if (full) {
+        halve_next_block(heat);
+    }
+}
+
+unsigned heat_touch(struct heat *heat, uint64_t key_hash)
+{
+    tracker_touch(&heat->tracker, key_hash);
+    tally_count(heat, key_hash);
+    struct counter counters[ROWS];
+    find_counters(heat, key_hash, counters);
+    unsigned lowest = counters_least(counters);
+    if (lowest == HEAT_MAX) {
+        return HEAT_MAX;
+    }
+    for (unsigned row = 0; row < ROWS; row++) {
+        uint64_t word = atomic_load_explicit(counters[row].word, memory_order_relaxed);
+        if (counter_value(word, counters[row].shift) != lowest) {
+            continue;
+        }
+        /* Only one try: after a race this access may be missing in one row. */
+        (void)atomic_compare_exchange_strong_explicit(counters[row].word, &word,
+                                                      word + (UINT64_C(1) << counters[row].shift),
+                                                      memory_order_relaxed, memory_order_relaxed);
+    }
+    return lowest + 1;
+}
+
+size_t heat_words(const struct heat *heat)
+{
+    return heat->n_blocks * WORDS_PER_BLOCK + heat->tracker.n_words;
+}
+
+/* The words of the tracker follow those of the sketch. */
+static _Atomic uint64_t *word_at(const struct heat *heat, size_t i)
+{
+    size_t n = heat->n_blocks * WORDS_PER_BLOCK;
+    return i < n ? &heat->blocks[i / WORDS_PER_BLOCK].words[i % WORDS_PER_BLOCK]
+                 : &heat->tracker.words[(i - n) & (heat->tracker.n_words - 1)];
+}
+
+void heat_save(const struct heat *heat, size_t first, uint64_t *ret_words, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        ret_words[i] = atomic_load_explicit(word_at(heat, first + i), memory_order_relaxed);
+    }
+}
+
+void heat_load(struct heat *heat, size_t first, const uint64_t *words, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        atomic_store_explicit(word_at(heat, first + i), words[i], memory_order_relaxed);
+    }
+}

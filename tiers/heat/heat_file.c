@@ -1,0 +1,181 @@
+/* See heat_file.h. A new file gets its name when it is complete, so a crash of the process leaves a whole
+ * one. Nothing is synced: after a power cut the checksum tells whether the file is of use. */
+#include "heat/heat_file.h"
+
+#include "base/bytes.h"
+#include "base/file.h"
+
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+#include <xxhash.h>
+
+#define PIECE_WORDS 4096
+#define PATH_BYTES  4096
+#define NEW_SUFFIX  ".new"
+/* One hit in memory out of eight is counted. */
+#define UNCOUNTED_HITS 4
+
+static uint64_t hashes_offset(const struct heat *heat)
+{
+    return HEAT_FILE_HEADER_BYTES + ((uint64_t)heat_words(heat) + 1) * 8;
+}
+
+static bool header_fits(int fd, const struct heat *heat, XXH3_state_t *hash)
+{
+    unsigned char header[HEAT_FILE_HEADER_BYTES];
+    if (file_read(fd, header, sizeof(header), 0) != (ssize_t)sizeof(header) ||
+        memcmp(header, HEAT_FILE_MAGIC, 8) != 0 ||
+        little_endian_get(header + 8, 8) != heat_words(heat)) {
+        return false;
+    }
+    return XXH3_64bits_update(hash, header, sizeof(header)) == XXH_OK;
+}
+
+/* Reads all words. With `load` also puts them into the sketch. */
+static bool words_read(int fd, struct heat *heat, XXH3_state_t *hash, bool load)
+{
+    unsigned char bytes[PIECE_WORDS * 8];
+    uint64_t words[PIECE_WORDS];
+    size_t total = heat_words(heat);
+    for (size_t first = 0; first < total; first += PIECE_WORDS) {
+        size_t n = total - first < PIECE_WORDS ? total - first : PIECE_WORDS;
+        uint64_t offset = HEAT_FILE_HEADER_BYTES + (uint64_t)first * 8;
+        if (file_read(fd, bytes, n * 8, offset) != (ssize_t)(n * 8)) {
+            return false;
+        }
+        if (hash != NULL && XXH3_64bits_update(hash, bytes, n * 8) != XXH_OK) {
+            return false;
+        }
+        for (size_t i = 0; i < n; i++) {
+            words[i] = little_endian_get(bytes + i * 8, 8);
+        }
+        if (load) {
+            heat_load(heat, first, words, n);
+        }
+    }
+    return true;
+}
+
+static bool heat_file_intact(int fd, struct heat *heat)
+{
+    unsigned char sum[8];
+    XXH3_state_t *hash = XXH3_createState();
+    bool ok =
+        hash != NULL && XXH3_64bits_reset(hash) == XXH_OK && header_fits(fd, heat, hash) &&
+        words_read(fd, heat, hash, false) &&
+        file_read(fd, sum, sizeof(sum), HEAT_FILE_HEADER_BYTES + (uint64_t)heat_words(heat) * 8) ==
+            (ssize_t)sizeof(sum) &&
+        little_endian_get(sum, 8) == XXH3_64bits_digest(hash);
+    XXH3_freeState(hash);
+    return ok;
+}
+
+static void hashes_read(int fd, struct heat *heat)
+{
+    unsigned char bytes[PIECE_WORDS * 8];
+    ssize_t n;
+    for (uint64_t at = hashes_offset(heat); (n = file_read(fd, bytes, sizeof(bytes), at)) >= 8;
+         at += (uint64_t)n) {
+        for (size_t i = 0; i < (size_t)n / 8 * UNCOUNTED_HITS; i++) {
+            tracker_touch(heat_tracker(heat), little_endian_get(bytes + i / UNCOUNTED_HITS * 8, 8));
+        }
+    }
+}
+
+bool heat_file_load(const char *directory, struct heat *heat)
+{
+    char path[PATH_BYTES];
+    if (snprintf(path, sizeof(path), "%s/" HEAT_FILE_NAME, directory) >= (int)sizeof(path)) {
+        return false;
+    }
+    int fd = file_open(AT_FDCWD, path, O_RDONLY, 0);
+    if (fd < 0) {
+        return false;
+    }
+    bool taken = heat_file_intact(fd, heat) && words_read(fd, heat, NULL, true);
+    if (taken) {
+        hashes_read(fd, heat);
+    }
+    close(fd);
+    return taken;
+}
+
+/* Zeros become holes: the sketch of a small store is mostly empty. */
+static bool words_write(int fd, const struct heat *heat, XXH3_state_t *hash)
+{
+    unsigned char bytes[PIECE_WORDS * 8];
+    uint64_t words[PIECE_WORDS];
+    size_t total = heat_words(heat);
+    for (size_t first = 0; first < total; first += PIECE_WORDS) {
+        size_t n = total - first < PIECE_WORDS ? total - first : PIECE_WORDS;
+        uint64_t any = 0;
+        heat_save(heat, first, words, n);
+        for (size_t i = 0; i < n; i++) {
+            little_endian_put(bytes + i * 8, words[i], 8);
+            any |= words[i];
+        }
+        uint64_t offset = HEAT_FILE_HEADER_BYTES + (uint64_t)first * 8;
+        if (XXH3_64bits_update(hash, bytes, n * 8) != XXH_OK ||
+            (any != 0 && file_write(fd, bytes, n * 8, offset) != 0)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool heat_file_write(int fd, const struct heat *heat)
+{
+    unsigned char header[HEAT_FILE_HEADER_BYTES] = HEAT_FILE_MAGIC;
+    unsigned char sum[8];
+    little_endian_put(header + 8, heat_words(heat), 8);
+    XXH3_state_t *hash = XXH3_createState();
+    bool ok = hash != NULL && XXH3_64bits_reset(hash) == XXH_OK &&
+              XXH3_64bits_update(hash, header, sizeof(header)) == XXH_OK &&
+              file_write(fd, header, sizeof(header), 0) == 0 && words_write(fd, heat, hash);
+    if (ok) {
+        little_endian_put(sum, XXH3_64bits_digest(hash), 8);
+        ok = file_write(fd, sum, sizeof(sum), sizeof(header) + (uint64_t)heat_words(heat) * 8) == 0;
+    }
+    XXH3_freeState(hash);
+    return ok;
+}
+
+/* Returns where they end, or 0. */
+static uint64_t hashes_write(int fd, uint64_t at, heat_file_hashes next, void *context)
+{
+    unsigned char bytes[PIECE_WORDS * 8];
+    uint64_t hashes[PIECE_WORDS];
+    for (size_t n; (n = next(context, hashes, PIECE_WORDS)) > 0; at += n * 8) {
+        for (size_t i = 0; i < n; i++) {
+            little_endian_put(bytes + i * 8, hashes[i], 8);
+        }
+        if (file_write(fd, bytes, n * 8, at) != 0) {
+            return 0;
+        }
+    }
+    return at;
+}
+
+uint64_t heat_file_save(const char *directory, const struct heat *heat, heat_file_hashes next,
+                        void *context)
+{
+    char path[PATH_BYTES], new_path[PATH_BYTES + sizeof(NEW_SUFFIX)];
+    if (snprintf(path, sizeof(path), "%s/" HEAT_FILE_NAME, directory) >= (int)sizeof(path)) {
+        return 0;
+    }
+    snprintf(new_path, sizeof(new_path), "%s" NEW_SUFFIX, path);
+    int fd = file_open(AT_FDCWD, new_path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    if (fd < 0) {
+        return 0;
+    }
+    uint64_t bytes =
+        heat_file_write(fd, heat) ? hashes_write(fd, hashes_offset(heat), next, context) : 0;
+    if (close(fd) != 0 || bytes == 0 || file_rename(AT_FDCWD, new_path, path) != 0) {
+        (void)file_unlink(AT_FDCWD, new_path);
+        return 0;
+    }
+    return bytes;
+}

@@ -1,0 +1,153 @@
+/* Which segment compaction takes next: see compact.h. Mover thread.
+ *
+ * Copying a segment that is half alive frees a byte for each byte written. Smaller gains pay only if the
+ * disk is short of space, or if somebody asks for them.
+ */
+#include "cold/dictionary.h"
+#include "cold/header.h"
+#include "fetcher/fill.h"
+#include "mover/private.h"
+
+/* The least dead part of a segment whose gain is small. */
+#define SMALL_GAIN_SHARE 10
+/* Bytes of a segment that may be no record, however well it is packed. */
+#define OVERHEAD_BYTES (2 * COLD_BLOCK_BYTES + COLD_DICTIONARY_BYTES_MAX)
+/* The active segment ends early only for this many dead bytes, or if all its records are dead. */
+#define ACTIVE_DEAD_BYTES_MIN (1u << 20)
+
+static double live_share(const struct warm_segment *segment)
+{
+    return segment->bytes > 0 ? (double)segment->live_bytes / (double)segment->bytes : 0;
+}
+
+size_t mover_compact_choose(const struct warm_segment *segments, size_t n,
+                            bool (*excluded)(const void *context, uint64_t id), const void *context)
+{
+    size_t best = n;
+    double best_share = 0.5;
+    for (size_t i = 0; i < n; i++) {
+        if (live_share(&segments[i]) < best_share && !excluded(context, segments[i].id)) {
+            best = i;
+            best_share = live_share(&segments[i]);
+        }
+    }
+    return best;
+}
+
+struct choice {
+    const struct mover *mover;
+    uint64_t now_ms;
+};
+
+static bool segment_excluded(const void *context, uint64_t id)
+{
+    const struct choice *choice = context;
+    const struct tiers *tiers = choice->mover->tiers;
+    return cold_segment_active(tiers->cold, id) ||
+           (id == fill_segment(tiers->fill) && id >= choice->mover->compaction.thorough.id_end) ||
+           mover_trouble_waits(choice->mover, id, choice->now_ms);
+}
+
+static bool has_small_gain(const struct warm_segment *segment)
+{
+    return segment->live_bytes + OVERHEAD_BYTES + segment->bytes / SMALL_GAIN_SHARE <=
+           segment->bytes;
+}
+
+static bool disk_is_short(struct mover *mover)
+{
+    mover_cold_enter(mover);
+    const bool is_short =
+        cold_room_is_short(mover->tiers->cold, atomic_load(&mover->tiers->kept_free_bytes));
+    mover_cold_leave(mover);
+    return is_short;
+}
+
+static bool active_should_end(struct mover *mover, const struct warm_segment *active)
+{
+    if (active->live_bytes == 0) {
+        return true;
+    }
+    if (!has_small_gain(active)) {
+        return false;
+    }
+    return active->id < mover->compaction.thorough.id_end ||
+           (active->bytes - active->live_bytes >= ACTIVE_DEAD_BYTES_MIN &&
+            (live_share(active) < 0.5 || disk_is_short(mover)));
+}
+
+/* Comes before any choice, so that no record is copied to a segment that is about to be copied. */
+static void active_end_if_dead(struct mover *mover, const struct warm_segment *segments, size_t n)
+{
+    struct cold *cold = mover->tiers->cold;
+    if (n > 0 && cold_segment_active(cold, segments[n - 1].id) &&
+        active_should_end(mover, &segments[n - 1])) {
+        mover_cold_enter(mover);
+        cold_seal(cold);
+        mover_cold_leave(mover);
+    }
+}
+
+static size_t empty_choose(const struct warm_segment *segments, size_t n)
+{
+    size_t i = 0;
+    while (i < n && segments[i].live_bytes > 0) {
+        i++;
+    }
+    return i;
+}
+
+/* A damaged segment whose time has come, whatever its live share. */
+static size_t damaged_choose(struct mover *mover, const struct warm_segment *segments, size_t n,
+                             uint64_t now_ms)
+{
+    uint64_t id;
+    while ((id = mover_trouble_due(mover, now_ms)) != 0) {
+        for (size_t i = 0; i < n; i++) {
+            if (segments[i].id == id && !cold_segment_active(mover->tiers->cold, id)) {
+                return i;
+            }
+        }
+        mover_trouble_forget(mover, id);
+    }
+    return n;
+}
+
+/* The best small gain among the segments below `id_end`. */
+static size_t small_gain_choose(const struct warm_segment *segments, size_t n, uint64_t id_end,
+                                const struct choice *choice)
+{
+    size_t best = n;
+    for (size_t i = 0; i < n && segments[i].id < id_end; i++) {
+        if (has_small_gain(&segments[i]) &&
+            (best == n || live_share(&segments[i]) < live_share(&segments[best])) &&
+            !segment_excluded(choice, segments[i].id)) {
+            best = i;
+        }
+    }
+    return best;
+}
+
+size_t mover_compact_next(struct mover *mover, const struct warm_segment *segments, size_t n)
+{
+    struct compact_thorough *thorough = &mover->compaction.thorough;
+    const struct choice choice = {.mover = mover, .now_ms = engine_now_ms(mover->tiers)};
+    active_end_if_dead(mover, segments, n);
+    size_t chosen = empty_choose(segments, n);
+    if (chosen < n && segments[chosen].id < thorough->id_end) {
+        return chosen;
+    }
+    /* Before all segments that later writes have made, so that these cannot prolong the work. */
+    const size_t asked = small_gain_choose(segments, n, thorough->id_end, &choice);
+    if (asked < n) {
+        return asked;
+    }
+    thorough->id_end = 0;
+    chosen = chosen < n ? chosen : damaged_choose(mover, segments, n, choice.now_ms);
+    chosen = chosen < n ? chosen : mover_compact_choose(segments, n, segment_excluded, &choice);
+    if (chosen < n) {
+        return chosen;
+    }
+    chosen = small_gain_choose(segments, n, UINT64_MAX, &choice);
+    return chosen < n && disk_is_short(mover) ? chosen : n;
+}

@@ -1,0 +1,92 @@
+/* Frees the space of a compacted segment, or of its tail: see compact.h. Mover thread.
+ *
+ * The row changes first. If the file then stays as it is, the next start deletes or shortens it. While a
+ * checkpoint is open, it may still read the segment: a later compaction frees the space then.
+ */
+#include "mover/private.h"
+
+/* Deletes the segment's row, unless it has live records. */
+static int row_remove(struct mover *mover, uint64_t id, bool *ret_dropped)
+{
+    struct warm_write *write = NULL;
+    struct warm_segment segment;
+    int error = warm_write_begin(mover->tiers->warm, &write);
+    if (error) {
+        return error;
+    }
+    error = warm_segment_get(write, id, &segment);
+    if (error == 0 && segment.live_bytes > 0) {
+        warm_write_abort(write);
+        *ret_dropped = false;
+        return 0;
+    }
+    if (error == 0) {
+        error = warm_segment_delete(write, id);
+    }
+    if (error) {
+        warm_write_abort(write);
+        return error;
+    }
+    error = warm_write_commit(write);
+    if (error == 0) {
+        mover_copies_forget(mover, id);
+        *ret_dropped = true;
+    }
+    return error;
+}
+
+int mover_segment_drop(struct mover *mover, uint64_t id, bool *ret_dropped)
+{
+    struct tiers *tiers = mover->tiers;
+    int error = 0;
+    pthread_mutex_lock(&tiers->export_mutex);
+    bool exported = atomic_load(&tiers->exports) != 0;
+    if (exported) {
+        *ret_dropped = true;
+    } else {
+        error = row_remove(mover, id, ret_dropped);
+    }
+    pthread_mutex_unlock(&tiers->export_mutex);
+    if (error == 0 && !exported && *ret_dropped) {
+        mover_cold_enter(mover);
+        cold_segment_delete(tiers->cold, id);
+        mover_cold_leave(mover);
+        engine_count(&tiers->counters.compacted_segments, 1);
+    }
+    return error;
+}
+
+static int row_shorten(struct mover *mover, uint64_t id, uint64_t bytes)
+{
+    struct warm_write *write = NULL;
+    int error = warm_write_begin(mover->tiers->warm, &write);
+    if (error) {
+        return error;
+    }
+    error = warm_segment_put(write, id, bytes);
+    if (error) {
+        warm_write_abort(write);
+        return error;
+    }
+    error = warm_write_commit(write);
+    if (error == 0) {
+        mover_copies_forget(mover, id);
+    }
+    return error;
+}
+
+int mover_tail_drop(struct mover *mover, uint64_t id, uint64_t offset)
+{
+    struct tiers *tiers = mover->tiers;
+    pthread_mutex_lock(&tiers->export_mutex);
+    bool exported = atomic_load(&tiers->exports) != 0;
+    int error = exported ? 0 : row_shorten(mover, id, offset);
+    pthread_mutex_unlock(&tiers->export_mutex);
+    if (error == 0 && !exported) {
+        mover_cold_enter(mover);
+        cold_segment_shorten(tiers->cold, id, offset);
+        mover_cold_leave(mover);
+        mover->compaction.tail_is_dropped = true;
+    }
+    return error;
+}

@@ -1,0 +1,266 @@
+/* See mover/merge.h.
+ *
+ * The hand of the major merge moves only while there is too much garbage, so that it meets twice that
+ * share. With a fifth of garbage, each overwritten byte makes it write two. Less garbage costs more writes.
+ * So the limit is low only while few writes come, or while the budget has no room.
+ *
+ * Failures: without space or memory the merges rest, and go on with smaller steps. Any other failure stops the
+ * engine.
+ */
+#include "warm/merge.h"
+#include "base/number.h"
+#include "mover/private.h"
+#include "warm/holes.h"
+
+#define RETRY_MS     1000
+#define HALVINGS_MAX 8
+
+/* Flushes of this many bytes in a millisecond keep the tier busy. */
+#define BUSY_BYTES_PER_MS 8
+#define BUSY_MS_MAX       3000
+#define CALM_MS           1000
+#define CALM_DIRTY_BYTES  (64u << 10)
+
+/* A list reads a block of each run. */
+#define RUNS_CALM   3
+#define RUNS_BUSY   12
+#define RUNS_BEHIND 32
+
+#define GARBAGE_BYTES_MIN (16u << 10)
+/* Filters may take this part of hot_bytes. */
+#define FILTERS_SHARE 8
+/* Merges that are behind may read this many bytes for each one of a flush. */
+#define CATCH_UP_FACTOR 6
+
+/* Free pages that stay, beside a share of the used ones. The next writes would need them again. */
+#define FREE_BYTES_CALM (8u << 20)
+#define FREE_BYTES_BUSY (128u << 20)
+/* Fewer stay on a disk that is short of space. */
+#define DISK_SHORT_BYTES (256u << 20)
+#define FREE_BYTES_SHORT (1u << 20)
+
+static uint64_t most(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static bool is_calm(struct mover *mover)
+{
+    struct mover_merges *merges = &mover->merges;
+    const uint64_t now_ms = engine_now_ms(mover->tiers);
+    const uint64_t flushed = atomic_load(&mover->tiers->counters.flushed_bytes);
+    merges->busy_until_ms = number_least(most(merges->busy_until_ms, now_ms) +
+                                             (flushed - merges->flushed_seen) / BUSY_BYTES_PER_MS,
+                                         now_ms + BUSY_MS_MAX);
+    merges->flushed_seen = flushed;
+    return merges->busy_until_ms <= now_ms + CALM_MS &&
+           dirty_bytes(mover->tiers->dirty) < CALM_DIRTY_BYTES;
+}
+
+uint64_t mover_garbage_tolerated(const struct warm_usage *usage)
+{
+    return most((usage->block_bytes - usage->garbage_bytes) / 32, GARBAGE_BYTES_MIN);
+}
+
+/* Whether flushes wait for space, and merges can make some. */
+static bool garbage_is_in_the_way(const struct mover *mover, const struct warm_usage *usage)
+{
+    const uint64_t spare = most((usage->map_bytes - usage->used_bytes) / 2, GARBAGE_BYTES_MIN);
+    return atomic_load(&mover->tiers->no_space) &&
+           usage->garbage_bytes > number_least(mover_garbage_tolerated(usage), spare);
+}
+
+/* If even the smallest step fails, the demotion of large values may still help. */
+bool mover_merge_goes_first(const struct mover *mover)
+{
+    struct warm_usage usage;
+    warm_usage(mover->tiers->warm, &usage);
+    return garbage_is_in_the_way(mover, &usage) &&
+           (mover->merges.halvings < HALVINGS_MAX || mover->merges.retry_ms == 0);
+}
+
+/* While it is busy, the tier may exceed its budget by an eighth. */
+static uint64_t garbage_max(struct mover *mover, const struct warm_usage *usage, bool calm)
+{
+    const uint64_t live = usage->block_bytes - usage->garbage_bytes;
+    const uint64_t budget = mover_warm_budget(mover), load = mover_warm_load(mover, usage);
+    const uint64_t tolerated = mover_garbage_tolerated(usage);
+    const uint64_t room = budget > load ? budget - load : 0;
+    return most(tolerated, calm ? number_least(live / 8, room)
+                                : number_least(live / 4, most(room + budget / 8, live / 8)));
+}
+
+/* `eighths` of the limits: 8, or more. */
+static bool major_is_due(struct mover *mover, const struct warm_usage *usage, bool calm,
+                         unsigned eighths)
+{
+    const uint64_t base_bytes = usage->block_bytes - usage->newer_bytes;
+    return garbage_is_in_the_way(mover, usage) ||
+           usage->garbage_bytes > garbage_max(mover, usage, calm) / 8 * eighths ||
+           usage->newer_bytes > most(base_bytes, GARBAGE_BYTES_MIN) / 8 * eighths ||
+           usage->filter_bytes > mover->tiers->budgets.hot_bytes / FILTERS_SHARE / 8 * eighths;
+}
+
+/* A step needs room for its pages beside the old ones. */
+static uint64_t step_bytes(const struct mover *mover, const struct warm_usage *usage)
+{
+    return number_least(WARM_MERGE_BYTES, (usage->map_bytes - usage->used_bytes) / 8) >>
+               mover->merges.halvings |
+           1;
+}
+
+/* Returns whether the step has succeeded. */
+static bool step_end(struct mover *mover, int error)
+{
+    struct mover_merges *merges = &mover->merges;
+    if (error == 0) {
+        merges->halvings -= merges->halvings > 0 && merges->retry_ms == 0;
+        merges->retry_ms = 0;
+        return true;
+    }
+    /* Without this, no commit might ever come. */
+    if (error == TIERS_NO_SPACE && !warm_is_pinned(mover->tiers->warm)) {
+        const int releasing = warm_pages_release(mover->tiers->warm);
+        error = releasing ? releasing : error;
+    }
+    if (error != TIERS_NO_SPACE && error != TIERS_NO_MEMORY && error != TIERS_BUSY) {
+        engine_fail(mover->tiers, error, "the runs of the warm tier could not be merged");
+    } else if (merges->halvings == 0) {
+        engine_event(mover->tiers, TIERS_EVENT_WARNING, "warm_paused",
+                     "the runs of the warm tier could not be merged: %s; nothing is lost",
+                     tiers_strerror(error));
+    }
+    if (merges->halvings == HALVINGS_MAX && mover_merge_all_status(mover) == TIERS_PENDING) {
+        merges->asked_error = error;
+        merges->rounds_asked = 0;
+    }
+    merges->halvings = (unsigned)number_least(merges->halvings + 2, HALVINGS_MAX);
+    merges->retry_ms = engine_now_ms(mover->tiers) + RETRY_MS;
+    return false;
+}
+
+static bool major_step(struct mover *mover, const struct warm_usage *usage)
+{
+    bool is_last = false;
+    const int error = warm_major_step(mover->tiers->warm, step_bytes(mover, usage), &is_last);
+    mover->merges.rounds_asked -= is_last && mover->merges.rounds_asked > 0;
+    return step_end(mover, error);
+}
+
+static void migration_tell(struct mover *mover, const struct warm_usage *usage)
+{
+    const bool is_migrating = usage->runs > 0 && usage->rows > 0;
+    if (is_migrating && !mover->merges.is_migrating) {
+        engine_event(mover->tiers, TIERS_EVENT_INFO, "warm_migration_begun",
+                     "%llu keys of the warm tier move to its present format, in the background",
+                     (unsigned long long)usage->rows);
+    } else if (!is_migrating && mover->merges.is_migrating) {
+        engine_event(mover->tiers, TIERS_EVENT_INFO, "warm_migration_ended",
+                     "all keys of the warm tier have its present format");
+    }
+    mover->merges.is_migrating = is_migrating;
+}
+
+/* Beside a snapshot that stays, every merge makes the file larger. Only those of new runs go on then. */
+static bool runs_step(struct mover *mover, const struct warm_usage *usage, bool calm)
+{
+    struct warm *warm = mover->tiers->warm;
+    const size_t runs_max = calm ? RUNS_CALM : RUNS_BUSY;
+    if (warm_filters_due(warm)) {
+        return step_end(mover, warm_filters_step(warm, WARM_MERGE_BYTES));
+    }
+    const bool is_major_due = mover->merges.is_migrating || mover->merges.rounds_asked > 0 ||
+                              warm_runs_due(warm) || major_is_due(mover, usage, calm, 8);
+    const bool is_minor_due = warm_minor_due(warm, runs_max);
+    const bool is_litter_due = warm_litter_due(warm);
+    if ((is_litter_due || is_major_due) && !warm_is_pinned(warm) &&
+        !(is_minor_due && usage->runs > RUNS_BUSY + 1 && mover->merges.steps++ % 2 == 0)) {
+        return is_litter_due ? step_end(mover, warm_litter_step(warm, step_bytes(mover, usage)))
+                             : major_step(mover, usage);
+    }
+    return is_minor_due &&
+           step_end(mover, warm_minor_step(warm, runs_max, step_bytes(mover, usage)));
+}
+
+static bool holes_are_due(struct mover *mover, const struct warm_usage *usage, bool calm)
+{
+    struct mover_merges *merges = &mover->merges;
+    struct warm *warm = mover->tiers->warm;
+    const uint64_t free_bytes = warm_free_bytes(warm);
+    merges->free_bytes_left = number_least(merges->free_bytes_left, free_bytes);
+    const uint64_t gain = free_bytes - merges->free_bytes_left;
+    return (merges->are_holes_asked && merges->rounds_asked == 0) ||
+           gain > (calm ? most(FREE_BYTES_CALM, usage->used_bytes / 8)
+                        : most(FREE_BYTES_BUSY, usage->used_bytes / 2)) ||
+           (gain > FREE_BYTES_SHORT && (warm_disk_free_bytes(warm) < DISK_SHORT_BYTES ||
+                                        atomic_load(&mover->tiers->no_space)));
+}
+
+static bool holes_step(struct mover *mover, const struct warm_usage *usage, bool calm)
+{
+    struct mover_merges *merges = &mover->merges;
+    struct warm *warm = mover->tiers->warm;
+    if (!merges->is_punching) {
+        if (!holes_are_due(mover, usage, calm) || warm_is_pinned(warm)) {
+            return false;
+        }
+        merges->holes_hand = 0;
+        merges->is_punching_asked = merges->rounds_asked == 0;
+    }
+    const int error = warm_holes_step(warm, &merges->holes_hand);
+    merges->is_punching = error == 0;
+    if (error == TIERS_CORRUPT || error == TIERS_IO) {
+        engine_fail(mover->tiers, error, "free pages of the warm tier could not be given back");
+    } else if (error) {
+        merges->free_bytes_left = warm_free_bytes(warm);
+        merges->are_holes_asked &= !merges->is_punching_asked;
+    }
+    return true;
+}
+
+bool mover_merge_step(struct mover *mover)
+{
+    struct warm_usage usage;
+    const bool calm = is_calm(mover);
+    warm_usage(mover->tiers->warm, &usage);
+    migration_tell(mover, &usage);
+    /* Punching that has begun, or was asked for, does not wait for the end of the merges. */
+    const bool punches = mover->merges.is_punching ||
+                         (mover->merges.are_holes_asked && mover->merges.rounds_asked == 0);
+    const bool merged =
+        engine_now_ms(mover->tiers) >= mover->merges.retry_ms && runs_step(mover, &usage, calm);
+    return atomic_load(&mover->tiers->stopped) == 0 &&
+           (((punches || !merged) && holes_step(mover, &usage, calm)) || merged);
+}
+
+void mover_merge_catch_up(struct mover *mover, uint64_t flush_bytes)
+{
+    struct warm *warm = mover->tiers->warm;
+    for (uint64_t bytes = 0; bytes <= CATCH_UP_FACTOR * flush_bytes &&
+                             engine_now_ms(mover->tiers) >= mover->merges.retry_ms;
+         bytes += WARM_MERGE_BYTES) {
+        struct warm_usage usage;
+        warm_usage(warm, &usage);
+        if (usage.runs > RUNS_BEHIND && warm_minor_due(warm, 0)) {
+            (void)step_end(mover, warm_minor_step(warm, 0, step_bytes(mover, &usage)));
+        } else if (major_is_due(mover, &usage, false, 10) && !warm_is_pinned(warm)) {
+            (void)major_step(mover, &usage);
+        } else {
+            return;
+        }
+    }
+}
+
+/* The hand may be anywhere in its first round. */
+void mover_merge_all(struct mover *mover)
+{
+    mover->merges.rounds_asked = 2;
+    mover->merges.are_holes_asked = true;
+    mover->merges.is_punching_asked = false;
+    mover->merges.asked_error = 0;
+}
+
+int mover_merge_all_status(const struct mover *mover)
+{
+    return mover->merges.are_holes_asked ? TIERS_PENDING : mover->merges.asked_error;
+}

@@ -1,0 +1,278 @@
+/* See owner.h. A mark is one line: MARK_MAGIC, and the number twice in hexadecimal. A damaged one counts as absent. */
+#include "owner.h"
+
+#include "base/error_text.h"
+#include "base/file.h"
+#include "cold/header.h"
+#include "record/record.h"
+#include "uring/uring.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+#define MARK_NAME  ".store"
+#define MARK_MAGIC "tiers-store 1"
+#define MARK_BYTES 64
+/* So many records in their places are proof enough. */
+#define MATCHES_ENOUGH 16384
+
+/* ---- Marks ---- */
+
+static int mark_open(const char *directory, int flags, char ret_path[PATH_MAX])
+{
+    return snprintf(ret_path, PATH_MAX, "%s/" MARK_NAME, directory) < PATH_MAX
+               ? file_open(AT_FDCWD, ret_path, flags, 0600)
+               : -1;
+}
+
+/* 0: there is none. */
+static uint64_t mark_read(const char *directory)
+{
+    char path[PATH_MAX], text[MARK_BYTES] = "";
+    uint64_t number, again;
+    const int fd = mark_open(directory, O_RDONLY, path);
+    if (fd < 0) {
+        return 0;
+    }
+    const bool read = file_read(fd, text, sizeof(text) - 1, 0) > 0 &&
+                      sscanf(text, MARK_MAGIC " %16" SCNx64 " %16" SCNx64, &number, &again) == 2;
+    close(fd);
+    return read && number == again ? number : 0;
+}
+
+static bool mark_write(const char *directory, uint64_t number)
+{
+    char path[PATH_MAX], text[MARK_BYTES];
+    const int n =
+        snprintf(text, sizeof(text), MARK_MAGIC " %016" PRIx64 " %016" PRIx64 "\n", number, number);
+    const int fd = mark_open(directory, O_WRONLY | O_CREAT | O_TRUNC, path);
+    return fd >= 0 &&
+           file_close(fd, file_write(fd, text, (size_t)n, 0) == 0 ? file_sync(fd) : -1) == 0 &&
+           file_parent_sync(path) == 0;
+}
+
+void owner_mark(const char *warm_dir, const char *cold_dir)
+{
+    uint64_t number = mark_read(warm_dir);
+    if (number == 0 && (getrandom(&number, sizeof(number), 0) != sizeof(number) ||
+                        !mark_write(warm_dir, number))) {
+        return;
+    }
+    if (mark_read(cold_dir) != number) {
+        (void)mark_write(cold_dir, number);
+    }
+}
+
+int owner_lock(const char *cold_dir, int *ret_lock_fd, char *error_text, size_t error_text_size)
+{
+    const int fd = file_open(AT_FDCWD, cold_dir, O_RDONLY | O_DIRECTORY, 0);
+    if (fd < 0) {
+        const int cause = errno;
+        error_text_print(error_text, error_text_size, "cannot open %s: %s", cold_dir,
+                         strerror(cause));
+        return uring_status(cause);
+    }
+    /* Other errors say that the file system does not lock directories. */
+    if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+        close(fd);
+        error_text_print(error_text, error_text_size, "another store uses %s", cold_dir);
+        return TIERS_LOCKED;
+    }
+    *ret_lock_fd = fd;
+    return 0;
+}
+
+/* ---- Records ---- */
+
+/* What the index says about the records of one segment. */
+struct tally {
+    uint64_t records;
+    uint64_t held;                 /* The index has the same version, in any place */
+    uint64_t placed, placed_bytes; /* It points to the record */
+    bool contradicted;             /* It points there for another value */
+    bool damaged;
+};
+
+static int record_compare(struct warm_read *read, const struct cold_item *record,
+                          struct tally *tally)
+{
+    struct warm_item item;
+    const int error = warm_get(read, record->space, record->key, record->key_len, &item);
+    tally->records++;
+    if (error != 0) {
+        return error == TIERS_NOT_FOUND ? 0 : error;
+    }
+    const bool same =
+        item.digest == record_digest(record->space, record->key, record->key_len, record->value,
+                                     record->value_len, &item.meta, &item.claims);
+    tally->held += same && item.meta.mod_revision == record->meta.mod_revision;
+    if (item.cold && item.location.segment == record->location.segment &&
+        item.location.offset == record->location.offset) {
+        tally->placed++;
+        tally->placed_bytes += record->location.bytes;
+        tally->contradicted |= !same;
+    }
+    return 0;
+}
+
+static int segment_compare(struct cold *cold, struct warm_read *read, uint64_t id,
+                           struct tally *ret_tally)
+{
+    struct cold_scan *scan = NULL;
+    struct tally tally = {0};
+    int error = cold_scan_open(cold, id, &scan);
+    while (error == 0 && tally.placed < MATCHES_ENOUGH && !tally.contradicted) {
+        struct cold_item record;
+        error = cold_scan_next(scan, &record);
+        tally.damaged |= error == TIERS_CORRUPT;
+        error = error == 0               ? record_compare(read, &record, &tally)
+                : error == TIERS_CORRUPT ? 0
+                                         : error;
+    }
+    cold_scan_close(scan);
+    *ret_tally = tally;
+    return error == TIERS_NOT_FOUND ? 0 : error;
+}
+
+/* The live records of the segment must be where the index expects them. Damage may hide some. */
+static int live_segment_judge(struct cold *cold, struct warm_read *read,
+                              const struct warm_segment *segment, bool *ret_is_own)
+{
+    struct tally tally;
+    const int error = segment_compare(cold, read, segment->id, &tally);
+    *ret_is_own = !tally.contradicted &&
+                  (tally.placed == MATCHES_ENOUGH || tally.placed_bytes == segment->live_bytes ||
+                   (tally.damaged && (tally.placed > 0 || tally.records == 0)));
+    /* cold_open names a segment that is missing, or of a later format. */
+    *ret_is_own |= error == TIERS_STALE || error == TIERS_VERSION;
+    return error == TIERS_STALE || error == TIERS_VERSION ? 0 : error;
+}
+
+/* For an index without cold values. Segments that it does not name must be what a crash leaves of one batch: copies
+ * of values that the index has. */
+static int leftovers_judge(struct cold *cold, struct warm_read *read,
+                           const struct warm_segment *segments, size_t n, bool is_marked,
+                           bool *ret_is_own)
+{
+    struct tally tally = {0};
+    int error = 0;
+    size_t i = 0;
+    for (uint64_t id = cold_segment_after(cold, 0); id != 0 && error == 0 && tally.records == 0;
+         id = cold_segment_after(cold, id)) {
+        while (i < n && segments[i].id < id) {
+            i++;
+        }
+        if (i == n || segments[i].id != id) {
+            error = segment_compare(cold, read, id, &tally);
+        }
+    }
+    *ret_is_own = tally.records == 0 ||
+                  (tally.held > 0 && !is_marked && cold_segments(cold) <= n + COLD_TOUCHED_MAX);
+    return error;
+}
+
+/* Replicas may begin with the same records. They differ most in their newest segments. */
+static int records_judge(struct warm *warm, struct cold *cold, const struct warm_segment *segments,
+                         size_t n, bool is_marked, bool *ret_is_own)
+{
+    struct warm_read *read = NULL;
+    int error = warm_read_open(warm, &read);
+    if (error != 0) {
+        return error;
+    }
+    size_t live = n;
+    while (live > 0 && segments[live - 1].live_bytes == 0) {
+        live--;
+    }
+    error = warm_read_begin(read);
+    if (error == 0) {
+        error = live > 0 ? live_segment_judge(cold, read, &segments[live - 1], ret_is_own)
+                         : leftovers_judge(cold, read, segments, n, is_marked, ret_is_own);
+        warm_read_end(read);
+    }
+    warm_read_close(read);
+    return error;
+}
+
+/* ---- An index that is an older copy ---- */
+
+/* A segment that cannot be read proves nothing. */
+static bool segment_is_ahead(struct cold *cold, uint64_t id, uint64_t revision)
+{
+    struct cold_scan *scan = NULL;
+    bool is_ahead = false;
+    int status = cold_scan_open(cold, id, &scan);
+    while (status == 0 && !is_ahead) {
+        struct cold_item record;
+        status = cold_scan_peek(scan, &record);
+        if (status == 0 && record.meta.mod_revision > revision) {
+            status = cold_scan_read(scan, &record);
+            is_ahead = status == 0;
+        }
+    }
+    cold_scan_close(scan);
+    return is_ahead;
+}
+
+/* Only values that the index has had go to the cold tier, so what a crash leaves is never ahead of it. Looks at the
+ * newest two segments, if anything would be deleted or cut. */
+static bool is_ahead(struct warm *warm, struct cold *cold, const struct warm_segment *segments,
+                     size_t n)
+{
+    struct tiers_position position;
+    uint64_t known_bytes = 0, newest = 0, before = 0;
+    for (size_t i = 0; i < n; i++) {
+        known_bytes += segments[i].bytes;
+    }
+    for (uint64_t id = n > 0 ? segments[n - 1].id - 1 : 0;
+         (id = cold_segment_after(cold, id)) != 0;) {
+        before = newest;
+        newest = id;
+    }
+    warm_position(warm, &position);
+    return cold_bytes(cold) != known_bytes && (segment_is_ahead(cold, newest, position.revision) ||
+                                               segment_is_ahead(cold, before, position.revision));
+}
+
+int owner_check(struct warm *warm, const char *warm_dir, const struct cold_options *cold,
+                const struct warm_segment *segments, size_t n, char *error_text,
+                size_t error_text_size)
+{
+    const uint64_t mark = mark_read(cold->directory);
+    bool is_own = mark != 0 && mark == mark_read(warm_dir);
+    struct cold_options options = *cold;
+    struct cold *found = NULL;
+    options.as_found = true;
+    int error = cold_open(&options, NULL, 0, 0, &found, error_text, error_text_size);
+    if (error != 0) {
+        return error;
+    }
+    error = is_own ? 0 : records_judge(warm, found, segments, n, mark != 0, &is_own);
+    if (error != 0) {
+        error_text_print(error_text, error_text_size, "cannot compare %s with its index: %s %s",
+                         cold->directory, tiers_strerror(error), cold_error_text(found));
+    } else if (!is_own) {
+        error_text_print(error_text, error_text_size,
+                         "%s belongs to another store: its segments do not match the index in %s. "
+                         "Nothing was changed; check the path and what is mounted there",
+                         cold->directory, warm_dir);
+        error = TIERS_CORRUPT;
+    } else if (is_ahead(warm, found, segments, n)) {
+        error_text_print(
+            error_text, error_text_size,
+            "%s has newer values than the index in %s, which is an older copy or a replica's. "
+            "Nothing was changed; use both directories from the same time",
+            cold->directory, warm_dir);
+        error = TIERS_CORRUPT;
+    }
+    cold_close(found);
+    return error;
+}

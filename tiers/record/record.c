@@ -1,0 +1,191 @@
+/* Records in memory. One allocation holds the part for the hot tier, the key, the value and the
+ * metadata.
+ *
+ * A record is complete before another thread sees it, and never changes afterwards. So readers need
+ * a reference, but no lock. The last release frees the record, on the thread that makes it.
+ *
+ * Fails only if out of memory. Any thread.
+ */
+#include "record/record.h"
+
+#include "base/bytes.h"
+#include "hot/entry.h"
+#include "record/record_hash.h"
+
+#include <assert.h>
+#include <malloc.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Space, key length, value length and five words of metadata, before the key. */
+#define DIGEST_HEADER_BYTES (1 + 2 + 4 + 5 * 8)
+#define DIGEST_CLAIMS_BYTES (4 * 8) /* Behind the key, if it has claims */
+
+/* Counting references does not change the content of a record. So the interface has `const`. */
+static struct tiers_record *mutable_record(const struct tiers_record *record)
+{
+    return (struct tiers_record *)(uintptr_t)record;
+}
+
+void tiers_record_retain(const struct tiers_record *record)
+{
+    record_retain(record);
+}
+
+void tiers_record_release(const struct tiers_record *record)
+{
+    uint32_t before =
+        atomic_fetch_sub_explicit(&mutable_record(record)->references, 1, memory_order_acq_rel);
+    assert(before > 0);
+    if (before == 1) {
+        free(hot_entry_of(record));
+    }
+}
+
+uint64_t record_key_hash(enum tiers_space space, const void *key, size_t key_len)
+{
+    return record_key_hash_inline(space, key, key_len);
+}
+
+static inline unsigned char *append_little_endian(unsigned char *to, uint64_t value, size_t n_bytes)
+{
+    little_endian_put(to, value, n_bytes);
+    return to + n_bytes;
+}
+
+/* Hashes the value, with the hash of everything else as seed. Each length comes before its bytes.
+ * The byte order is fixed, because different machines compare their sums. */
+uint64_t record_digest(enum tiers_space space, const void *key, size_t key_len, const void *value,
+                       size_t value_len, const struct tiers_meta *meta,
+                       const struct tiers_claims *claims)
+{
+    unsigned char header[DIGEST_HEADER_BYTES + TIERS_LONG_KEY_BYTES_MAX + DIGEST_CLAIMS_BYTES];
+    unsigned char *end = header;
+
+    assert(key_len <= TIERS_LONG_KEY_BYTES_MAX && value_len <= TIERS_VALUE_BYTES_MAX);
+    end = append_little_endian(end, (uint64_t)space, 1);
+    end = append_little_endian(end, key_len, 2);
+    end = append_little_endian(end, value_len, 4);
+    end = append_little_endian(end, meta->create_revision, 8);
+    end = append_little_endian(end, meta->mod_revision, 8);
+    end = append_little_endian(end, meta->version, 8);
+    end = append_little_endian(end, meta->flags, 8);
+    end = append_little_endian(end, meta->expires_ms, 8);
+    assert(end == header + DIGEST_HEADER_BYTES);
+    memcpy(end, key, key_len);
+    end += key_len;
+    if (record_claimed(claims)) {
+        end = append_little_endian(end, claims->lease, 8);
+        end = append_little_endian(end, claims->holder, 8);
+        end = append_little_endian(end, claims->lock_index, 8);
+        end = append_little_endian(end, claims->lock_token, 8);
+    }
+    uint64_t seed = XXH3_64bits(header, (size_t)(end - header));
+    return XXH3_64bits_withSeed(value_len > 0 ? value : "", value_len, seed);
+}
+
+/* The tail, writable while the record is being made. */
+static struct tiers_record_tail *mutable_tail(struct tiers_record *record)
+{
+    return (struct tiers_record_tail *)(uintptr_t)tiers_record_tail(record);
+}
+
+/* Makes a record with one reference and its key. The caller fills in the value and the claims; the
+ * rest is zero. */
+static struct tiers_record *record_allocate(enum tiers_space space, const void *key, size_t key_len,
+                                            size_t value_len, bool has_claims)
+{
+    assert(key_len > 0 && key_len <= TIERS_LONG_KEY_BYTES_MAX &&
+           value_len <= TIERS_VALUE_BYTES_MAX);
+    struct hot_entry *entry =
+        malloc(sizeof(*entry) + sizeof(struct tiers_record) + key_len + value_len +
+               _Alignof(struct tiers_record_tail) - 1 + sizeof(struct tiers_record_tail) +
+               (has_claims ? sizeof(struct tiers_claims) : 0));
+    if (entry == NULL) {
+        return NULL;
+    }
+    *entry = (struct hot_entry){.state = HOT_NEW};
+    struct tiers_record *record = mutable_record(hot_entry_record(entry));
+    memset(record, 0, sizeof(*record));
+    atomic_init(&record->references, 1);
+    record->value_len = (uint32_t)value_len;
+    record->key_len = (uint16_t)key_len;
+    record->space = (uint8_t)space;
+    record->has_claims = has_claims;
+    record->charge = (uint32_t)(malloc_usable_size(entry) + RECORD_ALLOCATION_OVERHEAD_BYTES);
+    memcpy(record->bytes, key, key_len);
+    *mutable_tail(record) = (struct tiers_record_tail){0};
+    return record;
+}
+
+struct tiers_record *record_blank_new(enum tiers_space space, const void *key, size_t key_len,
+                                      size_t value_len, const struct tiers_meta *meta,
+                                      const struct tiers_claims *claims, uint64_t digest,
+                                      void **ret_value)
+{
+    bool has_claims = record_claimed(claims);
+    struct tiers_record *record = record_allocate(space, key, key_len, value_len, has_claims);
+    if (record == NULL) {
+        return NULL;
+    }
+    struct tiers_record_tail *tail = mutable_tail(record);
+    *tail = (struct tiers_record_tail){.digest = digest, .meta = *meta};
+    if (has_claims) {
+        memcpy(tail + 1, claims, sizeof(*claims));
+    }
+    *ret_value = record->bytes + key_len;
+    return record;
+}
+
+struct tiers_record *record_new(enum tiers_space space, const void *key, size_t key_len,
+                                const void *value, size_t value_len, const struct tiers_meta *meta,
+                                const struct tiers_claims *claims)
+{
+    void *room = NULL;
+    uint64_t digest = record_digest(space, key, key_len, value, value_len, meta, claims);
+    struct tiers_record *record =
+        record_blank_new(space, key, key_len, value_len, meta, claims, digest, &room);
+    if (record != NULL && value_len > 0) {
+        memcpy(room, value, value_len);
+    }
+    return record;
+}
+
+struct tiers_record *record_tombstone_new(enum tiers_space space, const void *key, size_t key_len,
+                                          uint64_t revision)
+{
+    struct tiers_record *record = record_allocate(space, key, key_len, 0, false);
+    if (record == NULL) {
+        return NULL;
+    }
+    record->tombstone = true;
+    mutable_tail(record)->meta.mod_revision = revision;
+    return record;
+}
+
+struct tiers_record *record_note_add(struct tiers_record *record, const void *note, size_t n)
+{
+    struct hot_entry *old = hot_entry_of(record);
+    const size_t at = (size_t)((const char *)(tiers_record_tail(record) + 1) - (const char *)old) +
+                      (record->has_claims ? sizeof(struct tiers_claims) : 0);
+    struct hot_entry *entry = realloc(old, at + n);
+    if (entry == NULL) {
+        return record;
+    }
+    memcpy((char *)entry + at, note, n);
+    record = mutable_record(hot_entry_record(entry));
+    record->has_note_ = true;
+    record->charge = (uint32_t)(malloc_usable_size(entry) + RECORD_ALLOCATION_OVERHEAD_BYTES);
+    return record;
+}
+
+const struct tiers_record *tiers_record_make(const void *key, size_t key_len, const void *value,
+                                             size_t value_len, const struct tiers_meta *meta,
+                                             const struct tiers_claims *claims)
+{
+    bool valid =
+        key_len >= 1 && key_len <= TIERS_LONG_KEY_BYTES_MAX && value_len <= TIERS_VALUE_BYTES_MAX;
+    return valid ? record_new(TIERS_SPACE_USER, key, key_len, value, value_len, meta, claims)
+                 : NULL;
+}

@@ -1,0 +1,21 @@
+/* record_key_hash as inline code. */
+#ifndef TIERS_RECORD_RECORD_HASH_H
+#define TIERS_RECORD_RECORD_HASH_H
+
+#include "tiers/tiers.h"
+
+/* Keys are short: inlining the hash halves its time. */
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+_Static_assert(TIERS_SPACE_USER == 0, "what is hashed without a seed has seed 0");
+
+/* For user keys the compiler knows the seed, 0, and drops the work for it. */
+static inline uint64_t record_key_hash_inline(enum tiers_space space, const void *key,
+                                              size_t key_len)
+{
+    return space == TIERS_SPACE_USER ? XXH3_64bits(key, key_len)
+                                     : XXH3_64bits_withSeed(key, key_len, (XXH64_hash_t)space);
+}
+
+#endif

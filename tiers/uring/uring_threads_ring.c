@@ -1,0 +1,391 @@
+/* Rings whose operations are carried out by threads: see uring.h.
+ *
+ * The next start hands all noted operations to the threads (uring_threads.c). A thread that has
+ * carried one out puts it on the ring's list of done operations. If the list was empty, it wakes
+ * the owner, who takes the whole list at once.
+ *
+ * An owner that has to wait anyway carries out an operation itself, if no thread has begun it. So a
+ * single read or fsync needs no thread, and no owner ever waits for a thread that cannot be
+ * started. Reads that the page cache can answer are done at once too. If the owner has an event_fd,
+ * the kernel carries out direct reads by itself, without a thread (uring_aio.c).
+ *
+ * The results are those of pread, pwrite and fsync, which are the same as those of io_uring. A disk
+ * model or a test that delays an operation keeps its thread busy, as a real disk would.
+ */
+#include "uring/uring_private.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
+#include <sched.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <sys/uio.h>
+#include <time.h>
+#include <unistd.h>
+
+struct threads_ring {
+    struct uring common;
+    struct uring_threads *threads;
+    struct uring_op *noted; /* Noted, but not begun */
+    struct uring_op **noted_tail;
+    struct uring_op *taken; /* Done, but not reported yet; oldest first */
+    struct uring_op **taken_tail;
+    unsigned n_taken;
+    bool cache_refused; /* The system cannot read from the page cache only */
+    struct uring_aio *aio;
+    bool aio_tried; /* `aio` is set, or refused */
+
+    /* For any thread: */
+    _Atomic(struct uring_op *) done; /* The latest one first */
+    atomic_uint visitors;  /* Threads that still use the ring although their operation is done */
+    atomic_bool is_waited; /* The owner waits on `cond` */
+    pthread_mutex_t mutex;
+    pthread_cond_t cond;
+};
+
+static struct threads_ring *threads_ring(struct uring *ring)
+{
+    return (struct threads_ring *)ring;
+}
+
+/* ---- Operations, on any thread ---- */
+
+/* Whether only the disk decides when the operation is done. */
+static bool is_prompt(const struct uring_op *op)
+{
+    return op->gate == -1 && !op->timed;
+}
+
+static int carry_out(const struct uring_op *op)
+{
+    if (op->replaced) {
+        return op->result;
+    }
+    ssize_t result;
+    if (op->kind == URING_READ) {
+        result = pread(op->fd, op->buffer, op->n_bytes, (off_t)op->offset);
+    } else if (op->kind == URING_WRITE) {
+        result = pwrite(op->fd, op->buffer, op->n_bytes, (off_t)op->offset);
+    } else {
+        result = fsync(op->fd);
+    }
+    return result < 0 ? -errno : (int)result;
+}
+
+static void gate_await(int gate)
+{
+    struct pollfd waiting = {.fd = gate, .events = POLLIN};
+    while (poll(&waiting, 1, -1) != 1) {
+    }
+}
+
+static void delay_await(const struct uring_op *op)
+{
+    const struct timespec until = {.tv_sec = op->completes_at.tv_sec,
+                                   .tv_nsec = (long)op->completes_at.tv_nsec};
+    while (clock_nanosleep(CLOCK_MONOTONIC, TIMER_ABSTIME, &until, NULL) == EINTR) {
+    }
+}
+
+static void owner_wake(struct threads_ring *ring)
+{
+    if (!atomic_load(&ring->is_waited)) {
+        uring_wake_owner(&ring->common);
+        return;
+    }
+    pthread_mutex_lock(&ring->mutex);
+    pthread_cond_signal(&ring->cond);
+    pthread_mutex_unlock(&ring->mutex);
+}
+
+/* Puts the operation on the list of done ones. From then on the owner may free it, and may free the
+ * ring once it has no visitors. */
+static void give_back(struct uring_op *op, bool wake)
+{
+    struct threads_ring *ring = threads_ring(op->ring);
+    atomic_fetch_add(&ring->visitors, 1);
+    struct uring_op *before = atomic_load(&ring->done);
+    do {
+        op->next = before;
+    } while (!atomic_compare_exchange_weak(&ring->done, &before, op));
+    if (before == NULL && wake) {
+        owner_wake(ring);
+    }
+    atomic_fetch_sub(&ring->visitors, 1);
+}
+
+void uring_op_run(struct uring_op *op)
+{
+    if (op->gate != -1 && op->late) {
+        gate_await(op->gate);
+    }
+    op->result = carry_out(op);
+    if (op->gate != -1 && !op->late) {
+        gate_await(op->gate);
+    }
+    if (op->timed) {
+        delay_await(op);
+    }
+    give_back(op, true);
+}
+
+/* ---- The owner's side ---- */
+
+static void threads_prepare(struct uring *common, struct uring_op *op)
+{
+    struct threads_ring *ring = threads_ring(common);
+    op->next = NULL;
+    *ring->noted_tail = op;
+    ring->noted_tail = &op->next;
+}
+
+/* Reads from the page cache, if it has all the bytes. Any other read would have to wait. */
+static bool read_cached(struct threads_ring *ring, struct uring_op *op)
+{
+    if (ring->cache_refused) {
+        return false;
+    }
+    const struct iovec whole = {.iov_base = op->buffer, .iov_len = op->n_bytes};
+    ssize_t n = preadv2(op->fd, &whole, 1, (off_t)op->offset, RWF_NOWAIT);
+    if (n < 0 && (errno == EOPNOTSUPP || errno == ENOSYS || errno == EPERM)) {
+        ring->cache_refused = true;
+    }
+    if (n < 0 || (size_t)n < op->n_bytes) {
+        return false;
+    }
+    op->result = (int)n;
+    return true;
+}
+
+static bool is_direct(const struct uring_op *op)
+{
+    return (fcntl(op->fd, F_GETFL) & O_DIRECT) != 0;
+}
+
+static bool aio_open(struct threads_ring *ring)
+{
+    if (!ring->aio_tried && ring->common.event_fd != -1) {
+        ring->aio = uring_aio_new(ring->common.depth, ring->common.event_fd);
+    }
+    ring->aio_tried = true;
+    return ring->aio != NULL;
+}
+
+/* Operations on their way to whoever carries them out. */
+struct batch {
+    struct uring_op *first;
+    struct uring_op **tail;
+    unsigned n;
+};
+
+static void batch_add(struct batch *batch, struct uring_op *op)
+{
+    op->next = NULL;
+    *batch->tail = op;
+    batch->tail = &op->next;
+    batch->n++;
+}
+
+/* Without any thread, the owner carries the operations out. */
+static void threads_submit(struct threads_ring *ring, const struct batch *batch)
+{
+    if (batch->n > 0 && !uring_threads_submit(ring->threads, batch->first, batch->n)) {
+        for (struct uring_op *op = batch->first, *next; op != NULL; op = next) {
+            next = op->next;
+            uring_op_run(op);
+        }
+    }
+}
+
+/* Carries the operation out if that takes no time. Otherwise adds it to one of the batches. */
+static void sort_out(struct threads_ring *ring, struct uring_op *op, struct batch *for_threads,
+                     struct batch *for_aio)
+{
+    bool done = false, for_kernel = false;
+    if (is_prompt(op)) {
+        if (op->replaced) {
+            done = true;
+        } else if (op->kind == URING_READ && is_direct(op)) {
+            for_kernel = aio_open(ring);
+        } else if (op->kind == URING_READ) {
+            done = read_cached(ring, op);
+        }
+    }
+    if (done) {
+        give_back(op, true);
+    } else {
+        batch_add(for_kernel ? for_aio : for_threads, op);
+    }
+}
+
+static bool threads_start(struct uring *common)
+{
+    struct threads_ring *ring = threads_ring(common);
+    struct batch for_threads = {.tail = &for_threads.first}, for_aio = {.tail = &for_aio.first};
+    for (struct uring_op *op = ring->noted, *next; op != NULL; op = next) {
+        next = op->next;
+        sort_out(ring, op, &for_threads, &for_aio);
+    }
+    ring->noted = NULL;
+    ring->noted_tail = &ring->noted;
+    if (for_aio.n > 0) {
+        struct uring_op *refused = uring_aio_start(ring->aio, for_aio.first, for_aio.n);
+        for (struct uring_op *next; refused != NULL; refused = next) {
+            next = refused->next;
+            batch_add(&for_threads, refused);
+        }
+    }
+    threads_submit(ring, &for_threads);
+    return true;
+}
+
+static void aio_take(struct threads_ring *ring)
+{
+    struct batch for_threads = {.tail = &for_threads.first};
+    for (struct uring_op *op = uring_aio_take(ring->aio), *next; op != NULL; op = next) {
+        next = op->next;
+        if (op->result == -EAGAIN) {
+            batch_add(&for_threads, op);
+            continue;
+        }
+        op->next = NULL;
+        *ring->taken_tail = op;
+        ring->taken_tail = &op->next;
+        ring->n_taken++;
+    }
+    threads_submit(ring, &for_threads);
+}
+
+static unsigned threads_ready(struct uring *common)
+{
+    struct threads_ring *ring = threads_ring(common);
+    struct uring_op *op = atomic_exchange(&ring->done, NULL);
+    struct uring_op *oldest = NULL;
+    struct uring_op **end = op == NULL ? ring->taken_tail : &op->next;
+    while (op != NULL) {
+        struct uring_op *before = op->next;
+        op->next = oldest;
+        oldest = op;
+        op = before;
+        ring->n_taken++;
+    }
+    *ring->taken_tail = oldest;
+    ring->taken_tail = end;
+    if (ring->n_taken < URING_REAP_MAX) {
+        aio_take(ring);
+    }
+    return ring->n_taken;
+}
+
+static struct uring_op *threads_take(struct uring *common)
+{
+    struct threads_ring *ring = threads_ring(common);
+    struct uring_op *op = ring->taken;
+    assert(op != NULL);
+    ring->taken = op->next;
+    if (ring->taken == NULL) {
+        ring->taken_tail = &ring->taken;
+    }
+    ring->n_taken--;
+    return op;
+}
+
+/* Takes the first noted operation, if the owner may carry it out itself. */
+static struct uring_op *noted_take(struct threads_ring *ring)
+{
+    struct uring_op *op = ring->noted;
+    if (op == NULL || !is_prompt(op)) {
+        return NULL;
+    }
+    ring->noted = op->next;
+    if (ring->noted == NULL) {
+        ring->noted_tail = &ring->noted;
+    }
+    return op;
+}
+
+/* Waits while both threads and the kernel may complete something. Both tell the event_fd. */
+static void event_await(struct uring *common)
+{
+    struct pollfd waiting = {.fd = common->event_fd, .events = POLLIN};
+    eventfd_t count;
+    while (threads_ready(common) == 0) {
+        if (poll(&waiting, 1, -1) == 1) {
+            (void)eventfd_read(common->event_fd, &count);
+        }
+    }
+    uring_wake_owner(common); /* Others may have told it something, too */
+}
+
+static int threads_wait(struct uring *common)
+{
+    struct threads_ring *ring = threads_ring(common);
+    if (threads_ready(common) > 0) {
+        return 0;
+    }
+    struct uring_op *own = noted_take(ring);
+    (void)threads_start(common);
+    if (own == NULL) {
+        own = uring_threads_take_back(ring->threads, common);
+    }
+    if (own != NULL) {
+        own->result = carry_out(own);
+        give_back(own, false);
+        return 0;
+    }
+    if (uring_aio_is_busy(ring->aio)) {
+        event_await(common);
+        return 0;
+    }
+    pthread_mutex_lock(&ring->mutex);
+    atomic_store(&ring->is_waited, true);
+    while (atomic_load(&ring->done) == NULL) {
+        pthread_cond_wait(&ring->cond, &ring->mutex);
+    }
+    atomic_store(&ring->is_waited, false);
+    pthread_mutex_unlock(&ring->mutex);
+    return 0;
+}
+
+static void threads_close(struct uring *common)
+{
+    struct threads_ring *ring = threads_ring(common);
+    assert(common->under_way == 0);
+    /* The last visitors are about to leave. */
+    while (atomic_load(&ring->visitors) > 0) {
+        sched_yield();
+    }
+    uring_aio_free(ring->aio);
+    pthread_cond_destroy(&ring->cond);
+    pthread_mutex_destroy(&ring->mutex);
+    free(ring);
+}
+
+static const struct uring_backend backend = {.prepare = threads_prepare,
+                                             .start = threads_start,
+                                             .ready = threads_ready,
+                                             .take = threads_take,
+                                             .wait = threads_wait,
+                                             .close = threads_close};
+
+int uring_threads_open(struct uring_threads *threads, const struct uring *common,
+                       const char *reason, struct uring **ret_ring)
+{
+    struct threads_ring *ring = calloc(1, sizeof(*ring));
+    if (ring == NULL) {
+        return -ENOMEM;
+    }
+    ring->common = *common;
+    ring->common.backend = &backend;
+    ring->threads = threads;
+    ring->noted_tail = &ring->noted;
+    ring->taken_tail = &ring->taken;
+    pthread_mutex_init(&ring->mutex, NULL);
+    pthread_cond_init(&ring->cond, NULL);
+    uring_threads_explain(threads, reason);
+    *ret_ring = &ring->common;
+    return 0;
+}

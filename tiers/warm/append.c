@@ -1,0 +1,78 @@
+/* See warm/append.h. */
+#include "warm/append.h"
+
+#include "base/bytes.h"
+#include "warm/find.h"
+#include "warm/private.h"
+#include "warm/scrub.h"
+
+void warm_sum_add(struct warm_write *write, enum warm_tree tree, const MDB_val *key, uint64_t part)
+{
+    write->view.runs->totals.sum += part;
+    if (write->view.warm->scrub != NULL &&
+        warm_scrub_passed(write->view.warm->scrub, &write->view, tree, key)) {
+        write->passed_sum += part;
+    }
+}
+
+int warm_row_delete(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
+                    uint64_t part)
+{
+    warm_sum_add(write, tree, key, -part);
+    const int rc = warm_table_delete(&write->view, tree, key);
+    return rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_write_error(write, rc);
+}
+
+void warm_appender_begin(struct warm_appender *appender, struct warm_run *run)
+{
+    appender->run = run;
+    warm_builder_begin(&appender->builder, run->id);
+}
+
+int warm_append_end(struct warm_write *write, struct warm_appender *appender)
+{
+    struct warm_builder *builder = &appender->builder;
+    if (builder->directory_bytes == 0) {
+        return 0;
+    }
+    const MDB_val name = warm_val(builder->name.bytes, builder->name.len);
+    MDB_val data = {.mv_size = warm_builder_size(builder)};
+    const int rc = warm_table_reserve(&write->view, WARM_TREE_BLOCKS, &name, &data);
+    if (rc == 0) {
+        write->changed_bytes += WARM_BLOCK_BYTES_MAX;
+        warm_sum_add(write, WARM_TREE_BLOCKS, &name, warm_builder_end(builder, data.mv_data));
+    }
+    return warm_write_error(write, rc);
+}
+
+int warm_append(struct warm_write *write, struct warm_appender *appender,
+                const struct warm_entry *entry)
+{
+    int error = 0;
+    while (error == 0 && !warm_builder_add(&appender->builder, entry)) {
+        error = warm_append_end(write, appender);
+    }
+    appender->run->entries++;
+    appender->run->weight += warm_entry_weight(entry);
+    return error;
+}
+
+int warm_append_value(struct warm_write *write, struct warm_entry *entry, unsigned char room[8],
+                      void **ret_item)
+{
+    const uint64_t id = ++write->view.runs->totals.next_value;
+    MDB_val row = {.mv_size = WARM_VALUE_HEAD_BYTES + entry->key.mv_size + entry->item.mv_size};
+    warm_segment_key(id, room);
+    entry->item = warm_val(room, WARM_VALUE_KEY_BYTES);
+    entry->is_elsewhere = true;
+    const int rc = warm_table_reserve(&write->view, WARM_TREE_VALUES, &entry->item, &row);
+    if (rc != 0) {
+        return warm_write_error(write, rc);
+    }
+    unsigned char *out = row.mv_data;
+    little_endian_put(out, entry->key.mv_size, WARM_VALUE_HEAD_BYTES);
+    *ret_item = mempcpy(out + WARM_VALUE_HEAD_BYTES, entry->key.mv_data, entry->key.mv_size);
+    write->changed_bytes += row.mv_size;
+    warm_sum_add(write, WARM_TREE_VALUES, &entry->item, id);
+    return 0;
+}

@@ -1,0 +1,229 @@
+/* See warm/block.h. */
+#include "warm/block.h"
+
+#include "base/bytes.h"
+#include "base/key.h"
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+enum { ITEM_CHECKS_AT = 8, DIRECTORY_BYTES_AT = 12, HEADER_BYTES = 14 };
+enum { IS_ELSEWHERE = 1, IS_FIRST = 2, FLAG_BITS = 2 };
+
+#define VARINTS_BYTES_MAX 6
+
+_Static_assert(HEADER_BYTES + VARINTS_BYTES_MAX + WARM_NAME_BYTES_MAX + WARM_BLOCK_ITEM_BYTES_MAX <=
+                   WARM_BLOCK_BYTES_MAX,
+               "any entry fits into an empty block");
+
+static uint64_t block_check(const MDB_val *name, const unsigned char *block, size_t size,
+                            size_t directory_bytes)
+{
+    return XXH3_64bits_withSeed(block + ITEM_CHECKS_AT,
+                                HEADER_BYTES - ITEM_CHECKS_AT + directory_bytes,
+                                XXH3_64bits(name->mv_data, name->mv_size) + size);
+}
+
+/* ---- Reading ---- */
+
+int warm_block_open(const MDB_val *name, const MDB_val *data, struct warm_block *ret_block)
+{
+    const unsigned char *in = data->mv_data;
+    const size_t size = data->mv_size;
+    const size_t n = size > HEADER_BYTES && size <= WARM_BLOCK_BYTES_MAX
+                         ? little_endian_get(in + DIRECTORY_BYTES_AT, 2)
+                         : 0;
+    if (n == 0 || n > size - HEADER_BYTES ||
+        little_endian_get(in, 8) != block_check(name, in, size, n)) {
+        return TIERS_CORRUPT;
+    }
+    *ret_block = (struct warm_block){.check = little_endian_get(in, 8),
+                                     .at = in + HEADER_BYTES,
+                                     .directory_end = in + HEADER_BYTES + n,
+                                     .item = in + HEADER_BYTES + n,
+                                     .end = in + size};
+    return 0;
+}
+
+/* Beyond the end it returns more than any length. */
+static inline size_t length_get(const unsigned char **at, const unsigned char *end)
+{
+    if (*at < end && **at < 0x80) {
+        return *(*at)++;
+    }
+    if (end - *at < 2) {
+        return UINT32_MAX;
+    }
+    *at += 2;
+    return ((*at)[-2] & 0x7fu) | (size_t)(*at)[-1] << 7;
+}
+
+/* An entry as the directory has it. */
+struct line {
+    size_t shared;
+    const unsigned char *rest;
+    size_t rest_len;
+    const unsigned char *item;
+    size_t flagged_len;
+};
+
+static inline bool line_get(struct warm_block *block, struct line *line)
+{
+    line->shared = length_get(&block->at, block->directory_end);
+    line->rest_len = length_get(&block->at, block->directory_end);
+    line->rest = block->at;
+    if (line->rest_len > (size_t)(block->directory_end - block->at)) {
+        return false;
+    }
+    block->at += line->rest_len;
+    line->flagged_len = length_get(&block->at, block->directory_end);
+    const size_t item_len = line->flagged_len >> FLAG_BITS;
+    if ((line->flagged_len & IS_ELSEWHERE) != 0) {
+        line->item = block->at;
+        if (item_len > (size_t)(block->directory_end - block->at)) {
+            return false;
+        }
+        block->at += item_len;
+        return true;
+    }
+    line->item = block->item;
+    if (item_len > (size_t)(block->end - block->item)) {
+        return false;
+    }
+    block->item += item_len;
+    return true;
+}
+
+static inline struct warm_entry entry_of(const struct line *line, MDB_val key)
+{
+    return (struct warm_entry){.key = key,
+                               .item = warm_val(line->item, line->flagged_len >> FLAG_BITS),
+                               .is_elsewhere = (line->flagged_len & IS_ELSEWHERE) != 0,
+                               .is_first = (line->flagged_len & IS_FIRST) != 0};
+}
+
+int warm_block_next(struct warm_block *block, struct warm_name *name, struct warm_entry *ret_entry)
+{
+    struct line line;
+    if (!line_get(block, &line) || line.shared + line.rest_len < 2 ||
+        line.shared + line.rest_len >= WARM_NAME_BYTES_MAX) {
+        return TIERS_CORRUPT;
+    }
+    memcpy(name->bytes + 1 + line.shared, line.rest, line.rest_len);
+    name->len = 1 + line.shared + line.rest_len;
+    *ret_entry = entry_of(&line, warm_name_key(name));
+    return 0;
+}
+
+/* It puts no key together. The entry before is below the key, and has `matched` bytes of it. An entry that
+ * shares more with that one is below the key, too; one that shares less is above it. */
+int warm_block_find(struct warm_block *block, const MDB_val *key, struct warm_entry *ret_entry)
+{
+    const unsigned char *wanted = key->mv_data;
+    size_t matched = 0;
+    while (!warm_block_is_at_end(block)) {
+        struct line line;
+        if (!line_get(block, &line)) {
+            return TIERS_CORRUPT;
+        }
+        if (line.shared > matched) {
+            continue;
+        }
+        if (line.shared < matched) {
+            break;
+        }
+        const size_t left = key->mv_size - matched;
+        const size_t n =
+            key_shared(line.rest, wanted + matched, left < line.rest_len ? left : line.rest_len);
+        if (n == left && n == line.rest_len) {
+            *ret_entry = entry_of(&line, *key);
+            return 0;
+        }
+        if (n == left || (n < line.rest_len && line.rest[n] > wanted[matched + n])) {
+            break;
+        }
+        matched += n;
+    }
+    return TIERS_NOT_FOUND;
+}
+
+/* ---- Making ---- */
+
+void warm_builder_begin(struct warm_builder *builder, uint8_t run)
+{
+    builder->name.bytes[0] = run;
+    builder->name.len = 1;
+    builder->item_checks = 0;
+    builder->directory_bytes = 0;
+    builder->item_bytes = 0;
+}
+
+static inline unsigned char *length_put(unsigned char *out, size_t length)
+{
+    if (length >= 0x80) {
+        *out++ = (unsigned char)(length | 0x80);
+        length >>= 7;
+    }
+    *out++ = (unsigned char)length;
+    return out;
+}
+
+size_t warm_builder_size(const struct warm_builder *builder)
+{
+    return HEADER_BYTES + builder->directory_bytes + builder->item_bytes;
+}
+
+/* A long name lies before its block (warm/long_keys.h). Both share a page while that leaves most of it. */
+static size_t size_max(size_t name_len)
+{
+    return warm_key_is_long(name_len) && name_len <= WARM_BLOCK_BYTES_MAX / 4
+               ? WARM_BLOCK_BYTES_MAX - WARM_NUMBER_ROW_BYTES - name_len
+               : WARM_BLOCK_BYTES_MAX;
+}
+
+bool warm_builder_add(struct warm_builder *builder, const struct warm_entry *entry)
+{
+    struct warm_name *name = &builder->name;
+    const unsigned char *key = entry->key.mv_data;
+    const size_t key_len = entry->key.mv_size, item_len = entry->item.mv_size;
+    const size_t shared =
+        key_shared(name->bytes + 1, key, key_len < name->len ? key_len : name->len - 1);
+    const size_t rest_len = key_len - shared;
+    if (builder->directory_bytes > 0 &&
+        warm_builder_size(builder) + VARINTS_BYTES_MAX + rest_len + item_len >
+            size_max(1 + key_len)) {
+        return false;
+    }
+    unsigned char *out = builder->directory + builder->directory_bytes;
+    out = mempcpy(length_put(length_put(out, shared), rest_len), key + shared, rest_len);
+    out = length_put(out, item_len << FLAG_BITS | (entry->is_first ? IS_FIRST : 0u) |
+                              (entry->is_elsewhere ? IS_ELSEWHERE : 0u));
+    if (entry->is_elsewhere) {
+        out = mempcpy(out, entry->item.mv_data, item_len);
+    }
+    builder->directory_bytes = (size_t)(out - builder->directory);
+    memcpy(name->bytes + 1 + shared, key + shared, rest_len);
+    name->len = 1 + key_len;
+    if (item_len > 0 && !entry->is_elsewhere) {
+        const unsigned char *item = entry->item.mv_data;
+        memcpy(builder->items + builder->item_bytes, item, item_len);
+        builder->item_bytes += item_len;
+        builder->item_checks += item_len > 4 ? (uint32_t)little_endian_get(item + 1, 4) : 0;
+    }
+    return true;
+}
+
+uint64_t warm_builder_end(struct warm_builder *builder, void *ret_bytes)
+{
+    unsigned char *out = ret_bytes;
+    little_endian_put(out + ITEM_CHECKS_AT, builder->item_checks, 4);
+    little_endian_put(out + DIRECTORY_BYTES_AT, builder->directory_bytes, 2);
+    memcpy(mempcpy(out + HEADER_BYTES, builder->directory, builder->directory_bytes),
+           builder->items, builder->item_bytes);
+    const MDB_val name = {.mv_size = builder->name.len, .mv_data = builder->name.bytes};
+    const uint64_t check =
+        block_check(&name, out, warm_builder_size(builder), builder->directory_bytes);
+    little_endian_put(out, check, 8);
+    warm_builder_begin(builder, builder->name.bytes[0]);
+    return check;
+}

@@ -1,0 +1,103 @@
+/* See warm/find.h. */
+#include "warm/find.h"
+
+#include "base/bytes.h"
+#include "warm/item.h"
+#include "warm/leaves.h"
+#include "warm/private.h"
+
+int warm_find_block(struct warm_view *view, bool behind, MDB_val *name, MDB_val *ret_data)
+{
+    const unsigned char run = *(const unsigned char *)name->mv_data;
+    const int rc = warm_table_seek(view, WARM_TREE_BLOCKS, behind, name, ret_data);
+    if (rc != 0) {
+        return warm_error(rc);
+    }
+    return *(const unsigned char *)name->mv_data == run ? 0 : TIERS_NOT_FOUND;
+}
+
+void *warm_find_page(struct warm_view *view, struct warm_name *name)
+{
+    const MDB_val key = warm_name_key(name);
+    const uint64_t selected = warm_runs_select(view->runs, &key);
+    MDB_val block_name = warm_val(name->bytes, name->len), data;
+    if (selected == 0) {
+        return NULL;
+    }
+    name->bytes[0] = view->runs->runs[63 - __builtin_clzll(selected)].id;
+    return warm_find_block(view, false, &block_name, &data) == 0
+               ? (char *)data.mv_data - (uintptr_t)data.mv_data % view->warm->page_bytes
+               : NULL;
+}
+
+static int run_find(struct warm_view *view, const struct warm_name *name,
+                    struct warm_entry *ret_entry)
+{
+    const MDB_val key = warm_name_key(name);
+    MDB_val block_name = warm_val(name->bytes, name->len);
+    MDB_val data;
+    struct warm_block block;
+    int error = warm_find_block(view, false, &block_name, &data);
+    if (error) {
+        return error;
+    }
+    if (view->leaves != NULL) {
+        leaves_use(view->leaves, view->runs->transaction, &data);
+    }
+    error = warm_block_open(&block_name, &data, &block);
+    return error ? error : warm_block_find(&block, &key, ret_entry);
+}
+
+int warm_find_entry(struct warm_view *view, struct warm_name *name, struct warm_entry *ret_entry)
+{
+    const struct warm_runs *runs = view->runs;
+    const MDB_val key = warm_name_key(name);
+    const uint64_t selected = warm_runs_select(runs, &key);
+    int error = TIERS_NOT_FOUND;
+    for (size_t i = runs->n; i-- > 0 && error == TIERS_NOT_FOUND;) {
+        if ((selected >> i & 1) != 0) {
+            name->bytes[0] = runs->runs[i].id;
+            error = run_find(view, name, ret_entry);
+        }
+    }
+    if (error != TIERS_NOT_FOUND || runs->totals.rows == 0) {
+        return error;
+    }
+    const MDB_val plain = warm_key_plain(&key);
+    *ret_entry = (struct warm_entry){.key = key, .is_row = true};
+    return warm_error(
+        warm_table_get(view, (enum warm_tree)warm_key_space(&key), &plain, &ret_entry->item));
+}
+
+int warm_value_row_decode(const MDB_val *row, struct warm_entry *ret_entry)
+{
+    const unsigned char *in = row->mv_data;
+    const size_t n =
+        row->mv_size > WARM_VALUE_HEAD_BYTES ? little_endian_get(in, WARM_VALUE_HEAD_BYTES) : 0;
+    if (n < 2 || n >= WARM_NAME_BYTES_MAX || WARM_VALUE_HEAD_BYTES + n >= row->mv_size) {
+        return TIERS_CORRUPT;
+    }
+    in += WARM_VALUE_HEAD_BYTES;
+    *ret_entry = (struct warm_entry){
+        .key = warm_val(in, n), .item = warm_val(in + n, row->mv_size - WARM_VALUE_HEAD_BYTES - n)};
+    return 0;
+}
+
+int warm_find_item(struct warm_view *view, const struct warm_entry *entry,
+                   struct warm_item *ret_item)
+{
+    const MDB_val key = warm_key_plain(&entry->key);
+    if (!entry->is_elsewhere) {
+        return entry->item.mv_size == 0 && !entry->is_row
+                   ? TIERS_NOT_FOUND
+                   : warm_item_decode(&key, &entry->item, ret_item);
+    }
+    MDB_val row;
+    struct warm_entry large;
+    const int rc = warm_table_get(view, WARM_TREE_VALUES, &entry->item, &row);
+    if (rc != 0) {
+        return rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
+    }
+    const int error = warm_value_row_decode(&row, &large);
+    return error ? error : warm_item_decode(&key, &large.item, ret_item);
+}

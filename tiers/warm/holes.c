@@ -1,0 +1,130 @@
+/* See warm/holes.h.
+ *
+ * LMDB's tree of free pages has a row for each transaction, with the pages that it has freed. This takes
+ * exactly the rows that LMDB's next transaction could use: those before the last commit and before every
+ * snapshot. So neither a reader nor one of the two meta pages leads into a hole. */
+#include "warm/holes.h"
+
+#include "base/file.h"
+#include "warm/layout.h"
+#include "warm/private.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+
+#define FREE_TREE 0
+/* Demotion holds a snapshot for each batch that is under way. */
+#define PINNED_COMMITS 8
+/* A step looks at this many pages, and makes at most this many holes. */
+#define STEP_PAGES (1u << 16)
+#define STEP_HOLES 512
+
+/* A line of LMDB's table of readers ends with the transaction, if there is one. */
+static int reader_see(const char *line, void *context)
+{
+    size_t *oldest = context;
+    const char *last = strrchr(line, ' ');
+    char *end = NULL;
+    const size_t transaction = last != NULL ? strtoull(last + 1, &end, 10) : 0;
+    if (last != NULL && end > last + 1 && transaction < *oldest) {
+        *oldest = transaction;
+    }
+    return 0;
+}
+
+static size_t snapshot_oldest(struct warm *warm)
+{
+    size_t oldest = warm->runs->transaction;
+    return mdb_reader_list(warm->env, reader_see, &oldest) >= 0 ? oldest : 0;
+}
+
+bool warm_is_pinned(struct warm *warm)
+{
+    return snapshot_oldest(warm) + PINNED_COMMITS < warm->runs->transaction;
+}
+
+/* The row has their number, then the pages in descending order. */
+static int pages_mark(const MDB_val *row, uint64_t first, uint64_t end, bool *is_free)
+{
+    const uint64_t n = row->mv_size >= 8 ? number_get(row->mv_data, 0, 8) : 0;
+    if (n >= row->mv_size / 8) {
+        return MDB_CORRUPTED;
+    }
+    for (uint64_t i = 1, below = end; i <= n; i++) {
+        const uint64_t page = number_get(row->mv_data, 8 * i, 8);
+        if (page < 2 || page >= below) {
+            return MDB_CORRUPTED;
+        }
+        if (page - first < STEP_PAGES) {
+            is_free[page - first] = true;
+        }
+        below = page;
+    }
+    return 0;
+}
+
+/* Sets is_free[i] for the page first + i. The file has `end` pages. */
+static int free_pages_find(struct warm *warm, uint64_t first, uint64_t end, bool *is_free)
+{
+    const size_t oldest = snapshot_oldest(warm);
+    MDB_txn *txn = NULL;
+    MDB_cursor *cursor = NULL;
+    MDB_val key, row;
+    int rc = mdb_txn_begin(warm->env, NULL, MDB_RDONLY, &txn);
+    if (rc != 0) {
+        return warm_error(rc);
+    }
+    rc = mdb_cursor_open(txn, FREE_TREE, &cursor);
+    while (rc == 0 && (rc = mdb_cursor_get(cursor, &key, &row, MDB_NEXT)) == 0 &&
+           key.mv_size == 8 && number_get(key.mv_data, 0, 8) < oldest) {
+        rc = pages_mark(&row, first, end, is_free);
+    }
+    mdb_cursor_close(cursor);
+    mdb_txn_abort(txn);
+    return rc == MDB_NOTFOUND ? 0 : warm_error(rc);
+}
+
+static int holes_punch(struct warm *warm, const bool *is_free, uint64_t *hand)
+{
+    mdb_filehandle_t fd;
+    int cause = mdb_env_get_fd(warm->env, &fd);
+    size_t at = 0;
+    for (unsigned holes = 0; at < STEP_PAGES && holes < STEP_HOLES && cause == 0;) {
+        size_t n = 0;
+        while (at + n < STEP_PAGES && is_free[at + n]) {
+            n++;
+        }
+        if (n > 0 && file_allocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
+                                   (*hand + at) * warm->page_bytes, n * warm->page_bytes) != 0) {
+            cause = errno;
+        }
+        holes += n > 0;
+        at += n > 0 ? n : 1;
+    }
+    *hand += at;
+    return cause == EOPNOTSUPP ? TIERS_NOT_FOUND : warm_error(cause);
+}
+
+int warm_pages_release(struct warm *warm)
+{
+    struct warm_write *write = NULL;
+    int error = warm_transaction_begin(warm, &write);
+    error = error ? error : warm_write_commit(write);
+    return error == TIERS_NO_SPACE ? 0 : error;
+}
+
+int warm_holes_step(struct warm *warm, uint64_t *hand)
+{
+    struct warm_usage usage;
+    int error = *hand == 0 ? warm_pages_release(warm) : 0;
+    warm_usage(warm, &usage);
+    const uint64_t end = usage.file_bytes / warm->page_bytes;
+    bool *is_free = calloc(STEP_PAGES, sizeof(*is_free));
+    if (error == 0) {
+        error = is_free != NULL ? free_pages_find(warm, *hand, end, is_free) : TIERS_NO_MEMORY;
+    }
+    error = error ? error : holes_punch(warm, is_free, hand);
+    free(is_free);
+    return error == 0 && *hand >= end ? TIERS_NOT_FOUND : error;
+}

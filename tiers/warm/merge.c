@@ -1,0 +1,238 @@
+/* Chooses what a step merges: see warm/merge.h. */
+#include "warm/merge.h"
+
+#include "warm/filter.h"
+#include "warm/merge_range.h"
+#include "warm/private.h"
+#include "warm/source.h"
+
+/* A run is merged once the newer ones are this many times its size. So an entry is written once more each
+ * time that the size of its run grows fourfold. */
+#define NEWER_FACTOR 3
+#define GROUP_MIN    (NEWER_FACTOR + 1)
+/* Smaller runs count as this much: a merge of them costs no more than its commit. */
+#define WEIGHT_MIN (64u << 10)
+/* With this many runs any group will do. */
+#define RUNS_CROWDED 32
+
+static int range_step(struct warm_write *write, struct warm_range *range)
+{
+    const int error = warm_merge_range(write, range);
+    if (error) {
+        warm_write_abort(write);
+        return error;
+    }
+    return warm_write_commit(write);
+}
+
+/* ---- Minor merges ---- */
+
+/* The place behind the newest run that is being merged, or behind the base. */
+static size_t merged_end(const struct warm_runs *runs)
+{
+    size_t end = runs->n;
+    while (end > 1 && runs->runs[end - 1].into == 0) {
+        end--;
+    }
+    return end;
+}
+
+/* The place of the oldest run of a new merge; 0: none is due. Runs that come during a long merge get
+ * their own, which goes first. */
+static size_t group_find(const struct warm_runs *runs, size_t runs_max)
+{
+    const size_t least = merged_end(runs);
+    uint64_t newer = 0;
+    size_t first = 0;
+    if (runs->n <= runs_max || runs->n == WARM_RUNS_MAX) {
+        return 0;
+    }
+    for (size_t i = runs->n; i-- > least;) {
+        const uint64_t weight =
+            runs->runs[i].weight > WEIGHT_MIN ? runs->runs[i].weight : WEIGHT_MIN;
+        if (runs->n - i >= GROUP_MIN &&
+            (weight * NEWER_FACTOR <= newer || (first == 0 && runs->n >= RUNS_CROWDED))) {
+            first = i;
+        }
+        newer += weight;
+    }
+    return first;
+}
+
+bool warm_minor_due(const struct warm *warm, size_t runs_max)
+{
+    return merged_end(warm->runs) > 1 || group_find(warm->runs, runs_max) != 0;
+}
+
+/* Puts an empty run before the group. Its filter must be large enough for all of their keys. */
+static int group_begin(struct warm_runs *runs, size_t first)
+{
+    struct warm_run target = {.id = warm_runs_id_free(runs), .is_filtered = true};
+    uint64_t entries = 0;
+    for (size_t i = first; i < runs->n; i++) {
+        runs->runs[i].into = target.id;
+        entries += runs->runs[i].entries;
+    }
+    if ((target.filter = warm_filter_new(entries)) == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    warm_runs_insert(runs, first, &target);
+    return 0;
+}
+
+int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes)
+{
+    struct warm_write *write = NULL;
+    int error = warm_transaction_begin(warm, &write);
+    if (error) {
+        return error;
+    }
+    struct warm_runs *runs = write->view.runs;
+    const size_t first = group_find(runs, runs_max);
+    error = first != 0 ? group_begin(runs, first) : 0;
+    struct warm_name hand;
+    struct warm_range range = {.end = merged_end(runs), .bytes = bytes, .hand = &hand};
+    if (error || range.end <= 1) {
+        warm_write_abort(write);
+        return error;
+    }
+    range.target = range.end - 1;
+    while (runs->runs[range.target].into != 0) {
+        range.target--;
+    }
+    /* Earlier steps have taken the first keys away. */
+    warm_name_set(&hand, TIERS_SPACE_USER, NULL, 0);
+    return range_step(write, &range);
+}
+
+/* ---- Major merges ---- */
+
+static int major_step(struct warm *warm, struct warm_range *range)
+{
+    struct warm_write *write = NULL;
+    const int error = warm_transaction_begin(warm, &write);
+    if (error) {
+        return error;
+    }
+    range->end = write->view.runs->n;
+    range->is_done = range->end == 0;
+    return range->is_done ? warm_write_commit(write) : range_step(write, range);
+}
+
+int warm_major_step(struct warm *warm, uint64_t bytes, bool *ret_is_last)
+{
+    struct warm_name hand = warm->major_hand;
+    struct warm_range range = {.bytes = bytes, .hand = &hand};
+    const int error = major_step(warm, &range);
+    if (error == 0) {
+        warm->major_hand = hand;
+        *ret_is_last = range.is_done;
+    }
+    return error;
+}
+
+void warm_litter_note(struct warm *warm, const struct warm_name *first, const MDB_val *last)
+{
+    static const unsigned char behind_all = UINT8_MAX;
+    const MDB_val end = last != NULL ? *last : warm_val(&behind_all, 1);
+    pthread_mutex_lock(&warm->mutex);
+    if (!warm->litter.is_noted) {
+        warm->litter.is_noted = true;
+        warm->litter.first = *first;
+        warm_name_key_set(&warm->litter.last, &end);
+    }
+    pthread_mutex_unlock(&warm->mutex);
+}
+
+bool warm_litter_due(struct warm *warm)
+{
+    pthread_mutex_lock(&warm->mutex);
+    const bool is_noted = warm->litter.is_noted;
+    pthread_mutex_unlock(&warm->mutex);
+    return is_noted;
+}
+
+/* Readers leave a noted range alone. */
+int warm_litter_step(struct warm *warm, uint64_t bytes)
+{
+    struct warm_name hand = warm->litter.first;
+    const MDB_val last = warm_name_key(&warm->litter.last);
+    struct warm_range range = {.bytes = bytes, .last = &last, .hand = &hand};
+    const int error = major_step(warm, &range);
+    if (error == 0) {
+        pthread_mutex_lock(&warm->mutex);
+        warm->litter.first = hand;
+        warm->litter.is_noted = !range.is_done;
+        pthread_mutex_unlock(&warm->mutex);
+    }
+    return error;
+}
+
+/* ---- Filters ---- */
+
+/* The place of the newest run without a filter; 0: none. */
+static size_t unfiltered_find(const struct warm_runs *runs)
+{
+    size_t i = runs->n > 0 ? runs->n - 1 : 0;
+    while (i > 0 && runs->runs[i].is_filtered) {
+        i--;
+    }
+    return i;
+}
+
+bool warm_filters_due(const struct warm *warm)
+{
+    return unfiltered_find(warm->runs) != 0;
+}
+
+/* Adds the keys behind the hand, which has the id of the run. TIERS_NOT_FOUND: they were its last. */
+static int filter_fill(struct warm_view *view, const struct warm_run *run, struct warm_name *hand,
+                       uint64_t *bytes)
+{
+    struct warm_source source;
+    if (hand->bytes[0] != run->id) {
+        warm_name_set(hand, TIERS_SPACE_USER, NULL, 0);
+    }
+    const MDB_val after = warm_name_key(hand);
+    warm_source_begin(&source, run->id);
+    int error = warm_source_enter(&source, view, &after, true);
+    while (error == 0 && !source.is_done) {
+        warm_filter_add(run->filter, warm_filter_hash(&source.entry.key));
+        if (warm_block_is_at_end(&source.block)) {
+            *bytes -= *bytes < WARM_BLOCK_BYTES_MAX ? *bytes : WARM_BLOCK_BYTES_MAX;
+            if (*bytes == 0) {
+                *hand = source.name;
+                return 0;
+            }
+        }
+        error = warm_source_next(&source, view);
+    }
+    return error ? error : TIERS_NOT_FOUND;
+}
+
+/* Such a run gets no keys, but loses some. So its filter holds only for lists from now on. */
+int warm_filters_step(struct warm *warm, uint64_t bytes)
+{
+    struct warm_read *read = NULL;
+    struct warm_runs *runs = warm_runs_copy(warm->runs);
+    int error = runs != NULL ? warm_read_open(warm, &read) : TIERS_NO_MEMORY;
+    error = error ? error : warm_read_begin(read);
+    while (error == 0 && bytes > 0 && unfiltered_find(runs) != 0) {
+        struct warm_run *run = &runs->runs[unfiltered_find(runs)];
+        error = filter_fill(warm_read_view(read), run, &warm->filter_hand, &bytes);
+        run->is_filtered = error == TIERS_NOT_FOUND;
+        error = run->is_filtered ? 0 : error;
+    }
+    if (read != NULL) {
+        warm_read_close(read);
+    }
+    if (error == 0) {
+        pthread_mutex_lock(&warm->mutex);
+        struct warm_runs *before = warm->runs;
+        warm->runs = runs;
+        runs = before;
+        pthread_mutex_unlock(&warm->mutex);
+    }
+    warm_runs_release(runs);
+    return error;
+}

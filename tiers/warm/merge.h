@@ -1,0 +1,38 @@
+/* Merges keep the runs few, and remove their garbage. Mover thread, between two write transactions, unless a
+ * comment says otherwise.
+ *
+ * A step is one transaction. It takes a range of keys out of neighbouring runs, and puts the newest entry of
+ * each key into the oldest of them. So every commit leaves a plain list of runs, and no merge has to be
+ * finished: a restart forgets where it was.
+ *
+ * Errors as for warm_write_commit. A step reads about `bytes`.
+ */
+#ifndef TIERS_WARM_MERGE_H
+#define TIERS_WARM_MERGE_H
+
+#include "warm/warm.h"
+
+#define WARM_MERGE_BYTES (4u << 20)
+
+/* A *minor* merge joins the newest runs once there are four of about one size, and more than `runs_max` in
+ * all. */
+bool warm_minor_due(const struct warm *warm, size_t runs_max);
+int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes);
+
+/* A *major* merge moves the entries of all runs, and the rows of an earlier format, into the base. Its hand
+ * goes round the keys, and skips ranges that only the base has. *ret_is_last: the round has ended. */
+int warm_major_step(struct warm *warm, uint64_t bytes, bool *ret_is_last);
+
+/* *Litter* is a range of deleted keys that a reader had to pass. Its step is a major one. */
+bool warm_litter_due(struct warm *warm);
+int warm_litter_step(struct warm *warm, uint64_t bytes);
+/* Any thread. `last` has its space; NULL: the range has no end. One range is kept at a time. */
+struct warm_name;
+struct MDB_val;
+void warm_litter_note(struct warm *warm, const struct warm_name *first, const struct MDB_val *last);
+
+/* Filters are not stored. After the opening, look-ups read every run whose filter is still missing. */
+bool warm_filters_due(const struct warm *warm);
+int warm_filters_step(struct warm *warm, uint64_t bytes);
+
+#endif

@@ -1,0 +1,305 @@
+/* Puts and deletes items within the write transaction. Mover thread only.
+ *
+ * Each change looks up the key's old item. So the numbers of keys, the sums and the live bytes of segments are
+ * exact at once, although the old entry stays in its run. Only a row in the tree "values" goes at once.
+ *
+ * A flush may bring that item along (struct warm_former), so that an index beyond memory is read once for a write. It
+ * holds unless another kind of work has changed the key since, which a table of hashes tells.
+ *
+ * The changes of a transaction become a new run. An index without runs changes its rows in place. */
+#include "base/array.h"
+#include "record/record.h"
+#include "warm/filter.h"
+#include "warm/find.h"
+#include "warm/item.h"
+#include "warm/private.h"
+#include "warm/spill.h"
+
+#include <stdlib.h>
+#include <sys/mman.h>
+
+/* Of a row in the tree "values": its key and head, and LMDB's. */
+#define ROW_OVERHEAD_BYTES 32
+
+/* A page takes whole items only. Without its unused rest, demotion would free up to twice what it has to. */
+uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct warm_item *item)
+{
+    const size_t size = warm_item_size(item);
+    const struct warm_entry entry = {.key.mv_size = 1 + key_len, .item.mv_size = size};
+    if (size <= WARM_BLOCK_ITEM_BYTES_MAX) {
+        return WARM_BLOCK_BYTES_MAX / (WARM_BLOCK_BYTES_MAX / warm_entry_weight(&entry));
+    }
+    const uint64_t row = ROW_OVERHEAD_BYTES + key_len + size;
+    return row < warm->page_bytes / 2 ? row : (row / warm->page_bytes + 1) * warm->page_bytes;
+}
+
+void warm_live_count(struct warm_write *write, const struct warm_entry *entry,
+                     const struct warm_item *item, int sign)
+{
+    struct warm_totals *totals = &write->view.runs->totals;
+    totals->live_weight += (uint64_t)sign * warm_entry_weight(entry);
+    if (!item->cold && warm_key_space(&entry->key) == TIERS_SPACE_USER &&
+        warm_stored_len(item) >= WARM_MOVABLE_BYTES_MIN) {
+        const uint64_t bytes = warm_item_bytes(write->view.warm, entry->key.mv_size - 1, item);
+        const uint64_t staying =
+            entry->is_elsewhere ? 0 : warm_entry_weight(entry) - warm_stored_len(item);
+        totals->movable_bytes += (uint64_t)sign * (bytes - staying);
+    }
+}
+
+/* What a change replaces. */
+struct old {
+    bool has_entry; /* Also that of a deleted key */
+    bool has_item;
+    struct warm_entry entry;
+    struct warm_item item;
+};
+
+static int old_find(struct warm_write *write, struct warm_name *name, struct old *old)
+{
+    int error = warm_find_entry(&write->view, name, &old->entry);
+    old->has_entry = error == 0;
+    error = error ? error : warm_find_item(&write->view, &old->entry, &old->item);
+    old->has_item = error == 0;
+    return error == TIERS_NOT_FOUND ? 0 : error;
+}
+
+int warm_write_get(struct warm_write *write, enum tiers_space space, const void *key,
+                   size_t key_len, struct warm_item *ret_item)
+{
+    struct warm_name name;
+    struct warm_entry entry;
+    warm_name_set(&name, space, key, key_len);
+    const int error = warm_find_entry(&write->view, &name, &entry);
+    return error ? error : warm_find_item(&write->view, &entry, ret_item);
+}
+
+static uint32_t *move_of(const struct warm *warm, const MDB_val *key)
+{
+    return &warm->moves[warm_filter_hash(key) % WARM_MOVES];
+}
+
+static int move_note(struct warm_write *write, const MDB_val *key)
+{
+    struct warm *warm = write->view.warm;
+    if (warm->moves == NULL && (warm->moves = calloc(WARM_MOVES, sizeof(*warm->moves))) == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    *move_of(warm, key) = (uint32_t)mdb_txn_id(write->view.txn);
+    return 0;
+}
+
+/* The numbers may wrap around. A move that is ages old then passes for a new one, which costs a look-up. */
+static bool former_holds(const struct warm *warm, const MDB_val *key,
+                         const struct warm_former *former)
+{
+    return former != NULL && former->kind != WARM_FORMER_UNKNOWN &&
+           (warm->moves == NULL || former->transaction - *move_of(warm, key) < UINT32_MAX / 2);
+}
+
+/* As much of the old item as the counts need. */
+static void old_recall(const MDB_val *key, const struct warm_former *former, struct old *old)
+{
+    *old = (struct old){
+        .has_entry = former->kind != WARM_FORMER_NONE,
+        .has_item = former->kind >= WARM_FORMER_INLINE,
+        .entry = {.key = *key, .item.mv_size = former->item_len},
+        .item = {.cold = former->kind == WARM_FORMER_COLD,
+                 .value_len = former->value_len,
+                 .frame = former,
+                 .frame_len = former->stored_len,
+                 .location = {.segment = former->segment, .bytes = former->stored_len}}};
+}
+
+void warm_flush_fetch(struct warm_write *write, const struct tiers_record *record)
+{
+    struct warm_name name;
+    warm_name_set(&name, record->space, tiers_record_key(record), record->key_len);
+    const MDB_val key = warm_name_key(&name);
+    void *page = former_holds(write->view.warm, &key, record_note(record))
+                     ? NULL
+                     : warm_find_page(&write->view, &name);
+    if (page != NULL) {
+        (void)madvise(page, 1, MADV_WILLNEED); /* If it fails, the look-up reads the page */
+    }
+}
+
+/* Counts an item that comes (`sign` 1) or goes (-1). */
+static int item_count(struct warm_write *write, const MDB_val *key, const struct warm_item *item,
+                      int sign)
+{
+    struct warm_totals *totals = &write->view.runs->totals;
+    const MDB_val plain = warm_key_plain(key);
+    const enum tiers_space space = warm_key_space(key);
+    totals->keys += (uint64_t)sign;
+    if (warm_key_is_long(plain.mv_size)) {
+        totals->long_keys += (uint64_t)sign;
+    } else if (space == TIERS_SPACE_SYSTEM) {
+        totals->system_keys += (uint64_t)sign;
+    }
+    warm_census_follow(&write->census, space, &plain, item, sign);
+    if (!item->cold) {
+        return 0;
+    }
+    return sign > 0 ? warm_segment_live_add(write, &item->location)
+                    : warm_segment_live_remove(write, &item->location);
+}
+
+/* LMDB joins pages only when it deletes. So an old row is deleted, not replaced. */
+static int row_change(struct warm_write *write, const MDB_val *key, const struct old *old,
+                      const struct warm_item *item)
+{
+    const enum warm_tree tree = (enum warm_tree)warm_key_space(key);
+    const MDB_val plain = warm_key_plain(key);
+    write->view.runs->totals.rows = write->view.runs->totals.keys;
+    write->changed_bytes += write->view.warm->page_bytes;
+    const int error = old->has_item ? warm_row_delete(write, tree, &plain, old->item.digest) : 0;
+    if (error || item == NULL) {
+        return error;
+    }
+    MDB_val data = {.mv_size = warm_item_size(item)};
+    const int rc = warm_table_reserve(&write->view, tree, &plain, &data);
+    if (rc == 0) {
+        warm_item_encode(item, &plain, data.mv_data);
+        warm_sum_add(write, tree, &plain, item->digest);
+        write->changed_bytes += data.mv_size;
+        write->format = warm_format_with(write->format, plain.mv_size, item);
+    }
+    return warm_write_error(write, rc);
+}
+
+/* The size of the new run's filter is known only at the end. */
+static int hash_keep(struct warm_write *write, const MDB_val *key)
+{
+    if (!array_reserve(&write->hashes, &write->hashes_max, write->run.entries + 1)) {
+        return TIERS_NO_MEMORY;
+    }
+    write->hashes[write->run.entries] = warm_filter_hash(key);
+    return 0;
+}
+
+static int old_leave(struct warm_write *write, const struct old *old)
+{
+    unsigned char id[WARM_VALUE_KEY_BYTES];
+    warm_live_count(write, &old->entry, &old->item, -1);
+    if (!old->entry.is_elsewhere) {
+        return 0;
+    }
+    const MDB_val key = warm_val(memcpy(id, old->entry.item.mv_data, sizeof(id)), sizeof(id));
+    return warm_row_delete(write, WARM_TREE_VALUES, &key, warm_segment_id(&key));
+}
+
+static int entry_change(struct warm_write *write, const MDB_val *key, const struct old *old,
+                        const struct warm_item *item)
+{
+    unsigned char room[WARM_BLOCK_ITEM_BYTES_MAX];
+    void *place = room;
+    struct warm_entry entry = {.key = *key,
+                               .item = warm_val(room, item != NULL ? warm_item_size(item) : 0),
+                               .is_first = !old->has_entry};
+    int error = old->has_item && !old->entry.is_row ? old_leave(write, old) : 0;
+    if (error == 0 && entry.item.mv_size > sizeof(room)) {
+        error = warm_append_value(write, &entry, room, &place);
+    }
+    if (error == 0 && item != NULL) {
+        const MDB_val plain = warm_key_plain(key);
+        warm_item_encode(item, &plain, place);
+        warm_live_count(write, &entry, item, 1);
+    }
+    if (error == 0 && write->appender.run == &write->run) {
+        error = hash_keep(write, key);
+    }
+    return error ? error : warm_append(write, &write->appender, &entry);
+}
+
+/* `item` NULL: deletes the key. `flushed`: the record of a flush; else NULL. */
+static int key_change(struct warm_write *write, enum tiers_space space, const void *bytes,
+                      size_t key_len, const struct warm_item *item,
+                      const struct tiers_record *flushed)
+{
+    struct warm_name *name = &write->last;
+    const MDB_val last = warm_name_key(name), last_plain = warm_key_plain(&last);
+    const MDB_val plain = warm_val(bytes, key_len);
+    if (space != warm_key_space(&last) ? space < warm_key_space(&last)
+                                       : warm_val_compare(&plain, &last_plain) <= 0) {
+        return TIERS_INVALID;
+    }
+    warm_name_set(name, space, bytes, key_len);
+    const MDB_val key = warm_name_key(name);
+    struct old old;
+    int error = flushed == NULL ? move_note(write, &key) : 0;
+    if (flushed != NULL && former_holds(write->view.warm, &key, record_note(flushed))) {
+        old_recall(&key, record_note(flushed), &old);
+    } else if (error == 0) {
+        error = old_find(write, name, &old);
+    }
+    if (error || (item == NULL && !old.has_item)) {
+        return error;
+    }
+    error = old.has_item ? item_count(write, &key, &old.item, -1) : 0;
+    error = error || item == NULL ? error : item_count(write, &key, item, 1);
+    if (error == 0) {
+        error = write->view.runs->n > 0 ? entry_change(write, &key, &old, item)
+                                        : row_change(write, &key, &old, item);
+    }
+    return error ? error : warm_spill_if_due(write);
+}
+
+int warm_put(struct warm_write *write, enum tiers_space space, const void *key, size_t key_len,
+             const struct warm_item *item)
+{
+    return key_change(write, space, key, key_len, item, NULL);
+}
+
+int warm_delete(struct warm_write *write, enum tiers_space space, const void *key, size_t key_len)
+{
+    return key_change(write, space, key, key_len, NULL, NULL);
+}
+
+static int record_change(struct warm_write *write, const struct tiers_record *record,
+                         const struct tiers_record *flushed)
+{
+    struct warm *warm = write->view.warm;
+    struct warm_item item = {.meta = *tiers_record_meta(record),
+                             .digest = tiers_record_digest(record),
+                             .value = tiers_record_value(record),
+                             .value_len = record->value_len};
+    if (record->has_claims) {
+        item.claims = *tiers_record_claims(record);
+    }
+    if (write->census.compresses && record->space == TIERS_SPACE_USER) {
+        (void)warm_encode(&warm->encoder, &warm->dictionaries, item.value, &item);
+    }
+    return key_change(write, record->space, tiers_record_key(record), record->key_len, &item,
+                      flushed);
+}
+
+int warm_put_record(struct warm_write *write, const struct tiers_record *record)
+{
+    return record_change(write, record, NULL);
+}
+
+int warm_flush_record(struct warm_write *write, const struct tiers_record *record)
+{
+    return record->tombstone ? key_change(write, record->space, tiers_record_key(record),
+                                          record->key_len, NULL, record)
+                             : record_change(write, record, record);
+}
+
+int warm_run_end(struct warm_write *write)
+{
+    struct warm_run *run = &write->run;
+    const int error = warm_append_end(write, &write->appender);
+    if (error || run->entries == 0) {
+        return error;
+    }
+    if ((run->filter = warm_filter_new(run->entries)) == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    for (size_t i = 0; i < run->entries; i++) {
+        warm_filter_add(run->filter, write->hashes[i]);
+    }
+    run->is_filtered = true;
+    warm_runs_insert(write->view.runs, write->view.runs->n, run);
+    return 0;
+}

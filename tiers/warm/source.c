@@ -1,0 +1,116 @@
+/* See warm/source.h.
+ *
+ * The kernel's own read-ahead is off, since look-ups need single pages, and the blocks of a run may lie
+ * anywhere in the file. So a source names its next blocks to the kernel, the more the further it has come. */
+#include "warm/source.h"
+
+#include "warm/private.h"
+
+#include <sys/mman.h>
+
+#define FETCH_AFTER_BLOCKS 3
+#define FETCHED_MAX        128
+
+void warm_source_begin(struct warm_source *source, uint8_t run)
+{
+    source->is_done = true;
+    source->block = (struct warm_block){0};
+    source->copy = NULL;
+    source->blocks = 0;
+    source->blocks_fetched = FETCH_AFTER_BLOCKS;
+    source->name.bytes[0] = run;
+}
+
+/* Only advice: if it fails, each page is read at its use. */
+static void pages_fetch(uintptr_t from, uintptr_t to)
+{
+    if (from < to) {
+        (void)madvise((void *)from, to - from, MADV_WILLNEED);
+    }
+}
+
+/* The cursor is at the source's block. */
+static void blocks_fetch(struct warm_source *source, struct warm_view *view)
+{
+    const unsigned n = source->blocks < FETCHED_MAX / 4 ? 4 * source->blocks : FETCHED_MAX;
+    const uintptr_t page_bytes = view->warm->page_bytes;
+    uintptr_t from = 0, to = 0;
+    MDB_val name, data;
+    for (unsigned i = 0; i < n && warm_table_step(view, WARM_TREE_BLOCKS, &name, &data) == 0 &&
+                         *(const unsigned char *)name.mv_data == source->name.bytes[0];
+         i++) {
+        const uintptr_t page = (uintptr_t)data.mv_data & ~(page_bytes - 1);
+        if (page != to) {
+            pages_fetch(from, to);
+            from = page;
+        }
+        to = page + page_bytes;
+    }
+    pages_fetch(from, to);
+    source->blocks_fetched = source->blocks + n;
+}
+
+static int block_enter(struct warm_source *source, struct warm_view *view, bool behind)
+{
+    MDB_val data;
+    source->block_name = warm_val(source->name.bytes, source->name.len);
+    int error = warm_find_block(view, behind, &source->block_name, &data);
+    if (error) {
+        return error;
+    }
+    if (++source->blocks >= source->blocks_fetched && !atomic_load(&view->warm->is_cached)) {
+        blocks_fetch(source, view);
+    }
+    if (source->copy != NULL && data.mv_size <= WARM_BLOCK_BYTES_MAX) {
+        data.mv_data = memcpy(source->copy, data.mv_data, data.mv_size);
+    }
+    error = warm_block_open(&source->block_name, &data, &source->block);
+    return error ? error : warm_block_next(&source->block, &source->name, &source->entry);
+}
+
+static int row_enter(struct warm_source *source, struct warm_view *view, bool behind)
+{
+    const MDB_val from = warm_name_key(&source->name);
+    enum tiers_space space = warm_key_space(&from);
+    MDB_val key = warm_key_plain(&from), item;
+    int rc = warm_table_seek(view, (enum warm_tree)space, behind, &key, &item);
+    if (rc == MDB_NOTFOUND && space == TIERS_SPACE_USER) {
+        space = TIERS_SPACE_SYSTEM;
+        key.mv_size = 0;
+        rc = warm_table_seek(view, WARM_TREE_SYSTEM, false, &key, &item);
+    }
+    if (rc != 0 || key.mv_size > TIERS_LONG_KEY_BYTES_MAX) {
+        return rc != 0 ? warm_error(rc) : TIERS_CORRUPT;
+    }
+    warm_name_set(&source->name, space, key.mv_data, key.mv_size);
+    source->entry =
+        (struct warm_entry){.key = warm_name_key(&source->name), .item = item, .is_row = true};
+    return 0;
+}
+
+int warm_source_enter(struct warm_source *source, struct warm_view *view, const MDB_val *key,
+                      bool behind)
+{
+    warm_name_key_set(&source->name, key);
+    const int error = source->name.bytes[0] == WARM_SOURCE_ROWS ? row_enter(source, view, behind)
+                                                                : block_enter(source, view, behind);
+    source->is_done = error != 0;
+    return error == TIERS_NOT_FOUND ? 0 : error;
+}
+
+uint64_t warm_sources_least(const struct warm_source *sources, size_t n)
+{
+    const MDB_val *least = NULL;
+    uint64_t found = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (sources[i].is_done) {
+            continue;
+        }
+        const int order = least != NULL ? warm_val_compare(&sources[i].entry.key, least) : -1;
+        if (order <= 0) {
+            found = (order == 0 ? found : 0) | UINT64_C(1) << i;
+            least = &sources[i].entry.key;
+        }
+    }
+    return found;
+}

@@ -1,0 +1,92 @@
+/* See warm/walk.h. */
+#include "warm/walk.h"
+
+#include "warm/merge.h"
+#include "warm/private.h"
+
+#include <stdlib.h>
+
+/* A walk that passes this many deleted keys in a row asks for their merge. */
+#define LITTER_KEYS 1024
+
+void warm_walk_free(struct warm_walk *walk)
+{
+    free(walk->sources);
+}
+
+static int sources_seek(struct warm_walk *walk, struct warm_view *view)
+{
+    const struct warm_runs *runs = view->runs;
+    const size_t n_rows = runs->totals.rows > 0;
+    const MDB_val after = warm_name_key(&walk->name);
+    walk->n = n_rows + runs->n;
+    if (walk->n > walk->n_max) {
+        free(walk->sources);
+        walk->sources = malloc(walk->n * sizeof(*walk->sources));
+        walk->n_max = walk->sources != NULL ? walk->n : 0;
+    }
+    int error = walk->n > walk->n_max ? TIERS_NO_MEMORY : 0;
+    for (size_t i = 0; i < walk->n && error == 0; i++) {
+        struct warm_source *source = &walk->sources[i];
+        warm_source_begin(source, i < n_rows ? WARM_SOURCE_ROWS : runs->runs[i - n_rows].id);
+        error = warm_source_enter(source, view, &after, true);
+        while (error == 0 && !source->is_done &&
+               warm_val_compare(&source->entry.key, &after) <= 0) {
+            error = warm_source_next(source, view);
+        }
+    }
+    return error;
+}
+
+static int sources_pass(struct warm_walk *walk, struct warm_view *view, uint64_t passed)
+{
+    int error = 0;
+    for (; passed != 0 && error == 0; passed &= passed - 1) {
+        error = warm_source_next(&walk->sources[__builtin_ctzll(passed)], view);
+    }
+    return error;
+}
+
+int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_space space,
+                   const MDB_val *after, struct warm_entry *ret_entry)
+{
+    struct warm_name *name = &walk->name;
+    const uint64_t present = walk->present;
+    int error;
+    walk->present = 0;
+    if (present != 0 && name->bytes[1] == space && name->len == 2 + after->mv_size &&
+        (after->mv_data == name->bytes + 2 ||
+         memcmp(after->mv_data, name->bytes + 2, after->mv_size) == 0)) {
+        error = sources_pass(walk, view, present);
+    } else {
+        warm_name_set(name, space, after->mv_data, after->mv_size);
+        error = sources_seek(walk, view);
+    }
+    const struct warm_entry *entry = NULL;
+    uint64_t least = 0;
+    size_t deleted = 0;
+    while (error == 0) {
+        least = warm_sources_least(walk->sources, walk->n);
+        entry = least != 0 ? &walk->sources[63 - __builtin_clzll(least)].entry : NULL;
+        if (entry == NULL || warm_key_space(&entry->key) != space || entry->item.mv_size > 0 ||
+            entry->is_row) {
+            break;
+        }
+        deleted++;
+        error = sources_pass(walk, view, least);
+    }
+    if (error) {
+        return error;
+    }
+    if (deleted >= LITTER_KEYS) {
+        warm_litter_note(view->warm, name, entry != NULL ? &entry->key : NULL);
+    }
+    if (entry == NULL || warm_key_space(&entry->key) != space) {
+        return TIERS_NOT_FOUND;
+    }
+    warm_name_key_set(name, &entry->key);
+    walk->present = least;
+    *ret_entry = *entry;
+    ret_entry->key = warm_name_key(name);
+    return 0;
+}
