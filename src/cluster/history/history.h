@@ -13,6 +13,7 @@
 #define TIERKV_CLUSTER_HISTORY_HISTORY_H
 
 #include "cluster/history/changes.h"
+#include "cluster/history/copy.h"
 #include "cluster/history/place.h"
 #include "cluster/history/versions.h"
 #include "cluster/log/log.h"
@@ -81,18 +82,36 @@ uint64_t history_needs(struct history *history);
  * would like to give up more. */
 uint64_t history_durable(struct history *history, bool soon);
 
+/* The versions of these keys that were replaced or deleted by that revision. */
+struct history_erasure {
+    uint64_t serial; /* The cluster counts them from 1 */
+    uint64_t revision;
+    struct history_span keys;
+};
+/* No query that is submitted afterwards finds them, and they leave the files in the background. Copies the erasure.
+ * Erasures come in their order, and again after each start or state transfer. If some are left out that the files still
+ * need, all before this one goes. */
+void history_erase(struct history *history, const struct history_erasure *erasure);
+
 /* ---- From any thread ---- */
 
 struct history_status {
-    uint64_t bytes;  /* On its disk */
-    uint64_t oldest; /* It has all changes from this revision on */
-    bool failing;    /* It cannot be read and written, and tries again */
+    uint64_t bytes;     /* On its disk */
+    uint64_t oldest;    /* It has all changes from this revision on */
+    uint64_t oldest_ms; /* The same as a time; 0: not known */
+    uint64_t erased;    /* The serial of the last erasure that has left its files */
+    uint64_t
+        wanted; /* It began, or had a gap, at this revision, and wants a copy up to it. 0: it does not */
+    bool failing; /* It cannot be read and written, and tries again */
 };
 void history_status(const struct history *history, struct history_status *ret_status);
+/* No member has more for this history_status.wanted. It ends durably, unless there is a later gap. */
+void history_copy_end(struct history *history, uint64_t wanted);
 
 /* Asks for the versions of a key before a revision. The caller keeps it until `done`. */
 struct history_query {
     struct history_changes *changes; /* Not NULL: asks for these instead, up to `before` */
+    struct history_copy *copy;       /* Not NULL: this instead. Only `index` and `done` count */
     const void *key;
     size_t key_len;
     uint64_t before; /* UINT64_MAX: all */
