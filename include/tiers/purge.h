@@ -1,0 +1,40 @@
+/* Removes the bytes of replaced and deleted versions from the engine's files, while it goes on reading and
+ * writing.
+ *
+ * The program numbers its requests from 1 on, and keeps the recent ones. It repeats them in order after each
+ * opening, since the engine stores only the number of the last one that is done. */
+#ifndef TIERS_PURGE_H
+#define TIERS_PURGE_H
+
+#include "tiers/tiers.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* Asks for a purge of the user keys from `from` up to, but without, `to`. `from_len` 0: from the first key.
+ * `to_len` 0: no end. For one key, `to` is the key and a zero byte. The bounds are copied.
+ *
+ * When the purge is done, no file in warm_dir or cold_dir has a value of these keys that was replaced or
+ * deleted before the call. Current values stay, and so may the names of deleted keys.
+ *
+ * Call it on the applier's thread, within a group or between two. It never waits for a disk. A serial that was
+ * asked for before, or is done, is ignored. If serials were skipped, the purge covers all keys. Requests that
+ * wait share one pass. A pass waits for open checkpoints and for tiers_flush_limit, and tries again after a
+ * failure of a disk.
+ *
+ * 0, TIERS_INVALID (serial 0, or NULL with a length), TIERS_STOPPED. */
+int tiers_purge(struct tiers *tiers, uint64_t serial, const void *from, size_t from_len,
+                const void *to, size_t to_len);
+
+/* The last serial whose purge, and all before it, is durably done; 0: none. Any thread, without a lock.
+ *
+ * An engine that was installed from a checkpoint begins with the number that its source had at the snapshot.
+ * The directories of the receiver's earlier engine are the program's to delete. */
+uint64_t tiers_purged(const struct tiers *tiers);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif
