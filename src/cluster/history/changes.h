@@ -30,6 +30,9 @@ struct history_changes {
      * `oldest` is the revision after it */
     bool with_previous;
     size_t held_bytes_max; /* Of the whole answer. 0: no limit */
+    /* Asks only which keys were deleted, for a stretch whose changes are gone (ends.h). The answer ignores bytes_max, and
+     * is in the order of the keys. Each has one change: its first delete after `after`, or revision 0 if that is not known */
+    bool deletes_only;
     /* Not NULL: asks this instead, with bytes_max. From malloc; freed with the answer */
     struct history_revisions *back;
 

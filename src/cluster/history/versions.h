@@ -32,6 +32,8 @@ struct history_versions {
     bool more;            /* There are older ones, which did not fit */
     uint64_t oldest;      /* The history has all changes from this revision on */
     uint64_t oldest_ms;   /* And from this time on; 0: not known */
+    /* Only with gaps: revision, time and origin of a later version, which the engine may have. Revision 0: none */
+    struct history_version later;
 };
 
 void history_versions_free(struct history_versions *versions);
