@@ -399,7 +399,7 @@ int cold_append_frame(struct cold *cold, enum tiers_space space, const void *key
     };
     size_t n_bytes = cold_record_encode(cold->codec, &item, cold->active_dictionary,
                                         room != NULL ? room : cold->scratch);
-    cold_samples_add(cold->samples, value, value_len);
+    cold_samples_add(cold->samples, key, key_len, value, value_len);
     struct cold_location location = {
         .segment = cold->active->id,
         .offset = cold_write_end(cold),
@@ -518,6 +518,16 @@ uint64_t cold_segment_after(struct cold *cold, uint64_t id)
     return cold_files_after(&cold->files, id, cold->active != NULL ? cold->active->id : 0);
 }
 
+uint64_t cold_segment_next_id(const struct cold *cold)
+{
+    return cold->next_id;
+}
+
+int cold_tidy(struct cold *cold)
+{
+    return cold_files_tidy(&cold->files, cold->active, cold->error_text, sizeof(cold->error_text));
+}
+
 static void touched_remove(struct cold *cold, uint64_t id)
 {
     for (size_t i = 0; i < cold->n_touched; i++) {
@@ -572,7 +582,39 @@ void cold_dictionary_use(struct cold *cold, struct cold_dictionary *dictionary)
     cold->dictionary = dictionary;
 }
 
-bool cold_has_dictionary(const struct cold *cold)
+const struct cold_dictionary *cold_dictionary_current(const struct cold *cold)
 {
-    return cold->dictionary != NULL;
+    return cold->dictionary;
+}
+
+void cold_dictionary_drop(struct cold *cold)
+{
+    cold_dictionary_release(cold->dictionary);
+    cold->dictionary = NULL;
+    cold_samples_drop(cold->samples, true);
+}
+
+void cold_samples_forget(struct cold *cold)
+{
+    cold_samples_drop(cold->samples, false);
+}
+
+int cold_segment_dictionary(struct cold *cold, uint64_t id, uint64_t *ret_checksum)
+{
+    struct cold_file *file = NULL;
+    struct cold_dictionary *dictionary = NULL;
+    uint64_t bytes = 0;
+    int status = cold_files_acquire(&cold->files, id, &file, &bytes);
+    if (status == 0) {
+        status = cold_dictionaries_get(&cold->dictionaries, &cold->files, file, 0, &dictionary);
+        cold_files_release(&cold->files, file);
+    }
+    if (status == 0) {
+        *ret_checksum = dictionary->checksum;
+        cold_dictionary_release(dictionary);
+    } else if (status != TIERS_NOT_FOUND) {
+        cold_note(cold, "cannot read the header of cold segment %016" PRIx64 " in %s: %s", id,
+                  cold->files.directory, tiers_strerror(status));
+    }
+    return status;
 }

@@ -110,7 +110,14 @@ int cold_dictionary_train(struct cold *cold, unsigned *ret_saved_percent);
  * ends with the next append. */
 struct cold_dictionary;
 void cold_dictionary_use(struct cold *cold, struct cold_dictionary *dictionary);
-bool cold_has_dictionary(const struct cold *cold);
+/* The one that new segments carry, borrowed until it changes. NULL: none. */
+const struct cold_dictionary *cold_dictionary_current(const struct cold *cold);
+/* New segments carry none, until the next values have trained one. */
+void cold_dictionary_drop(struct cold *cold);
+/* Drops the values that were gathered for a training. */
+void cold_samples_forget(struct cold *cold);
+/* The checksum of a segment's dictionary. TIERS_NOT_FOUND: it has none. Other errors as for cold_scan_next. */
+int cold_segment_dictionary(struct cold *cold, uint64_t id, uint64_t *ret_checksum);
 
 /* Frees the space of deleted segments that have no reader any more. */
 void cold_sweep(struct cold *cold);
@@ -137,6 +144,8 @@ void cold_room_claim_end(struct cold *cold);
 
 /* The sealed segment with the lowest id above `id`; 0: none. */
 uint64_t cold_segment_after(struct cold *cold, uint64_t id);
+/* An id above those of all segments so far. */
+uint64_t cold_segment_next_id(const struct cold *cold);
 /* Whether cold_append writes to this segment. */
 bool cold_segment_active(const struct cold *cold, uint64_t id);
 /* Unlinks the segment's file durably. The index must no longer name the segment. Reads under way
@@ -148,6 +157,10 @@ void cold_segment_delete(struct cold *cold, uint64_t id);
  * TIERS_STALE. Do not shorten or delete the segment again before cold_dropped_bytes is 0. After a
  * failure the next cold_open frees the space. */
 void cold_segment_shorten(struct cold *cold, uint64_t id, uint64_t bytes);
+
+/* Deletes the files, and cuts off the tails, that earlier failures have left, as cold_open does. Call it while
+ * cold_dropped_bytes is 0. Errors as for cold_open. */
+int cold_tidy(struct cold *cold);
 
 /* One sentence that names file and cause of the last failure of a function of this section. Valid
  * until the next failure; "" before the first one. */

@@ -9,6 +9,7 @@
  */
 #include "cold/dictionary.h"
 
+#include "base/array.h"
 #include "tiers/tiers.h"
 
 #include <assert.h>
@@ -34,6 +35,8 @@ struct cold_samples {
     size_t n_bytes;
     size_t sizes[SAMPLES_MAX];
     size_t n;
+    unsigned char *origins; /* One for each sample */
+    size_t origins_bytes, origins_capacity;
     uint64_t seen;        /* Values */
     uint64_t seen_bytes;  /* Of values, since the last training */
     uint64_t begin_bytes; /* Sampling begins after this many bytes */
@@ -53,6 +56,7 @@ static void dictionary_free(struct cold_dictionary *dictionary)
     ZSTD_freeCDict(dictionary->compressor);
     ZSTD_freeDDict(dictionary->decompressor);
     free(dictionary->bytes);
+    free(dictionary->origins);
     free(dictionary);
 }
 
@@ -100,13 +104,16 @@ struct cold_samples *cold_samples_new(void)
     return calloc(1, sizeof(struct cold_samples));
 }
 
-static void samples_drop(struct cold_samples *samples)
+void cold_samples_drop(struct cold_samples *samples, bool soon)
 {
+    free(samples->origins);
+    samples->origins = NULL;
+    samples->origins_bytes = samples->origins_capacity = 0;
     free(samples->bytes);
     samples->bytes = NULL;
     samples->n_bytes = 0;
     samples->n = 0;
-    samples->seen_bytes = 0;
+    samples->begin_bytes = soon ? 0 : samples->begin_bytes;
 }
 
 void cold_samples_free(struct cold_samples *samples)
@@ -114,7 +121,7 @@ void cold_samples_free(struct cold_samples *samples)
     if (samples == NULL) {
         return;
     }
-    free(samples->bytes);
+    cold_samples_drop(samples, false);
     free(samples);
 }
 
@@ -125,16 +132,18 @@ bool cold_samples_ready(const struct cold_samples *samples)
             SAMPLES_BYTES - samples->n_bytes < COLD_DICTIONARY_VALUE_MAX);
 }
 
-void cold_samples_add(struct cold_samples *samples, const void *value, size_t value_len)
+void cold_samples_add(struct cold_samples *samples, const void *key, size_t key_len,
+                      const void *value, size_t value_len)
 {
     samples->seen_bytes += value_len;
     if (samples->seen_bytes >= samples->begin_bytes && value_len >= VALUE_MIN &&
         value_len <= COLD_DICTIONARY_VALUE_MAX && ++samples->seen % SAMPLE_EVERY == 0) {
-        cold_samples_take(samples, value, value_len);
+        cold_samples_take(samples, key, key_len, value, value_len);
     }
 }
 
-void cold_samples_take(struct cold_samples *samples, const void *value, size_t value_len)
+void cold_samples_take(struct cold_samples *samples, const void *key, size_t key_len,
+                       const void *value, size_t value_len)
 {
     value_len = value_len < SAMPLE_BYTES_MAX ? value_len : SAMPLE_BYTES_MAX;
     if (samples->n == SAMPLES_MAX || value_len > SAMPLES_BYTES - samples->n_bytes) {
@@ -144,9 +153,14 @@ void cold_samples_take(struct cold_samples *samples, const void *value, size_t v
         samples->bytes = malloc(SAMPLES_BYTES);
     }
     /* Without memory there are no samples this time. */
-    if (samples->bytes == NULL) {
+    key_len = key_len < COLD_ORIGIN_BYTES_MAX ? key_len : COLD_ORIGIN_BYTES_MAX;
+    if (samples->bytes == NULL || !array_reserve(&samples->origins, &samples->origins_capacity,
+                                                 samples->origins_bytes + 1 + key_len)) {
         return;
     }
+    samples->origins[samples->origins_bytes] = (unsigned char)key_len;
+    memcpy(samples->origins + samples->origins_bytes + 1, key, key_len);
+    samples->origins_bytes += 1 + key_len;
     memcpy(samples->bytes + samples->n_bytes, value, value_len);
     samples->n_bytes += value_len;
     samples->sizes[samples->n++] = value_len;
@@ -174,14 +188,14 @@ static uint64_t held_back_bytes(const struct cold_samples *samples, size_t first
     return total;
 }
 
-static int dictionary_train(const struct cold_samples *samples,
-                            const struct cold_dictionary *current,
+static int dictionary_train(struct cold_samples *samples, const struct cold_dictionary *current,
                             struct cold_dictionary **ret_dictionary, unsigned *ret_saved_percent)
 {
     size_t n_training = samples->n - samples->n / HELD_BACK;
-    size_t training_bytes = 0;
+    size_t training_bytes = 0, origins_bytes = 0;
     for (size_t i = 0; i < n_training; i++) {
         training_bytes += samples->sizes[i];
+        origins_bytes += 1u + samples->origins[origins_bytes];
     }
     unsigned char *bytes = malloc(COLD_DICTIONARY_BYTES_MAX);
     if (bytes == NULL) {
@@ -204,6 +218,9 @@ static int dictionary_train(const struct cold_samples *samples,
         cold_dictionary_release(dictionary);
         return before == 0 || after == 0 ? TIERS_NO_MEMORY : TIERS_NOT_FOUND;
     }
+    dictionary->origins = samples->origins;
+    dictionary->origins_bytes = origins_bytes;
+    samples->origins = NULL;
     *ret_saved_percent = (unsigned)((before - after) * 100 / before);
     *ret_dictionary = dictionary;
     return 0;
@@ -218,6 +235,7 @@ int cold_samples_train(struct cold_samples *samples, const struct cold_dictionar
     unsigned doublings =
         samples->failures < WAIT_DOUBLINGS_MAX ? samples->failures : WAIT_DOUBLINGS_MAX;
     samples->begin_bytes = VALUE_BYTES_BEFORE << doublings;
-    samples_drop(samples);
+    samples->seen_bytes = 0;
+    cold_samples_drop(samples, false);
     return status;
 }

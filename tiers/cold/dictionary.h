@@ -21,6 +21,9 @@
 /* Longer values repeat enough within themselves. */
 #define COLD_DICTIONARY_VALUE_MAX (8u << 10)
 
+/* An origin is a u8 length and the key of a sample. Of a longer key it has only this many bytes. */
+#define COLD_ORIGIN_BYTES_MAX 127
+
 struct cold_dictionary {
     _Atomic unsigned references;
     uint32_t id;       /* Never 0; follows from the checksum */
@@ -29,6 +32,9 @@ struct cold_dictionary {
     unsigned char *bytes;
     struct ZSTD_CDict_s *compressor;
     struct ZSTD_DDict_s *decompressor;
+    /* Those of the samples that have trained it (warm/purge.h). NULL: it was loaded */
+    unsigned char *origins;
+    size_t origins_bytes;
 };
 
 uint32_t cold_dictionary_id(uint64_t checksum);
@@ -47,10 +53,15 @@ struct cold_samples *cold_samples_new(void);
 void cold_samples_free(struct cold_samples *samples);
 
 /* Shows a value to the sampler, which may copy it. */
-void cold_samples_add(struct cold_samples *samples, const void *value, size_t value_len);
+void cold_samples_add(struct cold_samples *samples, const void *key, size_t key_len,
+                      const void *value, size_t value_len);
 
 /* The same, but the sampler leaves no value out while it has room. */
-void cold_samples_take(struct cold_samples *samples, const void *value, size_t value_len);
+void cold_samples_take(struct cold_samples *samples, const void *key, size_t key_len,
+                       const void *value, size_t value_len);
+
+/* Drops the samples. With `soon`, new ones are taken at once. */
+void cold_samples_drop(struct cold_samples *samples, bool soon);
 
 /* Whether there are enough samples to train. */
 bool cold_samples_ready(const struct cold_samples *samples);

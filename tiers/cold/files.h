@@ -57,6 +57,9 @@ struct cold_files {
 int cold_files_open(struct cold_files *files, const struct cold_options *options,
                     const struct cold_known *known, size_t n_known, char *error_text,
                     size_t error_text_size);
+/* Mover. See cold_tidy. Leaves the file `active` alone, which may be NULL. */
+int cold_files_tidy(struct cold_files *files, const struct cold_file *active, char *error_text,
+                    size_t error_text_size);
 /* For cold_files_open. Adds a known segment, whose id must be above all others. */
 int cold_files_add(struct cold_files *files, uint64_t id, uint64_t bytes);
 bool cold_files_has(const struct cold_files *files, uint64_t id);

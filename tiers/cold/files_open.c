@@ -5,7 +5,7 @@
  * the files that the index does not know. The caller has proved that they are its own (owner.h).
  *
  * A refusal changes no segment. Its message is one sentence that names the file. Runs before any
- * other thread starts.
+ * other thread starts; the mover repeats the last steps for a purge.
  */
 #include "cold/files.h"
 
@@ -153,6 +153,18 @@ static int known_check_size(struct cold_files *files, const struct cold_file *fi
         return open_fail(error_text, error_text_size, error, "cut", files->directory, name);
     }
     return 0;
+}
+
+int cold_files_tidy(struct cold_files *files, const struct cold_file *active, char *error_text,
+                    size_t error_text_size)
+{
+    int status = 0;
+    for (size_t i = 0; i < files->n && status == 0; i++) {
+        if (files->items[i] != active && files->items[i]->bytes > 0) {
+            status = known_check_size(files, files->items[i], true, error_text, error_text_size);
+        }
+    }
+    return status != 0 ? status : leftovers_settle(files, false, error_text, error_text_size);
 }
 
 static int known_check_header(struct cold_files *files, const struct cold_file *file,

@@ -128,6 +128,12 @@ void mover_compact_soon(struct mover *mover)
     mover->compaction.check_ms = 0;
 }
 
+void mover_compact_want(struct mover *mover, uint64_t id)
+{
+    mover->compaction.wanted = id;
+    mover_compact_soon(mover);
+}
+
 void mover_compact_thorough_begin(struct mover *mover)
 {
     mover->compaction.thorough =

@@ -30,6 +30,7 @@ struct mover_compaction {
     uint64_t check_ms;          /* Nothing to compact: do not look again before this time */
     uint64_t retry_ms;          /* It has failed: no work before this time */
     bool tail_is_dropped;       /* And its space may not be free yet */
+    uint64_t wanted;            /* See mover_compact_want */
     struct compact_thorough thorough;
     struct compact_cramped cramped;
 };
@@ -46,6 +47,9 @@ bool mover_compact_step(struct mover *mover);
 void mover_compact_soon(struct mover *mover);
 /* Milliseconds until the limit on bandwidth allows the next step. */
 uint64_t mover_compact_wait_ms(struct mover *mover, uint64_t now_ms);
+
+/* The steps rewrite this sealed segment next, however little of it is dead. 0: none. */
+void mover_compact_want(struct mover *mover, uint64_t id);
 
 /* From `begin` on, the steps also rewrite the present segments of which a tenth is dead. The status is
  * TIERS_PENDING until they have, or have given up; then 0 or the failure. */

@@ -128,6 +128,17 @@ static size_t small_gain_choose(const struct warm_segment *segments, size_t n, u
     return best;
 }
 
+static size_t wanted_choose(const struct warm_segment *segments, size_t n,
+                            const struct choice *choice)
+{
+    const uint64_t id = choice->mover->compaction.wanted;
+    size_t i = 0;
+    while (i < n && segments[i].id != id) {
+        i++;
+    }
+    return i < n && !mover_trouble_waits(choice->mover, id, choice->now_ms) ? i : n;
+}
+
 size_t mover_compact_next(struct mover *mover, const struct warm_segment *segments, size_t n)
 {
     struct compact_thorough *thorough = &mover->compaction.thorough;
@@ -143,11 +154,14 @@ size_t mover_compact_next(struct mover *mover, const struct warm_segment *segmen
         return asked;
     }
     thorough->id_end = 0;
+    /* On a full disk the others go first, since they make more room. */
+    const size_t wanted = wanted_choose(segments, n, &choice);
+    chosen = chosen < n || mover->compaction.cramped.until_ms != 0 ? chosen : wanted;
     chosen = chosen < n ? chosen : damaged_choose(mover, segments, n, choice.now_ms);
     chosen = chosen < n ? chosen : mover_compact_choose(segments, n, segment_excluded, &choice);
     if (chosen < n) {
         return chosen;
     }
     chosen = small_gain_choose(segments, n, UINT64_MAX, &choice);
-    return chosen < n && disk_is_short(mover) ? chosen : n;
+    return chosen < n && disk_is_short(mover) ? chosen : wanted;
 }

@@ -6,6 +6,7 @@
  * Failures: without space or memory the sweep rests. Any other failure stops the engine.
  */
 #include "mover/private.h"
+#include "warm/purge.h"
 #include "warm/sweep.h"
 
 #define RETRY_MS 10000
@@ -13,7 +14,7 @@
 void mover_compress_open(struct mover *mover)
 {
     struct cold_dictionary *newest = warm_dictionary_newest(mover->tiers->warm);
-    if (newest != NULL && !cold_has_dictionary(mover->tiers->cold)) {
+    if (newest != NULL && cold_dictionary_current(mover->tiers->cold) == NULL) {
         cold_dictionary_use(mover->tiers->cold, newest);
     }
 }
@@ -33,6 +34,11 @@ bool mover_dictionary_train(struct mover *mover)
     }
     if (for_warm) {
         cold_dictionary_use(tiers->cold, warm_dictionary_newest(tiers->warm));
+    }
+    /* Without its origins, the dictionary only costs the next purge more work. */
+    error = warm_origins_put(tiers->warm, cold_dictionary_current(tiers->cold));
+    if (error && error != TIERS_NO_SPACE && error != TIERS_NO_MEMORY) {
+        engine_fail(tiers, error, "a dictionary could not be stored");
     }
     engine_count(&tiers->counters.cold_dictionaries, 1);
     engine_event(tiers, TIERS_EVENT_INFO, "dictionary_trained",

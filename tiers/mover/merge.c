@@ -251,6 +251,15 @@ void mover_merge_catch_up(struct mover *mover, uint64_t flush_bytes)
     }
 }
 
+bool mover_merge_span(struct mover *mover, struct warm_span *span, bool *ret_is_done)
+{
+    struct warm *warm = mover->tiers->warm;
+    struct warm_usage usage;
+    warm_usage(warm, &usage);
+    return engine_now_ms(mover->tiers) >= mover->merges.retry_ms && !warm_is_pinned(warm) &&
+           step_end(mover, warm_span_step(warm, span, step_bytes(mover, &usage), ret_is_done));
+}
+
 /* The hand may be anywhere in its first round. */
 void mover_merge_all(struct mover *mover)
 {

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 struct mover;
+struct warm_span;
 struct warm_usage;
 
 struct mover_merges {
@@ -36,6 +37,9 @@ bool mover_merge_goes_first(const struct mover *mover);
 /* Call it before a flush of this size. If the merges are far behind, they get a share that lets them keep up.
  * So writers slow down before runs and garbage pile up. */
 void mover_merge_catch_up(struct mover *mover, uint64_t flush_bytes);
+
+/* One step of a span (warm/merge.h). False: it must wait, or has failed, which is handled. */
+bool mover_merge_span(struct mover *mover, struct warm_span *span, bool *ret_is_done);
 
 /* Asks the next steps to merge everything into the base, and to give all free pages back. */
 void mover_merge_all(struct mover *mover);

@@ -47,6 +47,7 @@ int mover_open(struct tiers *tiers, struct mover **ret_mover)
     mover_scrub_open(mover);
     mover_scrub_warm_open(mover);
     mover_control_open(mover);
+    mover_purge_open(mover);
     *ret_mover = mover;
     return 0;
 }
@@ -58,6 +59,7 @@ void mover_close(struct mover *mover)
     mover_promote_close(mover);
     mover_placer_close(mover);
     mover_compact_abandon(mover);
+    mover_purge_close(mover);
     mover_scrub_close(mover);
     mover_scrub_warm_close(mover);
     pthread_mutex_destroy(&mover->deputy.turn);
@@ -159,10 +161,11 @@ bool mover_step(struct mover *mover)
     }
     mover_control_step(mover);
     const bool defragments = mover_defragment_step(mover);
+    const bool purges = mover_purge_step(mover);
     /* Merges and the other work take turns, so that neither starves. */
     const bool merged = mover_merge_step(mover);
-    return atomic_load(&tiers->stopped) == 0 &&
-           (values_step(mover) || merged || defragments || (flushed && mover_flush_due(mover)));
+    return atomic_load(&tiers->stopped) == 0 && (values_step(mover) || merged || defragments ||
+                                                 purges || (flushed && mover_flush_due(mover)));
 }
 
 /* The longest sleep until something may be due. */

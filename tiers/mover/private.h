@@ -19,6 +19,7 @@
 #include "mover/mover.h"
 #include "mover/placer.h"
 #include "mover/promote.h"
+#include "mover/purge.h"
 #include "mover/requests.h"
 #include "mover/scrub.h"
 #include "mover/scrub_warm.h"
@@ -26,7 +27,7 @@
 
 struct mover {
     struct tiers *tiers;
-    struct thread thread; /* Its lock guards requests, offers and the tickets of defragment */
+    struct thread thread; /* Its lock guards requests, offers, tickets and waiting purges */
 
     /* mover.c */
     bool threaded;
@@ -47,6 +48,7 @@ struct mover {
     struct mover_copies copies;
     struct mover_compaction compaction;
     struct mover_defragment defragment;
+    struct mover_purge purge;
     struct mover_compression compression;
     struct mover_troubles troubles;
     struct mover_scrub scrub;

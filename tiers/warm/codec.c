@@ -63,14 +63,14 @@ static bool looks_random(const unsigned char *value, size_t value_len)
     return distinct >= PROBED_DISTINCT_MIN;
 }
 
-static void sample_add(struct warm_encoder *encoder, unsigned n_dictionaries, const void *value,
-                       size_t value_len)
+static void sample_add(struct warm_encoder *encoder, const struct warm_dictionaries *set,
+                       const MDB_val *key, const void *value, size_t value_len)
 {
-    unsigned trainings = n_dictionaries + encoder->trainings_in_vain;
+    unsigned trainings = set->n + encoder->trainings_in_vain;
     uint64_t wait_bytes = WAIT_BYTES
                           << (trainings < WAIT_DOUBLINGS_MAX ? trainings : WAIT_DOUBLINGS_MAX);
     encoder->passed_bytes += value_len;
-    if (n_dictionaries == WARM_DICTIONARIES_MAX ||
+    if (set->are_retiring || set->n == WARM_DICTIONARIES_MAX ||
         (trainings > 0 && encoder->passed_bytes < wait_bytes)) {
         return;
     }
@@ -78,21 +78,22 @@ static void sample_add(struct warm_encoder *encoder, unsigned n_dictionaries, co
         return;
     }
     if (trainings == 0) {
-        cold_samples_take(encoder->samples, value, value_len);
+        cold_samples_take(encoder->samples, key->mv_data, key->mv_size, value, value_len);
     } else {
-        cold_samples_add(encoder->samples, value, value_len);
+        cold_samples_add(encoder->samples, key->mv_data, key->mv_size, value, value_len);
     }
 }
 
 bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *set,
-                 const void *value, struct warm_item *item)
+                 const MDB_val *key, const void *value, struct warm_item *item)
 {
+    const unsigned newest = set->are_retiring ? 0 : set->n;
     size_t value_len = item->value_len;
     if (value_len < WARM_COMPRESSED_VALUE_MIN || looks_random(value, value_len)) {
         return false;
     }
-    if (value_len < WARM_COMPRESSED_ALONE_MIN && set->n == 0) {
-        sample_add(encoder, 0, value, value_len);
+    if (value_len < WARM_COMPRESSED_ALONE_MIN && newest == 0) {
+        sample_add(encoder, set, key, value, value_len);
         return false;
     }
     size_t room = warm_stored_len(item) - warm_stored_len(item) / SAVED_SHARE - 1;
@@ -101,14 +102,14 @@ bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *s
         return false;
     }
     bool is_small = value_len <= COLD_DICTIONARY_VALUE_MAX;
-    unsigned dictionary = is_small ? set->n : 0;
+    unsigned dictionary = is_small ? newest : 0;
     unsigned char *frame = encoder->frame.bytes;
     size_t n = dictionary != 0 ? ZSTD_compress_usingCDict(encoder->context, frame, room, value,
                                                           value_len, set->compressor)
                                : ZSTD_compressCCtx(encoder->context, frame, room, value, value_len,
                                                    WARM_COMPRESSION_LEVEL);
     if (is_small && (ZSTD_isError(n) ? room : n) >= SAMPLED_FRAME_MIN) {
-        sample_add(encoder, dictionary, value, value_len);
+        sample_add(encoder, set, key, value, value_len);
     }
     if (ZSTD_isError(n)) {
         return false;

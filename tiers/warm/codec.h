@@ -40,7 +40,7 @@ void warm_encoder_free(struct warm_encoder *encoder);
  * stores now. The frame is valid until the next call. False: the item is unchanged, also if memory is
  * short. */
 bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *set,
-                 const void *value, struct warm_item *item);
+                 const MDB_val *key, const void *value, struct warm_item *item);
 
 /* Whether warm_encoder_train has enough samples. */
 bool warm_encoder_ready(const struct warm_encoder *encoder);

@@ -9,6 +9,7 @@
 #include "base/file.h"
 #include "warm/item.h"
 #include "warm/private.h"
+#include "warm/purge.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -106,12 +107,15 @@ static int row_next(struct warm_copy *copy, MDB_val *ret_data)
         }
         return error;
     }
-    MDB_val key = warm_val(WARM_META_DICTIONARIES, strlen(WARM_META_DICTIONARIES));
-    if (copy->table == WARM_COPY_DICTIONARIES && copy->key != NULL) {
-        return TIERS_NOT_FOUND;
+    MDB_val key = {0};
+    int rc;
+    while ((rc = mdb_cursor_get(copy->cursor, &key, ret_data, MDB_NEXT)) == 0 &&
+           copy->table == WARM_COPY_DICTIONARIES && !names_dictionaries(&key) &&
+           !(copy->format == WARM_FORMAT_RUNS && warm_purge_has_row(key.mv_data, key.mv_size))) {
+        if (warm_long_is_row(&key)) {
+            return TIERS_NOT_FOUND;
+        }
     }
-    const int rc = mdb_cursor_get(copy->cursor, &key, ret_data,
-                                  copy->table == WARM_COPY_SEGMENTS ? MDB_NEXT : MDB_SET);
     copy->key = key.mv_data;
     copy->key_len = key.mv_size;
     return warm_error(rc);
@@ -245,12 +249,16 @@ int warm_fill_row(struct warm_fill *fill, enum warm_copy_table table, const void
                   size_t key_len, const void *row, size_t row_len)
 {
     struct warm *warm = fill->warm;
-    const MDB_val key_val = warm_val(key, key_len), row_val = warm_val(row, row_len);
+    MDB_val key_val = warm_val(key, key_len), row_val = warm_val(row, row_len);
     int error = fill->bytes >= TRANSACTION_BYTES_MAX ? fill_commit(fill) : 0;
     if (error || (error = fill_begin(fill)) != 0) {
         return error;
     }
     fill->bytes += key_len + row_len;
+    if (table == WARM_COPY_DICTIONARIES && warm_purge_has_row(key, key_len)) {
+        return warm_write_error(fill->write,
+                                mdb_put(fill->write->view.txn, warm->meta, &key_val, &row_val, 0));
+    }
     if (table == WARM_COPY_DICTIONARIES) {
         warm->dictionaries_due = true;
         return names_dictionaries(&key_val) && warm->dictionaries.n == 0

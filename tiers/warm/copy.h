@@ -10,7 +10,7 @@ enum warm_copy_table {
     WARM_COPY_USER,
     WARM_COPY_SYSTEM,
     WARM_COPY_SEGMENTS,
-    WARM_COPY_DICTIONARIES, /* One row, if the index may have frames */
+    WARM_COPY_DICTIONARIES, /* Their row, if the index may have frames. With runs, also the rows of warm/purge.h */
     WARM_COPY_TABLES
 };
 

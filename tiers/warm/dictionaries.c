@@ -23,6 +23,11 @@ void warm_dictionaries_free(struct warm_dictionaries *set)
     ZSTD_freeCDict(set->compressor);
     cold_dictionary_release(set->newest);
     free(set->entries);
+    set->n = 0;
+    set->newest = NULL;
+    set->compressor = NULL;
+    set->entries = NULL;
+    set->entries_bytes = 0;
 }
 
 int warm_dictionaries_add(struct warm_dictionaries *set, struct cold_dictionary *dictionary)
@@ -49,6 +54,7 @@ int warm_dictionaries_add(struct warm_dictionaries *set, struct cold_dictionary 
     set->compressor = compressor;
     set->decompressors[set->n] = decompressor;
     set->ids[set->n] = dictionary->id;
+    set->checksums[set->n] = dictionary->checksum;
     set->n++;
     return 0;
 }

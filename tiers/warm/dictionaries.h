@@ -1,8 +1,8 @@
 /* The zstd dictionaries of a warm index, and their row in the tree "meta".
  *
  * Items name a dictionary by its number, from 1. A dictionary is durable no later than the first item
- * that names it, and is never removed. So readers need no lock: the writer only adds to the set. Each one takes 60 KiB of
- * memory.
+ * that names it. A purge may empty the set, but only when no snapshot has such an item. So readers need no lock.
+ * Each one takes 60 KiB of memory.
  *
  * The row has, for each dictionary, its size as a little-endian u32 and its bytes. The XXH3-64 of all
  * that follows.
@@ -23,12 +23,15 @@ struct warm_dictionaries {
     struct ZSTD_DDict_s *decompressors[WARM_DICTIONARIES_MAX];
     uint32_t ids[WARM_DICTIONARIES_MAX]; /* See cold_dictionary_id */
     /* The rest belongs to the writer. */
+    uint64_t checksums[WARM_DICTIONARIES_MAX];
+    bool are_retiring;               /* See warm_dictionaries_judge */
     struct cold_dictionary *newest;  /* NULL: none */
     struct ZSTD_CDict_s *compressor; /* Of the newest */
     unsigned char *entries;          /* The row without its check */
     size_t entries_bytes;
 };
 
+/* Afterwards the set is empty. */
 void warm_dictionaries_free(struct warm_dictionaries *set);
 
 /* Adds a dictionary to a set that has room, and retains it. 0, TIERS_NO_MEMORY. */

@@ -85,46 +85,88 @@ static int free_pages_find(struct warm *warm, uint64_t first, uint64_t end, bool
     return rc == MDB_NOTFOUND ? 0 : warm_error(rc);
 }
 
-static int holes_punch(struct warm *warm, const bool *is_free, uint64_t *hand)
+/* Returns 0 or an errno value. */
+static int zeros_write(int fd, uint64_t offset, uint64_t bytes)
+{
+    void *zeros = calloc(1, bytes);
+    const int cause = zeros == NULL                               ? ENOMEM
+                      : file_write(fd, zeros, bytes, offset) != 0 ? errno
+                                                                  : 0;
+    free(zeros);
+    return cause;
+}
+
+static int holes_punch(struct warm *warm, const bool *is_free, bool wipes, uint64_t *hand)
 {
     mdb_filehandle_t fd;
     int cause = mdb_env_get_fd(warm->env, &fd);
     size_t at = 0;
-    for (unsigned holes = 0; at < STEP_PAGES && holes < STEP_HOLES && cause == 0;) {
+    for (size_t holes = 0; at < STEP_PAGES && holes < STEP_HOLES && cause == 0;) {
+        const uint64_t offset = (*hand + at) * warm->page_bytes;
         size_t n = 0;
         while (at + n < STEP_PAGES && is_free[at + n]) {
             n++;
         }
-        if (n > 0 && file_allocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
-                                   (*hand + at) * warm->page_bytes, n * warm->page_bytes) != 0) {
+        if (n > 0 && file_allocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset,
+                                   n * warm->page_bytes) != 0) {
             cause = errno;
         }
+        if (cause == EOPNOTSUPP && wipes) {
+            n = n < STEP_HOLES ? n : STEP_HOLES;
+            holes += n;
+            cause = zeros_write(fd, offset, n * warm->page_bytes);
+        }
         holes += n > 0;
-        at += n > 0 ? n : 1;
+        at += cause != 0 ? 0 : n > 0 ? n : 1;
     }
     *hand += at;
     return cause == EOPNOTSUPP ? TIERS_NOT_FOUND : warm_error(cause);
 }
 
-int warm_pages_release(struct warm *warm)
+static int empty_commit(struct warm *warm)
 {
     struct warm_write *write = NULL;
-    int error = warm_transaction_begin(warm, &write);
-    error = error ? error : warm_write_commit(write);
+    const int error = warm_transaction_begin(warm, &write);
+    return error ? error : warm_write_commit(write);
+}
+
+int warm_pages_release(struct warm *warm)
+{
+    const int error = empty_commit(warm);
     return error == TIERS_NO_SPACE ? 0 : error;
+}
+
+uint64_t warm_transaction(const struct warm *warm)
+{
+    return warm->runs->transaction;
+}
+
+int warm_transaction_leave(struct warm *warm, uint64_t transaction)
+{
+    const int error = warm->runs->transaction == transaction ? empty_commit(warm) : 0;
+    return error ? error : snapshot_oldest(warm) > transaction ? 0 : TIERS_PENDING;
+}
+
+static int pages_clear(struct warm *warm, bool wipes, uint64_t *hand)
+{
+    struct warm_usage usage;
+    warm_usage(warm, &usage);
+    const uint64_t end = usage.file_bytes / warm->page_bytes;
+    bool *is_free = calloc(STEP_PAGES, sizeof(*is_free));
+    int error = is_free != NULL ? free_pages_find(warm, *hand, end, is_free) : TIERS_NO_MEMORY;
+    error = error ? error : holes_punch(warm, is_free, wipes, hand);
+    free(is_free);
+    return error == 0 && *hand >= end ? TIERS_NOT_FOUND : error;
 }
 
 int warm_holes_step(struct warm *warm, uint64_t *hand)
 {
-    struct warm_usage usage;
-    int error = *hand == 0 ? warm_pages_release(warm) : 0;
-    warm_usage(warm, &usage);
-    const uint64_t end = usage.file_bytes / warm->page_bytes;
-    bool *is_free = calloc(STEP_PAGES, sizeof(*is_free));
-    if (error == 0) {
-        error = is_free != NULL ? free_pages_find(warm, *hand, end, is_free) : TIERS_NO_MEMORY;
-    }
-    error = error ? error : holes_punch(warm, is_free, hand);
-    free(is_free);
-    return error == 0 && *hand >= end ? TIERS_NOT_FOUND : error;
+    const int error = *hand == 0 ? warm_pages_release(warm) : 0;
+    return error ? error : pages_clear(warm, false, hand);
+}
+
+int warm_holes_wipe(struct warm *warm, uint64_t *hand)
+{
+    const int error = pages_clear(warm, true, hand);
+    return error == TIERS_NOT_FOUND && mdb_env_sync(warm->env, 0) != 0 ? TIERS_IO : error;
 }

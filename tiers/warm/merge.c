@@ -1,10 +1,14 @@
 /* Chooses what a step merges: see warm/merge.h. */
 #include "warm/merge.h"
 
+#include "base/number.h"
+#include "record/ranges.h"
 #include "warm/filter.h"
 #include "warm/merge_range.h"
 #include "warm/private.h"
 #include "warm/source.h"
+
+#include <stdlib.h>
 
 /* A run is merged once the newer ones are this many times its size. So an entry is written once more each
  * time that the size of its run grows fourfold. */
@@ -131,6 +135,31 @@ int warm_major_step(struct warm *warm, uint64_t bytes, bool *ret_is_last)
     return error;
 }
 
+struct warm_span *warm_span_new(const struct key_range *range)
+{
+    struct warm_span *span = malloc(sizeof(*span));
+    if (span != NULL) {
+        warm_name_set(&span->first, TIERS_SPACE_USER, range->from.bytes,
+                      number_least(range->from.len, TIERS_LONG_KEY_BYTES_MAX));
+        warm_name_set(&span->last, range->to.len > 0 ? TIERS_SPACE_USER : TIERS_SPACE_SYSTEM,
+                      range->to.bytes, number_least(range->to.len, TIERS_LONG_KEY_BYTES_MAX));
+    }
+    return span;
+}
+
+int warm_span_step(struct warm *warm, struct warm_span *span, uint64_t bytes, bool *ret_is_done)
+{
+    struct warm_name hand = span->first;
+    const MDB_val last = warm_name_key(&span->last);
+    struct warm_range range = {.bytes = bytes, .last = &last, .hand = &hand};
+    const int error = major_step(warm, &range);
+    if (error == 0) {
+        span->first = hand;
+        *ret_is_done = range.is_done;
+    }
+    return error;
+}
+
 void warm_litter_note(struct warm *warm, const struct warm_name *first, const MDB_val *last)
 {
     static const unsigned char behind_all = UINT8_MAX;
@@ -138,8 +167,8 @@ void warm_litter_note(struct warm *warm, const struct warm_name *first, const MD
     pthread_mutex_lock(&warm->mutex);
     if (!warm->litter.is_noted) {
         warm->litter.is_noted = true;
-        warm->litter.first = *first;
-        warm_name_key_set(&warm->litter.last, &end);
+        warm->litter.span.first = *first;
+        warm_name_key_set(&warm->litter.span.last, &end);
     }
     pthread_mutex_unlock(&warm->mutex);
 }
@@ -155,14 +184,11 @@ bool warm_litter_due(struct warm *warm)
 /* Readers leave a noted range alone. */
 int warm_litter_step(struct warm *warm, uint64_t bytes)
 {
-    struct warm_name hand = warm->litter.first;
-    const MDB_val last = warm_name_key(&warm->litter.last);
-    struct warm_range range = {.bytes = bytes, .last = &last, .hand = &hand};
-    const int error = major_step(warm, &range);
+    bool is_done = false;
+    const int error = warm_span_step(warm, &warm->litter.span, bytes, &is_done);
     if (error == 0) {
         pthread_mutex_lock(&warm->mutex);
-        warm->litter.first = hand;
-        warm->litter.is_noted = !range.is_done;
+        warm->litter.is_noted = !is_done;
         pthread_mutex_unlock(&warm->mutex);
     }
     return error;

@@ -23,6 +23,11 @@ int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes);
  * goes round the keys, and skips ranges that only the base has. *ret_is_last: the round has ended. */
 int warm_major_step(struct warm *warm, uint64_t bytes, bool *ret_is_last);
 
+/* A *span* is a range of user keys that a major merge has yet to pass. The caller frees it. NULL: out of memory. */
+struct key_range;
+struct warm_span *warm_span_new(const struct key_range *range);
+int warm_span_step(struct warm *warm, struct warm_span *span, uint64_t bytes, bool *ret_is_done);
+
 /* *Litter* is a range of deleted keys that a reader had to pass. Its step is a major one. */
 bool warm_litter_due(struct warm *warm);
 int warm_litter_step(struct warm *warm, uint64_t bytes);

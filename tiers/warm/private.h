@@ -27,6 +27,11 @@
 #define WARM_NOT_OPENED (-2)
 #define WARM_MOVES      (1u << 18)
 
+/* See warm/merge.h. */
+struct warm_span {
+    struct warm_name first, last;
+};
+
 struct warm {
     MDB_env *env;
     MDB_dbi main;
@@ -65,7 +70,7 @@ struct warm {
     uint64_t format;
     struct {
         bool is_noted;
-        struct warm_name first, last;
+        struct warm_span span;
     } litter;
 };
 

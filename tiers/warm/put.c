@@ -268,7 +268,8 @@ static int record_change(struct warm_write *write, const struct tiers_record *re
         item.claims = *tiers_record_claims(record);
     }
     if (write->census.compresses && record->space == TIERS_SPACE_USER) {
-        (void)warm_encode(&warm->encoder, &warm->dictionaries, item.value, &item);
+        const MDB_val key = warm_val(tiers_record_key(record), record->key_len);
+        (void)warm_encode(&warm->encoder, &warm->dictionaries, &key, item.value, &item);
     }
     return key_change(write, record->space, tiers_record_key(record), record->key_len, &item,
                       flushed);

@@ -13,6 +13,7 @@
 #include "warm/item.h"
 #include "warm/pages.h"
 #include "warm/private.h"
+#include "warm/slack.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -36,6 +37,7 @@ struct level {
 
 struct warm_scrub {
     struct warm *warm;
+    bool wipes;
     struct warm_pages pages;
     char path[WARM_PATH_BYTES];
     char error_text[WARM_PATH_BYTES + 256];
@@ -71,7 +73,7 @@ static int uncached_open(struct warm_scrub *scrub)
     return fd != -1 ? fd : file_open(AT_FDCWD, scrub->path, O_RDONLY, 0);
 }
 
-int warm_scrub_open(struct warm *warm, struct warm_scrub **ret_scrub)
+static int scrub_open(struct warm *warm, bool wipes, struct warm_scrub **ret_scrub)
 {
     struct warm_scrub *scrub = calloc(1, sizeof(*scrub));
     if (scrub == NULL) {
@@ -95,24 +97,36 @@ int warm_scrub_open(struct warm *warm, struct warm_scrub **ret_scrub)
                                        .meta.page_bytes = (uint32_t)page_bytes,
                                        .error_text = scrub->error_text,
                                        .error_text_size = sizeof(scrub->error_text)};
-    scrub->pages.fd = uncached_open(scrub);
+    scrub->pages.fd = wipes ? file_open(AT_FDCWD, scrub->path, O_RDWR, 0) : uncached_open(scrub);
     if (scrub->pages.fd == -1) {
         int error = warm_error(errno);
         free(scrub->memory);
         free(scrub);
         return error;
     }
-    assert(warm->scrub == NULL);
     scrub->warm = warm;
-    warm->scrub = scrub;
+    scrub->wipes = wipes;
     *ret_scrub = scrub;
     return 0;
+}
+
+int warm_scrub_open(struct warm *warm, struct warm_scrub **ret_scrub)
+{
+    assert(warm->scrub == NULL);
+    const int error = scrub_open(warm, false, ret_scrub);
+    warm->scrub = error ? NULL : *ret_scrub;
+    return error;
+}
+
+int warm_scrub_open_wiper(struct warm *warm, struct warm_scrub **ret_scrub)
+{
+    return scrub_open(warm, true, ret_scrub);
 }
 
 void warm_scrub_close(struct warm_scrub *scrub)
 {
     if (scrub != NULL) {
-        scrub->warm->scrub = NULL;
+        scrub->warm->scrub = scrub->wipes ? scrub->warm->scrub : NULL;
         (void)close(scrub->pages.fd);
         warm_decoder_free(&scrub->decoder);
         free(scrub->value);
@@ -238,7 +252,7 @@ static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_spac
         return warm_pages_damaged(&scrub->pages, number, "has an item that fails its check");
     }
     *sum += item.digest;
-    if (item.cold) {
+    if (item.cold || scrub->wipes) {
         return 0;
     }
     const void *value = NULL;
@@ -403,7 +417,10 @@ static int node_check(struct warm_scrub *scrub, uint64_t number, const struct wa
     } else if (node->flags != 0) {
         error = warm_pages_damaged(&scrub->pages, number, "has a node of kind %u", node->flags);
     }
-    return error != 0 ? error : scrubbed_content_check(scrub, number, &node->key, &data, sum);
+    error = error ? error : scrubbed_content_check(scrub, number, &node->key, &data, sum);
+    return error == 0 && scrub->wipes && node->flags == NODE_ELSEWHERE
+               ? warm_overflow_wipe(&scrub->pages, scrub->value, node->data_len)
+               : error;
 }
 
 /* A few pages of frames may hold many megabytes of values. */
@@ -454,7 +471,8 @@ static int page_enter(struct warm_scrub *scrub, unsigned level, uint64_t number)
     if (error == 0) {
         error = warm_page_check(&scrub->pages, number, at->page, branch, &at->n);
     }
-    return error != 0 ? error : keys_check(scrub, level, number, branch);
+    error = error ? error : keys_check(scrub, level, number, branch);
+    return error == 0 && scrub->wipes ? warm_page_wipe(&scrub->pages, at->page) : error;
 }
 
 /* Goes down from an entered page to a leaf: to that of the hand, or to the first. */
@@ -575,7 +593,7 @@ static int scrub_pass_end(struct warm_scrub *scrub)
     uint64_t sum = scrub->sum;
     scrub->tree = 0;
     scrub->sum = 0;
-    if (sum == scrub->warm->runs->totals.sum) {
+    if (scrub->wipes || sum == scrub->warm->runs->totals.sum) {
         return TIERS_NOT_FOUND;
     }
     snprintf(scrub->error_text, sizeof(scrub->error_text),
@@ -599,6 +617,12 @@ int warm_scrub_step(struct warm_scrub *scrub, uint64_t bytes, struct warm_scrub_
             scrub->hand_len = 0;
             error = ++scrub->tree == N_TREES ? scrub_pass_end(scrub) : 0;
         }
+    }
+    /* Else the next commit would wait for all of it. */
+    if (error == 0 && scrub->wipes && file_write_back(scrub->pages.fd) != 0) {
+        snprintf(scrub->error_text, sizeof(scrub->error_text), "cannot write %s: %s", scrub->path,
+                 strerror(errno));
+        error = TIERS_IO;
     }
     warm_buffer_trim(&scrub->decoder.value);
     scrub->piece.bytes_read = scrub->pages.bytes_read;

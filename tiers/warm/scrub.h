@@ -38,6 +38,9 @@ struct warm_scrub_piece {
 /* A warm tier has at most one scrubber, and must outlive it. 0, TIERS_NO_MEMORY, TIERS_IO,
  * TIERS_ACCESS. */
 int warm_scrub_open(struct warm *warm, struct warm_scrub **ret_scrub);
+/* The same for a *wiper*, which may work beside the scrubber. It checks the pages and rows, but no values or sums, and
+ * writes zeros over their slack (warm/slack.h). Its steps may also return TIERS_NO_SPACE: call it again. */
+int warm_scrub_open_wiper(struct warm *warm, struct warm_scrub **ret_scrub);
 void warm_scrub_close(struct warm_scrub *scrub); /* NULL is ignored */
 
 /* Checks about `bytes` more. 0: there is more. TIERS_NOT_FOUND: the pass is complete, and the next

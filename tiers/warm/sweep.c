@@ -8,6 +8,7 @@
 
 #include "warm/item.h"
 #include "warm/private.h"
+#include "warm/purge.h"
 
 #include <string.h>
 
@@ -48,6 +49,45 @@ struct cold_dictionary *warm_dictionary_newest(const struct warm *warm)
     return warm->dictionaries.newest;
 }
 
+void warm_samples_forget(struct warm *warm)
+{
+    cold_samples_free(warm->encoder.samples);
+    warm->encoder.samples = NULL;
+}
+
+int warm_dictionaries_judge(struct warm *warm)
+{
+    struct warm_dictionaries *set = &warm->dictionaries;
+    int error = 0;
+    for (unsigned i = 0; i < set->n && error == 0; i++) {
+        error = warm_origins_find(warm, set->checksums[i]);
+    }
+    if (error == TIERS_NOT_FOUND) {
+        set->are_retiring = true;
+        warm_census_pass_add(&warm->census);
+    }
+    return error == TIERS_NOT_FOUND ? 0 : error;
+}
+
+bool warm_dictionaries_are_retiring(const struct warm *warm)
+{
+    return warm->dictionaries.are_retiring;
+}
+
+int warm_dictionaries_drop(struct warm *warm)
+{
+    struct warm_write *write = NULL;
+    warm_dictionaries_free(&warm->dictionaries);
+    warm->dictionaries_due = true;
+    int error = warm_transaction_begin(warm, &write);
+    if (error == 0 && (error = warm_write_commit(write)) == 0) {
+        warm->dictionaries.are_retiring = false;
+        warm->encoder.trainings_in_vain = 0;
+        warm_census_pass_add(&warm->census);
+    }
+    return error;
+}
+
 bool warm_sweep_due(const struct warm *warm)
 {
     const struct warm_census *census = &warm->census;
@@ -63,7 +103,7 @@ struct sweep {
 
 static bool may_shrink(const struct warm_write *write, const struct warm_item *item)
 {
-    if (!write->census.compresses || item->cold) {
+    if (!write->census.compresses || item->cold || write->view.warm->dictionaries.are_retiring) {
         return false;
     }
     return item->frame == NULL || (item->value_len <= COLD_DICTIONARY_VALUE_MAX &&
@@ -81,17 +121,25 @@ static int item_sweep(struct sweep *sweep, const MDB_val *key, struct warm_item 
         warm_census_follow(census, TIERS_SPACE_USER, key, item, 1);
     }
     sweep->work_bytes += key->mv_size + warm_item_size(item);
-    if (!may_shrink(write, item)) {
+    const bool must_change = warm->dictionaries.are_retiring && item->dictionary != 0;
+    if (!must_change && !may_shrink(write, item)) {
         return 0;
     }
     const void *value = NULL;
     sweep->work_bytes += item->value_len - warm_stored_len(item);
     warm_value_prefetch(item);
     const int error = warm_value(sweep->read, item, &value);
-    if (error || !warm_encode(&warm->encoder, &warm->dictionaries, value, item)) {
+    if (error) {
         return error == TIERS_CORRUPT ? 0 : error;
     }
-    return warm_put(write, TIERS_SPACE_USER, key->mv_data, key->mv_size, item);
+    if (must_change) {
+        item->value = value;
+        item->frame = NULL;
+        item->dictionary = 0;
+    }
+    return warm_encode(&warm->encoder, &warm->dictionaries, key, value, item) || must_change
+               ? warm_put(write, TIERS_SPACE_USER, key->mv_data, key->mv_size, item)
+               : 0;
 }
 
 static int pass_continue(struct warm_write *write)

@@ -25,6 +25,16 @@ int warm_dictionary_add(struct warm *warm, struct cold_dictionary *dictionary);
 /* Borrowed until the next training. NULL: there is none. */
 struct cold_dictionary *warm_dictionary_newest(const struct warm *warm);
 
+/* Drops the values that were gathered for a training. */
+void warm_samples_forget(struct warm *warm);
+/* If a dictionary has no origins (warm/purge.h), all of them begin to *retire*: no new frame uses one, and a pass
+ * is due that replaces the others. A restart forgets that. Errors as for warm_read_begin. */
+int warm_dictionaries_judge(struct warm *warm);
+bool warm_dictionaries_are_retiring(const struct warm *warm);
+/* Removes them, once no run of any snapshot needs them. The next pass trains a new one. Errors as for
+ * warm_write_commit; call it again after one. */
+int warm_dictionaries_drop(struct warm *warm);
+
 bool warm_sweep_due(const struct warm *warm);
 /* One transaction, for about 2 MiB of values. Errors as for warm_write_commit. */
 int warm_sweep_step(struct warm *warm);

@@ -1,0 +1,302 @@
+/* Purges on request: see include/tiers/purge.h, and mover/purge.h for the phases.
+ *
+ * The happy path: a pass takes all requests that wait, and gets one step in each step of the mover. The warm
+ * tier comes first, so that a cold disk in trouble does not keep it from being cleaned.
+ *
+ * Failures: without space or memory a step is repeated. Any other failure of the warm tier stops the engine. A
+ * pass that had to keep a segment does not count, and is repeated after longer and longer times. No progress is
+ * stored: after a restart the program asks again.
+ */
+#include "tiers/purge.h"
+
+#include "base/number.h"
+#include "mover/private.h"
+#include "warm/holes.h"
+#include "warm/merge.h"
+#include "warm/purge.h"
+#include "warm/scrub.h"
+#include "warm/slack.h"
+#include "warm/sweep.h"
+
+#include <stdlib.h>
+
+/* After a failure, and between two passes, so that requests gather. */
+#define PAUSE_MS     1000
+#define PAUSE_MS_MAX 3600000
+/* Each range costs a commit. More of them are merged as one. */
+#define MERGED_RANGES_MAX 16
+#define WIPED_BYTES       (2u << 20)
+
+/* ---- Other threads ---- */
+
+int tiers_purge(struct tiers *tiers, uint64_t serial, const void *from, size_t from_len,
+                const void *to, size_t to_len)
+{
+    struct mover *mover = tiers->mover;
+    struct purge_requests *waiting = &mover->purge.waiting;
+    if (serial == 0 || (from == NULL && from_len > 0) || (to == NULL && to_len > 0)) {
+        return TIERS_INVALID;
+    }
+    thread_lock(&mover->thread);
+    if (serial > waiting->serial) {
+        if (serial - waiting->serial > 1) {
+            key_ranges_add_all(&waiting->keys);
+        }
+        key_ranges_add(&waiting->keys, from, from_len, to, to_len);
+        waiting->serial = serial;
+        waiting->index = tiers->applying.index;
+    }
+    thread_unlock(&mover->thread);
+    mover_wake(mover);
+    return atomic_load(&tiers->stopped) != 0 ? TIERS_STOPPED : 0;
+}
+
+uint64_t tiers_purged(const struct tiers *tiers)
+{
+    return atomic_load(&tiers->mover->purge.done);
+}
+
+/* ---- The phases ---- */
+
+/* The flush of an older generation uses up mover_flush_soon. */
+static int flush_step(struct mover *mover)
+{
+    struct mover_purge *purge = &mover->purge;
+    struct tiers_position durable;
+    tiers_position_durable(mover->tiers, &durable);
+    if (durable.index >= purge->pass.index) {
+        return 0;
+    }
+    if (purge->hand != durable.index + 1) {
+        purge->hand = durable.index + 1;
+        mover_flush_soon(mover);
+    }
+    return PURGE_RESTS;
+}
+
+/* Samples from now on are of versions that the purge leaves alone. */
+static int origins_step(struct mover *mover)
+{
+    struct tiers *tiers = mover->tiers;
+    cold_samples_forget(tiers->cold);
+    warm_samples_forget(tiers->warm);
+    const int error = warm_origins_forget(tiers->warm, &mover->purge.pass.keys);
+    return error ? error : warm_dictionaries_judge(tiers->warm);
+}
+
+/* Beside a snapshot that stays, rewriting would make the file larger. */
+static int sweep_step(struct mover *mover)
+{
+    struct warm *warm = mover->tiers->warm;
+    if (!warm_dictionaries_are_retiring(warm) || !warm_sweep_due(warm)) {
+        return 0;
+    }
+    if (warm_is_pinned(warm)) {
+        return PURGE_RESTS;
+    }
+    const int error = warm_sweep_step(warm);
+    return error ? error : PURGE_GOES_ON;
+}
+
+/* Begins the span of the next ranges. TIERS_NOT_FOUND: there are no more. */
+static int span_next(struct mover *mover)
+{
+    struct mover_purge *purge = &mover->purge;
+    const struct key_ranges *keys = &purge->pass.keys;
+    struct key_range range = {0};
+    uint64_t behind = UINT64_MAX;
+    if (keys->is_all || warm_dictionaries_are_retiring(mover->tiers->warm)) {
+        if (purge->hand > 0) {
+            return TIERS_NOT_FOUND;
+        }
+    } else if (purge->hand < keys->n) {
+        behind = keys->n > MERGED_RANGES_MAX ? keys->n : purge->hand + 1;
+        range = (struct key_range){keys->items[purge->hand].from, keys->items[behind - 1].to};
+    } else {
+        return TIERS_NOT_FOUND;
+    }
+    purge->span = warm_span_new(&range);
+    purge->hand = purge->span != NULL ? behind : purge->hand;
+    return purge->span != NULL ? 0 : TIERS_NO_MEMORY;
+}
+
+static int merge_step(struct mover *mover)
+{
+    struct mover_purge *purge = &mover->purge;
+    const int error = purge->span == NULL ? span_next(mover) : 0;
+    bool is_done = false;
+    if (error) {
+        return error == TIERS_NOT_FOUND ? 0 : error;
+    }
+    if (!mover_merge_span(mover, purge->span, &is_done)) {
+        return PURGE_RESTS;
+    }
+    if (is_done) {
+        free(purge->span);
+        purge->span = NULL;
+    }
+    return PURGE_GOES_ON;
+}
+
+/* Waits until no reader can see what the earlier phases have removed. */
+static int snapshots_await(struct mover *mover)
+{
+    struct mover_purge *purge = &mover->purge;
+    struct warm *warm = mover->tiers->warm;
+    purge->transaction = purge->transaction != 0 ? purge->transaction : warm_transaction(warm);
+    const int error = warm_transaction_leave(warm, purge->transaction);
+    return error == TIERS_PENDING ? PURGE_RESTS : error;
+}
+
+static int retire_step(struct mover *mover)
+{
+    struct warm *warm = mover->tiers->warm;
+    if (!warm_dictionaries_are_retiring(warm)) {
+        return 0;
+    }
+    const int status = snapshots_await(mover);
+    return status != 0 ? status : warm_dictionaries_drop(warm);
+}
+
+static int slack_step(struct mover *mover)
+{
+    struct mover_purge *purge = &mover->purge;
+    struct warm *warm = mover->tiers->warm;
+    struct warm_scrub_piece piece;
+    int error = purge->wiper == NULL ? warm_slack_begin(warm) : 0;
+    if (error) {
+        return error;
+    }
+    if (purge->wiper == NULL && warm_scrub_open_wiper(warm, &purge->wiper) != 0) {
+        return TIERS_BUSY;
+    }
+    error = warm_scrub_step(purge->wiper, WIPED_BYTES, &piece);
+    if (error == TIERS_CORRUPT || error == TIERS_IO) {
+        engine_fail(mover->tiers, error, warm_scrub_error_text(purge->wiper));
+    }
+    if (error == TIERS_NOT_FOUND) {
+        warm_scrub_close(purge->wiper);
+        purge->wiper = NULL;
+        return 0;
+    }
+    return error ? error : PURGE_GOES_ON;
+}
+
+static int holes_step(struct mover *mover)
+{
+    int status = snapshots_await(mover);
+    if (status == 0) {
+        status = warm_holes_wipe(mover->tiers->warm, &mover->purge.hand);
+        return status == 0 ? PURGE_GOES_ON : status == TIERS_NOT_FOUND ? 0 : status;
+    }
+    return status;
+}
+
+static int record_step(struct mover *mover)
+{
+    struct mover_purge *purge = &mover->purge;
+    return purge->cold.has_kept ? 0 : warm_purged_put(mover->tiers->warm, purge->pass.serial);
+}
+
+static int (*const steps[PURGE_PHASES])(struct mover *mover) = {
+    [PURGE_FLUSH] = flush_step,   [PURGE_ORIGINS] = origins_step,  [PURGE_SWEEP] = sweep_step,
+    [PURGE_MERGE] = merge_step,   [PURGE_RETIRE] = retire_step,    [PURGE_SLACK] = slack_step,
+    [PURGE_HOLES] = holes_step,   [PURGE_SEAL] = mover_purge_seal, [PURGE_COLD] = mover_purge_cold,
+    [PURGE_RECORD] = record_step,
+};
+
+/* ---- Passes ---- */
+
+void mover_purge_open(struct mover *mover)
+{
+    mover->purge.waiting.serial = warm_purged_get(mover->tiers->warm);
+    atomic_store(&mover->purge.done, mover->purge.waiting.serial);
+}
+
+void mover_purge_close(struct mover *mover)
+{
+    struct mover_purge *purge = &mover->purge;
+    key_ranges_clear(&purge->waiting.keys);
+    key_ranges_clear(&purge->pass.keys);
+    free(purge->span);
+    warm_scrub_close(purge->wiper);
+    mover_scan_close(mover, purge->cold.scan);
+}
+
+/* False: no request waits. */
+static bool pass_begin(struct mover *mover, uint64_t now_ms)
+{
+    struct mover_purge *purge = &mover->purge;
+    thread_lock(&mover->thread);
+    struct purge_requests taken = purge->waiting;
+    purge->waiting.keys = (struct key_ranges){0};
+    thread_unlock(&mover->thread);
+    if (taken.serial == atomic_load(&purge->done)) {
+        return false;
+    }
+    key_ranges_take(&purge->pass.keys, &taken.keys);
+    purge->pass.serial = taken.serial;
+    purge->pass.index = taken.index;
+    purge->phase = PURGE_FLUSH;
+    purge->begun_ms = now_ms;
+    purge->has_warned = false;
+    return true;
+}
+
+static void pass_end(struct mover *mover)
+{
+    struct mover_purge *purge = &mover->purge;
+    const uint64_t now_ms = engine_now_ms(mover->tiers);
+    purge->phase = PURGE_IDLE;
+    purge->pause_ms =
+        purge->cold.has_kept ? number_least(2 * purge->pause_ms + PAUSE_MS, PAUSE_MS_MAX) : 0;
+    purge->retry_ms = now_ms + PAUSE_MS + purge->pause_ms;
+    if (purge->cold.has_kept) {
+        return;
+    }
+    key_ranges_clear(&purge->pass.keys);
+    atomic_store(&purge->done, purge->pass.serial);
+    engine_event(
+        mover->tiers, TIERS_EVENT_INFO, "purge_done",
+        "erased values have left the warm and the cold tier, up to erasure %llu, in %llu ms",
+        (unsigned long long)purge->pass.serial, (unsigned long long)(now_ms - purge->begun_ms));
+}
+
+static void step_failed(struct mover *mover, int error)
+{
+    struct mover_purge *purge = &mover->purge;
+    struct warm *warm = mover->tiers->warm;
+    /* Without this, no commit might ever come. */
+    if (error == TIERS_NO_SPACE && !warm_is_pinned(warm)) {
+        const int releasing = warm_pages_release(warm);
+        error = releasing ? releasing : error;
+    }
+    if (error != TIERS_NO_SPACE && error != TIERS_NO_MEMORY && error != TIERS_BUSY) {
+        engine_fail(mover->tiers, error, "erased values could not be purged from the warm tier");
+    } else if (!purge->has_warned) {
+        engine_event(mover->tiers, TIERS_EVENT_WARNING, "purge_paused",
+                     "erased values cannot be purged yet: %s", tiers_strerror(error));
+    }
+    purge->has_warned = true;
+    purge->retry_ms = engine_now_ms(mover->tiers) + PAUSE_MS;
+}
+
+bool mover_purge_step(struct mover *mover)
+{
+    struct mover_purge *purge = &mover->purge;
+    const uint64_t now_ms = engine_now_ms(mover->tiers);
+    if (now_ms < purge->retry_ms || atomic_load(&mover->tiers->stopped) != 0 ||
+        (purge->phase == PURGE_IDLE && !pass_begin(mover, now_ms))) {
+        return false;
+    }
+    const int status = steps[purge->phase](mover);
+    if (status < 0) {
+        step_failed(mover, status);
+    } else if (status == 0) {
+        purge->hand = purge->transaction = 0;
+        if (++purge->phase == PURGE_PHASES) {
+            pass_end(mover);
+        }
+    }
+    return status == 0 || status == PURGE_GOES_ON;
+}

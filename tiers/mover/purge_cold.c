@@ -1,0 +1,222 @@
+/* The cold tier's part of a purge: see mover/purge.h.
+ *
+ * Nothing tells where dead records of a key lie. So this reads each segment, and looks the keys of the purge up.
+ * Compaction rewrites a segment that has a dead record of them, a dictionary without origins, or damage. All
+ * other segments stay as they are. Reads count against the limit of compaction.
+ *
+ * Failures: a full or suspended disk makes the purge wait. A segment that cannot be read or rewritten is noted as
+ * kept, and the others follow.
+ */
+#include "mover/private.h"
+#include "warm/purge.h"
+
+#include <stdlib.h>
+
+#define STEP_BYTES (4u << 20)
+
+static bool disk_is_suspended(const struct mover *mover)
+{
+    return atomic_load(&cold_health_of(mover->tiers->cold)->suspended);
+}
+
+static void file_keep(struct mover *mover)
+{
+    if (!mover->purge.cold.has_kept) {
+        engine_event(
+            mover->tiers, TIERS_EVENT_WARNING, "purge_incomplete",
+            "erased values may remain on the cold disk, and the purge will be repeated: %s",
+            cold_error_text(mover->tiers->cold));
+    }
+    mover->purge.cold.has_kept = true;
+}
+
+int mover_purge_seal(struct mover *mover)
+{
+    struct tiers *tiers = mover->tiers;
+    if (disk_is_suspended(mover)) {
+        return PURGE_RESTS;
+    }
+    const struct cold_dictionary *dictionary = cold_dictionary_current(tiers->cold);
+    int error = dictionary != NULL ? warm_origins_find(tiers->warm, dictionary->checksum) : 0;
+    if (error == TIERS_NOT_FOUND) {
+        cold_dictionary_drop(tiers->cold);
+        error = 0;
+    }
+    /* Compaction needs the rows of all segments. */
+    struct warm_write *write = NULL;
+    if (error == 0 && mover->copies.n_pending > 0 &&
+        (error = warm_write_begin(tiers->warm, &write)) == 0) {
+        error = mover_copies_commit(mover, write, 0);
+    }
+    if (error == 0) {
+        mover_cold_enter(mover);
+        cold_abandon(tiers->cold);
+        mover_cold_leave(mover);
+        mover->purge.cold = (struct purge_cold){.id_end = cold_segment_next_id(tiers->cold)};
+    }
+    return error;
+}
+
+/* ---- One segment ---- */
+
+enum verdict { VERDICT_OPEN, VERDICT_CLEAN, VERDICT_REWRITE, VERDICT_KEPT, VERDICT_CHANGED };
+
+static enum verdict verdict_of(int cold_status)
+{
+    return cold_status == 0                 ? VERDICT_OPEN
+           : cold_status == TIERS_NOT_FOUND ? VERDICT_CLEAN
+           : cold_status == TIERS_CORRUPT   ? VERDICT_REWRITE
+           : cold_status == TIERS_STALE     ? VERDICT_CHANGED
+                                            : VERDICT_KEPT;
+}
+
+static int search_begin(struct mover *mover, enum verdict *ret_verdict)
+{
+    struct purge_cold *cold = &mover->purge.cold;
+    uint64_t checksum = 0;
+    mover_cold_enter(mover);
+    const int status = cold_segment_dictionary(mover->tiers->cold, cold->segment, &checksum);
+    mover_cold_leave(mover);
+    const int error = status == 0 ? warm_origins_find(mover->tiers->warm, checksum) : 0;
+    if (error) {
+        *ret_verdict = VERDICT_REWRITE;
+        return error == TIERS_NOT_FOUND ? 0 : error;
+    }
+    *ret_verdict = verdict_of(status == 0 || status == TIERS_NOT_FOUND
+                                  ? mover_scan_open(mover, cold->segment, &cold->scan)
+                                  : status);
+    return 0;
+}
+
+/* 0: a key points to the record. TIERS_NOT_FOUND: it is dead. The snapshot must not wait for the cold disk. */
+static int record_find(struct warm_read *read, const struct cold_item *item)
+{
+    struct warm_item now;
+    int error = warm_read_begin(read);
+    if (error == 0) {
+        error = warm_get(read, item->space, item->key, item->key_len, &now);
+        warm_read_end(read);
+    }
+    return error == 0 && !(now.cold && copies_same_place(&now.location, &item->location))
+               ? TIERS_NOT_FOUND
+               : error;
+}
+
+static int search_continue(struct mover *mover, enum verdict *ret_verdict)
+{
+    struct cold_scan *scan = mover->purge.cold.scan;
+    const uint64_t before = cold_scan_bytes_read(scan);
+    struct warm_read *read = NULL;
+    struct cold_item item;
+    int status = 0, error = warm_read_open(mover->tiers->warm, &read);
+    if (error) {
+        return error;
+    }
+    mover_cold_enter(mover);
+    while (error == 0 && cold_scan_bytes_read(scan) - before < STEP_BYTES &&
+           (status = cold_scan_peek(scan, &item)) == 0) {
+        if (key_ranges_have(&mover->purge.pass.keys, item.key, item.key_len, false)) {
+            error = record_find(read, &item);
+        }
+    }
+    mover_cold_leave(mover);
+    warm_read_close(read);
+    rate_pay(&mover->compaction.rate, cold_scan_bytes_read(scan) - before);
+    if (error && error != TIERS_NOT_FOUND) {
+        cold_scan_return(scan);
+        return error;
+    }
+    *ret_verdict = error ? VERDICT_REWRITE : verdict_of(status);
+    return 0;
+}
+
+/* No pointer leads into a segment without a row. */
+static int rewrite_begin(struct mover *mover, uint64_t id)
+{
+    struct warm_segment *segments = NULL;
+    size_t n = 0, i = 0;
+    const int error = warm_segments(mover->tiers->warm, &segments, &n);
+    if (error) {
+        return error;
+    }
+    while (i < n && segments[i].id != id) {
+        i++;
+    }
+    free(segments);
+    if (i == n) {
+        mover_cold_enter(mover);
+        cold_segment_delete(mover->tiers->cold, id);
+        mover_cold_leave(mover);
+    } else {
+        mover_compact_want(mover, id);
+    }
+    return 0;
+}
+
+static int search_step(struct mover *mover)
+{
+    struct purge_cold *cold = &mover->purge.cold;
+    enum verdict verdict = VERDICT_OPEN;
+    int error =
+        cold->scan == NULL ? search_begin(mover, &verdict) : search_continue(mover, &verdict);
+    if (error == 0 && verdict != VERDICT_OPEN) {
+        mover_scan_close(mover, cold->scan);
+        cold->scan = NULL;
+        cold->passed =
+            verdict == VERDICT_CLEAN || verdict == VERDICT_KEPT ? cold->segment : cold->passed;
+        if (verdict == VERDICT_KEPT) {
+            file_keep(mover);
+        }
+        error = verdict == VERDICT_REWRITE ? rewrite_begin(mover, cold->segment) : 0;
+    }
+    return error ? error : PURGE_GOES_ON;
+}
+
+/* Compaction has its own turn in the steps of the mover, but other work may take that. */
+static int rewrite_step(struct mover *mover)
+{
+    struct purge_cold *cold = &mover->purge.cold;
+    const bool is_gone = cold_segment_after(mover->tiers->cold, cold->passed) != cold->segment;
+    if (!is_gone && !mover_trouble_waits(mover, cold->segment, engine_now_ms(mover->tiers))) {
+        return mover_compact_step(mover) ? PURGE_GOES_ON : PURGE_RESTS;
+    }
+    if (!is_gone) {
+        file_keep(mover);
+    }
+    cold->passed = cold->segment;
+    mover_compact_want(mover, 0);
+    return PURGE_GOES_ON;
+}
+
+/* ---- All segments ---- */
+
+/* Failed deletes and truncations are otherwise made up for only by the next opening. */
+static int leftovers_remove(struct mover *mover)
+{
+    if (cold_dropped_bytes(mover->tiers->cold) > 0) {
+        return PURGE_RESTS;
+    }
+    mover_cold_enter(mover);
+    const int status = cold_tidy(mover->tiers->cold);
+    mover_cold_leave(mover);
+    if (status != 0) {
+        file_keep(mover);
+    }
+    return 0;
+}
+
+int mover_purge_cold(struct mover *mover)
+{
+    struct purge_cold *cold = &mover->purge.cold;
+    if (disk_is_suspended(mover) || mover_compact_wait_ms(mover, engine_now_ms(mover->tiers)) > 0) {
+        return PURGE_RESTS;
+    }
+    if (mover->compaction.wanted != 0) {
+        return rewrite_step(mover);
+    }
+    if (cold->scan == NULL) {
+        cold->segment = cold_segment_after(mover->tiers->cold, cold->passed);
+    }
+    return cold->segment != 0 && cold->segment < cold->id_end ? search_step(mover)
+                                                              : leftovers_remove(mover);
+}

@@ -1,0 +1,145 @@
+/* See warm/purge.h. */
+#include "warm/purge.h"
+
+#include "base/bytes.h"
+#include "warm/private.h"
+
+#include <xxhash.h>
+
+#define META_PURGED  "purged"
+#define META_ORIGINS "origins/"
+
+#define PREFIX_BYTES      (sizeof(META_ORIGINS) - 1)
+#define ORIGINS_KEY_BYTES (PREFIX_BYTES + 8)
+#define ORIGINS_ROWS_MAX  64
+#define CHECK_BYTES       8
+
+static bool names_origins(const MDB_val *key)
+{
+    return key->mv_size == ORIGINS_KEY_BYTES &&
+           memcmp(key->mv_data, META_ORIGINS, PREFIX_BYTES) == 0;
+}
+
+bool warm_purge_has_row(const void *key, size_t key_len)
+{
+    const MDB_val name = warm_val(key, key_len);
+    return names_origins(&name) || key_compare(key, key_len, META_PURGED, strlen(META_PURGED)) == 0;
+}
+
+/* Commits, unless LMDB has returned an error. */
+static int transaction_end(struct warm_write *write, int lmdb_error)
+{
+    const int error = warm_write_error(write, lmdb_error);
+    if (error) {
+        warm_write_abort(write);
+        return error;
+    }
+    return warm_write_commit(write);
+}
+
+/* ---- The serial ---- */
+
+uint64_t warm_purged_get(struct warm *warm)
+{
+    MDB_txn *txn = NULL;
+    MDB_val key = warm_val(META_PURGED, strlen(META_PURGED)), row;
+    uint64_t serial = 0;
+    if (mdb_txn_begin(warm->env, NULL, MDB_RDONLY, &txn) == 0) {
+        if (mdb_get(txn, warm->meta, &key, &row) == 0) {
+            (void)warm_number_decode(&key, &row, &serial);
+        }
+        mdb_txn_abort(txn);
+    }
+    return serial;
+}
+
+int warm_purged_put(struct warm *warm, uint64_t serial)
+{
+    struct warm_write *write = NULL;
+    unsigned char bytes[WARM_NUMBER_ROW_BYTES];
+    MDB_val key = warm_val(META_PURGED, strlen(META_PURGED)), row = warm_val(bytes, sizeof(bytes));
+    warm_number_encode(&key, serial, bytes);
+    const int error = warm_transaction_begin(warm, &write);
+    return error ? error
+                 : transaction_end(write, mdb_put(write->view.txn, warm->meta, &key, &row, 0));
+}
+
+/* ---- Origins ---- */
+
+static MDB_val origins_key(uint64_t checksum, unsigned char bytes[ORIGINS_KEY_BYTES])
+{
+    little_endian_put(mempcpy(bytes, META_ORIGINS, PREFIX_BYTES), checksum, 8);
+    return warm_val(bytes, ORIGINS_KEY_BYTES);
+}
+
+static bool origins_may_have(const MDB_val *row, const struct key_ranges *keys)
+{
+    const unsigned char *in = row->mv_data;
+    const size_t n = row->mv_size - CHECK_BYTES;
+    if (row->mv_size < CHECK_BYTES ||
+        little_endian_get(in + n, CHECK_BYTES) != XXH3_64bits(in, n)) {
+        return true;
+    }
+    for (size_t at = 0; at < n; at += 1u + in[at]) {
+        if (in[at] >= n - at ||
+            key_ranges_have(keys, in + at + 1, in[at], in[at] == COLD_ORIGIN_BYTES_MAX)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Keeps at most `rows_max` rows, and none that may have one of the keys. Returns an error of LMDB. */
+static int origins_delete(struct warm_write *write, const struct key_ranges *keys, size_t rows_max)
+{
+    MDB_cursor *cursor = NULL;
+    MDB_val key = warm_val(META_ORIGINS, PREFIX_BYTES), row;
+    int rc = mdb_cursor_open(write->view.txn, write->view.warm->meta, &cursor);
+    rc = rc != 0 ? rc : mdb_cursor_get(cursor, &key, &row, MDB_SET_RANGE);
+    for (size_t rows = 0; rc == 0 && names_origins(&key);) {
+        if (origins_may_have(&row, keys) || ++rows > rows_max) {
+            rc = mdb_cursor_del(cursor, 0);
+        }
+        rc = rc != 0 ? rc : mdb_cursor_get(cursor, &key, &row, MDB_NEXT);
+    }
+    mdb_cursor_close(cursor);
+    return rc == MDB_NOTFOUND ? 0 : rc;
+}
+
+int warm_origins_put(struct warm *warm, const struct cold_dictionary *dictionary)
+{
+    struct warm_write *write = NULL;
+    const int error = warm_transaction_begin(warm, &write);
+    if (error) {
+        return error;
+    }
+    const size_t n = dictionary->origins_bytes;
+    unsigned char bytes[ORIGINS_KEY_BYTES];
+    MDB_val key = origins_key(dictionary->checksum, bytes), row = {.mv_size = n + CHECK_BYTES};
+    int rc = origins_delete(write, &(struct key_ranges){0}, ORIGINS_ROWS_MAX - 1);
+    if (rc == 0 && (rc = mdb_put(write->view.txn, warm->meta, &key, &row, MDB_RESERVE)) == 0) {
+        little_endian_put(mempcpy(row.mv_data, dictionary->origins, n),
+                          XXH3_64bits(dictionary->origins, n), CHECK_BYTES);
+    }
+    return transaction_end(write, rc);
+}
+
+int warm_origins_forget(struct warm *warm, const struct key_ranges *keys)
+{
+    struct warm_write *write = NULL;
+    const int error = warm_transaction_begin(warm, &write);
+    return error ? error : transaction_end(write, origins_delete(write, keys, SIZE_MAX));
+}
+
+int warm_origins_find(struct warm *warm, uint64_t checksum)
+{
+    MDB_txn *txn = NULL;
+    unsigned char bytes[ORIGINS_KEY_BYTES];
+    MDB_val key = origins_key(checksum, bytes), row;
+    int rc = mdb_txn_begin(warm->env, NULL, MDB_RDONLY, &txn);
+    if (rc == 0) {
+        rc = mdb_get(txn, warm->meta, &key, &row);
+        mdb_txn_abort(txn);
+    }
+    return warm_error(rc);
+}
