@@ -1,5 +1,5 @@
 /* See crash.h. The handler runs in the thread that has crashed. It takes no memory from the heap, which may be damaged.
- * It may meet a lock that the thread holds, or a log that nobody reads: a timer then kills the process. */
+ * It may meet a lock that the thread holds, or a log that nobody reads: a timer then ends the process. */
 #include "runtime/crash.h"
 
 #include "base/thread.h"
@@ -17,7 +17,8 @@
 
 #define FRAMES_MAX        48
 #define FRAMES_OF_HANDLER 2 /* Its own, and the kernel's return address */
-#define REPORT_S_MAX      3
+#define REPORT_S_MAX      10
+#define FLUSH_S_MAX       2
 
 static struct {
     int number;
@@ -46,12 +47,28 @@ static void frames_print(void *const *frames, int n, char *ret_text, size_t size
     }
 }
 
-static bool deadline_set(timer_t *ret_timer)
+static bool deadline_set(int number, time_t seconds, timer_t *ret_timer)
 {
-    struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGKILL};
-    const struct itimerspec time = {.it_value.tv_sec = REPORT_S_MAX};
+    struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = number};
+    const struct itimerspec time = {.it_value.tv_sec = seconds};
     return timer_create(CLOCK_MONOTONIC, &event, ret_timer) == 0 &&
            timer_settime(*ret_timer, 0, &time, NULL) == 0;
+}
+
+/* The thread may have been stopped with the log's lock. The process then still ends by its own signal. */
+static void earlier_lines_write(int number)
+{
+    sigset_t set;
+    timer_t timer;
+    sigemptyset(&set);
+    sigaddset(&set, number);
+    (void)signal(number, SIG_DFL);
+    (void)pthread_sigmask(SIG_UNBLOCK, &set, NULL);
+    if (deadline_set(number, FLUSH_S_MAX, &timer)) {
+        log_flush();
+        timer_delete(timer);
+    }
+    (void)pthread_sigmask(SIG_BLOCK, &set, NULL);
 }
 
 static void on_defect(int number, siginfo_t *info, void *context)
@@ -65,7 +82,7 @@ static void on_defect(int number, siginfo_t *info, void *context)
         pause(); /* The first thread ends the process */
     }
     timer_t timer;
-    const bool has_deadline = deadline_set(&timer);
+    const bool has_deadline = deadline_set(SIGKILL, REPORT_S_MAX, &timer);
     while (defects[i].number != number) {
         i++;
     }
@@ -80,10 +97,10 @@ static void on_defect(int number, siginfo_t *info, void *context)
                                                 : LOG_I64("from_process", info->si_pid),
                                        LOG_TEXT("backtrace", trace)};
     log_error_at_once("crashed", fields, sizeof(fields) / sizeof(fields[0]));
-    log_flush();
     if (has_deadline) {
         timer_delete(timer); /* It would cut a core dump short */
     }
+    earlier_lines_write(number);
 
     /* A bad access happens again after the return, and so shows in the core dump as it was. */
     sigaction(number, &defects[i].former, NULL);

@@ -6,6 +6,7 @@
 #include "lib/wait.h"
 #include "runtime/crash.h"
 #include "runtime/log.h"
+#include "runtime/log_writer.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -29,6 +30,13 @@ static void crash(void *kind)
         descend(0);
     } else if (strcmp(kind, "access") == 0) {
         *(volatile char *)mmap(NULL, 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) = 1;
+    } else if (strcmp(kind, "locked") == 0) { /* The log copies a line with its lock held */
+        const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+        char *line =
+            mmap(NULL, 2 * page, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+        line[page] = '\n';
+        mprotect(line, page, PROT_NONE);
+        log_writer_put(line + page - 1, 2);
     }
     abort();
 }
@@ -81,6 +89,14 @@ static void the_overflow_of_a_threads_stack_is_reported(void **state)
     expect_report("overflow", SIGSEGV, "signal=SIGSEGV version=1.2.3 thread=victim");
 }
 
+static void a_thread_with_the_lock_of_the_log_ends_by_its_own_signal(void **state)
+{
+    struct process_result result = process_run_list(WAIT_MS_MAX, "/proc/self/exe", "locked", NULL);
+    assert_int_equal(result.status, 128 + SIGSEGV);
+    assert_non_null(strstr(result.errors, "event=crashed signal=SIGSEGV"));
+    process_result_free(&result);
+}
+
 static void a_log_that_nobody_reads_does_not_keep_the_process_alive(void **state)
 {
     struct process_result result = process_run_list(WAIT_MS_MAX, "/proc/self/exe", "blocked", NULL);
@@ -97,6 +113,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_bad_access_names_signal_version_thread_and_frames),
         cmocka_unit_test(a_failed_assertion_is_reported),
         cmocka_unit_test(the_overflow_of_a_threads_stack_is_reported),
+        cmocka_unit_test(a_thread_with_the_lock_of_the_log_ends_by_its_own_signal),
         cmocka_unit_test(a_log_that_nobody_reads_does_not_keep_the_process_alive),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
