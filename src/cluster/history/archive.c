@@ -39,8 +39,8 @@ static void volume_close(struct volume *volume)
 
 int archive_volume_use(struct archive *archive, size_t i)
 {
-    assert(i < archive->n_volumes);
-    struct volume *volume = &archive->volumes[i];
+    assert(i <= archive->n_volumes);
+    struct volume *volume = archive_volume(archive, i);
     char name[32];
     if (volume->fd < 0) {
         volume_name(volume->number, name);
@@ -102,10 +102,10 @@ static void file_remove(const struct archive *archive, uint64_t number)
     (void)file_unlink(archive->folder, name);
 }
 
-static void draft_remove(const struct archive *archive)
+static void draft_remove(const struct archive *archive, const char *name)
 {
-    if (faccessat(archive->folder, VOLUME_DRAFT, F_OK, 0) == 0) {
-        (void)file_unlink(archive->folder, VOLUME_DRAFT);
+    if (faccessat(archive->folder, name, F_OK, 0) == 0) {
+        (void)file_unlink(archive->folder, name);
     }
 }
 
@@ -197,7 +197,8 @@ int archive_open(struct archive *archive, const struct archive_options *options)
     if (error != 0 || archive->reader.decompressor == NULL) {
         return -ENOMEM;
     }
-    draft_remove(archive);
+    draft_remove(archive, VOLUME_DRAFT);
+    draft_remove(archive, VOLUME_SWEPT);
     uint64_t *numbers = NULL;
     size_t n = 0;
     error = log_files_list(archive->folder, VOLUME_SUFFIX, &numbers, &n);
@@ -394,8 +395,7 @@ bool archive_cut_prepare(struct archive *archive, size_t i, uint64_t other_bytes
     const uint64_t room = without(archive->options.bytes_max, taken), copies = keys_bytes(volume);
     const uint64_t excess = without(volume->bytes, copies < room / 2 ? room - copies : room / 2);
     const double share = (double)(excess > usual ? excess : usual) / (double)volume->bytes;
-    const uint64_t position =
-        BLOCK_BYTES + (uint64_t)(share * (double)volume->entries_end); /* Behind the origin */
+    const uint64_t position = VOLUME_FIRST + (uint64_t)(share * (double)volume->entries_end);
     struct tree_row first;
     if (!change_from(volume, position, &first)) {
         return false;
@@ -404,28 +404,62 @@ bool archive_cut_prepare(struct archive *archive, size_t i, uint64_t other_bytes
     struct writer writer;
     place.revision = first.revision - 1;
     int error = writer_open(&writer, archive->folder, archive->options.command_type, UINT64_MAX);
-    writer.is_draft = true;
+    writer.draft = VOLUME_DRAFT;
     error = error == 0 ? writer_copy(&writer, volume, first.position, place) : error;
     error = error == 0 ? writer_finish(&writer, ret_draft) : error;
     writer_close(&writer);
     if (error != 0) {
-        draft_remove(archive);
+        draft_remove(archive, VOLUME_DRAFT);
         return false;
     }
     volume_close(ret_draft);
     return true;
 }
 
+static int draft_publish(struct archive *archive, const char *draft, uint64_t number)
+{
+    char name[32];
+    volume_name(number, name);
+    archive->reader.volume = 0;
+    return file_rename(archive->folder, draft, name) == 0 && file_sync(archive->folder) == 0
+               ? 0
+               : -errno;
+}
+
 /* The draft leaves a gap before it, so its new name alone decides. */
 int archive_cut(struct archive *archive, size_t i, const struct volume *draft)
 {
-    char name[32];
-    volume_name(draft->number, name);
-    if (file_rename(archive->folder, VOLUME_DRAFT, name) != 0 || file_sync(archive->folder) != 0) {
-        return -errno;
+    const bool is_clean = archive->volumes[i].sweep == VOLUME_CLEAN;
+    const int error = draft_publish(archive, VOLUME_DRAFT, draft->number);
+    if (error != 0) {
+        return error;
     }
     volume_close(&archive->volumes[i]);
     archive->volumes[i] = *draft;
-    archive->reader.volume = 0;
+    archive->volumes[i].sweep = is_clean ? VOLUME_CLEAN : VOLUME_SUSPECT;
     return archive_remove_oldest(archive, i);
+}
+
+/* Entries without commands leave nothing in a file, but they count. */
+int archive_replace(struct archive *archive, size_t i, struct writer *draft)
+{
+    struct volume *volume = archive_volume(archive, i), finished;
+    const struct history_place place = archive->writer.place;
+    const bool is_finished = i < archive->n_volumes;
+    draft->volume.last_index = volume->last_index;
+    int error = is_finished ? writer_finish(draft, &finished) : writer_sync(draft);
+    if (error != 0) {
+        return error;
+    }
+    error = draft_publish(archive, draft->draft, volume->number);
+    if (is_finished) {
+        volume_close(&finished);
+        volume_close(volume);
+        *volume = finished;
+        return error;
+    }
+    error = error == 0 ? writer_resume(&archive->writer, volume->number) : error;
+    archive->writer.place = place;
+    archive->writer.synced = volume->last_index = place.index;
+    return error;
 }

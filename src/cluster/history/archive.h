@@ -7,6 +7,7 @@
 #ifndef TIERKV_CLUSTER_HISTORY_ARCHIVE_H
 #define TIERKV_CLUSTER_HISTORY_ARCHIVE_H
 
+#include "cluster/history/erasures.h"
 #include "cluster/history/writer.h"
 
 /* The limits hold to about this part, since whole volumes go. */
@@ -15,10 +16,11 @@
 struct archive_options {
     const char *directory; /* Made if it is missing */
     uint64_t bytes_max;
-    uint64_t age_ms_max;         /* Changes older than that go with their volume */
-    uint64_t free_bytes_min;     /* What writes need of the disk, with archive.reusable_bytes */
-    uint64_t log_free_bytes_min; /* And without them */
-    uint8_t command_type;        /* See struct writer */
+    uint64_t age_ms_max;             /* Changes older than that go with their volume */
+    uint64_t free_bytes_min;         /* What writes need of the disk, with archive.reusable_bytes */
+    uint64_t log_free_bytes_min;     /* And without them */
+    uint8_t command_type;            /* See struct writer */
+    const struct erasures *erasures; /* May be NULL */
 };
 
 struct archive {
@@ -62,6 +64,15 @@ bool archive_cut_prepare(struct archive *archive, size_t i, uint64_t other_bytes
                          struct volume *ret_draft);
 /* Durably puts the draft in the place of that volume, and removes all before it. */
 int archive_cut(struct archive *archive, size_t i, const struct volume *draft);
+/* Durably puts a draft with the same changes in the place of a volume, which may be the one that is being written. The
+ * caller closes the draft's writer. */
+int archive_replace(struct archive *archive, size_t i, struct writer *draft);
+
+/* Volume n_volumes is the one that is being written. */
+static inline struct volume *archive_volume(struct archive *archive, size_t i)
+{
+    return i < archive->n_volumes ? &archive->volumes[i] : &archive->writer.volume;
+}
 
 /* Whether the volume that is being written should be finished: a quiet cluster does not fill it for long. */
 bool archive_is_aged(const struct archive *archive, uint64_t now_ms);
@@ -109,7 +120,7 @@ uint64_t archive_revision_before(struct archive *archive, const void *key, size_
 int archive_changes(struct archive *archive, const void *from, size_t from_len, const void *to,
                     size_t to_len, uint64_t after, archive_visit visit, void *context);
 
-/* Opens the file of a finished volume, if it is closed, and closes one that is seldom needed. */
+/* Opens the file of a volume, if it is closed, and closes one that is seldom needed. */
 int archive_volume_use(struct archive *archive, size_t i);
 void archive_volume_leave(struct archive *archive, size_t i);
 

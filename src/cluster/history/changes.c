@@ -15,10 +15,12 @@
 #define UNSORTED_MAX 8
 
 struct search {
+    struct past *past;
     struct history_changes *changes;
     size_t capacity, bytes;
-    uint64_t revision; /* Later changes do not count yet */
-    uint64_t last;     /* Of the last change that was found */
+    uint64_t revision;       /* Later changes do not count yet */
+    uint64_t last;           /* Of the last change that was found */
+    bool is_over, is_erased; /* The latter: a change of `last` is */
 };
 
 int history_change_copy(const struct archive_change *found, struct history_change *ret_change)
@@ -66,6 +68,8 @@ static int change_add(void *context, const struct archive_change *found)
 {
     struct search *search = context;
     struct history_changes *changes = search->changes;
+    struct archive_change blank;
+    search->is_over = true;
     if (found->revision > search->revision) {
         return 1;
     }
@@ -74,6 +78,16 @@ static int change_add(void *context, const struct archive_change *found)
         return 1;
     }
     search->last = found->revision;
+    if (past_is_erased(search->past, found)) {
+        if (!changes->with_erased) {
+            search->is_erased = true;
+            return 1;
+        }
+        blank = *found;
+        blank.entry.op.value_len = 0;
+        found = &blank;
+    }
+    search->is_over = false;
     search->bytes += sizeof(struct history_change) + found->key_len + found->entry.op.value_len;
     if (!may_hold(changes, search->bytes)) {
         return 0;
@@ -141,16 +155,16 @@ static bool has_surely_replaced(const struct history_change *change)
     return change->existed && (change->deleted || change->created != 0);
 }
 
-/* Ends the answer before the revision of that change. If nothing is left, the history begins after it. */
-static void changes_end_before(struct history_changes *changes, size_t i)
+/* Ends the answer before that revision. If nothing is left, the history begins at `oldest`. */
+static void changes_end_before(struct history_changes *changes, uint64_t revision, uint64_t oldest)
 {
-    const uint64_t revision = changes->changes[i].revision;
-    while (i > 0 && changes->changes[i - 1].revision == revision) {
-        i--;
+    size_t n = changes->n;
+    while (n > 0 && changes->changes[n - 1].revision >= revision) {
+        n--;
     }
-    changes->upto = i > 0 ? changes->changes[i - 1].revision : changes->after;
-    changes->oldest = i > 0 ? changes->oldest : revision + 1;
-    changes_cut(changes, i);
+    changes->upto = n > 0 ? changes->changes[n - 1].revision : changes->after;
+    changes->oldest = n > 0 ? changes->oldest : oldest;
+    changes_cut(changes, n);
 }
 
 /* A change that may have a version before it. */
@@ -221,7 +235,7 @@ static int previous_find(struct past *past, struct history_changes *changes, siz
                                   wanted_list(past, all + first, end - first, wanted), held_bytes,
                                   &bytes);
         if (error > 0) {
-            changes_end_before(changes, first);
+            changes_end_before(changes, all[first].revision, all[first].revision + 1);
         }
     }
     free(wanted);
@@ -229,18 +243,72 @@ static int previous_find(struct past *past, struct history_changes *changes, siz
     return error < 0 ? error : 0;
 }
 
+/* ---- Across the pasts ---- */
+
+/* The newest past that has the changes after that revision. NULL: none has them up to the present. *ret_begin: the
+ * revision after which they have all changes. */
+static struct past *past_after(struct past *present, uint64_t after, uint64_t *ret_begin)
+{
+    struct past *found = NULL;
+    *ret_begin = archive_begin(&present->archive);
+    for (struct past *past = present; past != NULL && past_reach(past) >= *ret_begin;
+         past = past->older) {
+        const uint64_t begin = archive_begin(&past->archive);
+        if (found == NULL && begin <= after && (past == present || after <= past_end(past))) {
+            found = past;
+        }
+        *ret_begin = begin < *ret_begin ? begin : *ret_begin;
+    }
+    return found;
+}
+
+/* The first revision after those that a restore has left out; 0: this one is not among them. */
+static uint64_t resumed_at(const struct past *past, uint64_t revision)
+{
+    while (past != NULL && (revision <= past_end(past) || revision >= past->resumes)) {
+        past = past->older;
+    }
+    return past != NULL ? past->resumes + 1 : 0;
+}
+
+static int pasts_search(struct search *search, struct past *past)
+{
+    const struct history_changes *changes = search->changes;
+    uint64_t after = changes->after, unused;
+    for (;;) {
+        const int error = archive_changes(&past->archive, changes->from, changes->from_len,
+                                          changes->to, changes->to_len, after, change_add, search);
+        if (error != 0 || search->is_over || past == search->past) {
+            return error;
+        }
+        after = past_reach(past);
+        struct past *next = past_after(search->past, after, &unused);
+        if (next == NULL || next == past) {
+            return -EBADMSG;
+        }
+        past = next;
+    }
+}
+
 int history_changes_find(struct past *past, struct history_changes *changes, uint64_t revision)
 {
-    struct search search = {.changes = changes, .revision = revision};
+    struct search search = {.past = past, .changes = changes, .revision = revision};
+    uint64_t begin;
+    struct past *first = past_after(past, changes->after, &begin);
     changes->upto = changes->after;
-    changes->oldest = archive_begin(&past->archive) + 1;
-    if (changes->after + 1 < changes->oldest) {
-        changes->oldest = past_oldest(past);
+    changes->oldest = begin + 1;
+    if (first == NULL) {
+        const uint64_t resumed = resumed_at(past, changes->after);
+        changes->oldest = resumed > past_oldest(past) ? resumed : past_oldest(past);
         return 0;
     }
     changes->upto = revision;
-    int error = archive_changes(&past->archive, changes->from, changes->from_len, changes->to,
-                                changes->to_len, changes->after, change_add, &search);
+    int error = pasts_search(&search, first);
+    if (search.is_erased) {
+        const uint64_t erased = past_erased(past);
+        changes_end_before(changes, search.last, (erased > search.last ? erased : search.last) + 1);
+        changes->lacked_bytes = changes->n > 0 ? changes->lacked_bytes : 0;
+    }
     if (changes->n > 1) {
         qsort(changes->changes, changes->n, sizeof(*changes->changes), changes_compare);
     }

@@ -14,15 +14,18 @@
 struct history_copy {
     bool is_import; /* False: this history is the source */
 
-    /* For the source. It answers -EAGAIN while it has yet to carry out an erasure up to `erased`, or any that it knows */
+    /* For both: the receiver's history_status.erased when it began. Either answers -EAGAIN while it has an erasure to
+     * carry out, or if the copy might bring back what the receiver has erased */
+    uint64_t erased;
+
+    /* For the source */
     uint64_t upto;                         /* The last revision that is wanted */
-    uint64_t erased;                       /* The receiver's history_status.erased when it began */
     size_t bytes_max;                      /* A piece ends with the entry that reaches this size */
     uint64_t cursor[HISTORY_CURSOR_WORDS]; /* Zeros at first. Each answer moves it */
     bool is_last;                          /* Result */
 
     /* The source's result, which the caller frees; it may be empty. The receiver borrows it. After any failure of the
-     * receiver the copy must begin again. -EAGAIN there: a key was erased meanwhile */
+     * receiver the copy must begin again. */
     unsigned char *bytes;
     size_t n;
 };

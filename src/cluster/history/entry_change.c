@@ -31,12 +31,6 @@ struct entry_key {
     struct outcome_put put;
 };
 
-static bool is_put(const struct command_op *op)
-{
-    return op->type == COMMAND_OP_PUT || op->type == COMMAND_OP_LOCK ||
-           op->type == COMMAND_OP_UNLOCK;
-}
-
 /* ---- Commands ---- */
 
 /* A place in the entry. */
@@ -175,7 +169,7 @@ static int keys_follow(struct entry_reader *reader, struct cursor cursor, uint64
             range_note(keys, &op, i);
         } else if (key != NULL && op.type == COMMAND_OP_DELETE) {
             delete_note(key, i);
-        } else if (key != NULL && is_put(&op)) {
+        } else if (key != NULL && command_op_puts(&op)) {
             key->put_op = at;
             key->put_number = key->end_number = i;
             key->is_gone = false;

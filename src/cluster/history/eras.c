@@ -35,7 +35,6 @@ static int smallest_remove(struct past *past)
     return *smallest != NULL ? era_remove(smallest) : 0;
 }
 
-/* It becomes the newest era. */
 static int era_open(struct past *past, uint64_t number)
 {
     struct archive_options options = past->archive.options;
@@ -49,9 +48,23 @@ static int era_open(struct past *past, uint64_t number)
     options.free_bytes_min = options.log_free_bytes_min =
         0; /* The present past looks after the disk */
     const int error = past_open(&era->past, &options);
-    era->past.older = past->older;
-    past->older = &era->past;
+    struct past **link = &past->older;
+    while (*link != NULL && past_reach(*link) > past_reach(&era->past)) {
+        link = &(*link)->older;
+    }
+    era->past.older = *link;
+    *link = &era->past;
     return error;
+}
+
+int eras_adopt(struct past *past, uint64_t number)
+{
+    size_t n = 0;
+    for (const struct past *era = past->older; era != NULL; era = era->older) {
+        n++;
+    }
+    const int error = era_open(past, number);
+    return error == 0 && n >= PAST_ERAS_MAX ? smallest_remove(past) : error;
 }
 
 static int all_open(struct past *past, const struct archive_options *options, bool sets_aside)
@@ -63,8 +76,7 @@ static int all_open(struct past *past, const struct archive_options *options, bo
     error = error == 0 ? past_open(past, options) : error;
     error = error == 0 ? history_folder_eras(options->directory, &numbers, &n) : error;
     for (size_t i = 0; i < n && error == 0; i++) {
-        error = era_open(past, numbers[i]);
-        error = error == 0 && i >= PAST_ERAS_MAX ? smallest_remove(past) : error;
+        error = eras_adopt(past, numbers[i]);
     }
     free(numbers);
     return error;
@@ -132,22 +144,46 @@ static int space_make(struct past *past)
                                           : era_remove(link);
 }
 
+/* Whether a copy has brought all of its changes again. */
+static bool is_covered(const struct past *past, const struct past *era)
+{
+    for (const struct past *other = past->older; other != NULL; other = other->older) {
+        if (other != era && past_reach(other) >= past_reach(era) &&
+            archive_begin(&other->archive) <= archive_begin(&era->archive) &&
+            past_complete(other) <= past_complete(era)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int era_trim(const struct past *past, struct past *era, uint64_t now_ms)
+{
+    uint64_t unused;
+    int error =
+        is_covered(past, era) ? archive_remove_oldest(&era->archive, era->archive.n_volumes) : 0;
+    error = error == 0 ? past_trim(era, now_ms, UINT64_MAX, &unused) : error;
+    return error == 0 && era->archive.n_volumes == 0 ? shelf_expire(&era->replaced, UINT64_MAX)
+                                                     : error;
+}
+
 /* Each era has the room that the newer ones leave. */
 static int older_trim(struct past *past, uint64_t now_ms)
 {
-    uint64_t taken = past_bytes(past) + past->other_bytes, unused;
+    uint64_t taken = past_bytes(past) + past->other_bytes;
     int error = 0;
     past->other_bytes = 0;
     for (struct past **link = &past->older, *era; error == 0 && (era = *link) != NULL;) {
         era->other_bytes = taken;
-        if ((error = past_trim(era, now_ms, UINT64_MAX, &unused)) != 0) {
+        if ((error = era_trim(past, era, now_ms)) != 0) {
             break;
         }
         const uint64_t bytes = past_bytes(era);
         if (era->archive.n_volumes > 0) {
             taken += bytes;
         } else if (quiet_bytes(&era->quiet) > 0 &&
-                   past->other_bytes + bytes <= past->archive.options.bytes_max / QUIET_SHARE) {
+                   (past->other_bytes == 0 || /* It is sifted until it fits */
+                    past->other_bytes + bytes <= past->archive.options.bytes_max / QUIET_SHARE)) {
             past->other_bytes += bytes;
         } else {
             error = era_remove(link);

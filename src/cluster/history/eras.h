@@ -1,8 +1,8 @@
 /* A history with gaps. A gap begins where the log has given up entries that the history lacks, or their outcomes
  * are lost. What is stored by then becomes an era: a past of its own (past.h), which gets no more entries.
  *
- * Eras tell the versions of keys, and list revisions. A version there is known to have lasted only until its era
- * ends. All pasts share the limits, and the oldest changes go first.
+ * A copy from another member or a backup is an era, too (copy.h). So eras may touch or overlap, and changes are then
+ * found across them. A version in an era is known to have lasted only until the era ends. All pasts share the limits, and the oldest changes go first.
  *
  * These functions stand for those of past.h, for the present past together with its eras. After a failure only
  * eras_close may follow. */
@@ -17,6 +17,8 @@ void eras_close(struct past *past);
 int eras_restart(struct past *past, const struct history_place *place);
 /* Goes on there, after a gap. Beyond PAST_ERAS_MAX the smallest era goes. */
 int eras_skip(struct past *past, const struct history_place *place);
+/* Takes an era that was published while the others were open. */
+int eras_adopt(struct past *past, uint64_t number);
 uint64_t eras_bytes(const struct past *past);
 int eras_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *ret_wanted);
 

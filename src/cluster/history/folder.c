@@ -3,6 +3,7 @@
 
 #include "base/file.h"
 #include "base/named_files.h"
+#include "cluster/history/notes.h"
 #include "cluster/history/volume.h"
 #include "cluster/log/files.h"
 
@@ -14,9 +15,7 @@
 
 #define NEXT "/next.era"
 
-/* The folders with volumes. */
-static const char *const parts[] = {"", "/replaced", "/quiet-1", "/quiet-2"};
-#define PARTS (sizeof(parts) / sizeof(parts[0]))
+const char *const history_parts[] = {"", "/replaced", "/quiet-1", "/quiet-2"};
 
 /* A path that is too long names no file. */
 #define PATH_MAKE(path, ...) (snprintf(path, PATH_MAX, __VA_ARGS__) < PATH_MAX ? (path) : "")
@@ -69,22 +68,33 @@ static int volumes_move(const char *from, const char *to)
     return error;
 }
 
+int history_folder_publish(const char *directory, const char *draft, uint64_t *ret_number)
+{
+    char path[PATH_MAX];
+    uint64_t *eras;
+    size_t n;
+    const int error = history_folder_eras(directory, &eras, &n);
+    const unsigned long long number = n > 0 ? eras[n - 1] + 1 : 1;
+    free(eras);
+    *ret_number = number;
+    return error != 0 ||
+                   file_publish(draft, PATH_MAKE(path, HISTORY_ERA_PATH, directory, number)) == 0
+               ? error
+               : -errno;
+}
+
 int history_folder_set_aside(const char *directory)
 {
     char from[PATH_MAX], to[PATH_MAX];
-    uint64_t *eras;
-    size_t n;
-    int error = history_folder_eras(directory, &eras, &n);
-    const unsigned long long number = n > 0 ? eras[n - 1] + 1 : 1;
-    free(eras);
-    for (size_t i = 0; i < PARTS && error == 0; i++) {
-        error = volumes_move(PATH_MAKE(from, "%s%s", directory, parts[i]),
-                             PATH_MAKE(to, "%s" NEXT "%s", directory, parts[i]));
+    uint64_t lacks, number;
+    int error = note_read(directory, NOTE_LACKS, UINT64_MAX, &lacks);
+    for (size_t i = 0; i < HISTORY_PARTS && error == 0; i++) {
+        error = volumes_move(PATH_MAKE(from, "%s%s", directory, history_parts[i]),
+                             PATH_MAKE(to, "%s" NEXT "%s", directory, history_parts[i]));
     }
-    return error != 0 || file_publish(PATH_MAKE(from, "%s" NEXT, directory),
-                                      PATH_MAKE(to, HISTORY_ERA_PATH, directory, number)) == 0
-               ? error
-               : -errno;
+    const char *next = PATH_MAKE(to, "%s" NEXT, directory);
+    error = error == 0 && lacks != 0 ? note_write(next, NOTE_LACKS, lacks) : error;
+    return error == 0 ? history_folder_publish(directory, next, &number) : error;
 }
 
 bool history_folder_is_torn(const char *directory)
@@ -99,9 +109,9 @@ bool history_folder_is_torn(const char *directory)
 static int past_remove(const char *directory)
 {
     char path[PATH_MAX];
-    int result = named_files_remove(directory, HISTORY_LACKS_NAME "(\\.new)?");
-    for (size_t i = PARTS; i > 0 && result == 0; i--) {
-        result = named_files_remove(PATH_MAKE(path, "%s%s", directory, parts[i - 1]),
+    int result = named_files_remove(directory, NOTE_NAMES);
+    for (size_t i = HISTORY_PARTS; i > 0 && result == 0; i--) {
+        result = named_files_remove(PATH_MAKE(path, "%s%s", directory, history_parts[i - 1]),
                                     HISTORY_VOLUME_NAMES);
     }
     return result == 0 ? 0 : -errno;
@@ -119,5 +129,6 @@ int history_folder_remove(const char *directory)
     }
     free(eras);
     error = error == 0 ? past_remove(PATH_MAKE(path, "%s" NEXT, directory)) : error;
+    error = error == 0 ? past_remove(PATH_MAKE(path, HISTORY_COPY_PATH, directory)) : error;
     return error == 0 ? past_remove(directory) : error;
 }

@@ -1,10 +1,10 @@
 /* The folder of the history. Only files with the names below are moved or removed: an operator's stay.
  *
- *   NUMBER.history, draft.history   volumes (volume.h)
+ *   NUMBER.history                  volumes, and the drafts draft.history and swept.history (volume.h)
  *   replaced/, quiet-1/, quiet-2/   shelves, with volumes of their own (past.h)
- *   lacks                           see past_lack
+ *   lacks, resumes, wanted, erased  notes (notes.h)
  *   NUMBER.era/                     all of that, from before a gap (eras.h)
- *   next.era/                       such a folder while it is filled
+ *   next.era/, copy.era/            such a folder while it is filled, from this one or from a copy
  *
  * Nothing of it is open meanwhile. The functions block, and return 0 or a negative errno number. Any thread. */
 #ifndef TIERKV_CLUSTER_HISTORY_FOLDER_H
@@ -15,14 +15,20 @@
 #include <stdint.h>
 
 /* For base/named_files.h. */
-#define HISTORY_VOLUME_NAMES "([0-9]{16}|draft)\\.history"
-#define HISTORY_LACKS_NAME   "lacks"
+#define HISTORY_VOLUME_NAMES "([0-9]{16}|draft|swept)\\.history"
+#define HISTORY_COPY_PATH    "%s/copy.era"
 /* From the directory, and the era's number as unsigned long long. */
 #define HISTORY_ERA_PATH "%s/%016llu.era"
 
 /* The numbers of the eras, the oldest first. The caller frees them. */
 int history_folder_eras(const char *directory, uint64_t **ret_numbers, size_t *ret_n);
-/* Durably moves the volumes and the shelves into a new era. */
+/* The folders of a past that have volumes, to follow its path. */
+enum history_part { PART_ARCHIVE, PART_REPLACED, PART_QUIET, PART_QUIET_OTHER, HISTORY_PARTS };
+extern const char *const history_parts[HISTORY_PARTS];
+
+/* Durably makes a complete folder a new era. */
+int history_folder_publish(const char *directory, const char *draft, uint64_t *ret_number);
+/* Durably moves the volumes, the shelves and what they lack into a new era. */
 int history_folder_set_aside(const char *directory);
 /* Whether that was interrupted, and must be repeated before any file is read. */
 bool history_folder_is_torn(const char *directory);

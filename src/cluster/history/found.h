@@ -3,7 +3,7 @@
 #ifndef TIERKV_CLUSTER_HISTORY_FOUND_H
 #define TIERKV_CLUSTER_HISTORY_FOUND_H
 
-#include "cluster/history/revisions.h"
+#include "cluster/history/span.h"
 #include "cluster/history/volume.h"
 
 struct found_row {

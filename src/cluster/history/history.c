@@ -6,7 +6,10 @@
 
 #include "base/clock.h"
 #include "base/thread.h"
+#include "cluster/history/copy_format.h"
 #include "cluster/history/eras.h"
+#include "cluster/history/erasing.h"
+#include "cluster/history/notes.h"
 #include "cluster/history/outcome_queue.h"
 #include "cluster/history/replaced.h"
 #include "cluster/log/reader.h"
@@ -45,6 +48,8 @@
  * waits for that. */
 #define SYNC_MS    1000
 #define SYNC_BYTES (2u << 20)
+/* An erasure works for so long, and then rests as long as it has worked. */
+#define ERASE_STEP_MS 20
 
 /* What the log's owner says. */
 struct news {
@@ -59,11 +64,11 @@ struct history {
     struct history_options options;
     _Atomic uint64_t asks; /* See history_asks */
     _Atomic bool hurries;
-    _Atomic uint64_t durable;           /* See history_durable */
-    _Atomic uint64_t bytes, oldest;     /* See history_status */
-    _Atomic uint64_t unsynced_told;     /* `unsynced` for history_needs */
-    atomic_bool failing, gives_up;      /* See history_needs */
-    _Atomic uint64_t horizon, applying; /* See history_horizon */
+    _Atomic uint64_t durable;                                  /* See history_durable */
+    _Atomic uint64_t bytes, oldest, oldest_ms, erased, wanted; /* See history_status */
+    _Atomic uint64_t unsynced_told;                            /* `unsynced` for history_needs */
+    atomic_bool failing, gives_up;                             /* See history_needs */
+    _Atomic uint64_t horizon, applying;                        /* See history_horizon */
     _Atomic uint64_t progress;
 
     struct thread thread; /* Its lock is for the following */
@@ -74,10 +79,16 @@ struct history {
     struct outcome_queue outcomes;
     bool outcomes_lost; /* There were too many: the history has a gap */
     struct replaced_list replaced;
+    struct erasures erasures;
+    uint64_t copy_ended; /* See history_copy_end */
     struct history_query *first, **end;
 
     /* Only for the thread */
     struct past past;
+    struct erasing erasing;
+    uint64_t erase_at_ms;
+    struct history_import import;
+    uint64_t source; /* See history_export */
     struct log_reader *reader;
     struct tiers_reader *values; /* Of the engine; NULL: nothing was read lately */
     uint64_t progress_trimmed;   /* `progress` at the last trim */
@@ -129,6 +140,10 @@ static bool key_find(void *context, const void *key, size_t key_len, struct tier
 static void files_close(struct history *history)
 {
     values_close(history);
+    sweep_close(&history->erasing.sweep);
+    if (history->import.is_open) {
+        (void)history_import_drop(&history->import, history->options.directory);
+    }
     eras_close(&history->past);
     log_reader_close(history->reader);
     history->reader = NULL;
@@ -152,6 +167,8 @@ static void settle(struct history *history, int error)
         atomic_store(&history->durable, history->past.archive.writer.synced);
         atomic_store(&history->bytes, eras_bytes(&history->past));
         atomic_store(&history->oldest, past_oldest(&history->past));
+        atomic_store(&history->oldest_ms, past_oldest_ms(&history->past));
+        atomic_store(&history->erased, history->erasing.done);
         atomic_store(&history->failing, false);
         atomic_store(&history->gives_up, false);
         if (history->past.archive.writer.synced >= history->past.archive.writer.place.index) {
@@ -182,10 +199,17 @@ static void settle(struct history *history, int error)
     files_close(history);
 }
 
-/* Forgets everything. The log's owner will then say where to begin. */
-static int start_over(struct history *history)
+static int all_forget(struct history *history, const struct history_place *place)
 {
-    return eras_restart(&history->past, &(struct history_place){0});
+    const int error = eras_restart(&history->past, place);
+    return error == 0 ? erasing_restart(&history->erasing, &history->past) : error;
+}
+
+static int wanted_note(struct history *history, uint64_t revision)
+{
+    return atomic_exchange(&history->wanted, revision) != revision
+               ? note_write(history->options.directory, NOTE_WANTED, revision)
+               : 0;
 }
 
 /* The time by which versions age. A wall clock may be far ahead, so the cluster's time limits it. The state learns
@@ -310,9 +334,16 @@ static void files_open(struct history *history)
                                                     .free_bytes_min = options->free_bytes_min,
                                                     .log_free_bytes_min =
                                                         options->log_free_bytes_min,
-                                                    .command_type = options->command_type};
+                                                    .command_type = options->command_type,
+                                                    .erasures = &history->erasing.waiting};
+    uint64_t wanted = 0;
     history->news = (struct news){0}; /* Told while the archive was closed */
     int error = eras_open(&history->past, &archive_options);
+    error = error == 0 ? history_import_drop(&history->import, options->directory) : error;
+    error = error == 0 ? erasing_open(&history->erasing, &history->past) : error;
+    error = error == 0 ? note_read(options->directory, NOTE_WANTED, 0, &wanted) : error;
+    atomic_store(&history->wanted, wanted);
+    history->source = clock_wall_ms() ^ clock_now_ns() << 20;
     history->lacks_told = history->past.lacks;
     history->shares_disk = shares_disk(history);
     if (!history->shares_disk) {
@@ -323,7 +354,8 @@ static void files_open(struct history *history)
         error = log_reader_open(options->log_directory, &history->reader);
     }
     if (error == 0 && is_foreign(history, options->cluster_id, options->cluster_id_before)) {
-        error = start_over(history);
+        /* The log's owner will say where to begin */
+        error = all_forget(history, &(struct history_place){0});
     }
     if (error == 0 && atomic_load(&history->horizon) == UINT64_MAX) {
         atomic_store(&history->horizon, archive_begin(&history->past.archive));
@@ -347,7 +379,10 @@ static void begin_anew(struct history *history)
     const bool stays = !history->is_wrong && end.index <= from->index &&
                        end.revision <= from->revision &&
                        !is_foreign(history, from->cluster_id, from->cluster_id_before);
-    const int error = stays ? eras_skip(&history->past, from) : eras_restart(&history->past, from);
+    int error = wanted_note(history, from->revision);
+    if (error == 0) {
+        error = stays ? eras_skip(&history->past, from) : all_forget(history, from);
+    }
     news->begin = history->lost = false;
     history->is_wrong = history->is_wrong && error != 0;
     news->upto = 0;
@@ -445,6 +480,58 @@ static void piece_read(struct history *history)
     settle(history, error);
 }
 
+/* ---- Copies and erasures ---- */
+
+/* A piece may have values that the source has yet to erase, unless nothing was erased since the copy began. */
+static int piece_import(struct history *history, const struct history_copy *copy)
+{
+    const struct erasures *erasures = &history->erasing.waiting;
+    struct past *past = &history->past;
+    uint64_t era = 0;
+    if (erasures_wait(erasures) || copy->erased < history->erasing.done ||
+        past->archive.writer.place.index == 0) {
+        return -EAGAIN;
+    }
+    const int error = history_import_take(&history->import, &past->archive.options,
+                                          &past->archive.writer.place, copy->bytes, copy->n, &era);
+    if (error == 0 && era != 0) {
+        const int adopted = eras_adopt(past, era);
+        settle(history, adopted == 0 ? trim(history) : adopted);
+    }
+    return error != 0 ? error : history->trouble;
+}
+
+static int piece_export(struct history *history, struct history_copy *copy)
+{
+    return erasures_wait(&history->erasing.waiting) || copy->erased > history->erasing.done
+               ? -EAGAIN
+               : history_export(&history->past, history->source, copy);
+}
+
+static void erase_step(struct history *history)
+{
+    const uint64_t began_ms = clock_now_ms();
+    int error = history->import.is_open
+                    ? history_import_drop(&history->import, history->options.directory)
+                    : 0;
+    if (error == 0) {
+        error = erasing_step(&history->erasing, &history->past, began_ms + ERASE_STEP_MS);
+    }
+    horizon_raise(history, archive_begin(&history->past.archive));
+    history->erase_at_ms = 2 * clock_now_ms() - began_ms;
+    settle(history, error);
+    history->options.ask(history->options.context); /* It waits for the end */
+}
+
+static void copy_end(struct history *history, uint64_t wanted)
+{
+    int error = 0;
+    if (wanted == atomic_load(&history->wanted)) {
+        error = history_import_drop(&history->import, history->options.directory);
+        settle(history, error == 0 ? wanted_note(history, 0) : error);
+    }
+}
+
 /* ---- The thread ---- */
 
 static void answer(struct history *history, struct history_query *query)
@@ -452,7 +539,10 @@ static void answer(struct history *history, struct history_query *query)
     struct past *past = &history->past;
     int error = history->trouble;
     assert(error != 0 || query->index <= past->archive.writer.place.index); /* See query_take */
-    if (error == 0 && query->changes != NULL) {
+    if (error == 0 && query->copy != NULL) {
+        error = query->copy->is_import ? piece_import(history, query->copy)
+                                       : piece_export(history, query->copy);
+    } else if (error == 0 && query->changes != NULL) {
         error = query->changes->back != NULL
                     ? history_revisions_find(past, query->changes, query->before)
                     : history_changes_find(past, query->changes, query->before);
@@ -508,13 +598,19 @@ static bool work(struct history *history)
                 (history->sync_soon || retires || is_overdue(history));
     bool late = clock_now_ms() >= (closed ? history->open_at_ms : history->trim_at_ms) || retires;
     history->sync_soon = history->sync_soon && !sync; /* Its entries may be yet to come */
-    if (query == NULL && !piece && !sync && !late) {
+    erasures_move(&history->erasures, &history->erasing.waiting);
+    const bool erases = !closed && erasing_is_due(&history->erasing, &history->past) &&
+                        clock_now_ms() >= history->erase_at_ms;
+    const uint64_t copy_ended = closed ? 0 : history->copy_ended;
+    history->copy_ended -= copy_ended;
+    if (query == NULL && !piece && !sync && !late && !erases && copy_ended == 0) {
         return false;
     }
     thread_unlock(&history->thread);
     if (query != NULL) {
         answer(history, query);
     }
+    piece = piece && history->trouble == 0;
     if (piece && history->news.begin) {
         begin_anew(history);
     } else if (piece) {
@@ -522,6 +618,12 @@ static bool work(struct history *history)
     }
     if (sync && history->trouble == 0) {
         settle(history, archive_sync(&history->past.archive));
+    }
+    if (erases && history->trouble == 0) {
+        erase_step(history);
+    }
+    if (copy_ended != 0 && history->trouble == 0) {
+        copy_end(history, copy_ended);
     }
     if (late && closed) {
         files_open(history);
@@ -541,6 +643,9 @@ static uint64_t ask(struct history *history)
         uint64_t index = history->past.archive.writer.place.index;
         bool hurries =
             history->first != NULL || history->thread.stopping || history->news.applied > index;
+        if (erasing_is_due(&history->erasing, &history->past) && history->erase_at_ms < wake) {
+            wake = history->erase_at_ms;
+        }
         bool hurried = atomic_exchange(&history->hurries, hurries);
         bool asked = atomic_exchange(&history->asks, history->lost ? HISTORY_LOST : index + 1) != 0;
         if (hurries && (!hurried || !asked)) { /* Otherwise the owner's next turn is soon enough */
@@ -630,6 +735,8 @@ void history_free(struct history *history)
     assert(history->stopped);
     outcome_queue_clear(&history->outcomes);
     replaced_clear(&history->replaced);
+    erasures_drop(&history->erasures, UINT64_MAX);
+    erasures_drop(&history->erasing.waiting, UINT64_MAX);
     free((char *)(uintptr_t)history->options.directory);
     free((char *)(uintptr_t)history->options.log_directory);
     free(history);
@@ -740,10 +847,30 @@ uint64_t history_durable(struct history *history, bool soon)
     return atomic_load(&history->durable);
 }
 
+void history_erase(struct history *history, const struct history_erasure *erasure)
+{
+    thread_lock(&history->thread);
+    erasures_add(&history->erasures, erasure->serial, erasure->revision,
+                 atomic_load(&history->applying), &erasure->keys);
+    thread_notify(&history->thread);
+    thread_unlock(&history->thread);
+}
+
+void history_copy_end(struct history *history, uint64_t wanted)
+{
+    thread_lock(&history->thread);
+    history->copy_ended = wanted;
+    thread_notify(&history->thread);
+    thread_unlock(&history->thread);
+}
+
 void history_status(const struct history *history, struct history_status *ret_status)
 {
     *ret_status = (struct history_status){.bytes = atomic_load(&history->bytes),
                                           .oldest = atomic_load(&history->oldest),
+                                          .oldest_ms = atomic_load(&history->oldest_ms),
+                                          .erased = atomic_load(&history->erased),
+                                          .wanted = atomic_load(&history->wanted),
                                           .failing = atomic_load(&history->failing)};
 }
 

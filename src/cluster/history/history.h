@@ -90,7 +90,7 @@ struct history_erasure {
 };
 /* No query that is submitted afterwards finds them, and they leave the files in the background. Copies the erasure.
  * Erasures come in their order, and again after each start or state transfer. If some are left out that the files still
- * need, all before this one goes. */
+ * need, the earlier versions of all keys go. */
 void history_erase(struct history *history, const struct history_erasure *erasure);
 
 /* ---- From any thread ---- */

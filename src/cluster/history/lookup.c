@@ -14,7 +14,7 @@ struct source {
     uint64_t place; /* See shelf_find */
     /* Of its newest version that is yet to come. Revision 0: there is none */
     uint64_t revision, until;
-    bool has_origin;
+    int worth; /* Among its copies */
 };
 
 struct lookup {
@@ -22,16 +22,31 @@ struct lookup {
     size_t key_len;
     uint64_t before; /* Moves to each version that is visited */
     uint64_t until;  /* Of the next version */
-    bool gaps, is_over;
+    uint64_t erased; /* See past_erased_before */
+    bool gaps, is_over, is_erased;
     archive_visit visit;
     void *context;
 };
+
+static bool is_value(const struct archive_change *version)
+{
+    return version->entry.op.type != COMMAND_OP_DELETE;
+}
+
+static bool is_blank(const struct archive_change *version)
+{
+    return version->entry.op.expires_ms == COMMAND_ERASED;
+}
 
 static int version_visit(void *context, const struct archive_change *found)
 {
     struct lookup *lookup = context;
     struct archive_change version = *found;
     version.until = lookup->until;
+    if (is_blank(found) || (found->revision < lookup->erased && is_value(found))) {
+        lookup->is_over = lookup->is_erased = true;
+        return 1;
+    }
     const int result = lookup->gaps || version.until >= lookup->before
                            ? lookup->visit(lookup->context, &version)
                            : 1;
@@ -52,7 +67,7 @@ static int source_note(void *context, const struct archive_change *version)
     source->revision = version->revision;
     source->until =
         source->archive != NULL ? source->archive->writer.place.revision + 1 : version->until;
-    source->has_origin = version->entry.time_ms != 0;
+    source->worth = is_blank(version) ? 0 : version->entry.time_ms != 0 ? 2 : 1;
     return 1;
 }
 
@@ -97,7 +112,7 @@ static int next_visit(struct lookup *lookup, struct source *sources, size_t n)
             best = source;
             lookup->until = source->until;
         } else if (best != NULL && source->revision == best->revision) {
-            best = best->has_origin ? best : source;
+            best = best->worth >= source->worth ? best : source;
             lookup->until = source->until > lookup->until ? source->until : lookup->until;
         }
     }
@@ -112,6 +127,7 @@ int past_versions(struct past *past, const void *key, size_t key_len, uint64_t b
                             .key_len = key_len,
                             .before = before,
                             .until = UINT64_MAX,
+                            .erased = past_erased_before(past, key, key_len),
                             .gaps = gaps,
                             .visit = visit,
                             .context = context};
@@ -121,5 +137,48 @@ int past_versions(struct past *past, const void *key, size_t key_len, uint64_t b
     while (error == 0 && !lookup.is_over) {
         error = next_visit(&lookup, sources, n);
     }
-    return error;
+    return error == 0 && lookup.is_erased ? PAST_ERASED : error;
+}
+
+/* ---- Erased versions ---- */
+
+static int lasting_note(void *context, const struct archive_change *version)
+{
+    uint64_t *before = context;
+    *before = version->until >= *before ? version->revision : *before;
+    return 1;
+}
+
+/* The version that was current at the erasure stays. If no past can tell which one that is, the engine still has it. */
+uint64_t past_erased_before(struct past *past, const void *key, size_t key_len)
+{
+    const uint64_t revision = erasures_revision(past->archive.options.erasures, key, key_len);
+    uint64_t unchanged = revision; /* The key has no change after this one */
+    uint64_t before = revision + 1;
+    if (revision == 0) {
+        return 0;
+    }
+    for (struct past *each = past; each != NULL; each = each->older) {
+        if (each != past && past_reach(each) < unchanged) {
+            break;
+        }
+        const uint64_t last = archive_revision_before(&each->archive, key, key_len, before);
+        const uint64_t begin = archive_begin(&each->archive);
+        if (last != 0) {
+            return last;
+        }
+        unchanged = begin < unchanged ? begin : unchanged;
+    }
+    for (; past != NULL && before > revision; past = past->older) {
+        (void)shelf_find(&past->replaced, key, key_len, before, &(uint64_t){UINT64_MAX},
+                         lasting_note, &before);
+    }
+    return before;
+}
+
+bool past_is_erased(struct past *past, const struct archive_change *version)
+{
+    return is_blank(version) ||
+           (is_value(version) &&
+            version->revision < past_erased_before(past, version->key, version->key_len));
 }

@@ -1,43 +1,31 @@
 /* See past.h. */
 #include "cluster/history/past.h"
 
-#include "base/file.h"
-#include "cluster/history/folder.h"
+#include "base/clock.h"
+#include "cluster/history/notes.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <limits.h>
-#include <stdio.h>
-
-/* The file of past_lack. */
-#define LACKS_TEXT "tierkv-lacks 1\n%" PRIu64 "\n"
-
-/* A damaged note could have named any revision. */
-static int lacks_read(struct past *past)
-{
-    char text[64];
-    if (file_load(past->archive.folder, HISTORY_LACKS_NAME, text, sizeof(text)) < 0) {
-        return errno == ENOENT ? 0 : -errno;
-    }
-    return sscanf(text, LACKS_TEXT, &past->lacks) == 1
-               ? 0
-               : past_lack(past, past->archive.writer.place.revision);
-}
 
 static int lacks_write(struct past *past, uint64_t revision)
 {
-    char path[PATH_MAX], text[64];
-    const int n = snprintf(text, sizeof(text), LACKS_TEXT, revision);
-    snprintf(path, sizeof(path), "%s/" HISTORY_LACKS_NAME, past->archive.options.directory);
     past->lacks = revision;
-    return file_replace(path, text, (size_t)n) == 0 ? 0 : -errno;
+    return note_write(past->archive.options.directory, NOTE_LACKS, revision);
+}
+
+/* A damaged note could have named any revision. */
+static int notes_read(struct past *past)
+{
+    const char *directory = past->archive.options.directory;
+    int error = note_read(directory, NOTE_LACKS, UINT64_MAX, &past->lacks);
+    error = error == 0 && past->lacks == UINT64_MAX ? lacks_write(past, past_end(past)) : error;
+    return error == 0 ? note_read(directory, NOTE_RESUMES, 0, &past->resumes) : error;
 }
 
 int past_open(struct past *past, const struct archive_options *options)
 {
     *past = (struct past){.least_bytes = PAST_LEAST_BYTES};
     int error = archive_open(&past->archive, options);
-    error = error == 0 ? lacks_read(past) : error;
+    error = error == 0 ? notes_read(past) : error;
     error = error == 0 ? shelf_open(&past->replaced, options, "replaced") : error;
     return error == 0 ? quiet_open(&past->quiet, &past->archive) : error;
 }
@@ -63,19 +51,47 @@ int past_restart(struct past *past, const struct history_place *place)
     return error == 0 ? archive_restart(&past->archive, place) : error;
 }
 
+struct archive *past_part(struct past *past, enum history_part part)
+{
+    struct shelf *shelves[HISTORY_PARTS] = {NULL, &past->replaced, past->quiet.next,
+                                            past->quiet.kept};
+    return part == PART_ARCHIVE     ? &past->archive
+           : shelves[part]->is_open ? &shelves[part]->archive
+                                    : NULL;
+}
+
 uint64_t past_bytes(const struct past *past)
 {
     return archive_bytes(&past->archive) + shelves_bytes(past);
 }
 
-uint64_t past_oldest(const struct past *past)
+uint64_t past_complete(const struct past *past)
 {
     const uint64_t begin = archive_begin(&past->archive);
-    return (past->lacks > begin ? past->lacks : begin) + 1;
+    return past->lacks > begin ? past->lacks : begin;
+}
+
+/* The past with which that begins. */
+static const struct past *oldest_of(const struct past *past)
+{
+    const struct past *oldest = past;
+    for (; past != NULL && past_reach(past) >= past_complete(oldest); past = past->older) {
+        if (past_complete(past) < past_complete(oldest) &&
+            oldest->lacks <= archive_begin(&oldest->archive)) {
+            oldest = past;
+        }
+    }
+    return oldest;
+}
+
+uint64_t past_oldest(const struct past *past)
+{
+    return past_complete(oldest_of(past)) + 1;
 }
 
 uint64_t past_oldest_ms(const struct past *past)
 {
+    past = oldest_of(past);
     return past->lacks > archive_begin(&past->archive) ? 0 : archive_begin_ms(&past->archive);
 }
 
@@ -83,7 +99,7 @@ uint64_t past_oldest_ms(const struct past *past)
 
 int past_lack(struct past *past, uint64_t revision)
 {
-    return revision >= past_oldest(past) ? lacks_write(past, revision) : 0;
+    return revision > past_complete(past) ? lacks_write(past, revision) : 0;
 }
 
 int past_keep_replaced(struct past *past, const struct archive_change *version)
@@ -108,6 +124,11 @@ static uint64_t lasting_bytes(const struct past *past)
     return past->other_bytes + quiet_bytes(&past->quiet) + (replaced < usual ? replaced : usual);
 }
 
+static int sift(struct past *past, uint64_t now_ms, bool hurries)
+{
+    return clock_now_ms() < past->copied_until_ms ? 0 : quiet_sift(&past->quiet, now_ms, hurries);
+}
+
 /* The shelves are durable before the volumes go. Damage costs versions, and must not keep a volume. */
 static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t oldest_ms)
 {
@@ -118,7 +139,7 @@ static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t 
     const uint64_t begin = cuts ? rest.tree.revision : last->last_revision;
     int error = 0;
     for (size_t i = 0; i < n && error == 0; i++) {
-        if ((error = quiet_sift(&past->quiet, now_ms, true)) == 0) {
+        if ((error = sift(past, now_ms, true)) == 0) {
             error = past_retire(past, i, begin, oldest_ms);
             error = error == -EBADMSG ? 0 : error;
         }
@@ -191,7 +212,7 @@ int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *re
         return space_make(past);
     }
     error = error == 0 && room.is_short && room.bytes == 0 ? -ENOSPC : error;
-    error = error == 0 ? quiet_sift(&past->quiet, now_ms, false) : error;
+    error = error == 0 ? sift(past, now_ms, false) : error;
     if (error == 0 && (is_crowded(past) || archive_is_aged(archive, now_ms))) {
         error = archive_finish(archive);
     }
@@ -201,7 +222,7 @@ int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *re
             break;
         }
         error = oldest_retire(past, batch(past, oldest_ms, horizon), now_ms, oldest_ms);
-        error = error == 0 ? quiet_sift(&past->quiet, now_ms, false) : error;
+        error = error == 0 ? sift(past, now_ms, false) : error;
     }
     return error;
 }

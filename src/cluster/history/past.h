@@ -12,6 +12,7 @@
 #ifndef TIERKV_CLUSTER_HISTORY_PAST_H
 #define TIERKV_CLUSTER_HISTORY_PAST_H
 
+#include "cluster/history/folder.h"
 #include "cluster/history/quiet.h"
 
 #define PAST_ERAS_MAX 8
@@ -24,11 +25,15 @@ struct past {
     struct quiet quiet;
     /* What this revision replaced had no room. So past_trim removes all up to it */
     uint64_t overflow;
-    uint64_t lacks;       /* See past_lack */
+    uint64_t lacks; /* See past_lack */
+    uint64_t
+        copied_until_ms;  /* Its shelves are being copied, so their versions stay where they are */
+    bool is_marked;       /* See erasing.h */
     uint64_t least_bytes; /* PAST_LEAST_BYTES, unless the owner raises it */
 
     /* eras.c sets these */
-    struct past *older;   /* What lies before the last gap; NULL: nothing */
+    struct past *older; /* The era that ends before this one does; NULL: there is none */
+    uint64_t resumes;   /* A restore has left out the revisions from its end up to this one. Or 0 */
     uint64_t other_bytes; /* What other pasts take of the limit */
 };
 
@@ -36,9 +41,22 @@ int past_open(struct past *past, const struct archive_options *options);
 void past_close(struct past *past);
 /* Removes everything, and begins there. */
 int past_restart(struct past *past, const struct history_place *place);
+/* NULL: that shelf has no files. PART_QUIET has the older versions, whatever its folder is. */
+struct archive *past_part(struct past *past, enum history_part part);
 /* Of all its files. */
 uint64_t past_bytes(const struct past *past);
-/* From this revision on it has each change, and each version that those have replaced. */
+/* The revision of its last change, and the one up to which nothing has changed afterwards. */
+static inline uint64_t past_end(const struct past *past)
+{
+    return past->archive.writer.place.revision;
+}
+static inline uint64_t past_reach(const struct past *past)
+{
+    return past->resumes > past_end(past) ? past->resumes : past_end(past);
+}
+/* After this revision it has each change, and each version that those have replaced. */
+uint64_t past_complete(const struct past *past);
+/* From this revision on that holds for it together with the older pasts. */
 uint64_t past_oldest(const struct past *past);
 /* The same as a time; 0: not known. */
 uint64_t past_oldest_ms(const struct past *past);
@@ -55,9 +73,20 @@ int past_sync(struct past *past);
 int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *ret_wanted);
 
 /* lookup.c: the versions of a key before that revision, the newest first, with those of the older pasts. Without `gaps` they end
- * where one is missing. */
+ * where one is missing. PAST_ERASED: they end at one that is erased. */
+#define PAST_ERASED 1
 int past_versions(struct past *past, const void *key, size_t key_len, uint64_t before, bool gaps,
                   archive_visit visit, void *context);
+/* lookup.c: the versions of the key before this revision are erased, but the files may still have them. */
+uint64_t past_erased_before(struct past *past, const void *key, size_t key_len);
+/* No version is erased that was current after this revision. */
+static inline uint64_t past_erased(const struct past *past)
+{
+    const struct erasures *erasures = past->archive.options.erasures;
+    return erasures != NULL ? erasures->revision : 0;
+}
+/* lookup.c: whether a version that was found in any of the pasts is erased. */
+bool past_is_erased(struct past *past, const struct archive_change *version);
 
 /* retire.c: keeps what is still needed of that volume once the archive begins at that revision.
  * -EBADMSG: a volume is damaged. */

@@ -17,6 +17,7 @@
 #define WORK_ROW    (WORK_MAX / WRITER_ROWS_MAX / 2)
 
 struct walk {
+    struct past *present;
     struct archive *archive;
     struct history_changes *changes;
     struct history_revisions *back;
@@ -85,10 +86,15 @@ static int change_add(struct walk *walk, const struct volume *volume, const stru
         return error;
     }
     walk->work += WORK_CHANGE + (is_loaded ? 0 : reader->entry_bytes);
-    if (revision->n++ == 0) {
+    if (revision->n == 0) {
         revision->time_ms = change.entry.time_ms;
         history_origin_copy(&change.entry, &revision->origin);
     }
+    if (past_is_erased(walk->present, &change)) {
+        revision->n_left_out--;
+        return 0;
+    }
+    revision->n++;
     if (!walk->back->with_values) {
         change.entry.op.value_len = 0;
     }
@@ -104,20 +110,20 @@ static int revision_add(struct walk *walk, const struct volume *volume,
                         const struct found_row *rows, size_t n)
 {
     struct history_revisions *back = walk->back;
-    struct history_revision revision = {.revision = rows[0].row.revision,
-                                        .first = walk->changes->n};
+    struct history_revision revision = {
+        .revision = rows[0].row.revision, .first = walk->changes->n, .n_left_out = n};
     const size_t bytes_end = walk->bytes + walk->changes->bytes_max;
     int error =
         array_reserve(&back->revisions, &walk->revisions_capacity, back->n + 1) ? 0 : -ENOMEM;
-    while (error == 0 && revision.n < n && revision.n < HISTORY_REVISION_CHANGES_MAX &&
-           walk->bytes < bytes_end) {
-        error = change_add(walk, volume, &rows[revision.n].row, &revision);
+    for (size_t i = 0;
+         error == 0 && i < n && i < HISTORY_REVISION_CHANGES_MAX && walk->bytes < bytes_end; i++) {
+        error = change_add(walk, volume, &rows[i].row, &revision);
     }
-    if (error == 0) {
-        revision.n_left_out = n - revision.n;
+    if (error == 0 && revision.n_left_out > 0) { /* Not all are erased */
+        revision.n_left_out -= revision.n;
         back->revisions[back->n++] = revision;
-        walk->before = revision.revision;
     }
+    walk->before = revision.revision;
     return error;
 }
 
@@ -171,7 +177,8 @@ static int volume_walk(struct walk *walk, size_t i)
 int history_revisions_find(struct past *past, struct history_changes *changes, uint64_t revision)
 {
     struct history_revisions *back = changes->back;
-    struct walk walk = {.changes = changes,
+    struct walk walk = {.present = past,
+                        .changes = changes,
                         .back = back,
                         .before = back->before <= revision ? back->before : revision + 1};
     int error = 0;

@@ -2,16 +2,11 @@
 #ifndef TIERKV_CLUSTER_HISTORY_REVISIONS_H
 #define TIERKV_CLUSTER_HISTORY_REVISIONS_H
 
+#include "cluster/history/span.h"
 #include "cluster/history/versions.h"
 
 /* A revision lists so many changes, or about history_changes.bytes_max. It only counts the others. */
 #define HISTORY_REVISION_CHANGES_MAX 100
-
-/* Keys from `from` on and before `to`. to_len 0: there is no end. */
-struct history_span {
-    const void *from, *to;
-    size_t from_len, to_len;
-};
 
 struct history_revision {
     uint64_t revision, time_ms;

@@ -77,10 +77,13 @@ static int lookup_run(struct archive *archive, struct lookup *lookup)
         if (volume->tree.revision + 1 >= before) {
             continue;
         }
+        const bool is_in_use = volume->fd >= 0; /* A visitor may be the caller */
         error = archive_volume_use(archive, i - 1);
         int has = error == 0 ? volume_may_have(volume, hash) : error;
         error = has > 0 ? volume_versions(archive, volume, lookup) : has;
-        archive_volume_leave(archive, i - 1);
+        if (!is_in_use) {
+            archive_volume_leave(archive, i - 1);
+        }
     }
     return error > 0 ? 0 : error;
 }

@@ -136,6 +136,12 @@ int shelf_add(struct shelf *shelf, const struct archive_change *version, uint64_
 {
     unsigned char facts[FACTS_BYTES_MAX];
     const struct command_op *op = &version->entry.op;
+    if (op->expires_ms == COMMAND_ERASED ||
+        (op->type != COMMAND_OP_DELETE && erasures_wait(shelf->options.erasures) &&
+         version->until <=
+             erasures_revision(shelf->options.erasures, version->key, version->key_len))) {
+        return 0;
+    }
     struct command_op ops[2] = {
         {.value = facts, .value_len = facts_write(version, facts), .flags = rank},
         {.value = op->value,
@@ -264,6 +270,13 @@ static bool facts_read(const struct command_op *facts, struct archive_change *ve
     entry->signature.user = text_get(&in, COMMAND_USER_BYTES_MAX, &entry->signature.user_len);
     entry->note = text_get(&in, COMMAND_NOTE_BYTES_MAX, &entry->note_len);
     return !in.failed && bytes_left(&in) == 0 && address_len % COMMAND_ADDRESS_BYTES == 0;
+}
+
+bool shelf_is_erased(const struct command_op *facts, uint64_t revision)
+{
+    struct archive_change version = {0};
+    return !facts_read(facts, &version) ||
+           (version.entry.op.type != COMMAND_OP_DELETE && version.until <= revision);
 }
 
 static bool item_read(const struct archive_change *found, struct shelf_item *ret_item)

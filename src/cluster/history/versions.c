@@ -78,8 +78,16 @@ int history_versions_find(struct past *past, struct history_query *query)
 {
     query->versions.oldest = past_oldest(past);
     query->versions.oldest_ms = past_oldest_ms(past);
-    return past_versions(past, query->key, query->key_len, query->before, query->gaps, version_add,
-                         query);
+    const int error = past_versions(past, query->key, query->key_len, query->before, query->gaps,
+                                    version_add, query);
+    if (error != PAST_ERASED) {
+        return error;
+    }
+    if (query->versions.oldest <= past_erased(past)) {
+        query->versions.oldest = past_erased(past) + 1;
+        query->versions.oldest_ms = 0;
+    }
+    return 0;
 }
 
 void history_versions_free(struct history_versions *versions)

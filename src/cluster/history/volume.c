@@ -124,7 +124,7 @@ static int memory_reserve(struct entry_reader *reader, size_t bytes)
 /* Decodes an entry with its outcome, which begins there or is missing. *ret_needed: see
  * log_group_decode. */
 static bool entry_decode(const struct volume *volume, const unsigned char *bytes, size_t n,
-                         struct log_entry *ret_outcome, struct log_entry *ret_entry,
+                         struct log_entry *ret_outcome, struct log_group *ret_entry,
                          size_t *ret_needed)
 {
     struct log_group group;
@@ -141,12 +141,12 @@ static bool entry_decode(const struct volume *volume, const unsigned char *bytes
             return false;
         }
     }
-    *ret_entry = group.entry;
+    *ret_entry = group;
     return true;
 }
 
 static int entry_read(struct entry_reader *reader, const struct volume *volume, uint64_t position,
-                      struct log_entry *ret_outcome, struct log_entry *ret_entry)
+                      struct log_entry *ret_outcome, struct log_group *ret_entry)
 {
     const uint64_t ahead = position - reader->memory_position;
     size_t needed;
@@ -182,11 +182,12 @@ int entry_load(struct entry_reader *reader, const struct volume *volume, uint64_
         return 0;
     }
     struct log_entry outcome;
-    struct log_entry stored;
-    int error = entry_read(reader, volume, position, &outcome, &stored);
+    struct log_group group;
+    int error = entry_read(reader, volume, position, &outcome, &group);
     if (error != 0) {
         return error;
     }
+    const struct log_entry stored = group.entry;
     const void *entry;
     size_t bytes;
     error = command_entry_decompress(reader->decompressor, stored.payload, stored.bytes, &entry,
@@ -207,6 +208,13 @@ int entry_load(struct entry_reader *reader, const struct volume *volume, uint64_
     reader->position = position;
     reader->entry_bytes = bytes + outcome.bytes;
     reader->stored_bytes = stored.bytes;
+    reader->index = group.index;
+    reader->end = position + log_group_bytes(stored.bytes) +
+                  (outcome.type == VOLUME_OUTCOME ? log_group_bytes(outcome.bytes) : 0);
+    reader->stored = stored;
+    reader->stored_outcome = outcome.bytes > 0 ? outcome : (struct log_entry){0};
+    reader->plain = entry;
+    reader->plain_bytes = bytes;
     return 0;
 }
 

@@ -14,6 +14,7 @@
 #define TIERKV_CLUSTER_HISTORY_VOLUME_H
 
 #include "cluster/history/tree.h"
+#include "cluster/log/log.h"
 #include "state/command/outcome.h"
 #include "state/command/signature.h"
 
@@ -30,6 +31,7 @@ struct volume {
     uint64_t filter, filter_blocks;
     const unsigned char *unsaved; /* The entries from here on are still in memory */
     uint64_t unsaved_offset;
+    enum { VOLUME_CLEAN, VOLUME_SUSPECT, VOLUME_SWEEPING } sweep; /* See erasing.h */
 };
 
 #define VOLUME_OUTCOME 255 /* No type of Raft's */
@@ -37,8 +39,11 @@ struct volume {
 /* The name of a volume, from its number as unsigned long long. */
 #define VOLUME_SUFFIX ".history"
 #define VOLUME_NAME   "%016llu" VOLUME_SUFFIX
-/* Of one that is to take the place of another. */
+/* Of those that are to take the place of another: its end, or all of it without erased values. */
 #define VOLUME_DRAFT "draft" VOLUME_SUFFIX
+#define VOLUME_SWEPT "swept" VOLUME_SUFFIX
+/* The position of its first entry. */
+#define VOLUME_FIRST BLOCK_BYTES
 
 /* Opens the file and reads where its parts are. 0. -EBADMSG: damaged, or not complete. Or another
  * negative errno number. The caller closes volume->fd. */
@@ -55,8 +60,12 @@ struct entry_reader {
     uint64_t memory_position; /* With an entry in memory: what `memory` has of its volume */
     size_t memory_bytes;
     struct command_entry_view entry;
-    size_t entry_bytes;            /* Decompressed, with its outcome */
-    size_t stored_bytes;           /* As in the file, without that */
+    size_t entry_bytes;                      /* Decompressed, with its outcome */
+    size_t stored_bytes;                     /* As in the file, without that */
+    uint64_t index, end;                     /* Its own; the position of the next one */
+    struct log_entry stored, stored_outcome; /* As in the file. Without an outcome, zeros */
+    const void *plain;
+    size_t plain_bytes;
     struct outcome_reader outcome; /* At its first change. Zeros: there is none */
     bool is_puts; /* The outcome names no keys: the entry is of puts alone, or has none */
 
@@ -73,6 +82,12 @@ struct entry_reader {
 void entry_reader_close(struct entry_reader *reader);
 /* Brings the entry at that position into memory. Results as for entry_change. */
 int entry_load(struct entry_reader *reader, const struct volume *volume, uint64_t position);
+/* The store's revision after that entry, from the one before it. */
+static inline uint64_t entry_revision(const struct entry_reader *reader, uint64_t before)
+{
+    return outcome_is_needed(reader->entry) ? reader->outcome.revision
+                                            : before + reader->entry.count;
+}
 
 struct entry_change {
     struct command_op op; /* A put, a lock, an unlock, or a delete */

@@ -266,11 +266,10 @@ int writer_sync(struct writer *writer)
 
 static int volume_attach(struct writer *writer, uint64_t number, int flags)
 {
-    char name[32] = VOLUME_DRAFT;
+    char usual[32];
+    const char *name = writer->draft != NULL ? writer->draft : usual;
     volume_forget(writer);
-    if (!writer->is_draft) {
-        snprintf(name, sizeof(name), VOLUME_NAME, (unsigned long long)number);
-    }
+    snprintf(usual, sizeof(usual), VOLUME_NAME, (unsigned long long)number);
     int fd = file_open(writer->folder, name, O_RDWR | flags, 0600);
     if (fd < 0) {
         return -errno;
@@ -298,6 +297,7 @@ int writer_begin(struct writer *writer, uint64_t number)
         writer->used = log_origin_bytes(origin.bytes);
     }
     struct volume *volume = &writer->volume;
+    assert(error != 0 || writer->used == VOLUME_FIRST);
     volume->entries_end = writer->used;
     volume->index = volume->last_index = place->index;
     volume->tree.revision = volume->last_revision = place->revision;

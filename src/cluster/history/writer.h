@@ -19,7 +19,7 @@ struct writer {
     int folder;
     uint8_t command_type; /* Of entries that have commands */
     uint64_t bytes_max;   /* Of a volume's entries */
-    bool is_draft;        /* Its file is VOLUME_DRAFT */
+    const char *draft;    /* The name of its file, if that is not the usual one */
 
     struct history_place place; /* After the last entry */
 

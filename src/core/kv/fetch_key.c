@@ -26,7 +26,7 @@ static enum kv_step next_taken(struct kv_call *call)
     }
     const struct history_changes *next = call->reply->changes;
     call->oldest = next->oldest > call->oldest ? next->oldest : call->oldest;
-    return key_end(call, next->oldest > 1 && (next->oldest > call->fetch.at + 1 ||
+    return key_end(call, call->oldest > 1 && (next->oldest > call->fetch.at + 1 ||
                                               (next->n > 0 && next->changes[0].existed)));
 }
 
@@ -41,10 +41,12 @@ static enum kv_step version_taken(struct kv_call *call)
     const struct history_version *version = found->versions;
     if (found->n == 0) {
         call->oldest = found->oldest;
-        return kv_submit(call,
-                         replica_changes_new(span->from.at, span->from.n, span->to.at, span->to.n,
-                                             call->fetch.at, 1),
-                         next_taken);
+        struct replica_operation *operation = replica_changes_new(
+            span->from.at, span->from.n, span->to.at, span->to.n, call->fetch.at, 1);
+        if (operation != NULL) {
+            operation->changes->with_erased = true;
+        }
+        return kv_submit(call, operation, next_taken);
     }
     if (version->deleted) {
         return key_end(call, false);

@@ -187,6 +187,9 @@ static enum kv_step changes_ask(struct kv_call *call, uint64_t after)
     struct replica_operation *operation = replica_changes_new(
         span->from.at, span->from.n, span->to.at, span->to.n, after, CHANGES_BYTES_MAX);
 
+    if (operation != NULL) {
+        operation->changes->with_erased = call->rebase.way != REBASE_FORWARD;
+    }
     return kv_submit(call, operation, changes_taken);
 }
 

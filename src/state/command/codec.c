@@ -405,8 +405,7 @@ int command_decode(const void *bytes, size_t size, struct command_view *ret_view
     return 0;
 }
 
-/* Whether the operation sets a user key. */
-static bool op_puts(const struct command_op *op)
+bool command_op_puts(const struct command_op *op)
 {
     return op->type == COMMAND_OP_PUT || op->type == COMMAND_OP_LOCK ||
            op->type == COMMAND_OP_UNLOCK;
@@ -423,11 +422,20 @@ void command_time_set(void *command, uint64_t time_ms, uint64_t start_ms)
         unsigned char *at = bytes + (view.next_op - bytes);
         struct command_op op;
         command_view_next(&view, &op);
-        if (op.expires_ms != 0 && op_puts(&op)) {
+        if (op.expires_ms != 0 && command_op_puts(&op)) {
             const uint64_t ttl_ms = op.expires_ms > view.time_ms ? op.expires_ms - view.time_ms : 1;
             little_endian_put(at + 16, start_ms + ttl_ms, 8);
         }
     }
+}
+
+void command_op_erase(unsigned char *op)
+{
+    struct command_op put;
+    command_view_next(&(struct command_view){.next_op = op}, &put);
+    memset(op + ((const unsigned char *)put.value - op), 0, put.value_len);
+    op[1] &= (unsigned char)~COMMAND_KEEP_EXPIRY;
+    little_endian_put(op + 16, COMMAND_ERASED, 8);
 }
 
 bool command_notes_or_keeps(const void *command, size_t bytes)
@@ -501,7 +509,7 @@ bool command_entry_puts_keys(const void *entry, size_t bytes)
         bool user = command.type == COMMAND_WRITE || command.type == COMMAND_TXN;
         for (size_t k = 0; k < command.n_ops && user; k++) {
             command_view_next(&command, &op);
-            if (op_puts(&op)) {
+            if (command_op_puts(&op)) {
                 return true;
             }
         }

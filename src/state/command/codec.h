@@ -27,6 +27,12 @@ void command_view_next(struct command_view *view, struct command_op *ret_op);
 
 /* Gives a valid command another time_ms. The times to live of its keys then count from `start_ms`. */
 void command_time_set(void *command, uint64_t time_ms, uint64_t start_ms);
+/* The expires_ms of a put whose value the history has erased. The log has no such put. */
+#define COMMAND_ERASED UINT64_MAX
+/* Fills the value of a put, a lock or an unlock with zeros, and marks it so. `op` is where next_op had been. */
+void command_op_erase(unsigned char *op);
+/* Whether the operation sets a user key, in a WRITE or a TXN. */
+bool command_op_puts(const struct command_op *op);
 /* Whether a valid command has a note or COMMAND_KEEP_EXPIRY, which release 0.2 cannot decode. */
 bool command_notes_or_keeps(const void *command, size_t bytes);
 

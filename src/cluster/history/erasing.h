@@ -1,0 +1,31 @@
+/* Takes erased values out of all files of the history, in the background.
+ *
+ * A pass is for all erasures that the archive has reached. It marks each volume as suspect, and sweeps one after the
+ * other (sweep.h). New volumes are clean, since the shelves take no erased version. A note then says up to which
+ * serial the files are done. A pass begins again if the files are opened anew.
+ *
+ * Failure: a volume that is damaged, or that has no room for its draft, goes with all before it.
+ *
+ * One thread. The functions return 0 or a negative errno number. After a failure the pasts must be closed. */
+#ifndef TIERKV_CLUSTER_HISTORY_ERASING_H
+#define TIERKV_CLUSTER_HISTORY_ERASING_H
+
+#include "cluster/history/sweep.h"
+
+/* Begins as zeros. */
+struct erasing {
+    struct erasures waiting; /* archive_options.erasures points to it */
+    uint64_t done, pass;     /* Serials: of the note, and the last one of the pass */
+    struct sweep sweep;
+};
+
+/* After eras_open. */
+int erasing_open(struct erasing *erasing, const struct past *present);
+/* After eras_restart: the files may have been those of another cluster. */
+int erasing_restart(struct erasing *erasing, const struct past *present);
+/* Forgets the erasures that are done. Returns whether erasing_step has work. */
+bool erasing_is_due(struct erasing *erasing, const struct past *present);
+/* Works until about that time. */
+int erasing_step(struct erasing *erasing, struct past *present, uint64_t until_ms);
+
+#endif

@@ -1,0 +1,278 @@
+/* The source of a copy: see copy_format.h. It sends entries as they are stored.
+ *
+ * A run comes from all pasts that touch or overlap: first their changes, each one once, then their shelves. So a version
+ * that moves to a shelf meanwhile is not missed. If changes go before they are sent, the run begins again. */
+#include "base/array.h"
+#include "base/bytes.h"
+#include "base/clock.h"
+#include "cluster/history/copy_format.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+/* The shelves of quiet keys are not sifted for so long after a piece. */
+#define HOLD_MS 30000
+
+struct cursor {
+    uint64_t pasts;  /* Their hash */
+    uint64_t newest; /* Of the run, counted from the present */
+    uint64_t step;  /* 0: the run is yet to begin. Then 1 for the changes, and one for each shelf */
+    uint64_t after; /* The last revision that was sent, or the last place on a shelf */
+    uint64_t begin, end; /* Of the changes that were sent */
+};
+_Static_assert(sizeof(struct cursor) == HISTORY_CURSOR_WORDS * sizeof(uint64_t), "it is carried");
+
+struct piece {
+    struct history_copy *copy;
+    size_t capacity;
+    bool has_entries; /* Each piece gets further */
+    struct cursor cursor;
+    struct past *run[PAST_ERAS_MAX + 1]; /* The newest first */
+    size_t n;
+};
+
+/* ---- Records ---- */
+
+static int record_put(struct piece *piece, enum copy_record kind, uint64_t first, uint64_t second,
+                      const struct entry_reader *entry)
+{
+    struct history_copy *copy = piece->copy;
+    const size_t room = 10 + 2 * VARINT_BYTES_MAX + (entry != NULL ? first + second : 0);
+    if (!array_reserve(&copy->bytes, &piece->capacity, copy->n + room)) {
+        return -ENOMEM;
+    }
+    struct bytes_writer out = bytes_writer_of(copy->bytes + copy->n, room);
+    if (copy->n == 0) {
+        bytes_put(&out, COPY_MAGIC, 8);
+        bytes_put(&out, COPY_VERSION, 1);
+    }
+    bytes_put(&out, kind, 1);
+    bytes_put_varint(&out, first);
+    bytes_put_varint(&out, second);
+    if (entry != NULL) {
+        piece->has_entries = true;
+        bytes_put_string(&out, entry->stored_outcome.payload, first);
+        bytes_put_string(&out, entry->stored.payload, second);
+    }
+    copy->n = (size_t)(out.at - copy->bytes);
+    return 0;
+}
+
+static bool is_full(const struct piece *piece)
+{
+    return piece->has_entries && piece->copy->n >= piece->copy->bytes_max;
+}
+
+/* ---- Entries ---- */
+
+/* The position of the last entry that has changed a key by that revision. 0: there is none. */
+static int position_find(struct archive *archive, size_t i, uint64_t revision,
+                         uint64_t *ret_position)
+{
+    const struct volume *volume = archive_volume(archive, i);
+    *ret_position = 0;
+    if (i == archive->n_volumes) {
+        const struct rows *rows = &archive->writer.rows;
+        const size_t n = rows_before(rows, revision + 1);
+        *ret_position = n > 0 ? rows->rows[n - 1].position : 0;
+        return 0;
+    }
+    struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
+    int error = revision > volume->tree.revision ? tree_seek(&cursor, "", 0, UINT64_MAX) : -ENOENT;
+    for (; error == 0; error = tree_next(&cursor)) {
+        if (cursor.row.revision <= revision && cursor.row.position > *ret_position) {
+            *ret_position = cursor.row.position;
+        }
+    }
+    return error == -ENOENT ? 0 : error;
+}
+
+/* Entries that have taken no revision are left out. 1: the next one lies beyond `upto`. */
+static int volume_send(struct piece *piece, struct archive *archive, size_t i, uint64_t upto)
+{
+    const struct volume *volume = archive_volume(archive, i);
+    struct entry_reader *reader = &archive->reader;
+    uint64_t *after = &piece->cursor.after, position;
+    int error = position_find(archive, i, *after, &position);
+    if (error == 0 && position != 0) {
+        error = entry_load(reader, volume, position);
+    }
+    for (position = position != 0 ? reader->end : VOLUME_FIRST;
+         error == 0 && *after < volume->last_revision && !is_full(piece); position = reader->end) {
+        if ((error = entry_load(reader, volume, position)) != 0) {
+            break;
+        }
+        const uint64_t revision = entry_revision(reader, *after);
+        if (revision > upto) {
+            return 1;
+        }
+        if (revision > *after) {
+            *after = revision;
+            error = record_put(piece, COPY_ENTRY, reader->stored_outcome.bytes,
+                               reader->stored.bytes, reader);
+        }
+    }
+    return error == 0 && *after == volume->last_revision
+               ? record_put(piece, COPY_VOLUME, 0, 0, NULL)
+               : error;
+}
+
+static int archive_send(struct piece *piece, struct archive *archive, uint64_t upto)
+{
+    uint64_t *after = &piece->cursor.after;
+    int error = 0;
+    for (size_t i = 0; i <= archive->n_volumes && error == 0 && !is_full(piece); i++) {
+        const struct volume *volume = archive_volume(archive, i);
+        if (volume->last_revision > *after && volume->last_revision > volume->tree.revision) {
+            *after = volume->tree.revision > *after ? volume->tree.revision : *after;
+            error = archive_volume_use(archive, i);
+            error = error == 0 ? volume_send(piece, archive, i, upto) : error;
+            archive_volume_leave(archive, i);
+        }
+    }
+    return error > 0 ? 0 : error;
+}
+
+/* ---- A run ---- */
+
+static uint64_t begin_of(const struct past *past)
+{
+    return archive_begin(&past->archive);
+}
+
+static int run_begin(struct piece *piece)
+{
+    struct cursor *cursor = &piece->cursor;
+    const uint64_t begin = begin_of(piece->run[piece->n - 1]), upto = piece->copy->upto;
+    cursor->step = 1;
+    cursor->begin = cursor->end = cursor->after = begin < upto ? begin : upto;
+    return record_put(piece, COPY_RUN, cursor->begin, 0, NULL);
+}
+
+static int changes_send(struct piece *piece)
+{
+    struct cursor *cursor = &piece->cursor;
+    int error = 0;
+    for (size_t i = piece->n; i > 0 && error == 0 && !is_full(piece); i--) {
+        struct past *past = piece->run[i - 1];
+        if (cursor->after >= piece->copy->upto || cursor->after >= past_end(past)) {
+            continue;
+        }
+        if (cursor->after < begin_of(past)) {
+            cursor->step = 0;
+            return 0;
+        }
+        error = archive_send(piece, &past->archive, piece->copy->upto);
+        if (cursor->after < past_end(past)) {
+            break;
+        }
+    }
+    cursor->end = cursor->after;
+    if (!is_full(piece)) {
+        cursor->step++;
+        cursor->after = 0;
+    }
+    return error;
+}
+
+/* Shelves of one kind are joined, the oldest first. */
+static int shelf_send(struct piece *piece, enum history_part part, struct past *past)
+{
+    struct cursor *cursor = &piece->cursor;
+    struct archive *archive = past_part(past, part);
+    int error = 0;
+    if (archive != NULL && (part != PART_REPLACED || cursor->end > cursor->begin)) {
+        error = record_put(piece, COPY_PART, part == PART_QUIET_OTHER ? PART_QUIET : part, 0, NULL);
+        error = error == 0 ? archive_send(piece, archive, UINT64_MAX) : error;
+    }
+    if (!is_full(piece)) {
+        cursor->step++;
+        cursor->after = 0;
+    }
+    return error;
+}
+
+/* The shelves were sent last, so what the pasts lack by now counts. */
+static int run_end(struct piece *piece)
+{
+    struct cursor *cursor = &piece->cursor;
+    const struct past *newest = piece->run[0];
+    const uint64_t end = cursor->end;
+    uint64_t complete = past_complete(piece->run[piece->n - 1]);
+    for (size_t i = 0; i < piece->n; i++) {
+        const struct past *past = piece->run[i];
+        complete = past->lacks > begin_of(past) && begin_of(past) < end && past->lacks > complete
+                       ? past->lacks
+                       : complete;
+    }
+    piece->copy->is_last = piece->run[piece->n - 1]->older == NULL;
+    *cursor = (struct cursor){.pasts = cursor->pasts, .newest = cursor->newest + piece->n};
+    return record_put(piece, COPY_END, complete < end ? complete : end,
+                      end == past_end(newest) ? newest->resumes : 0, NULL);
+}
+
+static int run_send(struct piece *piece)
+{
+    struct cursor *cursor = &piece->cursor;
+    const size_t n = piece->n;
+    int error = 0;
+    while (error == 0 && !is_full(piece)) {
+        const uint64_t shelf = cursor->step - 2; /* Those of quiet keys go past by past */
+        if (cursor->step < 2) {
+            error = cursor->step == 0 ? run_begin(piece) : changes_send(piece);
+        } else if (shelf < n) {
+            error = shelf_send(piece, PART_REPLACED, piece->run[n - 1 - shelf]);
+        } else if (shelf < 3 * n) {
+            error = shelf_send(piece, PART_QUIET + (shelf - n) % 2,
+                               piece->run[n - 1 - (shelf - n) / 2]);
+        } else {
+            return run_end(piece);
+        }
+    }
+    return error;
+}
+
+/* The run goes on while an era reaches further back. */
+static void run_find(struct piece *piece, struct past *past)
+{
+    for (uint64_t i = 0; i < piece->cursor.newest && past != NULL; i++) {
+        past = past->older;
+    }
+    for (; past != NULL; past = past->older) {
+        const struct past *newer = piece->n > 0 ? piece->run[piece->n - 1] : NULL;
+        if (newer != NULL &&
+            (past_end(past) < begin_of(newer) || begin_of(past) > begin_of(newer))) {
+            break;
+        }
+        piece->run[piece->n++] = past;
+    }
+}
+
+int history_export(struct past *present, uint64_t source, struct history_copy *copy)
+{
+    struct piece piece = {.copy = copy};
+    for (const struct past *era = present->older; era != NULL; era = era->older) {
+        source = source * 31 + past_end(era) + 1;
+    }
+    memcpy(&piece.cursor, copy->cursor, sizeof(piece.cursor));
+    if (piece.cursor.pasts != source) {
+        piece.cursor = (struct cursor){.pasts = source};
+    }
+    copy->bytes = NULL;
+    copy->n = 0;
+    run_find(&piece, present);
+    copy->is_last = piece.n == 0;
+    const int error = piece.n > 0 ? run_send(&piece) : 0;
+    for (size_t i = 0; i < piece.n; i++) {
+        piece.run[i]->copied_until_ms =
+            piece.cursor.step >= 2 + piece.n ? clock_now_ms() + HOLD_MS : 0;
+    }
+    if (error != 0) {
+        free(copy->bytes);
+        copy->bytes = NULL;
+        copy->n = 0;
+        return error;
+    }
+    memcpy(copy->cursor, &piece.cursor, sizeof(piece.cursor));
+    return 0;
+}

@@ -1,0 +1,153 @@
+/* The receiver of a copy: see copy_format.h. A run is written into a folder of its own, which becomes an era by one
+ * rename. Its entries are numbered anew. */
+#include "base/bytes.h"
+#include "base/file.h"
+#include "cluster/history/copy_format.h"
+#include "cluster/history/notes.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+/* The source may have a much higher limit. Of each part, so many times the own one is kept. */
+#define EXCESS_MAX 2
+
+struct taking {
+    struct history_import *import;
+    const struct archive_options *options;
+    const struct history_place *owner;
+    char folder[PATH_MAX];
+};
+
+int history_import_drop(struct history_import *import, const char *directory)
+{
+    char folder[PATH_MAX];
+    if (import->is_open) {
+        archive_close(&import->archive);
+    }
+    import->is_open = import->lacks = false;
+    snprintf(folder, sizeof(folder), HISTORY_COPY_PATH, directory);
+    return history_folder_remove(folder);
+}
+
+static int part_open(struct taking *taking, enum history_part part, uint64_t revision)
+{
+    struct history_import *import = taking->import;
+    struct archive_options options = *taking->options;
+    struct history_place place = *taking->owner;
+    snprintf(import->path, sizeof(import->path), HISTORY_COPY_PATH "%s", options.directory,
+             history_parts[part]);
+    options.directory = import->path;
+    place.index = 0;
+    place.revision = revision;
+    import->is_open = true;
+    import->part = part;
+    const int error = archive_open(&import->archive, &options);
+    return error == 0 ? archive_restart(&import->archive, &place) : error;
+}
+
+static int volume_end(struct history_import *import)
+{
+    struct archive *archive = &import->archive;
+    int error = archive->writer.volume.entries_end > VOLUME_FIRST ? archive_finish(archive) : 0;
+    while (error == 0 && archive->n_volumes > 1 &&
+           archive_bytes(archive) / EXCESS_MAX > archive->options.bytes_max) {
+        import->lacks |= import->part <= PART_REPLACED;
+        error = archive_remove_oldest(archive, 1);
+    }
+    return error;
+}
+
+static int part_close(struct history_import *import)
+{
+    const int error = volume_end(import);
+    if (import->part == PART_ARCHIVE) {
+        import->end = import->archive.writer.place.revision;
+    }
+    archive_close(&import->archive);
+    import->is_open = false;
+    return error;
+}
+
+static int entry_take(struct archive *archive, struct bytes_reader *in, uint64_t outcome_bytes,
+                      uint64_t bytes)
+{
+    const uint64_t before = archive->writer.place.revision;
+    const void *outcome = bytes_take(in, outcome_bytes);
+    const struct log_entry entry = {
+        .type = archive->options.command_type, .payload = bytes_take(in, bytes), .bytes = bytes};
+    if (in->failed) {
+        return -EBADMSG;
+    }
+    const int error = outcome_bytes > 0 ? archive_add(archive, archive->writer.place.index + 1,
+                                                      &entry, outcome, outcome_bytes)
+                                        : archive_add_puts(archive, &entry, &entry);
+    return error == -ENODATA || (error == 0 && archive->writer.place.revision <= before) ? -EBADMSG
+                                                                                         : error;
+}
+
+static int run_end(struct taking *taking, uint64_t complete, uint64_t resumes, uint64_t *ret_era)
+{
+    struct history_import *import = taking->import;
+    int error = part_close(import);
+    if (error == 0) {
+        error = note_write(taking->folder, NOTE_LACKS, import->lacks ? import->end : complete);
+    }
+    error = error == 0 && resumes != 0 ? note_write(taking->folder, NOTE_RESUMES, resumes) : error;
+    return error == 0 ? history_folder_publish(taking->options->directory, taking->folder, ret_era)
+                      : error;
+}
+
+static int record_take(struct taking *taking, struct bytes_reader *in, uint64_t *ret_era)
+{
+    struct history_import *import = taking->import;
+    const uint64_t kind = bytes_get(in, 1);
+    const uint64_t first = bytes_get_varint(in), second = bytes_get_varint(in);
+    int error;
+    if (in->failed || (kind != COPY_RUN && !import->is_open)) {
+        return -EBADMSG;
+    }
+    switch (kind) {
+    case COPY_RUN:
+        error = history_import_drop(import, taking->options->directory);
+        return error == 0 ? part_open(taking, PART_ARCHIVE, first) : error;
+    case COPY_ENTRY:
+        return entry_take(&import->archive, in, first, second);
+    case COPY_VOLUME:
+        return volume_end(import);
+    case COPY_PART:
+        if (first < import->part || first >= HISTORY_PARTS) {
+            return -EBADMSG;
+        }
+        error = first > import->part ? part_close(import) : 0;
+        return error == 0 && !import->is_open ? part_open(taking, (enum history_part)first, 0)
+                                              : error;
+    case COPY_END:
+        return bytes_left(in) == 0 ? run_end(taking, first, second, ret_era) : -EBADMSG;
+    default:
+        return -EBADMSG;
+    }
+}
+
+int history_import_take(struct history_import *import, const struct archive_options *options,
+                        const struct history_place *owner, const void *bytes, size_t n,
+                        uint64_t *ret_era)
+{
+    struct taking taking = {import, options, owner, ""};
+    struct bytes_reader in = bytes_reader_of(bytes, n);
+    int error = n == 0                              ? 0
+                : bytes_get(&in, 8) != COPY_MAGIC   ? -EBADMSG
+                : bytes_get(&in, 1) != COPY_VERSION ? -EPROTO
+                                                    : 0;
+    snprintf(taking.folder, sizeof(taking.folder), HISTORY_COPY_PATH, options->directory);
+    *ret_era = 0;
+    while (error == 0 && bytes_left(&in) > 0) {
+        error = record_take(&taking, &in, ret_era);
+    }
+    if (error == 0 && import->is_open && archive_room(&import->archive).is_short) {
+        error = -ENOSPC; /* Writes come first */
+    }
+    if (error != 0) {
+        (void)history_import_drop(import, options->directory);
+    }
+    return error;
+}

@@ -1,0 +1,199 @@
+/* Copies of a history, beside a model. */
+#include "lib/test.h"
+
+#include "cluster/history/copy_format.h"
+#include "cluster/history/history.h"
+#include "unit/cluster/history/keeper.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#define LARGE (64u << 20)
+#define SMALL (512u << 10)
+
+static struct story story;
+static struct keeper keepers[2], *source, *receiver;
+static struct history_import import;
+
+static int all_open(void **state)
+{
+    const int result = temp_folder_set_up(state);
+    story_open(&story, false, false);
+    source = &keepers[0];
+    receiver = &keepers[1];
+    return result;
+}
+
+static int all_close(void **state)
+{
+    assert_int_equal(history_import_drop(&import, receiver->directory), 0);
+    keeper_close(source);
+    keeper_close(receiver);
+    story_close(&story);
+    return temp_folder_tear_down(state);
+}
+
+/* `other` may be NULL. */
+static void go_on(unsigned n_entries, struct keeper *other)
+{
+    for (unsigned i = 0; i < n_entries; i++) {
+        story_go_on(&story);
+        keeper_follow(source);
+        if (other != NULL) {
+            keeper_follow(other);
+        }
+    }
+}
+
+static int piece_take(const struct history_copy *copy)
+{
+    struct past *past = &receiver->past;
+    uint64_t era;
+    const int error = history_import_take(&import, &receiver->options, &past->archive.writer.place,
+                                          copy->bytes, copy->n, &era);
+    return error == 0 && era != 0 ? eras_adopt(past, era) : error;
+}
+
+/* So many entries are written after each of the first pieces. */
+static void copy_all(unsigned n_between)
+{
+    struct history_copy copy = {.upto = past_end(&receiver->past)};
+    for (unsigned n = 0; !copy.is_last; n++) {
+        assert_true(n < 10000);
+        copy.bytes_max = random_below(&story.random, 20000);
+        assert_int_equal(history_export(&source->past, 1, &copy), 0);
+        assert_int_equal(piece_take(&copy), 0);
+        free(copy.bytes);
+        go_on(n < 20 ? n_between : 0, receiver);
+    }
+    keeper_follow(receiver);
+}
+
+static void receiver_join(const char *name, uint64_t bytes_max)
+{
+    keeper_open(receiver, &story, name, bytes_max);
+    keeper_skip(receiver);
+}
+
+static size_t eras_count(const struct past *past)
+{
+    size_t n = 0;
+    while ((past = past->older) != NULL) {
+        n++;
+    }
+    return n;
+}
+
+static void the_beginning_outlasts_any_number_of_replaced_nodes(void **unused)
+{
+    keeper_open(source, &story, "0", LARGE);
+    for (char name[2] = "a"; *name <= 'a' + PAST_ERAS_MAX; ++*name) {
+        go_on(10, NULL);
+        if (*name > 'a') {
+            keeper_close(receiver);
+        }
+        receiver_join(name, LARGE);
+        copy_all(*name % 4 == 0);
+        struct keeper *former = source;
+        source = receiver;
+        receiver = former;
+    }
+    keeper_reopen(source);
+    assert_int_equal(past_oldest(&source->past), 1);
+    assert_int_equal(eras_count(&source->past), 1);
+    keeper_check(source);
+}
+
+static void a_copy_has_what_its_source_has_while_that_gives_changes_up(void **unused)
+{
+    keeper_open(source, &story, "source", SMALL);
+    go_on(250, NULL);
+    assert_true(past_oldest(&source->past) > 1);
+    receiver_join("receiver", LARGE);
+    copy_all(3);
+    assert_true(past_oldest(&receiver->past) <= past_oldest(&source->past));
+    assert_true(quiet_bytes(&receiver->past.older->quiet) > 0);
+    keeper_check(receiver);
+}
+
+static void a_copy_fills_a_gap_and_replaces_what_it_covers(void **unused)
+{
+    keeper_open(source, &story, "source", LARGE);
+    keeper_open(receiver, &story, "receiver", LARGE);
+    for (unsigned gap = 0; gap < 3; gap++) {
+        go_on(15, receiver);
+        go_on(15, NULL);
+        keeper_skip(receiver);
+        assert_true(past_oldest(&receiver->past) > 1);
+        copy_all(0);
+        assert_int_equal(past_oldest(&receiver->past), 1);
+        assert_int_equal(eras_count(&receiver->past), 1);
+    }
+    go_on(15, receiver);
+    keeper_check(receiver);
+}
+
+static void a_gap_of_the_source_is_admitted_by_the_receiver(void **unused)
+{
+    keeper_open(source, &story, "source", LARGE);
+    go_on(15, NULL);
+    for (unsigned i = 0; i < 10; i++) {
+        story_go_on(&story);
+    }
+    keeper_skip(source);
+    go_on(15, NULL);
+    receiver_join("receiver", LARGE);
+    copy_all(0);
+    assert_int_equal(past_oldest(&receiver->past), past_oldest(&source->past));
+    assert_int_equal(eras_count(&receiver->past), 2);
+    keeper_check(receiver);
+}
+
+static void a_receiver_with_a_lower_limit_keeps_to_it(void **unused)
+{
+    keeper_open(source, &story, "source", LARGE);
+    go_on(250, NULL);
+    receiver_join("receiver", SMALL);
+    copy_all(0);
+    go_on(5, receiver);
+    assert_in_range(eras_bytes(&receiver->past), SMALL / 4, SMALL + SMALL / 4);
+    keeper_check(receiver);
+}
+
+static void a_piece_that_is_damaged_does_no_harm(void **unused)
+{
+    keeper_open(source, &story, "source", LARGE);
+    go_on(5, NULL);
+    receiver_join("receiver", LARGE);
+    struct history_copy copy = {.upto = past_end(&source->past), .bytes_max = LARGE};
+    assert_int_equal(history_export(&source->past, 1, &copy), 0);
+    assert_true(copy.is_last);
+    const size_t n = copy.n;
+    for (unsigned i = 0; i < 20; i++) {
+        copy.n = 1 + random_below(&story.random, n - 1);
+        const int error = piece_take(&copy);
+        assert_true(error == 0 || error == -EBADMSG);
+        assert_null(receiver->past.older);
+    }
+    copy.n = n;
+    copy.bytes[8]++;
+    assert_int_equal(piece_take(&copy), -EPROTO);
+    copy.bytes[8]--;
+    assert_int_equal(piece_take(&copy), 0);
+    free(copy.bytes);
+    assert_int_equal(past_oldest(&receiver->past), 1);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, all_open, all_close)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_beginning_outlasts_any_number_of_replaced_nodes),
+        TEST(a_copy_has_what_its_source_has_while_that_gives_changes_up),
+        TEST(a_copy_fills_a_gap_and_replaces_what_it_covers),
+        TEST(a_gap_of_the_source_is_admitted_by_the_receiver),
+        TEST(a_receiver_with_a_lower_limit_keeps_to_it),
+        TEST(a_piece_that_is_damaged_does_no_harm)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,230 @@
+/* Erasures beside a model: what the history answers meanwhile, and what its files hold afterwards. */
+#include "lib/test.h"
+
+#include "base/file.h"
+#include "base/key.h"
+#include "unit/cluster/history/keeper.h"
+
+#include <errno.h>
+#include <string.h>
+
+/* Shorter random values may occur by chance. */
+#define VALUE_BYTES_MIN 40
+
+static struct story story;
+static struct keeper keeper;
+static uint64_t serial;
+
+static int all_open(void **state)
+{
+    const int result = temp_folder_set_up(state);
+    story_open(&story, false, false);
+    serial = 0;
+    return result;
+}
+
+static int all_close(void **state)
+{
+    file_faults_set(NULL);
+    keeper_close(&keeper);
+    story_close(&story);
+    return temp_folder_tear_down(state);
+}
+
+static void go_on(unsigned n_entries)
+{
+    for (unsigned i = 0; i < n_entries; i++) {
+        story_go_on(&story);
+        keeper_follow(&keeper);
+    }
+}
+
+/* An empty `to`: there is no end. */
+static void erase(const char *from, const char *to)
+{
+    const struct history_span keys = {from, to, strlen(from), strlen(to)};
+    erasures_add(&keeper.erasing.waiting, ++serial, past_end(&keeper.past), story.last, &keys);
+    for (unsigned key = 0; key < STORY_KEYS; key++) {
+        char text[40];
+        story_key(key, text);
+        if (strcmp(text, from) >= 0 && (*to == '\0' || strcmp(text, to) < 0)) {
+            keeper.erased[key] = past_end(&keeper.past);
+        }
+    }
+}
+
+/* An entry at a time. Writes go on during the first steps. */
+static void finish(unsigned n_busy)
+{
+    for (unsigned n = 0; erasing_is_due(&keeper.erasing, &keeper.past); n++) {
+        assert_true(n < 100000);
+        assert_int_equal(erasing_step(&keeper.erasing, &keeper.past, 0), 0);
+        go_on(n % 8 == 0 && n / 8 < n_busy);
+    }
+    assert_int_equal(keeper.erasing.done, serial);
+}
+
+/* ---- Searching the files ---- */
+
+/* Decompressed, whether or not a directory names the entry. */
+static size_t volume_count(struct archive *archive, size_t i)
+{
+    const struct volume *volume = archive_volume(archive, i);
+    struct entry_reader *reader = &archive->reader;
+    static const struct tiers_record *erased[STORY_CHANGES_MAX];
+    size_t n_erased = 0, n = 0;
+    for (size_t k = 0; k < story.n_changes; k++) {
+        if (story.changes[k].record->value_len >= VALUE_BYTES_MIN &&
+            keeper_has_erased(&keeper, k)) {
+            erased[n_erased++] = story.changes[k].record;
+        }
+    }
+    assert_int_equal(archive_volume_use(archive, i), 0);
+    for (uint64_t position = VOLUME_FIRST; position < volume->entries_end; position = reader->end) {
+        assert_int_equal(entry_load(reader, volume, position), 0);
+        struct command_entry_view entry = reader->entry;
+        for (size_t c = 0; c < reader->entry.count; c++) {
+            struct command_view command;
+            command_entry_view_next(&entry, &command);
+            for (size_t o = 0; o < command.n_ops; o++) {
+                struct command_op op;
+                command_view_next(&command, &op);
+                for (size_t k = 0; k < n_erased && op.value_len >= VALUE_BYTES_MIN; k++) {
+                    n += op.value_len == erased[k]->value_len &&
+                         key_compare(op.value, op.value_len, tiers_record_value(erased[k]),
+                                     op.value_len) == 0;
+                }
+            }
+        }
+    }
+    return n;
+}
+
+static size_t erased_count(void)
+{
+    size_t n = 0;
+    for (struct past *past = &keeper.past; past != NULL; past = past->older) {
+        for (enum history_part part = 0; part < HISTORY_PARTS; part++) {
+            struct archive *archive = past_part(past, part);
+            for (size_t i = 0; archive != NULL && i <= archive->n_volumes; i++) {
+                n += volume_count(archive, i);
+            }
+        }
+    }
+    return n;
+}
+
+static bool newest_has(const char *text)
+{
+    static char bytes[1 << 20];
+    assert_int_equal(archive_sync(&keeper.past.archive), 0);
+    const ssize_t n = file_read(keeper.past.archive.writer.volume.fd, bytes, sizeof(bytes), 0);
+    assert_in_range(n, VOLUME_FIRST, sizeof(bytes) - 1);
+    return memmem(bytes, (size_t)n, text, strlen(text)) != NULL;
+}
+
+/* ---- The tests ---- */
+
+static void erased_versions_are_hidden_at_once_and_leave_all_files(void **unused)
+{
+    keeper_open(&keeper, &story, "history", 512 << 10);
+    go_on(200);
+    assert_true(shelf_bytes(&keeper.past.replaced) > 0 && quiet_bytes(&keeper.past.quiet) > 0);
+    erase("app0/", "app1/b");
+    keeper_check(&keeper);
+    assert_true(erased_count() > 0);
+    finish(30);
+    keeper_reopen(&keeper);
+    assert_int_equal(keeper.erasing.done, 1);
+    assert_int_equal(erased_count(), 0);
+    keeper_check(&keeper);
+}
+
+static void an_erasure_reaches_the_eras_and_begins_again_after_a_start(void **unused)
+{
+    keeper_open(&keeper, &story, "history", 64 << 20);
+    go_on(30);
+    story_go_on(&story);
+    keeper_skip(&keeper);
+    go_on(3);
+    erase("app1/", "");
+    for (unsigned i = 0; i < 10; i++) {
+        assert_int_equal(erasing_step(&keeper.erasing, &keeper.past, 0), 0);
+    }
+    keeper_reopen(&keeper);
+    go_on(2);
+    erase("", "app0/b");
+    finish(5);
+    assert_int_equal(erased_count(), 0);
+    go_on(20);
+    keeper_check(&keeper);
+}
+
+static void a_transaction_that_has_failed_loses_its_value_too(void **unused)
+{
+    static const char secret[] = "what no version has ever had";
+    char key[40];
+    const size_t key_len = story_key(1, key);
+    const struct command_op ops[] = {
+        {.type = COMMAND_OP_GUARD,
+         .options = COMMAND_GUARD(COMMAND_VERSION, COMMAND_EQUAL),
+         .key = key,
+         .key_len = key_len,
+         .flags = 1000},
+        {COMMAND_OP_PUT, 0, key, key_len, secret, sizeof(secret), 0, 0, 0}};
+    keeper_open(&keeper, &story, "history", 64 << 20);
+    go_on(5);
+    story_tell(&story, COMMAND_TXN, ops, 1, 2);
+    keeper_follow(&keeper);
+    assert_true(newest_has(secret));
+    erase("", "");
+    finish(0);
+    assert_false(newest_has(secret));
+}
+
+static void erasures_that_were_missed_take_all_keys_and_oldest_says_so(void **unused)
+{
+    keeper_open(&keeper, &story, "history", 64 << 20);
+    go_on(20);
+    serial = 5;
+    erase("none", "nonf");
+    for (unsigned key = 0; key < STORY_KEYS; key++) {
+        keeper.erased[key] = past_end(&keeper.past);
+    }
+    finish(0);
+    assert_int_equal(erased_count(), 0);
+    assert_int_equal(past_oldest(&keeper.past), past_end(&keeper.past) + 1);
+    go_on(10);
+    keeper_check(&keeper);
+}
+
+static int draft_refuse(void *context, const struct file_op *op)
+{
+    return op->kind == FILE_OPEN && strcmp(op->name, VOLUME_SWEPT) == 0 ? ENOSPC : 0;
+}
+
+static void a_full_disk_costs_versions_but_not_the_erasure(void **unused)
+{
+    static const struct file_faults faults = {.before = draft_refuse};
+    keeper_open(&keeper, &story, "history", 512 << 10);
+    go_on(60);
+    erase("app0/", "app1/");
+    file_faults_set(&faults);
+    finish(0);
+    assert_int_equal(erased_count(), 0);
+    go_on(10);
+    keeper_check(&keeper);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, all_open, all_close)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(erased_versions_are_hidden_at_once_and_leave_all_files),
+        TEST(an_erasure_reaches_the_eras_and_begins_again_after_a_start),
+        TEST(a_transaction_that_has_failed_loses_its_value_too),
+        TEST(erasures_that_were_missed_take_all_keys_and_oldest_says_so),
+        TEST(a_full_disk_costs_versions_but_not_the_erasure)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

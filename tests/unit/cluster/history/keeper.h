@@ -1,0 +1,36 @@
+/* A node's history that follows a story, as the history's thread makes it, and what it must then answer. */
+#ifndef TIERKV_TESTS_HISTORY_KEEPER_H
+#define TIERKV_TESTS_HISTORY_KEEPER_H
+
+#include "lib/temp_folder.h"
+
+#include "cluster/history/eras.h"
+#include "cluster/history/erasing.h"
+#include "unit/cluster/history/story.h"
+
+struct keeper {
+    const struct story *story;
+    struct past past;
+    struct erasing erasing;
+    struct archive_options options;
+    char directory[TEMP_FOLDER_PATH_BYTES + 16];
+    /* By key: its versions that were replaced by this revision are erased */
+    uint64_t erased[STORY_KEYS];
+};
+
+/* In that folder of the test's temporary one. */
+void keeper_open(struct keeper *keeper, const struct story *story, const char *name,
+                 uint64_t bytes_max);
+void keeper_close(struct keeper *keeper);
+void keeper_reopen(struct keeper *keeper);
+/* Takes the entries that it lacks, and trims. */
+void keeper_follow(struct keeper *keeper);
+/* Leaves them out. */
+void keeper_skip(struct keeper *keeper);
+
+/* Whether a change of the story is a put that has been erased. */
+bool keeper_has_erased(const struct keeper *keeper, size_t change);
+/* From `oldest` on, it has each change and each key at each revision, unless that is erased. */
+void keeper_check(struct keeper *keeper);
+
+#endif
