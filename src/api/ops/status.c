@@ -90,6 +90,16 @@ static void agreement_add(json_t *object, const struct replica_status *status)
     }
 }
 
+/* NULL: this node keeps none. */
+static json_t *history_json(const struct replica_status *status)
+{
+    return status->history_oldest == 0
+               ? NULL
+               : json_pack("{sI sI sI sb}", "oldest", (json_int_t)status->history_oldest,
+                           "oldest_ms", (json_int_t)status->history_oldest_ms, "bytes",
+                           (json_int_t)status->history_bytes, "copying", status->history_copying);
+}
+
 static json_t *status_json(struct http_server *server)
 {
     struct replica_status status;
@@ -126,6 +136,7 @@ static json_t *status_json(struct http_server *server)
     if (expiry_s != INT64_MAX) {
         json_object_set_new(object, "certificate_expires_ms", json_integer(expiry_s * 1000));
     }
+    json_object_set_new(object, "history", history_json(&status));
     json_object_set_new(object, "raft", raft_json(&status));
     json_object_set_new(object, "tiers", tiers_json(server->options.tiers));
     return object;

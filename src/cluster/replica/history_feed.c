@@ -7,9 +7,6 @@
 #include "runtime/log.h"
 #include "tiers/replaced.h"
 
-#include <assert.h>
-#include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* Entries are read together: so many bytes of the log, or after this time. */
@@ -303,61 +300,13 @@ void history_feed_status(const struct replica *replica, struct replica_status *s
     history_status(replica->history_feed.history, &history);
     status->history_bytes = history.bytes;
     status->history_oldest = history.oldest;
+    status->history_oldest_ms = history.oldest_ms;
+    status->history_copying = history.wanted != 0;
     status->history_failing = history.failing;
-}
-
-/* ---- Queries ---- */
-
-struct query {
-    struct history_query query;
-    struct replica *replica;
-    struct replica_operation *operation;
-};
-
-static void answered(struct history_query *query, int error)
-{
-    struct query *own = (struct query *)query;
-    if (own->operation->type == REPLICA_HISTORY) {
-        own->operation->history->versions = query->versions;
-    }
-    queue_return_now(own->replica, own->operation,
-                     error == 0            ? 0
-                     : error == -ECANCELED ? REPLICA_SHUTDOWN
-                     : error == -ENOMEM    ? REPLICA_NO_MEMORY
-                                           : REPLICA_HISTORY_FAILED);
-    free(own);
-}
-
-static void query_set(struct history_query *query, const struct replica_operation *operation,
-                      uint64_t applied)
-{
-    if (operation->type == REPLICA_CHANGES) {
-        query->changes = operation->changes;
-        query->before = applied;
-        return;
-    }
-    const struct replica_history *wanted = operation->history;
-    query->key = wanted->key;
-    query->key_len = wanted->key_len;
-    /* After a crash the history may be ahead of the state. */
-    query->before = wanted->before <= applied ? wanted->before : applied + 1;
-    query->gaps = wanted->gaps;
-    query->n_max = wanted->n_max;
-    query->bytes_max = wanted->bytes_max;
-}
-
-/* Whether the cold disk would keep a query waiting, or is the reason why it fails. */
-static bool is_out_of_reach(const struct replica *replica)
-{
-    struct history_status history;
-    history_status(replica->history_feed.history, &history);
-    return replica->health.cold_disk.state == REPLICA_COLD_HANGS ||
-           (replica->health.cold_disk.state != REPLICA_COLD_WORKS && history.failing);
 }
 
 void history_feed_take(struct replica *replica, struct replica_operation *operation)
 {
-    assert(operation->type == REPLICA_HISTORY || operation->type == REPLICA_CHANGES);
     struct tiers_position applied;
     tiers_position_applied(replica->tiers, &applied);
     if (operation->type == REPLICA_CHANGES && operation->changes->after >= applied.revision) {
@@ -371,20 +320,6 @@ void history_feed_take(struct replica *replica, struct replica_operation *operat
         queue_return(replica, operation, 0);
         return;
     }
-    if (replica->history_feed.history != NULL && is_out_of_reach(replica)) {
-        queue_return(replica, operation, REPLICA_COLD_DISK);
-        return;
-    }
-    struct query *own = replica->history_feed.history != NULL ? calloc(1, sizeof(*own)) : NULL;
-    if (own == NULL) {
-        queue_return(replica, operation,
-                     replica->history_feed.history != NULL ? REPLICA_NO_MEMORY
-                                                           : REPLICA_NO_HISTORY);
-        return;
-    }
-    own->replica = replica;
-    own->operation = operation;
-    own->query = (struct history_query){.index = applied.index, .done = answered};
-    query_set(&own->query, operation, applied.revision);
-    history_submit(replica->history_feed.history, &own->query);
+    history_query_take(replica, operation,
+                       (struct history_moment){applied.index, applied.revision});
 }

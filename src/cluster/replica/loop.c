@@ -361,6 +361,7 @@ static void driver_failed(void *context, const char *reason)
     confirm_abandon(replica);
     change_abandon(replica, REPLICA_STOPPED);
     mail_abandon(replica);
+    history_sharing_abandon(replica);
     status_publish(replica);
     log_error("raft stopped", LOG_TEXT("reason", reason));
     if (replica->options.on_failed != NULL) {
@@ -468,6 +469,7 @@ void replica_loop_take(struct replica *replica, struct replica_operation *operat
         break;
     case REPLICA_HISTORY:
     case REPLICA_CHANGES:
+    case REPLICA_HISTORY_COPY:
         history_feed_take(replica, operation);
         break;
     case REPLICA_LEASE_RENEW:
@@ -557,6 +559,7 @@ static void turn_settle(struct replica *replica)
     writes_turn(replica);
     leader_lease_settle(&replica->leader_lease, &replica->driver);
     history_feed_turn(replica);
+    history_sharing_turn(replica);
     status_refresh(replica);
     queue_flush(&replica->queue);
     struct replica_loop *loop = &replica->loop;
@@ -601,6 +604,7 @@ static void on_housekeeping(uv_timer_t *timer)
     locks_turn(replica);
     precedence_turn(replica);
     hint_relay_turn(replica);
+    history_sharing_tick(replica);
     transfer_serve_poll(replica);
     transfer_fetch_poll(replica);
     truncate_log_if_long(replica);
@@ -637,6 +641,7 @@ static void begin_stop(struct replica *replica)
     confirm_abandon(replica);
     change_abandon(replica, REPLICA_SHUTDOWN);
     mail_abandon(replica);
+    history_sharing_abandon(replica);
     transfer_serve_stop(replica);
     transfer_fetch_stop(replica);
     driver_stop(&replica->driver);

@@ -136,6 +136,19 @@ struct replica_operation *replica_changes_new(const void *from, size_t from_len,
     return operation;
 }
 
+struct replica_operation *replica_history_copy_new(void)
+{
+    struct replica_operation *operation = operation_new(REPLICA_HISTORY_COPY);
+    struct history_copy *copy = calloc(1, sizeof(*copy));
+    if (operation == NULL || copy == NULL) {
+        free(operation);
+        free(copy);
+        return NULL;
+    }
+    operation->copy = copy;
+    return operation;
+}
+
 struct replica_operation *replica_read_index_new(void)
 {
     struct replica_operation *operation = operation_new(REPLICA_READ_INDEX);
@@ -313,6 +326,9 @@ void replica_operation_free(struct replica_operation *operation)
     } else if (operation->type == REPLICA_CHANGES) {
         history_changes_free(operation->changes);
         free(operation->changes);
+    } else if (operation->type == REPLICA_HISTORY_COPY) {
+        free(operation->copy->bytes);
+        free(operation->copy);
     } else if (operation->type == REPLICA_LEASE_RENEW || operation->type == REPLICA_LEASE_GET) {
         lease_free(operation->lease);
     } else if (operation->type == REPLICA_ASK || operation->type == REPLICA_ANSWER) {

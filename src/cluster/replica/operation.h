@@ -3,6 +3,7 @@
 #define TIERKV_CLUSTER_REPLICA_OPERATION_H
 
 #include "cluster/history/changes.h"
+#include "cluster/history/copy.h"
 #include "cluster/history/versions.h"
 #include "runtime/inbox.h"
 #include "state/command/command.h"
@@ -53,20 +54,21 @@ struct grants_change;
 struct replica;
 
 enum replica_operation_type {
-    REPLICA_WRITE,       /* Propose a command; done when this node has applied it */
-    REPLICA_READ_INDEX,  /* Done when a read of the local state is linearizable */
-    REPLICA_JOIN,        /* Make a node a voter, or update its addresses */
-    REPLICA_REMOVE,      /* Take a member out of the cluster */
-    REPLICA_REPLACE,     /* Join a node, then remove another member */
-    REPLICA_TRANSFER,    /* Make another voter the leader */
-    REPLICA_PROMOTE,     /* Give an observer a vote */
-    REPLICA_DEMOTE,      /* Take a member's vote: it goes on as an observer */
-    REPLICA_HISTORY,     /* Find earlier versions of a key, up to what this node has applied */
-    REPLICA_CHANGES,     /* Find all changes of a range of keys after a revision, if applied */
-    REPLICA_LEASE_RENEW, /* Give a lease its full time again */
-    REPLICA_LEASE_GET,   /* How long a lease still lasts, and its keys */
-    REPLICA_ASK,         /* Send a question to a member, and wait for its answer */
-    REPLICA_ANSWER,      /* That question as the member gets it: see replica_questions() */
+    REPLICA_WRITE,        /* Propose a command; done when this node has applied it */
+    REPLICA_READ_INDEX,   /* Done when a read of the local state is linearizable */
+    REPLICA_JOIN,         /* Make a node a voter, or update its addresses */
+    REPLICA_REMOVE,       /* Take a member out of the cluster */
+    REPLICA_REPLACE,      /* Join a node, then remove another member */
+    REPLICA_TRANSFER,     /* Make another voter the leader */
+    REPLICA_PROMOTE,      /* Give an observer a vote */
+    REPLICA_DEMOTE,       /* Take a member's vote: it goes on as an observer */
+    REPLICA_HISTORY,      /* Find earlier versions of a key, up to what this node has applied */
+    REPLICA_CHANGES,      /* Find all changes of a range of keys after a revision, if applied */
+    REPLICA_HISTORY_COPY, /* A piece of this node's own history: see copy.h */
+    REPLICA_LEASE_RENEW,  /* Give a lease its full time again */
+    REPLICA_LEASE_GET,    /* How long a lease still lasts, and its keys */
+    REPLICA_ASK,          /* Send a question to a member, and wait for its answer */
+    REPLICA_ANSWER,       /* That question as the member gets it: see replica_questions() */
 };
 
 /* The requester creates and frees an operation. From replica_submit until it returns through
@@ -131,6 +133,7 @@ struct replica_operation {
         struct replica_change *change;   /* Borrowed until the operation returns */
         struct replica_history *history; /* From replica_history_new */
         struct history_changes *changes; /* From replica_changes_new */
+        struct history_copy *copy;       /* From replica_history_copy_new */
         struct replica_lease *lease;     /* From replica_lease_new */
     };
 };
@@ -220,6 +223,9 @@ struct replica_operation *replica_history_new(const void *key, size_t key_len, u
  * `upto`. NULL: out of memory, or a key is too long. */
 struct replica_operation *replica_changes_new(const void *from, size_t from_len, const void *to,
                                               size_t to_len, uint64_t after, size_t bytes_max);
+/* Its `copy` begins as zeros, and `copy->bytes` is freed with it. REPLICA_BUSY stands for -EAGAIN. No other member is
+ * asked. NULL: out of memory. */
+struct replica_operation *replica_history_copy_new(void);
 /* A write that ends a lease. NULL: out of memory. */
 struct replica_operation *replica_lease_end_new(uint64_t id);
 /* A write that sets the revision of on_compacted on all nodes, for good. REPLICA_REFUSED: it is no later

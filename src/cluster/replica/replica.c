@@ -64,6 +64,7 @@ static void replica_free(struct replica *replica)
     forward_client_close(replica);
     forward_server_close(replica);
     mail_close(&replica->mail);
+    history_sharing_close(&replica->sharing);
     timekeeper_close(&replica->timekeeper);
     text_free(replica->options.directory);
     text_free(replica->options.former_directory);
@@ -93,7 +94,8 @@ static struct replica *replica_new(const struct replica_options *options)
     forward_client_open(replica);
     forward_server_open(replica);
     if (options_copy(&replica->options, options) != 0 || queue_open(&replica->queue) != 0 ||
-        propose_open(replica) != 0 || mail_open(&replica->mail) != 0) {
+        propose_open(replica) != 0 || mail_open(&replica->mail) != 0 ||
+        history_sharing_open(&replica->sharing) != 0) {
         replica_free(replica);
         return NULL;
     }

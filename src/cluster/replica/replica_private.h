@@ -19,6 +19,7 @@
 #include "cluster/replica/health/rival.h"
 #include "cluster/replica/health/roll_call.h"
 #include "cluster/replica/hint_relay.h"
+#include "cluster/replica/history/sharing.h"
 #include "cluster/replica/history_feed.h"
 #include "cluster/replica/lease/leases.h"
 #include "cluster/replica/lease/locks.h"
@@ -79,6 +80,7 @@ struct replica {
     struct backend backend;           /* The log's files */
     struct truncation truncation;     /* Keeps the log short */
     struct history_feed history_feed; /* Feeds the history */
+    struct history_sharing sharing;   /* The histories of the other members */
     struct propose propose;           /* Writes into log entries, and results back */
     struct throttle throttle;         /* Slows writes down when flushes fall behind */
     struct forward_client client;     /* Operations passed on to the leader */

@@ -103,8 +103,10 @@ struct replica_status {
     uint64_t proposed_bytes,
         proposed_log_bytes; /* Counters: bytes of entries before and after compression */
     uint64_t history_bytes, history_oldest; /* 0: this node keeps no history */
-    bool history_failing;                   /* It cannot be read and written; the log says why */
-    size_t n_voters, n_voters_answering;    /* Only the leader knows who answers */
+    uint64_t history_oldest_ms;             /* 0: not known */
+    bool history_copying; /* It has yet to get older changes from the other members */
+    bool history_failing; /* It cannot be read and written; the log says why */
+    size_t n_voters, n_voters_answering; /* Only the leader knows who answers */
     size_t n_members;
     struct replica_member members[REPLICA_MEMBERS_MAX];
 };

@@ -33,6 +33,10 @@ enum forward_kind {
     FORWARD_CLOCK = 13,          /* See replica/lease/timekeeper.h */
     FORWARD_RELEASE_WANTED = 16, /* See members/releases.h */
     FORWARD_RELEASE = 17,
+    FORWARD_REACH_WANTED = 18, /* See replica/history/sharing.h */
+    FORWARD_REACH = 19,
+    FORWARD_PART_WANTED = 20,
+    FORWARD_PART = 21,
 };
 
 #define FORWARD_FRAMES_MAX 1024

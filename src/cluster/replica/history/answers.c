@@ -1,0 +1,183 @@
+/* See answers.h. */
+#include "cluster/replica/history/answers.h"
+
+#include <stdlib.h>
+
+/* ---- Versions ---- */
+
+/* Without gaps, each version that is found is the right one. Where the history covers the revision, a key without a
+ * version was absent, or the engine has it. */
+static bool versions_are_complete(const struct replica_history *asked)
+{
+    const struct history_versions *found = &asked->versions;
+    if (found->oldest <= 1) {
+        return true;
+    }
+    if (asked->gaps) {
+        return found->more && found->n > 0 &&
+               found->versions[found->n - 1].revision >= found->oldest;
+    }
+    return found->more || found->n == asked->n_max ||
+           (found->n == 0 && found->oldest <= asked->before);
+}
+
+static uint64_t revision_at(const struct history_versions *found, size_t i)
+{
+    return i < found->n ? found->versions[i].revision : 0;
+}
+
+/* Before this revision, the page may have left out a version. */
+static uint64_t page_end(const struct history_versions *found)
+{
+    return found->more && found->n > 0 ? revision_at(found, found->n - 1) : 0;
+}
+
+static void heads_join(struct history_versions *joined, const struct history_versions *own,
+                       const struct history_versions *other)
+{
+    const uint64_t own_newest = revision_at(own, 0), other_newest = revision_at(other, 0);
+    const struct history_versions *further = other->oldest < own->oldest ? other : own;
+    const struct history_version *later =
+        other->later.revision > own->later.revision ? &other->later : &own->later;
+    joined->may_lack_newest = (own_newest < other_newest || own->may_lack_newest) &&
+                              (other_newest < own_newest || other->may_lack_newest);
+    joined->oldest = further->oldest;
+    joined->oldest_ms = further->oldest_ms;
+    if (later->revision > own_newest && later->revision > other_newest) {
+        joined->later = *later;
+    }
+}
+
+/* Each may have versions that the other lacks. Of two copies of a version, one may know its author. */
+static void versions_join(struct replica_history *asked, struct history_versions *other)
+{
+    struct history_versions *own = &asked->versions;
+    struct history_versions joined = {.versions =
+                                          calloc(own->n + other->n + 1, sizeof(*own->versions))};
+    if (joined.versions == NULL) {
+        return;
+    }
+    heads_join(&joined, own, other);
+    const uint64_t end = page_end(own) > page_end(other) ? page_end(own) : page_end(other);
+    size_t i = 0, k = 0, bytes = 0;
+    while (i < own->n || k < other->n) {
+        const uint64_t mine = revision_at(own, i), theirs = revision_at(other, k);
+        const bool is_own = mine != theirs ? mine > theirs : own->versions[i].time_ms != 0;
+        struct history_version *version = is_own ? &own->versions[i] : &other->versions[k];
+        bytes += asked->bytes_max > 0 ? version->value_len : 0;
+        if (joined.n == asked->n_max || version->revision < end ||
+            (joined.n > 0 && bytes > asked->bytes_max)) {
+            break;
+        }
+        joined.versions[joined.n++] = *version;
+        version->value = NULL;
+        i += mine >= theirs;
+        k += theirs >= mine;
+    }
+    joined.more = own->more || other->more || i < own->n || k < other->n;
+    history_versions_free(own);
+    *own = joined;
+}
+
+/* ---- Changes and revisions ---- */
+
+static bool changes_are_complete(const struct history_changes *changes)
+{
+    if (changes->back != NULL) {
+        return changes->oldest <= 1 || changes->back->next >= changes->oldest;
+    }
+    return changes->upto > changes->after &&
+           (changes->deletes_only || changes->oldest <= changes->after + 1);
+}
+
+static bool is_empty(const struct history_revisions *back)
+{
+    return back->n == 0 && back->next == 0;
+}
+
+/* Whether a history that begins there lists revisions without a gap, where the answer has one. */
+static bool fills_gap(const struct history_changes *changes, uint64_t oldest)
+{
+    return oldest < changes->oldest && oldest < changes->back->before;
+}
+
+/* If the own history has something older than the other's, the next page goes on with it. */
+static bool revisions_prefer(const struct history_changes *own, struct history_changes *other)
+{
+    struct history_revisions *back = other->back;
+    if (!fills_gap(own, other->oldest)) {
+        return is_empty(own->back) && !is_empty(back);
+    }
+    const uint64_t last = back->n > 0 ? back->revisions[back->n - 1].revision : UINT64_MAX;
+    const uint64_t end = last < other->oldest ? last : other->oldest;
+    if (back->next == 0 && end > 1 &&
+        (own->back->next != 0 ||
+         (own->back->n > 0 && own->back->revisions[own->back->n - 1].revision < end))) {
+        back->next = end;
+    }
+    return true;
+}
+
+static bool changes_prefer(const struct history_changes *own, struct history_changes *other)
+{
+    return own->back != NULL ? revisions_prefer(own, other)
+                             : changes_are_complete(other) || other->oldest < own->oldest;
+}
+
+/* ---- Both ---- */
+
+bool history_answer_is_complete(const struct replica_operation *operation)
+{
+    return operation->status == 0 &&
+           (operation->type == REPLICA_HISTORY ? versions_are_complete(operation->history)
+                                               : changes_are_complete(operation->changes));
+}
+
+enum history_promise history_answer_promise(const struct replica_operation *operation,
+                                            uint64_t oldest)
+{
+    const bool has_answer = operation->status == 0;
+    if (operation->type == REPLICA_HISTORY) {
+        const struct replica_history *asked = operation->history;
+        return !asked->gaps && oldest <= asked->before ? HISTORY_PROMISE_SURE
+                                                       : HISTORY_PROMISE_MAYBE;
+    }
+    const struct history_changes *changes = operation->changes;
+    if (changes->back != NULL) {
+        return !has_answer || fills_gap(changes, oldest) || is_empty(changes->back)
+                   ? HISTORY_PROMISE_MAYBE
+                   : HISTORY_PROMISE_NONE;
+    }
+    if (oldest <= changes->after + 1) {
+        return HISTORY_PROMISE_SURE;
+    }
+    return !has_answer || changes->deletes_only ? HISTORY_PROMISE_MAYBE : HISTORY_PROMISE_NONE;
+}
+
+void history_answers_join(struct replica_operation *operation, struct replica_operation *other)
+{
+    if (operation->type == REPLICA_CHANGES) {
+        struct history_changes *own = operation->changes;
+        if (operation->status != 0 || changes_prefer(own, other->changes)) {
+            operation->changes = other->changes;
+            other->changes = own;
+        }
+    } else if (operation->status != 0) {
+        struct replica_history *own = operation->history;
+        operation->history = other->history;
+        other->history = own;
+    } else {
+        versions_join(operation->history, &other->history->versions);
+    }
+    operation->status = 0;
+}
+
+void history_answer_widen(struct replica_operation *operation, uint64_t oldest)
+{
+    struct history_changes *changes =
+        operation->type == REPLICA_CHANGES ? operation->changes : NULL;
+    if (changes != NULL && changes->back == NULL && oldest > changes->after + 1 &&
+        oldest < changes->oldest) {
+        changes->oldest = oldest;
+    }
+}

@@ -1,0 +1,133 @@
+/* Sends a question to one member, and fetches its answer: see sharing.h. The owners bound the number of questions. */
+#include "base/array.h"
+#include "cluster/replica/replica_private.h"
+
+#include <stdlib.h>
+
+/* The member takes this as a sign of life, too. */
+#define REPEAT_MS 1000
+
+/* All questions share the window, and one takes half of it at most. */
+static size_t part_bytes(const struct replica *replica)
+{
+    const struct history_sharing *sharing = &replica->sharing;
+    size_t n = 0;
+    for (const struct history_asking *at = sharing->askings; at != NULL; at = at->next) {
+        n++;
+    }
+    return window_bytes(&sharing->window, replica_now_ms(replica)) / (n > 2 ? n : 2);
+}
+
+static void part_ask(struct replica *replica, struct history_asking *asking)
+{
+    const size_t bytes = asking->n == 0 ? asking->question_bytes : 0;
+    const uint64_t words[] = {asking->n, part_bytes(replica), bytes};
+    asking->sent_ms = replica_now_ms(replica);
+    history_sharing_send(replica, FORWARD_PART_WANTED, asking->to, replica->run, asking->number,
+                         words, 3, asking->question, bytes);
+}
+
+void history_ask(struct replica *replica, struct history_asking *asking, raft_id to)
+{
+    struct history_sharing *sharing = &replica->sharing;
+    asking->next = sharing->askings;
+    sharing->askings = asking;
+    asking->to = to;
+    asking->number = ++sharing->number;
+    asking->progress_ms = replica_now_ms(replica);
+    asking->n = asking->capacity = 0;
+    part_ask(replica, asking);
+}
+
+static int answer_decode(const struct history_asking *asking, struct replica_operation **ret_answer)
+{
+    struct history_moment moment;
+    struct replica_operation *answer =
+        history_question_decode(asking->question, asking->question_bytes, &moment);
+    if (answer == NULL || !history_answer_decode(asking->answer, asking->n, moment, answer)) {
+        replica_operation_free(answer);
+        return REPLICA_HISTORY_FAILED;
+    }
+    *ret_answer = answer;
+    return 0;
+}
+
+static void asking_end(struct replica *replica, struct history_asking **link, int status)
+{
+    struct history_asking *asking = *link;
+    struct replica_operation *answer = NULL;
+    *link = asking->next;
+    status = status == 0 ? answer_decode(asking, &answer) : status;
+    free(asking->answer);
+    asking->answer = NULL;
+    asking->done(replica, asking, status, answer);
+}
+
+void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
+                         struct bytes_reader frame)
+{
+    struct history_asking **link = &replica->sharing.askings;
+    while (*link != NULL && ((*link)->number != number || (*link)->to != from)) {
+        link = &(*link)->next;
+    }
+    struct history_asking *asking = *link;
+    const uint64_t status = bytes_get(&frame, 8), stamp = bytes_get(&frame, 8);
+    const uint64_t total = bytes_get(&frame, 8), offset = bytes_get(&frame, 8);
+    const uint64_t n = bytes_get(&frame, 8);
+    const void *bytes = bytes_take(&frame, n);
+    if (asking == NULL || frame.failed || offset != asking->n) {
+        return;
+    }
+    if (offset == 0) {
+        asking->stamp = stamp;
+        asking->total = total;
+    }
+    if (status != 0 || stamp != asking->stamp) { /* Or the member has answered anew */
+        const bool passes = status == 0 || status == (uint64_t)-REPLICA_BUSY;
+        asking_end(replica, link, passes ? REPLICA_BUSY : REPLICA_HISTORY_FAILED);
+        return;
+    }
+    if (total != asking->total || total > HISTORY_ANSWER_BYTES_MAX || n == 0 ||
+        n > total - offset || !array_reserve(&asking->answer, &asking->capacity, offset + n)) {
+        asking_end(replica, link, REPLICA_HISTORY_FAILED);
+        return;
+    }
+    const uint64_t now = replica_now_ms(replica);
+    memcpy(asking->answer + offset, bytes, n);
+    if (offset > 0) { /* The first part has waited for a disk */
+        window_arrived(&replica->sharing.window, n, now - asking->progress_ms, now);
+    }
+    asking->n += n;
+    asking->progress_ms = now;
+    if (asking->n < total) {
+        part_ask(replica, asking);
+    } else {
+        asking_end(replica, link, 0);
+    }
+}
+
+void history_ask_tick(struct replica *replica)
+{
+    const uint64_t now = replica_now_ms(replica);
+    struct history_asking **link = &replica->sharing.askings;
+    for (struct history_asking *asking; (asking = *link) != NULL;) {
+        if (now - asking->progress_ms >= asking->patience_ms ||
+            driver_server_find(&replica->driver, asking->to) == NULL) {
+            history_reach_doubt(replica, asking->to);
+            asking_end(replica, link, REPLICA_UNREACHABLE);
+            link = &replica->sharing.askings; /* That may have changed the list */
+            continue;
+        }
+        if (now - asking->sent_ms >= REPEAT_MS) {
+            part_ask(replica, asking);
+        }
+        link = &asking->next;
+    }
+}
+
+void history_ask_abandon(struct replica *replica)
+{
+    while (replica->sharing.askings != NULL) {
+        asking_end(replica, &replica->sharing.askings, REPLICA_SHUTDOWN);
+    }
+}

@@ -1,0 +1,480 @@
+/* See codec.h. One function for each struct both writes and reads it, so that the two cannot differ. */
+#include "cluster/replica/history/codec.h"
+
+#include "base/array.h"
+#include "base/bytes.h"
+#include "base/key.h"
+
+#include <stdlib.h>
+
+#define FORMAT_VERSION 1
+/* Limits of a question. No caller comes near them. */
+#define ASKED_BYTES_MAX (64u << 20)
+#define ASKED_N_MAX     (1u << 20)
+/* No item of an array takes fewer bytes. So a short message cannot ask for much memory. */
+#define SPAN_BYTES_MIN 2
+#define ITEM_BYTES_MIN 8
+
+enum kind { KIND_VERSIONS, KIND_CHANGES, KIND_REVISIONS, KIND_COPY };
+
+struct coder {
+    bool reads;
+    struct bytes_reader reader; /* Its `failed` counts for writing, too */
+    unsigned char *bytes;
+    size_t n, capacity;
+};
+
+/* ---- Numbers and strings ---- */
+
+static bool is_sound(const struct coder *coder)
+{
+    return !coder->reader.failed;
+}
+
+static void require(struct coder *coder, bool holds)
+{
+    coder->reader.failed |= coder->reads && !holds;
+}
+
+static void append(struct coder *coder, const void *bytes, size_t n)
+{
+    coder->reader.failed |= !array_reserve(&coder->bytes, &coder->capacity, coder->n + n);
+    if (is_sound(coder) && n > 0) {
+        memcpy(coder->bytes + coder->n, bytes, n);
+        coder->n += n;
+    }
+}
+
+static uint64_t number(struct coder *coder, uint64_t value)
+{
+    if (coder->reads) {
+        return bytes_get_varint_strict(&coder->reader);
+    }
+    unsigned char bytes[VARINT_BYTES_MAX];
+    append(coder, bytes, (size_t)((unsigned char *)varint_put(bytes, value) - bytes));
+    return value;
+}
+
+static void word(struct coder *coder, uint64_t *value)
+{
+    *value = number(coder, *value);
+}
+
+static void flag(struct coder *coder, bool *value)
+{
+    const uint64_t found = number(coder, *value);
+    require(coder, found <= 1);
+    *value = found == 1;
+}
+
+/* 0 after a failure. */
+static size_t size(struct coder *coder, size_t value, size_t most)
+{
+    const uint64_t found = number(coder, value);
+    require(coder, found <= most);
+    return coder->reads && !is_sound(coder) ? 0 : found;
+}
+
+/* Reading, it borrows from the message. */
+static const void *string(struct coder *coder, const void *bytes, size_t *n, size_t most)
+{
+    *n = size(coder, *n, most);
+    if (!coder->reads) {
+        append(coder, bytes, *n);
+        return bytes;
+    }
+    const void *found = bytes_take(&coder->reader, *n);
+    *n = found != NULL ? *n : 0;
+    return found != NULL ? found : "";
+}
+
+static void string_within(struct coder *coder, void *room, size_t *n, size_t most)
+{
+    const void *found = string(coder, room, n, most);
+    if (coder->reads) {
+        memcpy(room, found, *n);
+    }
+}
+
+/* Both strings in one piece from malloc. */
+static void *joined(struct coder *coder, const void *first, size_t first_len, const void *second,
+                    size_t second_len)
+{
+    char *copy = malloc(first_len + second_len + 1);
+    require(coder, copy != NULL);
+    if (copy != NULL) {
+        memcpy(mempcpy(copy, first, first_len), second, second_len);
+    }
+    return copy;
+}
+
+/* Reading, it makes the array, with zeros. */
+static void *items(struct coder *coder, void *array, size_t *n, size_t most, size_t item_bytes)
+{
+    const size_t fitting = bytes_left(&coder->reader) / ITEM_BYTES_MIN;
+    *n = size(coder, *n, most < fitting ? most : fitting);
+    if (coder->reads) {
+        array = calloc(*n + 1, item_bytes);
+        require(coder, array != NULL);
+        *n = array != NULL ? *n : 0;
+    }
+    return array;
+}
+
+static unsigned char *written(struct coder *coder, size_t *ret_bytes)
+{
+    if (!is_sound(coder)) {
+        free(coder->bytes);
+        return NULL;
+    }
+    *ret_bytes = coder->n;
+    return coder->bytes;
+}
+
+/* ---- Questions ---- */
+
+static void versions_question(struct coder *coder, struct replica_history *asked)
+{
+    string_within(coder, asked->key, &asked->key_len, sizeof(asked->key));
+    word(coder, &asked->before);
+    asked->n_max = size(coder, asked->n_max, ASKED_N_MAX);
+    asked->bytes_max = size(coder, asked->bytes_max, ASKED_BYTES_MAX);
+    flag(coder, &asked->gaps);
+    require(coder, asked->key_len > 0 && asked->n_max > 0);
+}
+
+static void changes_question(struct coder *coder, struct history_changes *asked, uint64_t revision)
+{
+    string_within(coder, asked->from, &asked->from_len, sizeof(asked->from));
+    string_within(coder, asked->to, &asked->to_len, sizeof(asked->to));
+    word(coder, &asked->after);
+    asked->bytes_max = size(coder, asked->bytes_max, SIZE_MAX);
+    flag(coder, &asked->with_previous);
+    asked->held_bytes_max = size(coder, asked->held_bytes_max, SIZE_MAX);
+    flag(coder, &asked->deletes_only);
+    require(coder, asked->after < revision);
+    if (coder->reads && asked->bytes_max > ASKED_BYTES_MAX) {
+        asked->bytes_max = ASKED_BYTES_MAX;
+    }
+}
+
+/* The spans point into a copy of the rest of the message, which lies behind them. */
+static struct history_revisions *spans_make(struct coder *coder, size_t n_spans)
+{
+    const size_t left = bytes_left(&coder->reader);
+    struct history_revisions *back =
+        calloc(1, sizeof(*back) + n_spans * sizeof(back->spans[0]) + left);
+    require(coder, back != NULL);
+    if (back != NULL) {
+        back->n_spans = n_spans;
+        coder->reader.at = memcpy(&back->spans[n_spans], coder->reader.at, left);
+        coder->reader.end = coder->reader.at + left;
+    }
+    return back;
+}
+
+static void revisions_question(struct coder *coder, struct history_changes *changes)
+{
+    const size_t n_spans = size(coder, coder->reads ? 0 : changes->back->n_spans,
+                                bytes_left(&coder->reader) / SPAN_BYTES_MIN);
+    if (coder->reads && is_sound(coder)) {
+        changes->back = spans_make(coder, n_spans);
+    }
+    struct history_revisions *back = changes->back;
+    if (back == NULL) {
+        return;
+    }
+    word(coder, &back->before);
+    back->n_max = size(coder, back->n_max, ASKED_N_MAX);
+    flag(coder, &back->with_values);
+    require(coder, back->n_max > 0 && changes->bytes_max > 0);
+    for (struct history_span *span = back->spans; span < back->spans + n_spans; span++) {
+        span->from = string(coder, span->from, &span->from_len, sizeof(changes->to));
+        span->to = string(coder, span->to, &span->to_len, sizeof(changes->to));
+        require(coder, span == back->spans ||
+                           (span[-1].to_len > 0 && key_compare(span[-1].to, span[-1].to_len,
+                                                               span->from, span->from_len) <= 0));
+    }
+}
+
+static void cursor(struct coder *coder, struct history_copy *copy)
+{
+    for (size_t i = 0; i < HISTORY_CURSOR_WORDS; i++) {
+        word(coder, &copy->cursor[i]);
+    }
+}
+
+static void copy_question(struct coder *coder, struct history_copy *copy)
+{
+    word(coder, &copy->upto);
+    word(coder, &copy->erased);
+    copy->bytes_max = size(coder, copy->bytes_max, ASKED_BYTES_MAX);
+    cursor(coder, copy);
+}
+
+static enum kind kind_of(const struct replica_operation *operation)
+{
+    return operation->type == REPLICA_HISTORY        ? KIND_VERSIONS
+           : operation->type == REPLICA_HISTORY_COPY ? KIND_COPY
+           : operation->changes->back != NULL        ? KIND_REVISIONS
+                                                     : KIND_CHANGES;
+}
+
+static void question(struct coder *coder, enum kind kind, struct replica_operation *operation,
+                     struct history_moment *moment)
+{
+    word(coder, &moment->index);
+    word(coder, &moment->revision);
+    require(coder, moment->revision < UINT64_MAX);
+    if (kind == KIND_VERSIONS) {
+        versions_question(coder, operation->history);
+    } else if (kind == KIND_COPY) {
+        copy_question(coder, operation->copy);
+    } else {
+        changes_question(coder, operation->changes, moment->revision);
+    }
+    if (kind == KIND_REVISIONS) {
+        revisions_question(coder, operation->changes);
+    }
+}
+
+unsigned char *history_question_encode(struct replica_operation *operation,
+                                       struct history_moment moment, size_t *ret_bytes)
+{
+    struct coder coder = {0};
+    (void)number(&coder, FORMAT_VERSION);
+    (void)number(&coder, kind_of(operation));
+    question(&coder, kind_of(operation), operation, &moment);
+    return written(&coder, ret_bytes);
+}
+
+struct replica_operation *history_question_decode(const void *bytes, size_t n,
+                                                  struct history_moment *ret_moment)
+{
+    struct coder coder = {.reads = true, .reader = bytes_reader_of(bytes, n)};
+    struct history_moment moment = {0};
+    require(&coder, number(&coder, 0) == FORMAT_VERSION);
+    const enum kind kind = (enum kind)size(&coder, 0, KIND_COPY);
+    struct replica_operation *operation =
+        !is_sound(&coder)       ? NULL
+        : kind == KIND_VERSIONS ? replica_history_new("k", 1, 0, 1, 0)
+        : kind == KIND_COPY     ? replica_history_copy_new()
+                                : replica_changes_new("", 0, "", 0, 0, 0);
+    if (operation == NULL) {
+        return NULL;
+    }
+    question(&coder, kind, operation, &moment);
+    if (!is_sound(&coder) || bytes_left(&coder.reader) > 0) {
+        replica_operation_free(operation);
+        return NULL;
+    }
+    *ret_moment = moment;
+    return operation;
+}
+
+/* ---- Answers ---- */
+
+static void claims(struct coder *coder, struct tiers_claims *found)
+{
+    word(coder, &found->lease);
+    word(coder, &found->holder);
+    word(coder, &found->lock_index);
+    word(coder, &found->lock_token);
+}
+
+static void origin(struct coder *coder, struct history_origin *found)
+{
+    size_t n = sizeof(found->source.bytes);
+    string_within(coder, found->author, &found->author_len, sizeof(found->author));
+    string_within(coder, found->note, &found->note_len, sizeof(found->note));
+    string_within(coder, found->user, &found->user_len, sizeof(found->user));
+    string_within(coder, found->source.bytes, &n, n);
+    require(coder, n == sizeof(found->source.bytes));
+}
+
+static void version(struct coder *coder, struct history_version *found, bool with_value)
+{
+    word(coder, &found->revision);
+    word(coder, &found->time_ms);
+    flag(coder, &found->deleted);
+    word(coder, &found->created);
+    word(coder, &found->version);
+    word(coder, &found->flags);
+    word(coder, &found->expires_ms);
+    claims(coder, &found->claims);
+    origin(coder, &found->origin);
+    if (!with_value) {
+        found->value_len = size(coder, found->value_len, UINT32_MAX);
+        return;
+    }
+    const void *value = string(coder, found->value, &found->value_len, UINT32_MAX);
+    if (coder->reads) {
+        found->value = joined(coder, value, found->value_len, "", 0);
+    }
+}
+
+static void versions_answer(struct coder *coder, struct replica_history *asked, uint64_t revision)
+{
+    struct history_versions *found = &asked->versions;
+    uint64_t before = asked->before <= revision ? asked->before : revision + 1;
+    flag(coder, &found->may_lack_newest);
+    flag(coder, &found->more);
+    word(coder, &found->oldest);
+    word(coder, &found->oldest_ms);
+    version(coder, &found->later, false);
+    require(coder, found->oldest > 0);
+    found->versions =
+        items(coder, found->versions, &found->n, asked->n_max, sizeof(*found->versions));
+    for (size_t i = 0; i < found->n && is_sound(coder); i++) {
+        version(coder, &found->versions[i], asked->bytes_max > 0);
+        require(coder, found->versions[i].revision > 0 && found->versions[i].revision < before);
+        before = found->versions[i].revision;
+    }
+}
+
+static void change(struct coder *coder, struct history_change *found)
+{
+    const void *key = string(coder, found->key, &found->key_len, TIERS_LONG_KEY_BYTES_MAX);
+    const void *value = string(coder, found->value, &found->value_len, UINT32_MAX);
+    if (coder->reads) {
+        const char *both = found->key = joined(coder, key, found->key_len, value, found->value_len);
+        found->value = both != NULL ? both + found->key_len : NULL;
+    }
+    flag(coder, &found->deleted);
+    flag(coder, &found->existed);
+    word(coder, &found->revision);
+    found->number = size(coder, found->number, SIZE_MAX);
+    word(coder, &found->created);
+    word(coder, &found->version);
+    word(coder, &found->flags);
+    word(coder, &found->expires_ms);
+    claims(coder, &found->claims);
+    require(coder, found->key_len > 0);
+}
+
+static void previous(struct coder *coder, struct history_change *found)
+{
+    bool has_one = found->previous != NULL;
+    flag(coder, &has_one);
+    if (coder->reads && has_one) {
+        found->previous = calloc(1, sizeof(*found->previous));
+        require(coder, found->previous != NULL);
+    }
+    if (found->previous != NULL) {
+        change(coder, found->previous);
+    }
+}
+
+static bool span_has_key(const struct history_span *span, const struct history_change *found)
+{
+    return key_compare(found->key, found->key_len, span->from, span->from_len) >= 0 &&
+           (span->to_len == 0 ||
+            key_compare(found->key, found->key_len, span->to, span->to_len) < 0);
+}
+
+/* The client's rights were checked for the keys of the question only. */
+static bool was_asked(const struct history_changes *changes, const struct history_change *found)
+{
+    const struct history_revisions *back = changes->back;
+    if (back == NULL) {
+        const struct history_span span = {changes->from, changes->to, changes->from_len,
+                                          changes->to_len};
+        return span_has_key(&span, found);
+    }
+    for (size_t i = 0; i < back->n_spans; i++) {
+        if (span_has_key(&back->spans[i], found)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void changes_answer(struct coder *coder, struct history_changes *changes, uint64_t revision)
+{
+    const bool is_ordered = changes->back == NULL && !changes->deletes_only;
+    uint64_t least = changes->after + 1;
+    changes->lacked_bytes = size(coder, changes->lacked_bytes, SIZE_MAX / 4);
+    word(coder, &changes->upto);
+    word(coder, &changes->oldest);
+    require(coder,
+            changes->upto <= revision &&
+                (changes->lacked_bytes == 0 || (changes->held_bytes_max != 0 &&
+                                                changes->lacked_bytes > changes->held_bytes_max)));
+    changes->changes =
+        items(coder, changes->changes, &changes->n, SIZE_MAX, sizeof(*changes->changes));
+    for (size_t i = 0; i < changes->n && is_sound(coder); i++) {
+        struct history_change *found = &changes->changes[i];
+        change(coder, found);
+        if (changes->with_previous) {
+            previous(coder, found);
+        }
+        if (coder->reads && is_sound(coder)) {
+            require(coder, was_asked(changes, found) && found->revision <= revision);
+            require(coder,
+                    !is_ordered || (found->revision >= least && found->revision <= changes->upto));
+            least = found->revision;
+        }
+    }
+}
+
+static void revisions_answer(struct coder *coder, struct history_revisions *back, size_t n_changes)
+{
+    uint64_t before = back->before;
+    word(coder, &back->next);
+    word(coder, &back->oldest_ms);
+    back->revisions =
+        items(coder, back->revisions, &back->n, back->n_max, sizeof(*back->revisions));
+    for (size_t i = 0; i < back->n && is_sound(coder); i++) {
+        struct history_revision *found = &back->revisions[i];
+        word(coder, &found->revision);
+        word(coder, &found->time_ms);
+        origin(coder, &found->origin);
+        found->first = size(coder, found->first, n_changes);
+        found->n = size(coder, found->n, n_changes - found->first);
+        found->n_left_out = size(coder, found->n_left_out, UINT32_MAX);
+        require(coder, found->revision < before);
+        before = found->revision;
+    }
+    require(coder, back->next <= before);
+}
+
+static void copy_answer(struct coder *coder, struct history_copy *copy)
+{
+    cursor(coder, copy);
+    flag(coder, &copy->is_last);
+    const void *piece = string(coder, copy->bytes, &copy->n, SIZE_MAX);
+    if (coder->reads) {
+        copy->bytes = joined(coder, piece, copy->n, "", 0);
+    }
+}
+
+static void answer(struct coder *coder, struct replica_operation *operation, uint64_t revision)
+{
+    const enum kind kind = kind_of(operation);
+    require(coder, number(coder, FORMAT_VERSION) == FORMAT_VERSION);
+    if (kind == KIND_VERSIONS) {
+        versions_answer(coder, operation->history, revision);
+    } else if (kind == KIND_COPY) {
+        copy_answer(coder, operation->copy);
+    } else {
+        changes_answer(coder, operation->changes, revision);
+    }
+    if (kind == KIND_REVISIONS) {
+        revisions_answer(coder, operation->changes->back, operation->changes->n);
+    }
+}
+
+unsigned char *history_answer_encode(struct replica_operation *operation, size_t *ret_bytes)
+{
+    struct coder coder = {0};
+    answer(&coder, operation, 0);
+    return written(&coder, ret_bytes);
+}
+
+bool history_answer_decode(const void *bytes, size_t n, struct history_moment moment,
+                           struct replica_operation *operation)
+{
+    struct coder coder = {.reads = true, .reader = bytes_reader_of(bytes, n)};
+    answer(&coder, operation, moment.revision);
+    return is_sound(&coder) && bytes_left(&coder.reader) == 0;
+}

@@ -1,0 +1,81 @@
+/* Takes an operation to this node's history, and back to the Raft loop: see sharing.h. */
+#include "cluster/replica/replica_private.h"
+
+#include <errno.h>
+
+static void answered(struct history_query *query, int error)
+{
+    struct history_lookup *lookup = (struct history_lookup *)query;
+    struct replica *replica = lookup->replica;
+    struct replica_operation *operation = lookup->operation;
+    if (operation->type == REPLICA_HISTORY) {
+        operation->history->versions = query->versions;
+    }
+    operation->status = error == 0                                ? 0
+                        : error == -ECANCELED                     ? REPLICA_SHUTDOWN
+                        : error == -ENOMEM                        ? REPLICA_NO_MEMORY
+                        : error == -EAGAIN && query->copy != NULL ? REPLICA_BUSY
+                                                                  : REPLICA_HISTORY_FAILED;
+    if (lookup->answered == NULL || !lookup->answered(lookup)) {
+        (void)inbox_put_quietly(replica->sharing.landing, &lookup->item);
+        replica_loop_wake(replica);
+    }
+}
+
+static void query_set(struct history_query *query, const struct replica_operation *operation,
+                      uint64_t revision)
+{
+    if (operation->type == REPLICA_HISTORY_COPY) {
+        query->copy = operation->copy;
+        return;
+    }
+    if (operation->type == REPLICA_CHANGES) {
+        query->changes = operation->changes;
+        query->before = revision;
+        return;
+    }
+    const struct replica_history *wanted = operation->history;
+    query->key = wanted->key;
+    query->key_len = wanted->key_len;
+    /* After a crash the history may be ahead of the state. */
+    query->before = wanted->before <= revision ? wanted->before : revision + 1;
+    query->gaps = wanted->gaps;
+    query->n_max = wanted->n_max;
+    query->bytes_max = wanted->bytes_max;
+}
+
+bool history_lookup_is_hopeless(const struct replica *replica)
+{
+    struct history_status history;
+    history_status(replica->history_feed.history, &history);
+    return replica->health.cold_disk.state == REPLICA_COLD_HANGS ||
+           (replica->health.cold_disk.state != REPLICA_COLD_WORKS && history.failing);
+}
+
+int history_lookup_begin(struct replica *replica, struct history_lookup *lookup,
+                         struct history_moment moment)
+{
+    if (replica->history_feed.history == NULL) {
+        return REPLICA_NO_HISTORY;
+    }
+    if (history_lookup_is_hopeless(replica)) {
+        return REPLICA_COLD_DISK;
+    }
+    lookup->replica = replica;
+    lookup->query = (struct history_query){.index = moment.index, .done = answered};
+    query_set(&lookup->query, lookup->operation, moment.revision);
+    history_submit(replica->history_feed.history, &lookup->query);
+    return 0;
+}
+
+void history_lookups_land(struct replica *replica)
+{
+    struct inbox *landing = replica->sharing.landing;
+    struct inbox_item *item = inbox_is_empty(landing) ? NULL : inbox_take(landing);
+    while (item != NULL) {
+        struct history_lookup *lookup =
+            (void *)((char *)item - offsetof(struct history_lookup, item));
+        item = item->next;
+        lookup->landed(lookup);
+    }
+}

@@ -1,0 +1,128 @@
+/* How far back the other members reach: see sharing.h.
+ *
+ * They are asked only when this node needs to know. So a thousand questions for revisions that no member has cost each
+ * member one small message a second. A silent member is waited for once, and then asked in the background. */
+#include "cluster/replica/replica_private.h"
+
+#define FRESH_MS  1000
+#define REPEAT_MS 500
+#define SILENT_MS 2000
+
+static struct history_reach *reach_find(struct history_sharing *sharing, raft_id id)
+{
+    for (size_t i = 0; i < sharing->n_reaches; i++) {
+        if (sharing->reaches[i].id == id) {
+            return &sharing->reaches[i];
+        }
+    }
+    return NULL;
+}
+
+static bool is_source(const struct replica *replica, const struct raft_server *server)
+{
+    return server != NULL && server->role != RAFT_SPARE && server->id != replica->identity.raft_id;
+}
+
+static void leavers_drop(struct replica *replica)
+{
+    struct history_sharing *sharing = &replica->sharing;
+    size_t n = 0;
+    for (size_t i = 0; i < sharing->n_reaches; i++) {
+        if (is_source(replica, driver_server_find(&replica->driver, sharing->reaches[i].id))) {
+            sharing->reaches[n++] = sharing->reaches[i];
+        }
+    }
+    sharing->n_reaches = n;
+}
+
+static void reach_ask(struct replica *replica, struct history_reach *reach)
+{
+    const uint64_t zero = 0;
+    reach->repeated_ms = replica_now_ms(replica);
+    history_sharing_send(replica, FORWARD_REACH_WANTED, reach->id, replica->run, 0, &zero, 1, NULL,
+                         0);
+}
+
+static void reach_await(struct replica *replica, struct history_reach *reach)
+{
+    reach->state = REACH_AWAITED;
+    reach->asked_ms = replica_now_ms(replica);
+    reach_ask(replica, reach);
+}
+
+void history_reach_survey(struct replica *replica)
+{
+    struct history_sharing *sharing = &replica->sharing;
+    const struct raft_configuration *configuration = &replica->driver.raft.configuration;
+    leavers_drop(replica);
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const struct raft_server *server = &configuration->servers[i];
+        struct history_reach *reach = reach_find(sharing, server->id);
+        if (reach == NULL && is_source(replica, server) &&
+            sharing->n_reaches < REPLICA_MEMBERS_MAX) {
+            reach = &sharing->reaches[sharing->n_reaches++];
+            *reach = (struct history_reach){.id = server->id};
+            reach_await(replica, reach);
+        } else if (reach != NULL && reach->state == REACH_KNOWN &&
+                   replica_now_ms(replica) - reach->told_ms >= FRESH_MS) {
+            reach_await(replica, reach);
+        }
+    }
+}
+
+void history_reach_doubt(struct replica *replica, raft_id id)
+{
+    struct history_reach *reach = reach_find(&replica->sharing, id);
+    if (reach != NULL) {
+        reach->late_ms = replica_now_ms(replica);
+    }
+}
+
+void history_reach_tell(struct replica *replica, raft_id to, uint64_t run)
+{
+    struct history_status own = {0};
+    bool is_in_trouble = false;
+    if (replica->history_feed.history != NULL) {
+        history_status(replica->history_feed.history, &own);
+        is_in_trouble = own.oldest == 0 || own.failing || history_lookup_is_hopeless(replica) ||
+                        replica->catch_up.too_far_behind;
+    }
+    const uint64_t words[] = {is_in_trouble ? 0 : own.oldest, own.wanted, is_in_trouble};
+    history_sharing_send(replica, FORWARD_REACH, to, run, 0, words, 3, NULL, 0);
+}
+
+void history_reach_receive(struct replica *replica, raft_id from, struct bytes_reader frame)
+{
+    struct history_reach *reach = reach_find(&replica->sharing, from);
+    const uint64_t oldest = bytes_get(&frame, 8), wanted = bytes_get(&frame, 8);
+    const bool is_in_trouble = bytes_get(&frame, 8) != 0;
+    if (reach != NULL && !frame.failed) {
+        *reach = (struct history_reach){.id = from,
+                                        .state = REACH_KNOWN,
+                                        .oldest = oldest,
+                                        .wanted = wanted,
+                                        .is_in_trouble = is_in_trouble,
+                                        .told_ms = replica_now_ms(replica),
+                                        .late_ms = reach->late_ms};
+        replica->sharing.is_due = true;
+    }
+}
+
+void history_reach_tick(struct replica *replica)
+{
+    struct history_sharing *sharing = &replica->sharing;
+    const uint64_t now = replica_now_ms(replica);
+    leavers_drop(replica);
+    for (size_t i = 0; i < sharing->n_reaches; i++) {
+        struct history_reach *reach = &sharing->reaches[i];
+        if (reach->state == REACH_KNOWN) {
+            continue;
+        }
+        if (now - reach->asked_ms >= SILENT_MS) {
+            reach->state = REACH_SILENT;
+        }
+        if (now - reach->repeated_ms >= REPEAT_MS) {
+            reach_ask(replica, reach);
+        }
+    }
+}

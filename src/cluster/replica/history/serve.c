@@ -1,0 +1,169 @@
+/* Answers the questions of other members from this node's own history: see sharing.h.
+ *
+ * A question waits until this node has applied all that the asker had, and so knows each erasure that the asker knows.
+ * The history gets one at a time. The answer is kept until its last part has left, or the asker falls silent. */
+#include "cluster/replica/replica_private.h"
+
+#include <stdlib.h>
+
+#define ERRANDS_MAX 64 /* Beyond it: REPLICA_BUSY */
+/* Of answers that are being fetched. Beyond it, questions wait. */
+#define HELD_BYTES_MAX (32u << 20)
+#define FORGET_MS      4000
+
+struct history_errand {
+    struct history_lookup lookup; /* First */
+    struct history_errand *next;
+    enum { ERRAND_WAITS, ERRAND_LOOKS, ERRAND_ANSWERS, ERRAND_OVER } state;
+    raft_id from;
+    uint64_t run, number, stamp;
+    struct history_moment moment;
+    uint64_t asked_ms; /* Last */
+    size_t part_bytes_max;
+    unsigned char *answer; /* The history's thread writes these two, while it looks */
+    size_t answer_bytes;
+};
+
+static void refuse(struct replica *replica, raft_id to, uint64_t run, uint64_t number,
+                   uint64_t offset, int status)
+{
+    const uint64_t words[] = {(uint64_t)-status, 0, 0, offset, 0};
+    history_sharing_send(replica, FORWARD_PART, to, run, number, words, 5, NULL, 0);
+}
+
+static void errand_refuse(struct replica *replica, struct history_errand *errand, int status)
+{
+    refuse(replica, errand->from, errand->run, errand->number, 0, status);
+    errand->state = ERRAND_OVER;
+}
+
+static void part_send(struct replica *replica, struct history_errand *errand, size_t offset)
+{
+    const size_t left = errand->answer_bytes - offset;
+    const size_t n = left < errand->part_bytes_max ? left : errand->part_bytes_max;
+    const uint64_t words[] = {0, errand->stamp, errand->answer_bytes, offset, n};
+    history_sharing_send(replica, FORWARD_PART, errand->from, errand->run, errand->number, words, 5,
+                         errand->answer + offset, n);
+    errand->state = n == left ? ERRAND_OVER : ERRAND_ANSWERS;
+}
+
+/* On the history's thread. */
+static bool answered(struct history_lookup *lookup)
+{
+    struct history_errand *errand = (struct history_errand *)lookup;
+    if (lookup->operation->status == 0) {
+        errand->answer = history_answer_encode(lookup->operation, &errand->answer_bytes);
+    }
+    return false;
+}
+
+static void landed(struct history_lookup *lookup)
+{
+    struct history_errand *errand = (struct history_errand *)lookup;
+    const int status = lookup->operation->status;
+    replica_operation_free(lookup->operation);
+    lookup->operation = NULL;
+    if (errand->answer != NULL) {
+        part_send(lookup->replica, errand, 0);
+    } else {
+        errand_refuse(lookup->replica, errand, status != 0 ? status : REPLICA_NO_MEMORY);
+    }
+}
+
+/* NULL: the question is damaged, or memory is short. */
+static struct history_errand *errand_new(const void *question, size_t bytes)
+{
+    struct history_errand *errand = calloc(1, sizeof(*errand));
+    struct replica_operation *operation =
+        errand != NULL ? history_question_decode(question, bytes, &errand->moment) : NULL;
+    if (operation == NULL) {
+        free(errand);
+        return NULL;
+    }
+    errand->lookup =
+        (struct history_lookup){.operation = operation, .answered = answered, .landed = landed};
+    return errand;
+}
+
+void history_serve_receive(struct replica *replica, raft_id from, uint64_t run, uint64_t number,
+                           struct bytes_reader frame)
+{
+    const uint64_t offset = bytes_get(&frame, 8), part_bytes_max = bytes_get(&frame, 8);
+    const uint64_t bytes = bytes_get(&frame, 8);
+    const void *question = bytes_take(&frame, bytes);
+    if (frame.failed || part_bytes_max == 0) {
+        return;
+    }
+    struct history_errand **link = &replica->sharing.errands, *errand;
+    size_t n = 0;
+    for (; (errand = *link) != NULL; link = &errand->next, n++) {
+        if (errand->from == from && errand->run == run && errand->number == number) {
+            break;
+        }
+    }
+    if (errand == NULL && (offset != 0 || n >= ERRANDS_MAX)) {
+        refuse(replica, from, run, number, offset, REPLICA_BUSY);
+        return;
+    }
+    if (errand == NULL) {
+        if ((errand = *link = errand_new(question, bytes)) == NULL) {
+            refuse(replica, from, run, number, offset, REPLICA_INVALID);
+            return;
+        }
+        errand->from = from;
+        errand->run = run;
+        errand->number = number;
+        errand->stamp = replica->run + ++replica->sharing.stamp;
+    }
+    errand->asked_ms = replica_now_ms(replica);
+    errand->part_bytes_max =
+        part_bytes_max < HISTORY_PART_BYTES_MAX ? part_bytes_max : HISTORY_PART_BYTES_MAX;
+    if (errand->state == ERRAND_ANSWERS && offset < errand->answer_bytes) {
+        part_send(replica, errand, offset);
+    }
+}
+
+/* Frees those that are over. Returns whether the history may get another one. */
+static bool errands_sweep(struct replica *replica)
+{
+    struct history_errand **link = &replica->sharing.errands;
+    size_t held_bytes = 0;
+    bool looks = false;
+    for (struct history_errand *errand; (errand = *link) != NULL;) {
+        if (errand->state == ERRAND_LOOKS) {
+            looks = true;
+        } else if (errand->state == ERRAND_OVER || replica->sharing.has_ended ||
+                   replica_now_ms(replica) - errand->asked_ms >= FORGET_MS) {
+            *link = errand->next;
+            replica_operation_free(errand->lookup.operation);
+            free(errand->answer);
+            free(errand);
+            continue;
+        } else {
+            held_bytes += errand->answer_bytes;
+        }
+        link = &errand->next;
+    }
+    return !looks && held_bytes < HELD_BYTES_MAX;
+}
+
+void history_serve_turn(struct replica *replica)
+{
+    if (replica->sharing.errands == NULL || !errands_sweep(replica)) {
+        return;
+    }
+    struct tiers_position applied;
+    tiers_position_applied(replica->tiers, &applied);
+    for (struct history_errand *errand = replica->sharing.errands; errand != NULL;
+         errand = errand->next) {
+        if (errand->state != ERRAND_WAITS || errand->moment.index > applied.index) {
+            continue;
+        }
+        errand->state = ERRAND_LOOKS;
+        const int status = history_lookup_begin(replica, &errand->lookup, errand->moment);
+        if (status == 0) {
+            return;
+        }
+        errand_refuse(replica, errand, status);
+    }
+}

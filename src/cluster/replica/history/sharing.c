@@ -1,0 +1,84 @@
+/* See sharing.h. */
+#include "cluster/replica/history/sharing.h"
+
+#include "cluster/replica/replica_private.h"
+
+#define VERSION_OF_SHARING 3
+
+int history_sharing_open(struct history_sharing *sharing)
+{
+    sharing->landing = inbox_new();
+    return sharing->landing != NULL ? 0 : -1;
+}
+
+void history_sharing_close(struct history_sharing *sharing)
+{
+    inbox_free(sharing->landing);
+    forward_batch_free(&sharing->batch);
+}
+
+bool history_sharing_is_possible(const struct replica *replica)
+{
+    return !replica->sharing.has_ended && !replica->has_wrong_data &&
+           state_cluster_version(replica->state) >= VERSION_OF_SHARING;
+}
+
+void history_sharing_send(struct replica *replica, enum forward_kind kind, raft_id to, uint64_t run,
+                          uint64_t number, const uint64_t *words, size_t n_words, const void *bytes,
+                          size_t n)
+{
+    struct forward_batch *batch = &replica->sharing.batch;
+    forward_batch_begin(batch, kind, run);
+    unsigned char *frame =
+        replica->sharing.has_ended ? NULL : forward_batch_add(batch, number, 8 * n_words + n);
+    if (frame == NULL) {
+        return;
+    }
+    struct bytes_writer writer = bytes_writer_of(frame, 8 * n_words + n);
+    for (size_t i = 0; i < n_words; i++) {
+        bytes_put(&writer, words[i], 8);
+    }
+    bytes_put_string(&writer, bytes, n);
+    (void)forward_batch_send(batch, &replica->driver, to);
+}
+
+void history_sharing_receive(struct replica *replica, enum forward_kind kind, raft_id from,
+                             uint64_t run, uint64_t number, const unsigned char *frame,
+                             size_t bytes)
+{
+    const struct bytes_reader reader = bytes_reader_of(frame, bytes);
+    if (replica->sharing.has_ended || replica->has_wrong_data ||
+        from == replica->identity.raft_id || driver_server_find(&replica->driver, from) == NULL) {
+        return;
+    }
+    if (kind == FORWARD_REACH_WANTED) {
+        history_reach_tell(replica, from, run);
+    } else if (kind == FORWARD_PART_WANTED) {
+        history_serve_receive(replica, from, run, number, reader);
+    } else if (run == replica->run && kind == FORWARD_REACH) {
+        history_reach_receive(replica, from, reader);
+    } else if (run == replica->run) {
+        history_ask_receive(replica, from, number, reader);
+    }
+}
+
+void history_sharing_turn(struct replica *replica)
+{
+    history_lookups_land(replica);
+    history_serve_turn(replica);
+    history_query_turn(replica);
+}
+
+void history_sharing_tick(struct replica *replica)
+{
+    replica->sharing.is_due = true;
+    history_reach_tick(replica);
+    history_ask_tick(replica);
+}
+
+void history_sharing_abandon(struct replica *replica)
+{
+    replica->sharing.has_ended = replica->sharing.is_due = true;
+    history_ask_abandon(replica);
+    history_sharing_turn(replica);
+}
