@@ -16,7 +16,8 @@ extern "C" {
  * `to_len` 0: no end. For one key, `to` is the key and a zero byte. The bounds are copied.
  *
  * When the purge is done, no file in warm_dir or cold_dir has a value of these keys that was replaced or
- * deleted before the call. Current values stay, and so may the names of deleted keys.
+ * deleted before the call. Current values stay, and so may the names of deleted keys. The engine overwrites and
+ * deletes files; it cannot tell what a file system or a disk keeps of them.
  *
  * Call it on the applier's thread, within a group or between two. It never waits for a disk. A serial that was
  * asked for before, or is done, is ignored. If serials were skipped, the purge covers all keys. Requests that

@@ -184,12 +184,12 @@ static int slack_step(struct mover *mover)
 
 static int holes_step(struct mover *mover)
 {
-    int status = snapshots_await(mover);
-    if (status == 0) {
-        status = warm_holes_wipe(mover->tiers->warm, &mover->purge.hand);
-        return status == 0 ? PURGE_GOES_ON : status == TIERS_NOT_FOUND ? 0 : status;
+    const int status = snapshots_await(mover);
+    if (status != 0) {
+        return status;
     }
-    return status;
+    const int error = warm_holes_wipe(mover->tiers->warm, &mover->purge.hand);
+    return error == 0 ? PURGE_GOES_ON : error == TIERS_NOT_FOUND ? 0 : error;
 }
 
 static int record_step(struct mover *mover)
@@ -223,7 +223,7 @@ void mover_purge_close(struct mover *mover)
     mover_scan_close(mover, purge->cold.scan);
 }
 
-/* False: no request waits. */
+/* False: none is due. */
 static bool pass_begin(struct mover *mover, uint64_t now_ms)
 {
     struct mover_purge *purge = &mover->purge;
@@ -231,7 +231,8 @@ static bool pass_begin(struct mover *mover, uint64_t now_ms)
     struct purge_requests taken = purge->waiting;
     purge->waiting.keys = (struct key_ranges){0};
     thread_unlock(&mover->thread);
-    if (taken.serial == atomic_load(&purge->done)) {
+    if (taken.serial == atomic_load(&purge->done) ||
+        (taken.serial == purge->pass.serial && now_ms < purge->retry_ms + purge->pause_ms)) {
         return false;
     }
     key_ranges_take(&purge->pass.keys, &taken.keys);
@@ -250,7 +251,7 @@ static void pass_end(struct mover *mover)
     purge->phase = PURGE_IDLE;
     purge->pause_ms =
         purge->cold.has_kept ? number_least(2 * purge->pause_ms + PAUSE_MS, PAUSE_MS_MAX) : 0;
-    purge->retry_ms = now_ms + PAUSE_MS + purge->pause_ms;
+    purge->retry_ms = now_ms + PAUSE_MS;
     if (purge->cold.has_kept) {
         return;
     }

@@ -50,8 +50,9 @@ struct mover_purge {
     enum purge_phase phase;
     uint64_t begun_ms;
     uint64_t retry_ms; /* No step before this time */
-    uint64_t pause_ms; /* After the last pass, if that had to keep a segment */
-    bool has_warned;   /* In this pass */
+    uint64_t
+        pause_ms; /* If the last pass had to keep a file: without a new request, wait this much longer */
+    bool has_warned; /* In this pass */
     /* Where the present phase is. All 0 at its beginning. */
     uint64_t hand;
     uint64_t transaction; /* The last one that snapshots must leave behind */

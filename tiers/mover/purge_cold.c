@@ -91,7 +91,7 @@ static int search_begin(struct mover *mover, enum verdict *ret_verdict)
 /* 0: a key points to the record. TIERS_NOT_FOUND: it is dead. The snapshot must not wait for the cold disk. */
 static int record_find(struct warm_read *read, const struct cold_item *item)
 {
-    struct warm_item now;
+    struct warm_item now = {0};
     int error = warm_read_begin(read);
     if (error == 0) {
         error = warm_get(read, item->space, item->key, item->key_len, &now);

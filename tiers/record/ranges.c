@@ -23,7 +23,9 @@ void key_ranges_clear(struct key_ranges *set)
         range_free(&set->items[i]);
     }
     free(set->items);
-    *set = (struct key_ranges){0};
+    set->items = NULL;
+    set->n = set->capacity = 0;
+    set->is_all = false;
 }
 
 void key_ranges_add_all(struct key_ranges *set)

@@ -15,7 +15,8 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#define PAGE_DIRTY 0x10
+#define PAGE_DIRTY      0x10
+#define PAGE_LINK_BYTES sizeof(uintptr_t)
 
 /* Changes the only page of the main tree. Its nodes reach to its end. Returns an error of LMDB. */
 static int page_change(struct warm *warm, MDB_txn *txn, unsigned char **ret_page)
@@ -54,8 +55,8 @@ static int buffers_clear(struct warm *warm)
         mdb_txn_abort(txn);
     }
     while (rc == 0 && page != NULL) {
-        memset(page + sizeof(page), 0, warm->page_bytes - sizeof(page));
-        memcpy(&page, page, sizeof(page));
+        memset(page + PAGE_LINK_BYTES, 0, warm->page_bytes - PAGE_LINK_BYTES);
+        memcpy(&page, page, PAGE_LINK_BYTES);
     }
     return warm_error(rc);
 }

@@ -1,10 +1,10 @@
 /* The process ends, or the power fails, at every single point of a flush, a demotion, a promotion,
- * a compaction, compression, a merge, the migration from rows, the punching of holes,
+ * a compaction, compression, a merge, the migration from rows, the punching of holes, a purge,
  * the scrubber's finding of damage and the making of a new state: what was durable
  * is there, nothing deleted comes back, and work goes on.
  *
  * TIERKV_CRASH_SEEDS: how many different subsets of what was not synced a power cut may lose at
- * each point (1).
+ * each point (1). If it is set, all points of a purge are tried, too.
  */
 #include "crash_damage.h"
 #include "crash_scenario.h"
@@ -59,8 +59,9 @@ static void every_point(struct scenario *scenario, enum scenario_kind kind)
     }
     scenario_count(scenario, kind);
     uint64_t n = scenario->n_points;
-    for (plan.point = scenario_first_point(POINTS_STRIDE); plan.point <= n;
-         plan.point += POINTS_STRIDE) {
+    /* Most points of a purge are alike, or belong to other scenarios, too. */
+    const unsigned stride = POINTS_STRIDE * (kind == SCENARIO_PURGE && given == NULL ? 16 : 1);
+    for (plan.point = scenario_first_point(stride); plan.point <= n; plan.point += stride) {
         for (plan.fate = CRASH_BEFORE; plan.fate <= CRASH_POWER_ALL; plan.fate++) {
             /* After a point is before the next one. */
             if (plan.fate == CRASH_MIDDLE && scenario->kinds[plan.point] != LIBC_WRITE) {
@@ -121,6 +122,11 @@ static void no_crash_harms_a_major_merge(void **state)
 static void no_crash_harms_the_migration(void **state)
 {
     every_point(*state, SCENARIO_MIGRATION);
+}
+
+static void no_crash_harms_a_purge(void **state)
+{
+    every_point(*state, SCENARIO_PURGE);
 }
 
 static void no_crash_harms_the_punching_of_holes(void **state)
@@ -201,6 +207,7 @@ int main(void)
         cmocka_unit_test(no_crash_harms_a_promotion),
         cmocka_unit_test(no_crash_harms_a_compaction),
         cmocka_unit_test(no_crash_harms_compression),
+        cmocka_unit_test(no_crash_harms_a_purge),
         cmocka_unit_test(no_crash_harms_a_minor_merge),
         cmocka_unit_test(no_crash_harms_a_major_merge),
         cmocka_unit_test(no_crash_harms_the_punching_of_holes),

@@ -19,6 +19,7 @@
 
 #include "mover/compact.h"
 #include "mover/private.h"
+#include "tiers/purge.h"
 #include "uring/uring.h"
 #include "warm/merge.h"
 #include "warm/private.h"
@@ -45,6 +46,7 @@ enum scenario_kind {
     SCENARIO_COMPACTION,  /* Overwrites until segments are mostly dead */
     SCENARIO_SCRUB,       /* A damaged record is found, and the rest of its segment saved */
     SCENARIO_COMPRESSION, /* Text: the first frames, a dictionary, the sweep, demotion */
+    SCENARIO_PURGE,       /* The same, and then a purge of all keys */
     SCENARIO_MINOR,       /* New runs are merged in short steps, and more come meanwhile */
     SCENARIO_MAJOR,       /* The same into the base, with large values */
     SCENARIO_MIGRATION,   /* The same for rows, without being asked to */
@@ -409,6 +411,23 @@ static inline void scenario_dictionary_add(struct scenario *scenario)
     cold_dictionary_release(dictionary);
 }
 
+static inline bool scenario_has_text(enum scenario_kind kind)
+{
+    return kind == SCENARIO_COMPRESSION || kind == SCENARIO_PURGE;
+}
+
+static inline void scenario_purge(struct scenario *scenario)
+{
+    (void)scenario_went_well(scenario, tiers_purge(scenario->f->tiers, 1, NULL, 0, NULL, 0),
+                             "purge");
+    for (int i = 0; tiers_purged(scenario->f->tiers) == 0; i++) {
+        if (i == SCENARIO_STEPS_MAX) {
+            scenario_defect(scenario, "the purge does not end");
+        }
+        scenario_work(scenario);
+    }
+}
+
 /* A few steps after a flush, so that the next one meets a merge under way. After the last one it ends. */
 static inline void scenario_merge(struct scenario *scenario, enum scenario_kind kind)
 {
@@ -445,7 +464,7 @@ static inline bool scenario_run(struct scenario *scenario, enum scenario_kind ki
 {
     struct fixture *f = scenario->f;
     bool steps = kind == SCENARIO_DEMOTION || kind == SCENARIO_COMPACTION ||
-                 kind == SCENARIO_SCRUB || kind == SCENARIO_COMPRESSION || kind == SCENARIO_PREPARE;
+                 kind == SCENARIO_SCRUB || scenario_has_text(kind) || kind == SCENARIO_PREPARE;
     if (kind == SCENARIO_PROMOTION) {
         scenario_promote(scenario);
     }
@@ -460,7 +479,7 @@ static inline bool scenario_run(struct scenario *scenario, enum scenario_kind ki
         if (!scenario_went_well(scenario, error, "flush") && error == TIERS_STOPPED) {
             return true;
         }
-        if (kind == SCENARIO_COMPRESSION && scenario->model->index == SCENARIO_BASE + 4) {
+        if (scenario_has_text(kind) && scenario->model->index == SCENARIO_BASE + 4) {
             scenario_dictionary_add(scenario);
         }
         if (steps) {
@@ -468,6 +487,9 @@ static inline bool scenario_run(struct scenario *scenario, enum scenario_kind ki
         } else if (kind >= SCENARIO_MINOR) {
             scenario_merge(scenario, kind);
         }
+    }
+    if (kind == SCENARIO_PURGE) {
+        scenario_purge(scenario);
     }
     return true;
 }
@@ -481,7 +503,7 @@ static inline void scenario_model_set(struct scenario *scenario, enum scenario_k
         model_free(scenario->model);
     }
     struct model *base = scenario_model_at(kind, SCENARIO_BASE);
-    model_text_revision = kind == SCENARIO_COMPRESSION ? base->revision : UINT64_MAX;
+    model_text_revision = scenario_has_text(kind) ? base->revision : UINT64_MAX;
     model_free(base);
     scenario->model = scenario_model_at(kind, index);
 }
@@ -581,11 +603,11 @@ static inline unsigned scenario_stride(void)
     return stride > 0 ? (unsigned)stride : 1;
 }
 
-/* Only the cold tier writes through io_uring, so the others need no second run without it. */
+/* Only the cold tier writes through io_uring, so other work needs no second run without it. */
 static inline bool scenario_is_redundant(const struct scenario *scenario, enum scenario_kind kind)
 {
     return getenv("TIERKV_TESTS_WITHOUT_IO_URING") != NULL &&
-           (kind >= SCENARIO_MINOR || scenario->layout != SCENARIO_RUNS);
+           (kind >= SCENARIO_PURGE || scenario->layout != SCENARIO_RUNS);
 }
 
 /* The point to begin with. It is another one for each seed, so that many runs try all. */

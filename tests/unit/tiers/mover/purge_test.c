@@ -20,29 +20,43 @@
 #define ERASED_END 330
 
 #define PIECE_BYTES 16
-#define PIECE_SLOTS (1u << 18)
+#define PIECES_MAX  20000
+#define CHAINS      (1u << 20)
 
-/* Pieces of dead values, by their first bytes. Zeros: a free slot. */
-static unsigned char (*pieces)[PIECE_BYTES];
+/* Pieces of dead values, from 1 on. Those that begin alike form a chain. */
+static struct pieces {
+    uint32_t n;
+    uint32_t chains[CHAINS];
+    uint32_t next[PIECES_MAX];
+    unsigned char bytes[PIECES_MAX][PIECE_BYTES];
+} * pieces;
 
-static unsigned char *piece_slot(const void *bytes)
-{
-    static const unsigned char none[PIECE_BYTES];
-    uint64_t at;
-    memcpy(&at, bytes, sizeof(at));
-    at = random_hash(at) % PIECE_SLOTS;
-    while (memcmp(pieces[at], none, PIECE_BYTES) != 0 &&
-           memcmp(pieces[at], bytes, PIECE_BYTES) != 0) {
-        at = (at + 1) % PIECE_SLOTS;
-    }
-    return memcmp(bytes, none, PIECE_BYTES) != 0 ? pieces[at] : NULL;
-}
+#define CHAIN_OF(at) pieces->chains[((at)[0] | (at)[1] << 8 | (at)[2] << 16) % CHAINS]
 
+/* A search then finds any part of the value that is as long as two pieces. */
 static void pieces_add(const void *value, size_t value_len)
 {
     for (size_t at = 0; at + PIECE_BYTES <= value_len; at += PIECE_BYTES) {
-        memcpy(piece_slot((const char *)value + at), (const char *)value + at, PIECE_BYTES);
+        const unsigned char *bytes = (const unsigned char *)value + at;
+        const uint32_t piece = ++pieces->n;
+        assert_true(piece < PIECES_MAX);
+        memcpy(pieces->bytes[piece], bytes, PIECE_BYTES);
+        pieces->next[piece] = CHAIN_OF(bytes);
+        CHAIN_OF(bytes) = piece;
     }
+}
+
+/* The sanitizers would make this most of the test's time. */
+__attribute__((no_sanitize("address", "thread", "undefined"))) static size_t
+pieces_count(const unsigned char *bytes, size_t n)
+{
+    size_t found = 0;
+    for (size_t at = 0; at + PIECE_BYTES <= n; at++) {
+        for (uint32_t piece = CHAIN_OF(bytes + at); piece != 0; piece = pieces->next[piece]) {
+            found += memcmp(pieces->bytes[piece], bytes + at, PIECE_BYTES) == 0;
+        }
+    }
+    return found;
 }
 
 static size_t pieces_in(const char *folder)
@@ -59,11 +73,7 @@ static size_t pieces_in(const char *folder)
         }
         snprintf(path, sizeof(path), "%s/%s", folder, entry->d_name);
         char *bytes = whole_file_read(path, &n);
-        /* Any piece of twice the size is found. */
-        for (size_t at = 0; at + PIECE_BYTES <= n; at++) {
-            const unsigned char *slot = bytes[at] != 0 ? piece_slot(bytes + at) : NULL;
-            found += slot != NULL && slot[0] != 0;
-        }
+        found += pieces_count((const unsigned char *)bytes, n);
         free(bytes);
     }
     closedir(files);
@@ -83,7 +93,7 @@ static int set_up(void **state)
     f->options.flush_interval_ms = 3600000;
     fixture_model(f, KEYS);
     small_disk_begin(f);
-    pieces = calloc(PIECE_SLOTS, sizeof(*pieces));
+    pieces = calloc(1, sizeof(*pieces));
     return 0;
 }
 
