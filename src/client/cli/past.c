@@ -16,7 +16,8 @@ struct past {
     uint64_t seen, upto;     /* It has the changes up to `seen` */
     struct tierkv_row *rows; /* Copies */
     size_t n, capacity;
-    bool failed; /* Out of memory */
+    bool failed;  /* Out of memory */
+    bool is_gone; /* The cluster no longer has the changes */
 };
 
 /* The last change of a key comes first. */
@@ -95,6 +96,10 @@ static int changes_read(struct cli *cli, struct past *past)
     while (past->seen < past->upto) {
         options.after = past->seen;
         int status = tierkv_watch(cli->client, &options, changes_take, past);
+        if (status == TIERKV_GONE) {
+            past->is_gone = true;
+            return CLI_OK;
+        }
         if (status < 0 || past->failed) {
             return past->failed ? cli_no_memory() : cli_report(cli, status);
         }
@@ -108,6 +113,42 @@ static int changes_read(struct cli *cli, struct past *past)
         }
     }
     return CLI_OK;
+}
+
+static void list_open(struct cli *cli, const char *prefix, uint64_t revision, bool keys_only,
+                      struct rows *ret_rows)
+{
+    rows_open(ret_rows, cli, prefix, strlen(prefix), revision);
+    ret_rows->options.keys_only = keys_only;
+    ret_rows->options.delimiter = NULL;
+    ret_rows->options.limit = 0;
+}
+
+/* Without the changes, the cluster may still list the keys of that revision. An exit code. */
+static int lists_compare(struct cli *cli, const struct past_range *range, uint64_t upto,
+                         past_difference differs, void *context)
+{
+    const struct tierkv_row *before = NULL, *after = NULL;
+    struct rows then, now;
+    list_open(cli, range->prefix, range->revision, false, &then);
+    list_open(cli, range->prefix, upto, range->keys_only, &now);
+    int code = rows_next(&then, &before);
+    code = code == CLI_OK ? rows_next(&now, &after) : code;
+    while (code == CLI_OK && (before != NULL || after != NULL)) {
+        const int order = before == NULL ? 1 : after == NULL ? -1 : row_compare(before, after);
+        if (order < 0) {
+            const struct tierkv_row gone = {
+                .key = before->key, .key_len = before->key_len, .revision = upto, .deleted = 1};
+            code = differs(context, before, &gone);
+        } else if (after->revision > range->revision) {
+            code = differs(context, order == 0 ? before : NULL, after);
+        }
+        code = code == CLI_OK && order <= 0 ? rows_next(&then, &before) : code;
+        code = code == CLI_OK && order >= 0 ? rows_next(&now, &after) : code;
+    }
+    rows_close(&then);
+    rows_close(&now);
+    return code;
 }
 
 /* Reads what the key was at the revision, and reports it. */
@@ -152,7 +193,8 @@ int past_compare(struct cli *cli, const struct past_range *range, past_differenc
     }
     int code = status == 0 ? changes_read(cli, &past) : cli_report(cli, status);
     past_unite(&past);
-    for (size_t i = 0; i < past.n && code == CLI_OK; i++) {
+    code = past.is_gone ? lists_compare(cli, range, past.upto, differs, context) : code;
+    for (size_t i = 0; i < past.n && code == CLI_OK && !past.is_gone; i++) {
         code = key_report(cli, &past.rows[i], range->revision, differs, context);
     }
     for (size_t i = 0; i < past.n; i++) {

@@ -1,5 +1,5 @@
 /* What has changed since a revision: from the changes that the cluster still knows, and the history of each
- * key. */
+ * key. If the changes are gone: from the lists of both revisions. */
 #ifndef TIERKV_CLIENT_CLI_PAST_H
 #define TIERKV_CLIENT_CLI_PAST_H
 

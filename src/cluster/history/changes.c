@@ -1,6 +1,7 @@
 /* See changes.h. Runs on the history's thread. */
 #include "base/array.h"
 #include "base/key.h"
+#include "cluster/history/ends.h"
 #include "cluster/history/history.h"
 #include "cluster/history/past.h"
 
@@ -294,6 +295,9 @@ int history_changes_find(struct past *past, struct history_changes *changes, uin
 {
     struct search search = {.past = past, .changes = changes, .revision = revision};
     uint64_t begin;
+    if (changes->deletes_only) {
+        return ends_find(past, changes, revision);
+    }
     struct past *first = past_after(past, changes->after, &begin);
     changes->upto = changes->after;
     changes->oldest = begin + 1;

@@ -7,6 +7,7 @@
  *   ENTRY    the sizes of an outcome and its entry; then both, as a volume has them
  *   VOLUME   0; 0. The volume ends, so that versions of about the same age stay together
  *   PART     enum history_part; 0. The next entries are those of this shelf. Parts come in their order
+ *   ENDS     a size; 0. Then the summary of the deletes before the run (ends.h)
  *   END      the revision after which the run is complete; past.resumes. It is the last record of its piece
  *
  * One thread uses each end. The functions return 0 or a negative errno number. */
@@ -21,7 +22,7 @@
 #define COPY_MAGIC   UINT64_C(0x5950434854564b54) /* "TKVTHCPY" */
 #define COPY_VERSION 1
 
-enum copy_record { COPY_RUN = 1, COPY_ENTRY, COPY_VOLUME, COPY_PART, COPY_END };
+enum copy_record { COPY_RUN = 1, COPY_ENTRY, COPY_VOLUME, COPY_PART, COPY_END, COPY_ENDS };
 
 /* export.c. If the pasts are not those of the cursor, the copy begins again. `source` tells this history from others. */
 int history_export(struct past *present, uint64_t source, struct history_copy *copy);

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Eras whose changes have gone keep the versions of their quiet keys, together in this part of the limit. */
-#define QUIET_SHARE 6
+/* Eras whose changes have gone keep what past_kept_bytes counts, together in this part of the limit. */
+#define QUIET_SHARE 5
 
 struct era {
     struct past past; /* First */
@@ -110,6 +110,7 @@ static int volumes_finish(struct past *past)
 {
     int error = past->archive.writer.rows.n > 0 ? archive_finish(&past->archive) : 0;
     error = error == 0 ? shelf_sync(&past->replaced, true) : error;
+    error = error == 0 ? shelf_sync(past->origins.kept, true) : error;
     return error == 0 ? shelf_sync(past->quiet.kept, true) : error;
 }
 
@@ -117,7 +118,7 @@ int eras_skip(struct past *past, const struct history_place *place)
 {
     const struct archive_options options = past->archive.options;
     int error = volumes_finish(past);
-    if (error == 0 && (past->archive.n_volumes > 0 || quiet_bytes(&past->quiet) > 0)) {
+    if (error == 0 && (past->archive.n_volumes > 0 || past_kept_bytes(past) > 0)) {
         eras_close(past);
         error = all_open(past, &options, true);
     }
@@ -171,6 +172,7 @@ static int era_trim(const struct past *past, struct past *era, uint64_t now_ms)
 static int older_trim(struct past *past, uint64_t now_ms)
 {
     uint64_t taken = past_bytes(past) + past->other_bytes;
+    bool has_quiet = false;
     int error = 0;
     past->other_bytes = 0;
     for (struct past **link = &past->older, *era; error == 0 && (era = *link) != NULL;) {
@@ -181,10 +183,11 @@ static int older_trim(struct past *past, uint64_t now_ms)
         const uint64_t bytes = past_bytes(era);
         if (era->archive.n_volumes > 0) {
             taken += bytes;
-        } else if (quiet_bytes(&era->quiet) > 0 &&
-                   (past->other_bytes == 0 || /* It is sifted until it fits */
+        } else if (past_kept_bytes(era) > 0 &&
+                   (!has_quiet || /* It is sifted until it fits */
                     past->other_bytes + bytes <= past->archive.options.bytes_max / QUIET_SHARE)) {
             past->other_bytes += bytes;
+            has_quiet = has_quiet || quiet_bytes(&era->quiet) > 0;
         } else {
             error = era_remove(link);
             continue;

@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "cluster/history/copy_format.h"
+#include "cluster/history/ends.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -182,13 +183,31 @@ static int shelf_send(struct piece *piece, enum history_part part, struct past *
     struct archive *archive = past_part(past, part);
     int error = 0;
     if (archive != NULL && (part != PART_REPLACED || cursor->end > cursor->begin)) {
-        error = record_put(piece, COPY_PART, part == PART_QUIET_OTHER ? PART_QUIET : part, 0, NULL);
+        const bool is_other = part == PART_QUIET_OTHER || part == PART_ORIGINS_OTHER;
+        error = record_put(piece, COPY_PART, is_other ? part - 1 : part, 0, NULL);
         error = error == 0 ? archive_send(piece, archive, UINT64_MAX) : error;
     }
     if (!is_full(piece)) {
         cursor->step++;
         cursor->after = 0;
     }
+    return error;
+}
+
+static int ends_send(struct piece *piece)
+{
+    struct history_copy *copy = piece->copy;
+    unsigned char *bytes;
+    size_t n;
+    int error = ends_export(piece->run[piece->n - 1], &bytes, &n);
+    if (error == 0 && n > 0 && (error = record_put(piece, COPY_ENDS, n, 0, NULL)) == 0) {
+        error = array_reserve(&copy->bytes, &piece->capacity, copy->n + n) ? 0 : -ENOMEM;
+    }
+    if (error == 0 && n > 0) {
+        memcpy(copy->bytes + copy->n, bytes, n);
+        copy->n += n;
+    }
+    free(bytes);
     return error;
 }
 
@@ -225,8 +244,12 @@ static int run_send(struct piece *piece)
         } else if (shelf < 3 * n) {
             error = shelf_send(piece, PART_QUIET + (shelf - n) % 2,
                                piece->run[n - 1 - (shelf - n) / 2]);
+        } else if (shelf < 5 * n) {
+            error = shelf_send(piece, PART_ORIGINS + (shelf - 3 * n) % 2,
+                               piece->run[n - 1 - (shelf - 3 * n) / 2]);
         } else {
-            return run_end(piece);
+            error = ends_send(piece);
+            return error == 0 ? run_end(piece) : error;
         }
     }
     return error;

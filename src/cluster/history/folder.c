@@ -15,7 +15,8 @@
 
 #define NEXT "/next.era"
 
-const char *const history_parts[] = {"", "/replaced", "/quiet-1", "/quiet-2"};
+const char *const history_parts[] = {"",         "/replaced",  "/quiet-1",
+                                     "/quiet-2", "/origins-1", "/origins-2"};
 
 /* A path that is too long names no file. */
 #define PATH_MAKE(path, ...) (snprintf(path, PATH_MAX, __VA_ARGS__) < PATH_MAX ? (path) : "")
@@ -59,6 +60,10 @@ static int volumes_move(const char *from, const char *to)
                             PATH_MAKE(target, "%s/" VOLUME_NAME, to, number)) == 0
                     ? 0
                     : -errno;
+    }
+    if (error == 0 && access(PATH_MAKE(source, "%s/" HISTORY_ENDS_NAME, from), F_OK) == 0 &&
+        file_rename(AT_FDCWD, source, PATH_MAKE(target, "%s/" HISTORY_ENDS_NAME, to)) != 0) {
+        error = -errno;
     }
     if (error == 0 && (file_sync(folder) != 0 || file_path_sync(from) != 0)) {
         error = -errno;
@@ -109,7 +114,7 @@ bool history_folder_is_torn(const char *directory)
 static int past_remove(const char *directory)
 {
     char path[PATH_MAX];
-    int result = named_files_remove(directory, NOTE_NAMES);
+    int result = named_files_remove(directory, "(" NOTE_NAMES "|" HISTORY_ENDS_NAME "(\\.new)?)");
     for (size_t i = HISTORY_PARTS; i > 0 && result == 0; i--) {
         result = named_files_remove(PATH_MAKE(path, "%s%s", directory, history_parts[i - 1]),
                                     HISTORY_VOLUME_NAMES);

@@ -2,6 +2,8 @@
  *
  *   NUMBER.history                  volumes, and the drafts draft.history and swept.history (volume.h)
  *   replaced/, quiet-1/, quiet-2/   shelves, with volumes of their own (past.h)
+ *   origins-1/, origins-2/          two more
+ *   ends                            the summary of deletes (ends.h)
  *   lacks, resumes, wanted, erased  notes (notes.h)
  *   NUMBER.era/                     all of that, from before a gap (eras.h)
  *   next.era/, copy.era/            such a folder while it is filled, from this one or from a copy
@@ -16,6 +18,7 @@
 
 /* For base/named_files.h. */
 #define HISTORY_VOLUME_NAMES "([0-9]{16}|draft|swept)\\.history"
+#define HISTORY_ENDS_NAME    "ends"
 #define HISTORY_COPY_PATH    "%s/copy.era"
 /* From the directory, and the era's number as unsigned long long. */
 #define HISTORY_ERA_PATH "%s/%016llu.era"
@@ -23,7 +26,15 @@
 /* The numbers of the eras, the oldest first. The caller frees them. */
 int history_folder_eras(const char *directory, uint64_t **ret_numbers, size_t *ret_n);
 /* The folders of a past that have volumes, to follow its path. */
-enum history_part { PART_ARCHIVE, PART_REPLACED, PART_QUIET, PART_QUIET_OTHER, HISTORY_PARTS };
+enum history_part {
+    PART_ARCHIVE,
+    PART_REPLACED,
+    PART_QUIET,
+    PART_QUIET_OTHER,
+    PART_ORIGINS,
+    PART_ORIGINS_OTHER,
+    HISTORY_PARTS
+};
 extern const char *const history_parts[HISTORY_PARTS];
 
 /* Durably makes a complete folder a new era. */

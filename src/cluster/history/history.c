@@ -134,7 +134,10 @@ static bool key_find(void *context, const void *key, size_t key_len, struct tier
     if (error == TIERS_BUSY && history->key_waits++ < TRIM_KEY_WAITS_MAX) {
         error = tiers_reader_peek_meta(history->values, TIERS_SPACE_USER, key, key_len, ret_meta);
     }
-    return error == 0;
+    if (error == TIERS_NOT_FOUND) {
+        *ret_meta = (struct tiers_meta){0};
+    }
+    return error == 0 || error == TIERS_NOT_FOUND;
 }
 
 static void files_close(struct history *history)

@@ -140,5 +140,7 @@ void history_origin_copy(const struct entry_change *change, struct history_origi
 /* versions.c: fills the query's `versions`. 0 or a negative errno number. The caller frees them, also
  * after a failure. */
 int history_versions_find(struct past *past, struct history_query *query);
+/* origins.c: completes that answer. */
+int history_origins_add(struct past *past, struct history_query *query);
 
 #endif

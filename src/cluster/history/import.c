@@ -3,6 +3,7 @@
 #include "base/bytes.h"
 #include "base/file.h"
 #include "cluster/history/copy_format.h"
+#include "cluster/history/ends.h"
 #include "cluster/history/notes.h"
 
 #include <errno.h>
@@ -85,6 +86,16 @@ static int entry_take(struct archive *archive, struct bytes_reader *in, uint64_t
                                                                                          : error;
 }
 
+/* After a restore, the source's later deletes have never happened. */
+static int ends_take(const struct taking *taking, struct bytes_reader *in, uint64_t n)
+{
+    const struct history_import *import = taking->import;
+    const unsigned char *bytes = bytes_take(in, n);
+    const uint64_t end =
+        import->part == PART_ARCHIVE ? import->archive.writer.place.revision : import->end;
+    return in->failed ? -EBADMSG : ends_import(taking->folder, bytes, (size_t)n, end);
+}
+
 static int run_end(struct taking *taking, uint64_t complete, uint64_t resumes, uint64_t *ret_era)
 {
     struct history_import *import = taking->import;
@@ -121,6 +132,8 @@ static int record_take(struct taking *taking, struct bytes_reader *in, uint64_t 
         error = first > import->part ? part_close(import) : 0;
         return error == 0 && !import->is_open ? part_open(taking, (enum history_part)first, 0)
                                               : error;
+    case COPY_ENDS:
+        return ends_take(taking, in, first);
     case COPY_END:
         return bytes_left(in) == 0 ? run_end(taking, first, second, ret_era) : -EBADMSG;
     default:

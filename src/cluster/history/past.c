@@ -2,6 +2,7 @@
 #include "cluster/history/past.h"
 
 #include "base/clock.h"
+#include "cluster/history/ends.h"
 #include "cluster/history/notes.h"
 
 #include <errno.h>
@@ -27,7 +28,9 @@ int past_open(struct past *past, const struct archive_options *options)
     int error = archive_open(&past->archive, options);
     error = error == 0 ? notes_read(past) : error;
     error = error == 0 ? shelf_open(&past->replaced, options, "replaced") : error;
-    return error == 0 ? quiet_open(&past->quiet, &past->archive) : error;
+    error = error == 0 ? ends_open(past) : error;
+    error = error == 0 ? quiet_open(&past->quiet, &past->archive, QUIET_VALUES) : error;
+    return error == 0 ? quiet_open(&past->origins, &past->archive, QUIET_ORIGINS) : error;
 }
 
 void past_close(struct past *past)
@@ -35,17 +38,25 @@ void past_close(struct past *past)
     archive_close(&past->archive);
     shelf_close(&past->replaced);
     quiet_close(&past->quiet);
+    quiet_close(&past->origins);
+}
+
+uint64_t past_kept_bytes(const struct past *past)
+{
+    return quiet_bytes(&past->quiet) + quiet_bytes(&past->origins) + past->ends_bytes;
 }
 
 static uint64_t shelves_bytes(const struct past *past)
 {
-    return shelf_bytes(&past->replaced) + quiet_bytes(&past->quiet);
+    return shelf_bytes(&past->replaced) + past_kept_bytes(past);
 }
 
 int past_restart(struct past *past, const struct history_place *place)
 {
     int error = shelf_expire(&past->replaced, UINT64_MAX);
     error = error == 0 ? quiet_expire(&past->quiet, UINT64_MAX) : error;
+    error = error == 0 ? quiet_expire(&past->origins, UINT64_MAX) : error;
+    error = error == 0 ? ends_remove(past) : error;
     error = error == 0 && past->lacks > place->revision ? lacks_write(past, 0) : error;
     past->overflow = 0;
     return error == 0 ? archive_restart(&past->archive, place) : error;
@@ -53,8 +64,12 @@ int past_restart(struct past *past, const struct history_place *place)
 
 struct archive *past_part(struct past *past, enum history_part part)
 {
-    struct shelf *shelves[HISTORY_PARTS] = {NULL, &past->replaced, past->quiet.next,
-                                            past->quiet.kept};
+    struct shelf *shelves[HISTORY_PARTS] = {NULL,
+                                            &past->replaced,
+                                            past->quiet.next,
+                                            past->quiet.kept,
+                                            past->origins.next,
+                                            past->origins.kept};
     return part == PART_ARCHIVE     ? &past->archive
            : shelves[part]->is_open ? &shelves[part]->archive
                                     : NULL;
@@ -121,12 +136,18 @@ static uint64_t lasting_bytes(const struct past *past)
 {
     const uint64_t replaced = shelf_bytes(&past->replaced),
                    usual = past->archive.options.bytes_max / 2;
-    return past->other_bytes + quiet_bytes(&past->quiet) + (replaced < usual ? replaced : usual);
+    return past->other_bytes + past_kept_bytes(past) + (replaced < usual ? replaced : usual);
 }
 
 static int sift(struct past *past, uint64_t now_ms, bool hurries)
 {
-    return clock_now_ms() < past->copied_until_ms ? 0 : quiet_sift(&past->quiet, now_ms, hurries);
+    if (clock_now_ms() < past->copied_until_ms) {
+        return 0;
+    }
+    past->origins.find = past->quiet.find;
+    past->origins.context = past->quiet.context;
+    const int error = quiet_sift(&past->quiet, now_ms, hurries);
+    return error == 0 ? quiet_sift(&past->origins, now_ms, false) : error;
 }
 
 /* The shelves are durable before the volumes go. Damage costs versions, and must not keep a volume. */
@@ -145,6 +166,7 @@ static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t 
         }
     }
     error = error == 0 ? shelf_sync(&past->replaced, true) : error;
+    error = error == 0 ? shelf_sync(past->origins.kept, false) : error;
     error = error == 0 ? past_sync(past) : error;
     if (error == 0) {
         error = cuts ? archive_cut(&past->archive, n - 1, &rest)
@@ -157,6 +179,9 @@ static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t 
 static int space_make(struct past *past)
 {
     struct archive *archive = &past->archive;
+    if (quiet_bytes(&past->origins) > 0) {
+        return quiet_expire(&past->origins, UINT64_MAX);
+    }
     if (quiet_bytes(&past->quiet) > 0) {
         return quiet_expire(&past->quiet, UINT64_MAX);
     }

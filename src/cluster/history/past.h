@@ -3,6 +3,7 @@
  *   replaced   versions that a change of the archive has replaced or deleted. With them, each revision of the
  *              archive can be read. Their stamp is that change's revision
  *   quiet-N    the last versions of each key, within the age and an eighth of the bytes: see quiet.h
+ *   origins-N  time and origin, without the value, of the versions that only the engine had when their volume went
  *
  * A version gets there when its volume goes and it has a successor (retire.c). If the successor comes later, it comes
  * from the engine (replaced.c). It knows until when it was current. So if one is missing, no other is taken for it.
@@ -22,7 +23,8 @@
 struct past {
     struct archive archive;
     struct shelf replaced;
-    struct quiet quiet;
+    struct quiet quiet, origins;
+    uint64_t ends_bytes; /* See ends.h */
     /* What this revision replaced had no room. So past_trim removes all up to it */
     uint64_t overflow;
     uint64_t lacks; /* See past_lack */
@@ -41,10 +43,12 @@ int past_open(struct past *past, const struct archive_options *options);
 void past_close(struct past *past);
 /* Removes everything, and begins there. */
 int past_restart(struct past *past, const struct history_place *place);
-/* NULL: that shelf has no files. PART_QUIET has the older versions, whatever its folder is. */
+/* NULL: that shelf has no files. PART_QUIET and PART_ORIGINS have the older versions, whatever their folders are. */
 struct archive *past_part(struct past *past, enum history_part part);
 /* Of all its files. */
 uint64_t past_bytes(const struct past *past);
+/* Of those that are of use without the archive. */
+uint64_t past_kept_bytes(const struct past *past);
 /* The revision of its last change, and the one up to which nothing has changed afterwards. */
 static inline uint64_t past_end(const struct past *past)
 {

@@ -1,27 +1,34 @@
 /* See quiet.h. */
 #include "cluster/history/quiet.h"
 
-#define SHARE 8
+#include "base/number.h"
+
 /* Times the limit, while versions wait for a move. */
 #define EXCESS_MAX 3
 /* A move must free this part. */
 #define WORTH 8
 
 #define RANK_BUSIEST  (QUIET_RANKS - 2)
-#define RANK_OUTDATED (QUIET_RANKS - 1) /* Not among the last versions of its key */
+#define RANK_OUTDATED (QUIET_RANKS - 1)     /* Not among the last versions of its key */
+#define RANK_NAMELESS (QUIET_RANKS / 2 - 1) /* The first one of origins without author and note */
 #define RISING_WRITES 50
 #define SPARED_SHARE  8
 
 /* Of one call. Each version may cost a read of the SSD. */
 #define STEP_VERSIONS 8192
 #define STEP_BYTES    (8u << 20)
-/* Between two siftings: so many times what the last one took, and without a hurry this time more. */
-#define REST_MS     5000
-#define REST_FACTOR 10
+/* Between two siftings: rest_factor times what the last one took, and without a hurry this time more. */
+#define REST_MS 5000
+
+static const struct {
+    const char *folders[QUIET_SHELVES];
+    unsigned share, rest_factor;
+} kinds[] = {[QUIET_VALUES] = {{"quiet-1", "quiet-2"}, 8, 10},
+             [QUIET_ORIGINS] = {{"origins-1", "origins-2"}, 32, 100}};
 
 static uint64_t limit_of(const struct quiet *quiet)
 {
-    return quiet->archive->options.bytes_max / SHARE;
+    return quiet->archive->options.bytes_max / kinds[quiet->kind].share;
 }
 
 static uint64_t present_of(const struct quiet *quiet)
@@ -47,16 +54,17 @@ static void shelves_swap(struct quiet *quiet)
     quiet->next = kept;
 }
 
-int quiet_open(struct quiet *quiet, const struct archive *archive)
+int quiet_open(struct quiet *quiet, const struct archive *archive, enum quiet_kind kind)
 {
     struct archive_options options = archive->options;
-    options.bytes_max /= SHARE;
+    options.bytes_max /= kinds[kind].share;
+    quiet->kind = kind;
     quiet->archive = archive;
     quiet->kept = &quiet->shelves[0];
     quiet->next = &quiet->shelves[1];
     quiet->kept->is_dense = quiet->next->is_dense = true;
-    int error = shelf_open(quiet->kept, &options, "quiet-1");
-    error = error == 0 ? shelf_open(quiet->next, &options, "quiet-2") : error;
+    int error = shelf_open(quiet->kept, &options, kinds[kind].folders[0]);
+    error = error == 0 ? shelf_open(quiet->next, &options, kinds[kind].folders[1]) : error;
     if (error != 0) {
         return error;
     }
@@ -149,6 +157,29 @@ static unsigned rank_of(const struct quiet *quiet, struct quiet_tally *tally,
     return rank;
 }
 
+static unsigned origin_rank(const struct archive_change *version, unsigned rank)
+{
+    const bool is_named = version->entry.author_len + version->entry.note_len > 0;
+    return (is_named ? 0 : RANK_NAMELESS) + (unsigned)number_least(rank, RANK_NAMELESS - 1);
+}
+
+/* Those of deleted keys come last among their like, since they never expire. */
+static unsigned origin_rank_renewed(struct quiet *quiet, const struct shelf_item *item)
+{
+    const struct archive_change *version = &item->version;
+    struct tiers_meta key;
+    if (quiet->find == NULL || !quiet->find(quiet->context, version->key, version->key_len, &key)) {
+        return (unsigned)number_least(item->rank, RANK_BUSIEST);
+    }
+    if (key.version == 0 || key.create_revision > version->revision) {
+        return origin_rank(version, RANK_BUSIEST);
+    }
+    return key.mod_revision > version->revision &&
+                   key.version >= version->entry.put.version + QUIET_VERSIONS
+               ? RANK_OUTDATED
+               : origin_rank(version, rank_of_writes(writes_within_age(quiet, &key)));
+}
+
 /* The versions of a key that was deleted keep their last rank. */
 static unsigned rank_renewed(struct quiet *quiet, const struct shelf_item *item)
 {
@@ -182,6 +213,18 @@ static uint64_t busier_bytes(const struct quiet *quiet, unsigned rank, uint64_t 
            (uint64_t)((double)without(files_bytes, all) * (double)busier / (double)(all + 1));
 }
 
+static int item_admit(struct quiet *quiet, const struct archive_change *version, uint64_t stamp,
+                      unsigned rank, uint64_t bytes)
+{
+    const uint64_t then = quiet_bytes(quiet) + bytes;
+    if (then > limit_of(quiet) + busier_bytes(quiet, rank, then - bytes) ||
+        then > EXCESS_MAX * limit_of(quiet)) {
+        return 0;
+    }
+    quiet->tally.bytes[rank] += bytes;
+    return shelf_add(quiet->kept, version, stamp, rank);
+}
+
 int quiet_keep(struct quiet *quiet, const struct archive_change *version,
                const struct quiet_sequel *sequel, uint64_t ended_ms)
 {
@@ -196,13 +239,19 @@ int quiet_keep(struct quiet *quiet, const struct archive_change *version,
     const unsigned rank = put->version == 0 || is_short_lived
                               ? RANK_BUSIEST
                               : rank_of(quiet, &quiet->tally, &key, bytes);
-    const uint64_t then = quiet_bytes(quiet) + bytes;
-    if (then > limit_of(quiet) + busier_bytes(quiet, rank, then - bytes) ||
-        then > EXCESS_MAX * limit_of(quiet)) {
-        return 0;
-    }
-    quiet->tally.bytes[rank] += bytes;
-    return shelf_add(quiet->kept, version, ended_ms, rank);
+    return item_admit(quiet, version, ended_ms, rank, bytes);
+}
+
+int quiet_keep_origin(struct quiet *quiet, const struct archive_change *version)
+{
+    const struct entry_change *entry = &version->entry;
+    const struct tiers_meta key = {.create_revision = entry->put.created,
+                                   .version = entry->put.version};
+    struct archive_change origin = *version;
+    origin.entry.op.value_len = 0;
+    return item_admit(quiet, &origin, 0,
+                      origin_rank(version, rank_of_writes(writes_within_age(quiet, &key))),
+                      SHELF_ITEM_BYTES + version->key_len + entry->author_len + entry->note_len);
 }
 
 /* ---- Sifting ---- */
@@ -232,7 +281,8 @@ static int item_visit(void *context, const struct shelf_item *item)
 {
     struct step *step = context;
     struct quiet *quiet = step->quiet;
-    const unsigned rank = rank_renewed(quiet, item);
+    const unsigned rank =
+        quiet->kind == QUIET_ORIGINS ? origin_rank_renewed(quiet, item) : rank_renewed(quiet, item);
     int error = 0;
     if (quiet->phase == QUIET_COUNTS) {
         quiet->seen.bytes[rank] += item->bytes;
@@ -301,7 +351,7 @@ static int pass_end(struct quiet *quiet, uint64_t now_ms)
     }
     const uint64_t took_ms = quiet->begun_ms != 0 ? without(now_ms, quiet->begun_ms) : 0;
     quiet->phase = QUIET_RESTS;
-    quiet->rests_until_ms = now_ms + REST_FACTOR * took_ms;
+    quiet->rests_until_ms = now_ms + kinds[quiet->kind].rest_factor * took_ms;
     return 0;
 }
 

@@ -6,6 +6,9 @@
  * the second one moves the rest to another shelf, which then takes the place of the first. Meanwhile a new version
  * may exceed the limit by what busier keys will give up.
  *
+ * Origins are kept in the same way, but they do not age: their versions may still be in force. Those with an author or a
+ * note come before all others.
+ *
  * One thread. The functions return 0 or a negative errno number. After a failure only quiet_close may follow. */
 #ifndef TIERKV_CLUSTER_HISTORY_QUIET_H
 #define TIERKV_CLUSTER_HISTORY_QUIET_H
@@ -17,7 +20,7 @@
 #define QUIET_SHELVES  2
 #define QUIET_RANKS    64
 
-/* Finds the present version of a key. False: there is none, or it cannot be read. */
+/* Finds the present version of a key. Zeros: there is none. False: it cannot be read. */
 typedef bool (*quiet_find)(void *context, const void *key, size_t key_len,
                            struct tiers_meta *ret_meta);
 
@@ -26,7 +29,10 @@ struct quiet_tally {
     uint64_t spared[QUIET_RANKS]; /* See rank_of */
 };
 
+enum quiet_kind { QUIET_VALUES, QUIET_ORIGINS };
+
 struct quiet {
+    enum quiet_kind kind;
     const struct archive *archive;
     quiet_find find; /* The owner may set both after quiet_open. Without them, no rank changes */
     void *context;
@@ -49,14 +55,16 @@ struct quiet_sequel {
     bool is_deleted;
 };
 
-/* Takes an eighth of the archive's limit, in folders below its own. Zero it first. */
-int quiet_open(struct quiet *quiet, const struct archive *archive);
+/* Takes a part of the archive's limit, in folders below its own. Zero it first. */
+int quiet_open(struct quiet *quiet, const struct archive *archive, enum quiet_kind kind);
 void quiet_close(struct quiet *quiet);
 uint64_t quiet_bytes(const struct quiet *quiet);
 
 /* Keeps a version that ended at that time, if its key is quiet enough. As with shelf_add. */
 int quiet_keep(struct quiet *quiet, const struct archive_change *version,
                const struct quiet_sequel *sequel, uint64_t ended_ms);
+/* Keeps all of a version in force but its value, if its key is quiet enough. As with shelf_add. */
+int quiet_keep_origin(struct quiet *quiet, const struct archive_change *version);
 /* Removes the volumes whose versions have all ended by then. */
 int quiet_expire(struct quiet *quiet, uint64_t ended_ms);
 /* Does a bounded part of the sifting, if that is due. `hurries`: many versions are about to come. */

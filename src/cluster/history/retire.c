@@ -2,13 +2,20 @@
  * are still needed. See past.h.
  *
  * Successors are found in the directories alone, which all are in the order of their keys. Only the versions that stay
- * are read, in the order of the file. */
+ * are read, in the order of the file. A volume that has more than puts is also read once as a whole, since its
+ * directory tells neither of authors, nor of a delete whose command has made the key again. */
 #include "cluster/history/past.h"
 
+#include "base/array.h"
 #include "base/key.h"
+#include "cluster/history/ends.h"
 
 #include <errno.h>
 #include <stdlib.h>
+
+/* Origins without author and note must cost a flood nothing. A volume gives so many, and none of a folder with more. */
+#define NAMELESS_MAX        4096
+#define NAMELESS_FOLDER_MAX 1024
 
 /* What follows a row of the volume. */
 struct fate {
@@ -16,6 +23,7 @@ struct fate {
     uint64_t until;    /* Of the next change of its key; 0: there is none */
     struct quiet_sequel sequel;
     uint32_t row;
+    bool is_rare; /* It is in force, and its origin is kept without a name, too */
 };
 
 struct retiring {
@@ -25,7 +33,80 @@ struct retiring {
     uint64_t oldest_ms;
     struct rows rows; /* In the order of the tree: the newest row of a key comes first */
     struct fate *fates;
+    uint64_t *named; /* Positions of the entries with an author or a note, in order */
+    size_t n_named, named_capacity;
 };
+
+/* ---- Entries ---- */
+
+static bool has_names(struct command_entry_view entry)
+{
+    for (size_t i = 0; i < entry.count; i++) {
+        struct command_view command;
+        command_entry_view_next(&entry, &command);
+        for (size_t k = 0; command.type == COMMAND_TXN && k < command.n_ops; k++) {
+            struct command_op op;
+            command_view_next(&command, &op);
+            if (op.type == COMMAND_OP_AUTHOR || op.type == COMMAND_OP_NOTE) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static int entry_survey(struct retiring *retiring, struct rows *deletes)
+{
+    const struct entry_reader *reader = &retiring->archive->reader;
+    struct outcome_reader outcome = reader->outcome;
+    struct outcome_change change;
+    int status;
+    if (has_names(reader->entry)) {
+        if (!array_reserve(&retiring->named, &retiring->named_capacity, retiring->n_named + 1)) {
+            return -ENOMEM;
+        }
+        retiring->named[retiring->n_named++] = reader->position;
+    }
+    while ((status = outcome_next(&outcome, &change)) == 0) {
+        const struct tree_row row = {
+            .key = change.key, .key_len = change.key_len, .revision = change.revision};
+        if (change.deleted && rows_add(deletes, &row) != 0) {
+            return -ENOMEM;
+        }
+    }
+    return status == TIERS_NOT_FOUND ? 0 : -EBADMSG;
+}
+
+/* After damage the deletes are not known, but versions may still be read. */
+static int volume_survey(struct past *past, struct retiring *retiring)
+{
+    struct entry_reader *reader = &past->archive.reader;
+    const struct volume *volume = &past->archive.volumes[retiring->volume];
+    struct rows deletes = {0};
+    int error = archive_volume_use(&past->archive, retiring->volume);
+    for (uint64_t at = VOLUME_FIRST; !volume->is_plain && at < volume->entries_end && error == 0;
+         at = reader->end) {
+        error = entry_load(reader, volume, at);
+        error = error == 0 && !reader->is_puts ? entry_survey(retiring, &deletes) : error;
+    }
+    error = error == 0 ? ends_add(past, volume, &deletes) : error;
+    rows_free(&deletes);
+    return error == -EBADMSG ? 0 : error;
+}
+
+static int positions_compare(const void *a, const void *b)
+{
+    const uint64_t *x = a, *y = b;
+    return (*x > *y) - (*x < *y);
+}
+
+static bool may_be_named(const struct retiring *retiring, const struct tree_row *row)
+{
+    return retiring->n_named > 0 && bsearch(&row->position, retiring->named, retiring->n_named,
+                                            sizeof(*retiring->named), positions_compare) != NULL;
+}
+
+/* ---- Successors ---- */
 
 static int tree_open(struct archive *archive, size_t i, const struct tree_row *from,
                      struct tree_cursor *cursor)
@@ -139,6 +220,37 @@ static int writer_follow(struct retiring *retiring)
     return 0;
 }
 
+/* ---- Keeping ---- */
+
+/* Up to the last slash. */
+static size_t folder_len(const struct rows *rows, size_t i)
+{
+    const unsigned char *key = rows->keys + rows->rows[i].key;
+    const unsigned char *slash = memrchr(key, '/', rows->rows[i].key_len);
+    return slash != NULL ? (size_t)(slash - key) + 1 : 0;
+}
+
+/* Marks the versions in force whose folder has few keys in the volume. */
+static void rare_mark(struct retiring *retiring)
+{
+    const struct rows *rows = &retiring->rows;
+    size_t n_marked = 0;
+    for (size_t first = 0, end = 0; first < rows->n && n_marked < NAMELESS_MAX; first = end) {
+        const unsigned char *folder = rows->keys + rows->rows[first].key;
+        const size_t len = folder_len(rows, first);
+        size_t n_keys = 0;
+        for (; end < rows->n && folder_len(rows, end) == len &&
+               memcmp(rows->keys + rows->rows[end].key, folder, len) == 0;
+             end++) {
+            n_keys += !is_older(rows, end);
+        }
+        for (size_t i = first; i < end && n_keys <= NAMELESS_FOLDER_MAX; i++) {
+            retiring->fates[i].is_rare = retiring->fates[i].until == 0 && !is_older(rows, i);
+            n_marked += retiring->fates[i].is_rare;
+        }
+    }
+}
+
 static int fates_compare(const void *a, const void *b)
 {
     const struct fate *x = a, *y = b;
@@ -146,7 +258,7 @@ static int fates_compare(const void *a, const void *b)
 }
 
 /* The newest row of each key has its fate. Completes the others. Then keeps those that may need a copy, by revision,
- * and returns their number: the engine has a put without a successor. */
+ * and returns their number. The engine has a put without a successor, but not its origin. */
 static size_t fates_complete(struct retiring *retiring)
 {
     struct fate newer = {0};
@@ -163,8 +275,10 @@ static size_t fates_complete(struct retiring *retiring)
         fate.revision = row.revision;
         fate.row = (uint32_t)i;
         newer = fate;
-        if (row.revision <= retiring->begin && (fate.until != 0 || is_delete(&row)) &&
-            (fate.until > retiring->begin || fate.sequel.n < QUIET_VERSIONS)) {
+        const bool stays = fate.until == 0 && !is_delete(&row)
+                               ? fate.is_rare || may_be_named(retiring, &row)
+                               : fate.until > retiring->begin || fate.sequel.n < QUIET_VERSIONS;
+        if (row.revision <= retiring->begin && stays) {
             retiring->fates[n++] = fate;
         }
     }
@@ -208,24 +322,44 @@ static int version_keep(struct past *past, const struct retiring *retiring,
                : error;
 }
 
+static int origin_keep(struct past *past, const struct retiring *retiring,
+                       const struct tree_row *row, const struct fate *fate)
+{
+    struct archive *archive = &past->archive;
+    struct archive_change version = {
+        .key = row->key, .key_len = row->key_len, .revision = row->revision, .until = UINT64_MAX};
+    const int error =
+        entry_change(&archive->reader, &archive->volumes[retiring->volume], row, &version.entry);
+    return error == 0 && (fate->is_rare || version.entry.author_len + version.entry.note_len > 0)
+               ? quiet_keep_origin(&past->origins, &version)
+               : error;
+}
+
 int past_retire(struct past *past, size_t volume, uint64_t begin, uint64_t oldest_ms)
 {
     struct retiring retiring = {
         .archive = &past->archive, .volume = volume, .begin = begin, .oldest_ms = oldest_ms};
-    int error = rows_load(&retiring);
+    int error = volume_survey(past, &retiring);
+    error = error == 0 ? rows_load(&retiring) : error;
     for (size_t i = volume + 1; i < past->archive.n_volumes && retiring.rows.n > 0 && error == 0;
          i++) {
         error = volume_follow(&retiring, i);
     }
     error = error == 0 && retiring.rows.n > 0 ? writer_follow(&retiring) : error;
+    if (error == 0) {
+        rare_mark(&retiring);
+    }
     const size_t n = error == 0 ? fates_complete(&retiring) : 0;
     for (size_t i = 0; i < n && error == 0; i++) {
         struct tree_row row;
         rows_get(&retiring.rows, retiring.fates[i].row, &row);
-        error = version_keep(past, &retiring, &row, &retiring.fates[i]);
+        error = retiring.fates[i].until == 0 && !is_delete(&row)
+                    ? origin_keep(past, &retiring, &row, &retiring.fates[i])
+                    : version_keep(past, &retiring, &row, &retiring.fates[i]);
     }
     archive_volume_leave(&past->archive, volume);
     rows_free(&retiring.rows);
     free(retiring.fates);
+    free(retiring.named);
     return error;
 }

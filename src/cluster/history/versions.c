@@ -80,14 +80,14 @@ int history_versions_find(struct past *past, struct history_query *query)
     query->versions.oldest_ms = past_oldest_ms(past);
     const int error = past_versions(past, query->key, query->key_len, query->before, query->gaps,
                                     version_add, query);
-    if (error != PAST_ERASED) {
+    if (error != 0 && error != PAST_ERASED) {
         return error;
     }
-    if (query->versions.oldest <= past_erased(past)) {
+    if (error == PAST_ERASED && query->versions.oldest <= past_erased(past)) {
         query->versions.oldest = past_erased(past) + 1;
         query->versions.oldest_ms = 0;
     }
-    return 0;
+    return query->gaps ? history_origins_add(past, query) : 0;
 }
 
 void history_versions_free(struct history_versions *versions)

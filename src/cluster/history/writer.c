@@ -181,6 +181,7 @@ static int entry_follow(struct writer *writer, const struct log_entry *entry, co
     if (needed && outcome == NULL) {
         return -ENODATA;
     }
+    writer->volume.is_plain = writer->volume.is_plain && !needed;
     for (size_t i = 0; error == 0 && i < view.count; i++) {
         struct command_view command;
         command_entry_view_next(&view, &command);
@@ -274,7 +275,8 @@ static int volume_attach(struct writer *writer, uint64_t number, int flags)
     if (fd < 0) {
         return -errno;
     }
-    writer->volume = (struct volume){.number = number, .fd = fd, .unsaved = writer->buffer};
+    writer->volume =
+        (struct volume){.number = number, .fd = fd, .is_plain = true, .unsaved = writer->buffer};
     writer->direct_fd = file_open_direct(writer->folder, name, O_WRONLY, BLOCK_BYTES);
     if (writer->direct_fd < 0) {
         return -errno;

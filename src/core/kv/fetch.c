@@ -80,7 +80,12 @@ static enum kv_step span_rebase(struct kv_call *call, enum rebase_way way,
         .values = wants_values(fetch),
         .keep = fetch->separator.n > 0 || fetch->keep < fetch->rows.n ? SIZE_MAX
                                                                       : fetch->keep - fetch->rows.n,
+        .counts = fetch->counts,
         .then = then};
+    if (fetch->counts_rows) {
+        call->rebase.keep = 0;
+        call->rebase.values = false;
+    }
     return rebase_begin(call);
 }
 
@@ -174,13 +179,42 @@ static enum kv_step count_rebased(struct kv_call *call)
     struct fetch *fetch = &call->fetch;
 
     if (!call->rebase.is_lost) {
-        count_add(fetch, -call->rebase.grown);
+        count_add(fetch, (int64_t)fetch->n_counted - call->rebase.grown);
     } else if (fetch->at == 0) {
+        count_add(fetch, (int64_t)fetch->n_counted);
         fetch->is_inexact = true;
     } else {
-        return fetch_end(call, true);
+        fetch->counts_rows = true;
+        fetch->rest.from = call->rebase.span.from;
+        fetch->rest.empty = false;
     }
     return count_continue(call);
+}
+
+static enum kv_step rows_counted(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+
+    if (call->rebase.is_lost) {
+        return fetch_end(call, true);
+    }
+    count_add(fetch, (int64_t)fetch->page.n);
+    fetch->page = (struct kv_rows){0};
+    arena_clear(&call->scratch);
+    return count_continue(call);
+}
+
+/* Copies the rows that were read to fetch->page. False: there is no room. */
+static bool page_keep(struct kv_call *call)
+{
+    for (size_t i = 0; i < call->range.n; i++) {
+        struct kv_row row = row_of_page(&call->range.rows[i]);
+        if (!row_keep(&call->scratch, &row) ||
+            !kv_rows_add(&call->scratch, &call->fetch.page, row)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static enum kv_step count_taken(struct kv_call *call)
@@ -191,7 +225,11 @@ static enum kv_step count_taken(struct kv_call *call)
     if (step != KV_STEP_AGAIN) {
         return step;
     }
-    count_add(&call->fetch, (int64_t)call->range.n);
+    if (call->fetch.counts_rows) {
+        return page_keep(call) ? span_rebase(call, REBASE_BACK, &page, rows_counted)
+                               : kv_fail_memory(call);
+    }
+    call->fetch.n_counted = call->range.n;
     return span_rebase(call, REBASE_COUNT, &page, count_rebased);
 }
 
@@ -468,17 +506,17 @@ static enum kv_step page_taken(struct kv_call *call)
     const bool goes_back =
         fetch->search != NULL || ((fetch->at != 0 || fetch->separator.n > 0) &&
                                   !fetch->ignores_changes && fetch->revision != fetch->present);
+    if (goes_back) {
+        return page_keep(call) ? span_rebase(call, REBASE_BACK, &page, page_rebased)
+                               : kv_fail_memory(call);
+    }
     for (size_t i = 0; i < call->range.n; i++) {
-        struct kv_row row = row_of_page(&call->range.rows[i]);
-        if (goes_back
-                ? !row_keep(&call->scratch, &row) || !kv_rows_add(&call->scratch, &fetch->page, row)
-                : !row_add(call, row)) {
+        if (!row_add(call, row_of_page(&call->range.rows[i]))) {
             return kv_fail_memory(call);
         }
     }
     const struct kv_span earlier = {.from = fetch->span.from, .to = page.from};
-    return goes_back ? span_rebase(call, REBASE_BACK, &page, page_rebased)
-                     : span_rebase(call, REBASE_FORWARD, &earlier, page_rebased);
+    return span_rebase(call, REBASE_FORWARD, &earlier, page_rebased);
 }
 
 /* ---- The beginning ---- */

@@ -3,7 +3,11 @@
  * Forward, the last change of each key is its row. That needs only the newest part of the history.
  *
  * Back, the first change of each key tells whether it existed before. If so, the history is asked for that
- * version, which may be older than the history. */
+ * version, which may be older than the history.
+ *
+ * Where the changes are gone, the history may still know all deletes. A key that was not deleted existed if it was made
+ * early enough. One that was deleted needs its version, or else the version before its first delete must be of a key
+ * that was made too late. */
 #include "core/kv/rebase.h"
 
 #include "core/kv/call.h"
@@ -15,6 +19,13 @@
 /* In place of a row's mod_revision, during the work. */
 #define ROW_WANTED 0
 #define ROW_ABSENT UINT64_MAX
+/* The key may have existed. The row's `version` is a revision before which it was not deleted, or 0. */
+#define ROW_DOUBTED (UINT64_MAX - 1)
+
+static bool is_judged(const struct kv_row *row)
+{
+    return row->mod_revision == ROW_WANTED || row->mod_revision >= ROW_DOUBTED;
+}
 
 static enum kv_step rebase_end(struct kv_call *call, bool is_lost)
 {
@@ -67,15 +78,37 @@ static enum kv_step version_ask(struct kv_call *call)
 {
     struct rebase *rebase = &call->rebase;
 
-    for (; rebase->next < rebase->rows->n && rebase->next < rebase->keep; rebase->next++) {
+    for (; rebase->next < rebase->rows->n; rebase->next++) {
         const struct kv_row *row = &rebase->rows->rows[rebase->next];
-        if (row->mod_revision == ROW_WANTED) {
+        const bool is_kept = rebase->next < rebase->keep;
+        if ((row->mod_revision == ROW_WANTED && is_kept) ||
+            (row->mod_revision == ROW_DOUBTED && (is_kept || rebase->counts))) {
             return kv_submit(call,
                              replica_history_new(row->key.at, row->key.n, rebase->after + 1, 1, 1),
                              version_taken);
         }
     }
     return rebase_end(call, false);
+}
+
+static enum kv_step absence_note(struct kv_call *call)
+{
+    struct rebase *rebase = &call->rebase;
+
+    rebase->rows->rows[rebase->next].mod_revision = ROW_ABSENT;
+    absent_drop(rebase->rows);
+    return version_ask(call);
+}
+
+/* The key as it was before its first known change. */
+static enum kv_step later_taken(struct kv_call *call)
+{
+    if (call->status != 0) {
+        return history_failed(call);
+    }
+    const struct history_versions *found = &call->reply->history->versions;
+    return found->n > 0 && found->versions[0].created > call->rebase.after ? absence_note(call)
+                                                                           : rebase_end(call, true);
 }
 
 static enum kv_step version_taken(struct kv_call *call)
@@ -90,12 +123,14 @@ static enum kv_step version_taken(struct kv_call *call)
     struct kv_row *row = &rebase->rows->rows[rebase->next];
     call->oldest = found->oldest;
     if (found->n == 0 && found->oldest > 1) {
-        return rebase_end(call, true);
+        return row->mod_revision == ROW_DOUBTED && row->version != 0
+                   ? kv_submit(call,
+                               replica_history_new(row->key.at, row->key.n, row->version, 1, 1),
+                               later_taken)
+                   : rebase_end(call, true);
     }
     if (found->n == 0 || version->deleted) {
-        row->mod_revision = ROW_ABSENT;
-        absent_drop(rebase->rows);
-        return version_ask(call);
+        return absence_note(call);
     }
     const struct kv_row earlier = {.value = {version->value, version->value_len},
                                    .create_revision = version->created,
@@ -134,7 +169,7 @@ static bool key_rebase(const struct rebase *rebase, size_t n_sorted,
     }
     if (row == NULL) {
         struct kv_row added = {.key = key_of(first),
-                               .mod_revision = first->revision,
+                               .mod_revision = rebase->upto,
                                .is_gone = rebase->way == REBASE_BACK};
         if (!row_keep(rebase->arena, &added) || !kv_rows_add(rebase->arena, rows, added)) {
             return false;
@@ -151,8 +186,11 @@ static bool key_rebase(const struct rebase *rebase, size_t n_sorted,
                                        .expires_ms = last->expires_ms,
                                        .claims = last->claims});
     }
-    if (row->mod_revision != ROW_WANTED && row->mod_revision != ROW_ABSENT) {
-        row->mod_revision = first->existed ? ROW_WANTED : ROW_ABSENT;
+    if (!is_judged(row)) {
+        row->mod_revision = !first->existed       ? ROW_ABSENT
+                            : rebase->is_abridged ? ROW_DOUBTED
+                                                  : ROW_WANTED;
+        row->version = first->revision;
     }
     return true;
 }
@@ -179,9 +217,21 @@ static bool rows_rebase(const struct rebase *rebase, struct history_change *chan
     return true;
 }
 
+/* Judges the keys whose changes are all gone. They were not deleted. */
+static void unseen_judge(const struct rebase *rebase)
+{
+    for (size_t i = 0; i < rebase->rows->n; i++) {
+        struct kv_row *row = &rebase->rows->rows[i];
+        if (!is_judged(row) && row->mod_revision > rebase->after &&
+            span_contains(&rebase->span, row->key)) {
+            row->mod_revision = row->create_revision > rebase->after ? ROW_ABSENT : ROW_WANTED;
+        }
+    }
+}
+
 static enum kv_step changes_taken(struct kv_call *call);
 
-static enum kv_step changes_ask(struct kv_call *call, uint64_t after)
+static enum kv_step changes_ask(struct kv_call *call, uint64_t after, bool deletes_only)
 {
     const struct kv_span *span = &call->rebase.span;
     struct replica_operation *operation = replica_changes_new(
@@ -189,6 +239,7 @@ static enum kv_step changes_ask(struct kv_call *call, uint64_t after)
 
     if (operation != NULL) {
         operation->changes->with_erased = call->rebase.way != REBASE_FORWARD;
+        operation->changes->deletes_only = deletes_only;
     }
     return kv_submit(call, operation, changes_taken);
 }
@@ -202,11 +253,15 @@ static enum kv_step changes_taken(struct kv_call *call)
         return history_failed(call);
     }
     const struct history_changes *found = call->reply->changes;
-    call->oldest = found->oldest;
+    call->oldest = found->deletes_only ? call->oldest : found->oldest;
     if (found->upto <= found->after) {
-        return rebase_end(call, true);
+        return rebase->way == REBASE_BACK && !found->deletes_only
+                   ? changes_ask(call, found->after, true)
+                   : rebase_end(call, true);
     }
-    for (; n < found->n && found->changes[n].revision <= rebase->upto; n++) {
+    rebase->is_abridged = rebase->is_abridged || found->deletes_only;
+    for (; n < found->n && (found->deletes_only || found->changes[n].revision <= rebase->upto);
+         n++) {
         const struct history_change *change = &found->changes[n];
         if (!change->deleted && change->version == 0 && rebase->way != REBASE_BACK) {
             return rebase_end(call, true);
@@ -217,7 +272,10 @@ static enum kv_step changes_taken(struct kv_call *call)
         return kv_fail_memory(call);
     }
     if (found->upto < rebase->upto) {
-        return changes_ask(call, found->upto);
+        return changes_ask(call, found->upto, false);
+    }
+    if (rebase->is_abridged) {
+        unseen_judge(rebase);
     }
     if (rebase->way != REBASE_COUNT) {
         absent_drop(rebase->rows);
@@ -229,6 +287,7 @@ enum kv_step rebase_begin(struct kv_call *call)
 {
     const struct rebase *rebase = &call->rebase;
 
-    return rebase->after >= rebase->upto || rebase->span.empty ? rebase_end(call, false)
-                                                               : changes_ask(call, rebase->after);
+    return rebase->after >= rebase->upto || rebase->span.empty
+               ? rebase_end(call, false)
+               : changes_ask(call, rebase->after, false);
 }

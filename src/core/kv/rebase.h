@@ -26,6 +26,7 @@ struct rebase {
     struct arena *arena;  /* Of the rows */
     bool values;
     size_t keep; /* On the way back, rows beyond this number get only their keys */
+    bool counts; /* Otherwise some of those keys may not have existed */
     kv_resume *then;
 
     /* Answer */
@@ -33,7 +34,9 @@ struct rebase {
         is_lost; /* The history cannot tell; call->oldest and call->cause say why. The rows are of no use */
     int64_t grown; /* Of REBASE_COUNT: keys created, less keys deleted */
 
-    size_t next; /* For rebase.c */
+    /* For rebase.c */
+    size_t next;
+    bool is_abridged; /* Of some revisions only the deletes are known */
 };
 
 /* Works on call->rebase, whose question is filled in and whose rest is zero. */

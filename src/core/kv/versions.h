@@ -14,7 +14,9 @@ struct kv_versions {
     /* Answer. The caller frees it with history_versions_free(), however the call ends */
     struct history_versions found;
 
-    unsigned repeats; /* For versions.c */
+    /* For versions.c */
+    unsigned repeats;
+    bool was_absent;
 };
 
 /* As new as call->freshness says. Needs RIGHT_READ. Borrows `versions` as call->context. */

@@ -515,7 +515,10 @@ static void a_gap_costs_only_its_changes_and_hides_none_of_them(void **unused)
     archive_begin_again();
     assert_non_null(past.older);
     trim(2 * STORY_TIME_MS);
-    assert_null(past.older);
+    for (const struct past *era = past.older; era != NULL; era = era->older) {
+        assert_int_equal(era->archive.n_volumes, 0);
+        assert_int_equal(shelf_bytes(&era->replaced) + quiet_bytes(&era->quiet), 0);
+    }
     end();
 }
 

@@ -116,6 +116,37 @@ static void a_copy_has_what_its_source_has_while_that_gives_changes_up(void **un
     keeper_check(receiver);
 }
 
+static size_t deleted_count(struct keeper *keeper)
+{
+    struct history_changes changes = {.deletes_only = true};
+    assert_int_equal(history_changes_find(&keeper->past, &changes, UINT64_MAX), 0);
+    assert_int_equal(changes.upto, archive_begin(&source->past.archive));
+    const size_t n = changes.n;
+    history_changes_free(&changes);
+    return n;
+}
+
+static void a_copy_has_the_deletes_and_origins_from_before_its_changes(void **unused)
+{
+    const struct command_op put = {.type = COMMAND_OP_PUT, .key = "once/0", .key_len = 6};
+    struct history_query query = {
+        .key = put.key, .key_len = put.key_len, .before = UINT64_MAX, .gaps = true, .n_max = 1};
+    keeper_open(source, &story, "source", SMALL);
+    go_on(1, NULL);
+    story_tell(&story, COMMAND_WRITE, &put, 1, 1);
+    const uint64_t time_ms = story.changes[story.n_changes - 1].time_ms;
+    while (archive_begin(&source->past.archive) == 0) {
+        go_on(50, NULL);
+    }
+    receiver_join("receiver", LARGE);
+    copy_all(0);
+    assert_true(deleted_count(source) > 0);
+    assert_int_equal(deleted_count(receiver), deleted_count(source));
+    assert_int_equal(history_versions_find(&receiver->past, &query), 0);
+    assert_int_equal(query.versions.later.time_ms, time_ms);
+    history_versions_free(&query.versions);
+}
+
 static void a_copy_fills_a_gap_and_replaces_what_it_covers(void **unused)
 {
     keeper_open(source, &story, "source", LARGE);
@@ -191,6 +222,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_beginning_outlasts_any_number_of_replaced_nodes),
         TEST(a_copy_has_what_its_source_has_while_that_gives_changes_up),
+        TEST(a_copy_has_the_deletes_and_origins_from_before_its_changes),
         TEST(a_copy_fills_a_gap_and_replaces_what_it_covers),
         TEST(a_gap_of_the_source_is_admitted_by_the_receiver),
         TEST(a_receiver_with_a_lower_limit_keeps_to_it),

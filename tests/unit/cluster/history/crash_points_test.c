@@ -3,6 +3,7 @@
 #include "lib/test.h"
 
 #include "cluster/history/eras.h"
+#include "cluster/history/history.h"
 #include "cluster/history/replaced.h"
 #include "lib/faults/crash_points.h"
 #include "lib/random.h"
@@ -75,6 +76,20 @@ static int version_note(void *context, const struct archive_change *version)
     return is_right ? 0 : -1;
 }
 
+static bool has_origin(uint64_t revision)
+{
+    struct history_query query = {.key = &keys[revision], .key_len = 1, .before = revision + 1};
+    return history_origins_add(&past, &query) == 0 && query.versions.later.revision == revision;
+}
+
+static bool knows_deletes(void)
+{
+    struct history_changes changes = {.deletes_only = true};
+    return history_changes_find(&past, &changes, UINT64_MAX) == 0 &&
+           changes.upto >=
+               (promised->era_begin != 0 ? promised->era_begin : archive_begin(&past.archive));
+}
+
 static bool version_is_as_promised(uint64_t revision)
 {
     const uint64_t begin = archive_begin(&past.archive), until = neighbour(revision, 1);
@@ -87,6 +102,7 @@ static bool version_is_as_promised(uint64_t revision)
     }
     MUST((found >> revision & 1) != 0 || promised->era_begin == 0 ||
          revision <= promised->era_begin);
+    MUST((found >> revision & 1) != 0 || until != 0 || has_origin(revision));
     const bool is_quiet = keys[revision] != BUSY && until > last_old;
     MUST((found >> revision & 1) != 0 || (revision <= begin && !is_quiet));
     MUST((replaced >> revision & 1) != 0 || revision > begin || until <= begin);
@@ -97,6 +113,7 @@ static bool promises_hold(void)
 {
     MUST(present() >= promised->durable && present() == past.archive.writer.place.index);
     MUST(archive_begin(&past.archive) >= promised->begin);
+    MUST(promised->forgets || knows_deletes());
     for (uint64_t revision = 1; revision <= present(); revision++) {
         MUST(version_is_as_promised(revision));
     }

@@ -29,7 +29,7 @@ static bool key_find(void *context, const void *key, size_t key_len, struct tier
     assert_int_equal(key_len, sizeof(number));
     memcpy(&number, key, key_len);
     *ret_meta = keys[number];
-    return ret_meta->version > 0;
+    return true;
 }
 
 static void start(void)
@@ -314,6 +314,68 @@ static void damage_costs_the_rest_of_its_volume(void **state)
     assert_int_equal(versions_of(last), 1);
 }
 
+/* ---- Origins ---- */
+
+static size_t origin_add(uint64_t writes, const char *author)
+{
+    const size_t key = n_keys++;
+    char user[100];
+    random_text(key, user, sizeof(user));
+    keys[key] = settled(writes);
+    const struct archive_change version = {
+        .key = &key,
+        .key_len = sizeof(key),
+        .revision = writes,
+        .entry = {.op = {.type = COMMAND_OP_PUT, .value = "value", .value_len = 5},
+                  .author = author,
+                  .author_len = strlen(author),
+                  .signature = {.user = user, .user_len = sizeof(user)},
+                  .put = {.created = 1, .version = writes}}};
+    assert_int_equal(quiet_keep_origin(&past.origins, &version), 0);
+    return key;
+}
+
+/* Offers twice what there is room for. Returns the first key. */
+static size_t origins_flood(uint64_t writes, const char *author)
+{
+    const size_t first = n_keys;
+    past.origins.find = key_find;
+    for (size_t round = 0; round < 4; round++) {
+        for (size_t i = 0; i < 600; i++) {
+            origin_add(writes, author);
+        }
+        now_ms += 6000;
+        past.archive.writer.place.revision++;
+        assert_int_equal(quiet_sift(&past.origins, now_ms, false), 0);
+        assert_in_range(quiet_bytes(&past.origins), 0, LIMIT / 4 + LIMIT / 8);
+    }
+    return first;
+}
+
+static bool has_origin(size_t key)
+{
+    uint64_t place = UINT64_MAX;
+    size_t n = 0;
+    assert_int_equal(
+        shelf_find(past.origins.kept, &key, sizeof(key), PRESENT, &place, version_count, &n), 0);
+    return n > 0;
+}
+
+static void origins_with_a_name_come_first_and_those_of_deleted_keys_last(void **state)
+{
+    const size_t nameless = origins_flood(1, "");
+    assert_true(has_origin(nameless));
+    const size_t first = origins_flood(1, "ann");
+    assert_true(has_origin(first + 100));
+    assert_false(has_origin(nameless + 500));
+    for (size_t key = first + 1; key < n_keys; key++) {
+        keys[key] = (struct tiers_meta){0};
+    }
+    const size_t busier = origins_flood(30, "bob");
+    assert_true(has_origin(first));
+    assert_true(has_origin(busier + 700));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -331,6 +393,7 @@ int main(void)
         TEST(a_move_goes_on_after_a_start),
         TEST(a_large_shelf_takes_quieter_versions_while_it_rests),
         TEST(damage_costs_the_rest_of_its_volume),
+        TEST(origins_with_a_name_come_first_and_those_of_deleted_keys_last),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,47 @@
+/* Gives time and origin to the versions that come from the engine, which has neither: see `origins` in past.h. Runs on
+ * the history's thread. */
+#include "cluster/history/history.h"
+#include "cluster/history/past.h"
+
+static int newest_note(void *context, const struct archive_change *found)
+{
+    struct history_version *newest = context;
+    if (found->revision > newest->revision) {
+        *newest =
+            (struct history_version){.revision = found->revision, .time_ms = found->entry.time_ms};
+        history_origin_copy(&found->entry, &newest->origin);
+    }
+    return 1;
+}
+
+/* `newest` begins as zeros. */
+static int newest_find(struct past *past, const struct history_query *query, uint64_t before,
+                       struct history_version *newest)
+{
+    int error = 0;
+    for (; past != NULL; past = past->older) {
+        for (size_t i = 0; i < QUIET_SHELVES && error == 0; i++) {
+            uint64_t place = UINT64_MAX;
+            error = shelf_find(&past->origins.shelves[i], query->key, query->key_len, before,
+                               &place, newest_note, newest);
+        }
+    }
+    return error;
+}
+
+int history_origins_add(struct past *past, struct history_query *query)
+{
+    struct history_versions *found = &query->versions;
+    int error = found->n == 0 || found->may_lack_newest
+                    ? newest_find(past, query, query->before, &found->later)
+                    : 0;
+    for (size_t i = 0; i < found->n && error == 0; i++) {
+        struct history_version *version = &found->versions[i], kept = {0};
+        error = version->time_ms == 0 ? newest_find(past, query, version->revision + 1, &kept) : 0;
+        if (kept.revision == version->revision) {
+            version->time_ms = kept.time_ms;
+            version->origin = kept.origin;
+        }
+    }
+    return error;
+}

@@ -1,0 +1,297 @@
+/* Lists, rollbacks and authors of quiet keys, after a busy neighbour has pushed their changes out of the history. */
+#include "lib/expect.h"
+#include "lib/folder_copy.h"
+#include "lib/process.h"
+#include "lib/random.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NOISE_BYTES (64u << 10)
+/* Of one write. The history tells about 250 such keys apart. */
+#define LOCKS 100
+
+static const char *const flags[] = {"--history-bytes=2MiB", "--flush-interval=50ms", NULL};
+
+static struct cluster *cluster;
+
+static uint64_t post(const char *path, const char *body)
+{
+    expect(NODE(cluster, 0), "POST %s %s", 200, "", path, body);
+    return answered_number("revision");
+}
+
+static uint64_t present(void)
+{
+    return cluster_status_number(cluster, 0, "revision");
+}
+
+static void noise_write(void)
+{
+    static char value[NOISE_BYTES];
+    static uint64_t seed;
+    random_text(++seed, value, sizeof(value));
+    expect(NODE(cluster, 0, .body = value), "PUT /key/busy", 200, "");
+}
+
+static bool has_forgotten(uint64_t revision)
+{
+    expect(NODE(cluster, 0), "GET /history/busy?limit=1", 200, "");
+    return answered_number("oldest") > revision + 1;
+}
+
+/* Until no change so far is left. */
+static void push_out(void)
+{
+    const uint64_t last = present();
+    for (size_t i = 0; i < 48; i++) {
+        noise_write();
+    }
+    WAIT_UNTIL(has_forgotten(last));
+}
+
+/* Makes keys that never come again, and deletes them. Returns the revision that has them. */
+static uint64_t locks_churn(const char *prefix, size_t n)
+{
+    static uint64_t number;
+    char body[LOCKS * 160] = "";
+    for (size_t i = 0, at = 0; i < n; i++) {
+        at += (size_t)snprintf(body + at, sizeof(body) - at, "%c\"%s%016" PRIx64 "%0100d\":\"\"%s",
+                               i == 0 ? '{' : ',', prefix, random_hash(++number), 0,
+                               i + 1 == n ? "}" : "");
+    }
+    const uint64_t revision = post("/key", body);
+    expect(NODE(cluster, 0), "DELETE /key?prefix=%s", 200, "", prefix);
+    return revision;
+}
+
+static int rollback(const char *prefix, uint64_t revision)
+{
+    struct process_result result =
+        process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-e", cluster_address(cluster, 0), "rollback",
+                         "--prefix", prefix, textf("%" PRIu64, revision), NULL);
+    const int status = result.status;
+    process_result_free(&result);
+    return status;
+}
+
+static void a_prefix_is_rolled_back_after_a_busy_neighbour(void **state)
+{
+    static const char good_keys[] = "{'keys':[{'key':'web/changed','value':'good'},"
+                                    "{'key':'web/deleted','value':'good'},"
+                                    "{'key':'web/remade','value':'good'},"
+                                    "{'key':'web/same','value':'good'}]}";
+    cluster = cluster_start(1, flags);
+    const uint64_t good = post("/key", "{\"web/changed\":\"good\",\"web/deleted\":\"good\","
+                                       "\"web/remade\":\"good\",\"web/same\":\"good\"}");
+    const uint64_t locked = locks_churn("locks/", LOCKS);
+    for (size_t i = 0; i < 3; i++) {
+        locks_churn("locks/", LOCKS);
+        locks_churn("zones/", LOCKS);
+    }
+    push_out();
+    expect(
+        NODE(cluster, 0),
+        "POST /txn {'then':[{'put':'web/added','value':'bad'},{'put':'web/changed','value':'bad'},"
+        "{'delete':'web/deleted'},{'delete':'web/remade'},{'put':'web/remade','value':'bad'}]}",
+        200, "");
+    for (int round = 0; round < 2; round++) {
+        expect(NODE(cluster, 0), "GET /key?prefix=web/&revision=%" PRIu64, 200, good_keys, good);
+        expect(NODE(cluster, 0),
+               "POST /v3/kv/range "
+               "{'key':'d2ViLw==','range_end':'d2ViMA==','limit':1,'revision':%" PRIu64 "}",
+               200, "{'count':'4','more':true,'kvs':[{'value':'Z29vZA=='}]}", good);
+        if (round == 0) {
+            push_out();
+            cluster_node_kill(cluster, 0);
+            cluster_node_run(cluster, 0);
+        }
+    }
+    const uint64_t before = present();
+    expect(NODE(cluster, 0), "GET /key?prefix=locks/&revision=%" PRIu64, 410, "~'oldest':", locked);
+    assert_int_not_equal(rollback("locks/", locked), 0);
+    assert_int_equal(present(), before);
+    assert_int_equal(rollback("web/", good), 0);
+    assert_int_equal(present(), before + 1);
+    expect(NODE(cluster, 0), "GET /key?prefix=web/", 200, good_keys);
+    cluster_stop(cluster);
+}
+
+/* More keys than a page has, so that the rest is only counted. */
+static void a_count_of_the_past_has_the_keys_that_were_deleted_since(void **state)
+{
+    char body[64];
+    cluster = cluster_start(1, flags);
+    for (size_t i = 0; i < 60; i++) {
+        snprintf(body, sizeof(body), "{\"web/%02zu\":\"\"}", i);
+        post("/key", body);
+    }
+    const uint64_t revision = present();
+    push_out();
+    expect(NODE(cluster, 0), "DELETE /key?prefix=web/5", 200, "");
+    post("/key", "{\"web/new\":\"\",\"web/49\":\"changed\"}");
+    expect(NODE(cluster, 0),
+           "POST /v3/kv/range "
+           "{'key':'d2ViLw==','range_end':'d2ViMA==','count_only':true,'revision':%" PRIu64 "}",
+           200, "{'count':'60'}", revision);
+    cluster_stop(cluster);
+}
+
+static void a_version_keeps_its_origin_while_it_is_in_force_and_afterwards(void **state)
+{
+    static const char first[] = "{\"value\":\"1\",\"by\":\"ann\",\"note\":\"why\"}";
+    cluster = cluster_start(1, flags);
+    expect(NODE(cluster, 0), "PUT /key/named\ntierkv-by: ann\ntierkv-note: why\n\n1", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/nameless 1", 200, "");
+    expect(NODE(cluster, 0), "GET /history/nameless", 200, "~'time'");
+    char time[64];
+    snprintf(time, sizeof(time), "%s", answered_text("versions.0.time"));
+    push_out();
+    cluster_node_kill(cluster, 0);
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "GET /history/named", 200, textf("{'versions':[%s]}", first));
+    expect(NODE(cluster, 0), "GET /history/nameless", 200,
+           textf("{'versions':[{'time':'%s'}]}", time));
+    expect(NODE(cluster, 0), "PUT /key/named\ntierkv-by: bob\n\n2", 200, "");
+    push_out();
+    expect(NODE(cluster, 0), "GET /history/named", 200,
+           textf("{'versions':[{'by':'bob'},%s]}", first));
+    cluster_stop(cluster);
+}
+
+/* The node gets an earlier copy of its history back, which its log does not reach. */
+static void a_delete_in_a_gap_allows_no_list_and_ends_the_versions(void **state)
+{
+    char history[512], saved[520], lost[520];
+    cluster = cluster_new(1, flags);
+    cluster_node_flag(cluster, 0, "--log-retained-bytes=0");
+    cluster_node_flag(cluster, 0, "--log-cache-bytes=1MiB");
+    cluster_node_run(cluster, 0);
+    post("/key", "{\"web/stays\":\"1\"}");
+    push_out();
+    const uint64_t revision = post("/key", "{\"web/ended\":\"1\"}");
+    expect(NODE(cluster, 0), "GET /history/web/ended", 200, "");
+    snprintf(history, sizeof(history), "%s/cold/history", cluster_directory(cluster, 0));
+    snprintf(saved, sizeof(saved), "%s.saved", history);
+    snprintf(lost, sizeof(lost), "%s.lost", history);
+    cluster_node_stop(cluster, 0);
+    folder_copy(history, saved);
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "DELETE /key/web/ended", 200, "");
+    push_out();
+    push_out();
+    cluster_node_stop(cluster, 0);
+    assert_int_equal(rename(history, lost), 0);
+    assert_int_equal(rename(saved, history), 0);
+    cluster_node_run(cluster, 0);
+    cluster_wait_logged(cluster, 0, "the history has a gap", 1);
+    expect(NODE(cluster, 0), "GET /history/web/ended", 200,
+           "{'versions':[{'deleted':true},{'value':'1'}]}");
+    expect(NODE(cluster, 0), "GET /key?prefix=web/&revision=%" PRIu64, 410, "", revision - 1);
+    expect(NODE(cluster, 0), "GET /key?prefix=web/&revision=%" PRIu64, 410, "", revision);
+    cluster_stop(cluster);
+}
+
+/* ---- Beside a model ---- */
+
+enum { CALM, WILD, CHURNED, PREFIXES };
+enum { ROUNDS = 3, STEPS = 40, CALM_KEYS = 12, CALM_WRITES_MAX = 4 };
+
+static const char *const prefixes[PREFIXES] = {"calm/", "wild/", "locks/"};
+
+/* The lists that the node gave when the revision was the present one. */
+static struct moment {
+    uint64_t revision;
+    json_t *keys[PREFIXES];
+} moments[ROUNDS * STEPS];
+static size_t n_moments;
+
+static void moment_note(void)
+{
+    struct moment *moment = &moments[n_moments++];
+    for (size_t i = 0; i < PREFIXES; i++) {
+        expect(NODE(cluster, 0), "GET /key?prefix=%s", 200, "", prefixes[i]);
+        moment->keys[i] = json_incref(answered_json("keys"));
+    }
+    moment->revision = answered_number("revision");
+}
+
+/* Puts a key, deletes it, or both. */
+static void key_change(struct random *random, const char *prefix, uint64_t number)
+{
+    char delete[64], put[96];
+    const uint64_t kind = random_below(random, 4);
+    snprintf(delete, sizeof(delete), "{\"delete\":\"%s%" PRIu64 "\"}", prefix, number);
+    snprintf(put, sizeof(put), "{\"put\":\"%s%" PRIu64 "\",\"value\":\"%zu\"}", prefix, number,
+             n_moments);
+    post("/txn", kind == 0 ? textf("{\"then\":[%s,%s]}", delete, put)
+                           : textf("{\"then\":[%s]}", kind == 1 ? delete : put));
+}
+
+/* Returns how many lists were refused. */
+static size_t moment_check(const struct moment *moment)
+{
+    size_t n_refused = 0;
+    for (size_t i = 0; i < PREFIXES; i++) {
+        const long status = ask(NODE(cluster, 0), "GET /key?prefix=%s&revision=%" PRIu64,
+                                prefixes[i], moment->revision);
+        if (status == 410 && i != CALM) {
+            n_refused++;
+        } else if (status != 200 || !json_equal(answered_json("keys"), moment->keys[i])) {
+            fail_msg("%s at revision %" PRIu64 ": %s", prefixes[i], moment->revision, answer.body);
+        }
+    }
+    return n_refused;
+}
+
+static void each_list_of_the_past_is_right_or_refused(void **state)
+{
+    struct random random = random_new();
+    unsigned writes[CALM_KEYS] = {0};
+    size_t n_refused = 0;
+    cluster = cluster_start(1, flags);
+    for (size_t round = 0; round < ROUNDS; round++) {
+        const uint64_t first = present();
+        for (size_t step = 0; step < STEPS; step++) {
+            const uint64_t calm = random_below(&random, 3 * (uint64_t)CALM_KEYS);
+            if (calm < CALM_KEYS && writes[calm]++ < CALM_WRITES_MAX) {
+                key_change(&random, prefixes[CALM], calm);
+            }
+            key_change(&random, prefixes[WILD], random_below(&random, 3));
+            if (step % 4 == 0) {
+                locks_churn(prefixes[CHURNED], 12);
+            }
+            noise_write();
+            moment_note();
+            moment_check(&moments[random_below(&random, n_moments)]);
+        }
+        WAIT_UNTIL(has_forgotten(first));
+        cluster_node_kill(cluster, 0);
+        cluster_node_run(cluster, 0);
+    }
+    push_out();
+    for (size_t i = 0; i < n_moments; i++) {
+        n_refused += moment_check(&moments[i]);
+        for (size_t k = 0; k < PREFIXES; k++) {
+            json_decref(moments[i].keys[k]);
+        }
+    }
+    assert_true(n_refused > 0);
+    cluster_stop(cluster);
+}
+
+#define TEST(name) cmocka_unit_test_teardown(name, cluster_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_prefix_is_rolled_back_after_a_busy_neighbour),
+        TEST(a_count_of_the_past_has_the_keys_that_were_deleted_since),
+        TEST(a_version_keeps_its_origin_while_it_is_in_force_and_afterwards),
+        TEST(a_delete_in_a_gap_allows_no_list_and_ends_the_versions),
+        TEST(each_list_of_the_past_is_right_or_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
