@@ -162,7 +162,7 @@ static void a_version_keeps_its_origin_while_it_is_in_force_and_afterwards(void 
 }
 
 /* The node gets an earlier copy of its history back, which its log does not reach. */
-static void a_delete_in_a_gap_allows_no_list_and_ends_the_versions(void **state)
+static void a_delete_in_a_gap_is_admitted_and_allows_no_list(void **state)
 {
     char history[512], saved[520], lost[520];
     cluster = cluster_new(1, flags);
@@ -188,7 +188,11 @@ static void a_delete_in_a_gap_allows_no_list_and_ends_the_versions(void **state)
     cluster_node_run(cluster, 0);
     cluster_wait_logged(cluster, 0, "the history has a gap", 1);
     expect(NODE(cluster, 0), "GET /history/web/ended", 200,
-           "{'versions':[{'deleted':true},{'value':'1'}]}");
+           "{'versions':[{'value':'1'}],'deleted':true}");
+    struct process_result result = process_run_list(
+        WAIT_MS_MAX, TIERKV_PATH, "-e", cluster_address(cluster, 0), "history", "web/ended", NULL);
+    assert_non_null(strstr(result.errors, "the key was deleted"));
+    process_result_free(&result);
     expect(NODE(cluster, 0), "GET /key?prefix=web/&revision=%" PRIu64, 410, "", revision - 1);
     expect(NODE(cluster, 0), "GET /key?prefix=web/&revision=%" PRIu64, 410, "", revision);
     cluster_stop(cluster);
@@ -290,7 +294,7 @@ int main(void)
         TEST(a_prefix_is_rolled_back_after_a_busy_neighbour),
         TEST(a_count_of_the_past_has_the_keys_that_were_deleted_since),
         TEST(a_version_keeps_its_origin_while_it_is_in_force_and_afterwards),
-        TEST(a_delete_in_a_gap_allows_no_list_and_ends_the_versions),
+        TEST(a_delete_in_a_gap_is_admitted_and_allows_no_list),
         TEST(each_list_of_the_past_is_right_or_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -90,6 +90,9 @@ static void part_open(struct answer *answer, size_t part)
         }
     } else {
         json_array_end(head);
+        if (answer->versions.lacks_delete) {
+            json_put_bool(head, "deleted", true);
+        }
         history_text_reach(head, found->more ? found->versions[found->n - 1].revision : 0,
                            found->oldest, found->oldest_ms);
     }

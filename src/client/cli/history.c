@@ -2,6 +2,7 @@
 #include "client/cli/options.h"
 
 #include <inttypes.h>
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -61,6 +62,17 @@ static void version_print(const struct tierkv_key_version *version, struct width
     }
 }
 
+static void missed_delete_tell(const struct tierkv_versions *versions)
+{
+    json_t *root = json_loads(versions->json, JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, NULL);
+
+    if (json_is_true(json_object_get(root, "deleted"))) {
+        fputs("tierkv: the key was deleted after these versions; the history lacks that change\n",
+              stderr);
+    }
+    json_decref(root);
+}
+
 int cli_run_history(struct cli *cli, char **arguments, int n)
 {
     struct tierkv_versions *versions;
@@ -89,6 +101,7 @@ int cli_run_history(struct cli *cli, char **arguments, int n)
             version_print(&versions->versions[i], widths, columns);
         }
         code = cli_print_finish();
+        missed_delete_tell(versions);
         if (versions->next != 0) {
             fprintf(stderr, "tierkv: there are older versions: --before %" PRIu64 "\n",
                     versions->next);

@@ -36,7 +36,6 @@ static bool present_add(struct kv_versions *versions, const struct kv_row *row)
         all[i + 1] = found->versions[i];
     }
     all[0] = (struct history_version){.revision = row->mod_revision,
-                                      .deleted = row->is_gone,
                                       .created = row->create_revision,
                                       .version = row->version,
                                       .flags = row->flags,
@@ -52,15 +51,6 @@ static bool present_add(struct kv_versions *versions, const struct kv_row *row)
     found->versions = all;
     found->n++;
     return true;
-}
-
-/* Of a key that was absent before the history answered: it was deleted before the history begins, perhaps in a gap. */
-static bool lacks_delete(const struct kv_versions *versions)
-{
-    const struct history_versions *found = &versions->found;
-
-    return versions->before == 0 && found->n > 0 && !found->versions[0].deleted &&
-           found->versions[0].revision + 1 < found->oldest;
 }
 
 static enum kv_step history_ask(struct kv_call *call);
@@ -79,17 +69,12 @@ static enum kv_step present_taken(struct kv_call *call)
     const bool is_listed = call->status == 0 &&
                            row.mod_revision > (found->n > 0 ? found->versions[0].revision : 0) &&
                            (versions->before == 0 || row.mod_revision < versions->before);
-    const bool was_absent = versions->was_absent;
-    versions->was_absent = call->status != 0;
     if ((call->status != 0 || row.mod_revision >= found->oldest) &&
         versions->repeats++ < (is_listed ? REPEATS_MAX : 1)) {
         return history_ask(call);
     }
-    if (call->status != 0 && was_absent && lacks_delete(versions)) {
-        const struct kv_row gone = {
-            .value.at = "", .mod_revision = found->oldest - 1, .is_gone = true};
-        return present_add(versions, &gone) ? KV_STEP_DONE : kv_fail_memory(call);
-    }
+    versions->lacks_delete =
+        call->status != 0 && versions->before == 0 && found->n > 0 && !found->versions[0].deleted;
     return !is_listed || present_add(versions, &row) ? KV_STEP_DONE : kv_fail_memory(call);
 }
 

@@ -13,10 +13,9 @@ struct kv_versions {
 
     /* Answer. The caller frees it with history_versions_free(), however the call ends */
     struct history_versions found;
+    bool lacks_delete; /* The key is gone, although the newest version is no delete */
 
-    /* For versions.c */
-    unsigned repeats;
-    bool was_absent;
+    unsigned repeats; /* For versions.c */
 };
 
 /* As new as call->freshness says. Needs RIGHT_READ. Borrows `versions` as call->context. */
