@@ -411,6 +411,13 @@ static void on_changes(void *context, const struct tiers_record *const *records,
     feed_put(((struct node *)context)->feed, records, n, revision, formers, n_formers);
 }
 
+static void on_erased(void *context, uint64_t revision, const void *from, size_t from_len,
+                      const void *to, size_t to_len)
+{
+    const struct range_keys keys = {from, to, from_len, to_len};
+    erased_add(feed_erased(((struct node *)context)->feed), revision, &keys);
+}
+
 /* The main thread starts the node again. */
 static void state_received(void *context)
 {
@@ -473,6 +480,7 @@ static int replica_open(struct node *node)
         .state_received = state_received,
         .on_changes = on_changes,
         .on_compacted = etcd_call_compacted,
+        .on_erased = on_erased,
         .on_upgraded = on_upgraded,
         .on_failed = on_replica_failed,
         .context = node,
@@ -493,7 +501,8 @@ static int backups_open_for(struct node *node)
     const struct backups_options options = {.tiers = node->storage.tiers,
                                             .version = TIERKV_VERSION,
                                             .node = replica_name(node->replica),
-                                            .keep_ms = (uint32_t)node->config.backup_keep};
+                                            .keep_ms = (uint32_t)node->config.backup_keep,
+                                            .erased_revision = &feed_erased(node->feed)->revision};
     return backups_open(&options, &node->backups) == 0
                ? 0
                : fail_start("backups not prepared", "out of memory");
@@ -656,8 +665,8 @@ static int node_close(struct node *node, bool is_final)
     }
     checker_free(node->checker);
     http_server_free(node->http);
-    feed_free(node->feed);
     backups_close(node->backups);
+    feed_free(node->feed);
     int error = storage_close(&node->storage);
     if (error != 0) {
         result = fail_start("last flush failed", tiers_strerror(error));

@@ -186,6 +186,24 @@ int tierkv_history(struct tierkv_client *client, const void *key, size_t key_len
 /* `versions` may be NULL. */
 void tierkv_versions_free(struct tierkv_versions *versions);
 
+struct tierkv_erasure {
+    uint64_t serial;   /* The cluster counts its erasures from 1 on */
+    uint64_t revision; /* Versions that were replaced or deleted by then are erased */
+    char **
+        lagging; /* Names of the members that have not confirmed it. They erase when they catch up */
+    size_t n_lagging;
+};
+
+/* Erases the earlier versions of a key on all members, for good. The current value stays. Needs the right admin.
+ * `ret_erasure` may be NULL; else call tierkv_erasure_free() on *ret_erasure. */
+int tierkv_erase(struct tierkv_client *client, const void *key, size_t key_len,
+                 struct tierkv_erasure **ret_erasure);
+/* The same for all keys that begin with the prefix. An empty one is TIERKV_INVALID. */
+int tierkv_erase_prefix(struct tierkv_client *client, const void *prefix, size_t prefix_len,
+                        struct tierkv_erasure **ret_erasure);
+/* `erasure` may be NULL. */
+void tierkv_erasure_free(struct tierkv_erasure *erasure);
+
 /* A key with what is known of it. */
 struct tierkv_row {
     char *key; /* Followed by a NUL, as is the value */

@@ -5,6 +5,7 @@
 #include "api/consul/consul.h"
 #include "api/etcd/etcd.h"
 #include "api/etcd/rights.h"
+#include "api/native/erase.h"
 #include "api/native/history.h"
 #include "api/native/keys.h"
 #include "api/native/lease.h"
@@ -98,6 +99,8 @@ static const struct route rows[] = {
     {ROUTE_AT("/watch"),                   .methods = READS,    .rights = RIGHT_WATCH,   .handler = watch_endpoint},
     {ROUTE_AT("/history"),                 .methods = READS,    .rights = RIGHT_READ,    .handler = history_prefix_endpoint},
     {ROUTE_BELOW("/history/"),             .methods = READS,    .rights = RIGHT_READ,    .rest_handler = history_endpoint},
+    {ROUTE_AT("/history"),                 .methods = "DELETE", .rights = RIGHT_ADMIN,   .write = erase_prefix_endpoint, .parameters = &of_prefix, .headers = HEADER_ORIGIN},
+    {ROUTE_BELOW("/history/"),             .methods = "DELETE", .rights = RIGHT_ADMIN,   .write = erase_key_endpoint, .headers = HEADER_ORIGIN},
     {ROUTE_BELOW("/lock/"),                .methods = "POST",   .rights = RIGHT_LOCK,    .write = lock_endpoint},
     {ROUTE_BELOW("/lock/"),                .methods = "DELETE", .rights = RIGHT_LOCK,    .write = unlock_endpoint, .parameters = &of_unlock},
     {ROUTE_AT("/lock"),                    .methods = READS,    .rights = RIGHT_READ | RIGHT_LOCK, .handler = list_locks_endpoint},

@@ -137,6 +137,10 @@ static const char *op_tell(enum command_type type, const struct command_op *op, 
     case COMMAND_EXPIRE:
         key_tell(op, event);
         return "expire";
+    case COMMAND_ERASE:
+        return key_tell(op, event) == NULL     ? NULL
+               : op->type == COMMAND_OP_DELETE ? "erase"
+                                               : "erase_range";
     case COMMAND_NAMING:
         return name_tell(op, event);
     case COMMAND_GRANT:

@@ -134,6 +134,8 @@ static const struct rights_probe routes[] = {
     {ASK("POST", "/transfer"), .body = "{'id':'n0'}", ADMIN},
     {.path = "/backup", ADMIN},
     {ASK("POST", "/defragment"), ADMIN},
+    {ASK("DELETE", "/history/a/gone"), ADMIN},
+    {ASK("DELETE", "/history?prefix=a/gone"), ADMIN},
     {ASK("POST", "/login"), .body = "[]", .status = 400},
     {.path = "/whoami", .needs = {{.rights = RIGHT_SELF}}, .shows = "\"probe\""},
     /* It passes the gate, but has come without a password. */

@@ -58,6 +58,9 @@ static const struct write {
     {"DELETE /lease/7", 200, "revision", "POST /lease {'ttl':'1h','lease':7}"},
     {"DELETE /lease/8", 404, "no_such_lease", "POST /lease {'ttl':'1h','lease':8}"},
 
+    {"DELETE /history/gone", 200, "'erasure':1", "PUT /key/gone 1"},
+    {"DELETE /history?prefix=gone", 200, "'erasure':2", "PUT /key/gone 2"},
+
     {"PUT /roles/r {}", 200, "version", NULL},
     {"POST /roles/r/grant {'allow':['monitor']}", 200, "version", "PUT /roles/s {}"},
     {"POST /roles/r/revoke {'allow':['monitor']}", 200, "version", NULL},

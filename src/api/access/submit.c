@@ -40,18 +40,6 @@ void access_refuse(h2o_req_t *req, struct loop *loop, enum grants_refusal refusa
                   grants_refusal_text(refusal), OUTCOME_NOT_APPLIED);
 }
 
-/* NULL if there are none. */
-static json_t *names_split(const char *names)
-{
-    json_t *array = names != NULL ? json_array() : NULL;
-    while (names != NULL && *names != '\0') {
-        const size_t n = strcspn(names, ",");
-        json_array_append_new(array, json_stringn(names, n));
-        names += n + (names[n] == ',');
-    }
-    return array;
-}
-
 static void changed(struct runner *runner)
 {
     const struct submission *submission = &((struct changing *)runner)->submission;
@@ -80,22 +68,12 @@ static void changed(struct runner *runner)
     }
     const struct grants *grants = loop_grants(loop);
     const bool is_kept = (operation->marks & COMMAND_KEPT) != 0;
-    json_t *answer = json_pack("{sI sb ss* ss* so*}", "version",
-                               (json_int_t)(is_kept ? operation->present / 2 : grants->version),
-                               "enabled", is_kept ? operation->present % 2 != 0 : grants->enabled,
-                               "id", submission->secret != NULL ? id : NULL, "token",
-                               submission->secret, "lagging", names_split(operation->lagging));
-    char *text = json_dumps(answer, JSON_COMPACT);
-    json_decref(answer);
-    h2o_req_t *req = request_take(request);
-    if (text == NULL) {
-        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_UNKNOWN);
-        return;
-    }
-    const size_t n = strlen(text);
-    text[n] = '\n';
-    respond_json(req, loop, operation->lagging != NULL ? 202 : 200, text, n + 1);
-    free(text);
+    json_t *answer =
+        json_pack("{sI sb ss* ss*}", "version",
+                  (json_int_t)(is_kept ? operation->present / 2 : grants->version), "enabled",
+                  is_kept ? operation->present % 2 != 0 : grants->enabled, "id",
+                  submission->secret != NULL ? id : NULL, "token", submission->secret);
+    respond_confirmed(request_take(request), loop, answer, operation->lagging);
 }
 
 static void change_submit(struct changing *changing)

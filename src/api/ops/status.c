@@ -128,6 +128,8 @@ static json_t *status_json(struct http_server *server)
     json_object_set_new(object, "durable_index", json_integer(durable.index));
     readiness_add(object, &status);
     agreement_add(object, &status);
+    json_object_set_new(object, "erasures", json_integer(status.erasures));
+    json_object_set_new(object, "erasures_pending", json_integer(status.erasures_pending));
     json_object_set_new(object, "watchers", json_integer(atomic_load(&server->waiters)));
     json_object_set_new(object, "disks",
                         json_pack("{so* so*}", "data", disk_json(METRICS_DISK_DATA), "cold",
@@ -247,6 +249,9 @@ static void render_history(struct text *text, const struct replica_status *statu
     metrics_render_one(text, "tierkv_history_failing", "gauge",
                        "1 if the history cannot be written; the log says why",
                        status->history_failing);
+    metrics_render_one(text, "tierkv_erasures_pending", "gauge",
+                       "Erasures whose bytes may still be in this node's files",
+                       (double)status->erasures_pending);
 }
 
 static void render_identity(struct text *text, const char *member,

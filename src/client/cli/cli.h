@@ -41,7 +41,7 @@ struct cli_item {
 struct cli {
     const char *endpoints;
     uint64_t timeout_ms;
-    bool json, help, version, force, check, keys, prefix, initial, details, cluster;
+    bool json, help, version, force, check, keys, prefix, initial, details, cluster, wait;
     uint64_t before, limit, revision, after, ttl_ms, wait_ms, lease, keep;
     const char *delimiter, *exec, *node;
     const char *from_etcd, *from_consul, *only, *etcd_user, *etcd_password_file; /* Of import */
@@ -92,6 +92,7 @@ int cli_run_backup(struct cli *cli, char **arguments, int n);
 int cli_run_certificates(struct cli *cli, char **arguments, int n);
 int cli_run_defragment(struct cli *cli, char **arguments, int n);
 int cli_run_delete(struct cli *cli, char **arguments, int n);
+int cli_run_erase(struct cli *cli, char **arguments, int n);
 int cli_run_diff(struct cli *cli, char **arguments, int n);
 int cli_run_edit(struct cli *cli, char **arguments, int n);
 int cli_run_exec(struct cli *cli, char **arguments, int n);

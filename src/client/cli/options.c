@@ -88,7 +88,7 @@ static const struct cli_option options[] = {
      "Name keys that have TEXT behind the prefix only once, up to it: with / as folders."},
     {"revision", 0, "REVISION", KIND_NUMBER, AT(revision), "list export diff backup",
      "The keys as they were at that revision, if the history still has them."},
-    {"prefix", 0, NULL, KIND_FLAG, AT(prefix), "watch rollback del",
+    {"prefix", 0, NULL, KIND_FLAG, AT(prefix), "watch rollback del erase",
      "All keys that begin with KEY."},
     {"from-etcd", 0, "URL", KIND_TEXT, AT(from_etcd), "import",
      "Copy the keys of a running etcd: http://HOST:PORT, or several with commas between them."},
@@ -117,6 +117,8 @@ static const struct cli_option options[] = {
      "How long the lock outlives a command that has lost its node (15s)."},
     {"wait", 0, "TIME", KIND_WAIT, AT(wait_ms), "lock",
      "Give up if the lock is not free by then; 0: at once. Default: wait for ever."},
+    {"wait", 0, NULL, KIND_FLAG, AT(wait), "erase",
+     "Wait until the bytes have left the files of all members."},
     {"lease", 0, "ID", KIND_NUMBER, AT(lease), "put", "The key ends with this lease."},
     {"check", 0, NULL, KIND_FLAG, AT(check), "backup",
      "Read FILE and verify each part of it, without a server."},
@@ -377,7 +379,7 @@ bool cli_options_hold(const struct cli *cli, const struct cli_verb *verb)
         return true;
     }
     /* Release 0.1 had none of these, and nothing limits the keys that they change. */
-    const bool changes_many = cli->prefix || has_word("rollback import", verb->name);
+    const bool changes_many = cli->prefix || has_word("rollback import erase", verb->name);
     for (size_t i = 0; i < OPTIONS_N; i++) {
         if (givens[i] == GIVEN_BEFORE_VERB && !early_check(&options[i], verb)) {
             return false;

@@ -82,6 +82,13 @@ static const char del_details[] =
     "see a part of the keys for a while, and keys that they write meanwhile may stay. If the\n"
     "command fails, repeat it. With -o json the output has \"deleted\" and \"atomic\".\n";
 
+static const char erase_details[] =
+    "Erases all versions that were replaced or deleted, on all members and for good. The current\n"
+    "value stays: to remove a leaked secret, first delete or overwrite the key. No API returns "
+    "the\n"
+    "versions afterwards, and their bytes leave the files in the background. Earlier backups keep\n"
+    "them. Needs the right admin, and for --wait also monitor.\n";
+
 static const char list_details[] =
     "PREFIX is the beginning of the keys; without it all are listed. With -o json the output is\n"
     "that of export.\n";
@@ -312,6 +319,8 @@ const struct cli_verb cli_verbs[] = {
     VERB("history", "KEY", 1, 1, cli_run_history, "Print the versions of a key, the newest first."),
     VERB("rollback", "KEY REVISION", 2, 2, cli_run_rollback, "Set a key to the value that it had.",
          .details = rollback_details),
+    VERB("erase", "KEY", 1, 1, cli_run_erase, "Erase the earlier versions of a key for good.",
+         .details = erase_details),
     VERB("export", "[PREFIX]", 0, 1, cli_run_export,
          "Print keys or write them to files, for import and diff."),
     VERB("import", "[FILE|DIR]", 0, 1, cli_run_import, "Copy keys from files, etcd or Consul.",

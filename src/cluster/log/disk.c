@@ -13,7 +13,9 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <linux/magic.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +26,7 @@
 
 #define NAME_BYTES      24 /* 16 digits and the suffix */
 #define RECORD_NAME     "vote"
+#define PURGED_NAME     "purged" /* Has the serial of the last purge as a line of text */
 #define ZEROS_BYTES     (1u << 20)
 #define XFS_SUPER_MAGIC 0x58465342
 /* Segments that were given up, and wait to be used again. */
@@ -37,6 +40,7 @@
 
 struct log_disk {
     int folder;
+    const char *directory;
     struct worker *worker;
     struct log_writer *writer;
     bool overwrites; /* The file system writes a block again in its place */
@@ -51,6 +55,10 @@ struct log_disk {
     uint64_t bytes;
     bool preparing;
     bool has_removed; /* Since the last log_disk_rest */
+
+    struct worker_job purge;
+    uint64_t purge_serial;
+    _Atomic uint64_t reuse_from;
 
     /* Only for the worker */
     uint64_t given_up[GIVEN_UP_MAX + 1];
@@ -120,8 +128,10 @@ static bool segment_reuse(struct log_disk *disk, const char *name, uint64_t byte
     while (disk->n_given_up > 0) {
         char old[NAME_BYTES];
         struct stat status;
-        segment_name(disk->given_up[--disk->n_given_up], old);
-        if (fstatat(disk->folder, old, &status, 0) == 0 && (uint64_t)status.st_size >= bytes &&
+        const uint64_t segment = disk->given_up[--disk->n_given_up];
+        segment_name(segment, old);
+        if (segment >= atomic_load(&disk->reuse_from) &&
+            fstatat(disk->folder, old, &status, 0) == 0 && (uint64_t)status.st_size >= bytes &&
             file_rename(disk->folder, old, name) == 0) {
             if (file_sync(disk->folder) == 0) {
                 return true;
@@ -177,6 +187,33 @@ static int remove_surplus(struct worker_job *job)
     return 0;
 }
 
+/* Goes by the folder, since an earlier removal may have failed. */
+static int purge(struct worker_job *job)
+{
+    struct log_disk *disk = (struct log_disk *)((char *)job - offsetof(struct log_disk, purge));
+    uint64_t *numbers = NULL;
+    size_t n = 0;
+    char *path = NULL, text[24];
+    given_up_limit(disk, 0);
+    int error = log_disk_list(disk, &numbers, &n);
+    for (size_t i = 0; error == 0 && i < n && numbers[i] < atomic_load(&disk->reuse_from); i++) {
+        char name[NAME_BYTES];
+        segment_name(numbers[i], name);
+        error = file_unlink(disk->folder, name) == 0 ? 0 : -errno;
+    }
+    free(numbers);
+    if (error != 0 || file_sync(disk->folder) != 0) {
+        return error != 0 ? error : -errno;
+    }
+    if (asprintf(&path, "%s/" PURGED_NAME, disk->directory) < 0) {
+        return -ENOMEM;
+    }
+    const int bytes = snprintf(text, sizeof(text), "%" PRIu64 "\n", disk->purge_serial);
+    error = file_replace(path, text, (size_t)bytes) == 0 ? 0 : -errno;
+    free(path);
+    return error;
+}
+
 /* ---- Open and close ---- */
 
 int log_disk_open(const char *directory, int event_fd, struct log_disk **ret_disk)
@@ -187,6 +224,8 @@ int log_disk_open(const char *directory, int event_fd, struct log_disk **ret_dis
     }
     disk->read_fd = disk->write_fd = -1;
     disk->prepare.run = prepare;
+    disk->purge.run = purge;
+    disk->directory = directory;
     disk->folder = file_folder_open(directory);
     if (disk->folder < 0) {
         int error = -errno;
@@ -356,6 +395,31 @@ void log_disk_rest(struct log_disk *disk)
         disk->has_removed = false;
         removal_begin(disk, remove_surplus, 0);
     }
+}
+
+/* ---- Purges ---- */
+
+void log_disk_reuse_from(struct log_disk *disk, uint64_t segment)
+{
+    atomic_store(&disk->reuse_from, segment);
+}
+
+void log_disk_purge(struct log_disk *disk, uint64_t serial)
+{
+    disk->purge_serial = serial;
+    worker_begin(disk->worker, &disk->purge);
+}
+
+int log_disk_purge_result(struct log_disk *disk)
+{
+    return worker_result(disk->worker, &disk->purge, false);
+}
+
+uint64_t log_disk_purged(struct log_disk *disk)
+{
+    char text[24];
+    return file_load(disk->folder, PURGED_NAME, text, sizeof(text)) > 0 ? strtoull(text, NULL, 10)
+                                                                        : 0;
 }
 
 /* ---- Term and vote ---- */

@@ -61,6 +61,15 @@ void log_disk_remove(struct log_disk *disk, uint64_t segment);
 /* No writes come: few of those segments are worth their space. */
 void log_disk_rest(struct log_disk *disk);
 
+/* From the next preparation on, no segment with a lower number is used again. */
+void log_disk_reuse_from(struct log_disk *disk, uint64_t segment);
+/* Begins to remove those segments durably, which all were given up, and then to store the serial. */
+void log_disk_purge(struct log_disk *disk, uint64_t serial);
+/* Its result. -EINPROGRESS: it is not done. */
+int log_disk_purge_result(struct log_disk *disk);
+/* Reads the stored serial. 0: there is none, or it cannot be read. */
+uint64_t log_disk_purged(struct log_disk *disk);
+
 /* Reads and writes one copy of the record of term and vote. The write is durable on return. */
 int log_disk_record_read(struct log_disk *disk, unsigned copy, void *ret_block);
 int log_disk_record_write(struct log_disk *disk, unsigned copy, const void *block);

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 /* For base/named_files.h: the files of a log, and those of release 0.1, which libraft's backend has written. */
-#define LOG_FILE_NAMES "[0-9]{16}\\.log|vote"
+#define LOG_FILE_NAMES "[0-9]{16}\\.log|vote|purged(\\.new)?"
 #define LOG_FORMER_FILE_NAMES                                                                      \
     "(tmp-|corrupt-[0-9]+-)?(metadata[12]|open-[0-9]+|[0-9]{16}-[0-9]{16}|snapshot(-[0-9]+){3}("   \
     "\\.meta)?)|truncation|\\.probe"

@@ -186,6 +186,7 @@ static int origin_add(struct log *log, struct log_write *write, const struct log
     }
     log_origin_encode(log->next, origin, write->buffer);
     write->begins = true;
+    log->rolls = false;
     write->segment = log->next;
     write->used = write->groups = log_origin_bytes(origin->bytes);
     return 0;
@@ -196,7 +197,7 @@ static int write_begin(struct log *log, struct log_write *write, uint64_t index,
     write->first = index;
     write->begins = false;
     write->groups = 0;
-    if (index == log->encoded + 1 && log->position + bytes <= log->room) {
+    if (index == log->encoded + 1 && log->position + bytes <= log->room && !log->rolls) {
         write->segment = log->segment;
         return 0;
     }
@@ -423,6 +424,21 @@ void log_append(struct log *log, struct log_append *append)
     }
 }
 
+void log_roll(struct log *log)
+{
+    struct log_write *write = &log->writes[log->filling];
+    if (log->next_state != LOG_NEXT_READY || (write->used > 0 && write->begins) ||
+        (log->writing && log->writes[1 - log->filling].begins)) {
+        return;
+    }
+    log->rolls = true;
+    if (log->first == NULL && !log->writing && write->used == 0) {
+        write->last = log->encoded;
+        log->error = write_begin(log, write, log->encoded + 1, 0);
+        log->error = log->error == 0 ? submit(log) : log->error;
+    }
+}
+
 /* ---- Open, begin anew, close ---- */
 
 int log_restart(struct log *log, const struct log_origin *origin)
@@ -482,6 +498,7 @@ int log_open(const struct log_options *options, struct log **ret_log, char *erro
         return error;
     }
     log->encoded = log->last;
+    log->purge.done = log_disk_purged(log->disk);
     (void)next_ready(log, options->segment_bytes);
     *ret_log = log;
     return 0;

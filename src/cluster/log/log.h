@@ -95,6 +95,13 @@ int log_restart(struct log *log, const struct log_origin *origin);
  * not read them. Gives up segments that have no entry from `first` on. */
 void log_trim(struct log *log, uint64_t settled, uint64_t first);
 
+/* Removes from the files every byte that was written before the first call with a new serial. Call it again and
+ * again, until log_purged has reached the serial; a higher one waits for that. It returns the last entry that the owner
+ * has to settle and give up for it, by log_trim; 0: none now. After a failure of the disk it tries again. */
+uint64_t log_purge(struct log *log, uint64_t serial);
+/* The serial of the last purge that is done, also before a restart; 0: none. */
+uint64_t log_purged(const struct log *log);
+
 /* The first entry on disk, and the last durable one. last = first - 1: there are none. */
 uint64_t log_first(const struct log *log);
 uint64_t log_last(const struct log *log);

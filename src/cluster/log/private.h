@@ -2,6 +2,7 @@
  *
  *   log.c        appending, completion, giving segments up
  *   recover.c    the start
+ *   purge.c      removing all that was written up to some moment
  *   read.c       reading by index
  *   reader.c     the same on another thread
  *   vote.c       term and vote */
@@ -44,6 +45,13 @@ struct log_write {
 
 enum log_next { LOG_NEXT_NONE, LOG_NEXT_PREPARING, LOG_NEXT_READY };
 
+struct log_purge {
+    uint64_t done, serial; /* A purge is under way while `serial` is higher */
+    uint64_t
+        new_from;     /* Segments from this number on lie in files that were made after its begin */
+    bool is_removing; /* See log_disk_purge */
+};
+
 struct log {
     struct log_options options;
     struct log_disk *disk;
@@ -69,6 +77,8 @@ struct log {
     uint64_t next_bytes;
     enum log_next next_state;
     int trouble;
+    bool rolls; /* The next write begins it */
+    struct log_purge purge;
 
     struct log_append *first, **end; /* Requests that are not done */
     struct log_append *encoding;     /* The first with entries that are in no write yet; or NULL */
@@ -85,6 +95,10 @@ struct log_segment *log_segment_add(struct log *log, uint64_t number, uint64_t f
 void log_segments_remove(struct log *log, size_t from, size_t to);
 /* Notes where a group lies, if it is far enough from the last one noted. */
 int log_mark(struct log_segment *segment, uint64_t index, uint64_t offset);
+
+/* Begins a new segment with the next write, or at once if the log is idle. Does nothing while one is being
+ * begun, or none is ready: a full disk must not hold up writes that fit into the present one. */
+void log_roll(struct log *log);
 
 /* read.c */
 /* Reads what a segment has there, as log_disk_read does. *ret_bytes is valid until the next call. */

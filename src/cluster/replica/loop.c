@@ -138,6 +138,7 @@ void replica_loop_hooks_set(struct replica *replica)
         .formers = loop->observed && replica->history_feed.history != NULL,
         .lease = lease_changed,
         .compacted = compacted,
+        .erased = eraser_add,
         .carried_out = replica->options.audit != NULL ? carried_out : NULL,
         .key_changed = loop->trace != NULL ? key_changed : NULL,
         .context = replica};
@@ -608,6 +609,7 @@ static void on_housekeeping(uv_timer_t *timer)
     transfer_serve_poll(replica);
     transfer_fetch_poll(replica);
     truncate_log_if_long(replica);
+    eraser_turn(replica);
     status_publish(replica);
 }
 

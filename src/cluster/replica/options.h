@@ -104,6 +104,10 @@ struct replica_options {
     /* Clients' reads of what was before this revision are to be refused: see replica_compact_new. Called
      * at the start, then by the Raft loop. May be NULL. */
     void (*on_compacted)(void *context, uint64_t revision);
+    /* No client may get the versions of these keys any more that were replaced or deleted by that revision. to_len 0:
+     * there is no end. Called at the start for the last erasures, then by the Raft loop. May be NULL. */
+    void (*on_erased)(void *context, uint64_t revision, const void *from, size_t from_len,
+                      const void *to, size_t to_len);
     /* The Raft loop calls this once for each cluster version that it finds. Earlier releases can no longer use the data. Never during or
      * after state_commit. May be NULL. */
     void (*on_upgraded)(void *context, unsigned cluster_version);

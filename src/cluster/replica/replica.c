@@ -267,6 +267,12 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
         snprintf(error_text, error_text_size, "the history's thread cannot be started");
         return -1;
     }
+    const int error = eraser_open(replica);
+    if (error != 0) {
+        snprintf(error_text, error_text_size, "the state cannot be read: %s",
+                 tiers_strerror(error));
+        return -1;
+    }
     replica_loop_hooks_set(replica);
     uv_update_time(&replica->loop.uv);
     char reason[400];

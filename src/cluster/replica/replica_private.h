@@ -9,6 +9,7 @@
 #include "cluster/raft/backend.h"
 #include "cluster/raft/driver/driver.h"
 #include "cluster/raft/driver/leader_lease.h"
+#include "cluster/replica/eraser.h"
 #include "cluster/replica/forward/client.h"
 #include "cluster/replica/forward/confirm.h"
 #include "cluster/replica/forward/mail.h"
@@ -81,6 +82,7 @@ struct replica {
     struct truncation truncation;     /* Keeps the log short */
     struct history_feed history_feed; /* Feeds the history */
     struct history_sharing sharing;   /* The histories of the other members */
+    struct eraser eraser;             /* Removes erased versions from the files */
     struct propose propose;           /* Writes into log entries, and results back */
     struct throttle throttle;         /* Slows writes down when flushes fall behind */
     struct forward_client client;     /* Operations passed on to the leader */

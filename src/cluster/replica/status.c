@@ -185,6 +185,7 @@ static void status_fill(const struct replica *replica, struct replica_status *st
         (replica->wire != NULL && !driver->closing ? wire_damaged(replica->wire) : 0);
     status->cluster_version = state_cluster_version(replica->state);
     history_feed_status(replica, status);
+    eraser_status(replica, status);
     for (unsigned i = 0; i < configuration->n && status->n_members < REPLICA_MEMBERS_MAX; i++) {
         struct replica_member *member = &status->members[status->n_members++];
         fill_member(replica, &configuration->servers[i], member);

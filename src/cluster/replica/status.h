@@ -107,6 +107,8 @@ struct replica_status {
     bool history_copying; /* It has yet to get older changes from the other members */
     bool history_failing; /* It cannot be read and written; the log says why */
     size_t n_voters, n_voters_answering; /* Only the leader knows who answers */
+    uint64_t erasures;                   /* The serial of the last one that is applied */
+    uint64_t erasures_pending;           /* So many of the last ones have yet to leave the files */
     size_t n_members;
     struct replica_member members[REPLICA_MEMBERS_MAX];
 };

@@ -143,6 +143,14 @@ static raft_index wanted_by_members(const struct replica *replica)
     return least;
 }
 
+raft_index truncate_wanted_by_members(const struct replica *replica)
+{
+    return driver_is_leader(&replica->driver) &&
+                   log_bytes(replica->backend.log) < replica->options.log_retained_bytes
+               ? wanted_by_members(replica)
+               : UINT64_MAX;
+}
+
 /* Whether the disk has room for entries that only other nodes need. */
 static bool disk_has_room(const struct replica *replica)
 {
@@ -158,11 +166,7 @@ static bool disk_has_room(const struct replica *replica)
 static raft_index wanted_by_others(struct replica *replica)
 {
     raft_index transfers = transfer_serve_hold(replica);
-    raft_index members = UINT64_MAX;
-    if (driver_is_leader(&replica->driver) &&
-        log_bytes(replica->backend.log) < replica->options.log_retained_bytes) {
-        members = wanted_by_members(replica);
-    }
+    raft_index members = truncate_wanted_by_members(replica);
     return members < transfers ? members : transfers;
 }
 
@@ -200,10 +204,29 @@ void truncate_applied(struct replica *replica, size_t bytes)
     truncation->applied_bytes += bytes;
 }
 
+/* The last entry that a snapshot can have; 0: none. When a received state is complete, it may be older than the durable
+ * state here. It then needs the log from its own index on. */
+static raft_index index_settled(const struct replica *replica)
+{
+    const struct driver *driver = &replica->driver;
+    raft_index index = atomic_load(&replica->truncation.durable_index);
+    index = index < driver->committed_seen ? index : driver->committed_seen;
+    index = index < driver->raft.last_stored ? index : driver->raft.last_stored;
+    return replica->fetching.fetch != NULL || replica->fetching.done ? 0 : index;
+}
+
+static void snapshot_take(struct replica *replica, raft_index index, unsigned trailing,
+                          raft_index wanted)
+{
+    unsigned char contents[BACKEND_SNAPSHOT_BYTES];
+    backend_snapshot_contents(state_cluster_id(replica->state), index, contents);
+    driver_snapshot(&replica->driver, index, trailing, wanted, contents, sizeof(contents));
+}
+
 static void log_shorten(struct replica *replica)
 {
     struct driver *driver = &replica->driver;
-    raft_index index = atomic_load(&replica->truncation.durable_index);
+    const raft_index index = index_settled(replica);
     raft_index wanted = wanted_by_others(replica);
     /* What a transfer needed goes once it has ended, even if no write follows. */
     if (wanted == UINT64_MAX &&
@@ -217,17 +240,6 @@ static void log_shorten(struct replica *replica)
     if ((is_small && first == 0) || driver->failed || driver->closing) {
         return;
     }
-    /* When the received state is complete, it may be older than the durable state here. It then
-     * needs the log from its own index on. */
-    if (replica->fetching.fetch != NULL || replica->fetching.done) {
-        return;
-    }
-    if (index > driver->committed_seen) {
-        index = driver->committed_seen;
-    }
-    if (index > driver->raft.last_stored) {
-        index = driver->raft.last_stored;
-    }
     if (!log_cache_has(&driver->log, index) ||
         index < (is_small ? first : index_worth_it(replica))) {
         return;
@@ -239,10 +251,24 @@ static void log_shorten(struct replica *replica)
     }
     wanted = disk_has_room(replica) ? wanted : UINT64_MAX;
     raft_index history = history_feed_wants(replica, true);
-    unsigned char contents[BACKEND_SNAPSHOT_BYTES];
-    backend_snapshot_contents(state_cluster_id(replica->state), index, contents);
-    driver_snapshot(driver, index, trailing, history < wanted ? history : wanted, contents,
-                    sizeof(contents));
+    snapshot_take(replica, index, trailing, history < wanted ? history : wanted);
+}
+
+void truncate_up_to(struct replica *replica, raft_index index)
+{
+    const struct driver *driver = &replica->driver;
+    const raft_index settled = index_settled(replica);
+    if (transfer_serve_hold(replica) <= index || history_feed_wants(replica, true) <= index) {
+        return;
+    }
+    if (settled >= index && driver->snapshot_index < index) {
+        snapshot_take(replica, settled, (unsigned)(settled - index + 1), index);
+    }
+    if (settled != 0 && driver->snapshot_index >= index) {
+        log_trim(replica->backend.log, driver->snapshot_index, index + 1);
+    } else if (driver->applied >= index && settled < driver->applied) {
+        confirm_flush_want(replica, driver->applied);
+    }
 }
 
 void truncate_log_if_long(struct replica *replica)

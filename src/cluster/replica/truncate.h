@@ -30,6 +30,11 @@ void truncate_turn(struct replica *replica);
 void truncate_applied(struct replica *replica, size_t bytes);
 /* A node leaves that has the log up to `index`. It may only restart, so it counts as a member for a while. */
 void truncate_keep_for_absent(struct replica *replica, raft_index index);
+/* The last entry of the member that is furthest behind, if the log is kept for it. UINT64_MAX: for none. */
+raft_index truncate_wanted_by_members(const struct replica *replica);
+/* Works towards a log that begins after that entry, however short it is, and whichever members lack the entry. Call it
+ * again until then: it waits for the engine, the history and state transfers. */
+void truncate_up_to(struct replica *replica, raft_index index);
 /* Bytes of the log in memory that a flush and a truncation can free, and a leader's limit for them. The
  * log then takes twice log_cache_bytes. */
 size_t truncate_unflushed_bytes(const struct replica *replica);

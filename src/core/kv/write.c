@@ -124,3 +124,18 @@ struct replica_operation *kv_catalog_operation(const struct kv_change *steps, si
 {
     return operation_new(&(struct kv_write){0}, steps, n, true);
 }
+
+struct replica_operation *kv_erase_operation(const struct kv_origin *origin,
+                                             const struct kv_change *keys)
+{
+    struct command_op ops[3];
+    const size_t first = kv_write_first(origin);
+
+    write_origin(origin, ops);
+    ops[first] = write_change(keys);
+    struct replica_operation *operation = replica_command_new(COMMAND_ERASE, ops, first + 1);
+    if (operation != NULL) {
+        operation->forward = operation->everywhere = true;
+    }
+    return operation;
+}

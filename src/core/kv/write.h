@@ -58,6 +58,11 @@ size_t kv_write_first(const struct kv_origin *origin);
 /* The steps of a change of the catalog: see COMMAND_NAMING. */
 struct replica_operation *kv_catalog_operation(const struct kv_change *steps, size_t n);
 
+/* Erases the earlier versions of the keys that a KV_CHANGE_DELETE or KV_CHANGE_DELETE_RANGE names. Sets `forward` and
+ * `everywhere`. The result's `present` is the erasure's serial. */
+struct replica_operation *kv_erase_operation(const struct kv_origin *origin,
+                                             const struct kv_change *keys);
+
 /* ---- For src/core/kv ---- */
 
 /* Writes kv_write_first() operations. */

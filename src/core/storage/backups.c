@@ -182,6 +182,13 @@ static int snapshot_take(struct snapshot *snapshot)
     return 0;
 }
 
+/* Whether the snapshot, which was taken, may have versions that are erased. */
+static bool is_outdated(const struct snapshot *snapshot)
+{
+    const _Atomic uint64_t *erased_revision = snapshot->backups->options.erased_revision;
+    return erased_revision != NULL && snapshot->head.revision < atomic_load(erased_revision);
+}
+
 /* The mutex is held. Waits for a stream. False: the snapshot ends. */
 static bool stream_wait(struct snapshot *snapshot)
 {
@@ -191,7 +198,8 @@ static bool stream_wait(struct snapshot *snapshot)
         uint64_t keep = snapshot->complete ? COMPLETE_KEEP_MS : backups->options.keep_ms;
         if (snapshot->closing || now - snapshot->began_ms >= BACKUPS_MS_MAX ||
             (snapshot->stream == NULL &&
-             (now - snapshot->left_ms >= keep || tiers_room_is_short(backups->options.tiers)))) {
+             (now - snapshot->left_ms >= keep || is_outdated(snapshot) ||
+              tiers_room_is_short(backups->options.tiers)))) {
             return false;
         }
         if (snapshot->stream != NULL && snapshot->stream->phase == STREAM_NEW) {
@@ -377,7 +385,8 @@ void backups_close(struct backups *backups)
 static struct snapshot *snapshot_find(const struct backups *backups, uint64_t id)
 {
     struct snapshot *snapshot = backups->snapshots;
-    while (snapshot != NULL && (snapshot->head.id != id || snapshot->closing)) {
+    while (snapshot != NULL &&
+           (snapshot->head.id != id || snapshot->closing || is_outdated(snapshot))) {
         snapshot = snapshot->next;
     }
     return snapshot;

@@ -9,6 +9,7 @@
 #ifndef TIERKV_CORE_STORAGE_BACKUPS_H
 #define TIERKV_CORE_STORAGE_BACKUPS_H
 
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -24,6 +25,9 @@ struct backups_options {
     struct tiers *tiers;
     const char *version, *node; /* For the head of each backup; borrowed */
     uint32_t keep_ms;           /* How long the snapshot of an interrupted backup stays */
+    /* The revision of the last erasure. An older snapshot stays only for the client that is fetching it. Borrowed; may
+     * be NULL */
+    const _Atomic uint64_t *erased_revision;
 };
 
 /* 0, or -1: out of memory. */

@@ -36,6 +36,7 @@ struct feed {
     atomic_uint begun; /* How often feed_begin() was called */
     unsigned run;      /* What it was at the last entry. Only the Raft loop uses it */
     uint64_t last;     /* The revision of that entry */
+    struct erased erased;
     size_t n_ports;
     struct port ports[];
 };
@@ -218,6 +219,7 @@ struct feed *feed_new(size_t n_ports)
     if (feed == NULL) {
         return NULL;
     }
+    erased_open(&feed->erased);
     for (; feed->n_ports < n_ports; feed->n_ports++) {
         feed->ports[feed->n_ports].inbox = inbox_new();
         if (feed->ports[feed->n_ports].inbox == NULL) {
@@ -230,7 +232,10 @@ struct feed *feed_new(size_t n_ports)
 
 void feed_free(struct feed *feed)
 {
-    for (size_t i = 0; feed != NULL && i < feed->n_ports; i++) {
+    if (feed == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < feed->n_ports; i++) {
         struct changes *changes;
         uint64_t lost;
         while ((changes = feed_take(feed, i, &lost)) != NULL) {
@@ -238,7 +243,13 @@ void feed_free(struct feed *feed)
         }
         inbox_free(feed->ports[i].inbox);
     }
+    erased_close(&feed->erased);
     free(feed);
+}
+
+struct erased *feed_erased(struct feed *feed)
+{
+    return &feed->erased;
 }
 
 static void port_lose(struct port *port, uint64_t revision)

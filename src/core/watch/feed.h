@@ -6,6 +6,7 @@
 #ifndef TIERKV_CORE_WATCH_FEED_H
 #define TIERKV_CORE_WATCH_FEED_H
 
+#include "core/watch/erased.h"
 #include "core/watch/interest.h"
 #include "tiers/tiers.h"
 
@@ -38,6 +39,9 @@ void feed_put(struct feed *feed, const struct tiers_record *const *records, size
               uint64_t revision, const struct tiers_record *const *formers, size_t n_formers);
 /* Any thread, before the Raft loop is told to call feed_put() again. */
 void feed_begin(struct feed *feed);
+
+/* The erasures that may concern its entries. Valid as long as the feed. */
+struct erased *feed_erased(struct feed *feed);
 
 /* Any thread: the memory of the entries that the slowest loop has yet to take. */
 size_t feed_backlog_bytes(const struct feed *feed);

@@ -337,12 +337,19 @@ static void watcher_read(struct hub *hub, struct watcher *watcher)
     hub->options.read(hub->options.context, reading);
 }
 
+static bool needs_history(const struct hub *hub, const struct watcher *watcher)
+{
+    return watcher->position < hub->recent.begin ||
+           (hub->options.erased != NULL &&
+            erased_touches(hub->options.erased, watcher_keys(watcher), watcher->position));
+}
+
 /* Gives a watcher that is ready and behind its next page, from wherever it can come. */
 static void watcher_advance(struct hub *hub, struct watcher *watcher)
 {
     if (hub->begun && watcher->position >= hub->position) {
         watcher->behind = false;
-    } else if (hub->begun && watcher->position < hub->recent.begin) {
+    } else if (hub->begun && needs_history(hub, watcher)) {
         watcher_read(hub, watcher);
     } else if (!hub->begun || !page_make(hub, watcher->subject, watcher->position)) {
         ring_add(&hub->delayed, &watcher->queue);

@@ -101,6 +101,7 @@ struct hub_options {
      * always may. */
     bool (*admit)(void *context, size_t bytes);
     struct interest *interest; /* Gets the ranges that are watched. May be NULL */
+    struct erased *erased;     /* Changes that it touches come from the history. May be NULL */
 };
 
 struct hub *hub_new(const struct hub_options *options); /* NULL: out of memory */

@@ -454,3 +454,30 @@ void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool w
         respond_unavailable(req, loop, "unavailable", replica_strerror(error), not_applied);
     }
 }
+
+static json_t *names_split(const char *names)
+{
+    json_t *array = json_array();
+    while (*names != '\0') {
+        const size_t n = strcspn(names, ",");
+        json_array_append_new(array, json_stringn(names, n));
+        names += n + (names[n] == ',');
+    }
+    return array;
+}
+
+void respond_confirmed(h2o_req_t *req, struct loop *loop, json_t *object, const char *lagging)
+{
+    const bool is_whole =
+        lagging == NULL || json_object_set_new(object, "lagging", names_split(lagging)) == 0;
+    char *text = is_whole ? json_dumps(object, JSON_COMPACT) : NULL;
+    json_decref(object);
+    if (text == NULL) {
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_UNKNOWN);
+        return;
+    }
+    const size_t n = strlen(text);
+    text[n] = '\n';
+    respond_json(req, loop, lagging != NULL ? 202 : 200, text, n + 1);
+    free(text);
+}

@@ -33,6 +33,9 @@ void respond_json(h2o_req_t *req, struct loop *loop, int status, const char *tex
 /* Sends 200 with the object, written with these flags of json_dumps, and releases it. NULL stands
  * for a lack of memory. */
 void respond_object(h2o_req_t *req, struct loop *loop, json_t *object, size_t flags);
+/* The same for a write that waits for all members. Unless `lagging` is NULL, the status is 202, and the object gets
+ * these names, which have commas between them. */
+void respond_confirmed(h2o_req_t *req, struct loop *loop, json_t *object, const char *lagging);
 void respond_error(h2o_req_t *req, struct loop *loop, int status, const char *code,
                    const char *message, enum outcome outcome);
 void respond_unavailable(h2o_req_t *req, struct loop *loop, const char *code, const char *message,

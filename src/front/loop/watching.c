@@ -219,6 +219,7 @@ int watching_open(struct loop *loop)
                                         .read = hub_reads,
                                         .context = watching,
                                         .admit = hub_admits,
+                                        .erased = feed_erased(loop->server->options.feed),
                                         .interest =
                                             feed_interest(loop->server->options.feed, port)};
 

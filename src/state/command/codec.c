@@ -144,6 +144,7 @@ static bool op_valid(enum command_type type, const struct command_op *op)
     case COMMAND_WRITE:
         return op_of_write(op);
     case COMMAND_TXN:
+    case COMMAND_ERASE: /* order_goes_on allows fewer */
         return op_of_txn(op);
     case COMMAND_NAMING:
     case COMMAND_GRANT:
@@ -191,10 +192,15 @@ static bool order_goes_on(struct order *order, enum command_type type, const str
     if (type == COMMAND_LEASE_SET || type == COMMAND_LEASE_END) {
         return is_last == (op->type != COMMAND_OP_REQUEST);
     }
-    if (type != COMMAND_TXN && type != COMMAND_NAMING && type != COMMAND_GRANT) {
+    if (type != COMMAND_TXN && type != COMMAND_NAMING && type != COMMAND_GRANT &&
+        type != COMMAND_ERASE) {
         return true;
     }
     enum rank rank = op_rank(op);
+    const bool deletes = op->type == COMMAND_OP_DELETE || op->type == COMMAND_OP_DELETE_RANGE;
+    if (type == COMMAND_ERASE && (is_last ? !deletes : rank >= RANK_GUARD)) {
+        return false;
+    }
     order->n = rank == order->rank ? order->n + 1 : 1;
     bool goes_on = rank >= order->rank && order->n <= (rank < RANK_GUARD ? 1 : COMMAND_OPS_MAX);
     order->rank = rank;
@@ -215,6 +221,8 @@ static bool op_count_valid(enum command_type type, size_t n_ops)
     case COMMAND_LEASE_SET:
     case COMMAND_LEASE_END:
         return n_ops == 1 || n_ops == 2;
+    case COMMAND_ERASE:
+        return n_ops >= 1 && n_ops <= 4;
     case COMMAND_MEMBER_SET:
     case COMMAND_MEMBER_REMOVE:
     case COMMAND_CLUSTER_INIT:

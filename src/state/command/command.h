@@ -69,6 +69,8 @@
  * GRANT may begin with a request. Then it has one put, whose key is "G" and whose value is a change of users
  * and roles (grants/change.h).
  *
+ * ERASE may begin with a request, an author and a note. Then it has one delete or delete range, which names the keys.
+ *
  * In the log, the expires_ms of a key is by the cluster's clock: see replica/lease/expiry_clock.h.
  *
  * A range ends before its end. An empty end means that there is none. Each content has exactly one
@@ -115,10 +117,12 @@ enum command_type {
     COMMAND_NAMING = 13,  /* Changes services, their nodes and checks: all steps, or none */
     COMMAND_GRANT = 14,   /* Changes users and roles */
     COMMAND_CLOCK = 16, /* From cluster version 3 on. Notes the cluster's clock: see state_clock */
+    COMMAND_ERASE = 17, /* From cluster version 3 on. Erases earlier versions: see state_erasure */
 };
 /* Cluster version 2 has no command of its own. It limits the work of an entry: see state/store.h. And it
  * allows keys and bounds of ranges above TIERS_KEY_BYTES_MAX, notes, and COMMAND_KEEP_EXPIRY. */
 #define COMMAND_CLUSTER_VERSION_NOW 3
+#define COMMAND_VERSION_OF_ERASE    3
 
 enum command_op_type {
     COMMAND_OP_PUT = 1,

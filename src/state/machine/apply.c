@@ -13,6 +13,7 @@
 #include "state/machine/access.h"
 #include "state/machine/cluster.h"
 #include "state/machine/effects.h"
+#include "state/machine/erasure_rows.h"
 #include "state/machine/lease.h"
 #include "state/machine/names.h"
 #include "state/machine/once.h"
@@ -41,6 +42,7 @@ struct state {
     struct command_decompressor *decompressor;
     uint64_t cluster_version;
     uint64_t compacted;    /* See COMMAND_COMPACT */
+    uint64_t erasures;     /* The serial of the last one */
     uint64_t index;        /* Of the current entry */
     uint64_t skipped_last; /* Of the current COMMAND_CLUSTER_RESET */
     bool is_applying;      /* An entry: hooks must not call what needs the state between entries */
@@ -101,6 +103,11 @@ static void cluster_version_follow(struct state *state)
     }
 }
 
+static void erasure_count(void *context, const struct state_erasure *erasure)
+{
+    ((struct state *)context)->erasures = erasure->serial;
+}
+
 int state_open(struct tiers *tiers, struct state **ret_state)
 {
     struct state *state = calloc(1, sizeof(*state));
@@ -122,6 +129,7 @@ int state_open(struct tiers *tiers, struct state **ret_state)
         error = preload_open(&state->readers[i], &state->store);
     }
     error = error == 0 ? once_load(&state->once, &state->store) : error;
+    error = error == 0 ? state_erasures(state, erasure_count, state) : error;
     error = error == 0 ? access_open(&state->access, &state->store) : error;
     if (error == 0) {
         error = names_open(&state->names, &state->store, &state->hooks, &state->cluster.members);
@@ -162,6 +170,12 @@ void state_hooks_set(struct state *state, const struct state_hooks *hooks)
     state->hooks = *hooks;
     effects_want(&state->effects, state->store.tiers, hooks);
     compacted_tell(state);
+}
+
+int state_erasures(struct state *state, state_erasure_visit visit, void *context)
+{
+    assert(!state->is_applying);
+    return erasure_rows_each(&state->store, visit, context);
 }
 
 struct naming_registry *state_naming(const struct state *state)
@@ -306,6 +320,10 @@ static int apply_new(struct state *state, const struct command_view *command,
     if (command->type == COMMAND_TXN) {
         return txn_apply(&state->store, *command, ret_result);
     }
+    if (command->type == COMMAND_ERASE) {
+        ret_result->present = ++state->erasures;
+        return erasure_rows_add(&state->store, state->erasures, *command, &state->hooks);
+    }
     if (command->type != COMMAND_LEASE_SET && store_entry_is_full(&state->store)) {
         ret_result->status = STATE_POSTPONED;
         return 0;
@@ -321,7 +339,9 @@ static void marks_add(const struct state *state, enum command_type type,
 {
     const struct grants *grants = state->access.grants;
     result->refused_at = COMMAND_KEPT | (state->store.taken ? COMMAND_CHANGED : 0);
-    result->present = type == COMMAND_GRANT ? 2 * grants->version + grants->enabled : 0;
+    if (type != COMMAND_ERASE) {
+        result->present = type == COMMAND_GRANT ? 2 * grants->version + grants->enabled : 0;
+    }
 }
 
 static int apply_once(struct state *state, const struct command_view *command,
@@ -450,7 +470,8 @@ static int apply_command(struct state *state, struct command_view *command,
     state->is_repeated = false;
     store_command(&state->store);
     state->store.time_ms = store_time(&state->store, command->time_ms);
-    if (command->type > COMMAND_CLUSTER_VERSION && state->cluster_version == 0) {
+    if ((command->type > COMMAND_CLUSTER_VERSION && state->cluster_version == 0) ||
+        (command->type == COMMAND_ERASE && state->cluster_version < COMMAND_VERSION_OF_ERASE)) {
         ret_result->status = STATE_TOO_EARLY;
         ret_result->revision = state->store.revision;
         return 0;
@@ -460,6 +481,7 @@ static int apply_command(struct state *state, struct command_view *command,
     case COMMAND_WRITE:
         error = apply_write(state, command);
         break;
+    case COMMAND_ERASE:
     case COMMAND_GRANT:
     case COMMAND_NAMING:
     case COMMAND_LEASE_SET:

@@ -274,6 +274,8 @@ static void commands_add(struct preload *preload, const struct names *names, uin
         } else if (type == COMMAND_GRANT) {
             static const char from = STORE_ROW_ACCESS, to = STORE_ROW_ACCESS + 1;
             range_add(preload, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, COMMAND_RANGE_KEYS_MAX, false);
+        } else if (type == COMMAND_ERASE) {
+            rows_add(preload, STORE_ROW_ERASURE, 1, UINT64_MAX, COMMAND_RANGE_KEYS_MAX, false);
         }
         preload->n_ops += command.n_ops;
         ended_ms =

@@ -66,6 +66,17 @@ struct state_clock {
     uint64_t machine, machine_ms; /* Where it was written, and that machine's clock then */
 };
 
+/* The versions of the keys from `from` on and before `to` that were replaced or deleted by that revision are to be
+ * erased. to_len 0: there is no end. The keys are valid during the call that gets them. The command takes no
+ * revision, and `present` of its result is the serial. */
+struct state_erasure {
+    uint64_t serial; /* From 1 on */
+    uint64_t revision;
+    const void *from, *to;
+    size_t from_len, to_len;
+};
+typedef void (*state_erasure_visit)(void *context, const struct state_erasure *erasure);
+
 /* Loads the member table and the cluster id from the engine, which stays the caller's. 0 or a
  * TIERS_ code. TIERS_VERSION: a later version of the program has stored something that this one
  * does not know. */
@@ -80,6 +91,8 @@ struct state_hooks {
     /* A client has asked to remove earlier versions. None is removed, but those before this revision count
      * as such for the clients that know compactions. Called at once, too */
     void (*compacted)(void *context, uint64_t revision);
+    /* An erasure was noted. state_erasures has earlier ones */
+    state_erasure_visit erased;
     /* A command was carried out: the `number`-th of the entry. `revision` is the store's after it */
     void (*carried_out)(void *context, uint64_t index, uint32_t number,
                         const struct command_view *command, uint64_t revision);
@@ -163,6 +176,9 @@ unsigned state_cluster_version(const struct state *state);
 const struct state_clock *state_clock(const struct state *state);
 /* How many members the table takes at this cluster version. */
 size_t state_members_max(const struct state *state);
+
+/* Visits the last erasures, the oldest first. May wait for the disk. 0 or a TIERS_ code. */
+int state_erasures(struct state *state, state_erasure_visit visit, void *context);
 
 /* Raft loop. Counts the changes of users and roles. */
 uint64_t state_grants_version(const struct state *state);

@@ -41,6 +41,7 @@ enum store_row {
     STORE_ROW_ACCESS = 'A', /* See access.h */
     STORE_ROW_DELAY = 'D',  /* See session.h */
     STORE_ROW_ORPHAN = 'O',
+    STORE_ROW_ERASURE = 'E', /* See erasure_rows.h */
     STORE_ROW_LEASE_KEY = 'K',
     STORE_ROW_LEASE = 'L',
     STORE_ROW_NAMING = 'N',

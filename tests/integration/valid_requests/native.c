@@ -81,6 +81,7 @@ const struct generator native_generators[] = {
     {1, "(DELETE /members/spare|POST /members/spare/(promote|demote))?~(force=true)", NULL, WAITS},
     {1, "POST /transfer", "^({'id':'spare'}|{'id':'n(0|1)'}|)", WAITS},
     {1, "POST /defragment", NULL, WAITS},
+    {1, "DELETE /history(/$key|?prefix=$prefix)", NULL, WAITS},
 
     {1, "POST /login", "{'user':'$user','password':'secret'}"},
     {1, "^(GET|HEAD) /(|ui|ui/|ui/none.js|openapi.json)"},

@@ -47,6 +47,7 @@ struct log_disk_files {
     bool preparing, prepared;
     int prepare_error;
     uint64_t new_segment, new_bytes;
+    uint64_t reuse_from, purged;
 };
 
 static struct log_disk_files *disks[DISKS_MAX];
@@ -143,7 +144,8 @@ static void make_segment(struct log_disk_files *files)
         drop(files, old);
     }
     for (size_t i = 0; i < files->n; i++) {
-        if (files->all[i].given_up && files->all[i].bytes >= files->new_bytes) {
+        if (files->all[i].given_up && files->all[i].bytes >= files->new_bytes &&
+            files->all[i].number >= files->reuse_from) {
             files->all[i].given_up = false;
             files->all[i].number = files->new_segment;
             return;
@@ -429,6 +431,32 @@ void log_disk_remove(struct log_disk *disk, uint64_t segment)
 
 void log_disk_rest(struct log_disk *disk)
 {
+}
+
+void log_disk_reuse_from(struct log_disk *disk, uint64_t segment)
+{
+    disk->files->reuse_from = segment;
+}
+
+void log_disk_purge(struct log_disk *disk, uint64_t serial)
+{
+    struct log_disk_files *files = disk->files;
+    for (size_t i = files->n; i > 0 && !files->crashed; i--) {
+        if (files->all[i - 1].number < files->reuse_from) {
+            drop(files, &files->all[i - 1]);
+        }
+    }
+    files->purged = files->crashed ? files->purged : serial;
+}
+
+int log_disk_purge_result(struct log_disk *disk)
+{
+    return disk->files->crashed ? -EIO : 0;
+}
+
+uint64_t log_disk_purged(struct log_disk *disk)
+{
+    return disk->files->purged;
 }
 
 int log_disk_record_read(struct log_disk *disk, unsigned copy, void *ret_block)

@@ -120,7 +120,8 @@ class OpenApi(unittest.TestCase):
                        "key?prefix=&contains=c&in=values watchers?prefix= history?prefix= history/t lease "
                        "lease/7 lock tiers/usage?prefix=").split():
             self.call(f"GET /{target}")
-        for request in ("POST /lease/7", "DELETE /lock/l?lease=7", "DELETE /lease/7", "DELETE /key?prefix=a"):
+        for request in ("POST /lease/7", "DELETE /lock/l?lease=7", "DELETE /lease/7", "DELETE /key?prefix=a",
+                        "DELETE /history/t", "DELETE /history?prefix=a"):
             self.call(request)
 
     def use_rights(self) -> None:

@@ -1,4 +1,4 @@
-/* Makes a change of users and roles hold on every node.
+/* Makes a change of users and roles, or an erasure, hold on every node.
  *
  * The node that was asked holds the write back until each member has confirmed that its engine has the entry
  * durably: a restart then cannot bring the old rights back. After two election timeouts the write returns with

@@ -196,10 +196,10 @@ static bool has_long_key(const struct replica_operation *write)
 
 /* A follower leaves the decision to its leader, unless that may be too old to read the command. At
  * cluster version 0 it passes nothing on. */
-static int early_check(const struct replica *replica, int refusal)
+static int early_check(const struct replica *replica, unsigned version, int refusal)
 {
     if (!driver_is_leader(&replica->driver)) {
-        const bool may_be_old = version_of_all(replica) < VERSION_OF_LONG_KEYS;
+        const bool may_be_old = version_of_all(replica) < version;
         return may_be_old && state_cluster_version(replica->state) > 0 ? refusal : 0;
     }
     return change_term_established(replica) ? refusal : REPLICA_NO_LEADER;
@@ -208,13 +208,16 @@ static int early_check(const struct replica *replica, int refusal)
 int cluster_version_check(const struct replica *replica, const struct replica_operation *write)
 {
     if (version_ahead(replica) < VERSION_OF_LONG_KEYS && has_long_key(write)) {
-        return early_check(replica, REPLICA_KEY_TOO_EARLY);
+        return early_check(replica, VERSION_OF_LONG_KEYS, REPLICA_KEY_TOO_EARLY);
     }
     if (version_ahead(replica) < VERSION_OF_LONG_KEYS &&
         command_notes_or_keeps(write->command, write->command_bytes)) {
-        return early_check(replica, REPLICA_TOO_EARLY);
+        return early_check(replica, VERSION_OF_LONG_KEYS, REPLICA_TOO_EARLY);
     }
     unsigned type = *(const unsigned char *)write->command;
+    if (type == COMMAND_ERASE && version_ahead(replica) < COMMAND_VERSION_OF_ERASE) {
+        return early_check(replica, COMMAND_VERSION_OF_ERASE, REPLICA_TOO_EARLY);
+    }
     if (type <= COMMAND_CLUSTER_VERSION || version_ahead(replica) > 0 ||
         !driver_is_leader(&replica->driver)) {
         return 0;

@@ -7,8 +7,11 @@
 #include "lib/random.h"
 #include "lib/system_calls.h"
 #include "lib/temp_folder.h"
+#include "lib/wait.h"
+#include "lib/whole_file.h"
 
 #include <errno.h>
+#include <glob.h>
 #include <linux/magic.h>
 #include <poll.h>
 #include <stdio.h>
@@ -247,12 +250,70 @@ static void the_log_goes_on_when_io_uring_refuses_a_write(void **unused)
     folder_close(&folder);
 }
 
+/* In how many files the beginning of one of these entries lies. */
+static size_t files_with(const struct folder *folder, uint64_t first, uint64_t last)
+{
+    char pattern[sizeof(folder->path) + 2], payload[ENTRY_BYTES];
+    glob_t files;
+    size_t n = 0;
+    snprintf(pattern, sizeof(pattern), "%s/*", folder->path);
+    assert_int_equal(glob(pattern, 0, NULL, &files), 0);
+    for (size_t i = 0; i < files.gl_pathc; i++) {
+        size_t n_bytes;
+        char *bytes = whole_file_read(files.gl_pathv[i], &n_bytes);
+        bool has = false;
+        for (uint64_t index = first; index <= last && !has; index += 10) {
+            fill_entry(index, payload);
+            has = memmem(bytes, n_bytes, payload, 64) != NULL;
+        }
+        n += has;
+        free(bytes);
+    }
+    globfree(&files);
+    return n;
+}
+
+static bool purge_step(struct log *log, uint64_t serial)
+{
+    log_reap(log, false);
+    log_trim(log, log_last(log), log_purge(log, serial) + 1);
+    return log_purged(log) == serial;
+}
+
+static void a_purge_leaves_no_byte_in_segments_that_were_used_again(void **unused)
+{
+    const unsigned n = 200;
+    struct folder folder;
+    folder_open(&folder);
+    struct log *log = open_log(&folder);
+    for (unsigned index = 1; index <= n; index++) {
+        append_one(&folder, log, index);
+        wait_done(&folder, log, index);
+        log_trim(log, index, index);
+    }
+    assert_true(files_with(&folder, 1, n) > 1);
+    WAIT_UNTIL(purge_step(log, 7));
+    append_one(&folder, log, n + 1);
+    wait_done(&folder, log, n + 1);
+    log_close(log);
+    assert_int_equal(files_with(&folder, 1, n), 0);
+    assert_int_equal(files_with(&folder, n + 1, n + 1), 1);
+
+    folder.applied = n;
+    log = open_log(&folder);
+    assert_int_equal(folder.loaded, n + 1);
+    assert_int_equal(log_purged(log), 7);
+    log_close(log);
+    folder_close(&folder);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(entries_are_there_after_a_start),
         cmocka_unit_test(a_trimmed_log_uses_its_segments_again),
         cmocka_unit_test(segments_that_one_flush_frees_are_all_used_again),
+        cmocka_unit_test(a_purge_leaves_no_byte_in_segments_that_were_used_again),
         cmocka_unit_test(the_log_goes_on_when_io_uring_refuses_a_write),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -349,6 +349,35 @@ static void a_crash_loses_nothing_that_was_reported_stored(void **unused)
     }
 }
 
+/* A purge begins segments at any moment, also empty ones. */
+static void purges_between_writes_and_crashes_lose_nothing_and_end(void **unused)
+{
+    uint64_t seed = random_seed();
+    for (uint64_t i = 0; i < environment_number("TIERKV_STORIES", 50); i++) {
+        story_begin(seed + i);
+        for (unsigned step = 0; step < 300; step++) {
+            story_step();
+            const uint64_t last_old = log_purge(story.log, log_purged(story.log) + 1);
+            if (last_old != 0 && last_old <= story.applied) {
+                log_trim(story.log, story.applied, last_old + 1);
+            }
+        }
+        settle();
+        const uint64_t serial = log_purged(story.log) + 2;
+        for (unsigned turn = 0; log_purged(story.log) < serial; turn++) {
+            assert_true(turn < 100);
+            story.applied = story.last;
+            log_trim(story.log, story.applied, log_purge(story.log, serial) + 1);
+            log_disk_files_complete(story.disk);
+            log_reap(story.log, false);
+        }
+        assert_int_equal(log_first(story.log), story.last + 1);
+        crash_and_start();
+        assert_int_equal(log_purged(story.log), serial);
+        story_end();
+    }
+}
+
 /* ---- Damage ---- */
 
 /* Damage in the last write looks like a write that was cut off, so only that one may be missing. */
@@ -547,6 +576,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_crash_loses_nothing_that_was_reported_stored),
+        cmocka_unit_test(purges_between_writes_and_crashes_lose_nothing_and_end),
         cmocka_unit_test(damage_is_refused_or_does_not_matter),
         cmocka_unit_test(an_entry_in_the_middle_of_a_large_write_is_found),
         cmocka_unit_test(a_log_begun_anew_has_only_its_origin),

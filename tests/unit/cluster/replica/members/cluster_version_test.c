@@ -48,6 +48,12 @@ static int op_submit(struct node *node, const struct command_op *op)
     return submit_free(node, replica_command_new(COMMAND_TXN, op, 1));
 }
 
+static int erase(struct node *node)
+{
+    const struct command_op op = {.type = COMMAND_OP_DELETE, .key = "a", .key_len = 1};
+    return submit_free(node, replica_command_new(COMMAND_ERASE, &op, 1));
+}
+
 static void expect_note_and_keep(struct fixture *fixture, int expected)
 {
     static const struct command_op ops[] = {
@@ -81,6 +87,9 @@ static void long_keys_begin_once_no_member_runs_release_0_2(void **state)
         }
     }
     expect_note_and_keep(fixture, REPLICA_TOO_EARLY);
+    for (size_t k = 0; k < VOTERS; k++) {
+        WAIT_UNTIL(erase(&fixture->nodes[k]) == REPLICA_TOO_EARLY);
+    }
 
     node_stop(old);
     old->version = "0.4.0";
@@ -90,6 +99,7 @@ static void long_keys_begin_once_no_member_runs_release_0_2(void **state)
         WAIT_UNTIL(writes[i](&fixture->nodes[i], 512) == 0);
     }
     expect_note_and_keep(fixture, 0);
+    WAIT_UNTIL(erase(old) == 0);
     wait_for_agreement(fixture);
 }
 

@@ -1,0 +1,150 @@
+/* tierkv erase: erases the earlier versions of a key or a prefix, and says what is left: current values, members that
+ * have not confirmed it, and with --wait those whose files still have the bytes. */
+#include "client/cli/cluster/survey.h"
+#include "client/cli/options.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <string.h>
+
+#define LOOK_MS 250
+
+static int erasure_print(const struct cli *cli, const struct tierkv_erasure *erasure)
+{
+    if (!cli->json) {
+        return cli_print_revision(erasure->revision, false);
+    }
+    json_t *lagging = erasure->n_lagging > 0 ? json_array() : NULL;
+    for (size_t i = 0; i < erasure->n_lagging; i++) {
+        json_array_append_new(lagging, json_string(erasure->lagging[i]));
+    }
+    json_t *object = json_pack("{sI sI so*}", "revision", (json_int_t)erasure->revision, "erasure",
+                               (json_int_t)erasure->serial, "lagging", lagging);
+    if (object == NULL) {
+        return cli_no_memory();
+    }
+    json_dumpf(object, stdout, JSON_COMPACT);
+    json_decref(object);
+    putchar('\n');
+    return cli_print_finish();
+}
+
+static void lagging_tell(const struct tierkv_erasure *erasure)
+{
+    for (size_t i = 0; i < erasure->n_lagging; i++) {
+        fprintf(stderr,
+                "tierkv: %s has not confirmed the erasure. Until it catches up, it may answer "
+                "stale reads with these versions\n",
+                erasure->lagging[i]);
+    }
+}
+
+/* The user may believe that the secret is gone. A key is the first of those that begin with it. */
+static void current_tell(const struct cli *cli, const char *key)
+{
+    const struct tierkv_list_options first = {
+        .prefix = key, .prefix_len = strlen(key), .limit = 1, .keys_only = 1};
+    struct tierkv_rows *rows = NULL;
+
+    if (tierkv_list(cli->client, &first, &rows) != 0) {
+        fputs("tierkv: current values are not erased, and this command could not see whether there "
+              "are any\n",
+              stderr);
+    } else if (rows->n > 0 && cli->prefix) {
+        fputs("tierkv: keys with this prefix still exist, and their current values are NOT erased. "
+              "To erase those, delete or overwrite the keys, then erase again\n",
+              stderr);
+    } else if (rows->n > 0 && rows->rows->key_len == first.prefix_len) {
+        fputs("tierkv: the key still exists, and its current value is NOT erased. To erase that, "
+              "delete or overwrite the key, then erase again\n",
+              stderr);
+    }
+    tierkv_rows_free(rows);
+}
+
+/* ---- Waiting ---- */
+
+enum progress { PROGRESS_DONE, PROGRESS_PENDING, PROGRESS_SILENT };
+
+static enum progress progress_of(const struct survey_member *member, uint64_t serial)
+{
+    const json_t *status = member->node->status;
+    if (member->node->error != 0 || !row_says(status, "id", row_text(member->row, "id"))) {
+        return PROGRESS_SILENT;
+    }
+    return row_number(status, "erasures") >= serial + row_number(status, "erasures_pending")
+               ? PROGRESS_DONE
+               : PROGRESS_PENDING;
+}
+
+/* Returns how many members are that far. Names them after `text`, unless that is NULL. */
+static size_t members_count(const struct survey *survey, uint64_t serial, enum progress progress,
+                            const char *text)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < survey->n_members; i++) {
+        if (progress_of(&survey->members[i], serial) != progress) {
+            continue;
+        }
+        if (text != NULL) {
+            fprintf(stderr, "%s%s", n == 0 ? text : ", ", row_text(survey->members[i].row, "id"));
+        }
+        n++;
+    }
+    if (text != NULL && n > 0) {
+        fputc('\n', stderr);
+    }
+    return n;
+}
+
+/* Waits without a limit for members that answer, and then for --timeout for the others. */
+static int members_wait(const struct cli *cli, uint64_t serial)
+{
+    static struct survey survey;
+    size_t n_told = 0;
+
+    for (uint64_t pending_ms = exchange_now_ms();; call_sleep(cli->client, LOOK_MS)) {
+        int code = survey_take(cli, &survey);
+        const size_t n_pending = members_count(&survey, serial, PROGRESS_PENDING, NULL);
+        const size_t n_silent = members_count(&survey, serial, PROGRESS_SILENT, NULL);
+        pending_ms = n_pending > 0 ? exchange_now_ms() : pending_ms;
+        if (n_pending != n_told) {
+            n_told = members_count(&survey, serial, PROGRESS_PENDING,
+                                   "tierkv: waiting until the bytes have left the files of ");
+        }
+        if (n_pending == 0 && n_silent > 0 && exchange_now_ms() - pending_ms >= cli->timeout_ms) {
+            members_count(&survey, serial, PROGRESS_SILENT,
+                          "tierkv: the bytes may still be in the files of members that do not "
+                          "answer: ");
+            code = CLI_UNAVAILABLE;
+        }
+        survey_close(&survey);
+        if (code != CLI_OK || n_pending + n_silent == 0) {
+            return code;
+        }
+    }
+}
+
+int cli_run_erase(struct cli *cli, char **arguments, int n)
+{
+    const char *key = arguments[0];
+    struct tierkv_erasure *erasure = NULL;
+
+    (void)n;
+    if (cli->prefix && *key == '\0') { /* It may be a variable that is not set */
+        return cli_usage_error("erase --prefix needs a KEY that is not empty", "");
+    }
+    const int status = cli->prefix ? tierkv_erase_prefix(cli->client, key, strlen(key), &erasure)
+                                   : tierkv_erase(cli->client, key, strlen(key), &erasure);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    int code = erasure_print(cli, erasure);
+    lagging_tell(erasure);
+    current_tell(cli, key);
+    if (code == CLI_OK && cli->wait) {
+        code = members_wait(cli, erasure->serial);
+    }
+    tierkv_erasure_free(erasure);
+    return code;
+}

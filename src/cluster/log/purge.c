@@ -1,0 +1,67 @@
+/* Removes from the files all that was written up to some moment. See log_purge.
+ *
+ * A segment that is used again keeps old bytes behind its last write. So all files that exist at that moment must
+ * go, even the one that is only prepared, and none of them may become a later segment:
+ *
+ *   1. The log begins new segments, empty ones if need be, until it writes into a new file.
+ *   2. The owner settles the entries before that file, and gives them up.
+ *   3. The log stores that they are settled, which takes another segment.
+ *   4. The disk removes the old files, and stores the serial.
+ *
+ * After a crash the purge begins again. */
+#include "cluster/log/private.h"
+
+#include <errno.h>
+
+/* The first segment in a new file. NULL: none is durable yet. */
+static const struct log_segment *first_new(const struct log *log)
+{
+    for (size_t i = 0; i < log->n_segments; i++) {
+        if (log->segments[i].number >= log->purge.new_from) {
+            return &log->segments[i];
+        }
+    }
+    return NULL;
+}
+
+static void removal_reap(struct log *log)
+{
+    const int error = log_disk_purge_result(log->disk);
+    log->purge.is_removing = error == -EINPROGRESS;
+    if (error == 0) {
+        log->purge.done = log->purge.serial;
+    }
+}
+
+uint64_t log_purge(struct log *log, uint64_t serial)
+{
+    struct log_purge *purge = &log->purge;
+    if (serial <= purge->done || log->error != 0) {
+        return 0;
+    }
+    if (purge->is_removing) {
+        removal_reap(log);
+        return 0;
+    }
+    if (purge->serial <= purge->done) {
+        purge->serial = serial;
+        purge->new_from = log->next + (log->next_state != LOG_NEXT_NONE);
+        log_disk_reuse_from(log->disk, purge->new_from);
+    }
+    const struct log_segment *segment = first_new(log);
+    if (segment == log->segments && segment != NULL) {
+        log_disk_purge(log->disk, purge->serial);
+        purge->is_removing = true;
+        return 0;
+    }
+    const uint64_t last_old = segment != NULL ? segment->first - 1 : 0;
+    if (segment == NULL || (log->settled >= last_old && log->settled_stored < last_old)) {
+        log_roll(log);
+    }
+    return last_old;
+}
+
+uint64_t log_purged(const struct log *log)
+{
+    return log->purge.done;
+}

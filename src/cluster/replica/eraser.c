@@ -1,0 +1,125 @@
+/* See eraser.h. */
+#include "cluster/replica/eraser.h"
+
+#include "cluster/history/history.h"
+#include "cluster/replica/replica_private.h"
+#include "runtime/log.h"
+#include "tiers/purge.h"
+
+/* The erasures of this time share one pass over the log. */
+#define GATHER_MS 1000
+/* The leader keeps the log for so many election timeouts for a member that makes no progress. */
+#define PATIENCE_TIMEOUTS 10
+
+void eraser_add(void *context, const struct state_erasure *erasure)
+{
+    struct replica *replica = context;
+    const struct replica_options *options = &replica->options;
+    replica->eraser.last = erasure->serial;
+    if (replica->history_feed.history != NULL) {
+        const struct history_erasure versions = {.serial = erasure->serial,
+                                                 .revision = erasure->revision,
+                                                 .keys = {.from = erasure->from,
+                                                          .from_len = erasure->from_len,
+                                                          .to = erasure->to,
+                                                          .to_len = erasure->to_len}};
+        history_erase(replica->history_feed.history, &versions);
+    }
+    if (options->on_erased != NULL) {
+        options->on_erased(options->context, erasure->revision, erasure->from, erasure->from_len,
+                           erasure->to, erasure->to_len);
+    }
+    /* It fails only if the engine has stopped. The erasure then stays pending until the next start. */
+    (void)tiers_purge(replica->tiers, erasure->serial, erasure->from, erasure->from_len,
+                      erasure->to, erasure->to_len);
+}
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* The last erasure that has left all files. */
+static uint64_t finished(const struct replica *replica)
+{
+    struct history_status history = {.erased = UINT64_MAX};
+    if (replica->history_feed.history != NULL) {
+        history_status(replica->history_feed.history, &history);
+    }
+    return least(least(replica->eraser.last, history.erased),
+                 least(tiers_purged(replica->tiers), log_purged(replica->backend.log)));
+}
+
+int eraser_open(struct replica *replica)
+{
+    const int error = state_erasures(replica->state, eraser_add, replica);
+    replica->eraser.logged = least(replica->eraser.last, least(tiers_purged(replica->tiers),
+                                                               log_purged(replica->backend.log)));
+    return error;
+}
+
+/* ---- The log ---- */
+
+/* Whether a member lacks entries up to `index`, and may still get them soon. */
+static bool is_awaited(struct replica *replica, raft_index index)
+{
+    struct eraser *eraser = &replica->eraser;
+    const raft_index slowest = truncate_wanted_by_members(replica);
+    if (slowest != eraser->slowest) {
+        eraser->slowest = slowest;
+        eraser->slowest_ms = replica_now_ms(replica);
+    }
+    return slowest < index &&
+           replica_now_ms(replica) - eraser->slowest_ms <
+               PATIENCE_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
+}
+
+static void log_pass(struct replica *replica)
+{
+    struct eraser *eraser = &replica->eraser;
+    const struct driver *driver = &replica->driver;
+    const uint64_t now = replica_now_ms(replica);
+    if (eraser->serial <= log_purged(replica->backend.log)) {
+        eraser->begins_ms = eraser->begins_ms != 0 ? eraser->begins_ms : now + GATHER_MS;
+        if (now < eraser->begins_ms) {
+            return;
+        }
+        eraser->serial = eraser->last;
+        eraser->index = driver->applied;
+        eraser->begins_ms = eraser->slowest = 0;
+    }
+    /* An entry may be applied before this node's log has it. */
+    if (driver->committed_seen < eraser->index || driver->raft.last_stored < eraser->index) {
+        return;
+    }
+    const raft_index last_old = log_purge(replica->backend.log, eraser->serial);
+    if (last_old != 0 && !is_awaited(replica, last_old)) {
+        truncate_up_to(replica, last_old);
+    }
+}
+
+void eraser_turn(struct replica *replica)
+{
+    struct eraser *eraser = &replica->eraser;
+    if (eraser->logged == eraser->last) {
+        return;
+    }
+    if (log_purged(replica->backend.log) < eraser->last) {
+        log_pass(replica);
+    }
+    const uint64_t serial = finished(replica);
+    if (serial > eraser->logged) {
+        eraser->logged = serial;
+        log_info("erased versions have left the files", LOG_U64("erasure", serial));
+    }
+}
+
+void eraser_status(const struct replica *replica, struct replica_status *status)
+{
+    /* A closing replica has no log any more. */
+    const uint64_t serial = replica->driver.closing || replica->eraser.last == 0
+                                ? replica->eraser.logged
+                                : finished(replica);
+    status->erasures = replica->eraser.last;
+    status->erasures_pending = replica->eraser.last - serial;
+}

@@ -1,0 +1,93 @@
+/* See erasure_rows.h. A row's value (little-endian): u64 revision, u16 from_len, then `from` and `to`. */
+#include "state/machine/erasure_rows.h"
+
+#include "base/bytes.h"
+
+#include <string.h>
+
+#define HEAD_BYTES 10
+#define KEY_BYTES  (1 + COMMAND_ID_BYTES)
+
+struct visitor {
+    state_erasure_visit visit;
+    void *context;
+};
+
+static int row_decode(const void *key, const void *value, size_t bytes,
+                      struct state_erasure *ret_erasure)
+{
+    struct bytes_reader in = bytes_reader_of(value, bytes);
+    struct state_erasure erasure = {.serial = command_id_decode((const unsigned char *)key + 1)};
+    erasure.revision = bytes_get(&in, 8);
+    erasure.from_len = bytes_get(&in, 2);
+    erasure.from = bytes_take(&in, erasure.from_len);
+    erasure.to_len = bytes_left(&in);
+    erasure.to = bytes_take(&in, erasure.to_len);
+    if (in.failed || erasure.from_len > TIERS_LONG_KEY_BYTES_MAX ||
+        erasure.to_len > TIERS_LONG_KEY_BYTES_MAX + 1) {
+        return TIERS_CORRUPT;
+    }
+    *ret_erasure = erasure;
+    return 0;
+}
+
+static int row_visit(void *context, const struct tiers_row *row)
+{
+    const struct visitor *visitor = context;
+    struct state_erasure erasure;
+    const int error = row->key_len == KEY_BYTES && row->value != NULL
+                          ? row_decode(row->key, row->value, row->value_len, &erasure)
+                          : TIERS_CORRUPT;
+    if (error == 0) {
+        visitor->visit(visitor->context, &erasure);
+    }
+    return error;
+}
+
+int erasure_rows_each(struct store *store, state_erasure_visit visit, void *context)
+{
+    static const char first = STORE_ROW_ERASURE, end = STORE_ROW_ERASURE + 1;
+    struct visitor visitor = {visit, context};
+    return tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, &first, 1, &end, 1, row_visit, &visitor);
+}
+
+/* One key ends before the same key with a zero byte. Returns the size. */
+static size_t row_encode(const struct command_op *op, uint64_t revision, unsigned char *ret_value)
+{
+    little_endian_put(ret_value, revision, 8);
+    little_endian_put(ret_value + 8, op->key_len, 2);
+    unsigned char *end = mempcpy(ret_value + HEAD_BYTES, op->key, op->key_len);
+    if (op->type == COMMAND_OP_DELETE) {
+        end = mempcpy(end, op->key, op->key_len);
+        *end++ = 0;
+    } else {
+        end = mempcpy(end, op->value, op->value_len);
+    }
+    return (size_t)(end - ret_value);
+}
+
+int erasure_rows_add(struct store *store, uint64_t serial, struct command_view command,
+                     const struct state_hooks *hooks)
+{
+    unsigned char key[KEY_BYTES] = {STORE_ROW_ERASURE};
+    unsigned char value[HEAD_BYTES + 2 * TIERS_LONG_KEY_BYTES_MAX + 1];
+    struct command_op op;
+    struct state_erasure erasure;
+    do { /* The keys come last */
+        command_view_next(&command, &op);
+    } while (op.type != COMMAND_OP_DELETE && op.type != COMMAND_OP_DELETE_RANGE);
+
+    int error = 0;
+    if (serial > ERASURE_ROWS_MAX) {
+        command_id_encode(serial - ERASURE_ROWS_MAX, key + 1);
+        error = store_row_delete(store, key, sizeof(key));
+    }
+    const size_t bytes = row_encode(&op, store->revision, value);
+    command_id_encode(serial, key + 1);
+    error = error == 0 ? store_row_put(store, key, sizeof(key), value, bytes) : error;
+    error = error == 0 ? row_decode(key, value, bytes, &erasure) : error;
+    if (error == 0 && hooks->erased != NULL) {
+        hooks->erased(hooks->context, &erasure);
+    }
+    return error;
+}
