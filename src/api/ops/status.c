@@ -93,11 +93,11 @@ static void agreement_add(json_t *object, const struct replica_status *status)
 /* NULL: this node keeps none. */
 static json_t *history_json(const struct replica_status *status)
 {
-    return status->history_oldest == 0
+    return status->history_oldest == 0 && !status->history_copying
                ? NULL
-               : json_pack("{sI sI sI sb}", "oldest", (json_int_t)status->history_oldest,
+               : json_pack("{sI sI sI sb sI}", "oldest", (json_int_t)status->history_oldest,
                            "oldest_ms", (json_int_t)status->history_oldest_ms, "bytes",
-                           (json_int_t)status->history_bytes, "copying", status->history_copying);
+                           (json_int_t)status->history_bytes, "copying", status->history_copying, "copied_bytes", (json_int_t)status->history_copied_bytes);
 }
 
 static json_t *status_json(struct http_server *server)

@@ -296,12 +296,15 @@ void history_feed_status(const struct replica *replica, struct replica_status *s
     if (replica->history_feed.history == NULL) {
         return;
     }
+    /* After a state transfer the history takes a moment to notice its gap. */
+    const bool is_before_gap = !replica->driver.closing && history_durable(replica->history_feed.history, false) + 1 < log_first(replica->backend.log);
     struct history_status history;
     history_status(replica->history_feed.history, &history);
     status->history_bytes = history.bytes;
     status->history_oldest = history.oldest;
     status->history_oldest_ms = history.oldest_ms;
-    status->history_copying = history.wanted != 0;
+    status->history_copying = history.wanted != 0 || (!history.failing && is_before_gap);
+    status->history_copied_bytes = replica->sharing.copier.copied_bytes;
     status->history_failing = history.failing;
 }
 

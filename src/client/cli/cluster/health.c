@@ -5,8 +5,29 @@
 
 #include <inttypes.h>
 #include <poll.h>
+#include <time.h>
 
 #define ELECTION_LOOK_MS 250
+
+static void histories_print(const json_t *members)
+{
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        const json_t *history = json_object_get(member, "history");
+        const time_t since_s = (time_t)(row_number(history, "oldest_ms") / 1000);
+        char since[40] = "";
+        struct tm parts;
+        if (row_number(history, "oldest") == 0) {
+            continue;
+        }
+        if (since_s != 0 && localtime_r(&since_s, &parts) != NULL) {
+            strftime(since, sizeof(since), " (%Y-%m-%d %H:%M:%S)", &parts);
+        }
+        printf("history of %s: from revision %" PRIu64 "%s%s\n", row_text(member, "id"),
+               row_number(history, "oldest"), since,
+               json_is_true(json_object_get(history, "copying")) ? ", still copying" : "");
+    }
+}
 
 static void report_print(const json_t *report)
 {
@@ -23,6 +44,7 @@ static void report_print(const json_t *report)
     printf("working voters: %" PRIu64 " of %" PRIu64 ", leader: %s\n",
            row_number(report, "voters_working"), row_number(report, "voters"),
            row_says(report, "leader", "") ? "none" : row_text(report, "leader"));
+    histories_print(json_object_get(report, "members"));
     const json_t *findings = json_object_get(report, "findings");
     for (size_t i = 0; i < json_array_size(findings); i++) {
         const json_t *finding = json_array_get(findings, i);

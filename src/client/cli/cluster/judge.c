@@ -50,6 +50,9 @@
     X(DISK_HANGS, "disk_hangs", true,                                                              \
       "Check the disk of data-dir. Replace the node if this lasts.")                               \
     X(COLD_DISK, "cold_disk", false, "Check the disk of cold-dir, and the node's log.")            \
+    X(HISTORY, "history_incomplete", false, \
+      "Wait until it has the history before you replace or remove another member. The copy needs " \
+      "version 0.4 on all members.") \
     X(DISK_CORRUPT, "disk_corrupt", false, "Replace the disk, " REFILL)                            \
     X(INDEX, "index_over_budget", false,                                                           \
       "Set warm-bytes to twice the size of the index or more, and reload the node. Or delete "     \
@@ -348,6 +351,29 @@ static void hash_judge(struct judge *judge, const json_t *status)
     }
 }
 
+/* Matters only if another member has more: the history is lost with the last of those. */
+static void history_judge(struct judge *judge, const json_t *history)
+{
+    const struct survey *survey = judge->survey;
+    const char *furthest = NULL;
+    uint64_t least = row_number(history, "oldest");
+    for (size_t i = 0; i < survey->n_members; i++) {
+        const json_t *status = survey->members[i].node->status;
+        const uint64_t oldest = row_number(json_object_get(status, "history"), "oldest");
+        if (oldest != 0 && oldest < least &&
+            ids_equal(status, "cluster_id", survey->view->status, "cluster_id")) {
+            furthest = row_text(status, "id");
+            least = oldest;
+        }
+    }
+    if (furthest != NULL && json_is_true(json_object_get(history, "copying"))) {
+        note(judge, FINDING_HISTORY,
+             "it still copies the history: its own begins at revision %" PRIu64
+             ", that of %s at %" PRIu64,
+             row_number(history, "oldest"), furthest, least);
+    }
+}
+
 static void member_judge(struct judge *judge, const json_t *row, const struct survey_node *node)
 {
     judge->name = row_text(row, "id");
@@ -362,6 +388,7 @@ static void member_judge(struct judge *judge, const json_t *row, const struct su
             note(judge, FINDING_REVOKED,
                  "its certificate is revoked, so peers refuse its next connection");
         }
+        history_judge(judge, json_object_get(status, "history"));
         clock_judge(judge, status);
         hash_judge(judge, status);
     }
@@ -370,11 +397,11 @@ static void member_judge(struct judge *judge, const json_t *row, const struct su
         judge->n_working += judge->works;
     }
     json_t *entry =
-        json_pack("{s:s,s:s,s:s,s:b,s:s,s:O?,s:O?}", "id", judge->name, "address",
+        json_pack("{s:s,s:s,s:s,s:b,s:s,s:O?,s:O?,s:O?}", "id", judge->name, "address",
                   row_text(row, "httpAddr"), "role", row_text(row, "role"), "working", judge->works,
                   "version", row_text(status != NULL ? status : row, "version"), "applied_index",
                   json_object_get(status, "applied_index"), "state_hash",
-                  json_object_get(status, "state_hash"));
+                  json_object_get(status, "state_hash"), "history", json_object_get(status, "history"));
     judge->no_memory |= json_array_append_new(judge->members, entry) != 0;
     judge->name = NULL;
 }

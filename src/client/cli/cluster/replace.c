@@ -12,6 +12,7 @@
 #include "client/library/join.h"
 #include "client/library/row.h"
 
+#include <inttypes.h>
 #include <poll.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -202,6 +203,34 @@ static void request_run(void *context)
     }
 }
 
+/* The next replacement might take the last copy of the history. This one has succeeded in any case. */
+static void history_watch(struct replacement *job)
+{
+    uint64_t copied_bytes = 0;
+    job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
+    for (;;) {
+        const json_t *history = json_object_get(job->seen.status, "history");
+        if (job->seen.error == 0 ? !json_is_true(json_object_get(history, "copying"))
+                                 : copied_bytes == 0) {
+            return;
+        }
+        if (row_number(history, "copied_bytes") > copied_bytes) {
+            copied_bytes = row_number(history, "copied_bytes");
+            job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
+        }
+        if (stands_still(job)) {
+            fprintf(stderr,
+                    "tierkv: %s is a member, but still copies the history. Replace no other member "
+                    "until tierkv health no longer says so\n",
+                    job->node.name);
+            return;
+        }
+        progress_show(0, 0, "replace: copying the history, %" PRIu64 " MiB", copied_bytes >> 20);
+        poll(NULL, 0, LOOK_EVERY_MS);
+        survey_node_ask(job->cli, &job->seen);
+    }
+}
+
 /* The request does not wait for the data of an observer. */
 static int change_watch(struct replacement *job)
 {
@@ -231,6 +260,7 @@ static int change_watch(struct replacement *job)
         }
         node_watch(job);
     }
+    history_watch(job);
     if (job->cli->json) {
         printf("{\"id\":\"%s\",\"replaced\":\"%s\"}\n", job->node.name, job->old);
     }

@@ -172,12 +172,12 @@ void history_answers_join(struct replica_operation *operation, struct replica_op
     operation->status = 0;
 }
 
-void history_answer_widen(struct replica_operation *operation, uint64_t oldest)
+void history_answer_widen(struct replica_operation *operation, uint64_t own_oldest, uint64_t oldest)
 {
     struct history_changes *changes =
         operation->type == REPLICA_CHANGES ? operation->changes : NULL;
     if (changes != NULL && changes->back == NULL && oldest > changes->after + 1 &&
-        oldest < changes->oldest) {
+        oldest < changes->oldest && changes->oldest <= own_oldest) {
         changes->oldest = oldest;
     }
 }

@@ -21,7 +21,8 @@ enum history_promise history_answer_promise(const struct replica_operation *oper
 
 /* Makes the incomplete answer the best of both. `other` answers the same question, and may then only be freed. */
 void history_answers_join(struct replica_operation *operation, struct replica_operation *other);
-/* A history with this `oldest` was not asked. If the answer is a refusal, it names the earlier revision. */
-void history_answer_widen(struct replica_operation *operation, uint64_t oldest);
+/* A history with this `oldest` was not asked. If the answer is a refusal, it names the earlier revision. But a
+ * refusal beyond `own_oldest` has a cause that all members share: an erasure. */
+void history_answer_widen(struct replica_operation *operation, uint64_t own_oldest, uint64_t oldest);
 
 #endif

@@ -114,10 +114,11 @@ static const struct history_reach *member_choose(const struct replica *replica,
 static void inquiry_settle(struct replica *replica, struct history_inquiry *inquiry)
 {
     struct replica_operation *operation = inquiry->lookup.operation;
+    const uint64_t own_oldest = replica->status.published.history_oldest;
     for (size_t i = 0; i < replica->sharing.n_reaches && operation->status == 0; i++) {
         const struct history_reach *reach = &replica->sharing.reaches[i];
         if (reach->state == REACH_KNOWN && reach->oldest != 0 && !was_asked(inquiry, reach->id)) {
-            history_answer_widen(operation, reach->oldest);
+            history_answer_widen(operation, own_oldest, reach->oldest);
         }
     }
     inquiry_end(replica, inquiry, inquiry->is_missed ? REPLICA_BUSY : operation->status);

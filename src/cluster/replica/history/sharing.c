@@ -67,6 +67,7 @@ void history_sharing_turn(struct replica *replica)
     history_lookups_land(replica);
     history_serve_turn(replica);
     history_query_turn(replica);
+    history_copier_turn(replica);
 }
 
 void history_sharing_tick(struct replica *replica)
@@ -74,6 +75,7 @@ void history_sharing_tick(struct replica *replica)
     replica->sharing.is_due = true;
     history_reach_tick(replica);
     history_ask_tick(replica);
+    history_copier_tick(replica);
 }
 
 void history_sharing_abandon(struct replica *replica)

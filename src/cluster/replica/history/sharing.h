@@ -104,6 +104,29 @@ void history_query_take(struct replica *replica, struct replica_operation *opera
                         struct history_moment moment);
 void history_query_turn(struct replica *replica);
 
+/* ---- The copy of what this node lacks: copier.c ---- */
+
+struct history_copier {
+    /* IDLE: no source. WANTS, FETCHES, HOLDS and STORES a piece, in that order; after the last one or a failure IDLE */
+    enum { COPIER_IDLE, COPIER_WANTS, COPIER_FETCHES, COPIER_HOLDS, COPIER_STORES } state;
+    uint64_t copied_bytes; /* Since the start */
+    uint64_t wanted;       /* The history_status.wanted for which the following hold */
+    uint64_t reached;      /* `oldest` of the last source that was copied to its end; 0: none was */
+    bool has_whole_source; /* One of those wanted no copy itself */
+    bool has_ended;
+    uint64_t after_ms, pause_ms; /* When the next step may begin; the pause after the last failure */
+    raft_id source, failed;
+    uint64_t source_oldest;
+    bool is_source_whole;
+    unsigned n_repeats;
+    struct history_copy next;
+    struct history_asking asking;
+    struct history_lookup lookup; /* Has the piece */
+};
+
+void history_copier_turn(struct replica *replica);
+void history_copier_tick(struct replica *replica);
+
 /* ---- All together: sharing.c ---- */
 
 /* Zeros and history_sharing_open are a valid start. */
@@ -118,6 +141,8 @@ struct history_sharing {
     struct history_asking *askings; /* ask.c */
     uint64_t number;                /* Of the last one */
     struct window window;
+
+    struct history_copier copier;
 
     struct history_errand *errands; /* serve.c: the oldest first */
     uint64_t stamp;                 /* Of the last one */

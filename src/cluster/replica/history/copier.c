@@ -1,0 +1,240 @@
+/* Copies the history that this node lacks from the other members, in the background: see sharing.h and history/copy.h.
+ *
+ * It takes the member that reaches furthest back, and fetches one piece at a time. Another member follows only if it
+ * reaches further still. The copy ends when no member has more; one that does not answer may have.
+ *
+ * Failure: the copy begins again after a pause, which grows. It then prefers another member. */
+#include "cluster/replica/replica_private.h"
+
+#include "runtime/log.h"
+
+#include <stdlib.h>
+
+#define PIECE_BYTES (256u << 10)
+/* Of transfer_bytes_per_second_max. Nobody waits for this copy, and it uses the hard disks. */
+#define RATE_SHARE   8
+#define PATIENCE_MS  15000
+#define REPEATS_MAX  3 /* Of one piece, for a member that is busy */
+#define PAUSE_MS_MIN 500
+#define PAUSE_MS_MAX 60000
+
+static const char *source_name(const struct replica *replica)
+{
+    const struct command_member *row = state_member_find(replica->state, replica->sharing.copier.source);
+    return row != NULL ? row->name : "?";
+}
+
+static void piece_drop(struct history_copier *copier)
+{
+    replica_operation_free(copier->lookup.operation);
+    copier->lookup.operation = NULL;
+}
+
+static void copy_fail(struct replica *replica, const char *where, int status)
+{
+    struct history_copier *copier = &replica->sharing.copier;
+    if (!replica->sharing.has_ended) {
+        log_at(status == REPLICA_BUSY ? LOG_LEVEL_INFO : LOG_LEVEL_WARNING,
+               "history not copied: it tries again", LOG_TEXT("member", source_name(replica)),
+               LOG_TEXT("where", where),
+               LOG_TEXT("cause", status == REPLICA_BUSY ? "it is busy, or erases versions"
+                                                        : replica_strerror(status)));
+    }
+    copier->state = COPIER_IDLE;
+    copier->failed = copier->source;
+    copier->pause_ms = copier->pause_ms == 0                 ? PAUSE_MS_MIN
+                       : copier->pause_ms < PAUSE_MS_MAX / 2 ? 2 * copier->pause_ms
+                                                             : PAUSE_MS_MAX;
+    copier->after_ms = replica_now_ms(replica) + copier->pause_ms;
+}
+
+/* ---- A piece ---- */
+
+static struct history_moment moment_now(const struct replica *replica)
+{
+    struct tiers_position applied;
+    tiers_position_applied(replica->tiers, &applied);
+    return (struct history_moment){applied.index, applied.revision};
+}
+
+/* A pause of the loop's timer is made up for, a longer one is not. */
+static void piece_pay(struct replica *replica, size_t bytes)
+{
+    struct history_copier *copier = &replica->sharing.copier;
+    const uint64_t rate = replica->options.transfer_bytes_per_second_max;
+    const uint64_t now = replica_now_ms(replica);
+    if (copier->after_ms + REPLICA_HOUSEKEEPING_MS < now) {
+        copier->after_ms = now - REPLICA_HOUSEKEEPING_MS;
+    }
+    copier->after_ms += rate != 0 ? (uint64_t)bytes * RATE_SHARE * 1000 / rate : 0;
+}
+
+static void piece_fetched(struct replica *replica, struct history_asking *asking, int status,
+                          struct replica_operation *answer)
+{
+    struct history_copier *copier = &replica->sharing.copier;
+    free(asking->question);
+    asking->question = NULL;
+    if (status == REPLICA_BUSY && copier->n_repeats++ < REPEATS_MAX) {
+        copier->state = COPIER_WANTS;
+        copier->after_ms = replica_now_ms(replica) + PAUSE_MS_MIN;
+    } else if (status != 0) {
+        copy_fail(replica, "member", status);
+    } else {
+        copier->state = COPIER_HOLDS;
+        copier->n_repeats = 0;
+        copier->lookup.operation = answer;
+        piece_pay(replica, answer->copy->n);
+    }
+}
+
+static void piece_fetch(struct replica *replica)
+{
+    struct history_copier *copier = &replica->sharing.copier;
+    struct replica_operation asked = {.type = REPLICA_HISTORY_COPY, .copy = &copier->next};
+    struct history_asking *asking = &copier->asking;
+    *asking = (struct history_asking){.patience_ms = PATIENCE_MS, .done = piece_fetched};
+    asking->question = history_question_encode(&asked, moment_now(replica), &asking->question_bytes);
+    if (asking->question == NULL) {
+        copy_fail(replica, "here", REPLICA_NO_MEMORY);
+        return;
+    }
+    copier->state = COPIER_FETCHES;
+    history_ask(replica, asking, copier->source);
+}
+
+static void piece_stored(struct history_lookup *lookup)
+{
+    struct replica *replica = lookup->replica;
+    struct history_copier *copier = &replica->sharing.copier;
+    const struct history_copy piece = *lookup->operation->copy;
+    const int status = lookup->operation->status;
+    piece_drop(copier);
+    if (status != 0) {
+        copy_fail(replica, "here", status);
+        return;
+    }
+    copier->copied_bytes += piece.n;
+    memcpy(copier->next.cursor, piece.cursor, sizeof(piece.cursor));
+    copier->state = piece.is_last ? COPIER_IDLE : COPIER_WANTS;
+    if (piece.is_last) {
+        copier->reached = copier->source_oldest;
+        copier->has_whole_source |= copier->is_source_whole;
+    }
+}
+
+static void piece_store(struct replica *replica)
+{
+    struct history_copier *copier = &replica->sharing.copier;
+    copier->lookup.operation->copy->is_import = true;
+    copier->lookup.landed = piece_stored;
+    copier->state = COPIER_STORES;
+    const int status = history_lookup_begin(replica, &copier->lookup, moment_now(replica));
+    if (status != 0) {
+        piece_drop(copier);
+        copy_fail(replica, "here", status);
+    }
+}
+
+/* ---- The source ---- */
+
+static bool is_better(const struct history_copier *copier, const struct history_reach *one,
+                      const struct history_reach *other)
+{
+    if (one->id == copier->failed || other->id == copier->failed) {
+        return other->id == copier->failed;
+    }
+    return one->oldest != other->oldest ? one->oldest < other->oldest : one->wanted == 0;
+}
+
+static void copy_begin(struct replica *replica, const struct history_reach *source,
+                       const struct history_status *own)
+{
+    struct history_copier *copier = &replica->sharing.copier;
+    copier->source = source->id;
+    copier->source_oldest = source->oldest;
+    copier->is_source_whole = source->wanted == 0;
+    copier->n_repeats = 0;
+    copier->next =
+        (struct history_copy){.upto = own->wanted, .erased = own->erased, .bytes_max = PIECE_BYTES};
+    log_info("history is being copied", LOG_TEXT("member", source_name(replica)),
+             LOG_U64("its_oldest", source->oldest), LOG_U64("upto", own->wanted));
+    piece_fetch(replica);
+}
+
+/* The first source need not reach further than this node: it may have the last versions of quiet keys. */
+static void source_choose(struct replica *replica, const struct history_status *own)
+{
+    struct history_sharing *sharing = &replica->sharing;
+    struct history_copier *copier = &sharing->copier;
+    const struct history_reach *best = NULL;
+    bool misses_one = false;
+    history_reach_survey(replica);
+    for (size_t i = 0; i < sharing->n_reaches; i++) {
+        const struct history_reach *reach = &sharing->reaches[i];
+        if (reach->state == REACH_AWAITED) {
+            return;
+        }
+        if (reach->state == REACH_SILENT || reach->is_in_trouble) {
+            misses_one = true;
+        } else if (reach->oldest != 0 &&
+                   (copier->reached == 0 ||
+                    (reach->oldest < copier->reached && reach->oldest < own->oldest)) &&
+                   (best == NULL || is_better(copier, reach, best))) {
+            best = reach;
+        }
+    }
+    if (best != NULL) {
+        copy_begin(replica, best, own);
+    } else if (!misses_one || copier->has_whole_source || own->oldest <= 1) {
+        history_copy_end(replica->history_feed.history, own->wanted);
+        copier->has_ended = true;
+        log_at(copier->reached != 0 ? LOG_LEVEL_INFO : LOG_LEVEL_DEBUG, "history copied",
+               LOG_U64("oldest", own->oldest), LOG_U64("bytes", copier->copied_bytes));
+    }
+}
+
+/* Only a member that has caught up knows who the others are. */
+static bool may_copy(const struct replica *replica)
+{
+    return history_sharing_is_possible(replica) && own_member_is_registered(replica) &&
+           atomic_load(&replica->catch_up.current_ms) != 0;
+}
+
+void history_copier_turn(struct replica *replica)
+{
+    struct history_copier *copier = &replica->sharing.copier;
+    if (copier->state == COPIER_HOLDS && replica->sharing.has_ended) {
+        piece_drop(copier);
+        copier->state = COPIER_IDLE;
+    }
+    if (replica->sharing.has_ended || replica_now_ms(replica) < copier->after_ms) {
+        return;
+    }
+    if (copier->state == COPIER_WANTS) {
+        piece_fetch(replica);
+    } else if (copier->state == COPIER_HOLDS) {
+        piece_store(replica);
+    }
+}
+
+void history_copier_tick(struct replica *replica)
+{
+    struct history_copier *copier = &replica->sharing.copier;
+    struct history_status own;
+    if (replica->history_feed.history == NULL || copier->state != COPIER_IDLE) {
+        return;
+    }
+    history_status(replica->history_feed.history, &own);
+    if (own.wanted != copier->wanted) {
+        *copier = (struct history_copier){.wanted = own.wanted, .copied_bytes = copier->copied_bytes};
+    }
+    if (own.wanted == 0 || own.failing || replica_now_ms(replica) < copier->after_ms) {
+        return;
+    }
+    if (copier->has_ended) { /* A failure of the disk may have lost that news */
+        history_copy_end(replica->history_feed.history, own.wanted);
+    } else if (may_copy(replica)) {
+        source_choose(replica, &own);
+    }
+}
