@@ -44,6 +44,19 @@ static void rows_add(struct reading *reading, const json_t *rows)
     }
 }
 
+/* The refusal itself names `oldest`, so it does not matter that the history moves on meanwhile. */
+static void refusal_judge(struct client *client, const struct query *query)
+{
+    const uint64_t oldest = number_of(client_json(client), "oldest");
+
+    if (oldest != 0 && oldest <= query->revision) {
+        report_finding("a history has a hole that it does not admit",
+                       "n%zu refuses %s at revision %" PRIu64 ", but claims all from %" PRIu64,
+                       client->node, query->key, query->revision, oldest);
+    }
+    report_count(SECTION_JUDGED, "refused reads of the past", 1);
+}
+
 static bool read_keys(struct client *client, const struct query *query, struct reading *reading)
 {
     char path[PATH_BYTES], past[48] = "";
@@ -55,6 +68,9 @@ static bool read_keys(struct client *client, const struct query *query, struct r
              query->is_prefix ? "/key?prefix=%s&level=%s%s" : "/key/%s?raw&level=%s%s", query->key,
              query->is_stale ? "stale" : "consistent", past);
     const long status = ask(client, (struct request){.path = path});
+    if (status == 410 && query->revision > 0 && !query->is_prefix) {
+        refusal_judge(client, query);
+    }
     if (status != 200) {
         return status == 404 && !query->is_prefix;
     }

@@ -5,12 +5,23 @@
 
 #define RECENT_REVISIONS 300
 
+/* Where the node says that its history begins: holes are most likely there. 0: it does not say. */
+static uint64_t oldest_claimed(struct client *client, const char *key)
+{
+    char path[KEY_BYTES + 64];
+
+    snprintf(path, sizeof(path), "/history/%s?limit=1&level=stale", key);
+    return client_request(client, &(struct request){.path = path, .stays = true}) == 200
+               ? (uint64_t)json_integer_value(json_object_get(client_json(client), "oldest"))
+               : 0;
+}
+
 static void turn(struct client *client)
 {
     const uint64_t newest = chronicle_newest();
     const bool is_recent = newest > RECENT_REVISIONS && !client_one_in(client, 4);
     char key[KEY_BYTES];
-    const struct query query = {
+    struct query query = {
         .key = key,
         .is_prefix = client_one_in(client, 2),
         .is_stale = !client_one_in(client, 4),
@@ -21,6 +32,10 @@ static void turn(struct client *client)
     if (client->api->family == FAMILY_CONSUL || query.revision == 0 || client_one_in(client, 3)) {
         api_native_versions(client, key, query.is_stale);
         return;
+    }
+    const uint64_t oldest = client_one_in(client, 4) ? oldest_claimed(client, key) : 0;
+    if (oldest != 0 && oldest <= newest) {
+        query.revision = oldest;
     }
     if (query.is_prefix) {
         snprintf(key, sizeof(key), ACCOUNTS_KEYS);

@@ -116,9 +116,9 @@ static void an_idle_leader_whose_cold_disk_hangs_hands_over_until_it_is_back(voi
     cluster_wait_logged(cluster, 0, "the cold disk hangs", 1);
     WAIT_UNTIL(cluster_wait_leader(cluster) != 0);
     WAIT_UNTIL(transfer_to_first() == 409);
-    eventually(NODE(cluster, 0), "GET /history/a0?level=stale", 503, "~the cold disk hangs");
-    WAIT_UNTIL(etcd_names_the_disk("/v3/watch",
-                                   "{\"create_request\":{\"key\":\"YTA=\",\"start_revision\":1}}"));
+    /* The other members answer for its history. */
+    eventually(NODE(cluster, 0), "GET /history?prefix=a&level=stale", 200,
+               "{'revisions':[{'changes':[{'key':'a0'}]}]}");
     expect(NODE(cluster, 0), "GET /status", 200, "");
     disk_thaw();
     cluster_node_wait_ready(cluster, 0);
@@ -132,6 +132,9 @@ static void a_lone_node_whose_cold_disk_hangs_takes_writes_and_stops_when_told(v
     disk_freeze(cold);
     values_put("a", 80); /* Far more than the engine and the log keep in memory */
     eventually(NODE(cluster, 0), "GET /readyz", 503, "~the cold disk hangs");
+    eventually(NODE(cluster, 0), "GET /history/a0?level=stale", 503, "~the cold disk hangs");
+    WAIT_UNTIL(etcd_names_the_disk("/v3/watch",
+                                   "{\"create_request\":{\"key\":\"YTA=\",\"start_revision\":1}}"));
     cluster_node_signal(cluster, 0, SIGTERM);
     cluster_wait_logged(cluster, 0, "part=stop", 1);
     disk_thaw(); /* The kernel keeps a process until its last thread has come back */

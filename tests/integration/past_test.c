@@ -154,7 +154,7 @@ static void a_comparison_has_the_latest_changes(void **state)
     cluster_stop(cluster);
 }
 
-/* The history of that node begins later than its keys. */
+/* The history of that node begins later than its keys, and its copy is too slow to change that. */
 static void keys_are_older_than_the_history_after_a_state_transfer(void **state)
 {
     static const char *const flags[] = {"--log-cache-bytes=1MiB", "--log-retained-bytes=0",
@@ -170,6 +170,7 @@ static void keys_are_older_than_the_history_after_a_state_transfer(void **state)
     for (unsigned i = 0; i < 1000; i++) {
         expect(NODE(cluster, 0, .follow = true), "PUT /key/away %s", 200, "", value);
     }
+    cluster_node_flag(cluster, 2, "--transfer-bytes-per-second-max=1");
     cluster_node_start(cluster, 2);
     cluster_wait_logged(cluster, 2,
                         "event=\"log replaced: it continues the state that was received\"", 1);
@@ -189,9 +190,12 @@ static void keys_are_older_than_the_history_after_a_state_transfer(void **state)
     notes_free();
     put(cluster, "again", "");
     cluster_expect_agreement(cluster);
+    eventually(NODE(cluster, 2), "GET /key/again?level=stale&revision=%" PRIu64, 200, "", existed);
+    cluster_node_kill(cluster, 0);
+    cluster_node_kill(cluster, 1);
     expect(NODE(cluster, 2), "GET /key/again?level=stale&revision=%" PRIu64, 404, "", after);
-    expect(NODE(cluster, 2), "GET /key/again?level=stale&revision=%" PRIu64, 410, "",
-           existed); /* Node 2 cannot know that it existed */
+    eventually(NODE(cluster, 2), "GET /key/again?level=stale&revision=%" PRIu64, 410, "",
+               existed); /* Alone, node 2 cannot know that it existed */
     notes_free();
     cluster_stop(cluster);
 }

@@ -186,6 +186,7 @@ static bool shows(struct cluster *cluster, size_t node, const char *path, uint64
     return found;
 }
 
+/* No other member has a history. */
 static void a_node_that_got_the_state_lacks_only_what_it_has_missed(void **state)
 {
     enum { AWAY = 1, NEW = 2 };
@@ -195,6 +196,8 @@ static void a_node_that_got_the_state_lacks_only_what_it_has_missed(void **state
     for (size_t i = 0; i < NODES; i++) {
         cluster_node_flag(cluster, i, "--log-retained-bytes=0");
     }
+    cluster_node_flag(cluster, 0, "--history-bytes=0");
+    cluster_node_flag(cluster, NEW, "--history-bytes=0");
     cluster_node_run(cluster, 0);
     cluster_node_run(cluster, AWAY);
     write_key(cluster, "/key/a", "1");
@@ -202,6 +205,7 @@ static void a_node_that_got_the_state_lacks_only_what_it_has_missed(void **state
     WAIT_UNTIL(shows(cluster, AWAY, "/history/a?level=stale", revision));
     cluster_node_run(cluster, NEW); /* For a majority without the other */
     cluster_node_stop(cluster, AWAY);
+    push_out(cluster); /* The first messages wait for the node, and might still reach it */
     const uint64_t missed = write_key(cluster, "/key/a", "missed");
     const uint64_t present = write_key(cluster, "/key/a", "present");
     push_out(cluster);

@@ -238,7 +238,7 @@ static void a_watch_can_begin_with_what_there_is(void **state)
     cluster_stop(cluster);
 }
 
-static void a_node_that_gets_the_whole_state_sends_its_clients_elsewhere(void **state)
+static void a_node_that_gets_the_whole_state_tells_what_it_has_missed(void **state)
 {
     static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50ms",
                                         "--log-cache-bytes=1MiB",    "--log-retained-bytes=0",
@@ -256,6 +256,7 @@ static void a_node_that_gets_the_whole_state_sends_its_clients_elsewhere(void **
         snprintf(path, sizeof(path), "/key/away/%u", i % 10);
         end = put(cluster, path, value);
     }
+    cluster_node_flag(cluster, 2, "--transfer-bytes-per-second-max=1"); /* It copies no history */
     cluster_node_start(cluster, 2);
     cluster_wait_logged(cluster, 2,
                         "event=\"log replaced: it continues the state that was received\"", 1);
@@ -264,7 +265,7 @@ static void a_node_that_gets_the_whole_state_sends_its_clients_elsewhere(void **
         struct follower *follower =
             follower_start(cluster, 3, 2, "away/", (enum follower_form)form, begin);
         follower_wait(follower, end);
-        assert_int_equal(follower_compacted(follower), 1);
+        assert_int_equal(follower_compacted(follower), 0);
         (void)follower_stop(follower, &n);
         assert_int_equal(n, 1001);
         follower_free(follower);
@@ -504,7 +505,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(every_change_comes_once_and_in_order_whatever_happens),
         TEST(who_was_away_for_long_gets_all_of_it),
-        TEST(a_node_that_gets_the_whole_state_sends_its_clients_elsewhere),
+        TEST(a_node_that_gets_the_whole_state_tells_what_it_has_missed),
         TEST(a_watch_can_begin_with_what_there_is),
         TEST(answers_have_their_form),
         TEST(a_read_waits_until_the_key_is_newer),

@@ -97,7 +97,8 @@ static json_t *history_json(const struct replica_status *status)
                ? NULL
                : json_pack("{sI sI sI sb sI}", "oldest", (json_int_t)status->history_oldest,
                            "oldest_ms", (json_int_t)status->history_oldest_ms, "bytes",
-                           (json_int_t)status->history_bytes, "copying", status->history_copying, "copied_bytes", (json_int_t)status->history_copied_bytes);
+                           (json_int_t)status->history_bytes, "copying", status->history_copying,
+                           "copied_bytes", (json_int_t)status->history_copied_bytes);
 }
 
 static json_t *status_json(struct http_server *server)

@@ -297,7 +297,9 @@ void history_feed_status(const struct replica *replica, struct replica_status *s
         return;
     }
     /* After a state transfer the history takes a moment to notice its gap. */
-    const bool is_before_gap = !replica->driver.closing && history_durable(replica->history_feed.history, false) + 1 < log_first(replica->backend.log);
+    const bool is_before_gap =
+        !replica->driver.closing &&
+        history_durable(replica->history_feed.history, false) + 1 < log_first(replica->backend.log);
     struct history_status history;
     history_status(replica->history_feed.history, &history);
     status->history_bytes = history.bytes;

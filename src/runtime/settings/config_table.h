@@ -161,7 +161,8 @@
       "Disk space for log entries kept while a node receives a full copy of the state.",           \
       "Raise it if transfers start over because too much was written meanwhile.")                  \
     X(bytes, transfer_bytes_per_second_max, "128MiB", 0, 1099511627776, CLUSTER, MORE,             \
-      "Rate at which the leader sends a full copy of the state; 0 means no limit.",                \
+      "Rate at which the leader sends a full copy of the state; 0 means no limit. A node copies "  \
+      "the history at an eighth of it.",                                                           \
       "Lower it if clients notice a transfer. Raise it if a new node takes too long.")             \
     X(flag, force_new_cluster, "false", 0, 0, CLUSTER, MORE,                                       \
       "Starts a new cluster of one node with this node's data.",                                   \

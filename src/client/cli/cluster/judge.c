@@ -50,9 +50,9 @@
     X(DISK_HANGS, "disk_hangs", true,                                                              \
       "Check the disk of data-dir. Replace the node if this lasts.")                               \
     X(COLD_DISK, "cold_disk", false, "Check the disk of cold-dir, and the node's log.")            \
-    X(HISTORY, "history_incomplete", false, \
+    X(HISTORY, "history_incomplete", false,                                                        \
       "Wait until it has the history before you replace or remove another member. The copy needs " \
-      "version 0.4 on all members.") \
+      "version 0.4 on all members.")                                                               \
     X(DISK_CORRUPT, "disk_corrupt", false, "Replace the disk, " REFILL)                            \
     X(INDEX, "index_over_budget", false,                                                           \
       "Set warm-bytes to twice the size of the index or more, and reload the node. Or delete "     \
@@ -396,12 +396,12 @@ static void member_judge(struct judge *judge, const json_t *row, const struct su
         judge->n_voters++;
         judge->n_working += judge->works;
     }
-    json_t *entry =
-        json_pack("{s:s,s:s,s:s,s:b,s:s,s:O?,s:O?,s:O?}", "id", judge->name, "address",
-                  row_text(row, "httpAddr"), "role", row_text(row, "role"), "working", judge->works,
-                  "version", row_text(status != NULL ? status : row, "version"), "applied_index",
-                  json_object_get(status, "applied_index"), "state_hash",
-                  json_object_get(status, "state_hash"), "history", json_object_get(status, "history"));
+    json_t *entry = json_pack(
+        "{s:s,s:s,s:s,s:b,s:s,s:O?,s:O?,s:O?}", "id", judge->name, "address",
+        row_text(row, "httpAddr"), "role", row_text(row, "role"), "working", judge->works,
+        "version", row_text(status != NULL ? status : row, "version"), "applied_index",
+        json_object_get(status, "applied_index"), "state_hash",
+        json_object_get(status, "state_hash"), "history", json_object_get(status, "history"));
     judge->no_memory |= json_array_append_new(judge->members, entry) != 0;
     judge->name = NULL;
 }

@@ -23,6 +23,7 @@ enum history_promise history_answer_promise(const struct replica_operation *oper
 void history_answers_join(struct replica_operation *operation, struct replica_operation *other);
 /* A history with this `oldest` was not asked. If the answer is a refusal, it names the earlier revision. But a
  * refusal beyond `own_oldest` has a cause that all members share: an erasure. */
-void history_answer_widen(struct replica_operation *operation, uint64_t own_oldest, uint64_t oldest);
+void history_answer_widen(struct replica_operation *operation, uint64_t own_oldest,
+                          uint64_t oldest);
 
 #endif

@@ -20,7 +20,8 @@
 
 static const char *source_name(const struct replica *replica)
 {
-    const struct command_member *row = state_member_find(replica->state, replica->sharing.copier.source);
+    const struct command_member *row =
+        state_member_find(replica->state, replica->sharing.copier.source);
     return row != NULL ? row->name : "?";
 }
 
@@ -94,7 +95,8 @@ static void piece_fetch(struct replica *replica)
     struct replica_operation asked = {.type = REPLICA_HISTORY_COPY, .copy = &copier->next};
     struct history_asking *asking = &copier->asking;
     *asking = (struct history_asking){.patience_ms = PATIENCE_MS, .done = piece_fetched};
-    asking->question = history_question_encode(&asked, moment_now(replica), &asking->question_bytes);
+    asking->question =
+        history_question_encode(&asked, moment_now(replica), &asking->question_bytes);
     if (asking->question == NULL) {
         copy_fail(replica, "here", REPLICA_NO_MEMORY);
         return;
@@ -227,7 +229,8 @@ void history_copier_tick(struct replica *replica)
     }
     history_status(replica->history_feed.history, &own);
     if (own.wanted != copier->wanted) {
-        *copier = (struct history_copier){.wanted = own.wanted, .copied_bytes = copier->copied_bytes};
+        *copier =
+            (struct history_copier){.wanted = own.wanted, .copied_bytes = copier->copied_bytes};
     }
     if (own.wanted == 0 || own.failing || replica_now_ms(replica) < copier->after_ms) {
         return;

@@ -35,10 +35,9 @@ static void leavers_drop(struct replica *replica)
     sharing->n_reaches = n;
 }
 
-static void reach_ask(struct replica *replica, struct history_reach *reach)
+static void reach_ask(struct replica *replica, const struct history_reach *reach)
 {
     const uint64_t zero = 0;
-    reach->repeated_ms = replica_now_ms(replica);
     history_sharing_send(replica, FORWARD_REACH_WANTED, reach->id, replica->run, 0, &zero, 1, NULL,
                          0);
 }
@@ -46,7 +45,7 @@ static void reach_ask(struct replica *replica, struct history_reach *reach)
 static void reach_await(struct replica *replica, struct history_reach *reach)
 {
     reach->state = REACH_AWAITED;
-    reach->asked_ms = replica_now_ms(replica);
+    reach->n_ticks = 0;
     reach_ask(replica, reach);
 }
 
@@ -111,17 +110,16 @@ void history_reach_receive(struct replica *replica, raft_id from, struct bytes_r
 void history_reach_tick(struct replica *replica)
 {
     struct history_sharing *sharing = &replica->sharing;
-    const uint64_t now = replica_now_ms(replica);
     leavers_drop(replica);
     for (size_t i = 0; i < sharing->n_reaches; i++) {
         struct history_reach *reach = &sharing->reaches[i];
         if (reach->state == REACH_KNOWN) {
             continue;
         }
-        if (now - reach->asked_ms >= SILENT_MS) {
+        if (++reach->n_ticks >= SILENT_MS / REPLICA_HOUSEKEEPING_MS) {
             reach->state = REACH_SILENT;
         }
-        if (now - reach->repeated_ms >= REPEAT_MS) {
+        if (reach->n_ticks % (REPEAT_MS / REPLICA_HOUSEKEEPING_MS) == 0) {
             reach_ask(replica, reach);
         }
     }

@@ -51,8 +51,8 @@ struct history_reach {
     bool is_in_trouble;
 
     uint64_t told_ms;
-    uint64_t asked_ms, repeated_ms; /* Of a question that is open; else 0 */
-    uint64_t late_ms;               /* When an answer last failed to come; 0: never */
+    uint64_t n_ticks; /* Since it was asked. So a pause of this process is not blamed on it */
+    uint64_t late_ms; /* When an answer last failed to come; 0: never */
 };
 
 /* Lists the other voters and observers in sharing.reaches, and asks those whose last word is over a second old. */
@@ -114,7 +114,8 @@ struct history_copier {
     uint64_t reached;      /* `oldest` of the last source that was copied to its end; 0: none was */
     bool has_whole_source; /* One of those wanted no copy itself */
     bool has_ended;
-    uint64_t after_ms, pause_ms; /* When the next step may begin; the pause after the last failure */
+    uint64_t after_ms,
+        pause_ms; /* When the next step may begin; the pause after the last failure */
     raft_id source, failed;
     uint64_t source_oldest;
     bool is_source_whole;

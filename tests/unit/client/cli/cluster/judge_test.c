@@ -48,6 +48,10 @@ static const struct story {
     {"b", "warning 0 b:disk_hangs", .reason = "raft_silent"},
     {"b", "warning 1 b:cold_disk",
      .metrics = "# HELP tierkv_history_failing 0\ntierkv_history_failing 1"},
+    {"b", "warning 1 b:history_incomplete",
+     .status = "{\"history\":{\"oldest\":6,\"copying\":true}}"},
+    {"b", "healthy 1", .status = "{\"history\":{\"oldest\":5,\"copying\":true}}"},
+    {"b", "healthy 1", .status = "{\"history\":{\"oldest\":6,\"copying\":false}}"},
     {"b", "warning 1 b:disk_corrupt", .status = "{\"tiers\":{\"scrub_damages\":1}}"},
     {"b", "warning 1 b:index_over_budget", .status = "{\"tiers\":{\"warm_index_over_budget\":1}}"},
     {"b", "healthy 1", .metrics = EXPIRY("peers", "certificate") "1001209600\n"},
@@ -93,9 +97,10 @@ static json_t *story_judge(const struct story *story)
         const char name[] = {"abcd"[i], '\0'};
         const struct story *own = strstr(story->who, name) != NULL ? story : &stories[0];
         json_t *row = json_pack("{s:s,s:s}", "id", name, "role", i < 3 ? "voter" : "observer");
-        json_t *status = json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:i}", "id", name, "role",
-                                   i == 0 ? "leader" : "follower", "leader", "a:1", "cluster_id",
-                                   "1", "version", "0.2.0", "state_hash", "1", "applied_index", 7);
+        json_t *status =
+            json_pack("{s:s,s:s,s:s,s:s,s:s,s:s,s:i,s:{s:i}}", "id", name, "role",
+                      i == 0 ? "leader" : "follower", "leader", "a:1", "cluster_id", "1", "version",
+                      "0.2.0", "state_hash", "1", "applied_index", 7, "history", "oldest", 5);
         json_array_append_new(owner, changed(row, own->row));
         json_array_append_new(owner, changed(status, own->status));
         survey.nodes[i] = (struct survey_node){

@@ -1,0 +1,189 @@
+/* What the answers of two histories say together. Each of the second has gone through the codec. */
+#include "cluster/replica/history/answers.h"
+
+#include "cluster/replica/history/codec.h"
+#include "lib/test.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const struct history_moment moment = {.index = 7, .revision = 100};
+
+/* Takes the operation. Returns it as the asker gets it; NULL: it is refused. No shorter answer may pass. */
+static struct replica_operation *carried(struct replica_operation *operation)
+{
+    size_t question_bytes, bytes;
+    struct history_moment told;
+    unsigned char *question = history_question_encode(operation, moment, &question_bytes);
+    unsigned char *answer = history_answer_encode(operation, &bytes);
+    for (size_t n = 0; n < question_bytes; n++) {
+        assert_null(history_question_decode(question, n, &told));
+    }
+    bool is_taken = false;
+    for (size_t n = 0; n <= bytes; n++) {
+        assert_false(is_taken);
+        replica_operation_free(operation);
+        operation = history_question_decode(question, question_bytes, &told);
+        assert_non_null(operation);
+        assert_memory_equal(&told, &moment, sizeof(told));
+        is_taken = history_answer_decode(answer, n, told, operation);
+    }
+    free(question);
+    free(answer);
+    if (!is_taken) {
+        replica_operation_free(operation);
+        return NULL;
+    }
+    return operation;
+}
+
+/* ---- Versions ---- */
+
+/* "9 7 +": these revisions, and more. */
+static struct replica_operation *versions(size_t n_max, uint64_t oldest, const char *text)
+{
+    struct replica_operation *operation = replica_history_new("k", 1, UINT64_MAX, n_max, 1000);
+    struct history_versions *found = &operation->history->versions;
+    operation->history->gaps = true;
+    *found = (struct history_versions){.versions = calloc(n_max + 1, sizeof(*found->versions)),
+                                       .more = strchr(text, '+') != NULL,
+                                       .oldest = oldest};
+    char *end;
+    for (uint64_t revision; (revision = strtoull(text, &end, 10)) != 0; text = end) {
+        found->versions[found->n++] =
+            (struct history_version){.revision = revision, .value = strdup("v"), .value_len = 1};
+    }
+    return operation;
+}
+
+static void expect_joined(struct replica_operation *own, struct replica_operation *other,
+                          const char *expected)
+{
+    char text[100];
+    other = carried(other);
+    assert_false(history_answer_is_complete(own));
+    history_answers_join(own, other);
+    replica_operation_free(other);
+    const struct history_versions *found = &own->history->versions;
+    int n = sprintf(text, "from %" PRIu64 ":", found->oldest);
+    for (size_t i = 0; i < found->n; i++) {
+        assert_memory_equal(found->versions[i].value, "v", 1);
+        n += sprintf(text + n, " %" PRIu64, found->versions[i].revision);
+    }
+    sprintf(text + n, "%s%s", found->more ? " +" : "",
+            history_answer_is_complete(own) ? ", complete" : "");
+    assert_string_equal(text, expected);
+    replica_operation_free(own);
+}
+
+static void versions_of_two_members_fill_each_others_gaps(void **state)
+{
+    expect_joined(versions(9, 80, "90 10"), versions(9, 40, "90 50"), "from 40: 90 50 10");
+    expect_joined(versions(9, 80, ""), versions(9, 1, "50 10"), "from 1: 50 10, complete");
+    expect_joined(versions(2, 80, "90 10"), versions(2, 40, "90 50"), "from 40: 90 50 +, complete");
+    /* The next page may have a version between 50 and 10. */
+    expect_joined(versions(9, 80, "90 10"), versions(9, 20, "90 50 +"),
+                  "from 20: 90 50 +, complete");
+}
+
+static void a_version_keeps_the_author_that_one_member_knows(void **state)
+{
+    struct replica_operation *own = versions(1, 80, "50"), *other = versions(1, 90, "50");
+    struct history_version *version = other->history->versions.versions;
+    version->time_ms = 5;
+    version->origin = (struct history_origin){.author = "ann", .author_len = 3};
+    version->claims.lock_token = 4;
+    other = carried(other);
+    history_answers_join(own, other);
+    assert_memory_equal(own->history->versions.versions->origin.author, "ann", 3);
+    assert_int_equal(own->history->versions.versions->claims.lock_token, 4);
+    replica_operation_free(own);
+    replica_operation_free(other);
+}
+
+/* ---- Changes ---- */
+
+/* Of the keys from "a" to before "c", after revision 10. `key` NULL: they are gone. */
+static struct replica_operation *changes(uint64_t oldest, const char *key, uint64_t revision)
+{
+    struct replica_operation *operation = replica_changes_new("a", 1, "c", 1, 10, 1000);
+    struct history_changes *found = operation->changes;
+    found->oldest = oldest;
+    found->upto = key != NULL ? moment.revision : found->after;
+    if (key != NULL) {
+        found->changes = calloc(1, sizeof(*found->changes));
+        found->changes[found->n++] =
+            (struct history_change){.key = strdup(key), .key_len = 1, .revision = revision};
+    }
+    return operation;
+}
+
+static void only_a_member_that_reaches_far_enough_is_asked_for_changes(void **state)
+{
+    struct replica_operation *own = changes(80, NULL, 0), *other = carried(changes(11, "b", 20));
+    assert_int_equal(history_answer_promise(own, 12), HISTORY_PROMISE_NONE);
+    assert_int_equal(history_answer_promise(own, 11), HISTORY_PROMISE_SURE);
+    history_answer_widen(own, 70, 12);
+    assert_int_equal(own->changes->oldest, 80); /* All members have erased up to there */
+    history_answer_widen(own, 80, 12);
+    assert_int_equal(own->changes->oldest, 12);
+    assert_false(history_answer_is_complete(own));
+    history_answers_join(own, other);
+    assert_true(history_answer_is_complete(own));
+    assert_int_equal(own->changes->changes[0].revision, 20);
+    replica_operation_free(own);
+    replica_operation_free(other);
+}
+
+static void an_answer_to_another_question_is_refused(void **state)
+{
+    assert_null(carried(changes(1, "c", 20)));
+    assert_null(carried(changes(1, "b", 10)));
+    assert_null(carried(changes(1, "b", moment.revision + 1)));
+    assert_null(carried(versions(9, 1, "101")));
+    assert_null(carried(versions(9, 1, "10 50")));
+    assert_null(carried(versions(1, 1, "50 10")));
+}
+
+/* ---- Revisions ---- */
+
+static struct replica_operation *revisions(uint64_t oldest, uint64_t revision)
+{
+    struct replica_operation *operation = replica_changes_new("", 0, "", 0, 0, 1000);
+    struct history_revisions *back = calloc(1, sizeof(*back) + sizeof(back->spans[0]));
+    *back = (struct history_revisions){.before = UINT64_MAX,
+                                       .n_max = 9,
+                                       .revisions = calloc(1, sizeof(*back->revisions)),
+                                       .n = 1,
+                                       .n_spans = 1};
+    back->spans[0] = (struct history_span){"a", "c", 1, 1};
+    back->revisions[0].revision = revision;
+    operation->changes->back = back;
+    operation->changes->oldest = oldest;
+    return operation;
+}
+
+static void a_list_of_revisions_goes_on_with_what_lies_before_the_own_gap(void **state)
+{
+    struct replica_operation *own = revisions(80, 10), *other = carried(revisions(40, 50));
+    assert_int_equal(history_answer_promise(own, 80), HISTORY_PROMISE_NONE);
+    history_answers_join(own, other);
+    assert_int_equal(own->changes->back->revisions[0].revision, 50);
+    assert_int_equal(own->changes->back->next, 40);
+    replica_operation_free(own);
+    replica_operation_free(other);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(versions_of_two_members_fill_each_others_gaps),
+        cmocka_unit_test(a_version_keeps_the_author_that_one_member_knows),
+        cmocka_unit_test(only_a_member_that_reaches_far_enough_is_asked_for_changes),
+        cmocka_unit_test(an_answer_to_another_question_is_refused),
+        cmocka_unit_test(a_list_of_revisions_goes_on_with_what_lies_before_the_own_gap),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
