@@ -152,6 +152,7 @@ static void changes_question(struct coder *coder, struct history_changes *asked,
     flag(coder, &asked->with_previous);
     asked->held_bytes_max = size(coder, asked->held_bytes_max, SIZE_MAX);
     flag(coder, &asked->deletes_only);
+    flag(coder, &asked->with_erased);
     require(coder, asked->after < revision);
     if (coder->reads && asked->bytes_max > ASKED_BYTES_MAX) {
         asked->bytes_max = ASKED_BYTES_MAX;

@@ -80,6 +80,17 @@ static bool was_asked(const struct history_inquiry *inquiry, raft_id id)
     return false;
 }
 
+/* A member that wants a copy has a gap, and may have anything before it. */
+static enum history_promise promise_of(const struct history_reach *reach,
+                                       const struct replica_operation *operation)
+{
+    if (reach->state != REACH_KNOWN || reach->oldest == 0) {
+        return HISTORY_PROMISE_NONE;
+    }
+    const enum history_promise promise = history_answer_promise(operation, reach->oldest);
+    return promise == HISTORY_PROMISE_NONE && reach->wanted != 0 ? HISTORY_PROMISE_MAYBE : promise;
+}
+
 /* NULL: none is known. *ret_awaits: the reach of a member is yet to come. */
 static const struct history_reach *member_choose(const struct replica *replica,
                                                  struct history_inquiry *inquiry, bool *ret_awaits)
@@ -93,10 +104,7 @@ static const struct history_reach *member_choose(const struct replica *replica,
             continue;
         }
         *ret_awaits |= reach->state == REACH_AWAITED;
-        const enum history_promise promise =
-            reach->state == REACH_KNOWN && reach->oldest != 0
-                ? history_answer_promise(inquiry->lookup.operation, reach->oldest)
-                : HISTORY_PROMISE_NONE;
+        const enum history_promise promise = promise_of(reach, inquiry->lookup.operation);
         const bool is_sure = promise == HISTORY_PROMISE_SURE;
         if (reach->late_ms != 0 &&
             replica_now_ms(replica) - reach->late_ms < (is_sure ? SPARE_SURE_MS : SPARE_MAYBE_MS)) {
