@@ -1,0 +1,266 @@
+/* Two members, of which the first has a short history and asks the second. The test takes the place of their Raft loops,
+ * their histories, the clock and the network. */
+#include "cluster/replica/replica_private.h"
+
+#include "lib/test.h"
+
+#include <stdlib.h>
+
+#define FRAMES_MAX  64
+#define VALUE_BYTES 300000
+
+enum { ASKER, HOLDER };
+
+static struct world {
+    struct member {
+        struct replica replica; /* First. It also stands for its engine and its history */
+        struct tiers_position applied;
+        uint64_t oldest;
+        size_t n_lookups, n_received;
+    } members[2];
+    struct raft_server servers[2];
+    struct frame {
+        enum forward_kind kind;
+        raft_id to;
+        uint64_t run, number;
+        unsigned char *bytes;
+        size_t n;
+    } frames[FRAMES_MAX];
+    size_t n_frames, n_sent, largest_bytes;
+    size_t loses_each; /* Of so many frames; 0: none */
+    struct inbox *reply;
+    size_t n_found, n_gone, n_busy;
+} * world;
+
+#define WRAPPED(type, name, ...)                                                                   \
+    type name##_faked(__VA_ARGS__) __asm__("__wrap_" #name);                                       \
+    type name##_faked(__VA_ARGS__)
+
+WRAPPED(bool, forward_batch_send, struct forward_batch *batch, struct driver *driver, raft_id to)
+{
+    world->largest_bytes =
+        batch->bytes > world->largest_bytes ? batch->bytes : world->largest_bytes;
+    if (world->loses_each == 0 || ++world->n_sent % world->loses_each != 0) {
+        assert_in_range(world->n_frames, 0, FRAMES_MAX - 1);
+        world->frames[world->n_frames++] =
+            (struct frame){batch->kind,
+                           to,
+                           batch->run,
+                           batch->frames[0].number,
+                           memcpy(malloc(batch->bytes), batch->payload, batch->bytes),
+                           batch->bytes};
+    }
+    return true;
+}
+
+WRAPPED(unsigned, state_cluster_version, const struct state *state)
+{
+    return COMMAND_CLUSTER_VERSION;
+}
+
+WRAPPED(void, tiers_position_applied, const struct member *member,
+        struct tiers_position *ret_position)
+{
+    *ret_position = member->applied;
+}
+
+WRAPPED(void, history_status, const struct member *member, struct history_status *ret_status)
+{
+    *ret_status = (struct history_status){.oldest = member->oldest};
+}
+
+/* The key has changed in the first revision that is asked for. */
+WRAPPED(void, history_submit, struct member *member, struct history_query *query)
+{
+    struct history_changes *changes = query->changes;
+    member->n_lookups++;
+    changes->oldest = member->oldest;
+    changes->upto = changes->after + 1 < member->oldest ? changes->after : query->before;
+    if (changes->upto > changes->after) {
+        unsigned char *bytes = malloc(1 + VALUE_BYTES);
+        for (size_t i = 0; i <= VALUE_BYTES; i++) {
+            bytes[i] = (unsigned char)(i % 251);
+        }
+        changes->changes = malloc(sizeof(*changes->changes));
+        changes->changes[changes->n++] = (struct history_change){bytes, bytes + 1, 1, VALUE_BYTES,
+                                                                 .revision = changes->after + 1};
+    }
+    query->done(query, 0);
+}
+
+WRAPPED(void, replica_loop_wake, struct replica *replica)
+{
+}
+
+static int setup(void **state)
+{
+    world = calloc(1, sizeof(*world));
+    world->reply = inbox_new();
+    for (size_t i = 0; i < 2; i++) {
+        struct member *member = &world->members[i];
+        struct replica *replica = &member->replica;
+        world->servers[i] = (struct raft_server){.id = i + 1, .role = RAFT_VOTER};
+        member->applied = (struct tiers_position){.index = 100, .revision = 100};
+        member->oldest = replica->status.published.history_oldest = i == ASKER ? 80 : 20;
+        replica->identity.raft_id = replica->run = i + 1;
+        replica->driver.raft.configuration = (struct raft_configuration){world->servers, 2};
+        replica->tiers = (void *)member;
+        replica->history_feed.history = (void *)member;
+        replica->loop.uv.time = 1;
+        assert_int_equal(history_sharing_open(&replica->sharing), 0);
+    }
+    return 0;
+}
+
+static void answers_count(void)
+{
+    queue_flush(&world->members[ASKER].replica.queue);
+    for (struct inbox_item *item = inbox_take(world->reply), *next; item != NULL; item = next) {
+        struct replica_operation *operation = (struct replica_operation *)item;
+        const struct history_changes *changes = operation->changes;
+        next = item->next;
+        world->n_busy += operation->status == REPLICA_BUSY;
+        world->n_gone += operation->status == 0 && changes->n == 0;
+        if (operation->status == 0 && changes->n > 0) {
+            const unsigned char *bytes = changes->changes->key;
+            size_t n = 0;
+            while (n <= changes->changes->value_len && bytes[n] == n % 251) {
+                n++;
+            }
+            assert_int_equal(n, 1 + VALUE_BYTES);
+            assert_int_equal(changes->upto, 100);
+            world->n_found++;
+        }
+        replica_operation_free(operation);
+    }
+}
+
+/* Until nothing more happens without the clock. */
+static void settle(void)
+{
+    for (int quiet = 0; quiet < 3; quiet++) {
+        history_sharing_turn(&world->members[ASKER].replica);
+        history_sharing_turn(&world->members[HOLDER].replica);
+        if (world->n_frames > 0) {
+            const struct frame frame = world->frames[0];
+            memmove(world->frames, world->frames + 1, --world->n_frames * sizeof(frame));
+            world->members[frame.to - 1].n_received++;
+            history_sharing_receive(&world->members[frame.to - 1].replica, frame.kind, 3 - frame.to,
+                                    frame.run, frame.number, frame.bytes, frame.n);
+            free(frame.bytes);
+            quiet = 0;
+        }
+    }
+    answers_count();
+}
+
+static void time_pass(uint64_t ms)
+{
+    for (; ms > 0; ms -= REPLICA_HOUSEKEEPING_MS) {
+        for (size_t i = 0; i < 2; i++) {
+            world->members[i].replica.loop.uv.time += REPLICA_HOUSEKEEPING_MS;
+            history_sharing_tick(&world->members[i].replica);
+        }
+        settle();
+    }
+}
+
+static int teardown(void **state)
+{
+    history_sharing_abandon(&world->members[ASKER].replica);
+    history_sharing_abandon(&world->members[HOLDER].replica);
+    settle();
+    history_sharing_close(&world->members[ASKER].replica.sharing);
+    history_sharing_close(&world->members[HOLDER].replica.sharing);
+    inbox_free(world->reply);
+    free(world);
+    return 0;
+}
+
+static void clients_ask(size_t n, uint64_t after)
+{
+    for (size_t i = 0; i < n; i++) {
+        struct replica_operation *operation = replica_changes_new("", 0, "", 0, after, 1);
+        operation->reply = world->reply;
+        history_query_take(&world->members[ASKER].replica, operation,
+                           (struct history_moment){100, 100});
+    }
+    settle();
+}
+
+static void a_complete_answer_costs_no_message(void **state)
+{
+    clients_ask(1, 79);
+    time_pass(5000);
+    assert_int_equal(world->n_found, 1);
+    assert_int_equal(world->largest_bytes, 0);
+}
+
+static void a_thousand_questions_for_gone_revisions_cost_one_message(void **state)
+{
+    clients_ask(500, 10);
+    clients_ask(500, 18);
+    assert_int_equal(world->n_gone, 1000);
+    assert_int_equal(world->members[HOLDER].n_received, 1);
+}
+
+static void a_large_answer_comes_in_parts_although_some_are_lost(void **state)
+{
+    world->loses_each = 5;
+    clients_ask(1, 19);
+    time_pass(30000);
+    assert_int_equal(world->n_found, 1);
+    assert_in_range(world->largest_bytes, 1, VALUE_BYTES / 8);
+}
+
+/* It might not know of an erasure. */
+static void a_member_answers_once_it_has_applied_what_the_asker_has(void **state)
+{
+    world->members[HOLDER].applied.index = 99;
+    clients_ask(10, 50);
+    time_pass(1000);
+    assert_int_equal(world->members[HOLDER].n_lookups, 0);
+    world->members[HOLDER].applied = (struct tiers_position){.index = 200, .revision = 200};
+    settle();
+    assert_int_equal(world->n_found, 10);
+}
+
+static void a_slow_member_gets_few_questions_and_its_versions_do_not_count_as_gone(void **state)
+{
+    world->members[HOLDER].applied.index = 99;
+    clients_ask(2000, 50);
+    assert_in_range(world->members[HOLDER].n_received, 2, 5);
+    assert_in_range(world->n_busy, 900, 1000);
+    time_pass(3000);
+    clients_ask(1, 50);
+    assert_int_equal(world->n_busy, 2001);
+}
+
+static void a_dead_member_is_waited_for_once(void **state)
+{
+    world->loses_each = 1;
+    clients_ask(1, 50);
+    assert_int_equal(world->n_gone, 0);
+    time_pass(60000);
+    clients_ask(1, 50);
+    assert_int_equal(world->n_gone, 2);
+    world->loses_each = 0;
+    time_pass(500);
+    clients_ask(1, 50);
+    assert_int_equal(world->n_found, 1);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_complete_answer_costs_no_message),
+        TEST(a_thousand_questions_for_gone_revisions_cost_one_message),
+        TEST(a_large_answer_comes_in_parts_although_some_are_lost),
+        TEST(a_member_answers_once_it_has_applied_what_the_asker_has),
+        TEST(a_slow_member_gets_few_questions_and_its_versions_do_not_count_as_gone),
+        TEST(a_dead_member_is_waited_for_once),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
