@@ -406,6 +406,10 @@ struct tierkv_backup_options {
     void *context;
 };
 int tierkv_backup(struct tierkv_client *client, const struct tierkv_backup_options *backup);
+/* GET /backup/history: the history up to the revision of a backup. `sink` gets one whole piece at a time;
+ * `tierkv backup --history` adds them to the file. It waits up to an hour for a node that is still copying or erasing. */
+int tierkv_backup_history(struct tierkv_client *client, uint64_t revision,
+                          int (*sink)(void *context, const void *bytes, size_t n), void *context);
 
 /* The JSON bodies of GET /status and GET /members, as any node answers them. They end with a NUL.
  * The caller must free() them. */

@@ -17,6 +17,7 @@
 #include "api/native/watch.h"
 #include "api/native/watchers.h"
 #include "api/ops/backup.h"
+#include "api/ops/backup_history.h"
 #include "api/ops/console.h"
 #include "api/ops/defragment.h"
 #include "api/ops/members.h"
@@ -133,6 +134,7 @@ static const struct route rows[] = {
     {ROUTE_LIKE("/members/", "*/demote"),  .methods = "POST",   .rights = RIGHT_ADMIN,   .write = member_demote_endpoint, .parameters = &of_member},
     {ROUTE_AT("/transfer"),                .methods = "POST",   .rights = RIGHT_ADMIN,   .write = transfer_endpoint, .parameters = &of_member},
     {ROUTE_AT("/backup"),                  .methods = "GET",    .rights = RIGHT_ADMIN,   .handler = backup_endpoint},
+    {ROUTE_AT("/backup/history"),          .methods = "GET",    .rights = RIGHT_ADMIN,   .handler = backup_history_endpoint},
     {ROUTE_AT("/defragment"),              .methods = "POST",   .rights = RIGHT_ADMIN,   .write = defragment_endpoint},
 
     {ROUTE_AT("/login"),                   .methods = "POST",   .rights = RIGHTS_PUBLIC, .write = login_endpoint},

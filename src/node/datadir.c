@@ -567,6 +567,7 @@ void datadir_discard(struct datadir *datadir)
 {
     const struct opening opening = opening_of(datadir, NULL, 0);
     (void)others_remove(&opening, 0);
+    (void)own_history_remove(&opening.own, datadir->history_path);
     (void)own_files_remove(&opening.own, datadir->state_directory, CURRENT_NAMES);
     marks_remove(&opening, datadir->cold_directory);
     marks_remove(&opening, datadir->directory);

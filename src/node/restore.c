@@ -3,9 +3,11 @@
 #include "node/restore.h"
 
 #include "base/array.h"
+#include "base/bytes.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/progress.h"
+#include "cluster/replica/replica.h"
 #include "core/storage/restore.h"
 #include "node/datadir.h"
 #include "runtime/log.h"
@@ -121,7 +123,7 @@ struct restore {
     bool founds;              /* See restore_run */
     struct backup_reader reader;
     uint64_t told_ms;
-    char *key_and_value; /* Of the key that is being rolled back */
+    char *item; /* The key that is being rolled back with its value, or a piece of the history */
     char *error_text;
     size_t error_text_size;
 };
@@ -211,31 +213,47 @@ static int state_install(struct restore *restore, const struct datadir_next *nex
                       restore->file);
 }
 
+/* Reads the head of the next item behind the state. 1; 0: there is none; or as state_read. */
+static int item_begin(struct restore *restore, void *head, size_t bytes)
+{
+    struct backup_reader *reader = &restore->reader;
+    const int more = reader->at < reader->n ? 1 : backup_reader_next(reader);
+    if (more <= 0) {
+        return more == 0 ? 0 : BACKUP_READER_FAILED;
+    }
+    const int error = state_read(restore, head, bytes);
+    return error == 0 ? 1 : error;
+}
+
+/* `cause` is for an error that is not one of state_read. */
+static int items_end(const struct restore *restore, int error, const char *cause)
+{
+    return error == 0                ? 0
+           : error == SOURCE_STOPPED ? fail(restore, "the restore was stopped by a signal")
+           : error == BACKUP_READER_FAILED
+               ? fail(restore, "%s %s", restore->file, restore->reader.error_text)
+               : fail(restore, "%s cannot be restored: %s", restore->file, cause);
+}
+
 /* Reads the next key of those that the backup has as they were earlier. */
 static int rollback_next(void *context, struct backup_former *ret_key)
 {
     struct restore *restore = context;
-    struct backup_reader *reader = &restore->reader;
     unsigned char head[BACKUP_FORMER_BYTES];
     bool exists;
-    if (reader->at == reader->n) {
-        int rv = backup_reader_next(reader);
-        if (rv <= 0) {
-            return rv == 0 ? 0 : BACKUP_READER_FAILED;
-        }
-    }
-    if (state_read(restore, head, sizeof(head)) != 0) {
-        return BACKUP_READER_FAILED;
+    const int more = item_begin(restore, head, sizeof(head));
+    if (more <= 0) {
+        return more;
     }
     backup_former_decode(head, ret_key, &exists);
     size_t n = (size_t)ret_key->key_len + ret_key->value_len;
     if (ret_key->key_len > TIERS_LONG_KEY_BYTES_MAX || ret_key->value_len > TIERS_VALUE_BYTES_MAX) {
         return TIERS_CORRUPT;
     }
-    if (!array_resize(&restore->key_and_value, n + 1)) {
+    if (!array_resize(&restore->item, n + 1)) {
         return TIERS_NO_MEMORY;
     }
-    char *bytes = restore->key_and_value;
+    char *bytes = restore->item;
     ret_key->key = bytes;
     ret_key->value = exists ? bytes + ret_key->key_len : NULL;
     int error = state_read(restore, bytes, n);
@@ -247,25 +265,49 @@ static int state_rollback(struct restore *restore, const struct datadir_next *ne
     if (restore->reader.head.as_of == 0) {
         return 0;
     }
-    backup_reader_former(&restore->reader);
+    backup_reader_appendix(&restore->reader);
     int error = storage_rollback(next->warm_path, next->cold_path, rollback_next, restore);
-    if (error == 0) {
-        return 0;
-    }
-    return error == SOURCE_STOPPED ? fail(restore, "the restore was stopped by a signal")
-           : error == BACKUP_READER_FAILED
-               ? fail(restore, "%s %s", restore->file, restore->reader.error_text)
-               : fail(restore, "%s cannot be restored: %s", restore->file, tiers_strerror(error));
+    return items_end(restore, error, tiers_strerror(error));
 }
 
-/* The history then begins after every revision that clients may know. */
-static int state_bump_revision(struct restore *restore, const struct datadir_next *next)
+static int piece_next(void *context, const void **ret_bytes, size_t *ret_n)
 {
-    int error =
-        storage_bump_revision(next->warm_path, next->cold_path, restore->reader.head.revision);
-    return error == 0
-               ? 0
-               : fail(restore, "%s cannot be restored: %s", restore->file, tiers_strerror(error));
+    struct restore *restore = context;
+    unsigned char head[BACKUP_PIECE_HEAD_BYTES];
+    const int more = item_begin(restore, head, sizeof(head));
+    if (more <= 0) {
+        return more;
+    }
+    *ret_n = little_endian_get(head, sizeof(head));
+    if (!array_resize(&restore->item, *ret_n + 1)) {
+        return -ENOMEM;
+    }
+    *ret_bytes = restore->item;
+    const int error = state_read(restore, restore->item, *ret_n);
+    return error == 0 ? 1 : error;
+}
+
+/* New changes come after every revision that clients may know. */
+static int state_finish(struct restore *restore, const struct datadir_next *next,
+                        const char *history_path)
+{
+    const struct backup_head *head = &restore->reader.head;
+    struct history_restore history = {.directory = history_path,
+                                      .revision = head->revision,
+                                      .next = piece_next,
+                                      .context = restore};
+    struct tiers_position position;
+    int error = storage_bump_revision(next->warm_path, next->cold_path, head->revision, &position,
+                                      &history.erased);
+    if (error != 0 || !head->has_history) {
+        return items_end(restore, error, tiers_strerror(error));
+    }
+    history.place = (struct history_place){
+        .index = position.index, .revision = position.revision, .cluster_id = head->cluster_id};
+    backup_reader_appendix(&restore->reader);
+    error = replica_history_restore(&history);
+    return items_end(restore, error,
+                     error == -EBADMSG ? "its history is damaged" : strerror(-error));
 }
 
 static int state_restore(struct restore *restore, struct datadir *datadir)
@@ -276,12 +318,12 @@ static int state_restore(struct restore *restore, struct datadir *datadir)
     }
     int rv = state_install(restore, &next);
     rv = rv == 0 ? state_rollback(restore, &next) : rv;
+    rv = rv == 0 ? state_finish(restore, &next, datadir->history_path) : rv;
     if (rv == 0 && backup_reader_finish(&restore->reader) != 0) {
         rv = fail(restore, "%s %s", restore->file, restore->reader.error_text);
     }
-    rv = rv == 0 ? state_bump_revision(restore, &next) : rv;
     progress_clear();
-    free(restore->key_and_value);
+    free(restore->item);
     datadir_next_free(&next);
     return rv == 0 ? datadir_next_commit(datadir, restore->error_text, restore->error_text_size)
                    : rv;
@@ -341,7 +383,7 @@ static int directory_restore(struct restore *restore)
     if (directory_open(restore, &datadir) != 0) {
         return -1;
     }
-    if (restore->founds &&
+    if ((restore->founds || restore->mark.phase == RESTORE_BEGUN) &&
         datadir_node_remove(&datadir, restore->error_text, restore->error_text_size) != 0) {
         datadir_close(&datadir);
         return -1;

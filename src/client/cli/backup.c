@@ -6,6 +6,7 @@
  *
  * The backups of a folder share one partial file, so that killed runs leave no more than that. They never go on
  * with it: its snapshot is older than the time in their name. */
+#include "base/bytes.h"
 #include "base/file.h"
 #include "base/progress.h"
 #include "client/cli/backup_folder.h"
@@ -86,6 +87,7 @@ static bool piece_take(struct backup *backup, const struct backup_part_head *par
             backup->fault = "cannot be made: the cluster has not reached that revision";
         }
         backup->head.as_of = backup->cli->revision;
+        backup->head.has_history = backup->cli->history;
         good = backup->fault == NULL;
         backup->has_head = good;
         backup_head_encode(&backup->head, backup->buffer);
@@ -130,7 +132,7 @@ static int stream_take(void *context, const void *bytes, size_t n)
     return 0;
 }
 
-/* ---- As of an earlier revision ---- */
+/* ---- Behind the state: former keys, or the history ---- */
 
 static int part_write(void *context, unsigned char *bytes, size_t n)
 {
@@ -174,21 +176,42 @@ static int former_write(void *context, const struct tierkv_row *before,
     return packer_result(packer->context, error);
 }
 
-/* Adds the keys that were changed after that revision, as they were then. */
-static int former_keys_write(struct backup *backup)
+static int history_piece_write(void *context, const void *bytes, size_t n)
+{
+    struct backup_packer *packer = context;
+    struct backup *backup = packer->context;
+    unsigned char head[BACKUP_PIECE_HEAD_BYTES];
+    little_endian_put(head, n, sizeof(head));
+    const int error = backup_packer_put(packer, head, sizeof(head));
+    progress_show(0, 0, "backup: %.1f MiB with the history", PROGRESS_MIB(backup->bytes));
+    return packer_result(backup, error == 0 ? backup_packer_put(packer, bytes, n) : error);
+}
+
+static int history_write(struct backup *backup, struct backup_packer *packer)
+{
+    const int status = tierkv_backup_history(backup->cli->client, backup->head.revision,
+                                             history_piece_write, packer);
+    return status == 0             ? CLI_OK
+           : backup->fault != NULL ? CLI_FAILED
+                                   : cli_report(backup->cli, status);
+}
+
+/* Adds the history, or the keys that were changed after that revision, as they were then. */
+static int appendix_write(struct backup *backup)
 {
     const struct past_range range = {.prefix = "",
                                      .revision = backup->head.as_of,
                                      .upto = backup->head.revision,
                                      .keys_only = true};
     struct backup_packer packer;
-    if (backup->head.as_of == 0) {
+    if (backup->head.as_of == 0 && !backup->head.has_history) {
         return CLI_OK;
     }
     int code = packer_result(backup, backup_packer_open(&packer, backup->head.id, backup->parts + 1,
                                                         part_write, backup));
     if (code == CLI_OK) {
-        code = past_compare(backup->cli, &range, former_write, &packer);
+        code = backup->head.has_history ? history_write(backup, &packer)
+                                        : past_compare(backup->cli, &range, former_write, &packer);
     }
     code = code == CLI_OK ? packer_result(backup, backup_packer_end(&packer)) : code;
     backup_packer_close(&packer);
@@ -213,7 +236,7 @@ static int backup_fetch(struct backup *backup)
         request.part = backup->parts;
         int status = tierkv_backup(cli->client, &request);
         if (backup->ended && backup->fault == NULL) {
-            return former_keys_write(backup);
+            return appendix_write(backup);
         }
         if (backup->fault != NULL) {
             return fault_report(backup);
@@ -275,7 +298,8 @@ static bool partial_take_up(struct backup *backup)
     while (rv == 0) {
         rv = backup_reader_next(&reader) > 0 ? 0 : -1;
     }
-    backup->has_head = backup->has_head && reader.head.as_of == backup->cli->revision;
+    backup->has_head = backup->has_head && reader.head.as_of == backup->cli->revision &&
+                       reader.head.has_history == backup->cli->history;
     if (backup->has_head) {
         backup->head = reader.head;
         backup->parts = reader.parts;
@@ -333,7 +357,7 @@ static int backup_to_partial(struct backup *backup, const char *partial, const c
     if (backup->folder != NULL ? file_truncate(backup->fd, 0) != 0 : !partial_take_up(backup)) {
         return cli_report_errno(partial);
     }
-    int code = backup->ended ? former_keys_write(backup) : backup_fetch(backup);
+    int code = backup->ended ? appendix_write(backup) : backup_fetch(backup);
     if (code < 0) {
         fputs("tierkv: the server no longer has the snapshot of the interrupted backup: it begins "
               "again\n",
@@ -415,8 +439,8 @@ static int backup_check(const struct cli *cli, const char *path)
         return cli_report_errno(path);
     }
     int rv = backup_reader_open(&reader, fd);
-    if (rv == 0 && parts_check(&reader) && reader.head.as_of != 0) {
-        backup_reader_former(&reader);
+    if (rv == 0 && parts_check(&reader) && (reader.head.as_of != 0 || reader.head.has_history)) {
+        backup_reader_appendix(&reader);
         parts_check(&reader);
     }
     uint64_t revision = reader.head.as_of != 0 ? reader.head.as_of : reader.head.revision;
@@ -425,9 +449,9 @@ static int backup_check(const struct cli *cli, const char *path)
         fprintf(stderr, "tierkv: %s %s\n", is_input ? "standard input" : path, reader.error_text);
     } else if (cli->json) {
         printf("{\"revision\":%" PRIu64 ",\"bytes\":%" PRIu64 ",\"time_ms\":%" PRIu64
-               ",\"node\":\"%s\",\"version\":\"%s\",\"cluster_id\":\"%016" PRIx64 "\"}\n",
+               ",\"node\":\"%s\",\"version\":\"%s\",\"cluster_id\":\"%016" PRIx64 "\"%s}\n",
                revision, reader.bytes, reader.head.time_ms, reader.head.node, reader.head.version,
-               reader.head.cluster_id);
+               reader.head.cluster_id, reader.head.has_history ? ",\"history\":true" : "");
     } else {
         char when[32] = "";
         time_t seconds = (time_t)(reader.head.time_ms / 1000);
@@ -435,8 +459,9 @@ static int backup_check(const struct cli *cli, const char *path)
         if (localtime_r(&seconds, &local) != NULL) {
             strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &local);
         }
-        printf("revision %" PRIu64 " of %s, made by %s (%s): complete\n", revision, when,
-               reader.head.node, reader.head.version);
+        printf("revision %" PRIu64 " of %s, made by %s (%s): complete%s\n", revision, when,
+               reader.head.node, reader.head.version,
+               reader.head.has_history ? ", with the history" : "");
     }
     backup_reader_close(&reader);
     if (!is_input) {
@@ -457,6 +482,11 @@ int cli_run_backup(struct cli *cli, char **arguments, int n)
     }
     if (cli->check) {
         return backup_check(cli, arguments[0]);
+    }
+    if (cli->history && cli->revision != 0) {
+        return cli_usage_error("a backup has either --history or --revision: with the history, "
+                               "roll back after the restore",
+                               "");
     }
     if (cli->level == TIERKV_LEVEL_CONSISTENT) {
         return cli_usage_error("backup takes the level default, which has all writes, or stale",

@@ -41,7 +41,7 @@ struct cli_item {
 struct cli {
     const char *endpoints;
     uint64_t timeout_ms;
-    bool json, help, version, force, check, keys, prefix, initial, details, cluster, wait;
+    bool json, help, version, force, check, keys, prefix, initial, details, cluster, wait, history;
     uint64_t before, limit, revision, after, ttl_ms, wait_ms, lease, keep;
     const char *delimiter, *exec, *node;
     const char *from_etcd, *from_consul, *only, *etcd_user, *etcd_password_file; /* Of import */

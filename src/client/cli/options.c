@@ -122,6 +122,8 @@ static const struct cli_option options[] = {
     {"lease", 0, "ID", KIND_NUMBER, AT(lease), "put", "The key ends with this lease."},
     {"check", 0, NULL, KIND_FLAG, AT(check), "backup",
      "Read FILE and verify each part of it, without a server."},
+    {"history", 0, NULL, KIND_FLAG, AT(history), "backup",
+     "With the earlier versions of all keys, so that a restored cluster can roll back."},
     {"keep", 0, "N", KIND_NUMBER, AT(keep), "backup",
      "After a backup into FOLDER/ has succeeded, remove all but the newest N there."},
     {"cluster", 0, NULL, KIND_FLAG, AT(cluster), "defragment",

@@ -213,6 +213,8 @@ static const char backup_details[] =
     "The file has all keys at one revision: all writes that were acknowledged before the\n"
     "command, and none that began after it. Restore it with tierkvd --restore FILE.\n"
     "\n"
+    "Earlier versions are included only with --history. A later erase does not reach them.\n"
+    "\n"
     "Until it is complete, the file is called FILE.partial. If the command is interrupted,\n"
     "run it again: it goes on, unless the server has given up the snapshot (setting\n"
     "backup-keep). Then it begins again. With - the backup goes to standard output.\n"

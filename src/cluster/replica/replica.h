@@ -8,6 +8,7 @@
 #ifndef TIERKV_CLUSTER_REPLICA_REPLICA_H
 #define TIERKV_CLUSTER_REPLICA_REPLICA_H
 
+#include "cluster/history/restore.h"
 #include "cluster/replica/operation.h"
 #include "cluster/replica/options.h"
 #include "cluster/replica/status.h"
@@ -86,6 +87,8 @@ struct replica_stored {
 int replica_stored_read(const char *identity_path, const char *name, const char *history_directory,
                         struct replica_stored *ret_stored, char *error_text,
                         size_t error_text_size);
+/* As history_restore. */
+int replica_history_restore(const struct history_restore *restore);
 
 /* Services and their health as this node has applied them: naming/registry.h. Valid as long as the
  * replica. */

@@ -1,4 +1,4 @@
-/* Tells whose files a directory holds, before a replica may open and change them. See replica_stored_read. */
+/* A node's files while no replica has them open: tells whose they are, and restores the history. */
 #include "cluster/replica/replica.h"
 
 #include "base/file.h"
@@ -31,4 +31,9 @@ int replica_stored_read(const char *identity_path, const char *name, const char 
                                 .history_cluster_id_before = place.cluster_id_before};
     memcpy(ret_stored->name, identity.name, sizeof(ret_stored->name));
     return 0;
+}
+
+int replica_history_restore(const struct history_restore *restore)
+{
+    return history_restore(restore, RAFT_COMMAND);
 }

@@ -2,6 +2,7 @@
 #include "core/storage/restore.h"
 
 #include "runtime/log.h"
+#include "state/machine/erasures.h"
 #include "state/machine/restore.h"
 
 #define HOT_BYTES  (64ull << 20)
@@ -74,7 +75,13 @@ int storage_rollback(const char *warm_path, const char *cold_path, storage_rollb
     return error != 0 ? error : closed;
 }
 
-int storage_bump_revision(const char *warm_path, const char *cold_path, uint64_t revision)
+static void serial_note(void *context, const struct state_erasure *erasure)
+{
+    *(uint64_t *)context = erasure->serial;
+}
+
+int storage_bump_revision(const char *warm_path, const char *cold_path, uint64_t revision,
+                          struct tiers_position *ret_position, uint64_t *ret_erased)
 {
     struct tiers *tiers = NULL;
     int error = engine_open(warm_path, cold_path, &tiers);
@@ -84,5 +91,9 @@ int storage_bump_revision(const char *warm_path, const char *cold_path, uint64_t
     uint64_t last;
     (void)bump_revision_choose(revision, &last); /* The replica chooses again, and warns */
     bump_revision(tiers, last);
-    return tiers_close(tiers);
+    tiers_position_applied(tiers, ret_position);
+    *ret_erased = 0;
+    error = erasures_each(&(struct store){.tiers = tiers}, serial_note, ret_erased);
+    const int closed = tiers_close(tiers);
+    return error != 0 ? error : closed;
 }

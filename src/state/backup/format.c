@@ -19,7 +19,8 @@
 
 void backup_head_encode(const struct backup_head *head, unsigned char ret_bytes[BACKUP_HEAD_BYTES])
 {
-    const uint64_t numbers[] = {BACKUP_FORMAT,  head->id,      head->cluster_id,    head->index,
+    const uint64_t format = head->has_history ? BACKUP_FORMAT_HISTORY : BACKUP_FORMAT;
+    const uint64_t numbers[] = {format,         head->id,      head->cluster_id,    head->index,
                                 head->revision, head->time_ms, head->expected_bytes};
     memset(ret_bytes, 0, BACKUP_HEAD_BYTES);
     memcpy(ret_bytes, MAGIC, sizeof(MAGIC));
@@ -39,10 +40,11 @@ const char *backup_head_decode(const unsigned char bytes[BACKUP_HEAD_BYTES],
         return "is not a backup of TierKV";
     }
     /* A later format may have another checksum, but its number stands here, too. */
-    if (little_endian_get(bytes + 8, 8) > BACKUP_FORMAT) {
+    const uint64_t format = little_endian_get(bytes + 8, 8);
+    if (format > BACKUP_FORMAT_HISTORY) {
         return "was made by a later release of TierKV, whose format this one does not know";
     }
-    if (little_endian_get(bytes + 8, 8) != BACKUP_FORMAT ||
+    if (format < BACKUP_FORMAT ||
         little_endian_get(bytes + HASH_AT, 8) != XXH3_64bits(bytes, HASH_AT)) {
         return "is damaged at its beginning";
     }
@@ -52,7 +54,8 @@ const char *backup_head_decode(const unsigned char bytes[BACKUP_HEAD_BYTES],
                                .revision = little_endian_get(bytes + 40, 8),
                                .time_ms = little_endian_get(bytes + 48, 8),
                                .expected_bytes = little_endian_get(bytes + 56, 8),
-                               .as_of = little_endian_get(bytes + AS_OF_AT, 8)};
+                               .as_of = little_endian_get(bytes + AS_OF_AT, 8),
+                               .has_history = format == BACKUP_FORMAT_HISTORY};
     memcpy(head.version, bytes + VERSION_AT, sizeof(head.version) - 1);
     memcpy(head.node, bytes + NODE_AT, sizeof(head.node) - 1);
     *ret_head = head;

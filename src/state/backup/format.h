@@ -12,6 +12,9 @@
  * changed after it, as they were then. Each is u32 key bytes, u32 value bytes (BACKUP_NO_VALUE: there was
  * no such key), the numbers of struct backup_former as u64 in their order, key, value.
  *
+ * A backup with the history has format 2, and its pieces in that place (cluster/history/copy.h), each behind its size as
+ * u32.
+ *
  * The plain bytes before that are a checkpoint of the engine (include/tiers/checkpoint.h), whose checks a restore
  * makes, too. No I/O here. */
 #ifndef TIERKV_STATE_BACKUP_FORMAT_H
@@ -22,12 +25,14 @@
 #include <stdint.h>
 
 #define BACKUP_FORMAT          1
+#define BACKUP_FORMAT_HISTORY  2
 #define BACKUP_HEAD_BYTES      256
 #define BACKUP_PART_HEAD_BYTES 24
 #define BACKUP_PART_BYTES      (512u << 10)
 
-#define BACKUP_NO_VALUE     UINT32_MAX
-#define BACKUP_FORMER_BYTES 72
+#define BACKUP_NO_VALUE         UINT32_MAX
+#define BACKUP_FORMER_BYTES     72
+#define BACKUP_PIECE_HEAD_BYTES 4
 
 /* A key as it was; `value` NULL: it did not exist. */
 struct backup_former {
@@ -49,6 +54,7 @@ struct backup_head {
     uint64_t index, revision; /* Position of the state */
     uint64_t time_ms;         /* Unix time */
     uint64_t as_of;           /* Earlier revision; 0: there are no former keys behind the state */
+    bool has_history;         /* Never with as_of */
     uint64_t expected_bytes;  /* About as many plain bytes will follow */
     char version[33];         /* Of the program that made it */
     char node[65];

@@ -99,7 +99,7 @@ int backup_reader_next(struct backup_reader *reader)
     return !reader->ended;
 }
 
-void backup_reader_former(struct backup_reader *reader)
+void backup_reader_appendix(struct backup_reader *reader)
 {
     reader->ended = false;
     reader->parts++;

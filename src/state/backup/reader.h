@@ -11,7 +11,7 @@ struct backup_reader {
     uint32_t parts;       /* Read so far */
     uint64_t bytes;       /* Of the file: up to the end of the last whole part */
     uint64_t plain_bytes; /* Of all parts so far */
-    bool ended;           /* The state is complete; after backup_reader_former, the whole backup */
+    bool ended; /* The state is complete; after backup_reader_appendix, the whole backup */
     /* Why the last call failed, to follow the name of the file: "is …" or "cannot …" */
     char error_text[160];
 
@@ -28,8 +28,8 @@ void backup_reader_close(struct backup_reader *reader);
 
 /* Reads the next part. 1; 0: the backup has ended; -1: see error_text. */
 int backup_reader_next(struct backup_reader *reader);
-/* Once the state has ended: goes on with the former keys, if head.as_of says that there are any. */
-void backup_reader_former(struct backup_reader *reader);
+/* Once the state has ended: goes on with the former keys or the history, if the head says that they follow. */
+void backup_reader_appendix(struct backup_reader *reader);
 /* Once the backup has ended: 0 if the file ends there, too; or -1: see error_text. */
 int backup_reader_finish(struct backup_reader *reader);
 /* For tiers_checkpoint_install. `context` is the reader. 0, or BACKUP_READER_FAILED: see error_text. */

@@ -1,0 +1,122 @@
+/* See backup_history.h. Runs on the loop's thread. The node keeps nothing between two requests. */
+#include "api/ops/backup_history.h"
+
+#include "base/number.h"
+#include "front/http/call_error.h"
+#include "front/http/parameters.h"
+#include "front/http/request.h"
+#include "front/http/respond.h"
+#include "front/loop/runner.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define PIECE_BYTES  (1u << 20)
+#define WORD_DIGITS  16
+#define CURSOR_BYTES ((size_t)HISTORY_CURSOR_WORDS * WORD_DIGITS)
+
+struct query {
+    uint64_t revision;
+    struct parameter_text cursor;
+};
+
+static bool cursor_parse(struct parameter_text text, uint64_t ret_words[HISTORY_CURSOR_WORDS])
+{
+    for (size_t i = 0; i < text.n; i++) {
+        const int digit = number_of_hex_digit(text.bytes[i]);
+        if (digit < 0) {
+            return false;
+        }
+        ret_words[i / WORD_DIGITS] = ret_words[i / WORD_DIGITS] << 4 | (uint64_t)digit;
+    }
+    return true;
+}
+
+static bool query_read(h2o_req_t *req, struct loop *loop, struct history_copy *ret_copy)
+{
+    static const struct parameter list[] = {{.name = "revision",
+                                             .kind = PARAMETER_NUMBER,
+                                             .at = offsetof(struct query, revision),
+                                             .max = UINT64_MAX},
+                                            {.name = "cursor",
+                                             .kind = PARAMETER_TEXT,
+                                             .at = offsetof(struct query, cursor),
+                                             .min = CURSOR_BYTES,
+                                             .max = CURSOR_BYTES}};
+    static const struct parameter_list parameters = {.known = "revision and cursor", list, 2};
+    char error_text[URI_ERROR_BYTES] =
+        "give the revision of a backup, and the last answer's cursor";
+    struct query query = {.revision = UINT64_MAX};
+
+    if (req->query_at != SIZE_MAX &&
+        parameters_parse_texts(&parameters, req->path.base + req->query_at + 1,
+                               req->path.len - req->query_at - 1,
+                               h2o_mem_alloc_pool(&req->pool, req->path.len), &query, sizeof(query),
+                               NULL, error_text) &&
+        query.revision != UINT64_MAX && cursor_parse(query.cursor, ret_copy->cursor)) {
+        ret_copy->upto = query.revision;
+        return true;
+    }
+    respond_error(req, loop, 400, "invalid_query", error_text, OUTCOME_NONE);
+    return false;
+}
+
+static void piece_send(struct runner *runner)
+{
+    struct loop *loop = runner->loop;
+
+    if (runner->call.error == KV_REPLICA && runner->call.status == REPLICA_BUSY) {
+        respond_unavailable(request_take(runner->request), loop, "history_busy",
+                            "this node is still erasing versions", OUTCOME_NONE);
+        return;
+    }
+    if (runner->call.error != KV_OK) {
+        respond_call_error(runner, false);
+        return;
+    }
+    const struct history_copy *copy = runner->call.reply->copy;
+    h2o_req_t *req = request_take(runner->request);
+    char *body = h2o_mem_alloc_pool(&req->pool, CURSOR_BYTES + 1 + copy->n), *at = body;
+    for (size_t i = 0; i < HISTORY_CURSOR_WORDS && !copy->is_last; i++) {
+        at += snprintf(at, WORD_DIGITS + 1, "%016" PRIx64, copy->cursor[i]);
+    }
+    *at++ = '\n';
+    if (copy->n > 0) {
+        memcpy(at, copy->bytes, copy->n);
+    }
+    respond_begin(req, loop, 200);
+    h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
+                   H2O_STRLIT("application/octet-stream"));
+    respond_body(req, body, (size_t)(at - body) + copy->n, false);
+}
+
+void backup_history_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    const struct http_server_options *options = &loop->server->options;
+    struct history_copy copy = {.bytes_max = PIECE_BYTES};
+    struct replica_status status;
+    struct tiers_position applied;
+    struct request *request;
+
+    if (!query_read(req, loop, &copy)) {
+        return;
+    }
+    replica_status(options->replica, &status);
+    tiers_position_applied(options->tiers, &applied);
+    if (applied.revision < copy.upto) {
+        respond_unavailable(req, loop, "history_busy", "this node has not reached that revision",
+                            OUTCOME_NONE);
+    } else if (status.history_copying) {
+        respond_unavailable(req, loop, "history_busy",
+                            "this node is still copying the history from another member",
+                            OUTCOME_NONE);
+    } else if ((request = request_new(req, loop)) != NULL) {
+        struct runner *runner = runner_new(request, sizeof(*runner), piece_send);
+        struct replica_operation *operation = replica_history_copy_new();
+        if (operation != NULL) {
+            *operation->copy = copy;
+        }
+        kv_operate(&runner->call, operation);
+        runner_run(runner);
+    }
+}

@@ -1,0 +1,94 @@
+/* `tierkv backup --history`: the past outlasts a restore. */
+#include "backup_fixture.h"
+#include "lib/expect.h"
+
+#include <unistd.h>
+
+static char revision_text[32];
+
+static uint64_t put(struct cluster *cluster, const char *key, const char *value)
+{
+    struct tierkv_client *client = client_of(cluster);
+    uint64_t revision = 0;
+    assert_int_equal(tierkv_put(client, key, strlen(key), value, strlen(value), &revision), 0);
+    tierkv_client_close(client);
+    return revision;
+}
+
+static const char *text_of(uint64_t revision)
+{
+    snprintf(revision_text, sizeof(revision_text), "%" PRIu64, revision);
+    return revision_text;
+}
+
+static struct cluster *cluster_replace(struct cluster *cluster)
+{
+    TIERKV(0, "revision", cluster, "backup", "--history", file);
+    TIERKV(0, "complete, with the history", cluster, "backup", "--check", file);
+    cluster_stop(cluster);
+    return cluster_restore(1);
+}
+
+static void a_cluster_rolls_back_to_what_was_before_two_restores(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    put(cluster, "app/gone", "kept");
+    const uint64_t good = put(cluster, "app/port", "80");
+    TIERKV(0, "", cluster, "del", "app/gone");
+    const uint64_t last = put(cluster, "app/port", "81");
+    cluster = cluster_replace(cluster);
+    put(cluster, "app/new", "1");
+    cluster = cluster_replace(cluster);
+    put(cluster, "app/port", "82");
+    cluster_node_stop(cluster, 0);
+    cluster_node_run(cluster, 0);
+
+    eventually(NODE(cluster, 0), "GET /history/app/port", 200,
+               "{'versions':[{'value':'82'},{'value':'81'},{'value':'80'}],'oldest':1}");
+    /* A client of the old cluster may have seen writes that the backup lacks. */
+    expect(NODE(cluster, 0), "GET /watch?prefix=app/&after=%" PRIu64, 410, "~compacted",
+           last + 1000);
+    TIERKV(0, "", cluster, "rollback", "--prefix", "app/", text_of(good));
+    expect(NODE(cluster, 0), "GET /key?prefix=app/", 200,
+           "{'keys':[{'key':'app/gone','value':'kept'},{'key':'app/port','value':'80'}]}");
+    cluster_stop(cluster);
+}
+
+static void an_erased_version_stays_out_and_the_restored_cluster_can_erase(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    const uint64_t leak = put(cluster, "first", "secret");
+    put(cluster, "first", "harmless");
+    const uint64_t later = put(cluster, "second", "secret");
+    put(cluster, "second", "harmless");
+    TIERKV(0, "", cluster, "erase", "first");
+    cluster = cluster_replace(cluster);
+    eventually(NODE(cluster, 0), "GET /key/second?revision=%" PRIu64, 200, "=secret", later);
+    expect(NODE(cluster, 0), "GET /key/first?revision=%" PRIu64, 410, "", leak);
+    TIERKV(0, "", cluster, "erase", "--wait", "second");
+    expect(NODE(cluster, 0), "GET /key/second?revision=%" PRIu64, 410, "", later);
+    cluster_stop(cluster);
+}
+
+static void a_history_that_is_cut_off_leaves_nothing_behind(void **state)
+{
+    struct cluster *cluster = cluster_start(1, NULL);
+    put(cluster, "a", "1");
+    TIERKV(2, "either --history or --revision", cluster, "backup", "--history", "--revision", "1",
+           file);
+    TIERKV(0, "revision", cluster, "backup", "--history", file);
+    assert_int_equal(truncate(file, size_of(file) - 1), 0);
+    TIERKV(6, "is cut off", cluster, "backup", "--check", file);
+    cluster_stop(cluster);
+    REFUSED("is cut off", "--restore", file);
+    assert_int_not_equal(access(directory, F_OK), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_cluster_rolls_back_to_what_was_before_two_restores),
+        TEST(an_erased_version_stays_out_and_the_restored_cluster_can_erase),
+        TEST(a_history_that_is_cut_off_leaves_nothing_behind)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
