@@ -563,6 +563,7 @@ static int trees_find(struct warm_scrub *scrub, struct tree trees[N_TREES])
     if (error == 0) {
         error = warm_page_check(&scrub->pages, number, root->page, false, &root->n);
     }
+    error = error == 0 && scrub->wipes ? warm_page_wipe(&scrub->pages, root->page) : error;
     if (error) {
         return error;
     }
