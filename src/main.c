@@ -501,8 +501,7 @@ static int backups_open_for(struct node *node)
     const struct backups_options options = {.tiers = node->storage.tiers,
                                             .version = TIERKV_VERSION,
                                             .node = replica_name(node->replica),
-                                            .keep_ms = (uint32_t)node->config.backup_keep,
-                                            .erased_revision = &feed_erased(node->feed)->revision};
+                                            .keep_ms = (uint32_t)node->config.backup_keep};
     return backups_open(&options, &node->backups) == 0
                ? 0
                : fail_start("backups not prepared", "out of memory");

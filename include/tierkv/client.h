@@ -125,6 +125,8 @@ void tierkv_client_cancel(struct tierkv_client *client);
 /* Describes the last failure in one sentence, with the server's own message if there is one. Valid
  * until the next call. */
 const char *tierkv_client_error_text(const struct tierkv_client *client);
+/* The server's `code` for that failure, such as "compacted"; empty if there is none. */
+const char *tierkv_client_error_code(const struct tierkv_client *client);
 /* The HTTP status of the last call's answer; 0 if there was none. */
 long tierkv_client_status(const struct tierkv_client *client);
 
@@ -407,7 +409,7 @@ struct tierkv_backup_options {
 };
 int tierkv_backup(struct tierkv_client *client, const struct tierkv_backup_options *backup);
 /* GET /backup/history: the history up to the revision of a backup. `sink` gets one whole piece at a time;
- * `tierkv backup --history` adds them to the file. It waits up to an hour for a node that is still copying or erasing. */
+ * `tierkv backup --history` adds them to the file. After a failure it may be called again; the new pieces then follow. */
 int tierkv_backup_history(struct tierkv_client *client, uint64_t revision,
                           int (*sink)(void *context, const void *bytes, size_t n), void *context);
 

@@ -1,7 +1,9 @@
 /* `tierkv backup --history`: the past outlasts a restore. */
 #include "backup_fixture.h"
 #include "lib/expect.h"
+#include "lib/whole_file.h"
 
+#include <stdlib.h>
 #include <unistd.h>
 
 static char revision_text[32];
@@ -63,10 +65,46 @@ static void an_erased_version_stays_out_and_the_restored_cluster_can_erase(void 
     put(cluster, "second", "harmless");
     TIERKV(0, "", cluster, "erase", "first");
     cluster = cluster_replace(cluster);
-    eventually(NODE(cluster, 0), "GET /key/second?revision=%" PRIu64, 200, "=secret", later);
+    eventually(NODE(cluster, 0), "GET /key/second?revision=%" PRIu64, 200, "{'second':'secret'}",
+               later);
     expect(NODE(cluster, 0), "GET /key/first?revision=%" PRIu64, 410, "", leak);
     TIERKV(0, "", cluster, "erase", "--wait", "second");
     expect(NODE(cluster, 0), "GET /key/second?revision=%" PRIu64, 410, "", later);
+    cluster_stop(cluster);
+}
+
+static bool file_has(const unsigned char *mark)
+{
+    size_t n;
+    char *bytes = whole_file_read(file, &n);
+    const bool has = memmem(bytes, n, mark, 32) != NULL;
+    free(bytes);
+    return has;
+}
+
+/* A backup has whole cold segments, with their dead records. */
+static void the_file_of_a_later_backup_lacks_an_erased_cold_value(void **state)
+{
+    enum { KEYS = 40 };
+    static unsigned char values[KEYS][100000];
+    struct random random = random_new();
+    struct cluster *cluster =
+        cluster_start(1, (const char *const[]){"--warm-bytes=1MiB", "--hot-bytes=1MiB",
+                                               "--flush-interval=100ms", NULL});
+    random_fill(&random, values, sizeof(values));
+    for (unsigned i = 0; i < KEYS; i++) {
+        eventually(NODE(cluster, 0, .body = values[i], .body_len = sizeof(values[i])),
+                   "PUT /key/%u", 200, "", i);
+    }
+    unsigned key = 0;
+    WAIT_UNTIL(says(NODE(cluster, 0), "GET /key?prefix=%u&details&values=false&limit=1", 200,
+                    "~'tier':'cold'", key = (key + 1) % KEYS));
+    TIERKV(0, "revision", cluster, "backup", file);
+    assert_true(file_has(values[key] + 50000));
+    TIERKV(0, "", cluster, "del", text_of(key));
+    TIERKV(0, "", cluster, "erase", text_of(key));
+    TIERKV(0, "revision", cluster, "backup", "--history", file);
+    assert_false(file_has(values[key] + 50000));
     cluster_stop(cluster);
 }
 
@@ -89,6 +127,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_cluster_rolls_back_to_what_was_before_two_restores),
         TEST(an_erased_version_stays_out_and_the_restored_cluster_can_erase),
+        TEST(the_file_of_a_later_backup_lacks_an_erased_cold_value),
         TEST(a_history_that_is_cut_off_leaves_nothing_behind)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

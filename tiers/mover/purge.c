@@ -56,6 +56,14 @@ uint64_t tiers_purged(const struct tiers *tiers)
     return atomic_load(&tiers->mover->purge.done);
 }
 
+uint64_t tiers_purge_last(struct tiers *tiers)
+{
+    thread_lock(&tiers->mover->thread);
+    const uint64_t serial = tiers->mover->purge.waiting.serial;
+    thread_unlock(&tiers->mover->thread);
+    return serial;
+}
+
 /* ---- The phases ---- */
 
 /* The flush of an older generation uses up mover_flush_soon. */

@@ -66,8 +66,8 @@ static void piece_send(struct runner *runner)
     struct loop *loop = runner->loop;
 
     if (runner->call.error == KV_REPLICA && runner->call.status == REPLICA_BUSY) {
-        respond_unavailable(request_take(runner->request), loop, "history_busy",
-                            "this node is still erasing versions", OUTCOME_NONE);
+        respond_unavailable(request_take(runner->request), loop, "backup_waits",
+                            "erased versions have yet to leave this node's files", OUTCOME_NONE);
         return;
     }
     if (runner->call.error != KV_OK) {
@@ -104,10 +104,10 @@ void backup_history_endpoint(h2o_req_t *req, struct loop *loop)
     replica_status(options->replica, &status);
     tiers_position_applied(options->tiers, &applied);
     if (applied.revision < copy.upto) {
-        respond_unavailable(req, loop, "history_busy", "this node has not reached that revision",
+        respond_unavailable(req, loop, "backup_waits", "this node has not reached that revision",
                             OUTCOME_NONE);
     } else if (status.history_copying) {
-        respond_unavailable(req, loop, "history_busy",
+        respond_unavailable(req, loop, "backup_waits",
                             "this node is still copying the history from another member",
                             OUTCOME_NONE);
     } else if ((request = request_new(req, loop)) != NULL) {

@@ -36,6 +36,7 @@ struct backup {
     unsigned char *buffer; /* What has come of the next part, or of the head */
     size_t n;
     bool has_head, ended, fresh; /* fresh: something came since the last try */
+    bool has_waited;
     struct backup_head head;
     uint32_t parts;
     uint64_t bytes, plain_bytes;
@@ -48,6 +49,20 @@ static int fault_report(const struct backup *backup)
     fprintf(stderr, "tierkv: %s %s%s%s\n", backup->name, backup->fault,
             backup->cause != 0 ? ": " : "", backup->cause != 0 ? strerror(backup->cause) : "");
     return CLI_FAILED;
+}
+
+/* Whether the node has asked for patience. The call has then waited for its whole time limit. */
+static bool waits(struct backup *backup, int status)
+{
+    const struct tierkv_client *client = backup->cli->client;
+    if (status != TIERKV_UNAVAILABLE ||
+        strcmp(tierkv_client_error_code(client), "backup_waits") != 0) {
+        return false;
+    }
+    if (!backup->has_waited) {
+        fprintf(stderr, "tierkv: the backup waits: %s\n", tierkv_client_error_text(client));
+    }
+    return backup->has_waited = true;
 }
 
 /* ---- Parts ---- */
@@ -189,8 +204,11 @@ static int history_piece_write(void *context, const void *bytes, size_t n)
 
 static int history_write(struct backup *backup, struct backup_packer *packer)
 {
-    const int status = tierkv_backup_history(backup->cli->client, backup->head.revision,
-                                             history_piece_write, packer);
+    int status;
+    do {
+        status = tierkv_backup_history(backup->cli->client, backup->head.revision,
+                                       history_piece_write, packer);
+    } while (waits(backup, status));
     return status == 0             ? CLI_OK
            : backup->fault != NULL ? CLI_FAILED
                                    : cli_report(backup->cli, status);
@@ -244,7 +262,7 @@ static int backup_fetch(struct backup *backup)
         if (status == TIERKV_GONE) {
             return -1;
         }
-        if (!backup->fresh) {
+        if (!backup->fresh && !waits(backup, status)) {
             return cli_report(cli, status != 0 ? status : TIERKV_PROTOCOL);
         }
     }

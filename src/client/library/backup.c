@@ -7,7 +7,6 @@
 
 /* The server may have to read much before it goes on with an interrupted backup. */
 #define SILENCE_MS_MAX   600000
-#define BUSY_MS_MAX      3600000
 #define CURSOR_BYTES_MAX 200
 
 int tierkv_backup(struct tierkv_client *client, const struct tierkv_backup_options *backup)
@@ -42,28 +41,16 @@ int tierkv_backup(struct tierkv_client *client, const struct tierkv_backup_optio
     return status;
 }
 
-static int piece_get(struct tierkv_client *client, const char *target,
-                     struct exchange_answer *ret_answer)
-{
-    const struct call call = {.method = "GET", .target = target, .anywhere = true};
-    const uint64_t until_ms = exchange_now_ms() + BUSY_MS_MAX;
-    int status;
-    do {
-        status = call_run(client, &call, ret_answer);
-    } while (status == TIERKV_UNAVAILABLE && strcmp(client->code, "history_busy") == 0 &&
-             exchange_now_ms() < until_ms);
-    return status;
-}
-
 int tierkv_backup_history(struct tierkv_client *client, uint64_t revision,
                           int (*sink)(void *context, const void *bytes, size_t n), void *context)
 {
     char target[CURSOR_BYTES_MAX + 64];
     const int n = snprintf(target, sizeof(target), "/backup/history?revision=%" PRIu64, revision);
+    const struct call call = {.method = "GET", .target = target, .anywhere = true};
     int status = 0;
     for (size_t cursor_len = 1; status == 0 && cursor_len > 0;) {
         struct exchange_answer answer;
-        if ((status = piece_get(client, target, &answer)) != 0) {
+        if ((status = call_run(client, &call, &answer)) != 0) {
             break;
         }
         const char *body = answer.body != NULL ? answer.body : "";

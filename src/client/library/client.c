@@ -111,6 +111,11 @@ const char *tierkv_client_error_text(const struct tierkv_client *client)
     return client->error_text;
 }
 
+const char *tierkv_client_error_code(const struct tierkv_client *client)
+{
+    return client->code;
+}
+
 long tierkv_client_status(const struct tierkv_client *client)
 {
     return client->status;

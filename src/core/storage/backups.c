@@ -13,6 +13,7 @@
 #include "runtime/log.h"
 #include "state/backup/packer.h"
 #include "tiers/checkpoint.h"
+#include "tiers/purge.h"
 #include "tiers/room.h"
 #include "tiers/tiers.h"
 
@@ -30,7 +31,10 @@
 /* After the last byte was sent: the client may miss some of them. */
 #define COMPLETE_KEEP_MS 10000
 #define LOOK_MS          1000
-#define ENDED            "the node stops, or a new backup needs the place"
+/* How long a new backup waits for an erasure, and how often it looks. */
+#define ERASURE_MS_MAX  3000
+#define ERASURE_LOOK_MS 20
+#define ENDED           "the node stops, or a new backup needs the place"
 /* For the sink, outside the engine's codes. */
 #define SINK_LEFT -1000
 
@@ -41,7 +45,7 @@ struct backup_stream {
     uint32_t part; /* The first one wanted */
     bool goes_on;  /* The client has the head */
     uint64_t revision;
-    enum { STREAM_NEW, STREAM_WRITING, STREAM_WRITTEN, STREAM_FAILED } phase;
+    enum { STREAM_NEW, STREAM_WRITING, STREAM_WRITTEN, STREAM_FAILED, STREAM_ERASING } phase;
     unsigned char *ready; /* The next piece; NULL: none yet */
     size_t ready_bytes;
     unsigned char *taken; /* The one that the caller has */
@@ -55,6 +59,7 @@ struct snapshot {
     struct tiers_checkpoint *checkpoint; /* Only the thread uses it */
     struct backup_stream *stream;        /* NULL: nobody fetches it */
     uint64_t began_ms, left_ms;          /* left_ms: when the last stream went */
+    uint64_t erasure;                    /* The last one before its request */
     uint64_t turns;                      /* Number of the present stream */
     bool complete;                       /* A stream got everything */
     bool closing, ended;
@@ -182,11 +187,29 @@ static int snapshot_take(struct snapshot *snapshot)
     return 0;
 }
 
-/* Whether the snapshot, which was taken, may have versions that are erased. */
 static bool is_outdated(const struct snapshot *snapshot)
 {
-    const _Atomic uint64_t *erased_revision = snapshot->backups->options.erased_revision;
-    return erased_revision != NULL && snapshot->head.revision < atomic_load(erased_revision);
+    return tiers_purge_last(snapshot->backups->options.tiers) > snapshot->erasure;
+}
+
+/* The mutex is held. False: the erasures take longer, and the stream has ended. */
+static bool erasures_await(struct snapshot *snapshot)
+{
+    struct backups *backups = snapshot->backups;
+    while (tiers_purged(backups->options.tiers) < snapshot->erasure) {
+        struct backup_stream *stream = snapshot->stream;
+        if (stream == NULL || snapshot->closing) {
+            return false;
+        }
+        if (clock_now_ms() - snapshot->began_ms >= ERASURE_MS_MAX) {
+            stream_fail(stream, "erased versions have yet to leave this node's files");
+            stream->phase = STREAM_ERASING;
+            return false;
+        }
+        struct timespec deadline = clock_deadline(ERASURE_LOOK_MS);
+        pthread_cond_timedwait(&snapshot->changed, &backups->mutex, &deadline);
+    }
+    return true;
 }
 
 /* The mutex is held. Waits for a stream. False: the snapshot ends. */
@@ -244,9 +267,12 @@ static void snapshot_run(void *argument)
 {
     struct snapshot *snapshot = argument;
     struct backups *backups = snapshot->backups;
-    int error = snapshot_take(snapshot);
     pthread_mutex_lock(&backups->mutex);
-    while (error == 0 && stream_wait(snapshot)) {
+    const bool is_clean = erasures_await(snapshot);
+    pthread_mutex_unlock(&backups->mutex);
+    int error = is_clean ? snapshot_take(snapshot) : 0;
+    pthread_mutex_lock(&backups->mutex);
+    while (is_clean && error == 0 && stream_wait(snapshot)) {
         stream_serve(snapshot);
     }
     if (snapshot->stream != NULL) {
@@ -325,6 +351,7 @@ static int snapshot_begin(struct backups *backups, uint64_t cluster_id,
     }
     struct backup_head *head = &snapshot->head;
     snapshot->backups = backups;
+    snapshot->erasure = tiers_purge_last(backups->options.tiers);
     snapshot->began_ms = snapshot->left_ms = clock_now_ms();
     if (getrandom(&head->id, sizeof(head->id), 0) < 0) {
         head->id = clock_now_ns();
@@ -468,6 +495,8 @@ enum backup_piece backup_stream_next(struct backup_stream *stream, const void **
         piece = BACKUP_PIECE_END;
     } else if (stream->phase == STREAM_FAILED) {
         piece = BACKUP_PIECE_FAILED;
+    } else if (stream->phase == STREAM_ERASING) {
+        piece = BACKUP_PIECE_ERASING;
     }
     pthread_mutex_unlock(&backups->mutex);
     return piece;

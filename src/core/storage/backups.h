@@ -4,6 +4,9 @@
  * client takes it. It needs memory for a few parts. If the connection breaks, the snapshot stays for
  * a while, so that the client can go on where it was.
  *
+ * A snapshot has the dead bytes of the engine's files. So it is taken only when earlier erasures have left them. After
+ * a later erasure it stays only for the client that is fetching it.
+ *
  * Bounds: BACKUPS_MAX snapshots at a time; a new backup ends one that nobody fetches. A client must
  * take a part in BACKUPS_PART_MS_MAX. No snapshot lasts longer than BACKUPS_MS_MAX. */
 #ifndef TIERKV_CORE_STORAGE_BACKUPS_H
@@ -25,9 +28,6 @@ struct backups_options {
     struct tiers *tiers;
     const char *version, *node; /* For the head of each backup; borrowed */
     uint32_t keep_ms;           /* How long the snapshot of an interrupted backup stays */
-    /* The revision of the last erasure. An older snapshot stays only for the client that is fetching it. Borrowed; may
-     * be NULL */
-    const _Atomic uint64_t *erased_revision;
 };
 
 /* 0, or -1: out of memory. */
@@ -47,7 +47,13 @@ int backup_stream_open(struct backups *backups, uint64_t cluster_id, uint64_t id
                        struct backup_stream **ret_stream);
 void backup_stream_close(struct backup_stream *stream);
 
-enum backup_piece { BACKUP_PIECE_LATER, BACKUP_PIECE_READY, BACKUP_PIECE_END, BACKUP_PIECE_FAILED };
+enum backup_piece {
+    BACKUP_PIECE_LATER,
+    BACKUP_PIECE_READY,
+    BACKUP_PIECE_END,
+    BACKUP_PIECE_FAILED,
+    BACKUP_PIECE_ERASING /* A failure before the first piece: try again */
+};
 
 /* The next bytes, valid until the next call. LATER: the descriptor will become readable. */
 enum backup_piece backup_stream_next(struct backup_stream *stream, const void **ret_bytes,

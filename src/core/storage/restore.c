@@ -2,7 +2,7 @@
 #include "core/storage/restore.h"
 
 #include "runtime/log.h"
-#include "state/machine/erasures.h"
+#include "state/machine/erasure_rows.h"
 #include "state/machine/restore.h"
 
 #define HOT_BYTES  (64ull << 20)
@@ -93,7 +93,7 @@ int storage_bump_revision(const char *warm_path, const char *cold_path, uint64_t
     bump_revision(tiers, last);
     tiers_position_applied(tiers, ret_position);
     *ret_erased = 0;
-    error = erasures_each(&(struct store){.tiers = tiers}, serial_note, ret_erased);
+    error = erasure_rows_each(&(struct store){.tiers = tiers}, serial_note, ret_erased);
     const int closed = tiers_close(tiers);
     return error != 0 ? error : closed;
 }
