@@ -141,8 +141,7 @@ static int space_make(struct past *past)
     while ((*link)->older != NULL) {
         link = &(*link)->older;
     }
-    return (*link)->archive.n_volumes > 0 ? archive_remove_oldest(&(*link)->archive, 1)
-                                          : era_remove(link);
+    return (*link)->archive.n_volumes > 0 ? past_give_up_oldest(*link) : era_remove(link);
 }
 
 /* Whether a copy has brought all of its changes again. */

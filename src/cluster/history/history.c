@@ -235,6 +235,19 @@ static void horizon_raise(struct history *history, uint64_t revision)
     }
 }
 
+/* A volume may have gone before its time. The entries that were applied meanwhile have not reported its versions. */
+static int horizon_follow(struct history *history)
+{
+    const uint64_t begin = archive_begin(&history->past.archive);
+    struct tiers_position applied;
+    if (begin <= atomic_load(&history->horizon)) {
+        return 0;
+    }
+    horizon_raise(history, begin);
+    tiers_position_applied(history->options.tiers, &applied);
+    return past_lack(&history->past, applied.revision);
+}
+
 static bool raise_is_agreed(const struct history *history)
 {
     return history->raised != 0 && history->past.archive.writer.place.index >= history->raised_at;
@@ -305,7 +318,9 @@ static int trim(struct history *history)
     error =
         error == 0 ? eras_trim(&history->past, aging_ms(history), history->agreed, &wanted) : error;
     history->bytes_trimmed = past_bytes(&history->past);
-    horizon_raise(history, wanted != 0 ? wanted : archive_begin(&history->past.archive));
+    const int followed = horizon_follow(history);
+    error = error == 0 ? followed : error;
+    horizon_raise(history, wanted);
     if (wanted != 0 && history->raised == 0) {
         history->raised = wanted;
         history->raised_at = atomic_load(&history->applying);
@@ -520,7 +535,7 @@ static void erase_step(struct history *history)
     if (error == 0) {
         error = erasing_step(&history->erasing, &history->past, began_ms + ERASE_STEP_MS);
     }
-    horizon_raise(history, archive_begin(&history->past.archive));
+    error = error == 0 ? horizon_follow(history) : error;
     history->erase_at_ms = 2 * clock_now_ms() - began_ms;
     settle(history, error);
     history->options.ask(history->options.context); /* It waits for the end */

@@ -175,6 +175,14 @@ static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t 
     return error == 0 ? shelf_expire(&past->replaced, archive_begin(&past->archive)) : error;
 }
 
+/* The note comes last, since it needs room. */
+int past_give_up_oldest(struct past *past)
+{
+    int error = archive_remove_oldest(&past->archive, 1);
+    error = error == 0 ? shelf_expire(&past->replaced, archive_begin(&past->archive)) : error;
+    return error == 0 ? past_lack(past, past_end(past)) : error;
+}
+
 /* Nothing is copied then. One volume at a time: the disk may be short for a moment. */
 static int space_make(struct past *past)
 {
@@ -189,8 +197,7 @@ static int space_make(struct past *past)
         const struct history_place place = archive->writer.place;
         return past_restart(past, &place);
     }
-    const int error = archive_remove_oldest(archive, 1);
-    return error == 0 ? shelf_expire(&past->replaced, archive_begin(archive)) : error;
+    return past_give_up_oldest(past);
 }
 
 /* How many of the archive's finished volumes are to go. */

@@ -72,6 +72,8 @@ int past_keep_replaced(struct past *past, const struct archive_change *version);
 /* Makes what was kept durable, and lets past_versions find it. */
 int past_sync(struct past *past);
 
+/* Removes the oldest volume without keeping any of its versions. Any later change may have replaced one. */
+int past_give_up_oldest(struct past *past);
 /* Removes what is beyond the limits, but no change after the revision `horizon` unless the disk is short. *ret_wanted: up to which revision
  * it would like to go on; 0: it is done. -ENOSPC: little is left, and the disk has no room for writes. */
 int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *ret_wanted);

@@ -636,6 +636,7 @@ static void it_gives_way_on_a_full_disk_only_as_far_as_it_is_told(void **unused)
     trim(STORY_TIME_MS);
     assert_int_equal(past_trim(&past, STORY_TIME_MS, UINT64_MAX, &wanted), -ENOSPC);
     assert_int_equal(past.archive.n_volumes, 2);
+    assert_int_equal(past_oldest(&past), past_end(&past) + 1); /* No replaced version was kept */
     end();
 }
 
