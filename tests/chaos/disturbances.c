@@ -248,6 +248,7 @@ static void narrow_links(struct blow *blow)
     expect_caught_up(blow, follower, leader);
     const uint64_t term = node_metric(leader, "tierkv_raft_term");
     const uint64_t logged_before = node_metric(leader, "tierkv_raft_proposed_bytes_total");
+    const uint64_t past_before = node_metric(follower, "tierkv_history_received_bytes_total");
     for (size_t host = 0; host < NODES_N && are_narrow; host++) {
         are_narrow = (!are_all && host != follower) || links_narrow(host, NARROW_MBIT_PER_S);
     }
@@ -256,6 +257,9 @@ static void narrow_links(struct blow *blow)
         expect_writes(blow, SOME_BYTES);
         expect_caught_up(blow, follower, leader);
         const uint64_t carried = links_carried(follower);
+        /* Its clients may ask for a past that only other members have. */
+        const uint64_t past = node_metric(follower, "tierkv_history_received_bytes_total");
+        const uint64_t fetched = past > past_before ? past - past_before : 0;
         const uint64_t logged =
             node_metric(leader, "tierkv_raft_proposed_bytes_total") - logged_before;
         report_note("%s: n%zu got %" PRIu64 " bytes for %" PRIu64 " of entries",
@@ -263,7 +267,7 @@ static void narrow_links(struct blow *blow)
         if (logged_before > 0 && logged >= LARGE_BYTES &&
             node_metric(leader, "tierkv_raft_term") == term && node_leads(leader)) {
             report_count(SECTION_JUDGED, "large values on narrow links", 1);
-            if (carried / COPIES_MAX > logged) {
+            if (carried / COPIES_MAX > logged + fetched) {
                 report_finding("entries are sent many times",
                                "n%zu got %" PRIu64 " bytes for %" PRIu64 " of entries, by %.3f s",
                                follower, carried, logged, report_seconds(clock_now_us()));

@@ -168,6 +168,8 @@ static void a_replaced_leader_answers_before_its_copy_has_ended(void **state)
     cluster_wait_logged(cluster, 2, "event=\"history is being copied\"", 1);
     WAIT_UNTIL(TIERKV("members", "transfer", "n2") == 0);
     expect_past(2, good);
+    WAIT_UNTIL(http_metric(cluster_address(cluster, 2), "tierkv_history_received_bytes_total") >
+               sizeof(large));
 
     WAIT_UNTIL(TIERKV("health") >= 0 &&
                strstr(last.output, "n2: it still copies the history") != NULL);

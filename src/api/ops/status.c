@@ -247,6 +247,12 @@ static void render_history(struct text *text, const struct replica_status *statu
     metrics_render_one(text, "tierkv_history_oldest_revision", "gauge",
                        "The history has all changes from this revision on",
                        (double)status->history_oldest);
+    metrics_render_one(text, "tierkv_history_copying", "gauge",
+                       "1 while this node has yet to copy older changes from the other members",
+                       status->history_copying);
+    metrics_render_one(text, "tierkv_history_received_bytes_total", "counter",
+                       "Bytes that the histories of other members have sent: answers and copies",
+                       (double)status->history_received_bytes);
     metrics_render_one(text, "tierkv_history_failing", "gauge",
                        "1 if the history cannot be written; the log says why",
                        status->history_failing);

@@ -306,6 +306,7 @@ void history_feed_status(const struct replica *replica, struct replica_status *s
     status->history_oldest = history.oldest;
     status->history_oldest_ms = history.oldest_ms;
     status->history_copying = history.wanted != 0 || (!history.failing && is_before_gap);
+    status->history_received_bytes = replica->sharing.received_bytes;
     status->history_copied_bytes = replica->sharing.copier.copied_bytes;
     status->history_failing = history.failing;
 }

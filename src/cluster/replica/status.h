@@ -104,9 +104,10 @@ struct replica_status {
         proposed_log_bytes; /* Counters: bytes of entries before and after compression */
     uint64_t history_bytes, history_oldest; /* 0: this node keeps no history */
     uint64_t history_oldest_ms;             /* 0: not known */
-    bool history_copying;          /* It has yet to get older changes from the other members */
-    uint64_t history_copied_bytes; /* Since the start */
-    bool history_failing;          /* It cannot be read and written; the log says why */
+    bool history_copying;            /* It has yet to get older changes from the other members */
+    uint64_t history_copied_bytes;   /* Since the start */
+    uint64_t history_received_bytes; /* The same with the answers of other members */
+    bool history_failing;            /* It cannot be read and written; the log says why */
     size_t n_voters, n_voters_answering; /* Only the leader knows who answers */
     uint64_t erasures;                   /* The serial of the last one that is applied */
     uint64_t erasures_pending;           /* So many of the last ones have yet to leave the files */

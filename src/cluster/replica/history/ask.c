@@ -75,6 +75,7 @@ void history_ask_receive(struct replica *replica, raft_id from, uint64_t number,
     const uint64_t total = bytes_get(&frame, 8), offset = bytes_get(&frame, 8);
     const uint64_t n = bytes_get(&frame, 8);
     const void *bytes = bytes_take(&frame, n);
+    replica->sharing.received_bytes += frame.failed ? 0 : n;
     if (asking == NULL || frame.failed || offset != asking->n) {
         return;
     }

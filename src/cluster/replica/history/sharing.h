@@ -142,6 +142,7 @@ struct history_sharing {
     struct history_asking *askings; /* ask.c */
     uint64_t number;                /* Of the last one */
     struct window window;
+    uint64_t received_bytes; /* Of all parts */
 
     struct history_copier copier;
 
