@@ -17,7 +17,7 @@ static const char *const flags[] = {"--election-timeout=1500ms", "--heartbeat=50
                                     "--flush-interval=50ms",     NULL};
 static struct cluster *cluster;
 static struct process_result last;
-static char large[1200000]; /* Takes many messages */
+static char large[400000]; /* Takes many messages, but the log keeps it for the history */
 
 #define TIERKV(...)                                                                                \
     (process_result_free(&last),                                                                   \
@@ -177,8 +177,8 @@ static void a_replaced_leader_answers_before_its_copy_has_ended(void **state)
     WAIT_UNTIL(TIERKV("health") >= 0 &&
                strstr(last.output, "history of n0: from revision 1") != NULL);
     WAIT_UNTIL(TIERKV("health", "--json") >= 0 && strstr(last.output, "\"copying\":true") != NULL);
-    WAIT_UNTIL(TIERKV("members", "replace", "n2", "-t", "2s") == 0);
-    assert_non_null(strstr(last.errors, "n2 is a member, but still copies the history"));
+    WAIT_UNTIL(TIERKV("members", "replace", "n2", "-t", "2s") == 0 &&
+               strstr(last.errors, "n2 is a member, but still copies the history") != NULL);
 
     cluster_node_kill(cluster, 0);
     expect_past(2, good);

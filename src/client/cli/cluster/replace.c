@@ -208,10 +208,10 @@ static void history_watch(struct replacement *job)
 {
     uint64_t copied_bytes = 0;
     job->advanced_ms = cli_now_ms(CLOCK_MONOTONIC);
-    for (;;) {
+    for (bool copies = false;;) {
         const json_t *history = json_object_get(job->seen.status, "history");
-        if (job->seen.error == 0 ? !json_is_true(json_object_get(history, "copying"))
-                                 : copied_bytes == 0) {
+        copies = job->seen.error == 0 ? json_is_true(json_object_get(history, "copying")) : copies;
+        if (!copies) {
             return;
         }
         if (row_number(history, "copied_bytes") > copied_bytes) {
