@@ -4,8 +4,9 @@
 #include "chaos/workloads.h"
 
 #define RECENT_REVISIONS 300
+#define CLAIM_READS 8
 
-/* Where the node says that its history begins: holes are most likely there. 0: it does not say. */
+/* Where the node says that the history begins. 0: it does not say. */
 static uint64_t oldest_claimed(struct client *client, const char *key)
 {
     char path[KEY_BYTES + 64];
@@ -16,12 +17,25 @@ static uint64_t oldest_claimed(struct client *client, const char *key)
                : 0;
 }
 
+/* Reads the key where the history begins, and at some later revisions. */
+static void claim_try(struct client *client, const char *key, uint64_t newest)
+{
+    const uint64_t oldest = oldest_claimed(client, key);
+    struct query query = {.key = key, .is_stale = true, .revision = oldest};
+    struct reading reading;
+
+    client->api = &api_native;
+    for (int i = 0; oldest != 0 && oldest <= newest && i < CLAIM_READS && store_read(client, &query, &reading); i++) {
+        query.revision = oldest + client_below(client, newest - oldest + 1);
+    }
+}
+
 static void turn(struct client *client)
 {
     const uint64_t newest = chronicle_newest();
     const bool is_recent = newest > RECENT_REVISIONS && !client_one_in(client, 4);
     char key[KEY_BYTES];
-    struct query query = {
+    const struct query query = {
         .key = key,
         .is_prefix = client_one_in(client, 2),
         .is_stale = !client_one_in(client, 4),
@@ -29,13 +43,13 @@ static void turn(struct client *client)
     struct reading reading;
 
     chronicle_some_key(&client->random, key);
+    if (client_one_in(client, 4)) {
+        claim_try(client, key, newest);
+        return;
+    }
     if (client->api->family == FAMILY_CONSUL || query.revision == 0 || client_one_in(client, 3)) {
         api_native_versions(client, key, query.is_stale);
         return;
-    }
-    const uint64_t oldest = client_one_in(client, 4) ? oldest_claimed(client, key) : 0;
-    if (oldest != 0 && oldest <= newest) {
-        query.revision = oldest;
     }
     if (query.is_prefix) {
         snprintf(key, sizeof(key), ACCOUNTS_KEYS);
