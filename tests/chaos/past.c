@@ -4,7 +4,7 @@
 #include "chaos/workloads.h"
 
 #define RECENT_REVISIONS 300
-#define CLAIM_READS 8
+#define CLAIM_READS      8
 
 /* Where the node says that the history begins. 0: it does not say. */
 static uint64_t oldest_claimed(struct client *client, const char *key)
@@ -25,7 +25,9 @@ static void claim_try(struct client *client, const char *key, uint64_t newest)
     struct reading reading;
 
     client->api = &api_native;
-    for (int i = 0; oldest != 0 && oldest <= newest && i < CLAIM_READS && store_read(client, &query, &reading); i++) {
+    for (int i = 0;
+         oldest != 0 && oldest <= newest && i < CLAIM_READS && store_read(client, &query, &reading);
+         i++) {
         query.revision = oldest + client_below(client, newest - oldest + 1);
     }
 }
