@@ -77,6 +77,42 @@ static int rollback(const char *prefix, uint64_t revision)
     return status;
 }
 
+/* Each of its keys is written less often than the one to roll back. */
+static void wide_neighbour_write(const char *prefix)
+{
+    enum { KEYS = 1500, EACH = 100, VALUE_BYTES = 600 };
+    static char body[EACH * (VALUE_BYTES + 64)];
+    static uint64_t seed;
+    for (size_t first = 0; first < (size_t)2 * KEYS; first += EACH) {
+        char *at = body;
+        for (size_t i = 0; i < EACH; i++) {
+            at += sprintf(at, "%c\"%s%zu\":\"", i == 0 ? '{' : ',', prefix, (first + i) % KEYS);
+            for (size_t k = 0; k < VALUE_BYTES / 16; k++) {
+                at += sprintf(at, "%016" PRIx64, random_hash(++seed));
+            }
+            at += sprintf(at, "\"%s", i + 1 == EACH ? "}" : "");
+        }
+        expect(NODE(cluster, 0, .body = body), "POST /key", 200, "");
+    }
+}
+
+static void a_neighbour_with_many_quiet_keys_does_not_push_a_prefix_out(void **state)
+{
+    uint64_t good = 0;
+    cluster = cluster_start(1, flags);
+    wide_neighbour_write("app/jobs/");
+    for (int i = 0; i < 6; i++) {
+        good = post("/key", "{\"web/edited\":\"good\",\"app/web/edited\":\"good\"}");
+    }
+    post("/key", "{\"web/edited\":\"bad\",\"app/web/edited\":\"bad\"}");
+    wide_neighbour_write("app/tasks/");
+    push_out();
+    assert_int_equal(rollback("web/", good), 0);
+    assert_int_equal(rollback("app/web/", good), 0);
+    expect(NODE(cluster, 0), "GET /key/app/web/edited", 200, "~good");
+    cluster_stop(cluster);
+}
+
 static void a_prefix_is_rolled_back_after_a_busy_neighbour(void **state)
 {
     static const char good_keys[] = "{'keys':[{'key':'web/changed','value':'good'},"
@@ -291,6 +327,7 @@ static void each_list_of_the_past_is_right_or_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_neighbour_with_many_quiet_keys_does_not_push_a_prefix_out),
         TEST(a_prefix_is_rolled_back_after_a_busy_neighbour),
         TEST(a_count_of_the_past_has_the_keys_that_were_deleted_since),
         TEST(a_version_keeps_its_origin_while_it_is_in_force_and_afterwards),

@@ -13,6 +13,9 @@
 #define RANK_NAMELESS (QUIET_RANKS / 2 - 1) /* The first one of origins without author and note */
 #define RISING_WRITES 50
 #define SPARED_SHARE  8
+/* A quiet prefix has offered at most this part of the limit. The ranks from 0 on are the levels of such prefixes, and each
+ * takes at most twice that. */
+#define PREFIX_SHARE 8
 
 /* Of one call. Each version may cost a read of the SSD. */
 #define STEP_VERSIONS 8192
@@ -133,6 +136,7 @@ static bool is_rising(const struct quiet *quiet, const struct tiers_meta *key)
 static unsigned rank_of_writes(uint64_t writes)
 {
     unsigned rank = 0;
+    writes = writes > PREFIX_LEVELS ? writes : PREFIX_LEVELS;
     for (; writes >= 8; writes /= 2) {
         rank += 4;
     }
@@ -155,6 +159,19 @@ static unsigned rank_of(const struct quiet *quiet, struct quiet_tally *tally,
     }
     tally->spared[rank] += bytes;
     return rank;
+}
+
+/* The rank by its prefix, or else `rank`. */
+static unsigned prefix_rank(const struct quiet *quiet, const struct quiet_tally *tally,
+                            const struct archive_change *version, uint64_t bytes, unsigned rank)
+{
+    const uint64_t bytes_max = limit_of(quiet) / PREFIX_SHARE;
+    const unsigned level =
+        prefixes_quiet_level(&quiet->prefixes, version->key, version->key_len, bytes_max);
+    return level < PREFIX_LEVELS && level < rank && rank < RANK_BUSIEST &&
+                   tally->bytes[level] + bytes <= 2 * bytes_max
+               ? level
+               : rank;
 }
 
 static unsigned origin_rank(const struct archive_change *version, unsigned rank)
@@ -180,19 +197,24 @@ static unsigned origin_rank_renewed(struct quiet *quiet, const struct shelf_item
                : origin_rank(version, rank_of_writes(writes_within_age(quiet, &key)));
 }
 
-/* The versions of a key that was deleted keep their last rank. */
+/* The versions of a key that was deleted keep their last rank. None gains the rank of a quiet prefix, since after a start
+ * every prefix seems quiet. */
 static unsigned rank_renewed(struct quiet *quiet, const struct shelf_item *item)
 {
     const struct archive_change *version = &item->version;
     const struct outcome_put *put = &version->entry.put;
     struct tiers_meta key;
-    if (quiet->find == NULL || !quiet->find(quiet->context, version->key, version->key_len, &key) ||
-        key.create_revision != put->created || key.version <= put->version) {
-        return item->rank < RANK_BUSIEST ? item->rank : RANK_BUSIEST;
+    unsigned rank = item->rank < RANK_BUSIEST ? item->rank : RANK_BUSIEST;
+    if (quiet->find != NULL && quiet->find(quiet->context, version->key, version->key_len, &key) &&
+        key.create_revision == put->created && key.version > put->version) {
+        rank = key.version - put->version >= QUIET_VERSIONS
+                   ? RANK_OUTDATED
+                   : rank_of(quiet, &quiet->seen, &key, item->bytes);
+    } else if (rank < PREFIX_LEVELS) {
+        rank = rank_of_writes(put->version);
     }
-    return key.version - put->version >= QUIET_VERSIONS
-               ? RANK_OUTDATED
-               : rank_of(quiet, &quiet->seen, &key, item->bytes);
+    return item->rank < PREFIX_LEVELS ? prefix_rank(quiet, &quiet->seen, version, item->bytes, rank)
+                                      : rank;
 }
 
 static inline uint64_t bytes_before(const struct quiet_tally *tally, unsigned rank)
@@ -239,7 +261,10 @@ int quiet_keep(struct quiet *quiet, const struct archive_change *version,
     const unsigned rank = put->version == 0 || is_short_lived
                               ? RANK_BUSIEST
                               : rank_of(quiet, &quiet->tally, &key, bytes);
-    return item_admit(quiet, version, ended_ms, rank, bytes);
+    prefixes_add(&quiet->prefixes, version->key, version->key_len, bytes, ended_ms,
+                 quiet->archive->options.age_ms_max / 2);
+    return item_admit(quiet, version, ended_ms,
+                      prefix_rank(quiet, &quiet->tally, version, bytes, rank), bytes);
 }
 
 int quiet_keep_origin(struct quiet *quiet, const struct archive_change *version)

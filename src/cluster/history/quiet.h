@@ -1,5 +1,5 @@
 /* The last QUIET_VERSIONS of each key, beyond the archive. If they do not all fit, the least often written keys keep
- * theirs, and among equals those that came first.
+ * theirs, and among equals those that came first. But keys whose whole prefix is quiet come before all others.
  *
  * A version's rank says how often its key is written, and that changes. So a shelf that is almost full is sifted now
  * and then, in two passes. The first one ranks each version anew, by its key's present state. If enough is to go,
@@ -13,6 +13,7 @@
 #ifndef TIERKV_CLUSTER_HISTORY_QUIET_H
 #define TIERKV_CLUSTER_HISTORY_QUIET_H
 
+#include "cluster/history/prefixes.h"
 #include "cluster/history/shelf.h"
 #include "tiers/tiers.h"
 
@@ -38,6 +39,7 @@ struct quiet {
     void *context;
     /* Their stamps are the times at which the versions ended. `next` has the older ones, during a move */
     struct shelf shelves[QUIET_SHELVES], *kept, *next;
+    struct prefixes prefixes;
     struct quiet_tally tally; /* Of the last count, with what has come and gone since */
 
     enum { QUIET_RESTS, QUIET_COUNTS, QUIET_MOVES } phase;

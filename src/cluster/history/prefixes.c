@@ -1,0 +1,50 @@
+/* See prefixes.h. */
+#include "cluster/history/prefixes.h"
+
+#include "cluster/history/filter.h"
+
+#include <string.h>
+
+/* The key's counter at each level. Returns the number of its levels. A slash at its beginning ends no prefix. */
+static unsigned counters_find(const char *key, size_t key_len, size_t ret_counters[PREFIX_LEVELS])
+{
+    unsigned n = 0;
+    for (size_t len = 1; n < PREFIX_LEVELS && len < key_len; n++) {
+        const char *slash = memchr(key + len, '/', key_len - len);
+        if (slash == NULL) {
+            break;
+        }
+        len = (size_t)(slash - key) + 1;
+        ret_counters[n] = filter_hash(key, len) % PREFIX_COUNTERS;
+    }
+    return n;
+}
+
+void prefixes_add(struct prefixes *prefixes, const void *key, size_t key_len, uint64_t bytes,
+                  uint64_t now_ms, uint64_t half_life_ms)
+{
+    size_t counters[PREFIX_LEVELS];
+    if (now_ms > prefixes->halved_ms + half_life_ms) {
+        prefixes->halved_ms = now_ms;
+        for (size_t i = 0; i < (size_t)PREFIX_LEVELS * PREFIX_COUNTERS; i++) {
+            prefixes->bytes[i / PREFIX_COUNTERS][i % PREFIX_COUNTERS] /= 2;
+        }
+    }
+    const unsigned n = counters_find(key, key_len, counters);
+    for (unsigned level = 0; level < n; level++) {
+        prefixes->bytes[level][counters[level]] += bytes;
+    }
+}
+
+unsigned prefixes_quiet_level(const struct prefixes *prefixes, const void *key, size_t key_len,
+                              uint64_t bytes_max)
+{
+    size_t counters[PREFIX_LEVELS];
+    const unsigned n = counters_find(key, key_len, counters);
+    for (unsigned level = 0; level < n; level++) {
+        if (prefixes->bytes[level][counters[level]] <= bytes_max) {
+            return level;
+        }
+    }
+    return PREFIX_LEVELS;
+}
