@@ -32,11 +32,12 @@ static const char *const flags[] = {"--election-timeout=300ms", "--heartbeat=30m
     process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-t", "60s", "-e", cluster_endpoints(cluster),      \
                      __VA_ARGS__, NULL)
 
-/* `errors`: a part of them; "": none about a current value. */
+/* `errors`: a part of them; "": none about a current value or an unknown key. */
 static void expect_run(struct process_result result, int status, const char *errors)
 {
     if (result.status != status || strstr(result.errors, errors) == NULL ||
-        (*errors == '\0' && strstr(result.errors, "current value") != NULL)) {
+        (*errors == '\0' && (strstr(result.errors, "current value") != NULL ||
+                             strstr(result.errors, "knows no") != NULL))) {
         fail_msg("status %d: %s", result.status, result.errors);
     }
     process_result_free(&result);
@@ -218,7 +219,9 @@ static void an_erasure_needs_admin_and_is_audited(void **state)
     expect(NODE(cluster, 0), "DELETE /history/app/db?before=2", 400, "~invalid_query");
     expect_run(TIERKV(cluster, "erase", "--prefix", ""), 2, "not empty");
     expect_run(TIERKV(cluster, "erase", "--before", "2", "app/db"), 2, "takes no --before");
-    expect_run(TIERKV(cluster, "erase", "app/d"), 0, "");
+    expect(NODE(cluster, 0), "DELETE /history/app/db {'dry_run':true}", 400, "~takes no body");
+    expect_run(TIERKV(cluster, "erase", "app/d"), 0, "knows no such key");
+    expect_run(TIERKV(cluster, "erase", "--prefix", "apq"), 0, "knows no key with this prefix");
 
     rights_open(&rights, cluster_address(cluster, 0));
     const char *token = rights_user(

@@ -19,6 +19,11 @@ static void done(struct runner *runner)
 
 static void erase(const struct write_request *write, const struct kv_change *keys)
 {
+    if (write->req->entity.len > 0) { /* It may say "dry_run", and there is no way back */
+        respond_error(write->req, write->loop, 400, "invalid_body", "an erasure takes no body",
+                      OUTCOME_NOT_APPLIED);
+        return;
+    }
     struct runner *runner = native_call_new(write->req, write->loop, NULL, sizeof(*runner), done);
     if (runner != NULL) {
         kv_operate(&runner->call, kv_erase_operation(&write->origin, keys));

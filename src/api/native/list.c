@@ -149,10 +149,11 @@ static void list_answer(struct runner *runner)
     char before[64], after[LIST_CURSOR_TEXT_BYTES + 64];
 
     if (call->error == KV_COMPACTED || call->error == KV_ANSWER_TOO_LARGE) {
-        value_answer_compacted(request_take(runner->request), runner->loop,
-                               call->oldest != 0 ? call->oldest : call->revision,
-                               "the keys as of revision %" PRIu64 " are gone: list them anew",
-                               cursor->revision != 0 ? cursor->revision : call->revision);
+        const uint64_t oldest = call->oldest != 0 ? call->oldest : call->revision;
+        value_answer_compacted(request_take(runner->request), runner->loop, oldest,
+                               "the keys as of revision %" PRIu64
+                               " are gone: list them anew. The history has all from %" PRIu64 " on",
+                               cursor->revision != 0 ? cursor->revision : call->revision, oldest);
         return;
     }
     if (native_call_failed(runner, false)) {

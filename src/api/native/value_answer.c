@@ -301,7 +301,7 @@ static void send_row(h2o_req_t *req, struct loop *loop, const struct value_asked
 void value_answer_compacted(h2o_req_t *req, struct loop *loop, uint64_t oldest, const char *format,
                             ...)
 {
-    char message[128], text[256];
+    char message[160], text[288];
     va_list arguments;
 
     va_start(arguments, format);

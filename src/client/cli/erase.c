@@ -5,9 +5,11 @@
 #include "client/library/call.h"
 #include "client/library/row.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define LOOK_MS 250
+#define HINT_MS 20000
 
 static int erasure_print(const struct cli *cli, const struct tierkv_erasure *erasure)
 {
@@ -39,6 +41,28 @@ static void lagging_tell(const struct tierkv_erasure *erasure)
     }
 }
 
+/* Whether the history surely has no change of these keys. The last one outlasts an erasure. */
+static bool is_unknown(const struct cli *cli, const char *key)
+{
+    struct tierkv_versions *versions = NULL;
+    json_t *page = NULL;
+    if (!cli->prefix) {
+        const int status =
+            tierkv_history(cli->client, key, strlen(key), TIERKV_LEVEL_DEFAULT, 0, 1, &versions);
+        tierkv_versions_free(versions);
+        return status == TIERKV_NOT_FOUND;
+    }
+    char *target = strdup("/history?limit=1");
+    target = target != NULL ? endpoint_parameter_add(target, "prefix", key, strlen(key)) : NULL;
+    const bool is_empty =
+        target != NULL &&
+        call_write(cli->client, &(struct call){.method = "GET", .target = target}, &page) == 0 &&
+        json_array_size(json_object_get(page, "revisions")) == 0 && row_number(page, "next") == 0;
+    json_decref(page);
+    free(target);
+    return is_empty;
+}
+
 /* The user may believe that the secret is gone. A key is the first of those that begin with it. */
 static void current_tell(const struct cli *cli, const char *key)
 {
@@ -58,6 +82,10 @@ static void current_tell(const struct cli *cli, const char *key)
         fputs("tierkv: the key still exists, and its current value is NOT erased. To erase that, "
               "delete or overwrite the key, then erase again\n",
               stderr);
+    } else if (is_unknown(cli, key)) {
+        fprintf(stderr, "tierkv: the history knows no %s: check the spelling%s\n",
+                cli->prefix ? "key with this prefix" : "such key",
+                cli->prefix ? "" : ", or add --prefix");
     }
     tierkv_rows_free(rows);
 }
@@ -101,6 +129,8 @@ static size_t members_count(const struct survey *survey, uint64_t serial, enum p
 static int members_wait(const struct cli *cli, uint64_t serial)
 {
     static struct survey survey;
+    const uint64_t hint_ms = exchange_now_ms() + HINT_MS;
+    bool has_hinted = false;
     size_t n_told = 0;
 
     for (uint64_t pending_ms = exchange_now_ms();; call_sleep(cli->client, LOOK_MS)) {
@@ -111,6 +141,12 @@ static int members_wait(const struct cli *cli, uint64_t serial)
         if (n_pending != n_told) {
             n_told = members_count(&survey, serial, PROGRESS_PENDING,
                                    "tierkv: waiting until the bytes have left the files of ");
+        }
+        if (n_pending > 0 && !has_hinted && pending_ms >= hint_ms) {
+            fputs("tierkv: a large store takes its time. A running backup or state transfer, or a "
+                  "disk that is full or has failed, holds the work up\n",
+                  stderr);
+            has_hinted = true;
         }
         if (n_pending == 0 && n_silent > 0 && exchange_now_ms() - pending_ms >= cli->timeout_ms) {
             members_count(&survey, serial, PROGRESS_SILENT,

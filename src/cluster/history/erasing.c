@@ -93,15 +93,13 @@ static int pass_begin(struct erasing *erasing, struct past *present)
     return error;
 }
 
-/* Without room one volume goes at a time, the oldest first. */
-static int suspect_give_up(struct suspect suspect, int cause)
+static int damage_remove(struct suspect suspect)
 {
     struct archive *archive = suspect.archive;
     const struct history_place place = archive->writer.place;
-    const size_t n = cause == -ENOSPC ? 1 : suspect.volume + 1;
-    log_warning("the history gives up old versions to carry out an erasure",
-                LOG_TEXT("directory", archive->options.directory),
-                LOG_TEXT("cause", cause == -ENOSPC ? "its disk is full" : "a file is damaged"));
+    const size_t n = suspect.volume + 1;
+    log_warning("the history gives up old versions to carry out an erasure: a file is damaged",
+                LOG_TEXT("directory", archive->options.directory));
     const int error = n > archive->n_volumes ? archive_restart(archive, &place)
                                              : archive_remove_oldest(archive, n);
     return error == 0 ? past_lack(suspect.past, past_end(suspect.past)) : error;
@@ -115,7 +113,7 @@ int erasing_step(struct erasing *erasing, struct past *present, uint64_t until_m
         error = sweep_step(&erasing->sweep, present, suspect.archive,
                            suspect.archive != &suspect.past->archive, suspect.volume, until_ms);
         if (error == -ENOSPC || error == -EBADMSG) {
-            return suspect_give_up(suspect, error);
+            return error == -ENOSPC ? ERASING_NO_ROOM : damage_remove(suspect);
         }
         if (clock_now_ms() >= until_ms) {
             return error;

@@ -4,7 +4,7 @@
  * other (sweep.h). New volumes are clean, since the shelves take no erased version. A note then says up to which
  * serial the files are done. A pass begins again if the files are opened anew.
  *
- * Failure: a volume that is damaged, or that has no room for its draft, goes with all before it.
+ * Failure: a volume that is damaged goes, with all before it.
  *
  * One thread. The functions return 0 or a negative errno number. After a failure the pasts must be closed. */
 #ifndef TIERKV_CLUSTER_HISTORY_ERASING_H
@@ -25,7 +25,8 @@ int erasing_open(struct erasing *erasing, const struct past *present);
 int erasing_restart(struct erasing *erasing, const struct past *present);
 /* Forgets the erasures that are done. Returns whether erasing_step has work. */
 bool erasing_is_due(struct erasing *erasing, const struct past *present);
-/* Works until about that time. */
+/* Works until about that time. ERASING_NO_ROOM: the disk is too full for a draft, and nothing is lost. */
+#define ERASING_NO_ROOM 1
 int erasing_step(struct erasing *erasing, struct past *present, uint64_t until_ms);
 
 #endif

@@ -86,7 +86,7 @@ struct history {
     /* Only for the thread */
     struct past past;
     struct erasing erasing;
-    uint64_t erase_at_ms;
+    uint64_t erase_at_ms, erase_warn_at_ms;
     struct history_import import;
     uint64_t source; /* See history_export */
     struct log_reader *reader;
@@ -535,8 +535,17 @@ static void erase_step(struct history *history)
     if (error == 0) {
         error = erasing_step(&history->erasing, &history->past, began_ms + ERASE_STEP_MS);
     }
-    error = error == 0 ? horizon_follow(history) : error;
     history->erase_at_ms = 2 * clock_now_ms() - began_ms;
+    if (error == ERASING_NO_ROOM) {
+        if (began_ms >= history->erase_warn_at_ms) {
+            log_warning("erased versions stay in the history's files until its disk has room",
+                        LOG_TEXT("directory", history->options.directory));
+            history->erase_warn_at_ms = began_ms + TRIM_MS;
+        }
+        history->erase_at_ms += RETRY_SOON_MS;
+        return;
+    }
+    error = error == 0 ? horizon_follow(history) : error;
     settle(history, error);
     history->options.ask(history->options.context); /* It waits for the end */
 }

@@ -115,10 +115,13 @@ static int entry_sweep(struct entry *entry, uint64_t revision)
 
 /* ---- The draft ---- */
 
-static int draft_begin(struct sweep *sweep, const struct archive *archive,
-                       const struct volume *volume)
+static int draft_begin(struct sweep *sweep, const struct past *present,
+                       const struct archive *archive, const struct volume *volume)
 {
     struct history_place place = archive->writer.place;
+    if (archive_room(&present->archive).bytes < volume->entries_end) {
+        return -ENOSPC; /* Writes come first */
+    }
     const int folder = file_open(archive->folder, ".", O_RDONLY | O_DIRECTORY, 0);
     if (folder < 0) {
         return -errno;
@@ -170,7 +173,7 @@ static int next_sweep(struct sweep *sweep, struct entry entry, const struct arch
     int error = entry_load(&sweep->reader, entry.volume, sweep->position);
     error = error == 0 ? entry_sweep(&entry, sweep->revision) : error;
     if (error == 0 && entry.copy != NULL && !sweep->has_draft) {
-        error = draft_begin(sweep, archive, entry.volume);
+        error = draft_begin(sweep, entry.present, archive, entry.volume);
     } else if (error == 0) {
         error = sweep->has_draft ? draft_add(sweep, entry.copy) : 0;
         sweep->position = sweep->reader.end;

@@ -26,8 +26,10 @@ static bool refuse(const struct write_request *write, int status, const char *co
 
 static bool query_read(struct write_request *write, const struct parameter_list *list)
 {
-    static const struct parameter_list none = {"none. Options go into the body, as JSON", NULL, 0};
     h2o_req_t *req = write->req;
+    const bool is_delete = h2o_memis(req->method.base, req->method.len, H2O_STRLIT("DELETE"));
+    const struct parameter_list none = {
+        is_delete ? "none" : "none. Options go into the body, as JSON", NULL, 0};
     const char *text = req->path.base + req->query_at + 1;
     const size_t n = req->path.len - req->query_at - 1;
     char error_text[URI_ERROR_BYTES];

@@ -203,14 +203,21 @@ static int draft_refuse(void *context, const struct file_op *op)
     return op->kind == FILE_OPEN && strcmp(op->name, VOLUME_SWEPT) == 0 ? ENOSPC : 0;
 }
 
-static void a_full_disk_costs_versions_but_not_the_erasure(void **unused)
+static void a_full_disk_delays_the_erasure_and_costs_no_other_version(void **unused)
 {
     static const struct file_faults faults = {.before = draft_refuse};
     keeper_open(&keeper, &story, "history", 512 << 10);
     go_on(60);
     erase("app0/", "app1/");
+    const uint64_t oldest = past_oldest(&keeper.past);
     file_faults_set(&faults);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(erasing_step(&keeper.erasing, &keeper.past, UINT64_MAX), ERASING_NO_ROOM);
+    }
+    keeper_check(&keeper);
+    file_faults_set(NULL);
     finish(0);
+    assert_int_equal(past_oldest(&keeper.past), oldest);
     assert_int_equal(erased_count(), 0);
     go_on(10);
     keeper_check(&keeper);
@@ -225,6 +232,6 @@ int main(void)
         TEST(an_erasure_reaches_the_eras_and_begins_again_after_a_start),
         TEST(a_transaction_that_has_failed_loses_its_value_too),
         TEST(erasures_that_were_missed_take_all_keys_and_oldest_says_so),
-        TEST(a_full_disk_costs_versions_but_not_the_erasure)};
+        TEST(a_full_disk_delays_the_erasure_and_costs_no_other_version)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
