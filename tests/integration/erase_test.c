@@ -221,7 +221,7 @@ static void an_erasure_needs_admin_and_is_audited(void **state)
     expect_run(TIERKV(cluster, "erase", "--before", "2", "app/db"), 2, "takes no --before");
     expect(NODE(cluster, 0), "DELETE /history/app/db {'dry_run':true}", 400, "~takes no body");
     expect_run(TIERKV(cluster, "erase", "app/d"), 0, "knows no such key");
-    expect_run(TIERKV(cluster, "erase", "--prefix", "apq"), 0, "knows no key with this prefix");
+    expect_run(TIERKV(cluster, "erase", "--prefix", "apq"), 0, "knows no recent change");
 
     rights_open(&rights, cluster_address(cluster, 0));
     const char *token = rights_user(

@@ -101,10 +101,12 @@ static void a_neighbour_with_many_quiet_keys_does_not_push_a_prefix_out(void **s
     uint64_t good = 0;
     cluster = cluster_start(1, flags);
     wide_neighbour_write("app/jobs/");
+    post("/key", "{\"web/brief\":\"good\"}");
     for (int i = 0; i < 6; i++) {
         good = post("/key", "{\"web/edited\":\"good\",\"app/web/edited\":\"good\"}");
     }
     post("/key", "{\"web/edited\":\"bad\",\"app/web/edited\":\"bad\"}");
+    expect(NODE(cluster, 0), "DELETE /key/web/brief", 200, "");
     wide_neighbour_write("app/tasks/");
     push_out();
     assert_int_equal(rollback("web/", good), 0);

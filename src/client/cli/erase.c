@@ -83,9 +83,10 @@ static void current_tell(const struct cli *cli, const char *key)
               "delete or overwrite the key, then erase again\n",
               stderr);
     } else if (is_unknown(cli, key)) {
-        fprintf(stderr, "tierkv: the history knows no %s: check the spelling%s\n",
-                cli->prefix ? "key with this prefix" : "such key",
-                cli->prefix ? "" : ", or add --prefix");
+        fprintf(stderr, "tierkv: the history knows no %s\n",
+                cli->prefix ? "recent change below this prefix. Older versions are erased if it "
+                              "has any; else check the spelling"
+                            : "such key: check the spelling, or add --prefix");
     }
     tierkv_rows_free(rows);
 }

@@ -1,7 +1,7 @@
 /* How much the keys below each prefix have lately offered to the shelf of quiet keys. So a neighbour with many keys is
  * known to be busy, although each of them is written seldom.
  *
- * A prefix ends with the key's first slash, or with its second. Prefixes share counters by their hash, so one may seem
+ * A prefix ends with one of the key's first slashes. Prefixes share counters by their hash, so one may seem
  * busier than it is. Pure; begins as zeros. */
 #ifndef TIERKV_CLUSTER_HISTORY_PREFIXES_H
 #define TIERKV_CLUSTER_HISTORY_PREFIXES_H
@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define PREFIX_LEVELS   2
+#define PREFIX_LEVELS   3
 #define PREFIX_COUNTERS 256
 
 struct prefixes {

@@ -135,8 +135,7 @@ static bool is_rising(const struct quiet *quiet, const struct tiers_meta *key)
 /* Four ranks for each doubling. */
 static unsigned rank_of_writes(uint64_t writes)
 {
-    unsigned rank = 0;
-    writes = writes > PREFIX_LEVELS ? writes : PREFIX_LEVELS;
+    unsigned rank = PREFIX_LEVELS;
     for (; writes >= 8; writes /= 2) {
         rank += 4;
     }
@@ -168,7 +167,7 @@ static unsigned prefix_rank(const struct quiet *quiet, const struct quiet_tally 
     const uint64_t bytes_max = limit_of(quiet) / PREFIX_SHARE;
     const unsigned level =
         prefixes_quiet_level(&quiet->prefixes, version->key, version->key_len, bytes_max);
-    return level < PREFIX_LEVELS && level < rank && rank < RANK_BUSIEST &&
+    return level < PREFIX_LEVELS && level < rank && rank != RANK_OUTDATED &&
                    tally->bytes[level] + bytes <= 2 * bytes_max
                ? level
                : rank;
@@ -211,7 +210,7 @@ static unsigned rank_renewed(struct quiet *quiet, const struct shelf_item *item)
                    ? RANK_OUTDATED
                    : rank_of(quiet, &quiet->seen, &key, item->bytes);
     } else if (rank < PREFIX_LEVELS) {
-        rank = rank_of_writes(put->version);
+        rank = RANK_BUSIEST; /* It may have been a lock */
     }
     return item->rank < PREFIX_LEVELS ? prefix_rank(quiet, &quiet->seen, version, item->bytes, rank)
                                       : rank;
