@@ -133,6 +133,7 @@ static const struct rights_probe routes[] = {
     {ASK("POST", "/members/nobody/promote"), ADMIN, .status = 404},
     {ASK("POST", "/transfer"), .body = "{'id':'n0'}", ADMIN},
     {.path = "/backup", ADMIN},
+    {.path = "/backup/history?revision=1", ADMIN},
     {ASK("POST", "/defragment"), ADMIN},
     {ASK("DELETE", "/history/a/gone"), ADMIN},
     {ASK("DELETE", "/history?prefix=a/gone"), ADMIN},

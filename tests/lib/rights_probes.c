@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "front/http/authenticate.h"
 #include "lib/test.h"
+#include "lib/wait.h"
 
 #include <jansson.h>
 #include <openssl/evp.h>
@@ -251,6 +252,15 @@ static const char *answer_fault(const struct rights_probe *probe, const struct h
     return NULL;
 }
 
+/* A backup waits for the erasures of earlier probes. */
+static bool probe_is_taken(const struct rights_api *api, struct rights_probe probe,
+                           const char *token, struct http_answer *answer)
+{
+    http_free(answer);
+    probe_send(api, probe, token, answer);
+    return answer->status != 503 || strstr(answer->body, "backup_waits") == NULL;
+}
+
 /* `refusal` is the expected status; NULL: the token is enough. */
 static void try_token(struct trial *trial, const char *with, const char *token, const long *refusal)
 {
@@ -262,8 +272,8 @@ static void try_token(struct trial *trial, const char *with, const char *token, 
     if (refusal != NULL) {
         state_read(trial->rights, before);
     }
-    struct http_answer answer;
-    probe_send(trial->api, probe, token, &answer);
+    struct http_answer answer = {0};
+    WAIT_UNTIL(probe_is_taken(trial->api, probe, token, &answer));
     if (refusal != NULL) {
         state_read(trial->rights, after);
     } else if (probe.undo != NULL) {

@@ -105,9 +105,13 @@ static void piece_send(struct download *download)
         return;
     }
     download->wanted = false;
-    if ((kind == BACKUP_PIECE_FAILED && !download->begun) || kind == BACKUP_PIECE_ERASING) {
-        respond_unavailable(download->req, download->loop,
-                            kind == BACKUP_PIECE_ERASING ? "backup_waits" : "backup_failed",
+    if (kind == BACKUP_PIECE_ERASING) {
+        respond_unavailable(download->req, download->loop, "backup_waits",
+                            backup_stream_error(download->stream), OUTCOME_NONE);
+        return;
+    }
+    if (kind == BACKUP_PIECE_FAILED && !download->begun) {
+        respond_unavailable(download->req, download->loop, "backup_failed",
                             backup_stream_error(download->stream), OUTCOME_NONE);
         return;
     }

@@ -77,6 +77,7 @@ const struct generator native_generators[] = {
         "~(latency_us=(1|50|9000)&)~(quantile=0.99&)~(memory=4&ssd=0.1&hdd=0.02&)"
         "~(memory_us=1&ssd_us=90&hdd_us=7000)"},
     {1, "GET /backup?~(level=(stale|consistent)&)~(id=(1|2)&~(part=(0|1|9)))"},
+    {1, "GET /backup/history?revision=(0|1|9)"},
     {1, "POST /(join|observers|leave|members/spare/replace?~(force=true))", "$member", WAITS},
     {1, "(DELETE /members/spare|POST /members/spare/(promote|demote))?~(force=true)", NULL, WAITS},
     {1, "POST /transfer", "^({'id':'spare'}|{'id':'n(0|1)'}|)", WAITS},
