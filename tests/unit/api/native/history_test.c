@@ -196,7 +196,7 @@ static void wrong_requests_are_refused_as_elsewhere(void **state)
     expect_error(f, "GET", "/history/", NULL, 400, "invalid_key", NULL);
     expect_error(f, "GET", "/history/%f", NULL, 400, "invalid_key", NULL);
     expect_error(f, "GET", "/history", NULL, 400, "invalid_query", NULL);
-    expect_error(f, "DELETE", "/history/a", NULL, 405, "method_not_allowed", NULL);
+    expect_error(f, "POST", "/history/a", "b", 405, "method_not_allowed", NULL);
     expect_error(f, "PUT", "/history/a", "b", 405, "method_not_allowed", NULL);
     memset(end, 'k', 2049);
     end[2049] = '\0';
