@@ -153,7 +153,7 @@ static void foreign_and_later_files_are_refused_by_name(void **state)
 {
     const struct tape *tape = *state;
     struct backup_reader reader;
-    assert_int_equal(pwrite(tape->fd, "\x02", 1, 8), 1);
+    assert_int_equal(pwrite(tape->fd, "\x03", 1, 8), 1);
     assert_int_equal(read_all(tape, &reader), -1);
     assert_non_null(strstr(reader.error_text, "later release"));
     assert_int_equal(pwrite(tape->fd, "PK", 2, 0), 2);
