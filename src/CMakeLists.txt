@@ -55,7 +55,7 @@ tierkv_module(core/storage tierkv_backup tierkv_replica)
 tierkv_module(front/dns tierkv_runtime resolv)
 tierkv_module(front/loop tierkv_kv tierkv_replica tierkv_watch PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL)
 tierkv_module(front/http tierkv_front tierkv_json PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL
-              ${TIERKV_WSLAY_LIBRARY} PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_XXHASH)
+              ${TIERKV_WSLAY_LIBRARY} PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZLIB)
 tierkv_module(front/grpc tierkv_front PkgConfig::TIERKV_NGHTTP2 PkgConfig::TIERKV_ZLIB)
 tierkv_module(front/server tierkv_monitor tierkv_http tierkv_grpc)
 # libh2o's header of HTTP/2 connections includes one that its package lacks.

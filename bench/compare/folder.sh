@@ -68,6 +68,18 @@ folder_start() {
     folder_endpoints[$1/native]=${!leader} folder_endpoints[$1/consul]=${!leader}
 }
 
+# folder_gzip: the unchanged folder, read with and without gzip
+folder_gzip() {
+    local round plain=() gzip=() url="http://${folder_endpoints[tierkv/native]}/key?prefix=folder/"
+    [[ $(curl -sf -H 'accept-encoding: gzip' -o /dev/null -D - "$url") == *'content-encoding: gzip'* ]] ||
+        fail "the folder is not compressed"
+    for ((round = 0; round < rounds; round++)); do
+        load 64 "$url" && plain+=("$result")
+        load 64 -H 'accept-encoding: gzip' "$url" && gzip+=("$result")
+    done
+    compare "(folder) unchanged, with gzip, /s, beside plain" "$(median "${gzip[@]}")" "$(median "${plain[@]}")" 0.8
+}
+
 part_folder() {
     local api peer sides=(tierkv ${other:+other}) changing=()
     declare -A titles=([native]=native [consul]=Consul [etcd]=gRPC)
@@ -89,6 +101,7 @@ part_folder() {
     note "the folder changed at least $(printf '%s\n' "${folder_writes[@]}" | sort -n | sed -n 1p) times a second"
     folder_in_turns "${sides[@]/%//consul/wake}" tierkv/consul/wake-value
     folder_rows "write to last of 2000 queries, ms, beside one key" consul/wake tierkv/consul/wake-value 2 at-most
+    folder_gzip
     note "an answer has ${folder_bytes[tierkv/native]} bytes in the native API, and ${folder_bytes[tierkv/consul]} in Consul's"
     if [[ -n $other ]]; then note "the other tierkvd: $("$other/src/tierkvd" --version) of $other"; fi
     for peer in "${sides[@]}"; do "${peer}_stop"; done

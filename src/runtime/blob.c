@@ -69,11 +69,8 @@ struct blob *blob_retain(struct blob *blob)
     return blob;
 }
 
-void blob_release(struct blob *blob)
+static void blob_free(struct blob *blob)
 {
-    if (blob == NULL || --blob->references > 0) {
-        return;
-    }
     for (size_t i = 0; i < blob->n_parts; i++) {
         free(blob->parts[i].bytes);
     }
@@ -86,4 +83,27 @@ void blob_release(struct blob *blob)
         free(blob->parts);
     }
     free(blob);
+}
+
+void blob_deflated_drop(struct blob *blob)
+{
+    struct blob_deflated *deflated = blob->deflated;
+
+    if (deflated == NULL) {
+        return;
+    }
+    if (deflated->blob != NULL && --deflated->blob->references == 0) {
+        blob_free(deflated->blob);
+    }
+    account_settle(&deflated->account);
+    free(deflated);
+    blob->deflated = NULL;
+}
+
+void blob_release(struct blob *blob)
+{
+    if (blob != NULL && --blob->references == 0) {
+        blob_deflated_drop(blob);
+        blob_free(blob);
+    }
 }

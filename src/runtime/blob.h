@@ -14,10 +14,20 @@ struct blob_part {
     size_t n; /* Not 0 */
 };
 
+/* A blob's bytes as blocks of deflate, as far as they are made: see front/http/gzip.h. */
+struct blob_deflated {
+    struct blob *blob;
+    struct account account; /* Of that blob, until it is complete */
+    size_t part, part_done; /* Where the next block begins */
+    uint32_t crc;           /* Of the bytes before */
+};
+
 struct blob {
     struct blob_part *parts;
     size_t n_parts;
-    size_t bytes; /* Of all parts */
+    size_t bytes;                   /* Of all parts */
+    bool has_secrets;               /* It is never compressed: its size could betray them */
+    struct blob_deflated *deflated; /* From malloc, and freed with the blob; or NULL */
 
     /* For blob.c */
     struct blob_part only; /* `parts`, while there is one */
@@ -36,5 +46,6 @@ void blob_complete(struct blob *blob);
 struct blob *blob_retain(struct blob *blob);
 /* `blob` may be NULL. */
 void blob_release(struct blob *blob);
+void blob_deflated_drop(struct blob *blob);
 
 #endif

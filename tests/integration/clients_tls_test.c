@@ -41,8 +41,12 @@ static void all_ports_serve_and_a_follower_redirects(void **state)
     expect(AT(follower, .follow = true, .version = HTTP_2), "PUT /key/a one", 200, "");
     expect(AT(consul, .version = HTTP_2, .follow = true), "GET /v1/kv/a?raw&consistent", 200,
            "~one");
-    /* curl offers both versions of HTTP, and gets the gateway. */
     expect(AT(etcd, .version = HTTP_2), "POST /v3/kv/range {'key':'YQ=='}", 200, "~b25l");
+    assert_int_equal(answer.version, 2); /* curl offers both versions of HTTP */
+    expect(AT(etcd, .version = HTTP_2), "GET /health", 200, "~true");
+    /* The response comes in chunks. */
+    expect(AT(etcd, .version = HTTP_2), "POST /v3/lease/keepalive {'ID':'7'}", 200,
+           "{'result':{'ID':'7'}}");
     expect(AT(consul, .plain = true), "GET /v1/kv/a", 400, "~tls_required");
 }
 
@@ -68,6 +72,7 @@ static void a_certificate_is_an_identity(void **state)
     const char *address = cluster_address(cluster, 0);
     expect(AT(address, .as = "ann"), "GET /whoami", 200, "~'user':'ann'");
     expect(AT(address, .as = "ann", .version = HTTP_2), "GET /whoami", 200, "~'user':'ann'");
+    expect(AT(etcd, .as = "ann", .version = HTTP_2), "GET /whoami", 200, "~'user':'ann'");
     expect(AT(address, .as = "n1"), "GET /whoami", 200, "~'by':'node'");
 }
 

@@ -4,6 +4,7 @@
 #include "api/consul/answer.h"
 #include "base/clock.h"
 #include "front/http/call_error.h"
+#include "front/http/gzip.h"
 #include "front/http/respond.h"
 #include "front/http/spectator.h"
 #include "front/loop/watching.h"
@@ -96,7 +97,7 @@ void consul_call_answer(struct runner *runner, const char *before, struct blob *
         respond_begin(req, loop, 200);
         h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
                        H2O_STRLIT("application/json"));
-        respond_blob(req, loop, h2o_iovec_init(before, strlen(before)), blob,
+        gzip_respond(req, loop, h2o_iovec_init(before, strlen(before)), blob,
                      h2o_iovec_init(after, strlen(after)), false);
     }
     blob_release(blob);

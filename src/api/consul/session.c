@@ -85,7 +85,11 @@ static void sessions_send(struct runner *runner, const struct kv_lease *leases, 
                      poll->is_over                    ? poll->options.index
                      : poll->applied > session->stamp ? poll->applied
                                                       : session->stamp);
-    consul_call_answer(runner, "[", kv_call_blob(&runner->call, &json), "]");
+    struct blob *blob = kv_call_blob(&runner->call, &json);
+    if (blob != NULL) {
+        blob->has_secrets = true; /* Clients treat the id of a session as one */
+    }
+    consul_call_answer(runner, "[", blob, "]");
 }
 
 /* ---- Waiting ---- */

@@ -5,6 +5,7 @@
 #include "api/etcd/run.h"
 
 #include "api/etcd/json_read.h"
+#include "front/http/gzip.h"
 #include "front/http/respond.h"
 #include "front/loop/buffers.h"
 
@@ -98,9 +99,9 @@ static void answer_send(struct run *run, size_t head_bytes)
     } else if (blob == NULL) {
         respond_body(req, out->bytes, out->n, false);
     } else if (is_large) {
-        respond_blob(req, loop, h2o_iovec_init("", 0), blob, h2o_iovec_init("", 0), false);
+        gzip_respond(req, loop, h2o_iovec_init("", 0), blob, h2o_iovec_init("", 0), false);
     } else {
-        respond_blob(req, loop, h2o_iovec_init(out->bytes, head_bytes), blob,
+        gzip_respond(req, loop, h2o_iovec_init(out->bytes, head_bytes), blob,
                      h2o_iovec_init(out->bytes + head_bytes, out->n - head_bytes), false);
     }
     blob_release(blob);

@@ -5,6 +5,7 @@
 #include "api/native/value_answer.h"
 #include "front/http/call_error.h"
 #include "front/http/forward.h"
+#include "front/http/gzip.h"
 #include "front/http/respond.h"
 
 #include <inttypes.h>
@@ -78,7 +79,7 @@ void native_call_answer(struct runner *runner, h2o_iovec_t before, struct blob *
     respond_begin(req, loop, 200);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
                    H2O_STRLIT("application/json"));
-    respond_blob(req, loop, before, blob, after, method_is(req, "HEAD"));
+    gzip_respond(req, loop, before, blob, after, method_is(req, "HEAD"));
     blob_release(blob);
 }
 

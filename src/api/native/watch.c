@@ -18,6 +18,7 @@
 #include "api/native/watch_stream.h"
 #include "api/native/watch_text.h"
 #include "base/clock.h"
+#include "front/http/gzip.h"
 #include "front/http/parameters.h"
 #include "front/http/respond.h"
 #include "front/http/spectator.h"
@@ -139,7 +140,7 @@ static void poll_answer(h2o_req_t *req, struct loop *loop, struct watch_page *pa
     respond_begin(req, loop, 200);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
                    H2O_STRLIT("application/json"));
-    respond_blob(req, loop, (h2o_iovec_t){0}, text->blob, (h2o_iovec_t){0},
+    gzip_respond(req, loop, (h2o_iovec_t){0}, text->blob, (h2o_iovec_t){0},
                  h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")));
     page_text_release(text);
 }

@@ -2,6 +2,7 @@
 #include "front/grpc/frames.h"
 
 #include "front/grpc/fields.h"
+#include "front/grpc/relay.h"
 #include "front/loop/credentials.h"
 
 #include <assert.h>
@@ -65,7 +66,12 @@ static ssize_t on_read_data(nghttp2_session *http2, int32_t id, uint8_t *unused,
     if (unsent > room) {
         return (ssize_t)room;
     }
-    if (stream->ended) {
+    if (stream->ended && stream->is_http) {
+        *flags |= NGHTTP2_DATA_FLAG_EOF;
+        if (stream->code != GRPC_OK) {
+            return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE; /* Resets the stream */
+        }
+    } else if (stream->ended) {
         *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
         submit_trailer(stream);
     }
@@ -103,8 +109,9 @@ static int submit_answer(struct grpc_stream *stream)
     if (!stream->ended || grpc_stream_unsent(stream) > 0) {
         return nghttp2_submit_response(http2, stream->id, fields, 2, &body);
     }
-    if (stream->http_status != 200) {
-        snprintf(status, sizeof(status), "%d", stream->http_status);
+    if (stream->http_status != 200 || stream->is_http) {
+        snprintf(status, sizeof(status), "%d",
+                 stream->http_status != 200 ? stream->http_status : 503);
         fields[0].value = LITERAL(status);
         fields[0].flags = NGHTTP2_NV_FLAG_NO_COPY_NAME;
     }
@@ -124,6 +131,18 @@ void frames_answer(struct grpc_stream *stream)
     if (submit_answer(stream) != 0) {
         nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_INTERNAL_ERROR);
     }
+}
+
+void frames_answer_with(struct grpc_stream *stream, const nghttp2_nv *fields, size_t n)
+{
+    nghttp2_session *http2 = stream->session->http2;
+    const nghttp2_data_provider body = {.source.ptr = stream, .read_callback = on_read_data};
+
+    stream->answering = true;
+    if (nghttp2_submit_response(http2, stream->id, fields, n, &body) != 0) {
+        nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_INTERNAL_ERROR);
+    }
+    grpc_session_wake(stream->session);
 }
 
 /* ---- Requests ---- */
@@ -152,27 +171,39 @@ static void text_keep(char *out, size_t size, const uint8_t *value, size_t n)
     out[n] = '\0';
 }
 
-static void path_take(struct grpc_session *session, const uint8_t *path, size_t n)
-{
-    const struct grpc_api *api = session->front->loop->server->options.grpc_api;
-
-    session->head.method = api != NULL ? api->find((const char *)path, n) : NULL;
-    if (session->head.method == NULL) {
-        text_keep(session->head.path, sizeof(session->head.path), path, n);
-    }
-}
-
-/* The stream whose header is being read. Its method is known, since :path comes before all ordinary fields.
- * NULL: out of memory. */
+/* The stream whose header is being read. A :path that comes later is ignored. NULL: out of memory. */
 static struct grpc_stream *stream_need(struct grpc_session *session, int32_t id)
 {
     struct grpc_stream *stream = nghttp2_session_get_stream_user_data(session->http2, id);
 
     if (stream == NULL) {
+        session->head.has_stream = true;
         stream = grpc_stream_open(session, id);
         nghttp2_session_set_stream_user_data(session->http2, id, stream);
     }
     return stream;
+}
+
+/* Only the end of the header tells whether a request with an unknown path is a call. */
+static int path_take(struct grpc_session *session, int32_t id, const uint8_t *path, size_t n)
+{
+    const struct grpc_api *api = session->front->loop->server->options.grpc_api;
+
+    if (session->head.has_stream) {
+        return 0;
+    }
+    session->head.method = api != NULL ? api->find((const char *)path, n) : NULL;
+    if (session->head.method != NULL) {
+        return 0;
+    }
+    text_keep(session->head.path, sizeof(session->head.path), path, n);
+    struct grpc_stream *stream = stream_need(session, id);
+    if (stream == NULL) {
+        return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    }
+    session->head.is_other = true;
+    relay_path_add(stream, h2o_iovec_init(path, n));
+    return 0;
 }
 
 /* The stream gets its caller at once, so that no token has to be kept. */
@@ -209,15 +240,23 @@ static int on_header(nghttp2_session *http2, const nghttp2_frame *frame, const u
     struct grpc_session *session = user_data;
     struct request_head *head = &session->head;
 
-    (void)http2;
     (void)flags;
     if (frame->headers.cat != NGHTTP2_HCAT_REQUEST) {
         return 0;
     }
+    struct grpc_stream *other =
+        head->is_other ? nghttp2_session_get_stream_user_data(http2, frame->hd.stream_id) : NULL;
+    if (other != NULL && name_n > 0 && name[0] != ':') {
+        relay_field_add(other, h2o_iovec_init(name, name_n), h2o_iovec_init(value, value_n));
+    }
     if (IS(name, name_n, ":path")) {
-        path_take(session, value, value_n);
-    } else if (IS(name, name_n, ":method")) {
+        return path_take(session, frame->hd.stream_id, value, value_n);
+    }
+    if (IS(name, name_n, ":method")) {
         head->is_post = IS(value, value_n, "POST");
+        text_keep(head->verb, sizeof(head->verb), value, value_n);
+    } else if (IS(name, name_n, ":authority")) {
+        text_keep(head->authority, sizeof(head->authority), value, value_n);
     } else if (IS(name, name_n, "content-type")) {
         head->is_grpc = fields_type_is_grpc((const char *)value, value_n);
     } else if (IS(name, name_n, "grpc-timeout")) {
@@ -251,7 +290,9 @@ static int on_data(nghttp2_session *http2, uint8_t flags, int32_t id, const uint
 
     (void)flags;
     (void)user_data;
-    if (stream != NULL && stream->begun) {
+    if (stream != NULL && stream->relay != NULL) {
+        relay_receive(stream, bytes, n);
+    } else if (stream != NULL && stream->begun) {
         grpc_stream_receive(stream, bytes, n);
     } else {
         nghttp2_session_consume_connection(http2, n);
@@ -277,10 +318,19 @@ static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *us
             return nghttp2_submit_rst_stream(http2, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
                                              NGHTTP2_INTERNAL_ERROR);
         }
-        grpc_stream_begin(stream);
+        if (session->head.is_other && !session->head.is_grpc) {
+            relay_begin(stream, (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0);
+        } else {
+            grpc_stream_begin(stream);
+        }
     }
     stream = stream_find(http2, frame->hd.stream_id);
-    if (stream != NULL && stream->begun && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
+    if (stream == NULL || !stream->begun || (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0) {
+        return 0;
+    }
+    if (stream->relay != NULL) {
+        relay_finish(stream);
+    } else {
         grpc_stream_finish(stream);
     }
     return 0;

@@ -15,7 +15,7 @@
 /* What a session costs in libnghttp2, about. */
 #define SESSION_BYTES (24u << 10)
 
-int grpc_open(struct loop *loop)
+int grpc_open(struct loop *loop, grpc_adopt *adopt)
 {
     const struct http_server_options *options = &loop->server->options;
     struct grpc_front *front = calloc(1, sizeof(*front));
@@ -25,6 +25,7 @@ int grpc_open(struct loop *loop)
     }
     loop->grpc = front;
     front->loop = loop;
+    front->adopt = adopt;
     front->callbacks = frames_callbacks_new();
     front->message_bytes_max = 2 * options->max_value_bytes > options->max_body_bytes
                                    ? 2 * options->max_value_bytes
@@ -34,8 +35,8 @@ int grpc_open(struct loop *loop)
     if (front->callbacks == NULL || nghttp2_option_new(&front->options) != 0) {
         return -1;
     }
-    /* etcd's clients send a whole URL as :authority, which HTTP's rules forbid. No field is passed on from here, and
-     * stream.c checks those that count. */
+    /* etcd's clients send a whole URL as :authority, which HTTP's rules forbid. stream.c checks the fields
+     * that count, and relay.c those that it passes on. */
     nghttp2_option_set_no_http_messaging(front->options, 1);
     nghttp2_option_set_no_auto_window_update(front->options, 1); /* See grpc_stream_receive() */
     nghttp2_option_set_no_closed_streams(front->options, 1);

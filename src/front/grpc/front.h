@@ -11,8 +11,12 @@
 struct connection;
 struct loop;
 
+/* Serves HTTP/1.1 on the descriptor, as if that client had opened it: see relay.h. False: there is no room for
+ * another connection, and the descriptor is closed. */
+typedef bool grpc_adopt(const struct connection *client, int fd);
+
 /* 0, or -1: out of memory. */
-int grpc_open(struct loop *loop);
+int grpc_open(struct loop *loop, grpc_adopt *adopt);
 /* When all connections are closed. */
 void grpc_close(struct loop *loop);
 

@@ -7,6 +7,7 @@
 
 #include "front/grpc/call.h"
 #include "front/grpc/deadlines.h"
+#include "front/grpc/front.h"
 
 #include <nghttp2/nghttp2.h>
 
@@ -22,6 +23,7 @@ struct grpc_stream;
 /* Of one loop. */
 struct grpc_front {
     struct loop *loop;
+    grpc_adopt *adopt;
     nghttp2_session_callbacks *callbacks;
     nghttp2_option *options;
     h2o_linklist_t awake; /* Sessions with something to do in this turn */
@@ -46,6 +48,12 @@ struct request_head {
     uint64_t timeout_ms;
     /* Only if they are not known: for the error, and cut off if long */
     char path[128], encoding[32];
+    bool has_stream; /* Its method is then fixed */
+    /* For relay.c */
+    bool is_other; /* The path is of no method */
+    bool is_malformed, has_length;
+    size_t length;
+    char verb[24], authority[264];
 };
 
 struct grpc_session {

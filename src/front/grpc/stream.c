@@ -120,8 +120,7 @@ void grpc_stream_spares_free(struct grpc_front *front)
     }
 }
 
-/* Tells the session what the stream holds, and whether something is on its way. */
-static void stream_count(struct grpc_stream *stream)
+void grpc_stream_count(struct grpc_stream *stream)
 {
     struct grpc_session *session = stream->session;
     const size_t held = stream_bytes(stream) + HTTP2_STREAM_BYTES;
@@ -161,6 +160,31 @@ size_t grpc_stream_unsent(const struct grpc_stream *stream)
     return stream->message_at - stream->taken + stream->inset.unsent;
 }
 
+static void taken_drop(struct grpc_stream *stream)
+{
+    struct text *out = &stream->out;
+
+    if (stream->taken > out->n / 2) {
+        out->n -= stream->taken;
+        memmove(out->bytes, out->bytes + stream->taken, out->n);
+        stream->inset.at -= stream->inset.blob != NULL ? stream->taken : 0;
+        stream->taken = 0;
+    }
+}
+
+void grpc_stream_put(struct grpc_stream *stream, const char *bytes, size_t n)
+{
+    taken_drop(stream);
+    text_add(&stream->out, bytes, n);
+    stream->message_at = stream->out.n;
+    if (stream->out.failed) {
+        grpc_end(&stream->call, GRPC_RESOURCE_EXHAUSTED, "out of memory");
+    }
+    buffers_count(stream->call.loop, n);
+    grpc_stream_count(stream);
+    stream_ready(stream);
+}
+
 struct text *grpc_message_begin(struct grpc_call *call)
 {
     struct grpc_stream *stream = stream_of(call);
@@ -170,12 +194,7 @@ struct text *grpc_message_begin(struct grpc_call *call)
         text_empty(&stream->session->front->dropped);
         return &stream->session->front->dropped;
     }
-    if (stream->taken > out->n / 2) {
-        out->n -= stream->taken;
-        memmove(out->bytes, out->bytes + stream->taken, out->n);
-        stream->inset.at -= stream->inset.blob != NULL ? stream->taken : 0;
-        stream->taken = 0;
-    }
+    taken_drop(stream);
     stream->message_at = out->n;
     if (text_room(out, ENVELOPE_HEAD_BYTES) != NULL) {
         out->n += ENVELOPE_HEAD_BYTES;
@@ -227,7 +246,7 @@ void grpc_message_end(struct grpc_call *call)
         buffers_count(call->loop, out->n - stream->message_at);
     }
     stream->message_at = out->n;
-    stream_count(stream);
+    grpc_stream_count(stream);
     stream_ready(stream);
 }
 
@@ -279,14 +298,16 @@ void grpc_end(struct grpc_call *call, int code, const char *text)
     }
     stream->ended = true;
     stream->code = code;
-    result_count(stream);
+    if (!stream->is_http) {
+        result_count(stream);
+    }
     if (text != NULL) {
         fields_message_add(&stream->reason, text);
         stream->reason.n =
             stream->reason.n < REASON_BYTES_MAX ? stream->reason.n : REASON_BYTES_MAX;
     }
     deadline_remove(&stream->session->front->deadlines, &stream->deadline);
-    stream_count(stream);
+    grpc_stream_count(stream);
     stream_ready(stream);
 }
 
@@ -418,14 +439,14 @@ void grpc_stream_begin(struct grpc_stream *stream)
         deadline_add(&session->front->deadlines, &stream->deadline,
                      clock_now_ms() + head->timeout_ms);
     }
-    stream_count(stream);
+    grpc_stream_count(stream);
 }
 
 void grpc_stream_close(struct grpc_stream *stream)
 {
     struct grpc_session *session = stream->session;
 
-    if (!stream->ended) {
+    if (!stream->ended && !stream->is_http) {
         metrics_add(METRIC_GRPC_CANCELLED, 1);
     }
     stream->ended = true;
@@ -465,7 +486,7 @@ static void message_inflate(struct grpc_stream *stream)
     if (stream->ended) {
         text_empty(text);
     }
-    stream_count(stream);
+    grpc_stream_count(stream);
 }
 
 static void message_deliver(struct grpc_stream *stream)
@@ -573,7 +594,7 @@ void grpc_stream_receive(struct grpc_stream *stream, const uint8_t *bytes, size_
         }
     }
     window_update(stream, came);
-    stream_count(stream);
+    grpc_stream_count(stream);
 }
 
 void grpc_stream_finish(struct grpc_stream *stream)
@@ -584,7 +605,7 @@ void grpc_stream_finish(struct grpc_stream *stream)
     if (stream->ended) {
         return;
     }
-    stream_count(stream);
+    grpc_stream_count(stream);
     if (envelope_is_partial(&stream->in) || (method->unary && !envelope_is_complete(&stream->in))) {
         end_with(stream, GRPC_INTERNAL, "the call ends without a complete message");
     } else if (method->unary) {
@@ -646,6 +667,6 @@ void grpc_stream_take(struct grpc_stream *stream, uint8_t *out, size_t n)
         text_empty(&stream->out);
         stream->taken = stream->message_at = 0;
     }
-    stream_count(stream);
+    grpc_stream_count(stream);
     emptied_await(stream);
 }

@@ -41,6 +41,8 @@ struct grpc_stream {
     bool receiving;       /* Counted in the session */
     bool ended;           /* `code` is set, and the endpoint sends no more */
     bool lists_encodings; /* The answer says what this server understands */
+    bool is_http;         /* It is no call of gRPC */
+    struct relay *relay;  /* Of such a stream, unless it was refused at once */
     int code, http_status;
     struct text reason; /* As grpc-message has it */
     struct deadline deadline;
@@ -61,6 +63,10 @@ void grpc_stream_close(struct grpc_stream *stream);
 void grpc_stream_receive(struct grpc_stream *stream, const uint8_t *bytes, size_t n);
 /* The client sends no more. */
 void grpc_stream_finish(struct grpc_stream *stream);
+/* Adds bytes to the answer that are no message. */
+void grpc_stream_put(struct grpc_stream *stream, const char *bytes, size_t n);
+/* Tells the session what the stream holds, and whether something is on its way. */
+void grpc_stream_count(struct grpc_stream *stream);
 /* Moves the next `n` unsent bytes to `out`. */
 void grpc_stream_take(struct grpc_stream *stream, uint8_t *out, size_t n);
 size_t grpc_stream_unsent(const struct grpc_stream *stream);

@@ -1,9 +1,9 @@
 /* See host.h. Programs may use any name, and pass after one look at their headers. */
 #include "front/http/host.h"
 
+#include "front/http/connection.h"
 #include "front/http/respond.h"
 #include "front/loop/caller.h"
-#include "front/loop/tls_socket.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -87,7 +87,7 @@ static bool is_checked(const h2o_req_t *req, struct loop *loop)
 {
     const char *allowed = loop->server->options.allowed_hosts;
 
-    return tls_socket_of(req->conn->callbacks->get_socket(req->conn)) == NULL &&
+    return !connection_of(req)->is_encrypted &&
            (!loop_grants(loop)->enabled || (allowed != NULL && *allowed != '\0'));
 }
 

@@ -121,6 +121,25 @@ bool preferences_choose(const h2o_req_t *req, const char *type)
                                                        : json.fit != FIT_NONE && json.weight == 0);
 }
 
+bool preferences_accept_gzip(const h2o_req_t *req)
+{
+    struct elements codings = {.headers = &req->headers, .name = H2O_TOKEN_ACCEPT_ENCODING};
+    struct wish gzip = {FIT_NONE, 0};
+    unsigned identity_weight = 0;
+
+    for (h2o_iovec_t element; element_next(&codings, &element);) {
+        const h2o_iovec_t coding = part_take(&element, ';');
+        if (h2o_lcstris(coding.base, coding.len, H2O_STRLIT("gzip"))) {
+            gzip = (struct wish){FIT_EXACT, weight_read(element)};
+        } else if (h2o_lcstris(coding.base, coding.len, H2O_STRLIT("identity"))) {
+            identity_weight = weight_read(element);
+        } else if (h2o_memis(coding.base, coding.len, H2O_STRLIT("*")) && gzip.fit == FIT_NONE) {
+            gzip = (struct wish){FIT_ANY, weight_read(element)};
+        }
+    }
+    return gzip.weight > 0 && gzip.weight >= identity_weight;
+}
+
 /* ---- ETags ---- */
 
 bool preferences_etag_read(h2o_iovec_t text, struct etag *ret_etag)

@@ -1,5 +1,5 @@
-/* Reads the headers in which a client lists what it accepts or has: Accept, If-Match and If-None-Match
- * (RFC 9110, sections 12.5.1 and 13.1). A header may come several times. No I/O. */
+/* Reads the headers in which a client lists what it accepts or has: Accept, Accept-Encoding, If-Match and
+ * If-None-Match (RFC 9110, sections 12.5 and 13.1). A header may come several times. No I/O. */
 #ifndef TIERKV_FRONT_HTTP_PREFERENCES_H
 #define TIERKV_FRONT_HTTP_PREFERENCES_H
 
@@ -8,6 +8,8 @@
 /* Whether the client wants this media type in place of JSON: it names the type with no lower weight, or
  * accepts it and excludes JSON. `type` is in lower case. */
 bool preferences_choose(const h2o_req_t *req, const char *type);
+/* Whether Accept-Encoding allows gzip, and does not give "identity" more weight. */
+bool preferences_accept_gzip(const h2o_req_t *req);
 
 struct etag {
     bool is_any; /* The star */

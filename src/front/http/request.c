@@ -7,6 +7,7 @@
 #include "runtime/metrics.h"
 
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,8 +17,14 @@ bool request_client_is_gone(const h2o_req_t *req)
     socklen_t size = sizeof(info);
     int fd = h2o_socket_get_fd(req->conn->callbacks->get_socket(req->conn));
 
-    return req->version < 0x200 && getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
-           info.tcpi_state != TCP_ESTABLISHED;
+    if (req->version >= 0x200) {
+        return false;
+    }
+    if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0) {
+        return info.tcpi_state != TCP_ESTABLISHED;
+    }
+    struct pollfd pair = {.fd = fd}; /* Of grpc/relay.h */
+    return poll(&pair, 1, 0) == 1 && (pair.revents & POLLHUP) != 0;
 }
 
 static bool is_abandoned(struct request *request)

@@ -4,9 +4,9 @@
 #include "base/json/text.h"
 #include "base/utf8.h"
 #include "front/http/api.h"
+#include "front/http/connection.h"
 #include "front/http/h2o/answer_fields.h"
 #include "front/http/preferences.h"
-#include "front/loop/tls_socket.h"
 #include "runtime/metrics.h"
 
 #include <stdio.h>
@@ -328,8 +328,7 @@ static void redirect(h2o_req_t *req, struct loop *loop, enum outcome outcome)
         return;
     }
     respond_begin(req, loop, 307);
-    const char *scheme =
-        tls_socket_of(req->conn->callbacks->get_socket(req->conn)) != NULL ? "https://" : "http://";
+    const char *scheme = connection_of(req)->is_encrypted ? "https://" : "http://";
     location =
         h2o_concat(&req->pool, h2o_iovec_init(scheme, strlen(scheme)),
                    h2o_iovec_init(loop->view.leader, loop->view.leader_len), req->input.path);

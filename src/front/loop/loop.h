@@ -70,6 +70,7 @@ struct connection {
     bool takes_grpc;             /* It has come to etcd_listen */
     struct handshake *handshake; /* NULL: it is over, or the port has no TLS */
     struct tls_socket *tls;      /* NULL: it has no TLS, or not yet */
+    bool is_encrypted;           /* It has TLS, or relays a stream of a connection that has */
     struct source source;
     bool is_local;                 /* The client is on this machine */
     struct tls_names *certificate; /* Whom it names, from malloc; NULL: the client has shown none */
@@ -151,6 +152,7 @@ struct loop {
         size_t n_waiting;             /* For their turn */
         uint64_t failure_warned_ms, flood_warned_ms;
     } handshakes;
+    h2o_linklist_t compressing; /* Responses that wait: see http/gzip.h */
     struct runners *runners;
     struct topics *topics;
     size_t n_keyless_waiters;   /* Waiting clients that watch no keys, but need a leader, too */

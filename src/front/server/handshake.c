@@ -137,6 +137,7 @@ static void handshake_finish(struct connection *connection)
     metrics_add(SSL_session_reused(ssl) ? METRIC_HANDSHAKES_RESUMED : METRIC_HANDSHAKES_OK, 1);
     handshake_free(connection);
     connection->tls = tls;
+    connection->is_encrypted = true;
     const unsigned char *protocol;
     unsigned protocol_len;
     SSL_get0_alpn_selected(ssl, &protocol, &protocol_len);
@@ -182,8 +183,7 @@ static void turn_take(struct connection *connection)
     const struct loop *loop = connection->loop;
     const struct http_server_options *options = &loop->server->options;
     struct handshake *handshake = connection->handshake;
-    SSL_CTX *context =
-        tls_context(options->tls, connection->takes_grpc ? TLS_SERVE_GRPC : TLS_SERVE_CLIENTS);
+    SSL_CTX *context = tls_context(options->tls, TLS_SERVE_CLIENTS);
     handshake->tls = tls_socket_new(loop->handshakes.room, connection->socket, context);
     SSL_CTX_free(context);
     handshake->until_ms =

@@ -7,6 +7,7 @@
 #include "core/monitor/top.h"
 #include "front/grpc/front.h"
 #include "front/http/connection.h"
+#include "front/http/gzip.h"
 #include "front/http/h2o/linger.h"
 #include "front/http/h2o/repeated_field.h"
 #include "front/http/report.h"
@@ -132,11 +133,10 @@ void connection_serve(struct connection *connection, bool is_http2)
     }
 }
 
-/* `any`: the connection may be gRPC's. */
-static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
+/* NULL: there is no room for it, and the socket is closed. */
+static struct connection *connection_new(struct loop *loop, h2o_socket_t *socket)
 {
     struct connection *connection = NULL;
-    unsigned int stalled_ms_max = loop->server->options.idle_timeout_ms;
     uint32_t open = atomic_fetch_add_explicit(&loop->server->connections, 1, memory_order_relaxed);
 
     if (connection_fits(loop, open)) {
@@ -146,23 +146,56 @@ static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
     if (connection == NULL) {
         atomic_fetch_sub_explicit(&loop->server->connections, 1, memory_order_relaxed);
         h2o_socket_close(socket);
-        return;
+        return NULL;
     }
-    metrics_add(METRIC_CONNECTIONS_ACCEPTED, 1);
     *connection = (struct connection){.loop = loop,
                                       .socket = socket,
                                       .lingering_fd = -1,
-                                      .takes_grpc = any,
                                       .surplus = open >= loop->server->options.connections_max,
                                       .next = loop->connections,
                                       .link = &loop->connections};
-    connection->source = source_of_socket(h2o_socket_get_fd(socket), &connection->is_local);
     if (loop->connections != NULL) {
         loop->connections->link = &connection->next;
     }
     loop->connections = connection;
     socket->on_close.cb = connection_closed;
     socket->on_close.data = connection;
+    return connection;
+}
+
+/* See grpc_adopt. */
+static bool connection_adopt(const struct connection *client, int fd)
+{
+    struct loop *loop = client->loop;
+    struct connection *connection =
+        connection_new(loop, h2o_evloop_socket_create(loop->context.loop, fd, 0));
+
+    if (connection == NULL) {
+        return false;
+    }
+    connection->source = client->source;
+    connection->is_local = client->is_local;
+    connection->is_encrypted = client->is_encrypted;
+    if (client->certificate != NULL) {
+        connection->certificate =
+            tls_names_of(loop->server->options.tls, tls_socket_ssl(client->tls));
+    }
+    connection_serve(connection, false);
+    return true;
+}
+
+/* `any`: the connection may be gRPC's. */
+static void connection_opened(struct loop *loop, h2o_socket_t *socket, bool any)
+{
+    struct connection *connection = connection_new(loop, socket);
+    unsigned int stalled_ms_max = loop->server->options.idle_timeout_ms;
+
+    if (connection == NULL) {
+        return;
+    }
+    metrics_add(METRIC_CONNECTIONS_ACCEPTED, 1);
+    connection->takes_grpc = any;
+    connection->source = source_of_socket(h2o_socket_get_fd(socket), &connection->is_local);
     /* By this option the kernel notices that a peer is gone. A kernel without the option does
      * not. */
     (void)setsockopt(h2o_socket_get_fd(socket), IPPROTO_TCP, TCP_USER_TIMEOUT, &stalled_ms_max,
@@ -262,7 +295,8 @@ static void on_reader(h2o_socket_t *socket, const char *error)
 static void round_of(struct loop *loop)
 {
     h2o_evloop_run(loop->context.loop,
-                   watching_is_due(loop) || topics_are_due(loop) || grpc_is_due(loop)
+                   watching_is_due(loop) || topics_are_due(loop) || grpc_is_due(loop) ||
+                           gzip_is_due(loop)
                        ? 0
                        : runners_sleep_ms(loop, rooms_wait(loop) ? ROOMS_MS : ROUND_MS_MAX));
     if (rooms_wait(loop)) {
@@ -276,6 +310,7 @@ static void round_of(struct loop *loop)
     request_consistent_flush(loop);
     request_outgoing_flush(loop);
     request_expire(loop);
+    gzip_turn(loop);
     grpc_turn(loop);
     patrol_check(loop);
     linger_check(loop);
@@ -396,6 +431,7 @@ int loop_open(struct loop *loop, struct http_server *server, const struct listen
     memset(loop, 0, sizeof(*loop));
     loop->server = server;
     rooms_open(loop);
+    h2o_linklist_init_anchor(&loop->compressing);
     h2o_context_init(&loop->context, h2o_evloop_create(), &server->config);
     loop->accept = (h2o_accept_ctx_t){.ctx = &loop->context, .hosts = server->config.hosts};
     listeners_add(loop, listeners);
@@ -427,7 +463,7 @@ int loop_open(struct loop *loop, struct http_server *server, const struct listen
         snprintf(error_text, error_text_size, "descriptors: %s", strerror(errno));
         goto fail;
     }
-    if ((etcd_listeners->n > 0 && grpc_open(loop) != 0) ||
+    if ((etcd_listeners->n > 0 && grpc_open(loop, connection_adopt) != 0) ||
         (tls_mode(server->options.tls, TLS_CLIENTS) != TLS_OFF &&
          (loop->handshakes.room = tls_socket_room_new()) == NULL)) {
         snprintf(error_text, error_text_size, "out of memory");

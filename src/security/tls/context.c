@@ -194,13 +194,11 @@ static int on_protocols(SSL *connection, const unsigned char **ret_name, unsigne
     return SSL_TLSEXT_ERR_OK;
 }
 
-static bool clients_set(SSL_CTX *context, const struct material *material, enum tls_use use)
+static bool clients_set(SSL_CTX *context, const struct material *material)
 {
-    /* Clients of gRPC offer only h2. Others, such as curl, want the JSON gateway, which is HTTP/1.1. */
-    static char for_http[] = "\2h2\10http/1.1\10http/1.0",
-                for_grpc[] = "\10http/1.1\2h2\10http/1.0";
+    static char protocols[] = "\2h2\10http/1.1\10http/1.0";
     static const unsigned char session_context[] = "tierkv";
-    SSL_CTX_set_alpn_select_cb(context, on_protocols, use == TLS_SERVE_GRPC ? for_grpc : for_http);
+    SSL_CTX_set_alpn_select_cb(context, on_protocols, protocols);
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS); /* Most connections are idle */
     return SSL_CTX_set_session_id_context(context, session_context, sizeof(session_context)) == 1 &&
            SSL_CTX_set_num_tickets(context, 1) == 1 &&
@@ -257,7 +255,7 @@ SSL_CTX *context_new(const struct material *material, enum tls_use use, const ch
         SSL_CTX_new(use == TLS_CALL_PEERS ? TLS_client_method() : TLS_server_method());
     if (context != NULL && profile_set(context) && own_set(context, &material->sides[side]) &&
         trust_set(context, material, use) &&
-        (side == TLS_PEERS ? peers_set(context) : clients_set(context, material, use))) {
+        (side == TLS_PEERS ? peers_set(context) : clients_set(context, material))) {
         return context;
     }
     const char *reason = ERR_reason_error_string(ERR_peek_last_error());

@@ -28,7 +28,6 @@ enum tls_use {
     TLS_SERVE_CLIENTS, /* Asks for a certificate of either authority, and does without */
     TLS_SERVE_PEERS,   /* Needs a certificate of the peers' authority */
     TLS_CALL_PEERS,    /* The same */
-    TLS_SERVE_GRPC,    /* As TLS_SERVE_CLIENTS, but ALPN chooses h2 only if there is no other way */
     TLS_USES,
 };
 

@@ -7,6 +7,7 @@
 #include "api/consul/naming/response_cache.h"
 #include "api/consul/poll.h"
 #include "core/kv/view.h"
+#include "front/http/gzip.h"
 #include "front/http/parameters.h"
 #include "front/http/respond.h"
 #include "front/http/topics.h"
@@ -87,7 +88,7 @@ static void json_send(h2o_req_t *req, struct loop *loop, struct blob *json)
     respond_begin(req, loop, 200);
     h2o_add_header(&req->pool, &req->res.headers, H2O_TOKEN_CONTENT_TYPE, NULL,
                    H2O_STRLIT("application/json"));
-    respond_blob(req, loop, (h2o_iovec_t){0}, json, (h2o_iovec_t){0},
+    gzip_respond(req, loop, (h2o_iovec_t){0}, json, (h2o_iovec_t){0},
                  h2o_memis(req->method.base, req->method.len, H2O_STRLIT("HEAD")));
 }
 

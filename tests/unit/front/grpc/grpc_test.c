@@ -331,6 +331,106 @@ static void a_stop_ends_streams_and_lets_calls_finish(void **state)
     grpc_client_close(client);
 }
 
+/* ---- Streams that are no calls ---- */
+
+static struct grpc_client_call *http_begin(struct grpc_client *client, const char *method,
+                                           const char *path, const char *name, const char *value)
+{
+    return grpc_client_begin(
+        client, path,
+        (const char *const[]){":method", method, "content-type", "text/plain", name, value, NULL});
+}
+
+static void http_2_carries_large_bodies_both_ways(void **state)
+{
+    enum { LARGE_BYTES = 900000 };
+    static char value[2 * LARGE_BYTES];
+    struct fixture *f = *state;
+
+    f->options.max_value_bytes = LARGE_BYTES;
+    grpc_start(state);
+    for (size_t i = 0; i < sizeof(value) - 1; i++) {
+        value[i] = (char)('a' + i % 23);
+    }
+    struct http_answer answer = run(f, HTTP_2, "PUT", "/key/a", value);
+    assert_int_equal(answer.status, 413);
+    http_free(&answer);
+    value[LARGE_BYTES] = '\0';
+    answer = run(f, HTTP_2, "PUT", "/key/a", value);
+    assert_int_equal(answer.status, 200);
+    http_free(&answer);
+    answer = run(f, HTTP_2, "GET", "/key/a?raw", NULL);
+    assert_string_equal(answer.body, value);
+    http_free(&answer);
+    answer = run(f, HTTP_2, "HEAD", "/key/a?raw", NULL);
+    assert_int_equal(strtoul(http_header(&answer, "content-length"), NULL, 10), LARGE_BYTES);
+    http_free(&answer);
+    WAIT_UNTIL(atomic_load(&f->server->connections) == 0);
+}
+
+static void calls_and_plain_requests_share_a_connection(void **state)
+{
+    static const struct {
+        const char *method, *path, *name, *value;
+        int status;
+    } cases[] = {
+        {"PUT", "/key/a", NULL, NULL, 200},
+        {"PUT", "/key/a", "content-length", "4", 200},
+        {"PUT", "/nothing", NULL, NULL, 404},
+        {"PUT", "/key/b", "content-length", "3", 400},
+        {"PUT", "/key/b", "content-length", "5", 400},
+        {"PUT", "/key/b", "content-length", "four", 400},
+        {"PUT", "/key/b", "note", "two\r\nlines: 2", 400},
+        {"PUT", "/key/b c", NULL, NULL, 400},
+        {"P T", "/key/b", NULL, NULL, 400},
+    };
+    struct fixture *f = grpc_start(state);
+    struct grpc_client *client = grpc_client_open(f->address);
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct grpc_client_call *call =
+            http_begin(client, cases[i].method, cases[i].path, cases[i].name, cases[i].value);
+        grpc_client_send_raw(call, "text", 4, true);
+        assert_int_equal(grpc_client_wait(call).http_status, cases[i].status);
+        expect_echo(client, "next", 4);
+    }
+    assert_true(http_says(f->address, "/key/a?raw", 200, "text"));
+    assert_int_equal(http_get_status(f->address, "/key/b"), 404);
+    grpc_client_close(client);
+}
+
+static void a_cancelled_request_stops_waiting(void **state)
+{
+    struct fixture *f = grpc_start(state);
+    struct grpc_client *client = grpc_client_open(f->address);
+    struct grpc_client_call *call =
+        http_begin(client, "GET", "/watch?prefix=a&wait=10m", NULL, NULL);
+
+    grpc_client_send_raw(call, "", 0, true);
+    expect_echo(client, "sent", 4);
+    WAIT_UNTIL(atomic_load(&f->server->waiters) == 1);
+    grpc_client_cancel(call);
+    expect_echo(client, "next", 4);
+    WAIT_UNTIL(atomic_load(&f->server->waiters) == 0 && atomic_load(&f->server->connections) == 1);
+    grpc_client_close(client);
+}
+
+static void a_stop_lets_a_plain_request_finish(void **state)
+{
+    struct fixture *f = grpc_start(state);
+    struct grpc_client *client = grpc_client_open(f->address);
+    struct grpc_client_call *call = http_begin(client, "PUT", "/key/a", NULL, NULL);
+    struct grpc_client_call *stream = grpc_client_begin(client, "/test.Test/HoldAll", NULL);
+
+    expect_echo(client, "begun", 5);
+    stop_begin(f, WAIT_MS_MAX);
+    assert_int_equal(grpc_client_wait(stream).code, GRPC_UNAVAILABLE);
+    grpc_client_send_raw(call, "late", 4, true);
+    assert_int_equal(grpc_client_wait(call).http_status, 200);
+    stop_end(f);
+    grpc_client_close(client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -350,6 +450,10 @@ int main(void)
         TEST(pings_are_answered_however_often_they_come),
         TEST(clients_that_say_nothing_are_closed),
         TEST(a_stop_ends_streams_and_lets_calls_finish),
+        TEST(http_2_carries_large_bodies_both_ways),
+        TEST(calls_and_plain_requests_share_a_connection),
+        TEST(a_cancelled_request_stops_waiting),
+        TEST(a_stop_lets_a_plain_request_finish),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
