@@ -2,6 +2,7 @@
  * not changed meanwhile. The file is removed only when the cluster has its text, or when it has nothing new. */
 #include "base/file.h"
 #include "base/utf8.h"
+#include "client/cli/descriptors.h"
 #include "client/cli/key.h"
 #include "client/cli/rows.h"
 #include "client/cli/screen.h"
@@ -84,6 +85,7 @@ static void draft_close(const struct draft *draft)
 /* Through a pipe, so that it passes the filter of screen.h. */
 static void diff_show(FILE *out)
 {
+    descriptors_seal();
     FILE *diff = popen(DIFF_COMMAND, "r");
 
     if (diff != NULL) {
@@ -135,6 +137,7 @@ static int draft_write(struct cli *cli, const struct draft *draft, const char *t
 
 static int draft_edit(struct cli *cli, struct draft *draft)
 {
+    descriptors_seal();
     const bool has_failed = system(EDITOR_COMMAND) != 0;
     char *text;
     size_t n;

@@ -4,6 +4,7 @@
 
 #include "client/cli/options.h"
 #include "client/cli/secret.h"
+#include "client/library/call.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -62,6 +63,7 @@ static int password_complete(struct cli *cli, bool may_ask)
     const int code = file != NULL ? secret_read(file, &cli->secret)
                                   : secret_ask("Password of", security->user, &cli->secret);
     security->password = cli->secret;
+    cli->password_file = file;
     return code;
 }
 
@@ -94,10 +96,7 @@ int identity_read(struct cli *cli, bool may_ask)
         if (code != CLI_OK) {
             return code;
         }
-        for (size_t n = strlen(cli->secret); n > 1 && strchr(" \t", cli->secret[n - 1]) != NULL;
-             n--) {
-            cli->secret[n - 1] = '\0';
-        }
+        secret_token_trim(cli->secret);
         security->token = cli->secret;
     }
     for (const char *at = security->token; at != NULL && *at != '\0'; at++) {
@@ -119,7 +118,18 @@ int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t 
 {
     const struct tierkv_client_options options = {
         .endpoints = endpoints, .timeout_ms = (uint32_t)timeout_ms, .long_keys = 1};
-    return tierkv_client_open_secure(&options, &cli->security, ret_client);
+    const int status = tierkv_client_open_secure(&options, &cli->security, ret_client);
+    if (status == 0) {
+        const bool has_password = cli->password_file != NULL;
+        rotation_begin(*ret_client,
+                       (struct rotation){
+                           .secret_path = has_password ? cli->password_file : cli->token_file,
+                           .user = has_password ? cli->security.user : NULL,
+                           .secret_load = secret_reload,
+                           .is_patient = cli->follow,
+                           .has_worked = cli->client != NULL && cli->client->rotation.has_worked});
+    }
+    return status;
 }
 
 int identity_connect(struct cli *cli)

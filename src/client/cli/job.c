@@ -4,6 +4,7 @@
 #include "base/file.h"
 #include "base/number.h"
 #include "client/cli/cli.h"
+#include "client/cli/descriptors.h"
 #include "client/cli/offspring.h"
 
 #include <errno.h>
@@ -54,6 +55,7 @@ static _Noreturn void command_execute(char **arguments, const sigset_t *mask, pi
         _exit(CLI_FAILED);
     }
     sigprocmask(SIG_SETMASK, mask, NULL);
+    descriptors_seal();
     execvp(arguments[0], arguments);
     const int error = errno;
     fprintf(stderr, "tierkv: %s: %s\n", arguments[0], strerror(error));

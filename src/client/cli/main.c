@@ -3,6 +3,7 @@
 #include "client/cli/cli.h"
 
 #include "base/progress.h"
+#include "client/cli/descriptors.h"
 #include "client/cli/identity.h"
 #include "client/cli/options.h"
 #include "client/cli/screen.h"
@@ -175,6 +176,7 @@ int main(int argc, char **argv)
     if (!reserve_descriptors() || !screen_open()) {
         return CLI_FAILED;
     }
+    descriptors_note();
     const char *endpoints = getenv("TIERKV_ENDPOINTS");
     struct cli cli = {.endpoints = endpoints != NULL && *endpoints != '\0' ? endpoints
                                                                            : CLI_ENDPOINTS_DEFAULT,

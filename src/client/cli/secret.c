@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -23,7 +24,7 @@ void secret_free(char *secret)
     free(secret);
 }
 
-/* Byte by byte, so that it takes no more than its line. */
+/* Byte by byte, so that it takes no more than its line. `source` NULL: faults are not reported. */
 static int line_read(int fd, const char *source, char **ret_secret)
 {
     char line[SECRET_BYTES_MAX + 1];
@@ -46,7 +47,9 @@ static int line_read(int fd, const char *source, char **ret_secret)
     char *secret = fault == NULL ? strndup(line + mark, n - mark) : NULL;
     explicit_bzero(line, sizeof(line));
     if (fault != NULL) {
-        fprintf(stderr, "tierkv: %s: %s\n", source, fault);
+        if (source != NULL) {
+            fprintf(stderr, "tierkv: %s: %s\n", source, fault);
+        }
         return CLI_FAILED;
     }
     *ret_secret = secret;
@@ -66,6 +69,29 @@ int secret_read(const char *path, char **ret_secret)
     const int code = line_read(fd, path, ret_secret);
     close(fd);
     return code;
+}
+
+void secret_token_trim(char *token)
+{
+    for (size_t n = strlen(token); n > 1 && strchr(" \t", token[n - 1]) != NULL; n--) {
+        token[n - 1] = '\0';
+    }
+}
+
+char *secret_reload(const char *path, bool is_token)
+{
+    struct stat status;
+    char *secret = NULL;
+    const int fd = strcmp(path, "-") != 0 && stat(path, &status) == 0 && S_ISREG(status.st_mode)
+                       ? file_open(AT_FDCWD, path, O_RDONLY | O_NONBLOCK, 0)
+                       : -1;
+    if (fd >= 0) {
+        if (line_read(fd, NULL, &secret) == CLI_OK && secret != NULL && is_token) {
+            secret_token_trim(secret);
+        }
+        close(fd);
+    }
+    return secret;
 }
 
 /* ---- The terminal ---- */

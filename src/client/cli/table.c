@@ -115,11 +115,13 @@ static const char watch_details[] =
 
 static const char sync_details[] =
     "DIR becomes a symbolic link, which is switched to a new directory for each revision.\n"
-    "A reader that enters DIR once sees one revision.\n" DELIVERY_DETAILS;
+    "A reader that enters DIR once sees one revision. With --follow, SIGHUP restores the "
+    "files.\n" DELIVERY_DETAILS;
 
 static const char render_details[] =
     "Replaces the file of --to atomically if the result differs. In a template, {{key}} is a name\n"
-    "below PREFIX. The format env names variables as exec does.\n" DELIVERY_DETAILS;
+    "below PREFIX. The format env names variables as exec does. With --follow, SIGHUP reads the\n"
+    "template again, and restores the file.\n" DELIVERY_DETAILS;
 
 static const char exec_details[] =
     "The key db/host below PREFIX becomes DB_HOST. Later prefixes win. The command gets tierkv's\n"

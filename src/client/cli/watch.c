@@ -3,9 +3,11 @@
  * The command is run by the shell as it was given. Key, event and revision are in its environment, and
  * the value is its standard input. So no byte of them is ever part of a command line. */
 #include "base/file.h"
+#include "client/cli/descriptors.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
 #include "client/cli/screen.h"
+#include "client/library/call.h"
 
 #include "base/base64.h"
 
@@ -59,6 +61,7 @@ static int command_run(const char *command, const struct tierkv_row *row, const 
     if (pid == 0) {
         signal(SIGPIPE, SIG_DFL);
         dup2(input, STDIN_FILENO);
+        descriptors_seal();
         execl("/bin/sh", "sh", "-c", command, (char *)NULL);
         _exit(127);
     }
@@ -149,6 +152,7 @@ int cli_run_watch(struct cli *cli, char **arguments, int n)
         return cli_usage_error("watch needs a key, or --prefix", "");
     }
     signal(SIGPIPE, SIG_IGN);
+    cli->client->rotation.is_patient = true;
     if (cli->initial) {
         int code = initial_tell(cli, options.key, &options.after);
         if (code != CLI_OK) {

@@ -39,6 +39,8 @@
 #define BROKEN_MAX 2
 /* No try begins later than this after one that may have happened. The cluster knows an id for 5 minutes. */
 #define ONCE_MS_MAX 240000
+/* A call starts again at most so often with new credentials. Their files may be written in several steps. */
+#define ROTATIONS_MAX 8
 /* The limit for tls_probe(). */
 #define PROBE_MS_MAX 2000
 
@@ -407,8 +409,8 @@ static bool move_on(struct tierkv_client *client, const char *endpoint, enum ver
     return ++progress->n_failures < client->endpoints.n || pause_between_rounds(client, progress);
 }
 
-int call_run(struct tierkv_client *client, const struct call *call,
-             struct exchange_answer *ret_answer)
+static int tries_run(struct tierkv_client *client, const struct call *call,
+                     struct exchange_answer *ret_answer)
 {
     struct progress progress = {.deadline_ms = exchange_now_ms() + client->timeout_ms,
                                 .pause_ms = PAUSE_MS_MIN,
@@ -454,4 +456,19 @@ int call_run(struct tierkv_client *client, const struct call *call,
     client->met = progress.met;
     assert(progress.error < 0);
     return progress.unknown ? TIERKV_OUTCOME_UNKNOWN : progress.error;
+}
+
+int call_run(struct tierkv_client *client, const struct call *call,
+             struct exchange_answer *ret_answer)
+{
+    const bool repeat = client->repeat;
+    rotation_refresh(client);
+    int status = tries_run(client, call, ret_answer);
+    uint64_t until_ms = exchange_now_ms() + client->timeout_ms;
+    until_ms = call->until_ms != 0 && call->until_ms < until_ms ? call->until_ms : until_ms;
+    for (unsigned n = 0; n < ROTATIONS_MAX && rotation_mends(client, status, until_ms); n++) {
+        client->repeat = repeat;
+        status = tries_run(client, call, ret_answer);
+    }
+    return status;
 }

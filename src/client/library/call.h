@@ -3,6 +3,7 @@
 #define TIERKV_CLIENT_LIBRARY_CALL_H
 
 #include "client/library/exchange.h"
+#include "client/library/rotation.h"
 #include "tierkv/client.h"
 
 #include <jansson.h>
@@ -14,6 +15,7 @@ struct tierkv_client {
     struct exchange *exchange;
     struct endpoints endpoints;
     struct credentials credentials;
+    struct rotation rotation;
     /* For nodes of a cluster that moves to TLS: plain endpoints are first asked with TLS. */
     bool prefers_tls;
     enum exchange_failure tls_failure; /* The last of that kind */

@@ -79,6 +79,7 @@ int client_open_trusting(const struct tierkv_client_options *options,
         status = trust_take(client, trust);
     }
     if (status == 0) {
+        rotation_begin(client, (struct rotation){0});
         status = exchange_open(credentials, &client->exchange);
     }
     if (status != 0) {

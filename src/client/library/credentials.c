@@ -94,6 +94,21 @@ int credentials_open(const struct tierkv_security *security, struct credentials 
                : TIERKV_NO_MEMORY;
 }
 
+bool credentials_secret_replace(struct credentials *credentials, const char *user,
+                                const char *secret)
+{
+    const struct tierkv_security security = {.token = user == NULL ? secret : NULL,
+                                             .user = user,
+                                             .password = user != NULL ? secret : NULL};
+    char *old = credentials->authorization;
+    char *line =
+        is_set(secret) && security_is_valid(&security) ? authorization_make(&security) : NULL;
+    const bool is_new = line != NULL && (old == NULL || strcmp(line, old) != 0);
+    credentials->authorization = is_new ? line : old;
+    secret_free(is_new ? old : line);
+    return is_new;
+}
+
 void credentials_close(struct credentials *credentials)
 {
     free(credentials->authority);

@@ -17,6 +17,10 @@ struct credentials {
 /* `security` may be NULL. Returns 0, TIERKV_INVALID or TIERKV_NO_MEMORY. Call credentials_close() in any
  * case. */
 int credentials_open(const struct tierkv_security *security, struct credentials *ret_credentials);
+/* Takes a token, or the password of `user` if that is not NULL. False: the old one stays, because the new one is
+ * equal or unfit. */
+bool credentials_secret_replace(struct credentials *credentials, const char *user,
+                                const char *secret);
 /* Overwrites the secret. */
 void credentials_close(struct credentials *credentials);
 

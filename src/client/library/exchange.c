@@ -25,7 +25,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <time.h>
+#include <unistd.h>
 
 #define HTTP2_BODY_BYTES_MAX ((size_t)1 << 20)
 
@@ -37,7 +39,8 @@
 
 struct exchange {
     CURL *curl;
-    CURLM *multi; /* Owns the connections; another thread can wake it */
+    CURLM *multi; /* Owns the connections */
+    int bell;     /* Rings when another thread cancels */
     _Atomic bool cancelled;
     struct exchange *_Atomic second; /* For pulses; NULL until the first */
     bool reuse_broken;               /* libcurl before 8.0; see version_and_reuse() */
@@ -82,7 +85,8 @@ int exchange_open(const struct credentials *credentials, struct exchange **ret_e
     }
     exchange->curl = global_status == CURLE_OK ? curl_easy_init() : NULL;
     exchange->multi = global_status == CURLE_OK ? curl_multi_init() : NULL;
-    if (exchange->curl == NULL || exchange->multi == NULL) {
+    exchange->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (exchange->curl == NULL || exchange->multi == NULL || exchange->bell < 0) {
         exchange_close(exchange);
         return TIERKV_NO_MEMORY;
     }
@@ -100,13 +104,28 @@ void exchange_close(struct exchange *exchange)
     exchange_close(exchange->second);
     curl_easy_cleanup(exchange->curl);
     curl_multi_cleanup(exchange->multi);
+    if (exchange->bell >= 0) {
+        close(exchange->bell);
+    }
     free(exchange);
+}
+
+bool exchange_disconnect(struct exchange *exchange)
+{
+    CURLM *fresh = curl_multi_init();
+    if (fresh == NULL) {
+        return false;
+    }
+    curl_multi_cleanup(exchange->multi);
+    exchange->multi = fresh;
+    exchange->kept[0] = '\0';
+    return exchange->second == NULL || exchange_disconnect(exchange->second);
 }
 
 void exchange_cancel(struct exchange *exchange)
 {
     atomic_store(&exchange->cancelled, true);
-    curl_multi_wakeup(exchange->multi); /* The only libcurl call that any thread may make */
+    eventfd_write(exchange->bell, 1);
     if (exchange->second != NULL) {
         exchange_cancel(exchange->second);
     }
@@ -371,6 +390,7 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
     int running = 1, wait_ms = 1;
     uint64_t pulse_ms = exchange_now_ms() + PULSE_EVERY_MS;
     const uint64_t end_ms = exchange_now_ms() + reception->request->timeout_ms;
+    struct curl_waitfd bell = {.fd = exchange->bell, .events = CURL_WAIT_POLLIN};
     bool is_alive = true;
 
     while (status == CURLM_OK && !exchange_cancelled(exchange)) {
@@ -394,7 +414,7 @@ static CURLcode perform(struct exchange *exchange, const struct reception *recep
         }
         wait_ms = reception->received > received ? 1 : 2 * wait_ms;
         wait_ms = wait_ms < POLL_MS_MAX ? wait_ms : POLL_MS_MAX;
-        status = curl_multi_poll(exchange->multi, NULL, 0, wait_ms, NULL);
+        status = curl_multi_poll(exchange->multi, &bell, 1, wait_ms, NULL);
     }
     if (status != CURLM_OK) {
         code = CURLE_OUT_OF_MEMORY;

@@ -70,6 +70,8 @@ void exchange_close(struct exchange *exchange);
 /* Always fills *ret_answer. Call exchange_answer_free() on it. */
 void exchange_run(struct exchange *exchange, const struct exchange_request *request,
                   struct exchange_answer *ret_answer);
+/* Closes the kept connections. False: out of memory, and they stay. */
+bool exchange_disconnect(struct exchange *exchange);
 /* Any thread may call it. The current exchange and all later ones end at once. */
 void exchange_cancel(struct exchange *exchange);
 bool exchange_cancelled(const struct exchange *exchange);

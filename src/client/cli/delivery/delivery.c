@@ -4,14 +4,17 @@
  * retried, with growing pauses. --settle counts from the first change, so that later ones cannot postpone a switch.
  *
  * A stamp file beside the output holds its position, and whether a reload is owed. Its lock keeps a second tierkv
- * out. Cache and stamp are written before the switch: after kill -9 neither is older than the output. */
+ * out. Cache and stamp are written before the switch: after kill -9 neither is older than the output.
+ * Only the cache of a command waits: see cache.h. */
 #include "client/cli/delivery/delivery.h"
 
 #include "base/file.h"
+#include "client/cli/delivery/cache.h"
 #include "client/cli/delivery/disk.h"
 #include "client/cli/delivery/lookout.h"
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/options.h"
+#include "client/library/call.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -21,6 +24,7 @@
 #include <unistd.h>
 
 #define COMMAND_TIMEOUT_MS 30000
+#define MIN_UPTIME_MS      5000
 #define RETRY_MS_MIN       500
 #define RETRY_MS_MAX       60000
 #define OUTAGE_RETRY_MS    1000
@@ -31,6 +35,8 @@ struct delivery {
     struct output *output;
     struct prefixes prefixes;
     struct lookout *lookouts[PREFIXES_MAX];
+    struct cache cache;
+    int renewals;             /* Of the supervisor, as far as they are served */
     int stamp;                /* -1: none */
     struct position position; /* Of the last good state */
     bool owes_reload;
@@ -74,19 +80,6 @@ static int stamp_write(const struct delivery *delivery)
 
 /* ---- One state ---- */
 
-/* Removes nothing but a cache. */
-static void cache_drop(const struct delivery *delivery)
-{
-    const char *path = delivery->cli->cache;
-    struct snapshot cached = {0};
-    if (path != NULL && snapshot_load(path, &delivery->prefixes, &cached)) {
-        const bool is_gone = file_unlink(AT_FDCWD, path) == 0 || truncate(path, 0) == 0;
-        fprintf(stderr, "tierkv: warning: %s the cache %s\n",
-                is_gone ? "discarded" : "cannot discard", path);
-    }
-    snapshot_free(&cached);
-}
-
 static int keys_read(struct delivery *delivery, struct snapshot *snapshot)
 {
     int status = snapshot_read(delivery->cli, &delivery->prefixes, snapshot);
@@ -105,7 +98,7 @@ static int keys_read(struct delivery *delivery, struct snapshot *snapshot)
     }
     const long refusal = status == TIERKV_REFUSED ? tierkv_client_status(delivery->cli->client) : 0;
     if (refusal == 401 || refusal == 403) {
-        cache_drop(delivery);
+        cache_drop(&delivery->cache);
     }
     delivery->failure_told = status;
     delivery->revision_read = status == 0 ? snapshot->position.revision : 0;
@@ -152,16 +145,15 @@ static int reload_run(struct delivery *delivery)
     return delivery->owes_reload ? CLI_FAILED : stamp_write(delivery);
 }
 
-static int deliver(struct delivery *delivery, const struct snapshot *snapshot)
+static int deliver(struct delivery *delivery, struct snapshot *snapshot)
 {
     const struct cli *cli = delivery->cli;
     struct output *output = delivery->output;
     bool differs = false;
     int code = candidate_make(delivery, snapshot, &differs);
-    if (code == CLI_OK && cli->cache != NULL && delivery->revision_read != 0 &&
-        snapshot_save(cli->cache, &delivery->prefixes, snapshot) != CLI_OK) {
-        fputs("tierkv: warning: this state is not cached\n", stderr);
-        cache_drop(delivery); /* It would lead back */
+    const bool is_live = delivery->revision_read != 0;
+    if (code == CLI_OK && is_live) {
+        cache_prepare(&delivery->cache, snapshot, differs);
     }
     if (code == CLI_OK) {
         delivery->position = snapshot->position;
@@ -171,6 +163,9 @@ static int deliver(struct delivery *delivery, const struct snapshot *snapshot)
     }
     if (code == CLI_OK && differs) {
         code = output->commit(output);
+    }
+    if (code == CLI_OK && is_live) {
+        cache_trial_begin(&delivery->cache, snapshot, differs);
     }
     if (code == CLI_OK) {
         output->has_state = true;
@@ -186,11 +181,11 @@ static int deliver(struct delivery *delivery, const struct snapshot *snapshot)
     return code;
 }
 
-/* `cache`: the file to fall back on, or NULL. */
-static int round_run(struct delivery *delivery, const char *cache)
+static int round_run(struct delivery *delivery, bool may_use_cache)
 {
+    const char *cache = delivery->cache.path;
     struct snapshot live = {0}, cached = {0};
-    bool has_cache = cache != NULL && snapshot_load(cache, &delivery->prefixes, &cached);
+    bool has_cache = may_use_cache && cache_load(&delivery->cache, &cached);
     if (has_cache && position_is_before(cached.position, delivery->position)) {
         fprintf(stderr, "tierkv: warning: the cache %s is older than the delivered state\n", cache);
         has_cache = false;
@@ -217,21 +212,24 @@ static int round_run(struct delivery *delivery, const char *cache)
 
 /* ---- Following ---- */
 
-static void pause_for(uint64_t ms)
+static void pause_for(struct delivery *delivery, uint64_t ms)
 {
     const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + ms;
     while (supervisor_end() < 0 && cli_now_ms(CLOCK_MONOTONIC) < until_ms) {
+        cache_trial_judge(&delivery->cache);
         supervisor_sleep(until_ms);
     }
 }
 
-/* Returns after a change, at that time, or with the failure of a watch. */
-static int change_await(const struct delivery *delivery, uint64_t until_ms)
+/* Returns after a change or SIGHUP, at that time, or with the failure of a watch. */
+static int change_await(struct delivery *delivery, uint64_t until_ms)
 {
     for (size_t i = 0; i < delivery->prefixes.n; i++) {
         lookout_arm(delivery->lookouts[i], delivery->revision_read);
     }
-    while (supervisor_end() < 0 && cli_now_ms(CLOCK_MONOTONIC) < until_ms) {
+    while (supervisor_end() < 0 && delivery->renewals == supervisor_renewals() &&
+           cli_now_ms(CLOCK_MONOTONIC) < until_ms) {
+        cache_trial_judge(&delivery->cache);
         for (size_t i = 0; i < delivery->prefixes.n; i++) {
             if (lookout_rests(delivery->lookouts[i])) {
                 return lookout_report(delivery->lookouts[i]);
@@ -246,6 +244,21 @@ static int change_await(const struct delivery *delivery, uint64_t until_ms)
 static bool is_over(const struct delivery *delivery, int code)
 {
     return supervisor_end() >= 0 || (code == CLI_REFUSED && delivery->output->path != NULL);
+}
+
+/* Whether SIGHUP has come since the last call. */
+static bool renewal_take(struct delivery *delivery)
+{
+    const int renewals = supervisor_renewals();
+    if (renewals == delivery->renewals) {
+        return false;
+    }
+    delivery->renewals = renewals;
+    fprintf(stderr, "tierkv: SIGHUP: delivering %s again\n", delivery->output->path);
+    if (delivery->output->renew != NULL) {
+        delivery->output->renew(delivery->output);
+    }
+    return true;
 }
 
 /* `code`: of the first round. */
@@ -267,11 +280,13 @@ static int follow(struct delivery *delivery, int code)
                        : 2 * retry_ms < RETRY_MS_MAX ? 2 * retry_ms
                                                      : RETRY_MS_MAX;
         }
-        pause_for(is_served && code == CLI_OK ? delivery->cli->settle_ms : OUTAGE_RETRY_MS);
-        code = is_over(delivery, code) ? code : round_run(delivery, NULL);
+        pause_for(delivery,
+                  is_served && code == CLI_OK ? delivery->cli->settle_ms : OUTAGE_RETRY_MS);
+        code = is_over(delivery, code) ? code : round_run(delivery, renewal_take(delivery));
     }
     if (code == CLI_REFUSED) { /* If it was a watch, the cache goes only with the right to read */
         struct snapshot last = {0};
+        delivery->cli->client->rotation.is_patient = false; /* The watch has waited */
         (void)keys_read(delivery, &last);
         snapshot_free(&last);
     }
@@ -301,13 +316,31 @@ static int options_read(struct output *output)
     return CLI_OK;
 }
 
+static int cache_options_read(struct delivery *delivery)
+{
+    const struct cli *cli = delivery->cli;
+    const char *uptime = cli_item(cli, "min-uptime");
+    const bool has_trial = cli->follow && delivery->output->path == NULL && cli->cache != NULL;
+    delivery->cache = (struct cache){.path = cli->cache,
+                                     .prefixes = &delivery->prefixes,
+                                     .trial_ms = has_trial ? MIN_UPTIME_MS : 0};
+    if (uptime != NULL && !has_trial) {
+        return cli_usage_error("--min-uptime needs --follow and --cache", "");
+    }
+    if (uptime != NULL && !cli_time_read(uptime, CLI_DAY_MS, &delivery->cache.trial_ms)) {
+        return cli_usage_error("--min-uptime must be a time such as 30s, at most a day, not ",
+                               uptime);
+    }
+    return CLI_OK;
+}
+
 static int supervised_run(struct delivery *delivery)
 {
     const struct cli *cli = delivery->cli;
-    if (!supervisor_open(cli->client)) {
+    if (!supervisor_open(cli->client, cli->follow && delivery->output->path != NULL)) {
         return cli_report_errno("eventfd");
     }
-    int code = round_run(delivery, cli->cache);
+    int code = round_run(delivery, true);
     if (cli->follow && delivery->output->has_state) {
         code = follow(delivery, code);
     }
@@ -317,6 +350,7 @@ static int supervised_run(struct delivery *delivery)
     for (size_t i = 0; i < delivery->prefixes.n; i++) {
         lookout_close(delivery->lookouts[i]);
     }
+    cache_close(&delivery->cache);
     supervisor_close();
     return code;
 }
@@ -327,6 +361,7 @@ int delivery_run(struct output *output, char **prefixes, size_t n)
     int code = n <= PREFIXES_MAX ? options_read(output)
                                  : cli_usage_error("too many prefixes, from this one on: ",
                                                    prefixes[PREFIXES_MAX]);
+    code = code == CLI_OK ? cache_options_read(&delivery) : code;
     for (size_t i = 0; code == CLI_OK && i < n; i++) {
         delivery.prefixes.texts[delivery.prefixes.n++] = cli_folder(prefixes[i]);
         code = delivery.prefixes.texts[i] != NULL ? CLI_OK : cli_no_memory();

@@ -16,6 +16,8 @@ struct output {
     int (*commit)(struct output *output);
     /* Ends each attempt, whatever became of the candidate. */
     void (*clean)(struct output *output);
+    /* Reads its own input again, after SIGHUP. May be NULL. */
+    void (*renew)(struct output *output);
 
     struct cli *cli;
     const char *path;                 /* What is switched. NULL: a process */

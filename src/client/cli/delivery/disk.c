@@ -8,7 +8,11 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
+
+#define ACL_NAME      "system.posix_acl_access"
+#define ACL_BYTES_MAX 65536 /* Of any attribute */
 
 bool disk_name_beside(const char *path, const char *role, char ret_path[PATH_MAX])
 {
@@ -23,8 +27,8 @@ bool disk_file_is(int folder, const char *path, const char *bytes, size_t n, mod
 {
     const int fd = file_open(folder, path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK, 0);
     struct stat status;
-    bool is_same = fd >= 0 && fstat(fd, &status) == 0 && status.st_mode == (S_IFREG | mode) &&
-                   (size_t)status.st_size == n;
+    bool is_same = fd >= 0 && fstat(fd, &status) == 0 && S_ISREG(status.st_mode) &&
+                   (mode == 0 || status.st_mode == (S_IFREG | mode)) && (size_t)status.st_size == n;
     char part[16384];
     for (size_t at = 0; is_same && at < n; at += sizeof(part)) {
         const size_t length = n - at < sizeof(part) ? n - at : sizeof(part);
@@ -40,6 +44,39 @@ bool disk_create(const char *path, const char *bytes, size_t n, mode_t mode)
     const int fd = file_open(AT_FDCWD, path, O_WRONLY | O_CREAT | O_EXCL, 0600);
     const bool is_written = fd >= 0 && file_write(fd, bytes, n, 0) == 0 && fchmod(fd, mode) == 0;
     return fd >= 0 && file_close(fd, is_written ? file_sync(fd) : -1) == 0;
+}
+
+/* With an ACL, the group's bits of the mode are only a mask. */
+static bool acl_keep(int fd, const char *old_path)
+{
+    char acl[ACL_BYTES_MAX];
+    const ssize_t n = lgetxattr(old_path, ACL_NAME, acl, sizeof(acl));
+    if (n < 0 && errno == ENODATA) {
+        (void)fremovexattr(fd, ACL_NAME); /* The folder may have given it one */
+    }
+    return n <= 0 || fsetxattr(fd, ACL_NAME, acl, (size_t)n, 0) == 0;
+}
+
+bool disk_access_keep(const char *path, const char *old_path, const struct stat *old,
+                      bool keeps_mode)
+{
+    const int fd = file_open(AT_FDCWD, path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK, 0);
+    if (fd < 0) {
+        return false;
+    }
+    /* Only root can give files away. */
+    const bool has_group =
+        fchown(fd, old->st_uid, old->st_gid) == 0 || fchown(fd, (uid_t)-1, old->st_gid) == 0;
+    bool is_done = has_group || errno == EPERM || errno == EINVAL;
+    if (is_done && keeps_mode) {
+        mode_t mode = S_ISDIR(old->st_mode) ? (old->st_mode & (ACCESSPERMS | S_ISGID)) | S_IRWXU
+                                            : old->st_mode & ACCESSPERMS;
+        if (!has_group) {
+            mode &= ~(mode_t)S_IRWXG | (mode & S_IRWXO) << 3;
+        }
+        is_done = (!has_group || acl_keep(fd, old_path)) && fchmod(fd, mode) == 0;
+    }
+    return file_close(fd, is_done ? 0 : -1) == 0;
 }
 
 bool disk_replace(const char *path, const char *bytes, size_t n)

@@ -7,15 +7,17 @@
 #include "client/cli/formats/formats.h"
 #include "client/cli/options.h"
 
-#include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 struct render {
     struct output output;
     const struct format *format;
-    char *template; /* Or NULL. It is read once, so that a half-saved one is never delivered */
+    char
+        *template; /* Or NULL. Only SIGHUP reads it again, so that a half-saved one is never delivered */
+    struct stat old; /* Of the file when it was last seen; zeros: never */
 };
 
 static int text_make(const struct render *render, const struct snapshot *snapshot, char **ret_text,
@@ -39,27 +41,53 @@ static int text_make(const struct render *render, const struct snapshot *snapsho
     return code;
 }
 
-/* The service that reads the file may run as its owner. Only root can give files away. */
-static bool owner_keep(const struct output *output)
+/* The service that reads the file may depend on its owner, group and mode. */
+static bool candidate_write(const struct render *render, const char *text, size_t n)
 {
-    struct stat old;
-    return lstat(output->path, &old) != 0 ||
-           lchown(output->candidate, old.st_uid, old.st_gid) == 0 || errno == EPERM ||
-           errno == EINVAL;
+    const struct output *output = &render->output;
+    return disk_create(output->candidate, text, n, output->mode) &&
+           (!S_ISREG(render->old.st_mode) ||
+            (disk_access_keep(output->candidate, output->path, &render->old,
+                              output->cli->mode == NULL) &&
+             file_path_sync(output->candidate) == 0));
 }
 
 static int render_prepare(struct output *output, const struct snapshot *snapshot, bool *ret_differs)
 {
+    struct render *render = (struct render *)output;
+    struct stat status;
+    if (lstat(output->path, &status) == 0 && S_ISREG(status.st_mode)) {
+        render->old = status;
+    }
     char *text = NULL;
     size_t n = 0;
-    int code = text_make((struct render *)output, snapshot, &text, &n);
-    *ret_differs = code == CLI_OK && !disk_file_is(AT_FDCWD, output->path, text, n, output->mode);
-    if (*ret_differs &&
-        !(disk_create(output->candidate, text, n, output->mode) && owner_keep(output))) {
+    int code = text_make(render, snapshot, &text, &n);
+    *ret_differs = code == CLI_OK && !disk_file_is(AT_FDCWD, output->path, text, n,
+                                                   output->cli->mode != NULL ? output->mode : 0);
+    if (*ret_differs && !candidate_write(render, text, n)) {
         code = cli_report_errno(output->candidate);
     }
     free(text);
     return code;
+}
+
+/* A pipe can be read only once. */
+static void render_renew(struct output *output)
+{
+    struct render *render = (struct render *)output;
+    const char *path = output->cli->template;
+    struct stat status;
+    if (path == NULL || strcmp(path, "-") == 0 ||
+        (stat(path, &status) == 0 && !S_ISREG(status.st_mode))) {
+        return;
+    }
+    char *fresh = template_read(path);
+    if (fresh == NULL) {
+        fputs("tierkv: warning: the old template stays in use\n", stderr);
+        return;
+    }
+    free(render->template);
+    render->template = fresh;
 }
 
 static int render_commit(struct output *output)
@@ -82,6 +110,7 @@ int cli_run_render(struct cli *cli, char **arguments, int n)
     struct render render = {.output = {.prepare = render_prepare,
                                        .commit = render_commit,
                                        .clean = render_clean,
+                                       .renew = render_renew,
                                        .cli = cli,
                                        .path = cli->to,
                                        .has_state = lstat(cli->to, &status) == 0},

@@ -4,6 +4,7 @@
 #include "client/cli/delivery/supervisor.h"
 
 #include "base/file.h"
+#include "client/cli/descriptors.h"
 #include "client/cli/offspring.h"
 
 #include <errno.h>
@@ -18,6 +19,7 @@
 
 #define SIGNAL_STATUS 128 /* Plus the number of the signal */
 #define SLEEP_MS_MAX  1000
+#define RENEWALS_WRAP 65536
 
 static const int handled[] = {SIGCHLD, SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2};
 #define HANDLED_N (sizeof(handled) / sizeof(handled[0]))
@@ -30,6 +32,9 @@ static struct {
     volatile sig_atomic_t command, hook; /* Processes; 0: none */
     volatile sig_atomic_t hook_code, end_code;
     volatile sig_atomic_t is_leaving; /* The command was asked to end: it must not be restarted */
+    volatile sig_atomic_t has_failed;
+    bool renews;
+    volatile sig_atomic_t n_renewals;
 } self;
 
 /* ---- Signals ---- */
@@ -52,6 +57,7 @@ static void children_reap(void)
             self.hook = 0;
         } else if (pid == self.command) {
             self.command = 0;
+            self.has_failed = code != 0 && !self.is_leaving;
             end_with(code);
         }
     }
@@ -64,6 +70,8 @@ static void signal_take(int number, siginfo_t *info, void *context)
     const bool is_keyboard = number == SIGINT || number == SIGQUIT;
     if (number == SIGCHLD) {
         children_reap();
+    } else if (number == SIGHUP && self.renews) {
+        self.n_renewals = (self.n_renewals + 1) % RENEWALS_WRAP;
     } else if (self.command != 0) {
         if (!is_keyboard ||
             info->si_code != SI_KERNEL) { /* Else the terminal has sent it to both */
@@ -84,8 +92,9 @@ static void signals_restore(void)
     }
 }
 
-bool supervisor_open(struct tierkv_client *client)
+bool supervisor_open(struct tierkv_client *client, bool renews)
 {
+    self.renews = renews;
     self.client = client;
     self.end_code = -1;
     self.bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -99,7 +108,8 @@ bool supervisor_open(struct tierkv_client *client)
     }
     for (size_t i = 0; i < HANDLED_N; i++) {
         sigaction(handled[i], NULL, &self.former[i]);
-        if (handled[i] != SIGHUP || self.former[i].sa_handler != SIG_IGN) { /* As by nohup */
+        /* nohup has set SIG_IGN. */
+        if (handled[i] != SIGHUP || renews || self.former[i].sa_handler != SIG_IGN) {
             sigaction(handled[i], &action, NULL);
         }
     }
@@ -110,6 +120,16 @@ bool supervisor_open(struct tierkv_client *client)
 int supervisor_end(void)
 {
     return self.end_code;
+}
+
+bool supervisor_has_failed(void)
+{
+    return self.has_failed;
+}
+
+int supervisor_renewals(void)
+{
+    return self.n_renewals;
 }
 
 void supervisor_wake(void)
@@ -190,6 +210,7 @@ static _Noreturn void execute(char **arguments, char **environment)
         _exit(cli_no_memory());
     }
     environ = environment;
+    descriptors_seal();
     execvp(arguments[0], arguments);
     const int code = errno == ENOENT ? 127 : 126;
     cli_report_errno(arguments[0]);

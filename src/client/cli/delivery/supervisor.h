@@ -8,12 +8,16 @@
 #include "client/cli/cli.h"
 #include "client/cli/formats/settings.h"
 
-/* The end of the delivery cancels the client. False: see errno. */
-bool supervisor_open(struct tierkv_client *client);
+/* The end of the delivery cancels the client. `renews`: SIGHUP is only counted. False: see errno. */
+bool supervisor_open(struct tierkv_client *client, bool renews);
 /* Ends what is left of the command. */
 void supervisor_close(void);
 /* -1 while the delivery goes on. Then the command's exit code, or 128 plus the signal. */
 int supervisor_end(void);
+/* Whether the command has failed, although nobody had asked it to end. */
+bool supervisor_has_failed(void);
+/* Changes with each SIGHUP. */
+int supervisor_renewals(void);
 
 /* Returns at that time of CLOCK_MONOTONIC, or earlier: after a signal or supervisor_wake(). */
 void supervisor_sleep(uint64_t until_ms);

@@ -28,7 +28,8 @@ struct sync {
 /* ---- Trees ---- */
 
 /* Visits files, and each folder after its contents. `visit` may be NULL. Returns the number of files, or -1. */
-static ssize_t walk(char *path, bool (*visit)(const FTSENT *entry))
+static ssize_t walk(char *path, bool (*visit)(const FTSENT *entry, const void *context),
+                    const void *context)
 {
     FTS *tree = fts_open((char *[]){path, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
     if (tree == NULL) {
@@ -37,15 +38,16 @@ static ssize_t walk(char *path, bool (*visit)(const FTSENT *entry))
     ssize_t n = 0;
     for (const FTSENT *entry; n >= 0 && (entry = fts_read(tree)) != NULL;) {
         if (entry->fts_info != FTS_D) {
-            n = visit == NULL || visit(entry) ? n + (entry->fts_info != FTS_DP) : -1;
+            n = visit == NULL || visit(entry, context) ? n + (entry->fts_info != FTS_DP) : -1;
         }
     }
     fts_close(tree);
     return n;
 }
 
-static bool entry_flush(const FTSENT *entry)
+static bool entry_flush(const FTSENT *entry, const void *context)
 {
+    (void)context;
     return (entry->fts_info == FTS_F && entry->fts_statp->st_nlink > 1) ||
            file_path_sync(entry->fts_path) == 0;
 }
@@ -68,8 +70,9 @@ static void present_name(const struct sync *sync, char ret_name[PATH_MAX])
 
 /* ---- The candidate ---- */
 
-static bool is_in(int tree, const struct setting *setting, mode_t mode)
+static bool is_in(int tree, const struct setting *setting, const struct output *output)
 {
+    const mode_t mode = output->cli->mode != NULL ? output->mode : 0;
     return tree >= 0 && disk_file_is(tree, setting->name, setting->value, setting->value_len, mode);
 }
 
@@ -83,7 +86,7 @@ static int candidate_fill(struct output *output, const struct settings *settings
     int code = CLI_OK;
     for (size_t i = 0; i < settings->n && code == CLI_OK; i++) {
         struct setting *setting = &settings->list[i];
-        if (!is_in(present, setting, output->mode) ||
+        if (!is_in(present, setting, output) ||
             linkat(present, setting->name, fresh, setting->name, 0) != 0) {
             code = tree_write(output->candidate, &(struct settings){.list = setting, .n = 1},
                               output->mode);
@@ -120,6 +123,27 @@ static int candidate_write(struct sync *sync, const struct snapshot *snapshot, i
     return candidate_fill(output, &snapshot->layers[0], present);
 }
 
+struct heritage {
+    const char *present; /* Path of that tree */
+    size_t candidate_len;
+};
+
+/* Gives a file or folder the owner and mode that it has in the present tree. */
+static bool entry_inherit(const FTSENT *entry, const void *context)
+{
+    const struct heritage *heritage = context;
+    char old_path[PATH_MAX];
+    struct stat old;
+    const bool is_heir =
+        snprintf(old_path, sizeof(old_path), "%s%s", heritage->present,
+                 entry->fts_path + heritage->candidate_len) < PATH_MAX &&
+        lstat(old_path, &old) == 0 &&
+        (entry->fts_info == FTS_DP
+             ? S_ISDIR(old.st_mode)
+             : entry->fts_info == FTS_F && S_ISREG(old.st_mode) && entry->fts_statp->st_nlink == 1);
+    return !is_heir || disk_access_keep(entry->fts_path, old_path, &old, true);
+}
+
 static int sync_prepare(struct output *output, const struct snapshot *snapshot, bool *ret_differs)
 {
     struct sync *sync = (struct sync *)output;
@@ -133,11 +157,16 @@ static int sync_prepare(struct output *output, const struct snapshot *snapshot, 
                             ? file_open(AT_FDCWD, path, O_DIRECTORY, 0)
                             : -1;
     size_t n_same = 0;
-    while (n_same < settings->n && is_in(present, &settings->list[n_same], output->mode)) {
+    while (n_same < settings->n && is_in(present, &settings->list[n_same], output)) {
         n_same++;
     }
-    *ret_differs = present < 0 || n_same < settings->n || walk(path, NULL) != (ssize_t)n_same;
-    const int code = *ret_differs ? candidate_write(sync, snapshot, present) : CLI_OK;
+    *ret_differs = present < 0 || n_same < settings->n || walk(path, NULL, NULL) != (ssize_t)n_same;
+    int code = *ret_differs ? candidate_write(sync, snapshot, present) : CLI_OK;
+    if (code == CLI_OK && *ret_differs && present >= 0 && output->cli->mode == NULL &&
+        walk(output->candidate, entry_inherit,
+             &(struct heritage){path, strlen(output->candidate)}) < 0) {
+        code = cli_report_errno(output->candidate);
+    }
     if (present >= 0) {
         close(present);
     }
@@ -153,7 +182,7 @@ static int sync_commit(struct output *output)
     char link[PATH_MAX];
     present_name(sync, sync->previous);
     if (!tree_path(sync, SWEEP_LINK, link) || !sweep_tree(link) || symlink(target, link) != 0 ||
-        walk(output->candidate, entry_flush) < 0 || !sweep_note(output->candidate) ||
+        walk(output->candidate, entry_flush, NULL) < 0 || !sweep_note(output->candidate) ||
         file_path_sync(sync->trees) != 0) {
         return cli_report_errno(output->candidate);
     }

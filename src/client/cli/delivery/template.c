@@ -41,13 +41,34 @@ static bool field_write(FILE *out, const char *name, const char *end,
     return found != NULL || mark < end;
 }
 
+/* The braces that close a field, or `end`. Pairs of braces belong to the default of a key, as in {{v:-${X}}}. If
+ * its braces are no pairs, the first two close the field. */
+static const char *close_find(const char *name, const char *end)
+{
+    const char *first = pair_find(name, end, "}}"), *mark = pair_find(name, first, ":-");
+    size_t depth = 0;
+    if (blanks_before(name, mark) == name) {
+        return first;
+    }
+    for (const char *at = mark; at < end; at++) {
+        if (*at == '{') {
+            depth++;
+        } else if (*at == '}' && depth > 0) {
+            depth--;
+        } else if (*at == '}' && at >= first) {
+            return at + 1 < end && at[1] == '}' ? at : first;
+        }
+    }
+    return first;
+}
+
 static bool line_write(FILE *out, const char *at, const char *end, const struct settings *settings,
                        const char *path, size_t line)
 {
     for (const char *open; (open = pair_find(at, end, "{{")) < end;) {
         open += strspn(open, "{") - 2;
         fwrite(at, 1, (size_t)(open - at), out);
-        const char *close = pair_find(open, end, "}}");
+        const char *close = close_find(open + 2, end);
         if (close == end) {
             fprintf(stderr, "tierkv: %s:%zu: {{ is not closed; {{:-{{}} writes two braces\n", path,
                     line);

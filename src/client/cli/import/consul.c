@@ -11,6 +11,7 @@
 #include "client/cli/rows.h"
 
 #include "base/base64.h"
+#include "client/cli/secret.h"
 #include "client/library/endpoint.h"
 #include "client/library/row.h"
 
@@ -52,10 +53,27 @@ static void consul_close(struct source *source)
 
 /* ---- Requests ---- */
 
+/* Reads the token's file again. True: it has another token. */
+static bool token_refresh(struct consul *consul)
+{
+    const char *path = source_variable("CONSUL_HTTP_TOKEN_FILE");
+    char *token = path != NULL ? secret_reload(path, false) : NULL, line[sizeof(consul->token)];
+    const bool is_new = token != NULL &&
+                        snprintf(line, sizeof(line), "X-Consul-Token: %.*s",
+                                 (int)strcspn(token, "\r"), token) < (int)sizeof(line) &&
+                        strcmp(line, consul->token) != 0;
+    if (is_new) {
+        memcpy(consul->token, line, strlen(line) + 1);
+    }
+    secret_free(token);
+    return is_new;
+}
+
 /* index 0: answer at once. */
 static enum source_status list_begin(struct consul *consul, uint64_t index)
 {
     char query[64] = "", *path;
+    token_refresh(consul);
     if (index != 0) {
         snprintf(query, sizeof(query), "&index=%" PRIu64 "&wait=%ds", index, WAIT_S);
     }
@@ -93,7 +111,7 @@ static enum source_status head_judge(struct consul *consul, uint64_t *ret_index)
     size_t n;
     const char *text = fetch_text(consul->fetch, &n);
     if (status == 401 || status == 403) {
-        return source_fail(source, SOURCE_REFUSED,
+        return source_fail(source, token_refresh(consul) ? SOURCE_AGAIN : SOURCE_REFUSED,
                            "%s: %.*s. Set CONSUL_HTTP_TOKEN to a token that may read the keys",
                            fetch_endpoint(consul->fetch), (int)strcspn(text, "\n"), text);
     }

@@ -5,6 +5,7 @@
 #include "client/cli/rows.h"
 
 #include "base/base64.h"
+#include "client/cli/secret.h"
 #include "client/library/row.h"
 
 #include <inttypes.h>
@@ -135,6 +136,11 @@ enum source_status etcd_authenticate(struct etcd *etcd)
     if (etcd->user == NULL || etcd->token[0] != '\0') {
         return SOURCE_OK;
     }
+    char *fresh = etcd->password_file != NULL ? secret_reload(etcd->password_file, false) : NULL;
+    if (fresh != NULL) {
+        secret_free(etcd->password);
+        etcd->password = fresh;
+    }
     json_t *root = NULL;
     bool is_long;
     json_t *request = json_pack("{s:s,s:s}", "name", etcd->user, "password", etcd->password);
@@ -243,6 +249,7 @@ static int password_read(const struct cli *cli, struct etcd *etcd)
     const char *given = getenv(PASSWORD_VARIABLE);
     size_t n;
     etcd->user = cli->etcd_user;
+    etcd->password_file = cli->etcd_password_file;
     if (cli->etcd_user == NULL) {
         return cli->etcd_password_file == NULL
                    ? CLI_OK

@@ -12,7 +12,8 @@ struct etcd {
     size_t api;           /* Under which path the server has its API */
     const char *user;     /* NULL: none */
     char *password;
-    char token[4096]; /* A header; empty: not known */
+    const char *password_file; /* NULL: none */
+    char token[4096];          /* A header; empty: not known */
     uint64_t timeout_ms;
 
     json_t *page;    /* Of the scan */

@@ -186,7 +186,12 @@ static bool tls_set(const struct fetch *fetch)
 {
     const struct fetch_options *options = &fetch->options;
     CURL *curl = fetch->curl;
-    return (options->authority == NULL ||
+    /* The files may be replaced. A resumed session would keep the old certificate's identity. */
+#if LIBCURL_VERSION_NUM >= 0x075700
+    curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, 0L);
+#endif
+    return curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L) == CURLE_OK &&
+           (options->authority == NULL ||
             curl_easy_setopt(curl, CURLOPT_CAINFO, options->authority) == CURLE_OK) &&
            (options->certificate == NULL ||
             curl_easy_setopt(curl, CURLOPT_SSLCERT, options->certificate) == CURLE_OK) &&

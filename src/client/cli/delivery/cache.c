@@ -1,0 +1,101 @@
+/* See cache.h. */
+#include "client/cli/delivery/cache.h"
+
+#include "base/file.h"
+#include "client/cli/delivery/supervisor.h"
+
+#include <inttypes.h>
+#include <unistd.h>
+
+bool cache_load(struct cache *cache, struct snapshot *snapshot)
+{
+    cache->is_filled = cache->path != NULL && snapshot_load(cache->path, cache->prefixes, snapshot);
+    return cache->is_filled;
+}
+
+void cache_drop(struct cache *cache)
+{
+    struct snapshot cached = {0};
+    if (cache_load(cache, &cached)) {
+        const bool is_gone =
+            file_unlink(AT_FDCWD, cache->path) == 0 || truncate(cache->path, 0) == 0;
+        fprintf(stderr, "tierkv: warning: %s the cache %s\n",
+                is_gone ? "discarded" : "cannot discard", cache->path);
+    }
+    cache->is_filled = false;
+    snapshot_free(&cached);
+    snapshot_free(&cache->pending);
+}
+
+static void save(struct cache *cache, const struct snapshot *snapshot)
+{
+    cache->is_filled = snapshot_save(cache->path, cache->prefixes, snapshot) == CLI_OK;
+    if (!cache->is_filled) {
+        fputs("tierkv: warning: this state is not cached\n", stderr);
+        cache_drop(cache); /* It would lead back */
+    }
+}
+
+static bool is_on_trial(const struct cache *cache, bool differs)
+{
+    return cache->trial_ms != 0 && (differs || cli_now_ms(CLOCK_MONOTONIC) < cache->proven_ms);
+}
+
+void cache_prepare(struct cache *cache, const struct snapshot *snapshot, bool differs)
+{
+    if (cache->path == NULL) {
+        return;
+    }
+    cache_trial_judge(cache);
+    snapshot_free(&cache->pending);
+    cache->is_provisional = !cache->is_filled || (cache->is_provisional && !differs);
+    if (cache->is_provisional || !is_on_trial(cache, differs)) {
+        save(cache, snapshot);
+    }
+}
+
+void cache_trial_begin(struct cache *cache, struct snapshot *snapshot, bool differs)
+{
+    if (cache->path == NULL || cache->trial_ms == 0) {
+        return;
+    }
+    if (differs) {
+        cache->proven_ms = cli_now_ms(CLOCK_MONOTONIC) + cache->trial_ms;
+    }
+    if (cache->proven_ms != 0) {
+        cache->pending = *snapshot;
+        *snapshot = (struct snapshot){.position = snapshot->position};
+    }
+}
+
+static void trial_pass(struct cache *cache)
+{
+    if (cache->pending.position.revision != 0 && !cache->is_provisional) {
+        save(cache, &cache->pending);
+    }
+    cache->is_provisional = false;
+    cache->proven_ms = 0;
+    snapshot_free(&cache->pending);
+}
+
+void cache_trial_judge(struct cache *cache)
+{
+    if (cache->proven_ms != 0 && !is_on_trial(cache, false) && supervisor_end() < 0) {
+        trial_pass(cache);
+    }
+}
+
+void cache_close(struct cache *cache)
+{
+    if (supervisor_end() == 0) {
+        trial_pass(cache);
+    } else if (cache->pending.position.revision != 0 && supervisor_has_failed()) {
+        fprintf(stderr,
+                "tierkv: revision %" PRIu64 " is not cached: the command has failed with it\n",
+                cache->pending.position.revision);
+        if (cache->is_provisional) {
+            cache_drop(cache);
+        }
+    }
+    snapshot_free(&cache->pending);
+}
