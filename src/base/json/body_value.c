@@ -3,9 +3,50 @@
 
 #include "base/utf8.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define QUOTED_BYTES_MAX 80
+
+/* Where the comment at `at` ends. `at` if there is none, or it is never closed. */
+static char *comment_find(char *at, char *end)
+{
+    if (end - at < 2 || at[0] != '/' || (at[1] != '/' && at[1] != '*')) {
+        return at;
+    }
+    const size_t n = (size_t)(end - at) - 2;
+    char *close = at[1] == '/' ? memchr(at + 2, '\n', n) : memmem(at + 2, n, "*/", 2);
+    if (at[1] == '/') {
+        return close != NULL ? close : end;
+    }
+    return close != NULL ? close + 2 : at;
+}
+
+/* Overwrites comments and trailing commas with blanks. Lines stay. */
+static void extras_blank(char *at, char *end)
+{
+    char *comma = NULL, last = ',';
+
+    while (at < end) {
+        const char *close = comment_find(at, end);
+        if (close == at && (unsigned char)*at > ' ') {
+            if (comma != NULL && (*at == '}' || *at == ']')) {
+                *comma = ' ';
+            }
+            comma = *at == ',' && last != '{' && last != '[' ? at : NULL;
+            last = *at;
+        }
+        if (*at == '"') {
+            for (at++; at < end - 1 && *at != '"'; at++) {
+                at += *at == '\\';
+            }
+        }
+        at += close <= at && at < end;
+        for (; at < close; at++) {
+            *at = *at == '\n' ? '\n' : ' ';
+        }
+    }
+}
 
 bool body_document_read(struct body_range text, char *room, struct body_range *ret_value,
                         struct body_error *ret_error)
@@ -14,6 +55,25 @@ bool body_document_read(struct body_range text, char *room, struct body_range *r
 
     if (body_value_read(text, room, ret_value, &error)) {
         return true;
+    }
+    const size_t n = body_range_bytes(text);
+    char *strict = n > 0 ? malloc(n) : NULL;
+    if (strict == NULL && n > 0) {
+        return body_refuse(ret_error, 503, "out_of_memory", "out of memory");
+    }
+    if (strict != NULL) {
+        struct body_range value;
+        extras_blank(memcpy(strict, text.at, n), strict + n);
+        const bool is_json =
+            body_value_read((struct body_range){strict, strict + n}, room, &value, &error);
+        if (is_json) {
+            *ret_value =
+                (struct body_range){text.at + (value.at - strict), text.at + (value.end - strict)};
+        }
+        free(strict);
+        if (is_json) {
+            return true;
+        }
     }
     const char *place = strstr(error.message, " at line ");
     return body_refuse(ret_error, 409, "not_json", "the key's value is not JSON%s",
@@ -29,10 +89,22 @@ bool body_document_ambiguous(struct body_range name, struct body_error *ret_erro
         (int)utf8_prefix(name.at, n < QUOTED_BYTES_MAX ? n : QUOTED_BYTES_MAX), name.at);
 }
 
+/* Outside strings, a slash begins a comment. */
+static const char *comment_end(const char *at)
+{
+    const bool is_line = at[1] == '/';
+
+    at += 2;
+    while (is_line ? *at != '\n' : at[0] != '*' || at[1] != '/') {
+        at++;
+    }
+    return is_line ? at : at + 2;
+}
+
 static const char *gap_end(const char *at)
 {
-    while ((unsigned char)*at <= ' ' || *at == ',' || *at == ':') {
-        at++;
+    while ((unsigned char)*at <= ' ' || *at == ',' || *at == ':' || *at == '/') {
+        at = *at == '/' ? comment_end(at) : at + 1;
     }
     return at;
 }
@@ -62,11 +134,11 @@ const char *body_value_end(const char *value)
 {
     const char *at = value;
 
-    for (size_t depth = 0;
-         depth > 0 || ((unsigned char)*at > ' ' && *at != ',' && *at != '}' && *at != ']');) {
+    for (size_t depth = 0; depth > 0 || ((unsigned char)*at > ' ' && *at != ',' && *at != '}' &&
+                                         *at != ']' && *at != '/');) {
         depth += *at == '{' || *at == '[';
         depth -= *at == '}' || *at == ']';
-        at = *at == '"' ? string_end(at) : at + 1;
+        at = *at == '"' ? string_end(at) : *at == '/' ? comment_end(at) : at + 1;
     }
     return at;
 }

@@ -18,7 +18,7 @@ static inline size_t body_range_bytes(struct body_range range)
  * space. Overwrites `room`, which is as large as the text. */
 bool body_value_read(struct body_range text, char *room, struct body_range *ret_value,
                      struct body_error *ret_error);
-/* The same for a stored value: the error is 409 not_json. */
+/* The same for a stored value, which may have comments and trailing commas. The error is 409 not_json. */
 bool body_document_read(struct body_range text, char *room, struct body_range *ret_value,
                         struct body_error *ret_error);
 /* That error for a name that a request needs, and that stands twice in its object. Returns false. */
@@ -27,7 +27,8 @@ bool body_document_ambiguous(struct body_range name, struct body_error *ret_erro
 /* ---- Within a checked object or array ---- */
 
 struct body_item {
-    struct body_range gap;  /* From the bracket or the last value on: white space, and the comma */
+    struct body_range
+        gap; /* From the bracket or the last value on: white space, comments, the comma */
     struct body_range name; /* With its quotes. Empty in an array */
     const char *value;
 };

@@ -101,7 +101,7 @@ static void other_bytes_stay_and_new_members_follow_their_neighbours(void **stat
 static void a_refusal_names_its_cause(void **state)
 {
     refuses("", "{}", 409, "not JSON");
-    refuses("{\n// why\n}", "{}", 409, "line 2");
+    refuses("{\n# why\n}", "{}", 409, "line 2");
     refuses("{'a':1,'a':2}", "{'a':3}", 409, "\"a\" twice");
     refuses("{}", "{'b':{'a':1,'\\u0061':2}}", 400, "already");
     refuses("{}", "", 400, "empty");
@@ -211,6 +211,16 @@ static struct body_range member_a(const char *text)
     return part;
 }
 
+static bool has_extras(const char *text)
+{
+    for (const char *at = strchr(text, ','); at != NULL; at = strchr(at + 1, ',')) {
+        if (strspn(at + 1 + strspn(at + 1, " \t\r\n"), "]}") > 0) {
+            return true;
+        }
+    }
+    return strstr(text, "//") != NULL || strstr(text, "/*") != NULL;
+}
+
 static void random_texts_merge_as_their_trees_do(void **state)
 {
     dice = random_new();
@@ -219,8 +229,11 @@ static void random_texts_merge_as_their_trees_do(void **state)
         char *result = merged(document, patch, SIZE_MAX);
         json_t *a = json_loads(document, JSON_DECODE_ANY, NULL),
                *b = json_loads(patch, JSON_DECODE_ANY, NULL);
-        assert_int_equal(result != NULL, a != NULL && b != NULL);
-        if (result != NULL) {
+        /* Damage may leave a comment or a trailing comma, which only a document may have. */
+        if (a != NULL || !has_extras(document)) {
+            assert_int_equal(result != NULL, a != NULL && b != NULL);
+        }
+        if (result != NULL && a != NULL) {
             json_t *wanted = tree_merge(a, b), *got = json_loads(result, JSON_DECODE_ANY, NULL);
             assert_true(json_equal(wanted, got));
             gives(result, patch, result);
@@ -243,6 +256,20 @@ static void random_texts_merge_as_their_trees_do(void **state)
     }
 }
 
+static void comments_and_trailing_commas_stay(void **unused)
+{
+    gives("// it's }\n{\n  'a': 1/* ] */,\n  // b\n  'b': [2, /* ' */],\n} // end",
+          "{'a':'//','c':3}",
+          "// it's }\n{\n  'a': '//'/* ] */,\n  // b\n  'b': [2, /* ' */],\n  'c': 3,\n} // end");
+    gives("{'a':1,/**/'b':2,}", "{'b':null}", "{'a':1,}");
+    gives("{'a':1,}", "{'a':null}", "{}");
+    static const char *const broken[] = {"{,}",         "[1,,]",   "{'a':1}/*",
+                                         "{'a':1 // }", "{'a':,}", "'\\"};
+    for (size_t i = 0; i < sizeof(broken) / sizeof(*broken); i++) {
+        assert_null(merged(broken[i], "{}", 100));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -251,6 +278,7 @@ int main(void)
         cmocka_unit_test(a_refusal_names_its_cause),
         cmocka_unit_test(depth_and_width_have_limits),
         cmocka_unit_test(random_texts_merge_as_their_trees_do),
+        cmocka_unit_test(comments_and_trailing_commas_stay),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
