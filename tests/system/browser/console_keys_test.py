@@ -202,6 +202,18 @@ class KeysTest(KeysCase):
         published, _ = self.revisions("failover/")
         self.see(f"as revision {published['revision']:,}", ".review h2")
 
+    def test_publish_stays_in_reach_beside_a_long_key(self) -> None:
+        key = "long/" + "w" * 1995
+        self.put(key, b"before")
+        self.open(f"keys/{key}")
+        self.replace("before", "after")
+        self.see("Publish 1 key", ".review")
+        self.assertTrue(self.browser.evaluate("""(() => {
+            const button = document.querySelector('.review .primary'), box = button.getBoundingClientRect();
+            return button.contains(document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2));
+        })()"""))
+        self.publish()
+
     def test_an_edit_keeps_all_other_bytes_and_the_metadata(self) -> None:
         lease = self.api("POST", "/lease", {"ttl": "1h"})["lease"]
         self.open("keys/bytes/")
