@@ -116,7 +116,7 @@ static void imports_that_race_write_once(void **state)
 {
     expect("echo A=1 >q.env; for i in 1 2 3; do for k in 1 2 3 4 5 6; do t import q.env --into "
            "q/$i & done; wait; done;"
-           "t export q/ | grep -c '\"version\":1}' | sed s/^/once:/",
+           "t export q/ | grep -c '\"version\":1,' | sed s/^/once:/",
            0, "once:3");
 }
 

@@ -16,7 +16,7 @@ static int difference_print(void *context, const struct tierkv_row *before,
 {
     struct diff *diff = context;
     diff->differs = true;
-    input_difference_print(&diff->input, before, after);
+    input_difference_print(before, after);
     return CLI_OK;
 }
 

@@ -1,6 +1,7 @@
 /* See key.h. */
 #include "client/cli/key.h"
 
+#include "client/cli/formats/shape.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -12,6 +13,34 @@ const char *cli_key_condition(uint64_t revision, char room[static CLI_CONDITION_
 {
     snprintf(room, CLI_CONDITION_BYTES, "If-Match: \"%" PRIu64 "\"", revision);
     return revision != 0 ? room : "If-None-Match: *";
+}
+
+int cli_key_shape_keep(struct cli *cli, const struct cli_key_write *write, char *query,
+                       size_t capacity)
+{
+    const struct tierkv_list_options options = {.prefix = write->key,
+                                                .prefix_len = strlen(write->key),
+                                                .limit = 1,
+                                                .keys_only = 1,
+                                                .peek = 1};
+    struct tierkv_rows *page = NULL;
+
+    const int status = tierkv_list(cli->client, &options, &page);
+    if (status != 0) {
+        return status == TIERKV_UNREACHABLE || status == TIERKV_UNAVAILABLE
+                   ? cli_report(cli, status)
+                   : CLI_OK;
+    }
+    uint64_t flags =
+        page->n > 0 && page->rows[0].key_len == options.prefix_len ? page->rows[0].flags : 0;
+    tierkv_rows_free(page);
+    if (shape_is_in_flags(flags)) {
+        if (memmem(write->body, write->body_len, "${", 2) == NULL) {
+            flags &= ~(uint64_t)SHAPE_REFERENCES; /* As in pa$word */
+        }
+        snprintf(query, capacity, "?flags=%" PRIu64, flags);
+    }
+    return CLI_OK;
 }
 
 int cli_key_write(struct cli *cli, const struct cli_key_write *write)

@@ -20,6 +20,10 @@ struct cli_key_write {
 /* Returns the header which demands that the key has this revision; 0: that it is absent. */
 const char *cli_key_condition(uint64_t revision, char room[static CLI_CONDITION_BYTES]);
 
+/* A put would clear the flags in which an import has noted the key's place and shape. This gives them to the
+ * write, in `query`. It leaves the query empty if there are none, or if the user may not read them. */
+int cli_key_shape_keep(struct cli *cli, const struct cli_key_write *write, char *query,
+                       size_t capacity);
 /* Prints the new revision. */
 int cli_key_write(struct cli *cli, const struct cli_key_write *write);
 /* Prints the part that --pointer names. */

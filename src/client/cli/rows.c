@@ -78,8 +78,16 @@ bool row_to_setting(const struct tierkv_row *row, size_t skip, struct settings *
         settings_add(settings, row->key + skip, row->key_len - skip, row->value, row->value_len);
     if (setting != NULL) {
         setting->shape = shape_of_flags(row->flags);
+        setting->place = shape_place_of_flags(row->flags);
     }
     return setting != NULL;
+}
+
+/* Consul's tools make such keys. One from a file is an empty value whose name ends with a slash. */
+static bool is_folder_marker(const struct tierkv_row *row, size_t skip)
+{
+    return row->value_len == 0 && row->key[row->key_len - 1] == '/' &&
+           (row->key_len == skip || !shape_is_in_flags(row->flags));
 }
 
 int rows_to_settings(struct cli *cli, const char *prefix, uint64_t *revision,
@@ -95,8 +103,7 @@ int rows_to_settings(struct cli *cli, const char *prefix, uint64_t *revision,
             rows.status = call_fail(cli->client, TIERKV_PROTOCOL, "a key lacks the prefix");
         } else if (transients != NULL && transient_kind(row) != NULL) {
             transients_leave(transients, row);
-        } else if ((row->value_len > 0 || row->key[row->key_len - 1] != '/') &&
-                   !row_to_setting(row, skip, settings)) {
+        } else if (!is_folder_marker(row, skip) && !row_to_setting(row, skip, settings)) {
             rows.status = TIERKV_NO_MEMORY;
         }
     }

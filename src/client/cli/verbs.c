@@ -101,9 +101,14 @@ static int write_run(struct cli *cli, char **arguments, int n, bool is_patch)
                                "An array would replace the whole value, as put does",
                                "");
     }
+    const bool is_permanent = *query == '\0';
+    if (code == CLI_OK && !is_patch && is_permanent) {
+        code = cli_key_shape_keep(cli, &write, query, sizeof(query));
+    }
     if (code == CLI_OK) {
-        code =
-            is_patch || write.is_conditional ? cli_key_write(cli, &write) : put_plain(cli, &write);
+        code = is_patch || write.is_conditional || (is_permanent && *query != '\0')
+                   ? cli_key_write(cli, &write)
+                   : put_plain(cli, &write);
     }
     free(input);
     return code;

@@ -37,6 +37,10 @@ static int text_make(const struct render *render, const struct snapshot *snapsho
         fprintf(stderr, "tierkv: %s: %s\n", cli->to, error.message);
         code = CLI_NO;
     }
+    if (code == CLI_OK &&
+        !format_keeps_all(render->format, is_env ? &variables : &snapshot->layers[0], &error)) {
+        fprintf(stderr, "tierkv: warning: %s: %s\n", cli->to, error.message);
+    }
     settings_free(&variables);
     return code;
 }

@@ -123,7 +123,8 @@ static bool layer_append(json_t *layers, const char *prefix, const struct settin
                    row_bytes_set(object, "prefix", prefix, strlen(prefix));
     for (size_t i = 0; is_good && i < layer->n; i++) {
         const struct setting *setting = &layer->list[i];
-        json_t *row = json_pack("{sI}", "flags", (json_int_t)shape_to_flags(setting->shape));
+        json_t *row =
+            json_pack("{sI}", "flags", (json_int_t)shape_to_flags(setting->shape, setting->place));
         is_good = json_array_append_new(keys, row) == 0 &&
                   row_bytes_set(row, "key", setting->name, setting->name_len) &&
                   row_bytes_set(row, "value", setting->value, setting->value_len);

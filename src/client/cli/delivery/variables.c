@@ -2,6 +2,7 @@
 #include "client/cli/delivery/variables.h"
 
 #include "client/cli/delivery/obeyed.h"
+#include "client/cli/formats/shape.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -13,7 +14,7 @@ static bool is_allowed(const struct cli *cli, const struct setting *variable)
 {
     for (size_t i = 0; i < cli->n_items; i++) {
         if (strcmp(cli->items[i].option, "allow") == 0 &&
-            strcmp(cli->items[i].text, variable->name) == 0) {
+            strcasecmp(cli->items[i].text, variable->name) == 0) {
             return true;
         }
     }
@@ -60,6 +61,12 @@ static int layer_convert(const struct cli *cli, const struct settings *layer,
                     variable->name, fault);
             return CLI_NO;
         }
+        if ((key->shape & SHAPE_VARIABLE) != 0 && strcasecmp(key->name, variable->name) == 0) {
+            memcpy(variable->name, key->name, key->name_len);
+        }
+        /* Only a rendered file has references. A command gets the text. */
+        variable->shape = cli->to != NULL ? key->shape : 0;
+        variable->place = key->place;
     }
     const struct setting *twin = settings_sort(variables);
     if (twin != NULL) {
@@ -76,10 +83,16 @@ static int underlay(struct settings *variables, const struct settings *lower)
     for (size_t i = 0; i < lower->n; i++) {
         const struct settings sorted = {.list = variables->list, .n = n_sorted};
         const struct setting *one = &lower->list[i];
-        if (settings_find(&sorted, one->name, one->name_len) == NULL &&
-            settings_add(variables, one->name, one->name_len, one->value, one->value_len) == NULL) {
+        if (settings_find(&sorted, one->name, one->name_len) != NULL) {
+            continue;
+        }
+        struct setting *copy =
+            settings_add(variables, one->name, one->name_len, one->value, one->value_len);
+        if (copy == NULL) {
             return cli_no_memory();
         }
+        copy->shape = one->shape;
+        copy->place = one->place;
     }
     settings_sort(variables);
     return CLI_OK;

@@ -2,10 +2,57 @@
 #include "client/cli/files/dump.h"
 
 #include "base/base64.h"
+#include "base/json/body_value.h"
 #include "client/library/row.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+/* A parsed text takes up to 50 times its size. */
+#define SMALL_BYTES (64u << 10)
+
+/* The value of a member of checked JSON. NULL: there is none, or `object` is NULL or no object. */
+static const char *member_find(const char *object, const char *quoted_name)
+{
+    struct body_item item;
+    if (object == NULL || *object != '{') {
+        return NULL;
+    }
+    for (const char *at = object + 1; body_item_next(at, true, &item);
+         at = body_value_end(item.value)) {
+        if (strncasecmp(item.name.at, quoted_name, strlen(quoted_name)) == 0) {
+            return item.value;
+        }
+    }
+    return NULL;
+}
+
+static const char *first_item(const char *array)
+{
+    struct body_item item;
+    return array != NULL && *array == '[' && body_item_next(array + 1, false, &item) ? item.value
+                                                                                     : NULL;
+}
+
+bool dump_may_be(const char *text, size_t n)
+{
+    struct body_range root;
+    struct body_error error;
+    char *room = n > SMALL_BYTES ? malloc(n) : NULL;
+    if (room == NULL) {
+        return true;
+    }
+    const bool is_json = body_value_read((struct body_range){text, text + n}, room, &root, &error);
+    free(room);
+    if (!is_json) {
+        return false;
+    }
+    const char *first = first_item(member_find(root.at, "\"keys\""));
+    return member_find(first, "\"key\"") != NULL || member_find(first, "\"key_base64\"") != NULL ||
+           member_find(root.at, "\"prefixes\"") != NULL ||
+           member_find(root.at, "\"kvs\"") != NULL ||
+           member_find(first_item(root.at), "\"flags\"") != NULL;
+}
 
 static bool has(const json_t *object, const char *name)
 {

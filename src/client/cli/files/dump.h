@@ -13,5 +13,7 @@ enum dump_kind dump_kind(const json_t *root, bool *ret_is_certain);
 const char *dump_read(enum dump_kind kind, const json_t *root, struct input *input);
 /* Whether it is what TierKV or etcd send in place of a list. */
 bool dump_is_error(const json_t *root);
+/* Whether it is worth parsing the text to find out. It looks at a large text without building its tree. */
+bool dump_may_be(const char *text, size_t n);
 
 #endif

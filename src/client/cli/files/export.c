@@ -24,6 +24,9 @@ static int text_print(const struct format *format, const struct settings *settin
         fprintf(stderr, "tierkv: %s\n", error.message);
         return CLI_FAILED;
     }
+    if (!format_keeps_all(format, settings, &error)) {
+        fprintf(stderr, "tierkv: warning: %s\n", error.message);
+    }
     const int code = cli_print_bytes(text, n);
     free(text);
     return code;

@@ -48,7 +48,7 @@ static int difference_plan(void *context, const struct tierkv_row *own,
         operation.flags = input_flags(input, own, stored);
     }
     if (cli->dry_run) {
-        input_difference_print(input, stored, own);
+        input_difference_print(stored, own);
     }
     if (cli->dry_run && operation.ttl_ms != 0) {
         fputs("~ ", stdout);

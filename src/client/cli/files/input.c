@@ -5,6 +5,7 @@
 #include "base/key.h"
 #include "base/number.h"
 #include "client/cli/files/dump.h"
+#include "client/cli/files/places.h"
 #include "client/cli/files/tree.h"
 #include "client/cli/formats/formats.h"
 #include "client/cli/formats/shape.h"
@@ -18,6 +19,7 @@
 /* In the first page of a file of bbolt. */
 #define SNAPSHOT_MAGIC    "\xed\xda\x0c\xed"
 #define SNAPSHOT_MAGIC_AT 16
+#define WARNINGS_MAX      10
 
 void input_free(struct input *input)
 {
@@ -25,6 +27,7 @@ void input_free(struct input *input)
         row_close(&input->rows[i]);
     }
     free(input->rows);
+    free(input->origins);
     free(input->prefix);
 }
 
@@ -34,6 +37,21 @@ static int format_fail(const char *path, const struct format_error *error)
 {
     return error->line == 0 ? cli_file_fail(path, "%s", error->message)
                             : cli_file_fail(path, "line %zu: %s", error->line, error->message);
+}
+
+/* Counts in *n_warnings. After WARNINGS_MAX it says that there are more, and then nothing. */
+static void loss_warn(const char *path, size_t line, const char *name, const char *loss,
+                      size_t *n_warnings)
+{
+    if (++*n_warnings <= WARNINGS_MAX) {
+        fprintf(stderr,
+                "tierkv: warning: %s: line %zu: ", strcmp(path, "-") == 0 ? "standard input" : path,
+                line);
+        cli_write_line(stderr, name, strlen(name), 200);
+        fprintf(stderr, " %s\n", loss);
+    } else if (*n_warnings == WARNINGS_MAX + 1) {
+        fputs("tierkv: further warnings are omitted\n", stderr);
+    }
 }
 
 static bool stays_whole(const char *path)
@@ -55,7 +73,7 @@ static int dump_try(const struct cli *cli, const char *path, const char *bytes, 
     json_t *root = NULL;
     if (first == '{' || first == '[') {
         *format = *format != NULL ? *format : format_named("json");
-        root = row_json_load(text, n);
+        root = dump_may_be(text, n) ? row_json_load(text, n) : NULL;
     }
     free(text);
     bool is_certain;
@@ -107,7 +125,12 @@ static int file_parse(const struct cli *cli, const char *path, const char *bytes
         return format_fail(path, &error);
     }
     *settings = read;
-    input->has_shapes = format == format_named("json") || format == format_named("yaml");
+    input->has_shapes = true;
+    for (size_t i = 0, n_warnings = 0; i < read.n; i++) {
+        if (read.list[i].loss != NULL) {
+            loss_warn(path, read.list[i].line, read.list[i].name, read.list[i].loss, &n_warnings);
+        }
+    }
     return CLI_OK;
 }
 
@@ -146,15 +169,18 @@ static bool settings_take(const struct settings *settings, struct input *input)
 {
     input->rows = calloc(settings->n + 1, sizeof(*input->rows));
     input->n = 0;
-    bool good = input->rows != NULL;
+    input->origins = calloc(settings->n + 1, sizeof(*input->origins));
+    bool good = input->rows != NULL && input->origins != NULL;
     while (good && input->n < settings->n) {
         const struct setting *setting = &settings->list[input->n];
+        input->origins[input->n] =
+            (struct input_origin){.line = setting->line, .position = setting->place - 1};
         struct tierkv_row *row = &input->rows[input->n++];
         *row = (struct tierkv_row){.key = joined("", setting->name, setting->name_len),
                                    .key_len = setting->name_len,
                                    .value = joined("", setting->value, setting->value_len),
                                    .value_len = setting->value_len,
-                                   .flags = shape_to_flags(setting->shape)};
+                                   .flags = shape_to_flags(setting->shape, 0)};
         good = row->key != NULL && row->value != NULL;
     }
     return good;
@@ -224,12 +250,14 @@ static int by_key(const void *a, const void *b)
 int input_read(const struct cli *cli, const char *path, struct input *input)
 {
     struct settings settings = {0};
-    *input = (struct input){0};
+    *input = (struct input){.path = path};
     int code = path_read(cli, path, &settings, input);
     const bool is_dump = input->rows != NULL;
     if (code == CLI_OK && (is_dump || settings_take(&settings, input))) {
         code = cli->into != NULL ? into_apply(path, cli->into, is_dump, input) : CLI_OK;
-        qsort(input->rows, input->n, sizeof(*input->rows), by_key);
+        if (!input->has_shapes) { /* Settings are sorted, and their origins must stay beside them */
+            qsort(input->rows, input->n, sizeof(*input->rows), by_key);
+        }
     } else if (code == CLI_OK) {
         code = cli_no_memory();
     }
@@ -244,7 +272,7 @@ uint64_t input_flags(const struct input *input, const struct tierkv_row *own,
 {
     const bool keeps =
         stored != NULL && !input->has_flags &&
-        (!input->has_shapes || (stored->flags != 0 && shape_of_flags(stored->flags) == 0));
+        (!input->has_shapes || (stored->flags != 0 && !shape_is_in_flags(stored->flags)));
     return keeps ? stored->flags : own->flags;
 }
 
@@ -292,13 +320,83 @@ static struct input part_from(const struct input *input, size_t first)
     return part;
 }
 
+/* What the stored keys say about the order. */
+struct survey {
+    size_t n_stored;
+    uint32_t highest; /* Of the places below the input's prefix */
+};
+
+/* Notes the stored places in the origins of the part's rows. */
+static int part_survey(struct cli *cli, const struct input *part, struct input_origin *origins,
+                       struct survey *survey)
+{
+    const struct tierkv_row *stored = NULL;
+    struct rows rows;
+    rows_open(&rows, cli, part->prefix, part->prefix_len, 0);
+    rows.options.keys_only = 1;
+    int code = rows_next(&rows, &stored);
+    for (size_t i = 0; code == CLI_OK && stored != NULL; code = rows_next(&rows, &stored)) {
+        const uint32_t place = shape_place_of_flags(stored->flags);
+        survey->highest = place > survey->highest ? place : survey->highest;
+        while (i < part->n && row_compare(&part->rows[i], stored) < 0) {
+            i++;
+        }
+        if (i < part->n && row_compare(&part->rows[i], stored) == 0) {
+            origins[i].stored_place = place;
+            origins[i].has_foreign_flags = stored->flags != 0 && !shape_is_in_flags(stored->flags);
+            survey->n_stored++;
+        } else if (i == part->n && part->origins == NULL) {
+            break; /* Only a whole input owns the rest of its prefix */
+        }
+    }
+    rows_close(&rows);
+    return code;
+}
+
+/* Puts a place into the flags of each row. */
+static int places_give(struct cli *cli, const struct input *input)
+{
+    struct survey survey = {0};
+    int code = CLI_OK;
+    for (size_t first = 0; first < input->n && code == CLI_OK;) {
+        const struct input part = input->prefix != NULL ? *input : part_from(input, first);
+        code = part_survey(cli, &part, &input->origins[first], &survey);
+        first += part.n;
+    }
+    uint32_t *places = code == CLI_OK ? calloc(input->n + 1, sizeof(*places)) : NULL;
+    if (places == NULL) {
+        return code == CLI_OK ? cli_no_memory() : code;
+    }
+    /* Keys without places come out sorted. If the file is so too, they need not change. */
+    bool needs_places = survey.n_stored == 0 || survey.highest != 0;
+    for (size_t i = 0; i < input->n; i++) {
+        places[input->origins[i].position] = input->origins[i].stored_place;
+        needs_places = needs_places || input->origins[i].position != i;
+    }
+    if (needs_places &&
+        !places_assign(places, input->n, input->prefix != NULL ? survey.highest : 0)) {
+        code = cli_no_memory();
+    }
+    for (size_t i = 0, n_warnings = 0; i < input->n && code == CLI_OK; i++) {
+        struct tierkv_row *row = &input->rows[i];
+        row->flags = shape_to_flags(shape_of_flags(row->flags), places[input->origins[i].position]);
+        if (input->origins[i].has_foreign_flags && row->flags != 0) {
+            loss_warn(input->path, input->origins[i].line, row->key,
+                      "has the flags of an application, so it cannot keep its order and type",
+                      &n_warnings);
+        }
+    }
+    free(places);
+    return code;
+}
+
 int input_compare(struct cli *cli, const struct input *input, input_differs *differs, void *context)
 {
-    if (input->prefix != NULL || input->is_export) {
+    int code = input->has_shapes ? places_give(cli, input) : CLI_OK;
+    if (code == CLI_OK && (input->prefix != NULL || input->is_export)) {
         return part_compare(cli, input, true, differs, context);
     }
     /* The store may be far larger than the input. */
-    int code = CLI_OK;
     for (size_t first = 0; first < input->n && code == CLI_OK;) {
         const struct input part = part_from(input, first);
         code = part_compare(cli, &part, false, differs, context);
@@ -307,13 +405,15 @@ int input_compare(struct cli *cli, const struct input *input, input_differs *dif
     return code;
 }
 
-void input_difference_print(const struct input *input, const struct tierkv_row *before,
-                            const struct tierkv_row *after)
+void input_difference_print(const struct tierkv_row *before, const struct tierkv_row *after)
 {
-    if (input->has_shapes && before != NULL && after != NULL && row_equal(before, after, false)) {
+    if (before != NULL && after != NULL && row_equal(before, after, false) &&
+        (shape_is_in_flags(before->flags) || shape_is_in_flags(after->flags))) {
         fputs("~ ", stdout);
         cli_print_line(after->key, after->key_len, SIZE_MAX);
-        puts("\tonly its type or nesting");
+        puts(shape_of_flags(before->flags) == shape_of_flags(after->flags)
+                 ? "\tonly its order"
+                 : "\tonly its type or nesting");
     } else {
         row_difference_print(before, after);
     }

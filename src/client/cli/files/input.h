@@ -4,16 +4,25 @@
 
 #include "client/cli/rows.h"
 
+struct input_origin {
+    size_t line;
+    uint32_t position;     /* Among the names of the file, from 0 on */
+    uint32_t stored_place; /* 0: none */
+    bool has_foreign_flags;
+};
+
 struct input {
     struct tierkv_row *rows; /* By key, which includes --into */
     size_t n;
     char *prefix; /* It stands for all keys that begin so. NULL: only for those that it names */
     size_t prefix_len;
-    const char *doubt; /* Why keys that it lacks must not be deleted; NULL: they may */
-    bool is_export;    /* Of tierkv export */
-    bool may_be_page;  /* It may be the last page of a list, which nothing marks */
-    bool has_flags;    /* Else the flags of its rows are shapes: formats/shape.h */
-    bool has_shapes;   /* They replace the stored shapes */
+    const char *doubt;            /* Why keys that it lacks must not be deleted; NULL: they may */
+    bool is_export;               /* Of tierkv export */
+    bool may_be_page;             /* It may be the last page of a list, which nothing marks */
+    bool has_flags;               /* Else the flags of its rows are shapes: formats/shape.h */
+    bool has_shapes;              /* They replace the stored shapes */
+    struct input_origin *origins; /* With has_shapes: one for each row */
+    const char *path;
 };
 
 /* Follows --into and --format. "-" is standard input. An exit code; failures are reported. Call input_free() in
@@ -28,11 +37,10 @@ uint64_t input_flags(const struct input *input, const struct tierkv_row *own,
 /* Gets a key that differs. One of the two is NULL if the key is absent there. Returns an exit code. */
 typedef int input_differs(void *context, const struct tierkv_row *own,
                           const struct tierkv_row *stored);
-/* Compares with the cluster. */
+/* Compares with the cluster. Before that it gives the rows their places, which depend on the stored ones. */
 int input_compare(struct cli *cli, const struct input *input, input_differs *differs,
                   void *context);
-/* As row_difference_print(), or one line with ~ if only the shapes differ. */
-void input_difference_print(const struct input *input, const struct tierkv_row *before,
-                            const struct tierkv_row *after);
+/* As row_difference_print(), or one line with ~ if only shapes or places differ. */
+void input_difference_print(const struct tierkv_row *before, const struct tierkv_row *after);
 
 #endif

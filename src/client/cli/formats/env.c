@@ -1,5 +1,7 @@
 /* .env files, which have no standard. The reader takes what people write for sh and for the dotenv libraries. The
- * writer uses only the forms on which those agree, so it has no escapes. */
+ * writer uses the forms on which those agree, and escapes only if there is none. References to other variables
+ * stay references; commands become text. */
+#include "client/cli/formats/shape.h"
 #include "client/cli/formats/syntax.h"
 
 #include <ctype.h>
@@ -8,6 +10,74 @@
 
 #define BLANKS   " \t"
 #define VARIABLE SYNTAX_LETTERS SYNTAX_DIGITS "_"
+
+/* A $ before one of these means something to sh. */
+#define EXPANDED VARIABLE "{(["
+
+/* Counts the $ and ` that sh would act on. */
+static size_t active_count(const char *at, const char *end)
+{
+    const bool is_quoted = *at == '"' || *at == '\'';
+    size_t n = 0;
+
+    for (char quote = '\0'; at < end; at++) {
+        if (is_quoted && (quote == '\0' ? *at == '"' || *at == '\'' : *at == quote)) {
+            quote = (char)(quote == '\0' ? *at : '\0');
+        } else if (quote != '\'' && *at == '\\') {
+            at++;
+        } else if (quote != '\'') {
+            n += *at == '`' || (*at == '$' && strspn(at + 1, EXPANDED) > 0);
+        }
+    }
+    return n;
+}
+
+/* Counts $NAME, ${NAME} and ${NAME:-default}. Returns 0 if double quotes would let a shell do more than that. */
+static size_t references_count(const char *value)
+{
+    size_t n = 0, depth = 0;
+
+    for (const char *at = value; *at != '\0'; at++) {
+        if (*at == '`' || (depth > 0 && strchr("\"'\\{", *at) != NULL)) {
+            return 0;
+        }
+        depth -= depth > 0 && *at == '}';
+        if (*at != '$') {
+            continue;
+        }
+        const bool has_brace = at[1] == '{';
+        at += has_brace;
+        if (strspn(at + 1, SYNTAX_LETTERS "_") == 0) {
+            return 0;
+        }
+        at += strspn(at + 1, VARIABLE);
+        if (has_brace && at[1] != '}' && strspn(at + 1 + (at[1] == ':'), "-+?") == 0) {
+            return 0;
+        }
+        depth += has_brace;
+        n++;
+    }
+    return depth == 0 ? n : 0;
+}
+
+/* `written` and `end` enclose the value as the file has it. */
+static void shape_find(struct setting *setting, const char *written, const char *end)
+{
+    const size_t n_active = active_count(written, end);
+
+    if (strspn(setting->name, VARIABLE) == setting->name_len &&
+        strpbrk(setting->name, "abcdefghijklmnopqrstuvwxyz") != NULL) {
+        setting->shape |= SHAPE_VARIABLE;
+    }
+    if (n_active > 0 && n_active == references_count(setting->value)) {
+        setting->shape |= SHAPE_REFERENCES;
+        setting->loss = "refers to a variable. A rendered .env keeps that; exec and other readers "
+                        "get the text, unexpanded";
+    } else if (n_active > 0) {
+        setting->loss = "has a $ or ` that a shell would expand, but stays plain text. If that is "
+                        "right, use 'single quotes'";
+    }
+}
 
 /* Reads "NAME=" or "export NAME =". `name` may be NULL. */
 static bool name_read(struct cursor *cursor, struct text *name)
@@ -88,7 +158,7 @@ static bool double_quoted_read(struct cursor *cursor, struct text *value)
 }
 
 /* Joins adjacent parts, as in sh's 'it'\''s'. */
-static bool quoted_read(struct cursor *cursor, struct text *value)
+static bool quoted_read(struct cursor *cursor, struct text *value, const char **ret_end)
 {
     const size_t line = cursor->line;
 
@@ -106,6 +176,7 @@ static bool quoted_read(struct cursor *cursor, struct text *value)
             text_add(value, "'", 1);
         }
     }
+    *ret_end = cursor->at;
     cursor_skip(cursor, BLANKS ";");
     return is_line_over(cursor) ||
            syntax_fail(
@@ -114,8 +185,12 @@ static bool quoted_read(struct cursor *cursor, struct text *value)
                cursor->line);
 }
 
-static bool assignment_read(struct cursor *cursor, struct text *name, struct text *value)
+static bool assignment_read(struct cursor *cursor, struct text *name, struct text *value,
+                            struct settings *settings)
 {
+    const size_t line = cursor->line;
+
+    name->n = value->n = 0;
     if (!name_read(cursor, name)) {
         return syntax_fail(
             cursor->error, cursor->line,
@@ -127,9 +202,15 @@ static bool assignment_read(struct cursor *cursor, struct text *name, struct tex
             cursor->error, cursor->line,
             "a backtick is a quote to Node.js and a command to sh; use 'single quotes'");
     }
-    return *cursor->at == '\'' || *cursor->at == '"'
-               ? quoted_read(cursor, value)
-               : cursor_check_debris(cursor) && bare_read(cursor, value);
+    const char *written = cursor->at, *end = NULL;
+    if (!(*written == '\'' || *written == '"'
+              ? quoted_read(cursor, value, &end)
+              : cursor_check_debris(cursor) && bare_read(cursor, value)) ||
+        !syntax_add(settings, name, value, line, cursor->error)) {
+        return false;
+    }
+    shape_find(&settings->list[settings->n - 1], written, end != NULL ? end : cursor->at);
+    return true;
 }
 
 bool syntax_read_env(struct cursor *cursor, struct settings *settings)
@@ -140,10 +221,7 @@ bool syntax_read_env(struct cursor *cursor, struct settings *settings)
     while (ok && *cursor->at != '\0') {
         cursor_skip(cursor, BLANKS "\n");
         if (!is_line_over(cursor) && *cursor->at != ';') {
-            const size_t line = cursor->line;
-            name.n = value.n = 0;
-            ok = cursor_check_line(cursor) && assignment_read(cursor, &name, &value) &&
-                 syntax_add(settings, &name, &value, line, cursor->error);
+            ok = cursor_check_line(cursor) && assignment_read(cursor, &name, &value, settings);
         }
         cursor_until(cursor, "\n", NULL);
     }
@@ -152,44 +230,84 @@ bool syntax_read_env(struct cursor *cursor, struct settings *settings)
     return ok;
 }
 
-/* NULL: no quote will do. Within single quotes, Python's dotenv takes \\ and \' as escapes. */
+/* Within single quotes, Python's dotenv takes \\ and \' as escapes. */
 static const char *quote_for(const char *value, size_t n)
 {
     if (strspn(value, VARIABLE "%+,-./:=@") == n) {
         return "";
     }
-    if (strchr(value, '\'') == NULL && strstr(value, "\\\\") == NULL && value[n - 1] != '\\') {
-        return "'";
+    return strchr(value, '\'') == NULL && strstr(value, "\\\\") == NULL && value[n - 1] != '\\'
+               ? "'"
+               : "\"";
+}
+
+static bool has_references(const struct setting *setting)
+{
+    return (setting->shape & SHAPE_REFERENCES) != 0 && references_count(setting->value) > 0;
+}
+
+/* The characters that get a backslash. */
+static const char *escaped_in(const struct setting *setting)
+{
+    if (has_references(setting)) {
+        return "\"\\";
     }
-    return strpbrk(value, "\"\\$`") == NULL ? "\"" : NULL;
+    return *quote_for(setting->value, setting->value_len) == '"' ? "\"\\$`" : "";
+}
+
+bool syntax_env_has_escapes(const struct setting *setting)
+{
+    return strpbrk(setting->value, escaped_in(setting)) != NULL;
+}
+
+static bool assignment_write(const struct setting *setting, struct text *out,
+                             struct format_error *error)
+{
+    if (strspn(setting->name, VARIABLE) < setting->name_len ||
+        isdigit((unsigned char)setting->name[0])) {
+        return syntax_fail_key(error, setting,
+                               "a name in .env has only letters, digits and _, and no digit "
+                               "first; use another format");
+    }
+    if (strcspn(setting->value, "\r") < setting->value_len ||
+        strstr(setting->value, "\n" SYNTAX_BOM) != NULL) {
+        return syntax_fail_key(
+            error, setting,
+            ".env cannot hold a NUL, carriage return or byte-order mark; use another format");
+    }
+    const char *quote =
+        has_references(setting) ? "\"" : quote_for(setting->value, setting->value_len);
+    const char *escaped = escaped_in(setting);
+    text_add_string(out, setting->name);
+    text_add_string(out, "=");
+    text_add_string(out, quote);
+    for (const char *at = setting->value; *at != '\0'; at++) {
+        if (strchr(escaped, *at) != NULL) {
+            text_add(out, "\\", 1);
+        }
+        text_add(out, at, 1);
+    }
+    text_add_string(out, quote);
+    text_add_string(out, "\n");
+    return true;
 }
 
 bool syntax_write_env(const struct settings *settings, struct text *out, struct format_error *error)
 {
-    for (size_t i = 0; i < settings->n; i++) {
-        const struct setting *setting = &settings->list[i];
-        if (strspn(setting->name, VARIABLE) < setting->name_len ||
-            isdigit((unsigned char)setting->name[0])) {
-            return syntax_fail_key(error, setting,
-                                   "a name in .env has only letters, digits and _, and no digit "
-                                   "first; use another format");
-        }
-        if (strcspn(setting->value, "\r") < setting->value_len ||
-            strstr(setting->value, "\n" SYNTAX_BOM) != NULL) {
-            return syntax_fail_key(
-                error, setting,
-                ".env cannot hold a NUL, carriage return or byte-order mark; use another format");
-        }
-        const char *quote = quote_for(setting->value, setting->value_len);
-        if (quote == NULL) {
-            return syntax_fail_key(error, setting,
-                                   "sh and dotenv would read its quotes or backslashes "
-                                   "differently; use another format");
-        }
-        const char *parts[] = {setting->name, "=", quote, setting->value, quote, "\n"};
-        for (size_t part = 0; part < sizeof(parts) / sizeof(*parts); part++) {
-            text_add_string(out, parts[part]);
-        }
+    struct turn *turns = calloc(settings->n + 1, sizeof(*turns));
+    bool ok = true;
+
+    if (turns == NULL) {
+        return syntax_fail_memory(error);
     }
-    return true;
+    /* Those without a place come first here, because others may refer to them. */
+    for (size_t i = 0; i < settings->n; i++) {
+        turns[i] = (struct turn){&settings->list[i], 1, 0, settings->list[i].place};
+    }
+    syntax_turns_sort(turns, settings->n);
+    for (size_t i = 0; ok && i < settings->n; i++) {
+        ok = assignment_write(turns[i].first, out, error);
+    }
+    free(turns);
+    return ok;
 }

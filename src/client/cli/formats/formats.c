@@ -3,6 +3,8 @@
 
 #include "base/json/body_value.h"
 #include "base/utf8.h"
+#include "client/cli/formats/outline.h"
+#include "client/cli/formats/shape.h"
 #include "client/cli/formats/unicode.h"
 
 #include <stdlib.h>
@@ -132,6 +134,45 @@ bool format_write(const struct format *format, const struct settings *settings, 
     }
     *ret_text = text.bytes;
     *ret_n = text.n - 1;
+    return true;
+}
+
+/* NULL: nothing. */
+static const char *loss_of(const struct format *format, const struct setting *setting)
+{
+    const char *value = setting->value;
+    const size_t n = setting->value_len;
+
+    if (format->write == syntax_write_env) {
+        return syntax_env_has_escapes(setting)
+                   ? "needs backslashes, which sh removes but some dotenv libraries keep"
+                   : NULL;
+    }
+    if ((setting->shape & SHAPE_REFERENCES) != 0) {
+        return "refers to a variable, which only .env can express; it is written as text";
+    }
+    if (format->write != syntax_write_json || (setting->shape & SHAPE_BARE) == 0) {
+        return NULL;
+    }
+    const bool is_bare = *value == '['
+                             ? strstr(value, "\" ,") != NULL || strstr(value, "\" ]") != NULL ||
+                                   strstr(value, "\" }") != NULL
+                             : outline_is_typed(value, n) && outline_word(value, n) == NULL &&
+                                   outline_literal_length(value) != n;
+    return is_bare
+               ? "has a form of YAML that JSON lacks, such as no or 0644; it is written as a string"
+               : NULL;
+}
+
+bool format_keeps_all(const struct format *format, const struct settings *settings,
+                      struct format_error *ret_warning)
+{
+    for (size_t i = 0; i < settings->n; i++) {
+        const char *loss = loss_of(format, &settings->list[i]);
+        if (loss != NULL) {
+            return syntax_fail(ret_warning, 0, "\"%.300s\" %s", settings->list[i].name, loss);
+        }
+    }
     return true;
 }
 

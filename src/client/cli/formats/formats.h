@@ -25,10 +25,13 @@ bool format_decode(const char *bytes, size_t n, char **ret_text, size_t *ret_n,
 /* Decodes and reads the bytes of a file. The settings are sorted and their names differ. Free them after success. */
 bool format_read(const struct format *format, const char *bytes, size_t n,
                  struct settings *ret_settings, struct format_error *ret_error);
-/* Writes sorted settings so that format_read() returns them. Else the error names the one that the format cannot
- * express. Only a bare ~ or True of YAML gets JSON's spelling. *ret_text comes from malloc. */
+/* Writes sorted settings in the order of their places, so that format_read() returns them. Else the error names the
+ * one that the format cannot express. Only YAML's bare forms get JSON's spelling. *ret_text comes from malloc. */
 bool format_write(const struct format *format, const struct settings *settings, char **ret_text,
                   size_t *ret_n, struct format_error *ret_error);
+/* False: the written file may mean something else than the imported one. The warning names the first such key. */
+bool format_keeps_all(const struct format *format, const struct settings *settings,
+                      struct format_error *ret_warning);
 
 /* Whether the text is JSON by the rules of PATCH. *ret_is_nested: it is an object or an array. */
 bool format_is_json(const char *text, size_t n, bool *ret_is_nested,

@@ -6,6 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Bounds the memory. Arrays are packed, so their items do not count. */
+#define NAMES_MAX 200000
+/* Each key repeats the names above it. They may expand to this, or to twice the size of the file. */
+#define EXPANDED_BYTES_MAX (40u << 20)
+
 static bool expected(const struct cursor *cursor, const char *what)
 {
     return cursor_check_debris(cursor) &&
@@ -17,7 +22,7 @@ static bool expected(const struct cursor *cursor, const char *what)
 
 static void space_skip(struct cursor *cursor)
 {
-    for (;;) {
+    while (*cursor->at == '/' || (unsigned char)*cursor->at <= ' ') {
         cursor_skip(cursor, " \t\n");
         const char *close = strncmp(cursor->at, "/*", 2) == 0 ? strstr(cursor->at + 2, "*/") : NULL;
         if (close != NULL) {
@@ -33,7 +38,7 @@ static void space_skip(struct cursor *cursor)
 static bool token_take(struct cursor *cursor, const char *token)
 {
     space_skip(cursor);
-    return cursor_take(cursor, token);
+    return *cursor->at == *token && cursor_take(cursor, token);
 }
 
 static bool characters_read(struct cursor *cursor, struct text *out)
@@ -63,11 +68,14 @@ static bool characters_read(struct cursor *cursor, struct text *out)
 static const struct outline_node *string_read(struct outline *outline)
 {
     struct text text = {0};
-    const struct outline_node *node =
-        characters_read(outline->cursor, &text)
-            ? outline_node_new(outline, OUTLINE_STRING, text.bytes, text.n)
-            : NULL;
+    struct outline_node *node = characters_read(outline->cursor, &text)
+                                    ? outline_node_new(outline, OUTLINE_STRING, text.bytes, text.n)
+                                    : NULL;
 
+    if (node != NULL && !outline->is_file) {
+        const char *next = outline->cursor->at;
+        node->is_bare = next[0] == ' ' && strspn(next + 1, ":,]}") > 0;
+    }
     free(text.bytes);
     return node;
 }
@@ -83,6 +91,10 @@ static bool members_read(struct outline *outline, struct outline_node *parent, s
     while (!token_take(cursor, close)) {
         struct outline_member member = {0};
         if (is_object) {
+            if (outline->is_file && outline->n_nodes > (size_t)2 * NAMES_MAX) {
+                return syntax_fail(cursor->error, cursor->line,
+                                   "more than %d names; split the file", NAMES_MAX);
+            }
             if (!cursor_take(cursor, "\"")) {
                 return expected(cursor, "a name in double quotes");
             }
@@ -104,6 +116,36 @@ static bool members_read(struct outline *outline, struct outline_node *parent, s
     return outline_close(outline, parent);
 }
 
+/* Begins after the opening bracket. Each item becomes text at once: a node is far larger. */
+static const struct outline_node *packed_read(struct outline *outline, size_t depth)
+{
+    struct cursor *cursor = outline->cursor;
+    const struct outline_node *kept = outline->newest;
+    const size_t line = cursor->line;
+    struct text text = {0};
+    bool ok = true;
+
+    text_add(&text, "[", 1);
+    while (ok && !token_take(cursor, "]")) {
+        const struct outline_node *item = value_read(outline, depth + 1);
+        if (item != NULL) {
+            outline_to_json(item, false, &text);
+        }
+        outline_drop(outline, kept);
+        ok = item != NULL &&
+             (token_take(cursor, ",") || *cursor->at == ']' || expected(cursor, "a comma or ]"));
+    }
+    text_add(&text, "]", 1);
+    ok = ok && (!text.failed || syntax_fail_memory(cursor->error));
+    struct outline_node *node =
+        ok ? outline_node_new(outline, OUTLINE_PACKED, text.bytes, text.n) : NULL;
+    if (node != NULL) {
+        node->line = line;
+    }
+    free(text.bytes);
+    return node;
+}
+
 static const struct outline_node *value_read(struct outline *outline, size_t depth)
 {
     struct cursor *cursor = outline->cursor;
@@ -115,7 +157,10 @@ static const struct outline_node *value_read(struct outline *outline, size_t dep
         return string_read(outline);
     }
     const char *begin = cursor->at;
-    if (cursor_take(cursor, "{") || cursor_take(cursor, "[")) {
+    if (outline->is_file && token_take(cursor, "[")) {
+        return packed_read(outline, depth);
+    }
+    if (token_take(cursor, "{") || token_take(cursor, "[")) {
         struct outline_node *node =
             outline_node_new(outline, *begin == '{' ? OUTLINE_OBJECT : OUTLINE_ARRAY, "", 0);
         return node != NULL && members_read(outline, node, depth) ? node : NULL;
@@ -133,6 +178,10 @@ const struct outline_node *outline_parse_json(struct outline *outline)
 {
     struct cursor *cursor = outline->cursor;
 
+    if (outline->is_file) {
+        const size_t twice = 2 * strlen(cursor->at);
+        outline->bytes_max = twice > EXPANDED_BYTES_MAX ? twice : EXPANDED_BYTES_MAX;
+    }
     space_skip(cursor);
     const struct outline_node *root = *cursor->at == '\0'
                                           ? outline_node_new(outline, OUTLINE_OBJECT, "", 0)

@@ -1,5 +1,6 @@
-/* Writes JSON and YAML: each slash in a name opens a level. A value has no quotes if it is JSON that reads back
- * byte for byte. Outside arrays, YAML has only forms that mean the same in versions 1.1 and 1.2.
+/* Writes JSON and YAML: each slash in a name opens a level, and a level stands at the first place of
+ * its settings. A value has no quotes if it is JSON that reads back byte for byte. Outside arrays, YAML has only
+ * forms that mean the same in versions 1.1 and 1.2.
  * A setting's shape overrides these guesses, as far as it still fits the value. */
 #include "client/cli/formats/outline.h"
 #include "client/cli/formats/shape.h"
@@ -12,10 +13,10 @@
 #define LEVELS_MAX        (OUTLINE_DEPTH_MAX / 2) /* For the name, and again for the value */
 #define YAML_SIMPLE_BYTES 128 /* A longer name, once escaped, may exceed YAML's 1,024 characters */
 #define INNER_SLASH       '\xff' /* Stands for a slash that opens no level. UTF-8 lacks this byte */
+#define TYPED_BYTES_MAX   1000   /* A longer text is a string */
 
 struct writer {
     const struct settings *settings;
-    size_t next;
     bool is_yaml;
     struct text *out;
     struct format_error *error;
@@ -34,18 +35,29 @@ static bool is_word_in_yaml(const char *text, size_t n)
     return n == 0 || (n == 1 && *text == '~');
 }
 
-/* Without quotes it reads back, and may be a truth value, null, a number or a time to some parser. */
-static bool is_typed_in_yaml(const char *text, size_t n)
+/* As 2001-12-14 21:59:43.10 -5 */
+static bool is_time_in_yaml(const char *text, size_t n)
 {
-    const char *digits = text + (*text == '-' || *text == '+');
-    const char *point = strchr(text, '.');
+    return strspn(text, SYNTAX_DIGITS) == 4 && text[4] == '-' &&
+           strspn(text, SYNTAX_DIGITS "-+:.TtZ ") == n && strstr(text, ": ") == NULL &&
+           strchr(": ", text[n - 1]) == NULL;
+}
 
-    return is_word_in_yaml(text, n) ||
-           (strlen(text) == n &&
-            (strcasecmp(digits, ".inf") == 0 || strcasecmp(text, ".nan") == 0)) ||
+bool outline_is_typed(const char *bytes, size_t n)
+{
+    char text[TYPED_BYTES_MAX + 1];
+
+    if (n > TYPED_BYTES_MAX || memchr(bytes, '\0', n) != NULL) {
+        return false;
+    }
+    memcpy(text, bytes, n);
+    text[n] = '\0';
+    const char *digits = text + (*text == '-' || *text == '+');
+    return is_word_in_yaml(text, n) || strcasecmp(digits, ".inf") == 0 ||
+           strcasecmp(text, ".nan") == 0 || is_time_in_yaml(text, n) ||
            (strspn(digits + (*digits == '.'), SYNTAX_DIGITS) > 0 &&
             strspn(text, SYNTAX_DIGITS "abcdefABCDEFoxTZ_.:+-") == n && text[n - 1] != ':' &&
-            point == strrchr(text, '.'));
+            strchr(text, '.') == strrchr(text, '.'));
 }
 
 static bool is_plain_in_yaml(const char *text, size_t n)
@@ -63,14 +75,8 @@ static bool is_printable(uint32_t c)
            c != 0xfffe && c != 0xffff;
 }
 
-static void string_write(const struct writer *writer, const char *text, size_t n)
+static void quoted_write(struct text *out, const char *text, size_t n)
 {
-    struct text *out = writer->out;
-
-    if (writer->is_yaml && is_plain_in_yaml(text, n)) {
-        text_add(out, text, n);
-        return;
-    }
     text_add(out, "\"", 1);
     for (const char *at = text; at < text + n;) {
         if (*at == INNER_SLASH) {
@@ -90,6 +96,15 @@ static void string_write(const struct writer *writer, const char *text, size_t n
         }
     }
     text_add(out, "\"", 1);
+}
+
+static void string_write(const struct writer *writer, const char *text, size_t n, bool is_bare)
+{
+    if (writer->is_yaml && (is_bare || is_plain_in_yaml(text, n))) {
+        text_add(writer->out, text, n);
+    } else {
+        quoted_write(writer->out, text, n);
+    }
 }
 
 /* To YAML 1.1, a number with an exponent is a string unless it has a point and the exponent has a sign. */
@@ -115,7 +130,7 @@ static bool reads_back_unquoted(bool is_yaml, const char *value, size_t n)
     struct text json = {0};
     bool is_same = false;
     if (node != NULL && node->height <= LEVELS_MAX && (!is_yaml || yaml_versions_agree(node))) {
-        outline_to_json(node, &json);
+        outline_to_json(node, false, &json);
         is_same = json.n == n && memcmp(json.bytes, value, n) == 0;
     }
     free(json.bytes);
@@ -129,7 +144,7 @@ uint32_t outline_shape(const struct outline_node *value)
     const size_t n = value->text_len;
 
     if (value->is_bare || value->kind == OUTLINE_LITERAL) {
-        return is_typed_in_yaml(text, n) && !reads_back_unquoted(true, text, n) ? SHAPE_BARE : 0;
+        return outline_is_typed(text, n) && !reads_back_unquoted(true, text, n) ? SHAPE_BARE : 0;
     }
     return value->kind == OUTLINE_STRING && reads_back_unquoted(false, text, n) ? SHAPE_QUOTED : 0;
 }
@@ -144,7 +159,8 @@ static void line_begin(const struct writer *writer, size_t level)
     }
 }
 
-static void name_write(const struct writer *writer, const char *name, size_t n, size_t level)
+static void name_write(const struct writer *writer, const char *name, size_t n, size_t level,
+                       bool is_bare)
 {
     const bool is_explicit = writer->is_yaml && n > YAML_SIMPLE_BYTES;
 
@@ -152,11 +168,69 @@ static void name_write(const struct writer *writer, const char *name, size_t n, 
     if (is_explicit) {
         text_add_string(writer->out, "? ");
     }
-    string_write(writer, name, n);
+    string_write(writer, name, n, is_bare);
     if (is_explicit) {
         line_begin(writer, level);
     }
     text_add_string(writer->out, ":");
+}
+
+static void flow_string_write(const struct outline_node *node, struct text *out)
+{
+    if (node->is_bare && node->text_len > 0 && outline_is_typed(node->text, node->text_len)) {
+        text_add(out, node->text, node->text_len);
+    } else {
+        quoted_write(out, node->text, node->text_len);
+    }
+}
+
+/* Writes parsed JSON in YAML's flow style. */
+static void flow_write(const struct outline_node *node, struct text *out)
+{
+    if (node->kind == OUTLINE_STRING) {
+        flow_string_write(node, out);
+        return;
+    }
+    if (node->kind == OUTLINE_LITERAL) {
+        text_add(out, node->text, node->text_len);
+        return;
+    }
+    text_add_string(out, node->kind == OUTLINE_ARRAY ? "[" : "{");
+    for (size_t i = 0; i < node->n_members; i++) {
+        const struct outline_node *name = node->members[i].name;
+        text_add_string(out, i > 0 ? ", " : "");
+        if (name != NULL) {
+            text_add_string(out, name->text_len > YAML_SIMPLE_BYTES ? "? " : "");
+            flow_string_write(name, out);
+            text_add_string(out, ": ");
+        }
+        flow_write(node->members[i].value, out);
+    }
+    text_add_string(out, node->kind == OUTLINE_ARRAY ? "]" : "}");
+}
+
+/* For SHAPE_BARE. False: the value is no array. */
+static bool array_write(const struct writer *writer, const struct setting *setting)
+{
+    if (*setting->value != '[' || strlen(setting->value) < setting->value_len) {
+        return false;
+    }
+    struct format_error ignored;
+    struct cursor cursor = {setting->value, 1, &ignored};
+    struct outline outline = outline_begin(&cursor);
+    const struct outline_node *node = outline_parse_json(&outline);
+    const bool is_array = node != NULL && node->height <= LEVELS_MAX;
+    if (is_array && writer->is_yaml) {
+        flow_write(node, writer->out);
+    } else if (is_array) {
+        struct text json = {0};
+        outline_to_json(node, false, &json);
+        text_add(writer->out, json.failed ? "" : json.bytes, json.failed ? 0 : json.n);
+        writer->out->failed |= json.failed;
+        free(json.bytes);
+    }
+    outline_free(&outline);
+    return is_array;
 }
 
 static void value_write(const struct writer *writer, const struct setting *setting)
@@ -164,12 +238,15 @@ static void value_write(const struct writer *writer, const struct setting *setti
     const char *value = setting->value;
     const size_t n = setting->value_len;
     const bool is_bare =
-        writer->is_yaml && (setting->shape & SHAPE_BARE) != 0 && is_typed_in_yaml(value, n);
+        writer->is_yaml && (setting->shape & SHAPE_BARE) != 0 && outline_is_typed(value, n);
 
     if (is_bare && n == 0) {
         return;
     }
     text_add_string(writer->out, " ");
+    if ((setting->shape & SHAPE_BARE) != 0 && array_write(writer, setting)) {
+        return;
+    }
     const char *literal = (setting->shape & SHAPE_BARE) != 0 ? outline_word(value, n) : NULL;
     if (literal != NULL && !writer->is_yaml) {
         text_add_string(writer->out, literal);
@@ -177,49 +254,128 @@ static void value_write(const struct writer *writer, const struct setting *setti
                            reads_back_unquoted(writer->is_yaml, value, n))) {
         text_add(writer->out, value, n);
     } else {
-        string_write(writer, value, n);
+        string_write(writer, value, n, false);
     }
 }
 
-/* Writes the next setting, and those after it whose names share its first `folder_len` bytes. */
-static bool folder_write(struct writer *writer, size_t folder_len, size_t level)
+/* Follows the bits of SHAPE_NAME from the name's end. Puts INNER_SLASH into the name if `marks`. Returns whether
+ * the part that begins at `offset` is bare. */
+static bool name_bits_follow(const struct setting *setting, size_t offset, bool marks)
 {
-    const struct settings *settings = writer->settings;
-    const struct setting *first = &settings->list[writer->next];
+    uint32_t bits = setting->shape / SHAPE_NAME;
+    char *name = setting->name;
 
-    while (writer->next < settings->n) {
-        const struct setting *setting = &settings->list[writer->next];
-        if (setting->name_len < folder_len || memcmp(setting->name, first->name, folder_len) != 0) {
+    for (size_t end = setting->name_len; bits != 0; bits >>= 1) {
+        size_t begin = end;
+        while (begin > 0 && name[begin - 1] != '/' && name[begin - 1] != INNER_SLASH) {
+            begin--;
+        }
+        if (begin < end && outline_is_typed(name + begin, end - begin)) {
+            if (begin == offset) {
+                return (bits & 1) != 0;
+            }
+            bits >>= 1;
+        }
+        if (begin == 0) {
             break;
         }
+        end = begin - 1;
+        if (marks && (bits & 1) != 0) {
+            name[end] = INNER_SLASH;
+        }
+    }
+    return false;
+}
+
+/* Where the name that begins at `folder_len` ends: at a slash, or with the setting's name. */
+static size_t name_end(const struct setting *setting, size_t folder_len, size_t level)
+{
+    const char *slash =
+        level < LEVELS_MAX ? memchr(setting->name + folder_len, '/', setting->name_len - folder_len)
+                           : NULL;
+    return slash != NULL ? (size_t)(slash - setting->name) : setting->name_len;
+}
+
+/* Finds the names in a folder, in their order. Returns their number. */
+static size_t turns_find(const struct writer *writer, const struct turn *folder, size_t folder_len,
+                         size_t level, struct turn *turns)
+{
+    size_t n = 0;
+
+    for (const struct setting *at = folder->first, *last = at + folder->n; at < last; n++) {
+        const size_t end = name_end(at, folder_len, level);
+        const bool is_folder = end < at->name_len;
+        struct turn *turn = &turns[n];
+        *turn = (struct turn){.first = at, .rank = UINT32_MAX};
+        if (writer->is_yaml && is_folder && folder_len == 0) {
+            turn->document = syntax_document(at->name, end);
+        }
+        do {
+            turn->rank = syntax_rank(at) < turn->rank ? syntax_rank(at) : turn->rank;
+            turn->n++;
+            at++;
+        } while (is_folder && at < last && at->name_len > end &&
+                 memcmp(at->name, turn->first->name, end + 1) == 0);
+    }
+    syntax_turns_sort(turns, n);
+    return n;
+}
+
+static bool folder_write(const struct writer *writer, const struct turn *folder, size_t folder_len,
+                         size_t level);
+
+static bool turn_write(const struct writer *writer, const struct turn *turn, size_t folder_len,
+                       size_t level)
+{
+    const struct setting *first = turn->first;
+    const size_t end = name_end(first, folder_len, level), n = end - folder_len;
+    const char *name = first->name + folder_len;
+    bool is_bare = false;
+
+    if (turn->document != 0) {
+        line_begin(writer, level);
+        text_add_string(writer->out, "---");
+        return folder_write(writer, turn, end + 1, level);
+    }
+    for (size_t i = 0; i < turn->n && !is_bare; i++) {
+        is_bare = name_bits_follow(&first[i], folder_len, false);
+    }
+    name_write(writer, name, n, level, is_bare && outline_is_typed(name, n));
+    if (end == first->name_len) {
+        value_write(writer, first);
+        return true;
+    }
+    const struct setting *clash = settings_find(writer->settings, first->name, end);
+    return clash == NULL
+               ? folder_write(writer, turn, end + 1, level + 1)
+               : syntax_fail_key(
+                     writer->error, clash,
+                     "it has both a value and keys below it; the format properties can hold that");
+}
+
+/* Writes settings whose names share their first `folder_len` bytes. */
+static bool folder_write(const struct writer *writer, const struct turn *folder, size_t folder_len,
+                         size_t level)
+{
+    struct turn *turns = calloc(folder->n, sizeof(*turns));
+    bool ok = true;
+
+    if (turns == NULL) {
+        return syntax_fail_memory(writer->error);
+    }
+    const size_t n = turns_find(writer, folder, folder_len, level, turns);
+    for (size_t i = 0; ok && i < n; i++) {
         if (!writer->is_yaml) {
-            text_add_string(writer->out, setting != first ? "," : level > 1 ? " {" : "{");
+            text_add_string(writer->out, i > 0 ? "," : level > 1 ? " {" : "{");
         }
-        const char *name = setting->name + folder_len;
-        const char *slash =
-            level < LEVELS_MAX ? memchr(name, '/', setting->name_len - folder_len) : NULL;
-        const size_t end = slash != NULL ? (size_t)(slash - setting->name) : setting->name_len;
-        name_write(writer, name, end - folder_len, level);
-        if (slash == NULL) {
-            value_write(writer, setting);
-            writer->next++;
-            continue;
-        }
-        const struct setting *clash = settings_find(settings, setting->name, end);
-        if (clash != NULL) {
-            return syntax_fail_key(
-                writer->error, clash,
-                "it has both a value and keys below it; the format properties can hold that");
-        }
-        if (!folder_write(writer, end + 1, level + 1)) {
-            return false;
-        }
+        ok = turn_write(writer, &turns[i], folder_len, level);
     }
     if (!writer->is_yaml) {
         line_begin(writer, level - 1);
         text_add_string(writer->out, "}");
     }
-    return true;
+    free(turns);
+    return ok;
 }
 
 /* Copies the settings with INNER_SLASH in their names, so that those of one level sort together. */
@@ -233,13 +389,8 @@ static bool slashes_mark(const struct settings *settings, struct settings *marke
             return false;
         }
         to->shape = from->shape;
-        uint32_t bit = SHAPE_SLASH;
-        for (size_t k = to->name_len; k-- > 0;) {
-            if (to->name[k] == '/') {
-                to->name[k] = (char)((to->shape & bit) != 0 ? INNER_SLASH : '/');
-                bit <<= 1;
-            }
-        }
+        to->place = from->place;
+        name_bits_follow(to, SIZE_MAX, true);
     }
     settings_sort(marked);
     return true;
@@ -250,8 +401,11 @@ static bool file_write(const struct settings *settings, bool is_yaml, struct tex
 {
     struct settings marked = {0};
     struct writer writer = {.settings = &marked, .is_yaml = is_yaml, .out = out, .error = error};
-    const bool ok = slashes_mark(settings, &marked) ? marked.n == 0 || folder_write(&writer, 0, 1)
-                                                    : syntax_fail_memory(error);
+    const bool ok =
+        slashes_mark(settings, &marked)
+            ? marked.n == 0 ||
+                  folder_write(&writer, &(struct turn){.first = marked.list, .n = marked.n}, 0, 1)
+            : syntax_fail_memory(error);
 
     text_add_string(out, marked.n == 0 ? "{}\n" : "\n");
     settings_free(&marked);

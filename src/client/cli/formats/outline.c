@@ -15,6 +15,8 @@
 #define EXPANSION_FACTOR 64
 #define NODE_BYTES       32 /* Counted for each node, so that empty ones are not free */
 
+#define YAML_NAME_BYTES_MAX 1024
+
 struct outline outline_begin(struct cursor *cursor)
 {
     const uint64_t bytes_max = EXPANSION_BYTES + EXPANSION_FACTOR * (uint64_t)strlen(cursor->at);
@@ -25,7 +27,12 @@ struct outline outline_begin(struct cursor *cursor)
 
 void outline_free(struct outline *outline)
 {
-    while (outline->newest != NULL) {
+    outline_drop(outline, NULL);
+}
+
+void outline_drop(struct outline *outline, const struct outline_node *kept)
+{
+    for (; outline->newest != kept; outline->n_nodes--) {
         struct outline_node *node = outline->newest;
         outline->newest = node->older;
         free(node->members);
@@ -36,7 +43,7 @@ void outline_free(struct outline *outline)
 struct outline_node *outline_node_new(struct outline *outline, enum outline_kind kind,
                                       const char *text, size_t n)
 {
-    struct outline_node *node = calloc(1, sizeof(*node) + n + 1);
+    struct outline_node *node = malloc(sizeof(*node) + n + 1);
 
     if (node == NULL) {
         syntax_fail_memory(outline->cursor->error);
@@ -49,7 +56,9 @@ struct outline_node *outline_node_new(struct outline *outline, enum outline_kind
                                   .older = outline->newest,
                                   .text_len = n};
     memcpy(node->text, n > 0 ? text : "", n);
+    node->text[n] = '\0';
     outline->newest = node;
+    outline->n_nodes++;
     return node;
 }
 
@@ -115,10 +124,14 @@ bool outline_close(struct outline *outline, struct outline_node *node)
     for (size_t i = 1; ok && i < n; i++) {
         if (by_name(sorted[i - 1], sorted[i]) == 0) {
             const struct outline_node *first = sorted[i - 1]->name, *again = sorted[i]->name;
-            sorted[i]->value = NULL;
             ok = sorted[i]->is_inherited ||
                  syntax_fail_duplicate(outline->cursor->error, again->text, first->line,
                                        again->line);
+            /* The winner stands where the name came first. */
+            struct outline_member *winner = sorted[i - 1], *loser = sorted[i];
+            sorted[i] = winner < loser ? winner : loser;
+            *sorted[i] = *winner;
+            (winner < loser ? loser : winner)->value = NULL;
         }
     }
     free(sorted);
@@ -163,11 +176,20 @@ const char *outline_word(const char *text, size_t n)
     return NULL;
 }
 
-void outline_to_json(const struct outline_node *node, struct text *out)
+static void string_to_json(const struct outline_node *node, bool marks, struct text *out)
+{
+    json_put_stringn(out, NULL, node->text, node->text_len);
+    if (marks && node->is_bare && node->text_len > 0 &&
+        outline_is_typed(node->text, node->text_len)) {
+        text_add(out, " ", 1);
+    }
+}
+
+void outline_to_json(const struct outline_node *node, bool marks, struct text *out)
 {
     if (node->kind == OUTLINE_STRING) {
-        json_put_stringn(out, NULL, node->text, node->text_len);
-    } else if (node->kind == OUTLINE_LITERAL) {
+        string_to_json(node, marks, out);
+    } else if (node->kind == OUTLINE_LITERAL || node->kind == OUTLINE_PACKED) {
         json_put_raw(out, NULL, node->text, node->text_len);
     } else if (node->kind == OUTLINE_WORD) {
         const char *literal = outline_word(node->text, node->text_len);
@@ -177,21 +199,58 @@ void outline_to_json(const struct outline_node *node, struct text *out)
         json_put_raw(out, NULL, node->kind == OUTLINE_ARRAY ? "[" : "{", 1);
         for (size_t i = 0; i < node->n_members; i++) {
             const struct outline_member *member = &node->members[i];
+            if (i > 0) {
+                text_add(out, ",", 1);
+            }
             if (member->name != NULL) {
-                json_put_stringn(out, NULL, member->name->text, member->name->text_len);
+                string_to_json(member->name, marks, out);
                 text_add(out, ":", 1);
             }
-            outline_to_json(member->value, out);
+            outline_to_json(member->value, marks, out);
         }
         text_add(out, node->kind == OUTLINE_ARRAY ? "]" : "}", 1);
     }
 }
 
-/* `path` holds the names above the object, each with its slash. `above` has a bit for each slash of the
- * path, the last one lowest: set if it is a part of a name. */
-static bool flatten(const struct outline_node *object, struct text *path, uint32_t above,
+/* The highest bit stays set, so that an overflow shows. */
+static uint64_t bit_append(uint64_t bits, bool bit)
+{
+    return bits << 1 | (bits & UINT64_C(1) << 63) | bit;
+}
+
+/* See SHAPE_NAME. */
+static uint64_t name_bits_append(uint64_t bits, const struct outline_node *name)
+{
+    const char *end = name->text + name->text_len;
+
+    for (const char *part = name->text;;) {
+        const char *slash = memchr(part, '/', (size_t)(end - part));
+        const size_t n = (size_t)((slash != NULL ? slash : end) - part);
+        if (n > 0 && outline_is_typed(part, n)) {
+            bits = bit_append(bits, name->is_bare && n == name->text_len);
+        }
+        if (slash == NULL) {
+            return bits;
+        }
+        bits = bit_append(bits, true);
+        part = slash + 1;
+    }
+}
+
+/* JSON text is YAML too, unless it has marks, unusual characters or very long names. */
+static uint32_t array_shape(const struct setting *array)
+{
+    return array->value_len > YAML_NAME_BYTES_MAX || strstr(array->value, "\" ") != NULL ||
+                   strpbrk(array->value, "\x7f\xc2\xe2\xef") != NULL
+               ? SHAPE_BARE
+               : 0;
+}
+
+/* `path` holds the names above the object, each with its slash. `above` has their bits. */
+static bool flatten(const struct outline_node *object, struct text *path, uint64_t above,
                     struct settings *settings, struct format_error *error)
 {
+    const uint64_t bits_end = (1u << SHAPE_BITS) / SHAPE_NAME;
     const size_t path_len = path->n;
     struct text text = {0};
     bool ok = true;
@@ -203,24 +262,27 @@ static bool flatten(const struct outline_node *object, struct text *path, uint32
         if (name->text_len > 0) {
             text_add(path, name->text, name->text_len);
         }
-        uint32_t slashes = above;
-        for (size_t k = 0; k < name->text_len; k++) {
-            slashes = name->text[k] == '/' ? slashes << 1 | 1 : slashes;
-        }
+        const uint64_t bits = name_bits_append(above, name);
         if (value->kind == OUTLINE_OBJECT && value->n_members > 0) {
             text_add(path, "/", 1);
-            ok = flatten(value, path, slashes << 1, settings, error);
+            ok = flatten(value, path, bit_append(bits, false), settings, error);
             continue;
         }
         text.n = 0;
         if (value->kind == OUTLINE_ARRAY || value->kind == OUTLINE_OBJECT) {
-            outline_to_json(value, &text);
+            outline_to_json(value, true, &text);
         } else if (value->text_len > 0) {
             text_add(&text, value->text, value->text_len);
         }
         ok = syntax_add(settings, path, &text, name->line, error);
         if (ok) {
-            settings->list[settings->n - 1].shape = slashes * SHAPE_SLASH | outline_shape(value);
+            struct setting *setting = &settings->list[settings->n - 1];
+            const bool is_array = value->kind == OUTLINE_ARRAY || value->kind == OUTLINE_PACKED;
+            setting->shape = (uint32_t)(bits % bits_end) * SHAPE_NAME |
+                             (is_array ? array_shape(setting) : outline_shape(value));
+            setting->loss = bits < bits_end ? NULL
+                                            : "is nested too deeply to keep the slashes and types "
+                                              "of its outer names";
         }
     }
     free(text.bytes);
@@ -230,6 +292,7 @@ static bool flatten(const struct outline_node *object, struct text *path, uint32
 bool outline_read(outline_parser *parse, struct cursor *cursor, struct settings *settings)
 {
     struct outline outline = outline_begin(cursor);
+    outline.is_file = true;
     const struct outline_node *root = parse(&outline);
     struct text path = {0};
     bool ok = false;
@@ -239,7 +302,7 @@ bool outline_read(outline_parser *parse, struct cursor *cursor, struct settings 
     } else if (root != NULL) {
         syntax_fail(cursor->error, root->line,
                     "expected names with values at the top level, but found %s",
-                    root->kind == OUTLINE_ARRAY ? "an array"
+                    root->kind == OUTLINE_ARRAY || root->kind == OUTLINE_PACKED ? "an array"
                     : root->is_bare && strchr(root->text, ':') != NULL
                         ? "a single value; a colon needs a space after it"
                         : "a single value");

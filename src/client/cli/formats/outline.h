@@ -7,8 +7,16 @@
 
 #define OUTLINE_DEPTH_MAX 128
 
-/* A literal is a number, true, false or null as JSON writes them. A word is another spelling, as True or ~. */
-enum outline_kind { OUTLINE_STRING, OUTLINE_LITERAL, OUTLINE_WORD, OUTLINE_ARRAY, OUTLINE_OBJECT };
+/* A literal is a number, true, false or null as JSON writes them. A word is another spelling, as True or ~.
+ * A packed node is an array as JSON text, without members. */
+enum outline_kind {
+    OUTLINE_STRING,
+    OUTLINE_LITERAL,
+    OUTLINE_WORD,
+    OUTLINE_ARRAY,
+    OUTLINE_PACKED,
+    OUTLINE_OBJECT
+};
 
 struct outline_member {
     const struct outline_node *name; /* NULL in an array */
@@ -19,7 +27,8 @@ struct outline_member {
 
 struct outline_node {
     enum outline_kind kind;
-    bool is_bare; /* A scalar of YAML without quotes */
+    bool
+        is_bare; /* A scalar of YAML without quotes, or a stored string that a blank marks as one */
     size_t line;
     struct outline_member *members;
     size_t n_members, capacity;
@@ -35,6 +44,8 @@ struct outline {
     struct cursor *cursor;
     struct outline_node *newest;
     uint64_t bytes_max, members_left;
+    size_t n_nodes;
+    bool is_file; /* Else the text is a stored value */
 };
 
 /* Returns the root of the text at the cursor. A text without content is an empty object. */
@@ -43,6 +54,8 @@ outline_parser outline_parse_json, outline_parse_yaml;
 
 struct outline outline_begin(struct cursor *cursor);
 void outline_free(struct outline *outline);
+/* Frees the nodes that are newer than `kept`. */
+void outline_drop(struct outline *outline, const struct outline_node *kept);
 
 /* The node has the cursor's line. */
 struct outline_node *outline_node_new(struct outline *outline, enum outline_kind kind,
@@ -58,8 +71,10 @@ bool outline_check_depth(const struct outline *outline, size_t depth);
 size_t outline_literal_length(const char *text);
 /* The literal that a word stands for. NULL: the text is no word. */
 const char *outline_word(const char *text, size_t n);
-/* Appends the node as JSON without blanks. */
-void outline_to_json(const struct outline_node *node, struct text *out);
+/* Appends the node as JSON without blanks. With `marks`, one follows each string that YAML must not quote. */
+void outline_to_json(const struct outline_node *node, bool marks, struct text *out);
+/* Without quotes it reads back, and may be a truth value, null, a number or a time to some parser of YAML. */
+bool outline_is_typed(const char *text, size_t n);
 /* What the writers must be told to give this value back as it is: SHAPE_QUOTED, SHAPE_BARE or 0. */
 uint32_t outline_shape(const struct outline_node *value);
 /* Parses a file and adds its settings. */

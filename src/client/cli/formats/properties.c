@@ -3,10 +3,13 @@
 #include "client/cli/formats/unicode.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define BLANKS " \t\f"
+/* Spring's #--- begins a document. Without a condition like this one, it is taken for a comment. */
+#define CONDITION "spring.config.activate."
 
 static void blanks_skip(struct cursor *cursor)
 {
@@ -20,7 +23,6 @@ static bool part_read(struct cursor *cursor, const char *stops, struct text *out
 {
     static const char letters[] = "fnrt", meanings[] = "\f\n\r\t";
 
-    out->n = 0;
     for (cursor_until(cursor, stops, out); cursor_take(cursor, "\\");
          cursor_until(cursor, stops, out)) {
         if (cursor_take(cursor, "\n")) {
@@ -56,23 +58,46 @@ static bool property_read(struct cursor *cursor, struct text *name, struct text 
     return cursor_check_debris(cursor) && part_read(cursor, "\\\n", value);
 }
 
+static bool is_separator(const char *line)
+{
+    return strncmp(line, "#---\n", 5) == 0 || strncmp(line, "!---\n", 5) == 0;
+}
+
+static bool has_documents(struct cursor cursor)
+{
+    bool is_separated = false;
+
+    do {
+        is_separated = is_separated || is_separator(cursor.at);
+        cursor_skip(&cursor, BLANKS);
+        if (is_separated && cursor_take(&cursor, CONDITION)) {
+            return true;
+        }
+        cursor_until(&cursor, "\n", NULL);
+    } while (cursor_take(&cursor, "\n"));
+    return false;
+}
+
 bool syntax_read_properties(struct cursor *cursor, struct settings *settings)
 {
     struct text name = {0}, value = {0};
-    size_t separator = 0; /* Its line. To Spring, what follows may be for another profile */
+    const bool splits = has_documents(*cursor);
+    char folder[32] = "";
+    size_t document = 1, n_before = 0;
     bool ok = true;
 
     do {
-        if (settings->n > 0 &&
-            (strncmp(cursor->at, "#---\n", 5) == 0 || strncmp(cursor->at, "!---\n", 5) == 0)) {
-            separator = cursor->line;
+        if (splits && settings->n > n_before && is_separator(cursor->at)) {
+            n_before = settings->n;
+            snprintf(folder, sizeof(folder), "---%zu/", ++document);
         }
         blanks_skip(cursor);
-        if (separator != 0 && cursor_take(cursor, "spring.config.activate.")) {
-            ok = syntax_fail(cursor->error, separator,
-                             "a second document begins; put each in a file of its own");
-        } else if (*cursor->at != '\0' && strchr("#!\n", *cursor->at) == NULL) {
+        if (*cursor->at != '\0' && strchr("#!\n", *cursor->at) == NULL) {
             const size_t line = cursor->line;
+            name.n = value.n = 0;
+            if (document > 1) {
+                text_add_string(&name, folder);
+            }
             ok = cursor_check_line(cursor) && property_read(cursor, &name, &value) &&
                  syntax_add(settings, &name, &value, line, cursor->error);
         }
@@ -105,13 +130,32 @@ static void part_write(struct text *out, const char *bytes, size_t n, const char
 bool syntax_write_properties(const struct settings *settings, struct text *out,
                              struct format_error *error)
 {
-    (void)error;
+    struct turn *turns = calloc(settings->n + 1, sizeof(*turns));
+    bool splits = false;
+
+    if (turns == NULL) {
+        return syntax_fail_memory(error);
+    }
     for (size_t i = 0; i < settings->n; i++) {
         const struct setting *setting = &settings->list[i];
-        part_write(out, setting->name, setting->name_len, "\\ =:#!");
+        const size_t n = strcspn(setting->name, "/");
+        const size_t document = n + 1 < setting->name_len ? syntax_document(setting->name, n) : 0;
+        turns[i] = (struct turn){setting, 1, document, syntax_rank(setting)};
+        splits = splits || (document != 0 && text_begins(setting->name + n + 1,
+                                                         setting->name_len - n - 1, CONDITION));
+    }
+    syntax_turns_sort(turns, settings->n);
+    for (size_t i = 0; i < settings->n; i++) {
+        const struct setting *setting = turns[i].first;
+        const size_t skip = splits && turns[i].document != 0 ? strcspn(setting->name, "/") + 1 : 0;
+        if (splits && i > 0 && turns[i].document != turns[i - 1].document) {
+            text_add_string(out, "#---\n");
+        }
+        part_write(out, setting->name + skip, setting->name_len - skip, "\\ =:#!");
         text_add(out, "=", 1);
         part_write(out, setting->value, setting->value_len, "\\");
         text_add(out, "\n", 1);
     }
+    free(turns);
     return true;
 }

@@ -6,11 +6,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define SETTINGS_NAMES_MAX 1000000 /* A file with more is refused */
+
 struct setting {
     char *name, *value; /* Any bytes, each followed by a NUL */
     size_t name_len, value_len;
-    size_t line;    /* In its file, from 1 on; 0: none */
-    uint32_t shape; /* See shape.h */
+    size_t line;      /* In its file, from 1 on; 0: none */
+    uint32_t shape;   /* See shape.h */
+    uint32_t place;   /* Lower ones come first in a file; 0: none. A reader counts from 1 on */
+    const char *loss; /* From a reader, static: what a key cannot keep of it. Or NULL */
 };
 
 /* Begins as zeros. */

@@ -1,26 +1,45 @@
-/* A key has only a name and a text. Where a writer of JSON or YAML would guess wrong from those, the key's flags
- * say how it stood in its file. Such flags have a mark, which tells them from those of applications. They are
- * stored, so their bits must not change. */
+/* A key has only a name and a text. Its flags say how it stood in its file: its place in the order, and its shape
+ * where a writer would guess wrong. Such flags have a mark, which tells them from those of applications. They stay
+ * below 2^53, so that JavaScript does not round them. They are stored, so their bits must not change. */
 #ifndef TIERKV_CLIENT_CLI_FORMATS_SHAPE_H
 #define TIERKV_CLIENT_CLI_FORMATS_SHAPE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
-#define SHAPE_MARK UINT64_C(0x544b) /* Above the shape's 32 bits */
+#define SHAPE_BITS       24
+#define SHAPE_PLACE_BITS 22
+#define SHAPE_PLACE_END  (1u << SHAPE_PLACE_BITS) /* Places begin at 1; 0: none */
+#define SHAPE_MARK       UINT64_C(0x6b)           /* Above both */
 
 #define SHAPE_QUOTED 1u /* A string that looks like something else: "1.10" */
-#define SHAPE_BARE   2u /* Quotes would change its meaning in YAML: no, ~, 0644 */
-/* The last slash opens no level, as in kubernetes.io/name. Each higher bit stands for the slash before. */
-#define SHAPE_SLASH 4u
+/* Quotes would change its meaning in YAML: no, ~, 0644. In an array, a blank follows each such string. */
+#define SHAPE_BARE       2u
+#define SHAPE_REFERENCES 4u /* In .env, its $NAME and ${NAME} stand for other variables */
+#define SHAPE_VARIABLE   8u /* Its name is that of a variable, and keeps its letter case */
+/* The lowest of the bits that describe the name, from its end backwards. A slash has one, which is set if it opens
+ * no level, as in kubernetes.io/name. A part that looks like a number or truth value has one, set if it is bare. */
+#define SHAPE_NAME 16u
+
+static inline bool shape_is_in_flags(uint64_t flags)
+{
+    return flags >> (SHAPE_BITS + SHAPE_PLACE_BITS) == SHAPE_MARK;
+}
 
 static inline uint32_t shape_of_flags(uint64_t flags)
 {
-    return flags >> 32 == SHAPE_MARK ? (uint32_t)flags : 0;
+    return shape_is_in_flags(flags) ? (uint32_t)flags % (1u << SHAPE_BITS) : 0;
 }
 
-static inline uint64_t shape_to_flags(uint32_t shape)
+static inline uint32_t shape_place_of_flags(uint64_t flags)
 {
-    return shape != 0 ? SHAPE_MARK << 32 | shape : 0;
+    return shape_is_in_flags(flags) ? (uint32_t)(flags >> SHAPE_BITS) % SHAPE_PLACE_END : 0;
+}
+
+static inline uint64_t shape_to_flags(uint32_t shape, uint32_t place)
+{
+    return (shape | place) != 0 ? (SHAPE_MARK << SHAPE_PLACE_BITS | place) << SHAPE_BITS | shape
+                                : 0;
 }
 
 #endif

@@ -5,6 +5,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 bool syntax_fail(struct format_error *error, size_t line, const char *format, ...)
@@ -51,12 +52,44 @@ bool syntax_add(struct settings *settings, const struct text *name, const struct
     if (name->n == 0) {
         return syntax_fail(error, line, "a value has no name");
     }
+    if (settings->n == SETTINGS_NAMES_MAX) {
+        return syntax_fail(error, line, "more than %d names; split the file", SETTINGS_NAMES_MAX);
+    }
     struct setting *setting = settings_add(settings, name->bytes, name->n, value->bytes, value->n);
     if (setting == NULL) {
         return syntax_fail_memory(error);
     }
     setting->line = line;
+    setting->place = (uint32_t)settings->n;
     return true;
+}
+
+size_t syntax_document(const char *name, size_t n)
+{
+    if (n < 4 || n > 9 || strncmp(name, "---", 3) != 0 || name[3] == '0' ||
+        strspn(name + 3, SYNTAX_DIGITS) != n - 3) {
+        return 0;
+    }
+    const size_t number = strtoul(name + 3, NULL, 10);
+    return number > 1 ? number : 0;
+}
+
+static int by_turn(const void *left, const void *right)
+{
+    const struct turn *a = left, *b = right;
+
+    if (a->document != b->document) {
+        return a->document < b->document ? -1 : 1;
+    }
+    if (a->rank != b->rank) {
+        return a->rank < b->rank ? -1 : 1;
+    }
+    return (a->first > b->first) - (a->first < b->first);
+}
+
+void syntax_turns_sort(struct turn *turns, size_t n)
+{
+    qsort(turns, n, sizeof(*turns), by_turn);
 }
 
 size_t syntax_line_at(const char *text, size_t offset)

@@ -17,7 +17,7 @@ struct cursor {
     struct format_error *error;
 };
 
-/* A reader adds settings in any order, and may repeat names. */
+/* A reader adds settings in the order of the file, and may repeat names. */
 typedef bool syntax_reader(struct cursor *cursor, struct settings *settings);
 /* A writer gets sorted settings in UTF-8, and no empty name. The caller checks out->failed. */
 typedef bool syntax_writer(const struct settings *settings, struct text *out,
@@ -25,6 +25,7 @@ typedef bool syntax_writer(const struct settings *settings, struct text *out,
 
 syntax_reader syntax_read_env, syntax_read_properties, syntax_read_json, syntax_read_yaml;
 syntax_writer syntax_write_env, syntax_write_properties, syntax_write_json, syntax_write_yaml;
+bool syntax_env_has_escapes(const struct setting *setting);
 
 /* These fill in the error and return false. Messages never show a value, which may be a secret. */
 bool syntax_fail(struct format_error *error, size_t line, const char *format, ...)
@@ -37,6 +38,24 @@ bool syntax_fail_key(struct format_error *error, const struct setting *setting, 
 /* Adds a setting, unless its name is empty or memory has run out. */
 bool syntax_add(struct settings *settings, const struct text *name, const struct text *value,
                 size_t line, struct format_error *error);
+/* A file's second document lies in the folder ---2, and so on. Returns the number of such a name, or 0. */
+size_t syntax_document(const char *name, size_t n);
+
+/* A name that a writer has to write, with the `n` settings that it stands for. */
+struct turn {
+    const struct setting *first;
+    size_t n, document;
+    uint32_t rank;
+};
+
+/* Sorts by document, then by rank, then by name. */
+void syntax_turns_sort(struct turn *turns, size_t n);
+/* Those without a place come last. */
+static inline uint32_t syntax_rank(const struct setting *setting)
+{
+    return setting->place != 0 ? setting->place : UINT32_MAX;
+}
+
 /* The line of the byte at `offset`. */
 size_t syntax_line_at(const char *text, size_t offset);
 

@@ -2,6 +2,7 @@
 #include "client/cli/formats/outline.h"
 
 #include <search.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <yaml.h>
@@ -147,6 +148,12 @@ static const struct outline_node *scalar_read(const struct reader *reader)
     if (is_marked_as_string(&reader->event)) {
         return outline_node_new(reader->outline, OUTLINE_STRING, text, n);
     }
+    const char *tag = (const char *)reader->event.data.scalar.tag;
+    if (tag != NULL && strcmp(tag, YAML_FLOAT_TAG) == 0 && strspn(text, "+-" SYNTAX_DIGITS) == n) {
+        syntax_fail(reader->cursor->error, reader->cursor->line,
+                    "a key cannot keep the tag !!float; write the number with a point");
+        return NULL;
+    }
     /* A no-break space in the indentation, or after a colon or dash, silently changes the structure. */
     const char *colon = strstr(text, ":" SYNTAX_NBSP);
     struct cursor place = *reader->cursor;
@@ -254,19 +261,44 @@ static const struct outline_node *node_read(struct reader *reader, size_t depth)
     return node;
 }
 
-/* Empty documents, as after a last ---, do not count. */
+/* The first document gives the root its members. Each later one is a member, by its number. */
+static bool document_add(struct outline *outline, struct outline_node *root,
+                         const struct outline_node *document, size_t number)
+{
+    if (number > 1) {
+        char text[32];
+        const int n = snprintf(text, sizeof(text), "---%zu", number);
+        const struct outline_node *name =
+            outline_node_new(outline, OUTLINE_STRING, text, (size_t)n);
+        return name != NULL &&
+               outline_add(outline, root, (struct outline_member){.name = name, .value = document});
+    }
+    for (size_t i = 0; i < document->n_members; i++) {
+        const struct outline_node *name = document->members[i].name;
+        if (syntax_document(name->text, name->text_len) != 0) {
+            return syntax_fail(outline->cursor->error, name->line,
+                               "the name %s is reserved for a further document", name->text);
+        }
+        if (!outline_add(outline, root, document->members[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Empty documents, as after a last ---, do not count. One that is no mapping is returned alone. */
 static const struct outline_node *stream_read(struct reader *reader)
 {
-    const struct outline_node *root = NULL;
+    struct outline_node *root = outline_node_new(reader->outline, OUTLINE_OBJECT, "", 0);
+    size_t n_documents = 0;
 
-    while (event_next(reader)) {
+    while (root != NULL && event_next(reader)) {
         if (reader->event.type == YAML_STREAM_END_EVENT) {
-            return root != NULL ? root : outline_node_new(reader->outline, OUTLINE_OBJECT, "", 0);
+            return root;
         }
         if (reader->event.type != YAML_DOCUMENT_START_EVENT) {
             continue;
         }
-        const size_t line = reader->cursor->line;
         const struct outline_node *node = event_next(reader) ? node_read(reader, 0) : NULL;
         if (node == NULL) {
             break;
@@ -274,12 +306,12 @@ static const struct outline_node *stream_read(struct reader *reader)
         if (node->kind == OUTLINE_WORD && node->text_len == 0) {
             continue;
         }
-        if (root != NULL) {
-            syntax_fail(reader->cursor->error, line,
-                        "a second document begins; put each in a file of its own");
+        if (node->kind != OUTLINE_OBJECT) {
+            return node;
+        }
+        if (node->n_members > 0 && !document_add(reader->outline, root, node, ++n_documents)) {
             break;
         }
-        root = node;
     }
     return NULL;
 }

@@ -149,7 +149,6 @@ static void properties_are_read_as_java_does(void **state)
     refuses("properties", "a=\\\n1\nb=\\users", 3, "hexadecimal");
     refuses("properties", "a=C:\\temp", 1, "backslashes");
     reads("properties", "a=C:\\\\temp\n#---\nb=2", "a=C:\\temp|b=2|");
-    refuses("properties", "a=1\n#---\nspring.config.activate.on-profile=dev", 2, "second document");
     refuses("properties", "a=1\n[db]\nb=2", 2, "INI");
     refuses("properties", "<<<<<<< HEAD\n", 1, "merge conflict");
 }
@@ -175,12 +174,15 @@ static void yaml_scalars_stay_as_typed(void **state)
     reads("yaml", "---\na: {b: 1.10, c: 007}\nd:\ne: |\n x\non: no\n---\n",
           "a/b=1.10|a/c=007|d=|e=x\n|on=no|");
     reads("yaml", "a: [1.10, '1', !!str 2, 007, no, True, ~]",
-          "a=[1.10,\"1\",\"2\",\"007\",\"no\",true,null]|");
+          "a=[1.10,\"1\",\"2\",\"007\" ,\"no\" ,true,null]|");
     reads("yaml", "# c", "");
     refuses("yaml", "a: {b: 1}\na: {c: 1}", 2, "duplicate name");
     refuses("yaml", "a:\n\tb: 1", 2, "tab");
     refuses("yaml", "a: 1\nb: c: d", 2, "quote the value");
-    refuses("yaml", "a: 1\n---\nb: 2", 2, "second document");
+    reads("yaml", "a: 1\n---\n---\na: 2", "---2/a=2|a=1|");
+    refuses("yaml", "a: 1\n---\n- 2", 3, "an array");
+    refuses("yaml", "a: 1\n'---2': 2", 2, "reserved");
+    refuses("yaml", "a: !!float 1", 1, "with a point");
     refuses("yaml", "a: @version@", 1, "begins with @");
     refuses("yaml", "a:1", 1, "needs a space");
     refuses("yaml", "a: !vault x", 1, "tag");
@@ -239,6 +241,9 @@ static void writers_quote_what_other_readers_would_change(void **state)
     writes("yaml", "<<={\"a\":1}|", "\"<<\": \"{\\\"a\\\":1}\"\n");
     writes("yaml", "a=[1e-05]|", "a: [1e-05]\n");
     writes("properties", "a=C:é|", NULL);
+    writes("properties", "---2/a=2|---2/spring.config.activate.on-profile=dev|a=1|",
+           "a=1\n#---\na=2\nspring.config.activate.on-profile=dev\n");
+    writes("env", "A=it's$ecret|", "A=\"it's\\$ecret\"\n");
     writes("json", "", "{}\n");
 }
 
@@ -257,7 +262,6 @@ static void long_and_deep_names_read_back(void **state)
 static void a_key_that_a_format_cannot_express_is_named(void **state)
 {
     cannot_write("env", "db/host=x|", "\"db/host\": a name");
-    cannot_write("env", "A=it's $5|", "\"A\": sh and dotenv");
     cannot_write("env", "A=\r|", "carriage return");
     cannot_write("json", "a=1|a-b=2|a/b=3|", "\"a\": it has both");
     cannot_write("yaml", "a\x1b=\xff|", "\"a?\": its name or value is not UTF-8");

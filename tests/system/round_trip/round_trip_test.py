@@ -1,0 +1,167 @@
+"""A file means the same after import and export, order included. See `run`."""
+import importlib
+import json
+import os
+import random
+import subprocess
+import sys
+import unittest
+from typing import Any
+
+from harness import PATIENT, WAIT_S_MAX, Cluster, Stage
+
+yaml = importlib.import_module("yaml")  # Debian has no types for it.
+SEED = int(os.environ.get("TIERKV_SEED") or str(random.getrandbits(32)), 0)
+ROUNDS = int(os.environ.get("TIERKV_ROUNDS", 15))
+# No two of these are equal to Python, so that they can be names of one mapping.
+BARE_NAMES = ["on", "no", "~", "80", "0644", "1.5", "0x1F", "2024-01-02", "12:30", "y", "plain", "a.b", "Z"]
+BARE = [*BARE_NAMES, "Yes", "OFF", "True", "null", "1_000", "+1", "-0", ".5", "1.10", "1e3", "1.0e+3",
+        "-.inf", "0b11", "0o7", "09", "1.2.3", "2001-12-14 21:59:43.10 -5", "2001-12-14t21:59:43Z",
+        "two words", "é", "9007199254740993", "db:80"]
+NAMES = ["off", "443", "k8s.io/name", "^/api/", "/v/2/x", "b", "a", "a-b", "é 😀", "#", "null", "n" * 200]
+TEXTS = [*BARE, *NAMES, "", " ", "[1]", "[1, 2]", "{}", '{"a":1}', "a: b", "x\n", '"', "\\", '["no" ]',
+         "\x7f\x85\u2028", "\t\0", "<<", "- x", "${HOME}"]
+
+
+def ordered(value: Any) -> Any:
+    """Compares types and order too."""
+    if isinstance(value, dict):
+        return "mapping", [(ordered(name), ordered(member)) for name, member in value.items()]
+    return [ordered(item) for item in value] if isinstance(value, list) else repr(value)
+
+
+class Writer:
+    """Makes random documents, in the flow style that JSON and YAML share."""
+
+    def __init__(self, dice: random.Random, is_yaml: bool) -> None:
+        self.dice, self.is_yaml = dice, is_yaml
+
+    def value(self, depth: int) -> str:
+        kind = self.dice.randrange(6 if depth < 4 else 4)
+        if kind < 2:
+            return self.dice.choice(BARE if self.is_yaml else ["1.10", "1e3", "-0", "true", "null", "7"])
+        if kind < 4:
+            return self.string(self.dice.choice(TEXTS))
+        if kind == 4:
+            return f"[{', '.join(self.value(depth + 1) for _ in range(self.dice.randrange(4)))}]"
+        return self.mapping(depth + 1, self.dice.randrange(5))
+
+    def string(self, text: str) -> str:
+        return json.dumps(text).replace("\\ud83d\\ude00", "😀").replace("\x7f", "\\u007f")
+
+    def mapping(self, depth: int, n: int) -> str:
+        names = [*map(self.string, NAMES), *(BARE_NAMES if self.is_yaml else map(self.string, BARE_NAMES))]
+        return "{" + ", ".join(f"{name}: {self.value(depth)}" for name in self.dice.sample(names, n)) + "}"
+
+
+class RoundTrip(unittest.TestCase):
+    maxDiff = None
+    stage: Stage
+    cluster: Cluster
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        print(f"TIERKV_SEED={SEED}", flush=True)
+        cls.stage = cls.enterClassContext(Stage("round-trip"))
+        cls.cluster = Cluster(cls.stage, sys.argv[2], *PATIENT, names=["node1"])
+
+    def setUp(self) -> None:
+        self.dice = random.Random(SEED)
+        self.prefix = self.id().rpartition(".")[2] + "/"
+        self.said = ""
+
+    def tierkv(self, *arguments: str, code: int = 0) -> str:
+        command = [os.path.abspath(sys.argv[1]), "-e", self.cluster.nodes[0].address, "-t", f"{WAIT_S_MAX}s"]
+        result = subprocess.run([*command, *arguments], cwd=self.stage.folder, env=self.stage.environment,
+                                capture_output=True, encoding="utf-8")
+        self.said = result.stderr
+        self.assertEqual(result.returncode, code, self.said)
+        return result.stdout
+
+    def publish(self, name: str, text: str) -> Any:
+        (self.stage.folder / name).write_text(text, encoding="utf-8")
+        return json.loads(self.tierkv("import", name, "--into", self.prefix, "--delete", "--json"))
+
+    def export(self, kind: str) -> str:
+        return self.tierkv("export", self.prefix, "--format", kind)
+
+    def render(self, name: str) -> str:
+        self.tierkv("render", self.prefix, "--to", name, "--cache", self.prefix[:-1])
+        return (self.stage.folder / name).read_text(encoding="utf-8")
+
+    def test_random_yaml_means_the_same_to_pyyaml(self) -> None:
+        writer = Writer(self.dice, True)
+        for _ in range(ROUNDS):
+            text = "\n---\n".join(writer.mapping(0, 12) for _ in range(self.dice.choice([1, 1, 3, 11])))
+            self.publish("in.yaml", text)
+            found = self.render("out.yaml")
+            self.assertEqual(*(ordered(list(yaml.safe_load_all(one))) for one in (found, text)), text)
+            self.assertEqual(self.export("yaml"), found)
+            self.tierkv("diff", "in.yaml", "--into", self.prefix)
+
+    def test_random_json_means_the_same_to_python(self) -> None:
+        writer = Writer(self.dice, False)
+        for _ in range(ROUNDS):
+            text = writer.mapping(0, 20)
+            self.publish("in.json", text)
+            self.assertEqual(ordered(json.loads(self.export("json"))), ordered(json.loads(text)), text)
+
+    def test_merged_names_stand_where_they_came_first(self) -> None:
+        text = "base: &base {z: 1, m: no, a: 3}\nown:\n  <<: *base\n  k: 4\n  m: 5\n"
+        self.publish("in.yaml", text)
+        self.assertEqual(ordered(yaml.safe_load(self.export("yaml"))), ordered(yaml.safe_load(text)))
+
+    def test_a_type_that_json_lacks_is_named(self) -> None:
+        self.publish("in.yaml", "a: [1, no]\n")
+        self.assertEqual(json.loads(self.export("json")), {"a": [1, "no"]})
+        self.assertIn('"a" has a form of YAML that JSON lacks', self.said)
+
+    def test_a_change_of_order_is_a_change(self) -> None:
+        first = self.publish("in.properties", "z=1\nm=2\na=3\n")["revision"]
+        self.stage.write("in.properties", "m=2\na=3\nz=1\n")
+        told = f"~ {self.prefix}z\tonly its order\n"
+        self.assertEqual(self.tierkv("diff", "in.properties", "--into", self.prefix, code=1), told)
+        self.assertEqual(self.tierkv("import", "in.properties", "--into", self.prefix, "--dry-run"), told)
+        self.assertEqual(self.publish("in.properties", "m=2\na=3\nz=1\n"), {"keys": 1, "revision": first + 1})
+        self.assertEqual(self.render("out.properties"), "m=2\na=3\nz=1\n")
+        self.assertEqual(self.tierkv("diff", self.prefix, "--revision", str(first), code=1), told)
+        self.tierkv("rollback", "--prefix", self.prefix, str(first))
+        self.assertEqual(self.export("properties"), "z=1\nm=2\na=3\n")
+
+    def test_a_new_name_changes_one_key_and_put_keeps_the_place(self) -> None:
+        lines = [f"k{i}: no\n" for i in self.dice.sample(range(1000), 300)]
+        self.publish("in.yaml", "".join(lines))
+        lines.insert(self.dice.randrange(301), "new: 1\n")
+        self.assertEqual(self.publish("in.yaml", "".join(lines))["keys"], 1)
+        self.tierkv("put", self.prefix + "new", "2")
+        self.tierkv("put", self.prefix + "added", "3")
+        self.assertEqual(self.export("yaml"), "".join(lines).replace("new: 1", "new: 2") + "added: 3\n")
+
+    def test_keys_without_a_note_come_as_before(self) -> None:
+        for name, value in (("b", '["no"]'), ("a", "no"), ("c/", "")):
+            self.tierkv("put", self.prefix + name, value)
+        self.assertEqual(self.export("yaml"), 'a: "no"\nb: ["no"]\n')
+        self.tierkv("del", self.prefix + "c/")
+        self.assertEqual(self.publish("in.json", '{"a": "no", "b": ["no"]}')["keys"], 0)
+
+    def test_env_means_the_same_to_sh(self) -> None:
+        self.publish("in.env", "\n".join([
+            "Z=db", 'URL="x://${Z}/\\"a\\""', "http_proxy=$Z:80", "HTTP_PROXY='$Z'", 'B="it\'s\\$ecret"',
+            "A=${NONE:-${Z}}  # $(comment)", 'E="\\${Z}"', ""]))
+        self.assertIn("in.env: line 2: URL refers to a variable", self.said)
+        self.assertEqual(self.render("out.env"), self.export("env"))
+        self.assertEqual(*(self.stage.run("sh", "-ac", f". ./{name}; env | sort")
+                           for name in ("in.env", "out.env")))
+        self.assertEqual(self.tierkv("exec", self.prefix, "--", "printenv", "http_proxy"), "$Z:80\n")
+
+    def test_no_command_in_a_value_runs(self) -> None:
+        self.publish("in.env", 'A=1\nB="${A} $(echo ran)"\nC=${A}\n')
+        self.assertIn("in.env: line 2: B has a $", self.said)
+        self.tierkv("put", self.prefix + "C", "${A:-`echo ran`}")
+        self.render("out.env")
+        self.assertEqual(self.stage.run("sh", "-c", '. ./out.env; echo "$B" "$C"'),
+                         "${A} $(echo ran) ${A:-`echo ran`}\n")
+
+
+if __name__ == "__main__":
+    unittest.main(argv=[sys.argv[0], "-v", *sys.argv[3:]])
