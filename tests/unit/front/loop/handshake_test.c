@@ -67,13 +67,14 @@ static void assert_chosen(const char *address, const char *offered, const char *
     tls_client_close(client);
 }
 
-static void alpn_chooses_what_the_port_serves(void **state)
+static void alpn_prefers_h2_on_every_port(void **state)
 {
     struct fixture *f = tls_start(state, TLS_REQUIRED);
     assert_chosen(f->address, "\10http/1.1\2h2", "h2");
     assert_chosen(f->address, "\10http/1.1", "http/1.1");
     assert_chosen(grpc_address, "\10grpc-exp\2h2", "h2");
-    assert_chosen(grpc_address, "\2h2\10http/1.1", "http/1.1");
+    assert_chosen(grpc_address, "\10http/1.1\2h2", "h2");
+    assert_chosen(grpc_address, "\10http/1.1", "http/1.1");
 }
 
 static void a_request_may_come_with_the_end_of_the_handshake(void **state)
@@ -256,7 +257,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TLS_TEST(an_optional_port_takes_both_and_redirects_keep_the_scheme),
         TLS_TEST(a_required_port_tells_plain_clients_to_use_https),
-        TLS_TEST(alpn_chooses_what_the_port_serves),
+        TLS_TEST(alpn_prefers_h2_on_every_port),
         TLS_TEST(a_request_may_come_with_the_end_of_the_handshake),
         TLS_TEST(a_bad_certificate_gets_an_alert_that_says_why),
         TLS_TEST(sessions_are_resumed),
