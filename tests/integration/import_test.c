@@ -241,7 +241,9 @@ static void a_lease_is_reused_only_with_its_own_ttl(void **state)
     IMPORT(0, "1 key set", "--from-etcd", source);
     IMPORT(0, "0 keys set", "--from-etcd", source);
     assert_true(is_equal(source));
-    expect_wrong_target(port, source);
+    result_expect(
+        0, "0 keys set", /* The port for etcd's clients will do, too */
+        process_run_list(60000, TIERKV_PATH, "-e", port, "import", "--from-etcd", source, NULL));
     cluster_stop(etcd);
     cluster_stop(cluster);
 }
