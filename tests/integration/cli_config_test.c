@@ -1,5 +1,6 @@
 /* The commands of tierkv for configuration data, as scripts use them. */
 #include "lib/cluster.h"
+#include "lib/expect.h"
 #include "lib/process.h"
 #include "lib/tap.h"
 #include "lib/temp_folder.h"
@@ -383,6 +384,16 @@ static void expect_error(const char *input, size_t n, const char *wanted)
     process_result_free(&result);
 }
 
+static void keys_that_release_0_3_imported_keep_their_types_and_nesting(void **state)
+{
+    expect(NODE(cluster, 0), "PUT /key/former/8080/x/80/y/1?flags=92681099280409 true", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/former/admin?flags=92681099280386 no", 200, "");
+    EXPECT("\"8080\":\n  \"x/80/y\":\n    \"1\": \"true\"\nadmin: no\n", 0, "", "export", "former/",
+           "--format", "yaml");
+    EXPECT("1 key", 0, "admin: 1\n", "import", "-", "--format", "yaml", "--into", "former/");
+    EXPECT("admin: 1\n", 0, "", "export", "former/", "--format", "yaml");
+}
+
 static void files_of_other_editors_are_imported_or_explained(void **state)
 {
     static const char wide[] = "\xff\xfe{\0}\0", cut[] = "{\"keys\":[\n{\"key\":";
@@ -503,6 +514,7 @@ int main(void)
         cmocka_unit_test(a_command_ends_when_its_lock_is_lost),
         cmocka_unit_test(a_command_ends_when_somebody_deletes_its_lock),
         cmocka_unit_test(what_is_exported_is_imported_byte_by_byte),
+        cmocka_unit_test(keys_that_release_0_3_imported_keep_their_types_and_nesting),
         cmocka_unit_test(files_of_other_editors_are_imported_or_explained),
         cmocka_unit_test(a_list_names_each_folder_once_however_many_there_are),
         cmocka_unit_test(long_lists_come_without_a_pause),

@@ -77,7 +77,7 @@ bool row_to_setting(const struct tierkv_row *row, size_t skip, struct settings *
     struct setting *setting =
         settings_add(settings, row->key + skip, row->key_len - skip, row->value, row->value_len);
     if (setting != NULL) {
-        setting->shape = shape_of_flags(row->flags);
+        setting->shape = shape_of_key(row->flags, setting->name, setting->name_len);
         setting->place = shape_place_of_flags(row->flags);
     }
     return setting != NULL;

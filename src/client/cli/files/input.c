@@ -270,9 +270,8 @@ int input_read(const struct cli *cli, const char *path, struct input *input)
 uint64_t input_flags(const struct input *input, const struct tierkv_row *own,
                      const struct tierkv_row *stored)
 {
-    const bool keeps =
-        stored != NULL && !input->has_flags &&
-        (!input->has_shapes || (stored->flags != 0 && !shape_is_in_flags(stored->flags)));
+    const bool keeps = stored != NULL && !input->has_flags &&
+                       (!input->has_shapes || shape_flags_are_foreign(stored->flags));
     return keeps ? stored->flags : own->flags;
 }
 
@@ -343,7 +342,7 @@ static int part_survey(struct cli *cli, const struct input *part, struct input_o
         }
         if (i < part->n && row_compare(&part->rows[i], stored) == 0) {
             origins[i].stored_place = place;
-            origins[i].has_foreign_flags = stored->flags != 0 && !shape_is_in_flags(stored->flags);
+            origins[i].has_foreign_flags = shape_flags_are_foreign(stored->flags);
             survey->n_stored++;
         } else if (i == part->n && part->origins == NULL) {
             break; /* Only a whole input owns the rest of its prefix */

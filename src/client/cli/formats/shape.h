@@ -5,12 +5,15 @@
 #define TIERKV_CLIENT_CLI_FORMATS_SHAPE_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #define SHAPE_BITS       24
 #define SHAPE_PLACE_BITS 22
 #define SHAPE_PLACE_END  (1u << SHAPE_PLACE_BITS) /* Places begin at 1; 0: none */
 #define SHAPE_MARK       UINT64_C(0x6b)           /* Above both */
+/* Release 0.3 has no place, other bits for names, and this mark above 32 bits. */
+#define SHAPE_FORMER_MARK UINT64_C(0x544b)
 
 #define SHAPE_QUOTED 1u /* A string that looks like something else: "1.10" */
 /* Quotes would change its meaning in YAML: no, ~, 0644. In an array, a blank follows each such string. */
@@ -26,10 +29,18 @@ static inline bool shape_is_in_flags(uint64_t flags)
     return flags >> (SHAPE_BITS + SHAPE_PLACE_BITS) == SHAPE_MARK;
 }
 
+static inline bool shape_flags_are_foreign(uint64_t flags)
+{
+    return flags != 0 && !shape_is_in_flags(flags) && flags >> 32 != SHAPE_FORMER_MARK;
+}
+
 static inline uint32_t shape_of_flags(uint64_t flags)
 {
     return shape_is_in_flags(flags) ? (uint32_t)flags % (1u << SHAPE_BITS) : 0;
 }
+
+/* As shape_of_flags, but also for the flags of release 0.3. */
+uint32_t shape_of_key(uint64_t flags, const char *name, size_t name_len);
 
 static inline uint32_t shape_place_of_flags(uint64_t flags)
 {
