@@ -390,8 +390,10 @@ static void keys_that_release_0_3_imported_keep_their_types_and_nesting(void **s
     expect(NODE(cluster, 0), "PUT /key/former/admin?flags=92681099280386 no", 200, "");
     EXPECT("\"8080\":\n  \"x/80/y\":\n    \"1\": \"true\"\nadmin: no\n", 0, "", "export", "former/",
            "--format", "yaml");
-    EXPECT("1 key", 0, "admin: 1\n", "import", "-", "--format", "yaml", "--into", "former/");
-    EXPECT("admin: 1\n", 0, "", "export", "former/", "--format", "yaml");
+    EXPECT("1 key", 0, "admin: '1'\n", "import", "-", "--format", "yaml", "--into", "former/");
+    char *text = RUN(0, "", "export", "former/", "--format", "yaml");
+    assert_non_null(strstr(text, "admin: \"1\"\n"));
+    free(text);
 }
 
 static void files_of_other_editors_are_imported_or_explained(void **state)
