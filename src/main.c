@@ -520,6 +520,7 @@ static int http_open(struct node *node)
         .loops = http_loops(node),
         .connections_max = node->connections_max,
         .requests_in_flight_max = (uint32_t)config->requests_in_flight_max,
+        .streams_max = (uint32_t)config->http2_streams_max,
         .watches_max = (uint32_t)config->watches_max,
         .leaderless_ms_max = 3 * (uint32_t)config->election_timeout,
         .max_value_bytes = config->max_value_bytes,

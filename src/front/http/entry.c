@@ -18,7 +18,7 @@
 #define REQUEST_MS_MAX (24 * 60 * 60 * 1000)
 /* A smaller body is parsed without room in the budget. */
 #define PARSED_FREE_BYTES 4096
-/* libh2o enforces this limit only for HTTP/1. */
+/* libh2o enforces this limit only for HTTP/1. For larger header blocks see guard_stand_in(). */
 #define HEADER_FIELDS_MAX 100
 
 static void count_method(const h2o_req_t *req)
@@ -158,7 +158,8 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
     }
     if (req->headers.size > HEADER_FIELDS_MAX) {
         respond_error(req, loop, 431, "header_too_large",
-                      "the request has more than 100 header fields", OUTCOME_NOT_APPLIED);
+                      "the request has more than 100 header fields, or more than 16 KiB of them",
+                      OUTCOME_NOT_APPLIED);
         return 0;
     }
     if (is_surplus(req, loop)) {
@@ -196,7 +197,7 @@ void http_configure(struct http_server *server)
     config->http1.req_timeout =
         REQUEST_MS_MAX; /* server/patrol.c ends idle and stalled connections */
     config->http2.idle_timeout = options->idle_timeout_ms;
-    config->http2.max_concurrent_requests_per_connection = 1024;
+    config->http2.max_concurrent_requests_per_connection = SIZE_MAX; /* The guard has the limit */
     host = h2o_config_register_host(config, h2o_iovec_init(H2O_STRLIT("default")), 65535);
     handler = h2o_create_handler(h2o_config_register_path(host, "/", 0), sizeof(*handler));
     handler->on_req = on_request;

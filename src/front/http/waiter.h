@@ -1,8 +1,7 @@
 /* Requests that wait for changes of keys: long polls and streams.
  *
  * A waiting request is not a stuck one: neither request_timeout nor idle_timeout ends it. It has a
- * limit of its own, watches_max. On one HTTP/2 connection libh2o allows 100 requests at a time, and
- * tells clients so.
+ * limit of its own, watches_max. On one HTTP/2 connection it counts for http2_streams_max, too.
  *
  * Each loop looks at each of its waiters about once a second. libh2o does not read an HTTP/1
  * connection while a request waits, so that only the kernel knows that a client is gone.

@@ -32,6 +32,7 @@ struct http_server_options {
     const char *etcd_listen;   /* For gRPC and HTTP/1, in the same form; NULL or empty: none */
     unsigned loops;            /* Threads; at least 1 */
     uint32_t connections_max;  /* Over all loops; more get 503 */
+    uint32_t streams_max;      /* Of one HTTP/2 connection, but for gRPC; less than 100 means 100 */
     uint32_t requests_in_flight_max; /* Per loop, waiting for Raft or a disk; more get 503 */
     uint32_t watches_max;            /* Requests that wait for changes, over all loops; then 429 */
     uint32_t leaderless_ms_max;      /* Without a leader for this time, such requests end */

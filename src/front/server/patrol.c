@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "core/watch/feed.h"
 #include "front/grpc/front.h"
+#include "front/http/h2o/guard.h"
 #include "front/http/intake.h"
 #include "front/http/websocket.h"
 #include "front/loop/buffers.h"
@@ -297,6 +298,10 @@ static bool is_idle(struct connection *connection, uint64_t now)
 
 static void connection_cut(struct connection *connection, const char *reason)
 {
+    if (guard_cut(connection, reason)) {
+        connection->sends_slowly = connection->reads_slowly = false;
+        return;
+    }
     buffers_tell_cut(connection, reason);
     shutdown(h2o_socket_get_fd(connection->socket), SHUT_RDWR);
     intake_abandon(connection);
@@ -334,7 +339,11 @@ static void largest_cut(struct loop *loop)
         }
         connection_cut(connection,
                        "connections hold more than buffers_bytes_max, and this one holds the most");
-        held_publish(loop);
+        if (connection->cut) {
+            held_publish(loop);
+        } else {
+            patrol_look(loop, loop->buffers.looked_ms); /* It has lost some streams */
+        }
     }
 }
 
@@ -369,9 +378,9 @@ static void slow_cut(struct loop *loop, uint64_t now)
     }
     for (size_t freed = 0; freed < all && now - loop->buffers.pressed_ms >= PRESSED_MS &&
                            (connection = slow_find(loop, wanted > 0)) != NULL;) {
+        freed += buffers_weight_of(connection);
         connection_cut(connection, "requests wait for memory (buffers_bytes_max), and this client "
                                    "sends or reads too slowly");
-        freed += buffers_weight_of(connection);
     }
 }
 
@@ -398,5 +407,6 @@ void patrol_check(struct loop *loop)
         }
     }
     slow_cut(loop, now);
+    guard_turn(loop);
     loop->buffers.check_ms = now + (n < MANY_CONNECTIONS ? CHECK_MS : CHECK_MANY_MS);
 }

@@ -8,6 +8,8 @@
  * - slow clients, once requests have waited for memory for a second;
  * - the connections that hold the most, if all of them together exceed the budget.
  *
+ * An HTTP/2 connection with other requests loses only the streams that wait for the client (guard_cut()).
+ *
  * Everything runs on the loop's thread.
  */
 #ifndef TIERKV_FRONT_SERVER_PATROL_H

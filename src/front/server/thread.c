@@ -372,6 +372,7 @@ static void connections_drain(struct loop *loop)
     }
     rooms_end(loop);
     request_end_all(loop);
+    guard_stop_go_on(loop); /* Clients learn which requests they may send again */
     grpc_stop_end(loop);
     h2o_evloop_run(loop->context.loop, 0); /* libh2o writes HTTP/2 answers at the end of a turn */
     /* A connection closes when the peer's input ends, but sends its current answer first. */

@@ -250,6 +250,9 @@
     X(u64, requests_in_flight_max, "16384", 1, 1000000, LIMITS, MORE,                              \
       "Requests of one thread that may wait for a disk or for other nodes; beyond it, 503.",       \
       "Lower it to refuse an overload earlier.")                                                   \
+    X(u64, http2_streams_max, "2048", 100, 65536, LIMITS, MORE,                                    \
+      "Requests that one HTTP/2 connection may have open, watches included.",                      \
+      "Raise it if one client or proxy has more watches. gRPC always allows 4,096.")               \
     X(u64, watches_max, "10000", 1, 1000000, LIMITS, MORE,                                         \
       "Requests that may wait for changes at one time; beyond it, 429.",                           \
       "Raise it, and connections-max, for more waiting clients.")                                  \

@@ -20,7 +20,7 @@
 #include "front/http/h2o/guard_expect.h"
 #include "front/http/h2o/guard_frames.h"
 #include "front/http/h2o/guard_http1.h"
-#include "front/loop/buffers.h"
+#include "front/http/h2o/guard_streams.h"
 #include "front/loop/loop.h"
 #include "front/loop/tls_socket.h"
 
@@ -50,13 +50,6 @@ static _Atomic(h2o_socket_cb) library_on_read;
 static _Thread_local bool accepting;
 static _Thread_local struct parsing *parsing;
 
-static struct guard *guard_of(const h2o_socket_t *socket)
-{
-    struct connection *connection = socket->on_close.data;
-
-    return &http_of(connection)->guard;
-}
-
 /* ---- Requests that come to nothing ---- */
 
 /* The number of streams that the library has ended because of what their clients sent. */
@@ -71,9 +64,13 @@ static uint64_t streams_refused(const h2o_context_t *context)
 }
 
 /* Counts requests that came to nothing. A request counts twice if it took a millisecond, because
- * its answer was expensive. Returns false if there were too many in a short time. */
-static bool may_cancel(struct guard *guard, uint64_t n, uint64_t began_ms)
+ * its answer was expensive. After too many the connection takes no more. If the client goes on with the
+ * streams that it has, the connection ends at once. */
+static void cancelled_count(h2o_http2_conn_t *http2, uint64_t n, uint64_t began_ms)
 {
+    static const char reason[] = "too many requests were cancelled at once";
+    struct guard *guard = guard_of(http2->sock);
+    const uint32_t most = 2 * guard_streams_max(http2);
     uint64_t now_ms = clock_now_ms();
     uint64_t took_ms = now_ms - began_ms;
     uint64_t forgotten = (now_ms - guard->forgotten_ms) * GUARD_CANCELLED_PER_S_MAX / 1000;
@@ -83,7 +80,11 @@ static bool may_cancel(struct guard *guard, uint64_t n, uint64_t began_ms)
         guard->forgotten_ms = now_ms;
     }
     guard->cancelled += (uint32_t)(n + (took_ms < n ? took_ms : n));
-    return guard->cancelled <= GUARD_CANCELLED_MAX;
+    if (guard->cancelled > 2 * most + 2 * FRAMES_AT_ONCE) {
+        guard_streams_abort(http2, H2O_HTTP2_ERROR_ENHANCE_YOUR_CALM, reason);
+    } else if (guard->cancelled > most) {
+        guard_streams_drain(http2, reason);
+    }
 }
 
 /* ---- The state of a connection ---- */
@@ -106,18 +107,6 @@ static void settle_windows(h2o_http2_conn_t *http2)
     }
 }
 
-/* Ends a connection in the library's own way: it writes what waits, then GOAWAY, then closes. */
-static void connection_end(h2o_socket_t *socket, int error, const char *reason)
-{
-    h2o_http2_conn_t *http2 = socket->data;
-
-    buffers_tell_cut(socket->on_close.data, reason);
-    h2o_http2_encode_goaway_frame(&http2->_write.buf, http2->pull_stream_ids.max_open, -error,
-                                  h2o_iovec_init(reason, strlen(reason)));
-    h2o_http2_conn_request_write(http2);
-    http2->state = H2O_HTTP2_CONN_STATE_IS_CLOSING;
-}
-
 /* A connection that is closing takes no more input, which would only pile up. */
 static bool is_open(h2o_socket_t *socket)
 {
@@ -135,13 +124,24 @@ static bool is_open(h2o_socket_t *socket)
 /* Frames at the start of the input that the library may get together. */
 struct harmless {
     size_t bytes;
-    unsigned cancels;       /* Requests that the client cancels */
+    unsigned cancels;       /* Requests that the client cancels at once */
     bool opens;             /* They may open windows, which must be settled first */
     struct guard_unit next; /* The unit after them; GUARD_WAIT if there is none */
 };
 
-static struct harmless find_harmless(const h2o_socket_t *socket, size_t preface_bytes)
+/* Whether a connection that takes no more requests ignores this unit. */
+static bool is_ignored(const struct guard *guard, const uint8_t *frame,
+                       const struct guard_unit *unit)
 {
+    return unit->stream > guard->last_stream ||
+           (unit->stream != 0 && frame[3] == H2O_HTTP2_FRAME_TYPE_CONTINUATION);
+}
+
+/* `known`: the last stream that had begun before this read. */
+static struct harmless find_harmless(const h2o_socket_t *socket, size_t preface_bytes,
+                                     uint32_t known)
+{
+    uint32_t begun = ((const h2o_http2_conn_t *)socket->data)->pull_stream_ids.max_open;
     const struct guard *guard = guard_of(socket);
     const h2o_buffer_t *input = socket->input;
     struct harmless found = {.bytes = preface_bytes, .next.kind = GUARD_WAIT};
@@ -154,9 +154,12 @@ static struct harmless find_harmless(const h2o_socket_t *socket, size_t preface_
             found.bytes = input->size;
             break;
         }
-        if (guard->takes_no_more && unit.bytes > 0 &&
-            guard_begins_after(frame, guard->last_stream)) {
+        if (guard->takes_no_more && is_ignored(guard, frame, &unit)) {
             unit.kind = GUARD_DROP;
+        } else if (unit.has_fields && unit.stream > begun) {
+            begun = unit.stream;
+        } else if (unit.has_fields && unit.kind == GUARD_PASS && unit.stream % 2 == 1) {
+            unit.kind = GUARD_LATE;
         }
         if (unit.kind != GUARD_PASS || (unit.opens && closes) || i == FRAMES_AT_ONCE) {
             found.next = unit;
@@ -164,7 +167,7 @@ static struct harmless find_harmless(const h2o_socket_t *socket, size_t preface_
         }
         found.bytes += unit.bytes;
         found.opens |= unit.opens;
-        found.cancels += unit.cancels;
+        found.cancels += unit.cancels && (unit.stream > known || unit.stream == 0);
         closes |= unit.closes;
     }
     return found;
@@ -179,7 +182,7 @@ static bool input_parse(h2o_socket_t *socket, const struct harmless *frames)
     const h2o_context_t *context = http2->super.ctx;
     size_t rest = socket->input->size - frames->bytes, hidden = rest > 0 ? rest - 1 : 0;
     uint64_t refused = streams_refused(context), cancelled;
-    uint64_t began_ms = clock_now_ms();
+    uint64_t began_ms = frames->cancels > 0 ? clock_now_ms() : 0;
     struct parsing this = {.socket = socket}, *outer = parsing;
 
     if (frames->opens) {
@@ -196,9 +199,8 @@ static bool input_parse(h2o_socket_t *socket, const struct harmless *frames)
         socket->input->size += hidden;
     }
     cancelled = frames->cancels + streams_refused(context) - refused;
-    if (cancelled > 0 && is_open(socket) && !may_cancel(guard_of(socket), cancelled, began_ms)) {
-        connection_end(socket, H2O_HTTP2_ERROR_ENHANCE_YOUR_CALM,
-                       "too many requests were cancelled");
+    if (cancelled > 0 && is_open(socket)) {
+        cancelled_count(http2, cancelled, began_ms != 0 ? began_ms : clock_now_ms());
     }
     if (!is_open(socket)) {
         return false;
@@ -213,6 +215,86 @@ const h2o_socket_t *guard_parsing(void)
 {
     assert(parsing != NULL && !parsing->closed);
     return parsing->socket;
+}
+
+/* ---- Frames that need preparation ---- */
+
+/* The client has counted the bytes of a body against the connection's window, so it gets them back. */
+static void frames_drop(h2o_socket_t *socket, size_t bytes)
+{
+    h2o_http2_conn_t *http2 = socket->data;
+
+    if (socket->input->bytes[3] == H2O_HTTP2_FRAME_TYPE_DATA && bytes > GUARD_FRAME_HEAD_BYTES) {
+        h2o_http2_encode_window_update_frame(&http2->_write.buf, 0,
+                                             (int32_t)(bytes - GUARD_FRAME_HEAD_BYTES));
+        h2o_http2_conn_request_write(http2);
+    }
+    h2o_buffer_consume(&socket->input, bytes);
+}
+
+/* Spoils the header block at the start of the input. Later requests may refer to its fields. */
+static void block_pass_over(h2o_socket_t *socket, size_t bytes)
+{
+    uint8_t *block = (uint8_t *)socket->input->bytes;
+
+    guard_expect_pass_over(socket->data, block + GUARD_FRAME_HEAD_BYTES,
+                           guard_gather(block, bytes));
+}
+
+/* Trailers go to the library. For any other block, as after a reset, it would end the connection. Returns false if
+ * the connection takes no more. */
+static bool late_take(h2o_socket_t *socket, const struct guard_unit *unit)
+{
+    h2o_http2_conn_t *http2 = socket->data;
+    const h2o_http2_stream_t *stream = h2o_http2_conn_get_stream(http2, unit->stream);
+
+    if (stream != NULL && stream->state == H2O_HTTP2_STREAM_STATE_RECV_BODY &&
+        (socket->input->bytes[4] & H2O_HTTP2_FRAME_FLAG_END_STREAM) != 0) {
+        return input_parse(socket, &(struct harmless){.bytes = unit->bytes});
+    }
+    block_pass_over(socket, unit->bytes);
+    h2o_buffer_consume(&socket->input, unit->bytes);
+    guard_streams_reset(http2, unit->stream,
+                        stream != NULL ? H2O_HTTP2_ERROR_PROTOCOL : H2O_HTTP2_ERROR_STREAM_CLOSED);
+    cancelled_count(http2, 1, clock_now_ms());
+    return is_open(socket);
+}
+
+/* Deals with the unit at the start of the input. Returns whether the guard goes on reading. */
+static bool unit_take(h2o_socket_t *socket, const struct guard_unit *unit)
+{
+    uint8_t *bytes = (uint8_t *)socket->input->bytes;
+
+    switch (unit->kind) {
+    case GUARD_PASS:
+        return true;
+    case GUARD_DROP:
+        frames_drop(socket, unit->bytes);
+        return true;
+    case GUARD_JOIN:
+        h2o_buffer_consume(&socket->input, guard_join(bytes, unit->bytes));
+        return true;
+    case GUARD_EXCESS:
+        block_pass_over(socket, unit->bytes);
+        h2o_buffer_consume(&socket->input, guard_stand_in(bytes, unit->bytes));
+        return true;
+    case GUARD_ENDLESS:
+        guard_streams_drain(socket->data, unit->refusal);
+        if (h2o_http2_conn_get_stream(socket->data, unit->stream) != NULL) {
+            guard_streams_reset(socket->data, unit->stream, H2O_HTTP2_ERROR_ENHANCE_YOUR_CALM);
+        }
+        frames_drop(socket, unit->bytes);
+        return true;
+    case GUARD_LATE:
+        return late_take(socket, unit);
+    case GUARD_REFUSE:
+        guard_streams_abort(socket->data, H2O_HTTP2_ERROR_PROTOCOL, unit->refusal);
+        return is_open(socket);
+    case GUARD_WAIT:
+    case GUARD_HIDE:
+        break;
+    }
+    return false;
 }
 
 static void on_read(h2o_socket_t *socket, const char *error)
@@ -232,68 +314,12 @@ static void on_read(h2o_socket_t *socket, const char *error)
         h2o_buffer_consume(&socket->input, preface_bytes);
         preface_bytes = 0;
     }
-    for (;;) {
-        struct harmless frames = find_harmless(socket, preface_bytes);
-        if (frames.bytes > 0 && !input_parse(socket, &frames)) {
+    const uint32_t known = ((const h2o_http2_conn_t *)socket->data)->pull_stream_ids.max_open;
+    for (;; preface_bytes = 0) {
+        const struct harmless frames = find_harmless(socket, preface_bytes, known);
+        if ((frames.bytes > 0 && !input_parse(socket, &frames)) ||
+            !unit_take(socket, &frames.next)) {
             return;
-        }
-        preface_bytes = 0;
-        switch (frames.next.kind) {
-        case GUARD_PASS:
-            break;
-        case GUARD_DROP:
-            h2o_buffer_consume(&socket->input, frames.next.bytes);
-            break;
-        case GUARD_JOIN:
-            h2o_buffer_consume(&socket->input,
-                               guard_join((uint8_t *)socket->input->bytes, frames.next.bytes));
-            break;
-        case GUARD_REFUSE:
-            connection_end(socket, frames.next.error, frames.next.refusal);
-            h2o_buffer_consume(&socket->input, socket->input->size);
-            return;
-        case GUARD_WAIT:
-        case GUARD_HIDE:
-            return;
-        }
-    }
-}
-
-/* ---- Stopping ---- */
-
-void guard_stop_begin(struct loop *loop)
-{
-    h2o_context_request_shutdown(&loop->context);
-    h2o_timeout_unlink(&loop->context.http2._graceful_shutdown_timeout);
-}
-
-static void take_no_more(h2o_http2_conn_t *http2)
-{
-    static const char reason[] = "no more requests";
-    struct guard *guard = guard_of(http2->sock);
-
-    guard->takes_no_more = true;
-    guard->last_stream = http2->pull_stream_ids.max_open;
-    h2o_http2_encode_goaway_frame(&http2->_write.buf, guard->last_stream, H2O_HTTP2_ERROR_NONE,
-                                  h2o_iovec_init(reason, sizeof(reason) - 1));
-    h2o_http2_conn_request_write(http2);
-}
-
-void guard_stop_go_on(struct loop *loop)
-{
-    const h2o_linklist_t *anchor = &loop->context.http2._conns;
-
-    for (h2o_linklist_t *link = anchor->next; link != anchor; link = link->next) {
-        h2o_http2_conn_t *http2 = H2O_STRUCT_FROM_MEMBER(h2o_http2_conn_t, _conns, link);
-        if (http2->state != H2O_HTTP2_CONN_STATE_OPEN) {
-            continue;
-        }
-        if (!guard_of(http2->sock)->takes_no_more) {
-            take_no_more(http2);
-        } else if (http2->num_streams.pull.open == 0) {
-            /* In this state the library closes the connection after its next write. */
-            h2o_http2_conn_request_write(http2);
-            http2->state = H2O_HTTP2_CONN_STATE_HALF_CLOSED;
         }
     }
 }

@@ -4,17 +4,19 @@
  * body for a complete one. Runs on the connection's loop. */
 #include "front/http/h2o/guard_body.h"
 
-#include "front/http/h2o/guard.h"
+#include "base/bytes.h"
+#include "front/http/h2o/guard_frames.h"
+#include "front/http/h2o/guard_streams.h"
 #include "front/http/intake.h"
 #include "front/loop/loop.h"
 
 #include <h2o/http2_internal.h>
 
-#include <assert.h>
 #include <dlfcn.h>
 
 /* What a client may send on a stream before the body has room. It is the default of HTTP/2. */
-#define WINDOW_BYTES 65535
+#define WINDOW_BYTES  65535
+#define SETTING_BYTES 6
 
 /* With the library's arguments. */
 static int (*library_decode)(h2o_http2_data_payload_t *, const h2o_http2_frame_t *, const char **);
@@ -60,18 +62,28 @@ struct body {
 
 bool guard_body_greet(struct st_h2o_http2_conn_t *http2)
 {
-    static const char window[] = {
-        0, 4, 0, 0, (char)(WINDOW_BYTES >> 8), (char)(WINDOW_BYTES & 255)};
+    const uint32_t settings[][2] = {
+        {H2O_HTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, guard_streams_max(http2)},
+        {H2O_HTTP2_SETTINGS_INITIAL_WINDOW_SIZE, WINDOW_BYTES},
+        {H2O_HTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, GUARD_HEADER_LIST_BYTES_MAX}};
+    const size_t n = sizeof(settings) / sizeof(settings[0]), before = http2->_write.buf->size;
     const h2o_buffer_t *input = http2->sock->input;
     const char *unused;
 
     if (http2->_read_expect(http2, (const uint8_t *)input->bytes, input->size, &unused) < 0) {
         return false;
     }
-    /* The library has just written its settings. The last of them is the window of streams. */
-    char *setting = http2->_write.buf->bytes + http2->_write.buf->size - sizeof(window);
-    assert(memcmp(setting, window, 2) == 0);
-    memcpy(setting, window, sizeof(window));
+    /* The library has just written its settings. Ours take their place. */
+    http2->_write.buf->size = before;
+    uint8_t *at = (uint8_t *)h2o_buffer_reserve(&http2->_write.buf,
+                                                GUARD_FRAME_HEAD_BYTES + n * SETTING_BYTES)
+                      .base;
+    at = h2o_http2_encode_frame_header(at, n * SETTING_BYTES, H2O_HTTP2_FRAME_TYPE_SETTINGS, 0, 0);
+    for (size_t i = 0; i < n; i++, at += SETTING_BYTES) {
+        big_endian_put(at, settings[i][0], 2);
+        big_endian_put(at + 2, settings[i][1], 4);
+    }
+    http2->_write.buf->size += GUARD_FRAME_HEAD_BYTES + n * SETTING_BYTES;
     return true;
 }
 
@@ -84,13 +96,11 @@ static void body_wait_ended(struct room *room, bool is_granted)
         http2->state == H2O_HTTP2_CONN_STATE_IS_CLOSING) {
         return;
     }
-    h2o_http2_conn_request_write(http2);
     if (!is_granted) {
-        h2o_http2_encode_rst_stream_frame(&http2->_write.buf, stream->stream_id,
-                                          -H2O_HTTP2_ERROR_REFUSED_STREAM);
-        h2o_http2_stream_reset(http2, stream);
+        guard_streams_reset(http2, stream->stream_id, H2O_HTTP2_ERROR_REFUSED_STREAM);
         return;
     }
+    h2o_http2_conn_request_write(http2);
     if (room->bytes == stream->_expected_content_length && room->bytes > stream->_req_body->size) {
         intake_buffer_fit(&stream->_req_body, room->bytes);
     }

@@ -2,10 +2,13 @@
  * If the client asks, this file writes the 100 at once. That is safe: the body is still to come, so
  * that no part of the final answer has been written. Runs on the connection's loop.
  *
- * repeated_field.h uses the same call. */
+ * repeated_field.h uses the same call. It is also the place where a stream is admitted, or fails for malformed
+ * fields. */
 #include "front/http/h2o/guard_expect.h"
 
 #include "front/http/connection.h"
+#include "front/http/h2o/guard_frames.h"
+#include "front/http/h2o/guard_streams.h"
 #include "front/http/h2o/repeated_field.h"
 #include "front/loop/loop.h"
 
@@ -47,6 +50,62 @@ static void write_continue(h2o_http2_conn_t *http2, uint32_t stream_id)
     h2o_http2_conn_request_write(http2);
 }
 
+/* ---- Faulty fields ---- */
+
+static const char table_is_lost[] = "the header fields of a request are malformed";
+
+void guard_expect_pass_over(h2o_http2_conn_t *http2, const uint8_t *fields, size_t n)
+{
+    const uint8_t *at = fields, *end = fields + n, *field;
+    h2o_req_t unread = {0};
+
+    h2o_mem_init_pool(&unread.pool);
+    while (!guard_of(http2->sock)->takes_no_more &&
+           (field = guard_table_change(&at, end, 0)) != end) {
+        const char *text = NULL;
+        size_t length;
+        const int error = field == NULL
+                              ? H2O_HTTP2_ERROR_COMPRESSION
+                              : library_parse(&unread, &http2->_input_header_table, field,
+                                              (size_t)(at - field), NULL, &length, NULL, &text);
+        /* The library has entered a field that it refuses without a text. */
+        if (error == H2O_HTTP2_ERROR_COMPRESSION ||
+            (error == H2O_HTTP2_ERROR_PROTOCOL && text != NULL)) {
+            guard_streams_drain(http2, table_is_lost);
+        }
+        unread.headers = (h2o_headers_t){0};
+        h2o_mem_clear_pool(&unread.pool);
+    }
+}
+
+/* Turns an error for which the library would end the connection into one for which it resets the stream: a request
+ * without a method, or a body of the wrong length. `pseudo_fields` is NULL for trailers.
+ *
+ * The library does not tell where it stopped. If the rest may change HPACK's table, no later request can be read. */
+static int error_confine(h2o_http2_stream_t *stream, int error, const uint8_t *src, size_t len,
+                         int *pseudo_fields)
+{
+    const uint8_t *end = src + len;
+    const size_t taken =
+        pseudo_fields == NULL
+            ? 0
+            : stream->req.headers.size + (size_t)__builtin_popcount((unsigned)*pseudo_fields);
+
+    if (error == H2O_HTTP2_ERROR_COMPRESSION ||
+        (error == H2O_HTTP2_ERROR_INVALID_HEADER_CHAR && pseudo_fields != NULL)) {
+        return error;
+    }
+    if (error == H2O_HTTP2_ERROR_PROTOCOL && guard_table_change(&src, end, taken) != end) {
+        guard_streams_drain((h2o_http2_conn_t *)stream->req.conn, table_is_lost);
+    }
+    if (pseudo_fields != NULL) {
+        *pseudo_fields = 0;
+    } else {
+        stream->_expected_content_length = stream->_req_body->size + 1;
+    }
+    return 0;
+}
+
 /* libh2o finds these functions only if they are visible. */
 #pragma GCC visibility push(default)
 
@@ -55,22 +114,29 @@ int h2o_hpack_parse_headers(h2o_req_t *req, h2o_hpack_header_table_t *header_tab
                             size_t *content_length, h2o_cache_digests_t **digests,
                             const char **err_desc)
 {
-    struct connection *connection = ((h2o_http2_conn_t *)req->conn)->sock->on_close.data;
-    const size_t parsed = repeated_field_find(connection, src, len);
-    int error = library_parse(req, header_table, src, parsed, pseudo_header_exists_map,
-                              content_length, digests, err_desc);
-    bool is_trailer = pseudo_header_exists_map == NULL;
+    h2o_http2_conn_t *http2 = (h2o_http2_conn_t *)req->conn;
+    h2o_http2_stream_t *stream = H2O_STRUCT_FROM_MEMBER(h2o_http2_stream_t, req, req);
+    struct connection *connection = http2->sock->on_close.data;
+    const bool is_trailer = pseudo_header_exists_map == NULL;
 
-    if (error == 0) {
-        repeated_field_settle(connection, req, src, len, parsed);
+    if (http_of(connection)->guard.takes_no_more) {
+        return 0; /* HPACK's table is not kept any more. Trailers are ignored, and a request is reset */
     }
-    if (error == 0 && !is_trailer && is_asking(req)) {
-        const h2o_http2_stream_t *stream = H2O_STRUCT_FROM_MEMBER(h2o_http2_stream_t, req, req);
-        if (stream->_req_body != NULL) { /* The body is still to come */
-            write_continue((h2o_http2_conn_t *)req->conn, stream->stream_id);
-        }
+    if (http2->num_streams.pull.open > GUARD_LIBRARY_STREAMS_MAX) {
+        guard_streams_admit(http2, stream);
     }
-    return error;
+    const size_t parsed = repeated_field_find(connection, src, len);
+    const int error = library_parse(req, header_table, src, parsed, pseudo_header_exists_map,
+                                    content_length, digests, err_desc);
+    if (error != 0) {
+        return error_confine(stream, error, src, len, pseudo_header_exists_map);
+    }
+    repeated_field_settle(connection, req, src, len, parsed);
+    if (stream->_req_body != NULL && !is_trailer &&
+        is_asking(req)) { /* The body is still to come */
+        write_continue(http2, stream->stream_id);
+    }
+    return 0;
 }
 
 #pragma GCC visibility pop

@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <string.h>
 
 enum {
@@ -21,13 +22,15 @@ enum {
     UNKNOWN,
 };
 enum { END_STREAM = 1, ACK = 1, END_HEADERS = 4, PADDED = 8, WITH_PRIORITY = 32 };
-enum { PROTOCOL_ERROR = 1, ENHANCE_YOUR_CALM = 11 };
 
 #define PRIORITY_BYTES 5
+/* Clients fill the frames of a large header block. Many small frames would be expensive to wait for. */
+#define FILLED_BYTES_MIN 12288
 
+/* This and number() run for each frame, and are cheaper than the loop of big_endian_get(). */
 static size_t payload_bytes(const uint8_t *frame)
 {
-    return big_endian_get(frame, 3);
+    return (size_t)frame[0] << 16 | (size_t)frame[1] << 8 | frame[2];
 }
 
 static size_t frame_bytes(const uint8_t *frame)
@@ -38,12 +41,15 @@ static size_t frame_bytes(const uint8_t *frame)
 /* Reads a stream number or an increment, whose first bit is reserved. */
 static uint32_t number(const uint8_t *at)
 {
-    return big_endian_get(at, 4) & INT32_MAX;
+    uint32_t raw;
+
+    memcpy(&raw, at, sizeof(raw));
+    return be32toh(raw) & INT32_MAX;
 }
 
-static struct guard_unit frames_refuse(int error, const char *refusal)
+static struct guard_unit frames_refuse(const char *refusal)
 {
-    return (struct guard_unit){.kind = GUARD_REFUSE, .error = error, .refusal = refusal};
+    return (struct guard_unit){.kind = GUARD_REFUSE, .refusal = refusal};
 }
 
 /* ---- Header blocks ---- */
@@ -55,7 +61,7 @@ struct piece {
 };
 
 /* Finds the parts of a HEADERS frame. Returns false if its lengths contradict each other. */
-static bool headers_open(uint8_t *frame, struct piece *ret_piece)
+static inline bool headers_open(uint8_t *frame, struct piece *ret_piece)
 {
     uint8_t *at = frame + GUARD_FRAME_HEAD_BYTES, *end = frame + frame_bytes(frame);
     uint8_t *priority = NULL;
@@ -152,87 +158,126 @@ size_t guard_last_field(const uint8_t *block, size_t n)
     return at == NULL ? n : (size_t)(last - block);
 }
 
-static struct guard_unit look_whole_block(uint8_t *frame)
+const uint8_t *guard_table_change(const uint8_t **at, const uint8_t *end, size_t skipped)
+{
+    for (const uint8_t *begin = *at; *at < end;) {
+        const uint8_t *field = *at;
+        if ((*at = field_skip(field, end)) == NULL) {
+            return NULL;
+        }
+        if (resizes_table(field) && *at < end) {
+            continue;
+        }
+        if (skipped > 0) {
+            skipped--;
+        } else if (resizes_table(begin) || (*field & 192) == 64) {
+            return begin;
+        }
+        begin = *at;
+    }
+    return end;
+}
+
+static void look_whole_block(uint8_t *frame, struct guard_unit *unit)
 {
     static const uint8_t by_default[PRIORITY_BYTES] = {0, 0, 0, 0, 15};
     struct piece piece;
 
     if (headers_open(frame, &piece)) {
+        unit->has_fields = true;
         if (piece.priority != NULL) {
             memcpy(piece.priority, by_default, sizeof(by_default));
         }
         if (piece.fields_bytes > GUARD_FIELDS_MAX &&
             fields_count(piece.fields, piece.fields_bytes) > GUARD_FIELDS_MAX) {
-            return frames_refuse(ENHANCE_YOUR_CALM, "a request has more than 200 header fields");
+            unit->kind = GUARD_EXCESS;
         }
     }
-    return (struct guard_unit){.kind = GUARD_PASS, .bytes = frame_bytes(frame)};
 }
 
 /* Examines a header block that continues in CONTINUATION frames. The size includes the heads of the
  * frames, so that a series of empty frames reaches the limit, too. */
 static struct guard_unit look_parts(uint8_t *bytes, size_t n)
 {
-    size_t at = frame_bytes(bytes);
+    struct guard_unit unit = {
+        .stream = number(bytes + 5), .bytes = frame_bytes(bytes), .has_fields = true};
     struct piece piece;
 
     if (!headers_open(bytes, &piece)) {
-        return frames_refuse(PROTOCOL_ERROR, "a HEADERS frame has more padding than bytes");
+        return frames_refuse("a HEADERS frame has more padding than bytes");
     }
-    for (;;) {
+    for (size_t at = unit.bytes; at + GUARD_FRAME_HEAD_BYTES <= n;) {
         const uint8_t *frame = bytes + at;
-        if (at > GUARD_FRAME_PAYLOAD_MAX) {
-            return frames_refuse(ENHANCE_YOUR_CALM, "the header fields of a request exceed 16 KiB");
-        }
-        if (n - at < GUARD_FRAME_HEAD_BYTES) {
-            return (struct guard_unit){.kind = GUARD_HIDE};
-        }
-        if (frame[3] != CONTINUATION || number(frame + 5) != number(bytes + 5)) {
-            return frames_refuse(PROTOCOL_ERROR, "expected a CONTINUATION frame");
+        const bool is_last = (frame[4] & END_HEADERS) != 0;
+        if (frame[3] != CONTINUATION || number(frame + 5) != unit.stream ||
+            payload_bytes(frame) > GUARD_FRAME_PAYLOAD_MAX) {
+            return frames_refuse("expected a CONTINUATION frame of at most 16 KiB");
         }
         at += frame_bytes(frame);
-        if (at > GUARD_FRAME_PAYLOAD_MAX) {
-            continue;
+        const bool exceeds = at > GUARD_FRAME_PAYLOAD_MAX;
+        if (at > 2 * (size_t)GUARD_HEADER_LIST_BYTES_MAX ||
+            (exceeds && !is_last && payload_bytes(frame) < FILLED_BYTES_MIN)) {
+            unit.kind = GUARD_ENDLESS;
+            unit.refusal = "the header fields of a request exceed 16 KiB";
+            return unit;
         }
-        if (at > n) {
-            return (struct guard_unit){.kind = GUARD_HIDE};
-        }
-        if ((frame[4] & END_HEADERS) != 0) {
-            return (struct guard_unit){.kind = GUARD_JOIN, .bytes = at};
+        if (is_last && at <= n) {
+            unit.kind = exceeds ? GUARD_EXCESS : GUARD_JOIN;
+            unit.bytes = at;
+            return unit;
         }
     }
+    return (struct guard_unit){.kind = GUARD_HIDE};
+}
+
+size_t guard_gather(uint8_t *block, size_t n)
+{
+    uint8_t *fields = block + GUARD_FRAME_HEAD_BYTES;
+    struct piece first = {.fields = fields};
+    const bool opened = headers_open(block, &first);
+    size_t size = first.fields_bytes;
+
+    assert(opened);
+    memmove(fields, first.fields, size);
+    for (size_t at = frame_bytes(block); at < n;) {
+        const size_t payload = payload_bytes(block + at);
+        memmove(fields + size, block + at + GUARD_FRAME_HEAD_BYTES, payload);
+        size += payload;
+        at += GUARD_FRAME_HEAD_BYTES + payload;
+    }
+    return size;
+}
+
+/* Makes one HEADERS frame of the `size` bytes behind the block's first head, at the block's end. */
+static size_t frame_place(uint8_t *block, size_t n, size_t size)
+{
+    const size_t whole = GUARD_FRAME_HEAD_BYTES + size;
+
+    assert(whole <= n && size <= GUARD_FRAME_PAYLOAD_MAX);
+    big_endian_put(block, size, 3);
+    block[4] = (uint8_t)((block[4] & END_STREAM) | END_HEADERS);
+    memmove(block + n - whole, block, whole);
+    return n - whole;
 }
 
 size_t guard_join(uint8_t *block, size_t n)
 {
-    uint8_t joined[GUARD_FRAME_HEAD_BYTES + GUARD_FRAME_PAYLOAD_MAX];
-    size_t size = GUARD_FRAME_HEAD_BYTES, payload;
-    struct piece first = {0};
-    bool opened = headers_open(block, &first);
+    return frame_place(block, n, guard_gather(block, n));
+}
 
-    assert(opened && n <= GUARD_FRAME_PAYLOAD_MAX);
-    memcpy(joined + size, first.fields, first.fields_bytes);
-    size += first.fields_bytes;
-    for (size_t at = frame_bytes(block); at < n; at += frame_bytes(block + at)) {
-        memcpy(joined + size, block + at + GUARD_FRAME_HEAD_BYTES, payload_bytes(block + at));
-        size += payload_bytes(block + at);
-    }
-    assert(size <= n);
-    payload = size - GUARD_FRAME_HEAD_BYTES;
-    big_endian_put(joined, payload, 3);
-    joined[3] = HEADERS;
-    joined[4] = (uint8_t)((block[4] & END_STREAM) | END_HEADERS);
-    memcpy(joined + 5, block + 5, 4);
-    memcpy(block + n - size, joined, size);
-    return n - size;
+/* GET / with more fields than any endpoint takes. All are entries of the static table. */
+size_t guard_stand_in(uint8_t *block, size_t n)
+{
+    static const uint8_t request[] = {0x82, 0x86, 0x84};
+    const uint8_t accept = 0x93;
+
+    assert(n >= GUARD_FRAME_HEAD_BYTES + GUARD_FIELDS_MAX);
+    memset(block + GUARD_FRAME_HEAD_BYTES, accept, GUARD_FIELDS_MAX);
+    memcpy(block + GUARD_FRAME_HEAD_BYTES, request, sizeof(request));
+    return frame_place(block, n, GUARD_FIELDS_MAX);
 }
 
 /* ---- Frames ---- */
-
-bool guard_begins_after(const uint8_t *frame, uint32_t last)
-{
-    return frame[3] == HEADERS && number(frame + 5) > last;
-}
 
 struct guard_unit guard_look(uint8_t *bytes, size_t n)
 {
@@ -249,9 +294,14 @@ struct guard_unit guard_look(uint8_t *bytes, size_t n)
     if (n < unit.bytes) {
         return (struct guard_unit){.kind = GUARD_WAIT, .bytes = n};
     }
+    unit.stream = number(bytes + 5);
     switch (bytes[3]) {
     case HEADERS:
-        return (bytes[4] & END_HEADERS) != 0 ? look_whole_block(bytes) : look_parts(bytes, n);
+        if ((bytes[4] & END_HEADERS) == 0) {
+            return look_parts(bytes, n);
+        }
+        look_whole_block(bytes, &unit);
+        break;
     case DATA:
         unit.closes = true; /* If it comes after the end of its stream */
         break;
@@ -259,10 +309,10 @@ struct guard_unit guard_look(uint8_t *bytes, size_t n)
         unit.closes = unit.cancels = true;
         break;
     case SETTINGS:
-        unit.opens = unit.closes = (bytes[4] & ACK) == 0;
+        unit.opens = unit.closes = unit.cancels = (bytes[4] & ACK) == 0;
         break;
     case WINDOW_UPDATE:
-        unit.opens = number(bytes + 5) != 0;
+        unit.opens = unit.stream != 0;
         unit.closes = unit.opens && unit.bytes == GUARD_FRAME_HEAD_BYTES + 4 &&
                       number(bytes + GUARD_FRAME_HEAD_BYTES) == 0;
         break;

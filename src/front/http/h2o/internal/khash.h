@@ -1,7 +1,6 @@
 /* Stands in for klib's khash.h. libh2o's header of HTTP/2 connections includes that file, but its
- * package lacks it. This version has the same table layout. It can only find a stream, and changes
- * nothing. A connection has a few hundred streams at most, so that a search through all places is
- * quick. */
+ * package lacks it. This version has the same table layout. It can only find a stream, by klib's
+ * hash function and order of probes, and changes nothing. */
 #ifndef TIERKV_FRONT_HTTP_H2O_INTERNAL_KHASH_H
 #define TIERKV_FRONT_HTTP_H2O_INTERNAL_KHASH_H
 
@@ -11,7 +10,7 @@
 
 typedef uint32_t khiter_t;
 
-/* `flags` has two bits for each place. Both are 0 if the place is in use. */
+/* `flags` has two bits for each place. Both are 0 if the place is in use; 2 means never used. */
 #define KHASH_MAP_INIT_INT64(name, value)                                                          \
     struct kh_##name {                                                                             \
         uint32_t n_buckets, size, n_occupied, upper_bound;                                         \
@@ -21,16 +20,23 @@ typedef uint32_t khiter_t;
     };                                                                                             \
     static inline khiter_t kh_get_##name(const struct kh_##name *table, uint64_t key)              \
     {                                                                                              \
-        khiter_t i = 0;                                                                            \
-        while (i < table->n_buckets &&                                                             \
-               ((table->flags[i / 16] >> i % 16 * 2 & 3) != 0 || table->keys[i] != key)) {         \
-            i++;                                                                                   \
+        khiter_t i = (khiter_t)(key >> 33 ^ key ^ key << 11);                                      \
+        for (khiter_t step = 0; step < table->n_buckets; step++) {                                 \
+            i = (i + step) & (table->n_buckets - 1);                                               \
+            if ((kh_flags(table, i) & 2) != 0) {                                                   \
+                break;                                                                             \
+            }                                                                                      \
+            if (kh_exist(table, i) && table->keys[i] == key) {                                     \
+                return i;                                                                          \
+            }                                                                                      \
         }                                                                                          \
-        return i;                                                                                  \
+        return table->n_buckets;                                                                   \
     }
 
-#define kh_get(name, table, key) kh_get_##name(table, key)
-#define kh_end(table)            ((table)->n_buckets)
-#define kh_val(table, iterator)  ((table)->vals[iterator])
+#define kh_flags(table, iterator) ((table)->flags[(iterator) / 16] >> (iterator) % 16 * 2 & 3)
+#define kh_exist(table, iterator) (kh_flags(table, iterator) == 0)
+#define kh_get(name, table, key)  kh_get_##name(table, key)
+#define kh_end(table)             ((table)->n_buckets)
+#define kh_val(table, iterator)   ((table)->vals[iterator])
 
 #endif

@@ -174,8 +174,7 @@ static void the_guard_sees_http2(void **state)
     raw_send(fd, "\0\x40\0\1\0\0\0\0\3", 9); /* The start of a header that is too large */
     static const char zeros[16384];
     raw_send(fd, zeros, sizeof(zeros));
-    raw_send(fd, "\0\x40\0\x09\0\0\0\0\3", 9);
-    raw_send(fd, zeros, sizeof(zeros));
+    raw_send(fd, "\0\0\0\x09\0\0\0\0\3", 9); /* It goes on with an empty frame */
     free(raw_read_until(fd, "exceed 16 KiB"));
     close(fd);
     tls_tunnel_close(tunnel);

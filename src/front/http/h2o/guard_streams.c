@@ -1,0 +1,148 @@
+/* See guard_streams.h, and guard.h for the functions that the loop calls. */
+#include "front/http/h2o/guard_streams.h"
+
+#include "front/loop/buffers.h"
+
+uint32_t guard_streams_max(const h2o_http2_conn_t *http2)
+{
+    const struct connection *connection = http2->sock->on_close.data;
+    const uint32_t wanted = connection->loop->server->options.streams_max;
+
+    return wanted > GUARD_LIBRARY_STREAMS_MAX ? wanted : GUARD_LIBRARY_STREAMS_MAX;
+}
+
+/* The library counts the client's streams and pushed ones apart. Its limit looks at the first
+ * count, and all else at their sum. This server pushes nothing, so the second count is free. */
+void guard_streams_admit(h2o_http2_conn_t *http2, h2o_http2_stream_t *stream)
+{
+    if (http2->num_streams.push.open < guard_streams_max(http2) - GUARD_LIBRARY_STREAMS_MAX) {
+        http2->num_streams.pull.open--;
+        http2->num_streams.push.open++;
+        stream->_num_streams_slot = &http2->num_streams.push;
+    }
+}
+
+static uint32_t streams_open(const h2o_http2_conn_t *http2)
+{
+    return http2->num_streams.pull.open + http2->num_streams.push.open;
+}
+
+void guard_streams_reset(h2o_http2_conn_t *http2, uint32_t stream_id, int error)
+{
+    h2o_http2_stream_t *stream = h2o_http2_conn_get_stream(http2, stream_id);
+
+    h2o_http2__encode_rst_stream_frame(&http2->_write.buf, stream_id, -error);
+    h2o_http2_conn_request_write(http2);
+    if (stream != NULL) {
+        h2o_http2_stream_reset(http2, stream);
+    }
+}
+
+/* ---- The end of a connection ---- */
+
+/* A second GOAWAY must not name a later stream than the first. */
+static void goaway_send(h2o_http2_conn_t *http2, int error, const char *reason)
+{
+    struct guard *guard = guard_of(http2->sock);
+
+    if (!guard->takes_no_more) {
+        guard->takes_no_more = true;
+        guard->last_stream = http2->pull_stream_ids.max_open;
+    }
+    h2o_http2_encode_goaway_frame(&http2->_write.buf, guard->last_stream, error,
+                                  h2o_iovec_init(reason, strlen(reason)));
+    h2o_http2_conn_request_write(http2);
+}
+
+/* With any other code than NO_ERROR, Node's client would give up the accepted requests. */
+void guard_streams_drain(h2o_http2_conn_t *http2, const char *reason)
+{
+    if (!guard_of(http2->sock)->takes_no_more) {
+        goaway_send(http2, H2O_HTTP2_ERROR_NONE, reason);
+    }
+}
+
+void guard_streams_abort(h2o_http2_conn_t *http2, int error, const char *reason)
+{
+    buffers_tell_cut(http2->sock->on_close.data, reason);
+    goaway_send(http2, error, reason);
+    http2->state = H2O_HTTP2_CONN_STATE_IS_CLOSING;
+}
+
+static void connections_visit(struct loop *loop, bool stops)
+{
+    const h2o_linklist_t *anchor = &loop->context.http2._conns;
+
+    for (h2o_linklist_t *link = anchor->next; link != anchor; link = link->next) {
+        h2o_http2_conn_t *http2 = H2O_STRUCT_FROM_MEMBER(h2o_http2_conn_t, _conns, link);
+        if (http2->state != H2O_HTTP2_CONN_STATE_OPEN) {
+            continue;
+        }
+        if (guard_of(http2->sock)->takes_no_more && streams_open(http2) == 0) {
+            /* In this state the library closes the connection after its next write. */
+            h2o_http2_conn_request_write(http2);
+            http2->state = H2O_HTTP2_CONN_STATE_HALF_CLOSED;
+        } else if (stops) {
+            guard_streams_drain(http2, "no more requests");
+        }
+    }
+}
+
+void guard_turn(struct loop *loop)
+{
+    connections_visit(loop, false);
+}
+
+void guard_stop_begin(struct loop *loop)
+{
+    h2o_context_request_shutdown(&loop->context);
+    h2o_timeout_unlink(&loop->context.http2._graceful_shutdown_timeout);
+}
+
+void guard_stop_go_on(struct loop *loop)
+{
+    connections_visit(loop, true);
+}
+
+/* ---- Slow clients ---- */
+
+/* The stream in this place of the table, if its client owes it a body or a window. */
+static const h2o_http2_stream_t *stuck_at(const h2o_http2_conn_t *http2, khiter_t place)
+{
+    const h2o_http2_stream_t *stream =
+        kh_exist(http2->streams, place) ? kh_val(http2->streams, place) : NULL;
+
+    return stream != NULL &&
+                   (stream->state == H2O_HTTP2_STREAM_STATE_RECV_BODY || stream->_data.size > 0)
+               ? stream
+               : NULL;
+}
+
+bool guard_cut(struct connection *connection, const char *reason)
+{
+    if (!guard_of(connection->socket)->past_preface || h2o_socket_is_writing(connection->socket)) {
+        return false;
+    }
+    h2o_http2_conn_t *http2 = connection->socket->data;
+    uint32_t stuck = 0;
+    if (http2->state != H2O_HTTP2_CONN_STATE_OPEN) {
+        return false;
+    }
+    for (khiter_t place = 0; place < kh_end(http2->streams); place++) {
+        stuck += stuck_at(http2, place) != NULL;
+    }
+    if (stuck == 0 || stuck >= streams_open(http2)) {
+        guard_streams_abort(http2, H2O_HTTP2_ERROR_ENHANCE_YOUR_CALM, reason);
+        return true;
+    }
+    for (khiter_t place = 0; place < kh_end(http2->streams); place++) {
+        const h2o_http2_stream_t *stream = stuck_at(http2, place);
+        if (stream != NULL) {
+            guard_streams_reset(http2, stream->stream_id,
+                                stream->state == H2O_HTTP2_STREAM_STATE_RECV_BODY
+                                    ? H2O_HTTP2_ERROR_REFUSED_STREAM
+                                    : H2O_HTTP2_ERROR_ENHANCE_YOUR_CALM);
+        }
+    }
+    return true;
+}
