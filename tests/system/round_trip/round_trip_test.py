@@ -95,7 +95,8 @@ class RoundTrip(unittest.TestCase):
             text = "\n---\n".join(writer.mapping(0, 12) for _ in range(self.dice.choice([1, 1, 3, 11])))
             self.publish("in.yaml", text)
             found = self.render("out.yaml")
-            self.assertEqual(*(ordered(list(yaml.safe_load_all(one))) for one in (found, text)), text)
+            after, before = (ordered(list(yaml.safe_load_all(one))) for one in (found, text))
+            self.assertEqual(after, before, text)
             self.assertEqual(self.export("yaml"), found)
             self.tierkv("diff", "in.yaml", "--into", self.prefix)
 

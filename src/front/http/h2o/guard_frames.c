@@ -5,7 +5,6 @@
 #include "base/bytes.h"
 
 #include <assert.h>
-#include <endian.h>
 #include <string.h>
 
 enum {
@@ -41,10 +40,7 @@ static size_t frame_bytes(const uint8_t *frame)
 /* Reads a stream number or an increment, whose first bit is reserved. */
 static uint32_t number(const uint8_t *at)
 {
-    uint32_t raw;
-
-    memcpy(&raw, at, sizeof(raw));
-    return be32toh(raw) & INT32_MAX;
+    return (uint32_t)big_endian_get(at, 4) & INT32_MAX;
 }
 
 static struct guard_unit frames_refuse(const char *refusal)
