@@ -186,15 +186,17 @@ static void files_keep_their_modes_unless_one_is_given(void **state)
 
 static void sighup_restores_the_files_and_reads_the_template_again(void **state)
 {
-    run(0, "", "t put app/h/a one; echo 'old {{a}}' >in; touch h; chmod 640 h");
+    run(0, "",
+        "t put app/h/a one; echo 'old {{a}}' >in; touch h; chmod 640 h\n"
+        "t sync app/h tree; chmod 604 tree/a; t put app/h/b ready");
     const pid_t render = start("log", AS_ROOT "render app/h --to h --template in " FOLLOW);
     const pid_t sync = start("sync.log", AS_ROOT "sync app/h tree " FOLLOW);
-    WAIT_UNTIL(has("h", "old one") && has("tree/a", "one"));
+    WAIT_UNTIL(has("h", "old one") && has("tree/b", "ready"));
     run(0, "", "rm h tree/a; echo 'new {{a}}' >in");
     assert_int_equal(kill(render, SIGHUP), 0);
     assert_int_equal(kill(sync, SIGHUP), 0);
     WAIT_UNTIL(has("h", "new one") && has("tree/a", "one"));
-    run(0, "640", "stat -c %a h; rm in");
+    run(0, "640\n604", "stat -c %a h tree/a; rm in");
     assert_int_equal(kill(render, SIGHUP), 0);
     WAIT_UNTIL(has("log", "the old template stays"));
     run(0, "", "t put app/h/a two");
@@ -221,6 +223,35 @@ static void only_a_state_at_which_the_command_lived_is_cached(void **state)
     WAIT_UNTIL(has("e.cache", "second"));
     stop(pid, 128 + SIGTERM);
     run(0, "third", "t put app/e/a third; t " SERVICE "--min-uptime 1h -- true; cat e.cache");
+}
+
+static void a_stop_by_a_signal_is_no_success(void **state)
+{
+    run(0, "", "t put app/s/a good; t exec app/s --cache s.cache -- true; t put app/s/a untried");
+    const pid_t pid = start(
+        "log", AS_ROOT "exec app/s --cache s.cache --min-uptime 1h " FOLLOW
+                       "-- sh -c 'trap \"exit 0\" TERM; echo $A; while :; do sleep 0.1; done'");
+    WAIT_UNTIL(has("log", "untried"));
+    stop(pid, 0);
+    assert_true(has("s.cache", "good"));
+}
+
+static void a_state_that_was_only_signalled_is_not_cached(void **state)
+{
+    run(0, "", "t put app/n/a good");
+    const pid_t pid =
+        start("log", AS_ROOT "exec app/n --cache n.cache --min-uptime 1ms " FOLLOW
+                             "--signal HUP --reload 'echo reloaded' --check 'echo checked $A' "
+                             "-- sh -c 'trap \"\" HUP; echo started; exec sleep 600'");
+    WAIT_UNTIL(has("log", "started"));
+    run(0, "", "t put app/n/a unseen1");
+    WAIT_UNTIL(has("log", "reloaded"));
+    run(0, "", "t put app/n/a unseen2");
+    WAIT_UNTIL(has("log", "checked unseen2"));
+    run(0, "", "t put app/n/a unseen3");
+    WAIT_UNTIL(has("log", "checked unseen3"));
+    stop(pid, 128 + SIGTERM);
+    assert_true(has("n.cache", "good"));
 }
 
 static void pairs_of_braces_belong_to_a_default(void **state)
@@ -262,6 +293,8 @@ int main(void)
         cmocka_unit_test(files_keep_their_modes_unless_one_is_given),
         cmocka_unit_test(sighup_restores_the_files_and_reads_the_template_again),
         cmocka_unit_test(only_a_state_at_which_the_command_lived_is_cached),
+        cmocka_unit_test(a_stop_by_a_signal_is_no_success),
+        cmocka_unit_test(a_state_that_was_only_signalled_is_not_cached),
         cmocka_unit_test(pairs_of_braces_belong_to_a_default),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -127,12 +127,18 @@ static int draft_write(struct cli *cli, const struct draft *draft, const char *t
     /* Some editors add a byte-order mark, which no diff shows. */
     const bool had_mark = utf8_mark_bytes(draft->old, draft->old_len) > 0;
     const size_t added = had_mark ? 0 : utf8_mark_bytes(text, strnlen(text, 3));
-    return cli_key_write(cli, &(struct cli_key_write){.key = draft->key,
-                                                      .query = "?keep",
-                                                      .body = text + added,
-                                                      .body_len = n - added,
-                                                      .is_conditional = true,
-                                                      .revision = draft->revision});
+    char note[64] = "", query[80];
+    const struct cli_key_write write = {.key = draft->key,
+                                        .query = query,
+                                        .body = text + added,
+                                        .body_len = n - added,
+                                        .is_conditional = true,
+                                        .revision = draft->revision};
+    /* The old type may not fit. */
+    const bool is_alike = n > added && (*draft->old == '[') == (text[added] == '[');
+    const int code = is_alike ? CLI_OK : cli_key_shape_keep(cli, &write, note, sizeof(note));
+    snprintf(query, sizeof(query), "%s%ckeep", note, *note == '\0' ? '?' : '&');
+    return code == CLI_OK ? cli_key_write(cli, &write) : code;
 }
 
 static int draft_edit(struct cli *cli, struct draft *draft)

@@ -15,17 +15,37 @@ const char *cli_key_condition(uint64_t revision, char room[static CLI_CONDITION_
     return revision != 0 ? room : "If-None-Match: *";
 }
 
+/* A list, an empty value and any other value do not inherit each other's type. */
+static uint64_t flags_fit(uint64_t flags, const char *old, size_t old_len, const char *value,
+                          size_t value_len)
+{
+    const bool is_alike = (old_len > 0 && *old == '[') == (value_len > 0 && *value == '[');
+    if (!shape_is_in_flags(flags)) {
+        return flags;
+    }
+    if (!is_alike) {
+        return flags & ~(uint64_t)(SHAPE_QUOTED | SHAPE_BARE);
+    }
+    return value_len == 0 && old_len > 0 ? flags & ~(uint64_t)SHAPE_BARE : flags;
+}
+
 int cli_key_shape_keep(struct cli *cli, const struct cli_key_write *write, char *query,
                        size_t capacity)
 {
-    const struct tierkv_list_options options = {.prefix = write->key,
-                                                .prefix_len = strlen(write->key),
-                                                .limit = 1,
-                                                .keys_only = 1,
-                                                .peek = 1};
+    struct tierkv_list_options options = {.prefix = write->key,
+                                          .prefix_len = strlen(write->key),
+                                          .limit = 1,
+                                          .keys_only = 1,
+                                          .peek = 1};
     struct tierkv_rows *page = NULL;
 
-    const int status = tierkv_list(cli->client, &options, &page);
+    int status = tierkv_list(cli->client, &options, &page);
+    if (status == 0 && page->n > 0 && page->rows[0].key_len == options.prefix_len &&
+        (shape_of_flags(page->rows[0].flags) & (SHAPE_QUOTED | SHAPE_BARE)) != 0) {
+        tierkv_rows_free(page);
+        options.keys_only = 0; /* The type belongs to the old value */
+        status = tierkv_list(cli->client, &options, &page);
+    }
     if (status != 0) {
         return status == TIERKV_UNREACHABLE || status == TIERKV_UNAVAILABLE
                    ? cli_report(cli, status)
@@ -33,6 +53,10 @@ int cli_key_shape_keep(struct cli *cli, const struct cli_key_write *write, char 
     }
     uint64_t flags =
         page->n > 0 && page->rows[0].key_len == options.prefix_len ? page->rows[0].flags : 0;
+    if (flags != 0 && !options.keys_only) {
+        flags = flags_fit(flags, page->rows[0].value, page->rows[0].value_len, write->body,
+                          write->body_len);
+    }
     tierkv_rows_free(page);
     if (shape_is_in_flags(flags)) {
         if (memmem(write->body, write->body_len, "${", 2) == NULL) {

@@ -145,6 +145,32 @@ class RoundTrip(unittest.TestCase):
         self.tierkv("del", self.prefix + "c/")
         self.assertEqual(self.publish("in.json", '{"a": "no", "b": ["no"]}')["keys"], 0)
 
+    def test_a_list_that_is_put_means_what_json_says(self) -> None:
+        self.publish("in.yaml", "plain: [DE, FR]\nbare: [DE, NO]\nage: '1'\n")
+        for text in ('[ "DE", "NO" ]', '["DE", "NO"]', '[\n  "DE",\n  "NO"\n]\n'):
+            for name in ("plain", "bare", "age"):
+                self.tierkv("put", self.prefix + name, text)
+            for kind in ("yaml", "json"):
+                self.assertEqual(list(yaml.safe_load(self.export(kind)).values()), [["DE", "NO"]] * 3)
+                self.assertEqual(self.said, "")
+        self.tierkv("put", self.prefix + "bare", "NO")
+        self.assertEqual(yaml.safe_load(self.export("yaml"))["bare"], "NO")
+        self.publish("in.yaml", "list: '1'\n")
+        self.stage.run("env", "VISUAL=printf [2] >", os.path.abspath(sys.argv[1]),
+                       "-e", self.cluster.nodes[0].address, "edit", self.prefix + "list")
+        self.assertEqual(self.export("yaml"), "list: [2]\n")
+
+    def test_documents_that_properties_cannot_separate_are_named(self) -> None:
+        self.publish("in.yaml", "port: 1\n---\nport: 2\n")
+        self.export("properties")
+        self.assertIn('"---2/port" is in a further document', self.said)
+
+    def test_references_follow_the_names_of_a_folder(self) -> None:
+        self.stage.write("in.env", "host=db\nURL=${host}/$host/${OUTER:-$host}/$URL\n")
+        self.tierkv("import", "in.env", "--into", self.prefix + "db/")
+        self.assertEqual(self.render("out.env"),
+                         'DB_HOST=db\nDB_URL="${DB_HOST}/$DB_HOST/${OUTER:-$DB_HOST}/$URL"\n')
+
     def test_env_means_the_same_to_sh(self) -> None:
         self.publish("in.env", "\n".join([
             "Z=db", 'URL="x://${Z}/\\"a\\""', "http_proxy=$Z:80", "HTTP_PROXY='$Z'", 'B="it\'s\\$ecret"',

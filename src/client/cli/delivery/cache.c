@@ -80,14 +80,15 @@ static void trial_pass(struct cache *cache)
 
 void cache_trial_judge(struct cache *cache)
 {
-    if (cache->proven_ms != 0 && !is_on_trial(cache, false) && supervisor_end() < 0) {
+    if (cache->proven_ms != 0 && !is_on_trial(cache, false) && supervisor_end() < 0 &&
+        !supervisor_is_leaving()) {
         trial_pass(cache);
     }
 }
 
 void cache_close(struct cache *cache)
 {
-    if (supervisor_end() == 0) {
+    if (supervisor_has_succeeded()) {
         trial_pass(cache);
     } else if (cache->pending.position.revision != 0 && supervisor_has_failed()) {
         fprintf(stderr,

@@ -151,8 +151,10 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot)
     struct output *output = delivery->output;
     bool differs = false;
     int code = candidate_make(delivery, snapshot, &differs);
-    const bool is_live = delivery->revision_read != 0;
-    if (code == CLI_OK && is_live) {
+    /* A command that only gets --signal never lives with a later state. */
+    const bool may_cache =
+        delivery->revision_read != 0 && (cli->signal == NULL || !output->has_state);
+    if (code == CLI_OK && may_cache) {
         cache_prepare(&delivery->cache, snapshot, differs);
     }
     if (code == CLI_OK) {
@@ -164,7 +166,7 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot)
     if (code == CLI_OK && differs) {
         code = output->commit(output);
     }
-    if (code == CLI_OK && is_live) {
+    if (code == CLI_OK && may_cache) {
         cache_trial_begin(&delivery->cache, snapshot, differs);
     }
     if (code == CLI_OK) {

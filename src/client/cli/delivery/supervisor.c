@@ -32,7 +32,7 @@ static struct {
     volatile sig_atomic_t command, hook; /* Processes; 0: none */
     volatile sig_atomic_t hook_code, end_code;
     volatile sig_atomic_t is_leaving; /* The command was asked to end: it must not be restarted */
-    volatile sig_atomic_t has_failed;
+    volatile sig_atomic_t has_failed, was_signalled;
     bool renews;
     volatile sig_atomic_t n_renewals;
 } self;
@@ -125,6 +125,16 @@ int supervisor_end(void)
 bool supervisor_has_failed(void)
 {
     return self.has_failed;
+}
+
+bool supervisor_has_succeeded(void)
+{
+    return self.end_code == 0 && !self.is_leaving && !self.was_signalled;
+}
+
+bool supervisor_is_leaving(void)
+{
+    return self.is_leaving;
 }
 
 int supervisor_renewals(void)
@@ -280,6 +290,7 @@ int supervisor_restart(char **arguments, const struct settings *variables, uint6
         return CLI_NO;
     }
     self.grace_ms = grace_ms;
+    self.was_signalled = false;
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     char **environment = environment_make(variables, NULL);
     const pid_t pid = child_fork(&self.command, SIGTERM);
@@ -297,6 +308,7 @@ void supervisor_signal(int number)
 {
     const pid_t command = self.command;
     if (command != 0) {
+        self.was_signalled = true;
         kill(command, number);
     }
 }

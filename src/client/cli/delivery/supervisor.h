@@ -16,6 +16,10 @@ void supervisor_close(void);
 int supervisor_end(void);
 /* Whether the command has failed, although nobody had asked it to end. */
 bool supervisor_has_failed(void);
+/* Whether it has ended with 0, although tierkv had sent it no signal. */
+bool supervisor_has_succeeded(void);
+/* Whether a signal has asked it to end. */
+bool supervisor_is_leaving(void);
 /* Changes with each SIGHUP. */
 int supervisor_renewals(void);
 

@@ -23,6 +23,8 @@ struct sync {
     struct output output;
     char trees[PATH_MAX];
     char previous[PATH_MAX]; /* Name of the tree before the last switch; empty: not known */
+    struct settings
+        seen; /* A struct stat for each path in the last tree, to restore deleted files */
 };
 
 /* ---- Trees ---- */
@@ -126,7 +128,26 @@ static int candidate_write(struct sync *sync, const struct snapshot *snapshot, i
 struct heritage {
     const char *present; /* Path of that tree */
     size_t candidate_len;
+    struct settings *seen;
 };
+
+static bool entry_remember(const FTSENT *entry, const void *context)
+{
+    const struct heritage *heritage = context;
+    const char *name = entry->fts_path + heritage->candidate_len;
+    return (entry->fts_info != FTS_F && entry->fts_info != FTS_DP) ||
+           settings_add(heritage->seen, name, strlen(name), entry->fts_statp,
+                        sizeof(struct stat)) != NULL;
+}
+
+static bool entry_recall(const struct settings *seen, const char *name, struct stat *ret_status)
+{
+    const struct setting *found = settings_find(seen, name, strlen(name));
+    if (found != NULL) {
+        memcpy(ret_status, found->value, sizeof(*ret_status));
+    }
+    return found != NULL;
+}
 
 /* Gives a file or folder the owner and mode that it has in the present tree. */
 static bool entry_inherit(const FTSENT *entry, const void *context)
@@ -137,7 +158,8 @@ static bool entry_inherit(const FTSENT *entry, const void *context)
     const bool is_heir =
         snprintf(old_path, sizeof(old_path), "%s%s", heritage->present,
                  entry->fts_path + heritage->candidate_len) < PATH_MAX &&
-        lstat(old_path, &old) == 0 &&
+        (lstat(old_path, &old) == 0 ||
+         entry_recall(heritage->seen, entry->fts_path + heritage->candidate_len, &old)) &&
         (entry->fts_info == FTS_DP
              ? S_ISDIR(old.st_mode)
              : entry->fts_info == FTS_F && S_ISREG(old.st_mode) && entry->fts_statp->st_nlink == 1);
@@ -164,8 +186,14 @@ static int sync_prepare(struct output *output, const struct snapshot *snapshot, 
     int code = *ret_differs ? candidate_write(sync, snapshot, present) : CLI_OK;
     if (code == CLI_OK && *ret_differs && present >= 0 && output->cli->mode == NULL &&
         walk(output->candidate, entry_inherit,
-             &(struct heritage){path, strlen(output->candidate)}) < 0) {
+             &(struct heritage){path, strlen(output->candidate), &sync->seen}) < 0) {
         code = cli_report_errno(output->candidate);
+    }
+    if (code == CLI_OK && output->cli->follow && output->cli->mode == NULL) {
+        char *tree = *ret_differs ? output->candidate : path;
+        settings_free(&sync->seen);
+        (void)walk(tree, entry_remember, &(struct heritage){tree, strlen(tree), &sync->seen});
+        settings_sort(&sync->seen);
     }
     if (present >= 0) {
         close(present);
@@ -235,6 +263,9 @@ int cli_run_sync(struct cli *cli, char **arguments, int n)
                                    .cli = cli,
                                    .path = path,
                                    .has_state = exists && S_ISLNK(status.st_mode)}};
-    return disk_name_beside(path, "trees", sync.trees) ? delivery_run(&sync.output, arguments, 1)
-                                                       : cli_report_errno(path);
+    const int code = disk_name_beside(path, "trees", sync.trees)
+                         ? delivery_run(&sync.output, arguments, 1)
+                         : cli_report_errno(path);
+    settings_free(&sync.seen);
+    return code;
 }

@@ -2,9 +2,11 @@
 #include "client/cli/delivery/variables.h"
 
 #include "client/cli/delivery/obeyed.h"
+#include "client/cli/formats/formats.h"
 #include "client/cli/formats/shape.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* Linux starts no program with a longer NAME=VALUE. */
@@ -21,6 +23,11 @@ static bool is_allowed(const struct cli *cli, const struct setting *variable)
     return !obeyed_runs_code(variable->name, variable->value);
 }
 
+static char letter_convert(char letter)
+{
+    return (char)(isalnum((unsigned char)letter) ? toupper((unsigned char)letter) : '_');
+}
+
 /* Changes the name in place. Returns what is wrong, or NULL. */
 static const char *variable_convert(const struct cli *cli, struct setting *variable)
 {
@@ -29,7 +36,7 @@ static const char *variable_convert(const struct cli *cli, struct setting *varia
         if (byte < ' ' || byte > '~') {
             return "its name is not printable ASCII";
         }
-        variable->name[i] = (char)(isalnum(byte) ? toupper(byte) : '_');
+        variable->name[i] = letter_convert(variable->name[i]);
     }
     if (variable->name_len == 0 || isdigit((unsigned char)variable->name[0])) {
         return "its name is empty or begins with a digit";
@@ -42,6 +49,52 @@ static const char *variable_convert(const struct cli *cli, struct setting *varia
     }
     return is_allowed(cli, variable) ? NULL
                                      : "it decides which code runs; --allow NAME accepts that";
+}
+
+/* A folder becomes part of its variables' names. So it does of references to those that stand earlier in it. */
+static bool references_rename(const struct settings *layer, const struct setting *key,
+                              struct setting *variable)
+{
+    const size_t folder_len = (size_t)(basename(key->name) - key->name);
+    char *name = malloc(folder_len + key->value_len + 1), *block = NULL;
+    size_t block_len = 0;
+    FILE *out = name != NULL ? open_memstream(&block, &block_len) : NULL;
+    if (out == NULL) {
+        free(name);
+        return false;
+    }
+    memcpy(name, key->name, folder_len);
+    fprintf(out, "%s%c", variable->name, '\0'); /* Name and value share one block */
+    for (const char *at = key->value; *at != '\0';) {
+        if (fputc(*at++, out) != '$') {
+            continue;
+        }
+        if (*at == '{') {
+            fputc(*at++, out);
+        }
+        size_t n = 0;
+        for (; isalnum((unsigned char)at[n]) || at[n] == '_'; n++) {
+            name[folder_len + n] = at[n];
+        }
+        const struct setting *target = settings_find(layer, name, folder_len + n);
+        if (target != NULL &&
+            (target->place != key->place ? target->place < key->place : target < key)) {
+            for (size_t i = 0; i < target->name_len; i++) {
+                fputc(letter_convert(target->name[i]), out);
+            }
+            at += n;
+        }
+    }
+    free(name);
+    if (fclose(out) != 0 || block == NULL) {
+        free(block);
+        return false;
+    }
+    free(variable->name);
+    variable->name = block;
+    variable->value = block + variable->name_len + 1;
+    variable->value_len = block_len - variable->name_len - 1;
+    return true;
 }
 
 static int layer_convert(const struct cli *cli, const struct settings *layer,
@@ -67,6 +120,10 @@ static int layer_convert(const struct cli *cli, const struct settings *layer,
         /* Only a rendered file has references. A command gets the text. */
         variable->shape = cli->to != NULL ? key->shape : 0;
         variable->place = key->place;
+        if (strchr(key->name, '/') != NULL && format_has_references(variable) &&
+            !references_rename(layer, key, variable)) {
+            return cli_no_memory();
+        }
     }
     const struct setting *twin = settings_sort(variables);
     if (twin != NULL) {

@@ -1,6 +1,7 @@
 /* .env files, which have no standard. The reader takes what people write for sh and for the dotenv libraries. The
  * writer uses the forms on which those agree, and escapes only if there is none. References to other variables
  * stay references; commands become text. */
+#include "client/cli/formats/formats.h"
 #include "client/cli/formats/shape.h"
 #include "client/cli/formats/syntax.h"
 
@@ -241,7 +242,7 @@ static const char *quote_for(const char *value, size_t n)
                : "\"";
 }
 
-static bool has_references(const struct setting *setting)
+bool format_has_references(const struct setting *setting)
 {
     return (setting->shape & SHAPE_REFERENCES) != 0 && references_count(setting->value) > 0;
 }
@@ -249,7 +250,7 @@ static bool has_references(const struct setting *setting)
 /* The characters that get a backslash. */
 static const char *escaped_in(const struct setting *setting)
 {
-    if (has_references(setting)) {
+    if (format_has_references(setting)) {
         return "\"\\";
     }
     return *quote_for(setting->value, setting->value_len) == '"' ? "\"\\$`" : "";
@@ -276,7 +277,7 @@ static bool assignment_write(const struct setting *setting, struct text *out,
             ".env cannot hold a NUL, carriage return or byte-order mark; use another format");
     }
     const char *quote =
-        has_references(setting) ? "\"" : quote_for(setting->value, setting->value_len);
+        format_has_references(setting) ? "\"" : quote_for(setting->value, setting->value_len);
     const char *escaped = escaped_in(setting);
     text_add_string(out, setting->name);
     text_add_string(out, "=");

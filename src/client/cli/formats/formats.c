@@ -155,8 +155,9 @@ static const char *loss_of(const struct format *format, const struct setting *se
         return NULL;
     }
     const bool is_bare = *value == '['
-                             ? strstr(value, "\" ,") != NULL || strstr(value, "\" ]") != NULL ||
-                                   strstr(value, "\" }") != NULL
+                             ? (strstr(value, "\" ,") != NULL || strstr(value, "\" ]") != NULL ||
+                                strstr(value, "\" }") != NULL) &&
+                                   outline_has_marks(value, n)
                              : outline_is_typed(value, n) && outline_word(value, n) == NULL &&
                                    outline_literal_length(value) != n;
     return is_bare
@@ -167,8 +168,14 @@ static const char *loss_of(const struct format *format, const struct setting *se
 bool format_keeps_all(const struct format *format, const struct settings *settings,
                       struct format_error *ret_warning)
 {
+    const bool joins =
+        format->write == syntax_write_properties && !syntax_properties_split(settings);
+
     for (size_t i = 0; i < settings->n; i++) {
-        const char *loss = loss_of(format, &settings->list[i]);
+        const char *loss = joins && syntax_document_of(&settings->list[i]) != 0
+                               ? "is in a further document, but keeps its folder: .properties has "
+                                 "documents only with spring.config.activate"
+                               : loss_of(format, &settings->list[i]);
         if (loss != NULL) {
             return syntax_fail(ret_warning, 0, "\"%.300s\" %s", settings->list[i].name, loss);
         }

@@ -36,5 +36,7 @@ bool format_keeps_all(const struct format *format, const struct settings *settin
 /* Whether the text is JSON by the rules of PATCH. *ret_is_nested: it is an object or an array. */
 bool format_is_json(const char *text, size_t n, bool *ret_is_nested,
                     struct format_error *ret_error);
+/* Whether each $ of the value is written to .env as a reference: $NAME, or ${NAME and more. */
+bool format_has_references(const struct setting *setting);
 
 #endif

@@ -138,6 +138,41 @@ static bool reads_back_unquoted(bool is_yaml, const char *value, size_t n)
     return is_same;
 }
 
+/* NULL: the value is no array. The caller frees the outline. */
+static const struct outline_node *array_parse(struct outline *outline, size_t n)
+{
+    const char *text = outline->cursor->at;
+    const struct outline_node *node =
+        *text == '[' && strlen(text) == n ? outline_parse_json(outline) : NULL;
+    return node != NULL && node->height <= LEVELS_MAX ? node : NULL;
+}
+
+static bool is_array(const char *text, size_t n)
+{
+    struct format_error ignored;
+    struct cursor cursor = {text, 1, &ignored};
+    struct outline outline = outline_begin(&cursor);
+    const bool is_parsed = array_parse(&outline, n) != NULL;
+    outline_free(&outline);
+    return is_parsed;
+}
+
+bool outline_has_marks(const char *text, size_t n)
+{
+    struct format_error ignored;
+    struct cursor cursor = {text, 1, &ignored};
+    struct outline outline = outline_begin(&cursor);
+    const struct outline_node *node = strstr(text, "\" ") != NULL ? array_parse(&outline, n) : NULL;
+    struct text json = {0};
+    if (node != NULL) {
+        outline_to_json(node, true, &json);
+    }
+    const bool is_same = json.bytes != NULL && json.n == n && memcmp(json.bytes, text, n) == 0;
+    free(json.bytes);
+    outline_free(&outline);
+    return is_same;
+}
+
 uint32_t outline_shape(const struct outline_node *value)
 {
     const char *text = value->text;
@@ -146,7 +181,10 @@ uint32_t outline_shape(const struct outline_node *value)
     if (value->is_bare || value->kind == OUTLINE_LITERAL) {
         return outline_is_typed(text, n) && !reads_back_unquoted(true, text, n) ? SHAPE_BARE : 0;
     }
-    return value->kind == OUTLINE_STRING && reads_back_unquoted(false, text, n) ? SHAPE_QUOTED : 0;
+    return value->kind == OUTLINE_STRING &&
+                   (reads_back_unquoted(false, text, n) || is_array(text, n))
+               ? SHAPE_QUOTED
+               : 0;
 }
 
 static void line_begin(const struct writer *writer, size_t level)
@@ -175,9 +213,10 @@ static void name_write(const struct writer *writer, const char *name, size_t n, 
     text_add_string(writer->out, ":");
 }
 
-static void flow_string_write(const struct outline_node *node, struct text *out)
+static void flow_string_write(const struct outline_node *node, bool marks, struct text *out)
 {
-    if (node->is_bare && node->text_len > 0 && outline_is_typed(node->text, node->text_len)) {
+    if (marks && node->is_bare && node->text_len > 0 &&
+        outline_is_typed(node->text, node->text_len)) {
         text_add(out, node->text, node->text_len);
     } else {
         quoted_write(out, node->text, node->text_len);
@@ -185,10 +224,10 @@ static void flow_string_write(const struct outline_node *node, struct text *out)
 }
 
 /* Writes parsed JSON in YAML's flow style. */
-static void flow_write(const struct outline_node *node, struct text *out)
+static void flow_write(const struct outline_node *node, bool marks, struct text *out)
 {
     if (node->kind == OUTLINE_STRING) {
-        flow_string_write(node, out);
+        flow_string_write(node, marks, out);
         return;
     }
     if (node->kind == OUTLINE_LITERAL) {
@@ -201,10 +240,10 @@ static void flow_write(const struct outline_node *node, struct text *out)
         text_add_string(out, i > 0 ? ", " : "");
         if (name != NULL) {
             text_add_string(out, name->text_len > YAML_SIMPLE_BYTES ? "? " : "");
-            flow_string_write(name, out);
+            flow_string_write(name, marks, out);
             text_add_string(out, ": ");
         }
-        flow_write(node->members[i].value, out);
+        flow_write(node->members[i].value, marks, out);
     }
     text_add_string(out, node->kind == OUTLINE_ARRAY ? "]" : "}");
 }
@@ -212,17 +251,13 @@ static void flow_write(const struct outline_node *node, struct text *out)
 /* For SHAPE_BARE. False: the value is no array. */
 static bool array_write(const struct writer *writer, const struct setting *setting)
 {
-    if (*setting->value != '[' || strlen(setting->value) < setting->value_len) {
-        return false;
-    }
     struct format_error ignored;
     struct cursor cursor = {setting->value, 1, &ignored};
     struct outline outline = outline_begin(&cursor);
-    const struct outline_node *node = outline_parse_json(&outline);
-    const bool is_array = node != NULL && node->height <= LEVELS_MAX;
-    if (is_array && writer->is_yaml) {
-        flow_write(node, writer->out);
-    } else if (is_array) {
+    const struct outline_node *node = array_parse(&outline, setting->value_len);
+    if (node != NULL && writer->is_yaml) {
+        flow_write(node, outline_has_marks(setting->value, setting->value_len), writer->out);
+    } else if (node != NULL) {
         struct text json = {0};
         outline_to_json(node, false, &json);
         text_add(writer->out, json.failed ? "" : json.bytes, json.failed ? 0 : json.n);
@@ -230,7 +265,7 @@ static bool array_write(const struct writer *writer, const struct setting *setti
         free(json.bytes);
     }
     outline_free(&outline);
-    return is_array;
+    return node != NULL;
 }
 
 static void value_write(const struct writer *writer, const struct setting *setting)

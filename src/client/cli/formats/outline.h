@@ -75,6 +75,8 @@ const char *outline_word(const char *text, size_t n);
 void outline_to_json(const struct outline_node *node, bool marks, struct text *out);
 /* Without quotes it reads back, and may be a truth value, null, a number or a time to some parser of YAML. */
 bool outline_is_typed(const char *text, size_t n);
+/* Whether a stored array is exactly what outline_to_json() makes with marks. Only then is a blank a mark. */
+bool outline_has_marks(const char *text, size_t n);
 /* What the writers must be told to give this value back as it is: SHAPE_QUOTED, SHAPE_BARE or 0. */
 uint32_t outline_shape(const struct outline_node *value);
 /* Parses a file and adds its settings. */

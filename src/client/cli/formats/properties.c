@@ -127,22 +127,37 @@ static void part_write(struct text *out, const char *bytes, size_t n, const char
     }
 }
 
+size_t syntax_document_of(const struct setting *setting)
+{
+    const size_t n = strcspn(setting->name, "/");
+    return n + 1 < setting->name_len ? syntax_document(setting->name, n) : 0;
+}
+
+bool syntax_properties_split(const struct settings *settings)
+{
+    for (size_t i = 0; i < settings->n; i++) {
+        const struct setting *setting = &settings->list[i];
+        const size_t skip = strcspn(setting->name, "/") + 1;
+        if (syntax_document_of(setting) != 0 &&
+            text_begins(setting->name + skip, setting->name_len - skip, CONDITION)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool syntax_write_properties(const struct settings *settings, struct text *out,
                              struct format_error *error)
 {
     struct turn *turns = calloc(settings->n + 1, sizeof(*turns));
-    bool splits = false;
+    const bool splits = syntax_properties_split(settings);
 
     if (turns == NULL) {
         return syntax_fail_memory(error);
     }
     for (size_t i = 0; i < settings->n; i++) {
         const struct setting *setting = &settings->list[i];
-        const size_t n = strcspn(setting->name, "/");
-        const size_t document = n + 1 < setting->name_len ? syntax_document(setting->name, n) : 0;
-        turns[i] = (struct turn){setting, 1, document, syntax_rank(setting)};
-        splits = splits || (document != 0 && text_begins(setting->name + n + 1,
-                                                         setting->name_len - n - 1, CONDITION));
+        turns[i] = (struct turn){setting, 1, syntax_document_of(setting), syntax_rank(setting)};
     }
     syntax_turns_sort(turns, settings->n);
     for (size_t i = 0; i < settings->n; i++) {

@@ -9,7 +9,8 @@
 #define SETTINGS_NAMES_MAX 1000000 /* A file with more is refused */
 
 struct setting {
-    char *name, *value; /* Any bytes, each followed by a NUL */
+    char *name,
+        *value; /* Any bytes, each followed by a NUL. One block, which begins with the name */
     size_t name_len, value_len;
     size_t line;      /* In its file, from 1 on; 0: none */
     uint32_t shape;   /* See shape.h */

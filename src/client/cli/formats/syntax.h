@@ -70,5 +70,9 @@ void cursor_until(struct cursor *cursor, const char *stops, struct text *out);
 bool cursor_check_debris(const struct cursor *cursor);
 /* Also fails at a [section], and at a no-break space after the name. Call it where an assignment begins. */
 bool cursor_check_line(const struct cursor *cursor);
+/* The further document in whose folder the setting lies, or 0. */
+size_t syntax_document_of(const struct setting *setting);
+/* Whether .properties writes them as several documents. */
+bool syntax_properties_split(const struct settings *settings);
 
 #endif
