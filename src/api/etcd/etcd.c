@@ -4,6 +4,7 @@
 #include "api/etcd/rights.h"
 #include "api/etcd/run.h"
 #include "api/etcd/sockets.h"
+#include "front/http/h2o/guard_body.h"
 #include "front/http/respond.h"
 
 #include <stdio.h>
@@ -137,6 +138,9 @@ bool etcd_answer_error(h2o_req_t *req, struct loop *loop, int status, const char
 
     if (!etcd_has_path(req->path.base, length)) {
         return false;
+    }
+    if (status == 431 || (status == 413 && guard_body_may_be_cut(req))) {
+        return false; /* Over HTTP/1 these come before any API sees the request */
     }
     if (strcmp(code, "unauthenticated") == 0) {
         run_answer_refusal(

@@ -6,6 +6,7 @@
 
 #include "api/etcd/json_read.h"
 #include "front/http/gzip.h"
+#include "front/http/h2o/guard_body.h"
 #include "front/http/respond.h"
 #include "front/loop/buffers.h"
 
@@ -185,6 +186,12 @@ static void call_run(h2o_req_t *req, struct loop *loop, const struct etcd_method
     struct request *request;
     struct run *run;
 
+    if (guard_body_may_be_cut(req)) {
+        respond_error(req, loop, 413, "body_too_large",
+                      "the body is too large: see max_value_bytes and max_body_bytes",
+                      OUTCOME_NOT_APPLIED);
+        return;
+    }
     if (req->entity.len > body_max) {
         run_answer_error(req, loop, etcd_error_code(ETCD_TOO_LARGE),
                          etcd_error_text(ETCD_TOO_LARGE), method->json_repeats);

@@ -16,6 +16,9 @@
 /* How much clients may send on a connection before they hear from the server. */
 #define CONNECTION_WINDOW_BYTES (16 << 20)
 #define STREAMS_MAX             4096
+/* libnghttp2 ends the connection for a longer header, and has no option for it. Clients that know the limit fail
+ * only the one request. */
+#define HEADER_LIST_BYTES_MAX (64 << 10)
 
 void grpc_session_wake(struct grpc_session *session)
 {
@@ -254,6 +257,7 @@ void grpc_session_open(struct grpc_front *front, struct connection *connection)
 {
     static const nghttp2_settings_entry settings[] = {
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, STREAMS_MAX},
+        {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, HEADER_LIST_BYTES_MAX},
     };
     struct grpc_session *session = calloc(1, sizeof(*session));
 

@@ -79,6 +79,20 @@ static bool end_is_certain(const h2o_req_t *req)
     return framing_is_plain(socket->input->bytes, socket->input->size);
 }
 
+/* HTTP/2 may carry each cookie in a field of its own. Together they are one header. */
+static bool has_too_many_headers(const h2o_req_t *req)
+{
+    size_t cookies = 0;
+
+    if (req->headers.size <= HEADER_FIELDS_MAX) {
+        return false;
+    }
+    for (size_t i = 0; i < req->headers.size; i++) {
+        cookies += req->headers.entries[i].name == &H2O_TOKEN_COOKIE->buf;
+    }
+    return req->headers.size - cookies + (cookies > 0) > HEADER_FIELDS_MAX;
+}
+
 /* Whether a request came over a spare connection, but is not a health check. */
 static bool is_surplus(const h2o_req_t *req, const struct loop *loop)
 {
@@ -156,7 +170,7 @@ static int on_request(h2o_handler_t *handler, h2o_req_t *req)
                       OUTCOME_NOT_APPLIED);
         return 0;
     }
-    if (req->headers.size > HEADER_FIELDS_MAX) {
+    if (has_too_many_headers(req)) {
         respond_error(req, loop, 431, "header_too_large",
                       "the request has more than 100 header fields, or more than 16 KiB of them",
                       OUTCOME_NOT_APPLIED);

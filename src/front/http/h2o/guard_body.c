@@ -21,12 +21,15 @@
 /* With the library's arguments. */
 static int (*library_decode)(h2o_http2_data_payload_t *, const h2o_http2_frame_t *, const char **);
 
+bool guard_body_may_be_cut(const h2o_req_t *req)
+{
+    return req->version >= 0x200 &&
+           req->entity.len >= req->conn->ctx->globalconf->max_request_entity_size;
+}
+
 const char *guard_body_at_least(const h2o_req_t *req)
 {
-    bool may_be_cut = req->version >= 0x200 &&
-                      req->entity.len >= req->conn->ctx->globalconf->max_request_entity_size;
-
-    return may_be_cut ? "at least " : "";
+    return guard_body_may_be_cut(req) ? "at least " : "";
 }
 
 /* Keeps only as much of the payload as the library has room for. */

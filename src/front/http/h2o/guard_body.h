@@ -14,6 +14,8 @@
 /* Returns "at least " if the end of this body may be missing, else "". For messages that tell the
  * size of the body. */
 const char *guard_body_at_least(const h2o_req_t *req);
+/* Whether the body is so large that libh2o would refuse it over HTTP/1. */
+bool guard_body_may_be_cut(const h2o_req_t *req);
 
 /* See guard_is_linked(). */
 bool guard_body_is_linked(void);

@@ -13,7 +13,7 @@
 /* The size of header fields that the server announces. Up to twice as much, it reads a block to its end. */
 #define GUARD_HEADER_LIST_BYTES_MAX (128u << 10)
 /* Limit for the fields of one header block. libh2o needs some 70 bytes for each field until the request ends; a client needs to send only one. */
-#define GUARD_FIELDS_MAX 200
+#define GUARD_FIELDS_MAX 256
 
 enum guard_kind {
     GUARD_PASS, /* libh2o can take it as it is */

@@ -2,7 +2,7 @@
 #include "unit/front/grpc_fixture.h"
 
 #include "lib/wire.h"
-#include "unit/front/raw_client.h"
+#include "unit/front/frames.h"
 
 #include <zlib.h>
 
@@ -297,6 +297,20 @@ static void pings_are_answered_however_often_they_come(void **state)
     close(fd);
 }
 
+static void clients_are_told_the_limit_of_headers(void **state)
+{
+    enum { SETTINGS = 4 };
+    static const unsigned char header_list_of_64_kib[] = {0, 6, 0, 1, 0, 0};
+    const int fd = raw_connect(grpc_start(state)->address);
+    size_t n;
+
+    raw_http2_begin(fd);
+    unsigned char *settings = frame_read(fd, SETTINGS, &n);
+    assert_non_null(memmem(settings, n, header_list_of_64_kib, sizeof(header_list_of_64_kib)));
+    free(settings);
+    close(fd);
+}
+
 static void clients_that_say_nothing_are_closed(void **state)
 {
     struct fixture *f = *state;
@@ -448,6 +462,7 @@ int main(void)
         TEST(endpoints_hear_of_clients_that_give_up),
         TEST(a_call_may_need_a_leader),
         TEST(pings_are_answered_however_often_they_come),
+        TEST(clients_are_told_the_limit_of_headers),
         TEST(clients_that_say_nothing_are_closed),
         TEST(a_stop_ends_streams_and_lets_calls_finish),
         TEST(http_2_carries_large_bodies_both_ways),

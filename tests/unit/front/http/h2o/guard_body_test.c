@@ -23,6 +23,9 @@ static void a_body_that_is_far_too_large_gets_the_same_answer_as_others(void **s
         assert_non_null(strstr(answer.body, "has at least 98304 bytes; max_"));
         http_free(&answer);
     }
+    struct http_answer etcd = run(f, HTTP_2, "POST", "/v3/kv/put", body); /* As over HTTP/1.1 */
+    expect_error_answer(&etcd, 413, "body_too_large", "not applied");
+    http_free(&etcd);
     free(body);
 }
 

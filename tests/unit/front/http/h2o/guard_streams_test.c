@@ -143,6 +143,33 @@ static void large_fields_get_431_and_later_requests_may_refer_to_them(void **sta
     close(fd);
 }
 
+static void cookies_count_as_one_header(void **state)
+{
+    enum { COOKIES = 150, COOKIE = 0x80 + 32 };
+    unsigned char fields[WIRE_REQUEST_BYTES_MAX + 100 + COOKIES];
+    const int fd = upload_begin(start(state));
+
+    for (uint32_t others = 99; others <= 100; others++) {
+        const size_t n = fields_write(fields, "GET", "/livez", others);
+        memset(fields + n, COOKIE, COOKIES);
+        frame_send(fd, WIRE_HEADERS, WHOLE, 2 * others + 1, fields, n + COOKIES);
+        expect_data(fd, others == 99 ? "ok\n" : "header_too_large");
+    }
+    upload_finish(fd);
+    close(fd);
+}
+
+static void too_many_headers_get_the_same_answer_in_the_api_of_etcd(void **state)
+{
+    unsigned char fields[WIRE_REQUEST_BYTES_MAX + 110];
+    const int fd = upload_begin(start(state));
+
+    frame_send(fd, WIRE_HEADERS, WHOLE, 3, fields, fields_write(fields, "GET", "/version", 110));
+    expect_data(fd, "header_too_large");
+    upload_finish(fd);
+    close(fd);
+}
+
 static void malformed_fields_reset_their_stream(void **state)
 {
     /* content-length: x. In the second block a field for HPACK's table follows it. */
@@ -211,6 +238,8 @@ int main(void)
         TEST(requests_that_have_waited_may_be_cancelled_without_limit),
         TEST(accepted_requests_outlast_a_flood),
         TEST(large_fields_get_431_and_later_requests_may_refer_to_them),
+        TEST(cookies_count_as_one_header),
+        TEST(too_many_headers_get_the_same_answer_in_the_api_of_etcd),
         TEST(malformed_fields_reset_their_stream),
         TEST(trailers_may_come_after_the_end_of_their_stream),
         TEST(a_stalled_upload_does_not_end_a_connection_with_a_watch),

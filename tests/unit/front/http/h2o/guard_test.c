@@ -138,7 +138,7 @@ static void too_many_fields_are_answered(void **state)
     add_block(&frames, 3, fields, fields_write(fields, "GET", "/livez", 101), FRAME_PAYLOAD_MAX);
     frames_send(&frames, fd);
     free(raw_read_until(fd, "header_too_large"));
-    add_block(&frames, 5, fields, fields_write(fields, "GET", "/livez", 197), 50);
+    add_block(&frames, 5, fields, fields_write(fields, "GET", "/livez", 253), 50);
     frames_send(&frames, fd);
     free(raw_read_until(fd, "header_too_large"));
     expect_served(fd, 7);
