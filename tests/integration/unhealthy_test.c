@@ -168,7 +168,8 @@ static void a_leader_that_runs_short_of_disk_hands_over_without_refusing_a_write
     disk_cluster_stop();
 }
 
-/* The file of the warm tier does not shrink, but its free pages are room for other keys. */
+/* Free pages of the warm tier are room for other keys, and the history gives its own up. It may do so before any
+ * request sees the shortage. */
 static void what_was_deleted_makes_room_on_a_disk_that_is_short(void **state)
 {
     static const char *const flags[] = {"--disk-free-bytes-min=64MiB", "--flush-interval=100ms",
@@ -180,16 +181,18 @@ static void what_was_deleted_makes_room_on_a_disk_that_is_short(void **state)
     for (size_t i = 0; i + 1 < sizeof(value); i++) { /* Compression must not make it small */
         value[i] = (char)(1 + random_below(&random, 255));
     }
-    for (int i = 0; i < 120; i++) {
-        expect(NODE(cluster, 0, .body = i < 60 ? value : NULL), "%s /key/%d", 200, "",
-               i < 60 ? "PUT" : "DELETE", i % 60);
+    for (int i = 0; i < 80; i++) { /* Log, warm tier and history may each have all values */
+        expect(NODE(cluster, 0, .body = i < 40 ? value : NULL), "%s /key/%d", 200, "",
+               i < 40 ? "PUT" : "DELETE", i % 40);
     }
+    eventually(NODE(cluster, 0), "GET /history/0?limit=1", 200, ""); /* It has all values then */
     disk_fill(12 << 20);
-    eventually(NODE(cluster, 0), "GET /readyz", 503, "~node n0 ");
+    WAIT_UNTIL(cluster_logged(cluster, 0, "disk of the raft log is full") > 0 ||
+               cluster_logged(cluster, 0, "disk is short of space") > 0);
     /* Less than the 64 MiB, and more than the log needs. */
     disk_release(33 << 20);
     cluster_node_wait_ready(cluster, 0);
-    expect(NODE(cluster, 0), "PUT /key/a 1", 200, "");
+    eventually(NODE(cluster, 0), "PUT /key/a 1", 200, "");
     disk_cluster_stop();
 }
 
