@@ -393,6 +393,19 @@ static void step(struct client *client)
     }
 }
 
+/* Stands for libh2o behind the relay. The other modes try that side. */
+static bool relayed_answer(const struct connection *client, int fd)
+{
+    static const char text[] =
+        "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n";
+    (void)client;
+    if (write(fd, text, sizeof(text) - 1) < 0) {
+        abort();
+    }
+    close(fd);
+    return true;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -406,7 +419,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     setsockopt(fds[1], SOL_SOCKET, SO_SNDBUF, &kernel_bytes, sizeof(kernel_bytes));
     client.fd = fds[0];
-    if (mode == 'G' && grpc_open(&loop) != 0) {
+    if (mode == 'G' && grpc_open(&loop, relayed_answer) != 0) {
         abort();
     }
     connection_open(fds[1], mode == 'G');
