@@ -17,12 +17,12 @@ struct sweep {
     struct writer draft; /* With a descriptor of its own for the folder */
 };
 
-/* Goes on with a volume that is not clean, until that time. It begins anew unless the volume is VOLUME_SWEEPING.
+/* Goes on with the i-th volume, which is not clean, until that time. It begins anew unless the volume is VOLUME_SWEEPING.
  * `archive` is that of any past, or of one of their shelves.
  *
  * 0. -EBADMSG or -ENOSPC: the archive is as it was. Or another negative errno number. */
 int sweep_step(struct sweep *sweep, struct past *present, struct archive *archive, bool is_shelf,
-               size_t volume, uint64_t until_ms);
+               size_t i, uint64_t until_ms);
 /* Removes the draft and frees the memory. It is then as at its beginning. */
 void sweep_close(struct sweep *sweep);
 
