@@ -218,7 +218,7 @@ static void a_full_map_loses_nothing(void **state)
     size_t applied = 0;
     f->options.hot_bytes = 64u << 20;
     f->options.warm_map_bytes = 1u << 20;
-    fixture_open(f, true);
+    fixture_open(f, false); /* A mover would merge and try again between the checks */
     while (applied < model->n && atomic_load(&f->pauses) == 0) {
         tiers_apply_begin(f->tiers, ++model->index);
         for (int i = 0; i < 100; i++) {
@@ -229,13 +229,22 @@ static void a_full_map_loses_nothing(void **state)
         assert_true(error == 0 || error == TIERS_NO_SPACE);
     }
     assert_true(applied < model->n);
+    /* A merge may make room for the last keys, but not for all others. */
+    tiers_apply_begin(f->tiers, ++model->index);
+    while (applied < model->n) {
+        assert_int_equal(model_put(f->tiers, model, applied++, 20), 0);
+    }
+    tiers_apply_end(f->tiers);
+    assert_int_equal(tiers_flush(f->tiers), TIERS_NO_SPACE);
     assert_false(tiers_apply_ready(f->tiers));
     /* Everything stays readable, and what was durable stays so. */
     model_expect_all(model, f->tiers);
     struct tiers_position durable;
     tiers_position_durable(f->tiers, &durable);
     assert_true(durable.index > 0 && durable.index < model->index);
-    assert_int_equal(tiers_close(f->tiers), TIERS_NO_SPACE);
+    const int closed = tiers_close(f->tiers);
+    f->tiers = NULL;
+    assert_int_equal(closed, TIERS_NO_SPACE);
     f->options.warm_map_bytes = FIXTURE_MAP_BYTES;
     fixture_open(f, true);
     struct tiers_position reopened;
