@@ -171,12 +171,13 @@ static void each_session(struct loop *loop, void (*visit)(struct grpc_session *)
     }
 }
 
+/* A stream whose headers still arrive has no method yet. grpc_stream_begin() judges it. */
 static void calls_end(struct grpc_session *session, bool unary)
 {
     for (h2o_linklist_t *link = session->streams.next; link != &session->streams;
          link = link->next) {
         struct grpc_stream *stream = H2O_STRUCT_FROM_MEMBER(struct grpc_stream, all, link);
-        if (!stream->ended && (unary || !stream->call.method->unary)) {
+        if (stream->begun && !stream->ended && (unary || !stream->call.method->unary)) {
             grpc_end(&stream->call, GRPC_UNAVAILABLE, "the server is shutting down");
         }
     }
