@@ -316,6 +316,7 @@ void replica_operation_free(struct replica_operation *operation)
     if (operation == NULL) {
         return;
     }
+    free(operation->refusal);
     if (operation->type == REPLICA_WRITE) {
         free(operation->command);
         free(operation->counts);

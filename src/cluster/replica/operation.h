@@ -38,6 +38,8 @@
     X(REPLICA_FORGOTTEN, -40,                                                                      \
       "a request with this Idempotency-Key came before, and its result is no longer kept")         \
     X(REPLICA_TOO_MANY_IDS, -41, "too many writes of the last 5 minutes had an Idempotency-Key")   \
+    X(REPLICA_BREAKS_RULE, -50, "a value breaks a rule")                                           \
+    X(REPLICA_OVER_QUOTA, -51, "a rule's quota is used up")                                        \
     X(REPLICA_KEY_TOO_EARLY, -21,                                                                  \
       "keys of more than 511 bytes need version 0.3 on all members of the cluster")                \
     X(REPLICA_TOO_EARLY, -20,                                                                      \
@@ -52,6 +54,7 @@ const char *replica_strerror(int error);
 
 struct grants_change;
 struct replica;
+struct rule_refusal;
 
 enum replica_operation_type {
     REPLICA_WRITE,        /* Propose a command; done when this node has applied it */
@@ -92,11 +95,16 @@ struct replica_operation {
     int status;        /* Result: 0 or a REPLICA_ code */
     uint64_t revision; /* Result of a write */
     uint64_t index;    /* Result: log index of the write, or read index */
+    /* Result of REPLICA_BREAKS_RULE and REPLICA_OVER_QUOTA, or NULL. From malloc; freed with this operation */
+    struct rule_refusal *refusal;
 
     union {
         struct {
             void *command; /* Encoded, from malloc */
             size_t command_bytes;
+            /* The command is not proposed. The leader only says whether the quotas would take it, and uses
+             * up nothing */
+            bool is_dry;
             bool deletes; /* Only deletes: accepted even if there is no space for other writes */
             /* If another lease holds the lock that the command takes: how long to wait for it, in the
              * order of arrival. Then REPLICA_REFUSED */

@@ -1,0 +1,63 @@
+/* The rules by prefix, as of one moment. A struct rules never changes: a change makes a new one, which shares the
+ * other rules. Any thread may read it, and count references.
+ *
+ * Rules are checked before a write is proposed, never while it is applied. Every matching rule must hold. */
+#ifndef TIERKV_STATE_RULES_RULES_H
+#define TIERKV_STATE_RULES_RULES_H
+
+#include "base/form/form.h"
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define RULES_MAX             256
+#define RULE_BYTES_MAX        65536 /* As JSON, with its schema */
+#define RULE_NAME_BYTES_MAX   255
+#define RULE_SUFFIX_BYTES_MAX 64
+
+/* It matches the keys that begin with `prefix` and end with `suffix`. The strings are UTF-8. */
+struct rule {
+    atomic_uint references;
+    char *name;
+    char *prefix, *suffix; /* Each may be empty */
+    size_t prefix_len, suffix_len;
+    uint64_t version; /* Of the rules, when this one was set */
+
+    enum form_syntax syntax;
+    char *schema;                                         /* JSON; NULL: none */
+    uint64_t bytes_max, keys_max, write_bytes_per_second; /* 0: no limit */
+    bool is_secret;
+};
+
+/* What a rule is about. */
+enum rule_kind { RULE_FORM = 1, RULE_ROOM = 2, RULE_SECRET = 4 };
+
+struct rules {
+    atomic_uint references;
+    uint64_t version; /* Grows with each change; the same on all members */
+    unsigned kinds;   /* Of all rules together */
+    size_t n;
+    struct rule **items; /* By prefix, then by name */
+};
+
+const struct rules *rules_retain(const struct rules *rules);
+/* `rules` may be NULL. */
+void rules_release(const struct rules *rules);
+
+/* Returns how many rules of these kinds match the key. For a key without one it costs one look-up. */
+size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, size_t key_len,
+                   const struct rule *ret_matches[static RULES_MAX]);
+
+/* Why a write was refused. */
+struct rule_refusal {
+    enum { RULE_BREAKS_FORM, RULE_OVER_BYTES, RULE_OVER_KEYS, RULE_OVER_RATE } cause;
+    char rule[RULE_NAME_BYTES_MAX + 1];
+    struct form_fault fault; /* Every cause has a message */
+    uint64_t retry_after_ms; /* RULE_OVER_RATE */
+    size_t key_len;
+    unsigned char key[];
+};
+
+#endif
