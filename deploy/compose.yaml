@@ -1,5 +1,5 @@
 # Three nodes on one machine, for development: docker compose -f deploy/compose.yaml up --wait
-# They have no TLS and no users, so their ports are published on loopback only. See docs/kubernetes.md.
+# They have no TLS and no users, so their ports are published on loopback only. See docs/operating/kubernetes.md.
 name: tierkv
 
 x-node: &node

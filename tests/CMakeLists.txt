@@ -1,4 +1,4 @@
-# tests/unit/PATH/x_test.c tests PATH/x.c; each is one program. docs/testing.md explains the labels.
+# tests/unit/PATH/x_test.c tests PATH/x.c; each is one program. docs/internals/testing.md explains the labels.
 # PROCESSORS counts in halves: 2 for a test that computes, 1 for a test that mostly waits.
 include_directories(${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include
                     ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/tiers ${CMAKE_CURRENT_SOURCE_DIR})
@@ -292,10 +292,10 @@ else()
 endif()
 
 tierkv_test(static/documents static 1 ${CMAKE_CURRENT_SOURCE_DIR}/lint/documents)
-# docs/settings.md is made from the table of settings.
+# docs/reference/settings.md is made from the table of settings.
 add_executable(settings_page lint/settings_page.c)
 target_link_libraries(settings_page PRIVATE tierkv_runtime)
-tierkv_test(static/settings_page static 1 settings_page --check ${PROJECT_SOURCE_DIR}/docs/settings.md)
+tierkv_test(static/settings_page static 1 settings_page --check ${PROJECT_SOURCE_DIR}/docs/reference/settings.md)
 
 set(system ${CMAKE_CURRENT_SOURCE_DIR}/system)
 set(server $<TARGET_FILE:tierkvd>)

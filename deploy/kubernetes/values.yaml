@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains the tasks. All objects are named after the release.
+# docs/operating/kubernetes.md explains the tasks. All objects are named after the release.
 
 image:
   repository: localhost/tierkv # deploy/package builds the image; push it to your registry
@@ -14,7 +14,7 @@ storage:
   data: {class: "", size: 16Gi} # SSD: the log, the index, and values up to the setting warm-bytes
   cold: {class: "", size: 64Gi} # Hard disk: all other values, and the history
 
-# Any of docs/settings.md, such as "warm-bytes: 8GiB". A change restarts the pods one at a time.
+# Any of docs/reference/settings.md, such as "warm-bytes: 8GiB". A change restarts the pods one at a time.
 settings: {}
 
 tls:

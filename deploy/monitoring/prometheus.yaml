@@ -1,4 +1,4 @@
-# A whole configuration for Prometheus. See docs/monitoring.md.
+# A whole configuration for Prometheus. See docs/operating/monitoring.md.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

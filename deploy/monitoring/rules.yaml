@@ -1,4 +1,4 @@
-# Prometheus alerts for TierKV. docs/monitoring.md explains them, and rules_test.yaml tests them.
+# Prometheus alerts for TierKV. docs/operating/monitoring.md explains them, and rules_test.yaml tests them.
 #
 # The target labels cluster, namespace and service together identify a cluster. Any of them may be absent.
 # One cause raises one alert: "unless" leaves a symptom to the alert about its cause.

@@ -312,7 +312,7 @@ struct tierkv_operation {
 int tierkv_txn(struct tierkv_client *client, const struct tierkv_condition *conditions,
                size_t n_conditions, const struct tierkv_operation *operations, size_t n_operations,
                uint64_t *ret_revision);
-/* POST /txn with a body as docs/api.md describes it, which can do more. With `else`,
+/* POST /txn with a body as docs/reference/api.md describes it, which can do more. With `else`,
  * `get` or a condition on a value it is not repeated if it may have been carried out. *ret_json is the answer, with a
  * NUL at the end. The caller must free() it. */
 int tierkv_txn_json(struct tierkv_client *client, const char *body, char **ret_json);

@@ -29,7 +29,7 @@
  *   `insert`, `remove`, `victim` or `resize`.
  * - That two keys have different values of `key_hash`.
  *
- * docs/own-policy.md has an example.
+ * docs/guides/own-policy.md has an example.
  *
  * The names here begin with `policy`. If your program has such names too, define
  * TIERS_POLICY_PREFIXED before the include. Then they all begin with `tiers_policy`.

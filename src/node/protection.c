@@ -133,7 +133,8 @@ static int exposure_check(struct protection *protection, const struct config *co
     log_warning("this node is open to other machines without TLS",
                 LOG_TEXT("setting", port.setting), LOG_TEXT("address", port.listen),
                 LOG_TEXT("allowed_by", config->insecure ? "insecure" : "an earlier release"),
-                LOG_TEXT("advice", advice), LOG_TEXT("without_a_pause", "docs/security.md"));
+                LOG_TEXT("advice", advice),
+                LOG_TEXT("without_a_pause", "docs/operating/security.md"));
     return 0;
 }
 

@@ -1,4 +1,4 @@
-/* docs/settings.md, made from the table of settings.
+/* docs/reference/settings.md, made from the table of settings.
  *
  *   settings_page             writes the page to standard output
  *   settings_page --check FILE   fails if FILE is not that page, and says how to make it anew */

@@ -31,7 +31,7 @@ static void print_help(void)
          "\n"
          "  --policies LIST    Policies to compare, separated by commas. [all]\n"
          "  --policy FILE.so   A policy of your own, beside those of --policies. See\n"
-         "                     docs/own-policy.md.\n"
+         "                     docs/guides/own-policy.md.\n"
          "  --capacities LIST  Cache sizes: shares of the distinct keys (1% or 0.01),\n"
          "                     numbers of objects (5000) or bytes (64MiB).\n"
          "                     [" CAPACITIES_DEFAULT "]\n"

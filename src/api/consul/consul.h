@@ -1,5 +1,6 @@
-/* The part of Consul's HTTP API that clients use for keys, below /v1/. docs/compatibility.md says what is
- * there. A path that is not there is answered as by Consul: 404 without a body. */
+/* The part of Consul's HTTP API that clients use for keys, below /v1/.
+ * docs/reference/compatibility.md says what is there. A path that is not there is answered as by
+ * Consul: 404 without a body. */
 #ifndef TIERKV_API_CONSUL_CONSUL_H
 #define TIERKV_API_CONSUL_CONSUL_H
 

@@ -1,5 +1,6 @@
-/* The JSON gateway of etcd: /v3, /v3beta, /v3alpha, /version and /health. docs/compatibility.md says what
- * is there. A path that is not there is answered as by etcd. */
+/* The JSON gateway of etcd: /v3, /v3beta, /v3alpha, /version and /health.
+ * docs/reference/compatibility.md says what is there. A path that is not there is answered as by
+ * etcd. */
 #ifndef TIERKV_API_ETCD_ETCD_H
 #define TIERKV_API_ETCD_ETCD_H
 

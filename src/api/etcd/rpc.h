@@ -1,4 +1,5 @@
-/* etcd's gRPC services, for src/front/grpc. docs/compatibility.md says what is there. Runs on the loop's thread. */
+/* etcd's gRPC services, for src/front/grpc. docs/reference/compatibility.md says what is there.
+ * Runs on the loop's thread. */
 #ifndef TIERKV_API_ETCD_RPC_H
 #define TIERKV_API_ETCD_RPC_H
 

@@ -1,4 +1,4 @@
-/* /lease: leases that clients keep alive. docs/api.md describes them. */
+/* /lease: leases that clients keep alive. docs/reference/api.md describes them. */
 #ifndef TIERKV_API_NATIVE_LEASE_H
 #define TIERKV_API_NATIVE_LEASE_H
 

@@ -1,4 +1,4 @@
-/* /lock: a key that one client at a time holds. docs/api.md describes it. */
+/* /lock: a key that one client at a time holds. docs/reference/api.md describes it. */
 #ifndef TIERKV_API_NATIVE_LOCK_H
 #define TIERKV_API_NATIVE_LOCK_H
 

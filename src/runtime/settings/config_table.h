@@ -1,5 +1,5 @@
 /* The table of settings: what there is, its default and range, and what users read about it. Flags,
- * environment, YAML, checks, --help and docs/settings.md come from here.
+ * environment, YAML, checks, --help and docs/reference/settings.md come from here.
  *
  * X(type, field, default as text, least, most, group, audience, help, advice)
  *

@@ -1,4 +1,4 @@
-"""Does what docs/configuration.md says, and runs its examples, while leaders are killed."""
+"""Does what docs/guides/app-config.md says, and runs its examples, while leaders are killed."""
 import json
 import os
 import re
@@ -13,7 +13,7 @@ from pathlib import Path
 
 from harness import ROOT, WAIT_S_MAX, Cluster, Node, Stage, wait
 
-DOCS = ROOT / "docs"
+GUIDES = ROOT / "docs/guides"
 EXAMPLES = ("node config.mjs", "python3 config.py")
 TIERKVD = sys.argv.pop(1)
 
@@ -43,7 +43,7 @@ class Guide(unittest.TestCase):
     def setUpClass(cls) -> None:
         stage = cls.enterClassContext(Stage("guide"))
         cls.folder = stage.folder
-        shutil.copytree(DOCS / "examples", cls.folder, dirs_exist_ok=True)
+        shutil.copytree(GUIDES / "examples", cls.folder, dirs_exist_ok=True)
         (cls.folder / ".gitconfig").write_text("[user]\nname = test\nemail = test@localhost\n")
         cls.cluster = Cluster(stage, TIERKVD, "--election-timeout=3s")
 
@@ -91,7 +91,7 @@ class Guide(unittest.TestCase):
 
     def test_the_page(self) -> None:
         address = self.cluster.stage.free_address()
-        page = (DOCS / "configuration.md").read_text().replace("127.0.0.1:8080", address)
+        page = (GUIDES / "app-config.md").read_text().replace("127.0.0.1:8080", address)
         revisions: dict[str, str] = {}
         for language, block in re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", page):
             if language != "sh":  # A file, whose first line has its name

@@ -1,4 +1,4 @@
-"""The life of one release, by the commands of docs/kubernetes.md. A client writes all the time."""
+"""The life of one release, by the commands of docs/operating/kubernetes.md. A client writes all the time."""
 import json
 from typing import Any
 

@@ -1,4 +1,4 @@
-/* tierkv auth, tierkv login and tierkv whoami: see docs/security.md. */
+/* tierkv auth, tierkv login and tierkv whoami: see docs/operating/security.md. */
 #include "client/cli/access/access.h"
 #include "client/cli/identity.h"
 #include "client/cli/options.h"

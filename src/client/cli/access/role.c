@@ -1,4 +1,4 @@
-/* tierkv role: see docs/security.md. */
+/* tierkv role: see docs/operating/security.md. */
 #include "client/cli/access/access.h"
 #include "client/cli/options.h"
 #include "client/library/row.h"

@@ -1,5 +1,5 @@
-/* tierkv user: see docs/security.md. A password is never an argument, which other users of the machine
- * could see. */
+/* tierkv user: see docs/operating/security.md. A password is never an argument, which other users
+ * of the machine could see. */
 #include "client/cli/access/access.h"
 #include "client/cli/options.h"
 #include "client/cli/secret.h"

@@ -1,4 +1,4 @@
-/* The example of docs/own-policy.md, taken from the page and built with its command. */
+/* The example of docs/guides/own-policy.md, taken from the page and built with its command. */
 #include "broken_fixture.h"
 
 #include "lib/random.h"
@@ -42,7 +42,7 @@ static int example_build(void **state)
     temp_folder_set_up(state);
     assert_int_equal(chdir(temp_folder), 0);
     assert_int_equal(symlink(SOURCE_FOLDER "/include", "include"), 0);
-    page = whole_file_read(SOURCE_FOLDER "/docs/own-policy.md", NULL);
+    page = whole_file_read(SOURCE_FOLDER "/docs/guides/own-policy.md", NULL);
     char *source = page_part("```c\n", "```"), *command = page_part("```sh\n", "# in a checkout");
     whole_file_write_text("bip.c", source);
     shell(command, STRICT);

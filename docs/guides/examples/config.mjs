@@ -1,4 +1,4 @@
-// Loads, follows and edits keys over HTTP/2, with Node.js alone. See ../configuration.md.
+// Loads, follows and edits keys over HTTP/2, with Node.js alone. See ../app-config.md.
 import {randomUUID} from 'node:crypto';
 import {once} from 'node:events';
 import {connect} from 'node:http2';

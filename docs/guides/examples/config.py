@@ -1,4 +1,4 @@
-"""Loads, follows and edits keys with Python's standard library. See ../configuration.md."""
+"""Loads, follows and edits keys with Python's standard library. See ../app-config.md."""
 import json
 import os
 import sys
