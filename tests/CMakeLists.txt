@@ -36,7 +36,7 @@ add_library(faultlib STATIC ${fault_sources})
 # The libraries that the tests of each folder link.
 set(libs_tiers tierkv_tiers m PkgConfig::TIERKV_LMDB PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD
                PkgConfig::TIERKV_URING)
-set(libs_base tierkv_json)
+set(libs_base tierkv_form)
 set(libs_runtime tierkv_access_trace tierkv_tiers)
 set(libs_state tierkv_state tierkv_backup)
 set(libs_security tierkv_security)

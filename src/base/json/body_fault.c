@@ -33,19 +33,15 @@ static bool is_space(char c)
 
 /* ---- Position ---- */
 
-struct place {
-    size_t line, column; /* Both count from 1; columns are characters */
-};
-
-static struct place place_of(const char *body, size_t n, size_t at)
+struct body_place body_fault_place(const char *body, size_t n, size_t at)
 {
-    struct place place = {1, 1};
+    struct body_place place = {1, 1};
 
     for (size_t i = 0; i < at; i++) {
         bool ends_line =
             body[i] == '\n' || (body[i] == '\r' && (i + 1 == n || body[i + 1] != '\n'));
         if (ends_line) {
-            place = (struct place){place.line + 1, 1};
+            place = (struct body_place){place.line + 1, 1};
         } else if (((unsigned char)body[i] & 0xc0) != 0x80) {
             place.column++;
         }
@@ -57,7 +53,7 @@ static struct place place_of(const char *body, size_t n, size_t at)
 
 /* Recognises UTF-16 and UTF-32, with or without a byte-order mark, because the first characters of
  * a JSON text are ASCII. curl -d @FILE removes the NUL bytes, but leaves the mark. */
-static const char *wide_encoding(const char *body, size_t n)
+const char *body_fault_wide_encoding(const char *body, size_t n)
 {
     bool is_marked = text_begins(body, n, "\xff\xfe") || text_begins(body, n, "\xfe\xff");
     size_t zeros = 0;
@@ -91,7 +87,7 @@ bool body_fault_tell_form(const char *body, size_t n, struct body_error *ret_err
         {"--", "the body is a form in several parts; " SEND_OBJECT},
         {"", "the body is not a JSON object; " SEND_OBJECT},
     };
-    const char *encoding = wide_encoding(body, n);
+    const char *encoding = body_fault_wide_encoding(body, n);
     size_t good = utf8_prefix(body, n), first = 0;
 
     if (encoding != NULL) {
@@ -102,7 +98,7 @@ bool body_fault_tell_form(const char *body, size_t n, struct body_error *ret_err
                            "the body is compressed by gzip; send it uncompressed");
     }
     if (good < n) {
-        struct place place = place_of(body, n, good);
+        struct body_place place = body_fault_place(body, n, good);
         return body_refuse(
             ret_error, 400, "invalid_body",
             "the body is not UTF-8: the byte 0x%02x at line %zu, column %zu looks like "
@@ -219,18 +215,20 @@ static bool is_behind_comma(const char *body, size_t n, size_t at)
     return at > 0 && body[at - 1] == ',';
 }
 
+const char *body_fault_cause(const char *body, size_t n, size_t at, enum body_fault fault)
+{
+    if ((fault == BODY_FAULT_NAME || fault == BODY_FAULT_VALUE) && is_behind_comma(body, n, at)) {
+        return "remove the comma before this";
+    }
+    return cause_of(causes_of[fault], body + at, n - at);
+}
+
 bool body_fault_tell(const char *body, size_t n, size_t at, enum body_fault fault,
                      struct body_error *ret_error)
 {
-    struct place place = place_of(body, n, at);
-    const char *message = cause_of(causes_of[fault], body + at, n - at);
+    struct body_place place = body_fault_place(body, n, at);
+    const char *message = at == n ? TEXT_ENDS : body_fault_cause(body, n, at, fault);
 
-    if (at == n) {
-        message = TEXT_ENDS;
-    } else if ((fault == BODY_FAULT_NAME || fault == BODY_FAULT_VALUE) &&
-               is_behind_comma(body, n, at)) {
-        message = "remove the comma before this";
-    }
     return body_refuse(ret_error, 400, "invalid_body",
                        "the body is not valid JSON at line %zu, column %zu: %s", place.line,
                        place.column, message);

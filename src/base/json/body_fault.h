@@ -22,6 +22,17 @@ enum body_fault {
     BODY_FAULT_MEMORY,
 };
 
+/* The place of a byte. Both count from 1; columns are characters. */
+struct body_place {
+    size_t line, column;
+};
+
+struct body_place body_fault_place(const char *body, size_t n, size_t at);
+/* A static sentence on a fault at byte `at`, which is less than `n`. */
+const char *body_fault_cause(const char *body, size_t n, size_t at, enum body_fault fault);
+/* "UTF-16", "UTF-32" or NULL. */
+const char *body_fault_wide_encoding(const char *body, size_t n);
+
 /* Explains a fault at byte `at`; `at` == `n` means the end of the body. Returns false. */
 bool body_fault_tell(const char *body, size_t n, size_t at, enum body_fault fault,
                      struct body_error *ret_error);

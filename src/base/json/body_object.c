@@ -520,6 +520,22 @@ const struct body_member *body_object_find(const struct body_object *object, con
 
 /* ---- Ranges: see body_value.h ---- */
 
+static bool read_whole(struct reader *reader, struct body_range *ret_value)
+{
+    struct body_range value = {.at = reader->at};
+
+    if (!copy_value(reader, 0)) {
+        return false;
+    }
+    value.end = reader->at;
+    skip_space(reader);
+    if (reader->at < reader->end) {
+        return reader_fail(reader, BODY_FAULT_REST);
+    }
+    *ret_value = value;
+    return true;
+}
+
 bool body_value_read(struct body_range text, char *room, struct body_range *ret_value,
                      struct body_error *ret_error)
 {
@@ -531,18 +547,22 @@ bool body_value_read(struct body_range text, char *room, struct body_range *ret_
     if (reader.at == reader.end || utf8_prefix(text.at, n) < n || (n > 1 && text.at[1] == '\0')) {
         return body_fault_tell_form(text.at, n, ret_error);
     }
-    struct body_range value = {.at = reader.at};
-    if (!copy_value(&reader, 0)) {
-        return fault_tell(&reader, 0, ret_error);
-    }
-    value.end = reader.at;
+    return read_whole(&reader, ret_value) || fault_tell(&reader, 0, ret_error);
+}
+
+bool body_value_check(struct body_range text, char *room, size_t *ret_at,
+                      enum body_fault *ret_fault)
+{
+    struct reader reader = {.begin = text.at, .at = text.at, .end = text.end, .out = room};
+    struct body_range value;
+
     skip_space(&reader);
-    if (reader.at < reader.end) {
-        reader.fault = BODY_FAULT_REST;
-        return fault_tell(&reader, 0, ret_error);
+    if (read_whole(&reader, &value)) {
+        return true;
     }
-    *ret_value = value;
-    return true;
+    *ret_at = (size_t)(reader.at - reader.begin);
+    *ret_fault = reader.fault;
+    return false;
 }
 
 size_t body_string_decode(struct body_range string, char *out)

@@ -3,7 +3,7 @@
 #ifndef TIERKV_BASE_JSON_BODY_VALUE_H
 #define TIERKV_BASE_JSON_BODY_VALUE_H
 
-#include "base/json/body_object.h"
+#include "base/json/body_fault.h"
 
 struct body_range {
     const char *at, *end;
@@ -18,7 +18,11 @@ static inline size_t body_range_bytes(struct body_range range)
  * space. Overwrites `room`, which is as large as the text. */
 bool body_value_read(struct body_range text, char *room, struct body_range *ret_value,
                      struct body_error *ret_error);
-/* The same for a stored value, which may have comments and trailing commas. The error is 409 not_json. */
+/* Only the grammar, of UTF-8 without a byte-order mark. The caller explains the fault at byte *ret_at. */
+bool body_value_check(struct body_range text, char *room, size_t *ret_at,
+                      enum body_fault *ret_fault);
+/* As body_value_read(), for a stored value, which may have comments and trailing commas. The error is 409
+ * not_json. */
 bool body_document_read(struct body_range text, char *room, struct body_range *ret_value,
                         struct body_error *ret_error);
 /* That error for a name that a request needs, and that stands twice in its object. Returns false. */

@@ -1,0 +1,163 @@
+/* Reads strict JSON into a tree. base/json checks the grammar and explains its faults; a second pass then walks the
+ * checked text. Strings without escapes are not copied.
+ *
+ * Why not jansson: it is several times slower, rounds long numbers, and its messages quote the text. */
+#include "base/form/tree.h"
+#include "base/json/body_value.h"
+#include "base/utf8.h"
+
+#include <string.h>
+
+struct reader {
+    struct tree *tree;
+    const char *begin, *at, *end;
+    char *room; /* For strings with escapes */
+};
+
+static bool fail_at(const struct reader *reader, size_t offset, const char *message)
+{
+    const struct body_place place =
+        body_fault_place(reader->begin, (size_t)(reader->end - reader->begin), offset);
+
+    return tree_fail(reader->tree, place.line, place.column, "%s", message);
+}
+
+static bool grammar_fail(const struct reader *reader, size_t offset, enum body_fault fault)
+{
+    const size_t n = (size_t)(reader->end - reader->begin);
+
+    if (offset == n) {
+        return fail_at(reader, offset,
+                       "the document ends here; a closing brace, bracket or quote is missing");
+    }
+    if (fault == BODY_FAULT_DEPTH) {
+        return tree_fail(reader->tree, 0, 0, TREE_TOO_DEEP);
+    }
+    if (fault == BODY_FAULT_REST && reader->begin[offset] == '{') {
+        return fail_at(reader, offset, "a second document follows; JSON has only one");
+    }
+    return fail_at(reader, offset, body_fault_cause(reader->begin, n, offset, fault));
+}
+
+/* In a checked text, commas and colons say nothing new. */
+static void gap_skip(struct reader *reader)
+{
+    const char *at = reader->at;
+
+    while ((unsigned char)*at <= ' ' || *at == ',' || *at == ':') {
+        at++;
+    }
+    reader->at = at;
+}
+
+static uint32_t string_read(struct reader *reader, const char **ret_text)
+{
+    const char *begin = reader->at, *at = begin + 1;
+    bool has_escapes = false;
+
+    for (; *at != '"'; at++) {
+        if (*at == '\\') {
+            has_escapes = true;
+            at++;
+        }
+    }
+    reader->at = at + 1;
+    if (!has_escapes) {
+        *ret_text = begin + 1;
+        return (uint32_t)(at - begin - 1);
+    }
+    const size_t n = body_string_decode((struct body_range){begin, reader->at}, reader->room);
+    *ret_text = reader->room;
+    reader->room += n;
+    return (uint32_t)n;
+}
+
+static void word_read(struct reader *reader, struct tree_node *node)
+{
+    const char *begin = reader->at, *at = begin;
+
+    while (at<reader->end && * at> ' ' && *at != ',' && *at != ']' && *at != '}') {
+        at++;
+    }
+    reader->at = at;
+    node->kind = *begin == 'n' ? TREE_NULL : *begin > '9' ? TREE_BOOLEAN : TREE_NUMBER;
+    node->text = begin;
+    node->n = node->kind == TREE_NUMBER ? (uint32_t)(at - begin) : *begin == 't';
+}
+
+static bool value_read(struct reader *reader, bool has_name, size_t depth);
+
+static bool members_read(struct reader *reader, struct tree_node *node, size_t depth)
+{
+    const size_t first = reader->tree->n_open;
+
+    if (depth == TREE_DEPTH_MAX) {
+        return fail_at(reader, (size_t)(reader->at - reader->begin), TREE_TOO_DEEP);
+    }
+    node->kind = *reader->at++ == '{' ? TREE_OBJECT : TREE_ARRAY;
+    for (gap_skip(reader); *reader->at != '}' && *reader->at != ']'; gap_skip(reader)) {
+        if (!value_read(reader, node->kind == TREE_OBJECT, depth + 1)) {
+            return false;
+        }
+    }
+    reader->at++;
+    if (tree_close(reader->tree, first, node)) {
+        return true;
+    }
+    const struct form_fault fault = *reader->tree->fault;
+    return !reader->tree->is_out_of_memory && fail_at(reader, fault.column, fault.message);
+}
+
+static bool value_read(struct reader *reader, bool has_name, size_t depth)
+{
+    struct tree_node node = {.column = (uint32_t)(reader->at - reader->begin), .n_nodes = 1};
+
+    if (!tree_count(reader->tree, 1)) {
+        return false;
+    }
+    if (has_name) {
+        node.name_len = string_read(reader, &node.name);
+        gap_skip(reader);
+    }
+    if (*reader->at == '"') {
+        node.kind = TREE_STRING;
+        node.n = string_read(reader, &node.text);
+    } else if (*reader->at != '{' && *reader->at != '[') {
+        word_read(reader, &node);
+    } else if (!members_read(reader, &node, depth)) {
+        return false;
+    }
+    return tree_push(reader->tree, &node);
+}
+
+bool tree_read_json(struct tree *tree, const char *bytes, size_t n)
+{
+    const size_t mark = utf8_mark_bytes(bytes, n);
+    struct reader reader = {tree, bytes + mark, bytes + mark, bytes + n, NULL};
+    enum body_fault fault;
+
+    n -= mark;
+    const char *encoding = body_fault_wide_encoding(reader.begin, n);
+    if (encoding != NULL) {
+        return tree_fail(tree, 0, 0, "the document is %s or binary; save it as UTF-8", encoding);
+    }
+    size_t offset = utf8_prefix(reader.begin, n);
+    if (offset < n) {
+        return fail_at(&reader, offset, "this is not UTF-8; save the file with the encoding UTF-8");
+    }
+    while (reader.at < reader.end && *reader.at != '\0' && strchr(" \t\r\n", *reader.at) != NULL) {
+        reader.at++;
+    }
+    if (reader.at == reader.end) {
+        return fail_at(&reader, 0, "the document is empty");
+    }
+    reader.room = tree_take(tree, n);
+    if (reader.room == NULL) {
+        return false;
+    }
+    if (!body_value_check((struct body_range){reader.begin, reader.end}, reader.room, &offset,
+                          &fault)) {
+        return grammar_fail(&reader, offset, fault);
+    }
+    return value_read(&reader, false, 0);
+}
