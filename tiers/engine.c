@@ -102,6 +102,7 @@ bool engine_current_hot(struct tiers *tiers, uint64_t hash, enum tiers_space spa
     switch (hot_peek(tiers->hot, hash, space, key, key_len, &record)) {
     case HOT_HIT:
         *ret_current = (struct engine_current){.exists = true,
+                                               .value_len = record->value_len,
                                                .digest = tiers_record_digest(record),
                                                .meta = *tiers_record_meta(record)};
         if (record->has_claims) {
@@ -200,6 +201,11 @@ static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record 
         sample_applied(tiers, hash, record);
         if (tiers->changed != NULL) {
             tiers->changed(tiers->changed_context, record);
+        }
+        if (tiers->sized != NULL && record->space == TIERS_SPACE_USER) {
+            tiers->sized(tiers->sized_context, tiers_record_key(record), record->key_len,
+                         old->exists ? old->value_len : TIERS_ABSENT,
+                         record->tombstone ? TIERS_ABSENT : record->value_len);
         }
     }
     tiers_record_release(record);
@@ -401,6 +407,26 @@ void tiers_apply_observe_replaced(struct tiers *tiers, uint64_t revision_max,
     tiers->replaced.revision_max = revision_max;
     tiers->replaced.call = replaced;
     tiers->replaced.context = context;
+}
+
+void tiers_apply_observe_sizes(struct tiers *tiers, tiers_resized resized, void *context)
+{
+    tiers->sized = resized;
+    tiers->sized_context = context;
+}
+
+int tiers_lookup_size(struct tiers *tiers, const void *key, size_t key_len, size_t *ret_value_len)
+{
+    const enum tiers_space space = TIERS_SPACE_USER;
+    if (!engine_key_valid(tiers, space, key, key_len)) {
+        return TIERS_INVALID;
+    }
+    struct engine_current now;
+    int error = current_get(tiers, record_key_hash(space, key, key_len), space, key, key_len, &now);
+    if (error == 0) {
+        *ret_value_len = now.exists ? now.value_len : TIERS_ABSENT;
+    }
+    return error;
 }
 
 int tiers_lookup_meta(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,

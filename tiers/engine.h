@@ -24,6 +24,7 @@
 #include "reader/residency.h"
 #include "record/record.h"
 #include "tiers/replaced.h"
+#include "tiers/sizes.h"
 #include "tiers/tiers.h"
 #include "warm/warm.h"
 
@@ -141,6 +142,8 @@ struct tiers {
     void (*former)(void *context,
                    const struct tiers_record *record); /* The same for former versions */
     void *former_context;
+    tiers_resized sized;
+    void *sized_context;
     struct { /* See tiers_apply_observe_replaced */
         uint64_t revision_max;
         tiers_replaced call;
@@ -265,6 +268,7 @@ static inline bool engine_key_valid(const struct tiers *tiers, enum tiers_space 
 /* The present version of a key. If it does not exist, the other fields are zero. */
 struct engine_current {
     bool exists;
+    uint32_t value_len;
     uint64_t digest;
     struct tiers_meta meta;
     struct tiers_claims claims; /* Zeros: none */
@@ -275,8 +279,11 @@ struct engine_current {
 
 static inline struct engine_current engine_current_of(const struct warm_item *item)
 {
-    return (struct engine_current){
-        .exists = true, .digest = item->digest, .meta = item->meta, .claims = item->claims};
+    return (struct engine_current){.exists = true,
+                                   .value_len = item->value_len,
+                                   .digest = item->digest,
+                                   .meta = item->meta,
+                                   .claims = item->claims};
 }
 
 /* For the applier. False: the hot tier does not know the key. */
