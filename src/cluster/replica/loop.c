@@ -459,6 +459,10 @@ void replica_loop_take(struct replica *replica, struct replica_operation *operat
             queue_return(replica, operation, REPLICA_NO_LEADER);
         } else if (cluster_version_check(replica, operation) != 0) {
             queue_return(replica, operation, cluster_version_check(replica, operation));
+        } else if (operation->is_dry) {
+            queue_return(replica, operation,
+                         driver_is_leader(&replica->driver) ? 0
+                                                            : replica_not_leader_status(replica));
         } else if (operation->wait_ms == 0) {
             precedence_take(replica, operation);
         } else if (!locks_take(replica, operation)) {

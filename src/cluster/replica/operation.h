@@ -114,7 +114,8 @@ struct replica_operation {
             /* A random number, the same in all further attempts of a request that others keep overtaking; or
              * 0. After a refusal, writes of the guarded keys wait until a command with this number succeeds */
             uint64_t contender;
-            uint64_t wait_until_ms, arrival; /* For the replica's use */
+            uint64_t wait_until_ms, arrival, quota_until_ms; /* For the replica's use */
+            bool is_charged;                                 /* The same */
             /* Results of a transaction. refused_at, present: if it was refused, the operation of the
              * command, from 0, and the mod_revision of its key. counts: if it deletes, how many keys
              * each operation has changed; else NULL. Freed with this operation */

@@ -98,7 +98,8 @@ void queue_return(struct replica *replica, struct replica_operation *operation, 
     if (operation->forward && !is_lost && forward_client_take(replica, operation, status)) {
         return;
     }
-    if (status == 0 && operation->type == REPLICA_WRITE && operation->everywhere) {
+    if (status == 0 && operation->type == REPLICA_WRITE && operation->everywhere &&
+        !operation->is_dry) {
         confirm_take(replica, operation);
         return;
     }

@@ -19,6 +19,7 @@
 #include "cluster/replica/forward/codec.h"
 #include "cluster/replica/forward/forward.h"
 #include "state/command/request.h"
+#include "state/rules/rules.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -32,7 +33,8 @@
 /* There and back at 1 Mbit/s. */
 #define NARROW_BYTES_PER_MS 60
 /* Writes fill a batch with reads or renewals only up to this size, so that it overtakes others (peer/backlog.h). */
-#define MIXED_BYTES_MAX 2048
+#define MIXED_BYTES_MAX     2048
+#define VERSION_OF_DRY_RUNS 3
 
 struct request {
     struct request *next;
@@ -44,6 +46,12 @@ struct request {
     bool may_be;        /* The leader may have it in the log */
     bool is_final;      /* It cannot be sent twice */
 };
+
+/* Whether the leader may put it into the log. */
+static bool is_proposed(const struct replica_operation *operation)
+{
+    return operation->type == REPLICA_WRITE && !operation->is_dry;
+}
 
 /* How long the leader may still hold the request back by its requester's wish, if it is sent then. */
 static uint64_t wait_ms(const struct request *request, uint64_t then_ms)
@@ -113,6 +121,10 @@ static void request_return(struct replica *replica, struct request *request, int
 {
     struct replica_operation *operation = request->operation;
     free(request);
+    if (status != REPLICA_OVER_QUOTA) {
+        free(operation->refusal);
+        operation->refusal = NULL;
+    }
     operation->forward = false; /* The status is final */
     queue_return(replica, operation, status);
 }
@@ -142,10 +154,17 @@ static bool request_id_add(struct replica *replica, struct request *request)
 
 bool forward_client_take(struct replica *replica, struct replica_operation *operation, int status)
 {
-    bool write = operation->type == REPLICA_WRITE;
+    bool write = is_proposed(operation);
     bool open = status == REPLICA_UNKNOWN;
-    if ((status != REPLICA_NOT_LEADER && status != REPLICA_NO_LEADER && !open) ||
-        !forward_is_possible(operation->type) ||
+    bool elsewhere = status == REPLICA_NOT_LEADER || status == REPLICA_NO_LEADER;
+    /* An older leader would propose it. Its cluster has no quotas. */
+    if (elsewhere && operation->type == REPLICA_WRITE && operation->is_dry &&
+        state_cluster_version(replica->state) < VERSION_OF_DRY_RUNS) {
+        operation->forward = false;
+        queue_return(replica, operation, 0);
+        return true;
+    }
+    if ((!elsewhere && !open) || !forward_is_possible(operation->type) ||
         (write && open && !command_has_request(operation->command)) ||
         state_cluster_version(replica->state) == 0 || replica->driver.closing ||
         replica->driver.failed) {
@@ -210,7 +229,7 @@ static void sent_repeat(struct replica *replica, bool all)
             continue;
         }
         request_remove(sent, link);
-        request->may_be = request->operation->type == REPLICA_WRITE;
+        request->may_be = is_proposed(request->operation);
         request_repeat(replica, request);
     }
 }
@@ -317,7 +336,12 @@ static void request_refused(struct replica *replica, struct request *request)
         request_return(replica, request, status);
         return;
     }
-    request->may_be = request->may_be || (lost && request->operation->type == REPLICA_WRITE);
+    /* An earlier try may have been carried out, but further ones would meet the same quota. */
+    if (status == REPLICA_OVER_QUOTA && request->operation->refusal->cause != RULE_OVER_RATE) {
+        request_return(replica, request, REPLICA_UNKNOWN);
+        return;
+    }
+    request->may_be = request->may_be || (lost && is_proposed(request->operation));
     replica->client.again_ms = replica_now_ms(replica) + AGAIN_MS;
     request_repeat(replica, request);
 }
@@ -354,7 +378,7 @@ void forward_client_receive(struct replica *replica, uint64_t number, const unsi
     }
     struct request *request = request_remove(&client->sent, link);
     if (!forward_response_decode(frame, bytes, request->added, request->operation)) {
-        request->may_be = request->operation->type == REPLICA_WRITE;
+        request->may_be = is_proposed(request->operation);
         request_repeat(replica, request);
         return;
     }
@@ -375,7 +399,7 @@ void forward_client_abandon(struct replica *replica, int status)
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
         while (all[i]->first != NULL) {
             struct request *request = request_remove(all[i], &all[i]->first);
-            bool open = request->operation->type == REPLICA_WRITE && (request->may_be || i > 0);
+            bool open = is_proposed(request->operation) && (request->may_be || i > 0);
             request_return(replica, request, open ? REPLICA_UNKNOWN : status);
         }
     }

@@ -4,6 +4,7 @@
 #include "base/bytes.h"
 #include "state/command/codec.h"
 #include "state/command/request.h"
+#include "state/rules/rules.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -12,12 +13,15 @@
 #define WAITED_BYTES   8
 #define CONTENDS_BYTES 16 /* With the former */
 #define RESPONSE_BYTES 36 /* Without what follows the number of counts */
+#define REFUSAL_BYTES  24 /* Without its three texts */
 
 enum request_type {
     REQUEST_WRITE,   /* Or a read index, if there is no command */
     REQUEST_DELETES, /* A write that only deletes */
     REQUEST_LEASE_RENEW,
-    REQUEST_LEASE_GET
+    REQUEST_LEASE_GET,
+    REQUEST_DRY,
+    REQUEST_DRY_DELETES
 };
 
 static bool is_lease(enum replica_operation_type type)
@@ -31,6 +35,14 @@ bool forward_is_possible(enum replica_operation_type type)
 }
 
 /* ---- Requests ---- */
+
+static enum request_type write_type(const struct replica_operation *operation)
+{
+    if (operation->is_dry) {
+        return operation->deletes ? REQUEST_DRY_DELETES : REQUEST_DRY;
+    }
+    return operation->deletes ? REQUEST_DELETES : REQUEST_WRITE;
+}
 
 bool forward_request_encode(struct forward_batch *batch, uint64_t number,
                             const struct replica_operation *operation, uint64_t wait_ms)
@@ -46,7 +58,7 @@ bool forward_request_encode(struct forward_batch *batch, uint64_t number,
     little_endian_put(frame, bytes, 4);
     little_endian_put(frame + 16, operation->allowed_by, 8);
     if (write) {
-        little_endian_put(frame + 4, operation->deletes ? REQUEST_DELETES : REQUEST_WRITE, 4);
+        little_endian_put(frame + 4, write_type(operation), 4);
         little_endian_put(frame + 8, wait_ms, 8);
         memcpy(frame + REQUEST_BYTES, operation->command, bytes);
         if (waits) {
@@ -125,7 +137,8 @@ bool forward_request_decode(const unsigned char *frame, size_t bytes,
         return false;
     }
     operation->type = REPLICA_WRITE;
-    operation->deletes = type == REQUEST_DELETES;
+    operation->deletes = type == REQUEST_DELETES || type == REQUEST_DRY_DELETES;
+    operation->is_dry = type == REQUEST_DRY || type == REQUEST_DRY_DELETES;
     operation->wait_ms = number;
     if (bytes - REQUEST_BYTES - command_bytes >= WAITED_BYTES) {
         operation->waited_ms =
@@ -172,11 +185,33 @@ static bool lease_write(struct forward_batch *batch, uint64_t number,
     return true;
 }
 
+static bool refusal_write(struct forward_batch *batch, uint64_t number,
+                          const struct rule_refusal *refusal)
+{
+    const size_t name_len = strlen(refusal->rule), message_len = strlen(refusal->fault.message);
+    const size_t bytes = REFUSAL_BYTES + name_len + message_len + refusal->key_len;
+    unsigned char *frame = forward_batch_add(batch, number, RESPONSE_BYTES + bytes);
+    if (frame == NULL) {
+        return false;
+    }
+    little_endian_put(frame, (uint32_t)-REPLICA_OVER_QUOTA, 4);
+    struct bytes_writer out = bytes_writer_of(frame + RESPONSE_BYTES, bytes);
+    bytes_put(&out, refusal->cause, 4);
+    bytes_put(&out, refusal->retry_after_ms, 8);
+    text_write(&out, refusal->rule, name_len);
+    text_write(&out, refusal->fault.message, message_len);
+    text_write(&out, refusal->key, refusal->key_len);
+    return true;
+}
+
 bool forward_response_encode(struct forward_batch *batch, uint64_t number,
                              const struct replica_operation *operation)
 {
     if (is_lease(operation->type)) {
         return lease_write(batch, number, operation);
+    }
+    if (operation->status == REPLICA_OVER_QUOTA) {
+        return refusal_write(batch, number, operation->refusal);
     }
     bool write = operation->type == REPLICA_WRITE;
     size_t n_counts = write && operation->counts != NULL ? command_ops(operation->command) : 0;
@@ -255,6 +290,34 @@ static bool counts_read(const unsigned char *frame, size_t bytes, bool added,
     return operation->counts != NULL;
 }
 
+/* From malloc. NULL: the frame is damaged, or memory is short. */
+static struct rule_refusal *refusal_read(const unsigned char *frame, size_t bytes)
+{
+    struct bytes_reader rest = bytes_reader_of(frame + RESPONSE_BYTES, bytes - RESPONSE_BYTES);
+    const uint64_t cause = bytes_get(&rest, 4), retry_after_ms = bytes_get(&rest, 8);
+    struct tiers_key name, message, key, *const texts[] = {&name, &message, &key};
+    struct rule_refusal *refusal;
+    for (size_t i = 0; i < 3; i++) {
+        texts[i]->len = bytes_get(&rest, 4);
+        texts[i]->bytes = bytes_take(&rest, texts[i]->len);
+    }
+    if (rest.failed || cause < RULE_OVER_BYTES || cause > RULE_OVER_RATE ||
+        name.len >= sizeof(refusal->rule) || message.len >= sizeof(refusal->fault.message) ||
+        key.len > TIERS_LONG_KEY_BYTES_MAX) {
+        return NULL;
+    }
+    refusal = calloc(1, sizeof(*refusal) + key.len);
+    if (refusal != NULL) {
+        refusal->cause = cause;
+        refusal->retry_after_ms = retry_after_ms;
+        memcpy(refusal->rule, name.bytes, name.len);
+        memcpy(refusal->fault.message, message.bytes, message.len);
+        memcpy(refusal->key, key.bytes, key.len);
+        refusal->key_len = key.len;
+    }
+    return refusal;
+}
+
 bool forward_response_decode(const unsigned char *frame, size_t bytes, bool added,
                              struct replica_operation *operation)
 {
@@ -273,6 +336,12 @@ bool forward_response_decode(const unsigned char *frame, size_t bytes, bool adde
     }
     if (operation->type == REPLICA_READ_INDEX) {
         return true;
+    }
+    free(operation->refusal); /* Of an earlier try */
+    operation->refusal = NULL;
+    if (operation->status == REPLICA_OVER_QUOTA) {
+        operation->refusal = refusal_read(frame, bytes);
+        return operation->refusal != NULL;
     }
     operation->refused_at = (uint32_t)little_endian_get(frame + 4, 4);
     operation->refused_at -= added && operation->refused_at > 0;

@@ -13,6 +13,9 @@
  * the counts the owner's text and the keys. Before each of these stands its size, u32. refused_at tells
  * whether there are more keys.
  *
+ * With REPLICA_OVER_QUOTA the counts are followed by the refusal: u32 cause, u64 retry_after_ms, and in the same way
+ * the rule's name, the message and the key. That status, and a request for a dry run, need cluster version 3.
+ *
  * A response with an index is final. Pure except for memory. */
 #ifndef TIERKV_CLUSTER_REPLICA_FORWARD_CODEC_H
 #define TIERKV_CLUSTER_REPLICA_FORWARD_CODEC_H
