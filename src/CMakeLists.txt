@@ -34,11 +34,12 @@ tierkv_module(runtime/access_trace tierkv_runtime PkgConfig::TIERKV_OPENSSL)
 tierkv_module(state/command tierkv_tiers PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_ZSTD)
 tierkv_module(state/naming tierkv_base PkgConfig::TIERKV_XXHASH)
 tierkv_module(state/grants tierkv_base PkgConfig::TIERKV_JANSSON)
-tierkv_module(state/machine tierkv_grants tierkv_naming tierkv_command tierkv_tiers)
+tierkv_module(state/rules tierkv_form)
+tierkv_module(state/machine tierkv_grants tierkv_rules tierkv_naming tierkv_command tierkv_tiers)
 tierkv_module(state/backup tierkv_base PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
 
-tierkv_module(security tierkv_runtime tierkv_grants tierkv_naming tierkv_command PkgConfig::TIERKV_OPENSSL
-              PkgConfig::TIERKV_ARGON2 PkgConfig::TIERKV_XXHASH)
+tierkv_module(security tierkv_runtime tierkv_grants tierkv_rules tierkv_naming tierkv_command
+              PkgConfig::TIERKV_OPENSSL PkgConfig::TIERKV_ARGON2 PkgConfig::TIERKV_XXHASH)
 
 tierkv_module(cluster/log tierkv_runtime PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_URING)
 tierkv_module(cluster/history tierkv_log tierkv_state PkgConfig::TIERKV_XXHASH)

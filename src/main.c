@@ -544,6 +544,7 @@ static int http_open(struct node *node)
         .tls = node->protection.tls,
         .handshakes_per_second_max = (uint32_t)config->handshakes_per_second_max,
         .grants = replica_grants(node->replica),
+        .rules = replica_rules(node->replica),
         .trusts_all = node->protection.trusts_all,
         .login_ttl_ms = config->login_ttl,
         .audit = node->protection.audit,

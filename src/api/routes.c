@@ -2,6 +2,7 @@
 #include "api/routes.h"
 
 #include "api/access/access.h"
+#include "api/access/rules.h"
 #include "api/consul/consul.h"
 #include "api/etcd/etcd.h"
 #include "api/etcd/rights.h"
@@ -69,6 +70,7 @@ static const struct parameter
         {"prefix", PARAMETER_TEXT, MEMBER(prefix), 0, TIERS_LONG_KEY_BYTES_MAX, NULL},
         {"all",    PARAMETER_FLAG, MEMBER(all),    0, 0, NULL}},
     txn_list[] = {DRY_RUN, USUAL},
+    rule_list[] = {DRY_RUN},
     unlock_list[] = {LEASE},
     member_list[] = {USUAL};
 
@@ -78,6 +80,7 @@ static const struct parameter_list
     of_post = LIST("rows", post_list),
     of_prefix = LIST("prefix and all", prefix_list),
     of_txn = LIST("dry_run", txn_list),
+    of_rule = LIST("dry_run", rule_list),
     of_unlock = LIST("lease", unlock_list),
     of_member = LIST("level, raw, max_stale and force", member_list);
 
@@ -156,6 +159,10 @@ static const struct route rows[] = {
     {ROUTE_LIKE("/roles/", "*"),           .methods = "DELETE", .rights = RIGHT_ADMIN,   .write = role_remove_endpoint},
     {ROUTE_LIKE("/roles/", "*/grant"),     .methods = "POST",   .rights = RIGHT_ADMIN,   .write = role_grant_endpoint},
     {ROUTE_LIKE("/roles/", "*/revoke"),    .methods = "POST",   .rights = RIGHT_ADMIN,   .write = role_revoke_endpoint},
+    {ROUTE_LIKE("/rules", ""),             .methods = READS,    .rights = RIGHT_READ | RIGHT_WRITE, .handler = rules_endpoint},
+    {ROUTE_BELOW("/rules/"),               .methods = READS,    .rights = RIGHT_READ | RIGHT_WRITE, .rest_handler = rule_get_endpoint, .headers = HEADER_ETAGS},
+    {ROUTE_BELOW("/rules/"),               .methods = "PUT",    .rights = RIGHT_ADMIN,   .write = rule_put_endpoint, .parameters = &of_rule, .headers = HEADER_ETAGS},
+    {ROUTE_BELOW("/rules/"),               .methods = "DELETE", .rights = RIGHT_ADMIN,   .write = rule_remove_endpoint, .parameters = &of_rule, .headers = HEADER_ETAGS},
 
     {ROUTE_AT("/openapi.json"),            .methods = READS,    .rights = RIGHTS_PUBLIC, .handler = openapi_endpoint},
     {ROUTE_AT("/"),                        .methods = READS,    .rights = RIGHTS_PUBLIC, .handler = console_entry_endpoint, .passes_on = true},

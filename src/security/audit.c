@@ -4,8 +4,10 @@
 #include "base/clock.h"
 #include "security/audit_file.h"
 #include "security/grant_json.h"
+#include "security/rule_json.h"
 #include "state/command/signature.h"
 #include "state/naming/catalog_txn.h"
+#include "state/rules/change.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -127,6 +129,29 @@ static const char *grant_tell(const struct command_op *op, struct made *made,
     return grants_verb_name(verb);
 }
 
+static const char *rule_tell(const struct command_op *op, struct made *made,
+                             struct audit_event *event)
+{
+    struct rules_change change;
+    struct rule *rule = NULL;
+    if (op->type == COMMAND_OP_REQUEST || !rules_change_decode(op->value, op->value_len, &change)) {
+        return NULL;
+    }
+    json_t *members =
+        rule_row_decode(change.name, 0, change.row, change.row_bytes, &rule) == RULES_ACCEPTED
+            ? rule_json(rule)
+            : json_pack("{ss}", "name", change.name);
+    if (rule != NULL && rule->schema != NULL) {
+        json_object_set_new(members, "schema_bytes",
+                            json_integer((json_int_t)strlen(rule->schema)));
+    }
+    made->members = json_dumps(members, JSON_COMPACT);
+    json_decref(members);
+    rule_release(rule);
+    event->texts[SUBJECT] = text_of(AUDIT_MEMBERS, made->members != NULL ? made->members : "");
+    return change.row != NULL ? "rule_set" : "rule_remove";
+}
+
 static const char *op_tell(enum command_type type, const struct command_op *op, struct made *made,
                            struct audit_event *event)
 {
@@ -145,6 +170,8 @@ static const char *op_tell(enum command_type type, const struct command_op *op, 
         return name_tell(op, event);
     case COMMAND_GRANT:
         return grant_tell(op, made, event);
+    case COMMAND_RULE:
+        return rule_tell(op, made, event);
     case COMMAND_LEASE_SET:
     case COMMAND_LEASE_END:
         if (op->type == COMMAND_OP_REQUEST) {

@@ -11,6 +11,7 @@
 #include "state/grants/change.h"
 #include "state/machine/state.h"
 #include "state/machine/store.h"
+#include "state/rules/change.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -220,21 +221,32 @@ struct replica_operation *replica_compact_new(uint64_t revision)
     return number_new(COMMAND_COMPACT, revision);
 }
 
+/* Frees `change`, which may be NULL. A full disk must not keep anybody from taking a right away, or from setting a
+ * quota. */
+static struct replica_operation *policy_new(enum command_type type, const char *key, void *change,
+                                            size_t bytes)
+{
+    const struct command_op op = {
+        .type = COMMAND_OP_PUT, .key = key, .key_len = 1, .value = change, .value_len = bytes};
+    struct replica_operation *operation = change != NULL ? replica_command_new(type, &op, 1) : NULL;
+    free(change);
+    if (operation != NULL) {
+        operation->forward = operation->everywhere = operation->deletes = true;
+    }
+    return operation;
+}
+
 struct replica_operation *replica_grant_new(const struct grants_change *change)
 {
     char *text = grants_change_encode(change);
-    if (text == NULL) {
-        return NULL;
-    }
-    const struct command_op op = {
-        .type = COMMAND_OP_PUT, .key = "G", .key_len = 1, .value = text, .value_len = strlen(text)};
-    struct replica_operation *operation = replica_command_new(COMMAND_GRANT, &op, 1);
-    free(text);
-    if (operation != NULL) {
-        operation->forward = operation->everywhere = true;
-        operation->deletes = true; /* A full disk must not keep anybody from taking a right away */
-    }
-    return operation;
+    return policy_new(COMMAND_GRANT, "G", text, text != NULL ? strlen(text) : 0);
+}
+
+struct replica_operation *replica_rule_new(const struct rules_change *change)
+{
+    size_t bytes = 0;
+    void *encoded = rules_change_encode(change, &bytes);
+    return policy_new(COMMAND_RULE, "U", encoded, bytes);
 }
 
 bool replica_operation_sign(struct replica_operation *operation, const char *user,

@@ -55,6 +55,7 @@ const char *replica_strerror(int error);
 struct grants_change;
 struct replica;
 struct rule_refusal;
+struct rules_change;
 
 enum replica_operation_type {
     REPLICA_WRITE,        /* Propose a command; done when this node has applied it */
@@ -88,8 +89,8 @@ struct replica_operation {
      * returns a write or a read index once it has applied the result itself, so a `stale` read here sees the
      * write. It returns as REPLICA_NOT_LEADER only while a member has a version before 0.2.0 */
     bool forward;
-    /* 1 + the version of the grants that allow it; 0: it needs none. The leader refuses it as REPLICA_BUSY if
-     * it comes from another node, and those grants are long outdated */
+    /* 1 + the versions of the grants and the rules that allow it; 0: it needs none. The leader refuses it as
+     * REPLICA_BUSY if it comes from another node, and those are long outdated */
     uint64_t allowed_by;
 
     int status;        /* Result: 0 or a REPLICA_ code */
@@ -244,6 +245,9 @@ struct replica_operation *replica_compact_new(uint64_t revision);
  * COMMAND_KEPT it is twice the version of the grants after the change, plus 1 if they were enabled. It sets
  * `forward` and `everywhere`. NULL: out of memory, or the change cannot be encoded. */
 struct replica_operation *replica_grant_new(const struct grants_change *change);
+/* The same for a rule. `present` is the version of the rules after the change, or with REPLICA_REFUSED an enum
+ * rules_refusal. */
+struct replica_operation *replica_rule_new(const struct rules_change *change);
 /* Lets a write name the user, which may be empty, and the IPv6 address of who asks for it. False: out of
  * memory. */
 bool replica_operation_sign(struct replica_operation *operation, const char *user,

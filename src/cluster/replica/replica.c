@@ -545,6 +545,11 @@ struct naming_registry *replica_naming(const struct replica *replica)
     return state_naming(replica->state);
 }
 
+struct published *replica_rules(const struct replica *replica)
+{
+    return state_rules_published(replica->state);
+}
+
 struct grants_registry *replica_grants(const struct replica *replica)
 {
     return state_grants(replica->state);

@@ -18,6 +18,7 @@
 #include <stdint.h>
 
 struct grants_registry;
+struct published;
 struct naming_registry;
 struct replica;
 
@@ -96,6 +97,8 @@ struct naming_registry *replica_naming(const struct replica *replica);
 
 /* The same for users and roles: grants/registry.h. */
 struct grants_registry *replica_grants(const struct replica *replica);
+/* The same for the rules by prefix: see rules_renew(). */
+struct published *replica_rules(const struct replica *replica);
 
 /* The name in use; valid as long as the replica. */
 const char *replica_name(const struct replica *replica);

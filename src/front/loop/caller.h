@@ -8,6 +8,7 @@
 #include "runtime/source.h"
 #include "state/grants/authorize.h"
 #include "state/grants/registry.h"
+#include "state/rules/rules.h"
 
 struct caller {
     struct client_identity identity;
@@ -18,6 +19,18 @@ struct caller {
 static inline const struct grants *loop_grants(struct loop *loop)
 {
     return grants_registry_renew(loop->server->options.grants, &loop->grants);
+}
+
+/* The same for the rules by prefix. Valid until the next call, or one of a function that answers or submits. */
+static inline const struct rules *loop_rules(struct loop *loop)
+{
+    return rules_renew(loop->server->options.rules, &loop->rules);
+}
+
+/* For an operation that the loop's last grants and these rules allow: see replica_operation.allowed_by. */
+static inline uint64_t loop_allowed_by(struct loop *loop, const struct rules *rules)
+{
+    return loop_grants(loop)->version + rules->version + 1;
 }
 
 /* Asks authorize(), and counts a refusal and writes it to the audit trail. */

@@ -115,8 +115,9 @@ struct loop {
     struct inbox *inbox;            /* Replies of the replica */
     uint64_t replies_us;            /* When the current replies were taken from the inbox */
     h2o_socket_t *passwords_socket;
-    struct inbox *passwords; /* For passwords.c */
-    struct grants *grants;   /* See loop_grants() */
+    struct inbox *passwords;   /* For passwords.c */
+    struct grants *grants;     /* See loop_grants() */
+    const struct rules *rules; /* See loop_rules() */
     struct tiers_reader *reader;
     struct access_lane *trace; /* NULL: reads are not traced */
     unsigned reads_begun;      /* May overflow */

@@ -12,6 +12,7 @@ struct access_trace;
 struct audit;
 struct backups;
 struct grants_registry;
+struct published;
 struct http_api;
 struct feed;
 struct grpc_api;
@@ -60,6 +61,7 @@ struct http_server_options {
     struct tls *tls;                 /* Borrowed; NULL: no port has TLS */
     uint32_t handshakes_per_second_max; /* Of one address; 0: no limit */
     struct grants_registry *grants;     /* Borrowed; NULL: there are no users */
+    struct published *rules;            /* Borrowed; NULL: there are no rules */
     bool trusts_all; /* Until there are users, clients on other machines may do everything, too */
     uint64_t login_ttl_ms;
     struct audit *audit;                    /* Borrowed; NULL: there is no trail */

@@ -210,7 +210,7 @@ int request_try_submit(struct request *request, struct replica_operation *operat
     operation->reply = request->loop->inbox;
     operation->forward =
         operation->forward || request->redirects == NULL || !request->redirects(request);
-    operation->allowed_by = loop_grants(request->loop)->version + 1;
+    operation->allowed_by = loop_allowed_by(request->loop, loop_rules(request->loop));
     request->replied = replied;
     request->outcome_known = false;
     request->renews = operation->type == REPLICA_LEASE_RENEW ||
@@ -328,7 +328,7 @@ void request_consistent_flush(struct loop *loop)
     batch->requests = loop->consistent;
     loop->consistent = NULL;
     operation->owner = batch;
-    operation->allowed_by = loop_grants(loop)->version + 1;
+    operation->allowed_by = loop_allowed_by(loop, loop_rules(loop));
     operation->reply = loop->inbox;
     failed.status = replica_admit(loop->server->options.replica, operation);
     if (failed.status != 0) {

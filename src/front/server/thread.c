@@ -522,6 +522,7 @@ void loop_free(struct loop *loop)
     }
     watching_free(loop);
     grants_release(loop->grants);
+    rules_release(loop->rules);
     inbox_free(loop->passwords);
     inbox_free(loop->inbox);
 }

@@ -148,6 +148,7 @@ static bool op_valid(enum command_type type, const struct command_op *op)
         return op_of_txn(op);
     case COMMAND_NAMING:
     case COMMAND_GRANT:
+    case COMMAND_RULE:
         return op_of_naming(op);
     case COMMAND_LEASE_SET:
     case COMMAND_LEASE_END:
@@ -193,7 +194,7 @@ static bool order_goes_on(struct order *order, enum command_type type, const str
         return is_last == (op->type != COMMAND_OP_REQUEST);
     }
     if (type != COMMAND_TXN && type != COMMAND_NAMING && type != COMMAND_GRANT &&
-        type != COMMAND_ERASE) {
+        type != COMMAND_ERASE && type != COMMAND_RULE) {
         return true;
     }
     enum rank rank = op_rank(op);
@@ -218,6 +219,7 @@ static bool op_count_valid(enum command_type type, size_t n_ops)
     case COMMAND_TXN:
         return n_ops >= 1 && n_ops <= 3 + 2 * COMMAND_OPS_MAX;
     case COMMAND_GRANT:
+    case COMMAND_RULE:
     case COMMAND_LEASE_SET:
     case COMMAND_LEASE_END:
         return n_ops == 1 || n_ops == 2;

@@ -69,6 +69,8 @@
  * GRANT may begin with a request. Then it has one put, whose key is "G" and whose value is a change of users
  * and roles (grants/change.h).
  *
+ * RULE is the same, with the key "U" and a change of the rules by prefix (rules/change.h).
+ *
  * ERASE may begin with a request, an author and a note. Then it has one delete or delete range, which names the keys.
  *
  * In the log, the expires_ms of a key is by the cluster's clock: see replica/lease/expiry_clock.h.
@@ -118,6 +120,7 @@ enum command_type {
     COMMAND_GRANT = 14,   /* Changes users and roles */
     COMMAND_CLOCK = 16, /* From cluster version 3 on. Notes the cluster's clock: see state_clock */
     COMMAND_ERASE = 17, /* From cluster version 3 on. Erases earlier versions: see state_erasure */
+    COMMAND_RULE = 18,  /* From cluster version 3 on. Sets or removes a rule by prefix */
 };
 /* Cluster version 2 has no command of its own. It limits the work of an entry: see state/store.h. And it
  * allows keys and bounds of ranges above TIERS_KEY_BYTES_MAX, notes, and COMMAND_KEEP_EXPIRY. */

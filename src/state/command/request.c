@@ -28,7 +28,8 @@ size_t command_ops(const void *command)
 static bool may_have_request(const void *command)
 {
     return type_of(command) == COMMAND_TXN || type_of(command) == COMMAND_NAMING ||
-           type_of(command) == COMMAND_GRANT || type_of(command) == COMMAND_ERASE;
+           type_of(command) == COMMAND_GRANT || type_of(command) == COMMAND_ERASE ||
+           type_of(command) == COMMAND_RULE;
 }
 
 bool command_has_request(const void *command)

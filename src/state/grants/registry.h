@@ -1,5 +1,4 @@
-/* Hands the grants from the Raft loop to the threads that answer clients. The one lock is held only to
- * count a reference, and a reader takes it only after a change. */
+/* Hands the grants from the Raft loop to the threads that answer clients. See base/published.h. */
 #ifndef TIERKV_STATE_GRANTS_REGISTRY_H
 #define TIERKV_STATE_GRANTS_REGISTRY_H
 

@@ -18,6 +18,7 @@
 #include "state/machine/names.h"
 #include "state/machine/once.h"
 #include "state/machine/preload.h"
+#include "state/machine/rule_rows.h"
 #include "state/machine/state.h"
 #include "state/machine/store.h"
 #include "state/machine/txn.h"
@@ -50,6 +51,7 @@ struct state {
     bool is_repeated;      /* The current command has got the result of an earlier one */
     struct cluster cluster;
     struct access access;
+    struct rule_rows rules;
     struct names names;
     struct once once;
     struct effects effects;
@@ -131,6 +133,7 @@ int state_open(struct tiers *tiers, struct state **ret_state)
     error = error == 0 ? once_load(&state->once, &state->store) : error;
     error = error == 0 ? state_erasures(state, erasure_count, state) : error;
     error = error == 0 ? access_open(&state->access, &state->store) : error;
+    error = error == 0 ? rule_rows_open(&state->rules, &state->store) : error;
     if (error == 0) {
         error = names_open(&state->names, &state->store, &state->hooks, &state->cluster.members);
     }
@@ -152,6 +155,7 @@ void state_close(struct state *state)
     }
     effects_free(&state->effects);
     access_close(&state->access);
+    rule_rows_close(&state->rules);
     names_close(&state->names);
     once_free(&state->once);
     command_decompressor_free(state->decompressor);
@@ -188,9 +192,19 @@ struct grants_registry *state_grants(const struct state *state)
     return state->access.registry;
 }
 
-uint64_t state_grants_version(const struct state *state)
+const struct rules *state_rules(const struct state *state)
 {
-    return state->access.grants->version;
+    return state->rules.rules;
+}
+
+struct published *state_rules_published(struct state *state)
+{
+    return &state->rules.published;
+}
+
+uint64_t state_policy_version(const struct state *state)
+{
+    return state->access.grants->version + state->rules.rules->version;
 }
 
 unsigned state_cluster_version(const struct state *state)
@@ -329,6 +343,7 @@ static int apply_new(struct state *state, const struct command_view *command,
         return 0;
     }
     return command->type == COMMAND_NAMING  ? names_apply(&state->names, *command, ret_result)
+           : command->type == COMMAND_RULE  ? rule_rows_apply(&state->rules, *command, ret_result)
            : command->type == COMMAND_GRANT ? access_apply(&state->access, *command, ret_result)
                                             : apply_lease(state, *command, &ret_result->status);
 }
@@ -339,7 +354,7 @@ static void marks_add(const struct state *state, enum command_type type,
 {
     const struct grants *grants = state->access.grants;
     result->refused_at = COMMAND_KEPT | (state->store.taken ? COMMAND_CHANGED : 0);
-    if (type != COMMAND_ERASE) {
+    if (type != COMMAND_ERASE && type != COMMAND_RULE) {
         result->present = type == COMMAND_GRANT ? 2 * grants->version + grants->enabled : 0;
     }
 }
@@ -471,7 +486,8 @@ static int apply_command(struct state *state, struct command_view *command,
     store_command(&state->store);
     state->store.time_ms = store_time(&state->store, command->time_ms);
     if ((command->type > COMMAND_CLUSTER_VERSION && state->cluster_version == 0) ||
-        (command->type == COMMAND_ERASE && state->cluster_version < COMMAND_VERSION_OF_ERASE)) {
+        (command->type == COMMAND_ERASE && state->cluster_version < COMMAND_VERSION_OF_ERASE) ||
+        (command->type == COMMAND_RULE && state->cluster_version < RULES_CLUSTER_VERSION)) {
         ret_result->status = STATE_TOO_EARLY;
         ret_result->revision = state->store.revision;
         return 0;
@@ -483,6 +499,7 @@ static int apply_command(struct state *state, struct command_view *command,
         break;
     case COMMAND_ERASE:
     case COMMAND_GRANT:
+    case COMMAND_RULE:
     case COMMAND_NAMING:
     case COMMAND_LEASE_SET:
     case COMMAND_LEASE_END:

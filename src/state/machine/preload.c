@@ -271,8 +271,9 @@ static void commands_add(struct preload *preload, const struct names *names, uin
         }
         if (type == COMMAND_NAMING || type == COMMAND_LEASE_END) {
             lease_add(preload, names_first_timer(index));
-        } else if (type == COMMAND_GRANT) {
-            static const char from = STORE_ROW_ACCESS, to = STORE_ROW_ACCESS + 1;
+        } else if (type == COMMAND_GRANT || type == COMMAND_RULE) {
+            const char from = type == COMMAND_GRANT ? STORE_ROW_ACCESS : STORE_ROW_RULE;
+            const char to = (char)(from + 1);
             range_add(preload, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, COMMAND_RANGE_KEYS_MAX, false);
         } else if (type == COMMAND_ERASE) {
             rows_add(preload, STORE_ROW_ERASURE, 1, UINT64_MAX, COMMAND_RANGE_KEYS_MAX, false);

@@ -15,6 +15,8 @@
 struct command_view;
 struct grants_registry;
 struct naming_registry;
+struct published;
+struct rules;
 struct state;
 
 /* Why a command has changed nothing. The same on every node. */
@@ -180,10 +182,13 @@ size_t state_members_max(const struct state *state);
 /* Visits the last erasures, the oldest first. May wait for the disk. 0 or a TIERS_ code. */
 int state_erasures(struct state *state, state_erasure_visit visit, void *context);
 
-/* Raft loop. Counts the changes of users and roles. */
-uint64_t state_grants_version(const struct state *state);
-/* Users and roles, and services, for any thread. Valid as long as the state. */
+/* Raft loop. Counts the changes of users, roles and rules. */
+uint64_t state_policy_version(const struct state *state);
+/* Raft loop. Valid until the next entry is applied. */
+const struct rules *state_rules(const struct state *state);
+/* Users and roles, rules (for rules_renew), and services, for any thread. Valid as long as the state. */
 struct grants_registry *state_grants(const struct state *state);
+struct published *state_rules_published(struct state *state);
 struct naming_registry *state_naming(const struct state *state);
 
 /* Leases and keys that end, for the leader. Raft loop, but not while an entry is applied. A `visit`

@@ -48,6 +48,7 @@ enum store_row {
     STORE_ROW_REQUESTS = 'R', /* See once.h */
     STORE_ROW_FORWARDED = 'F',
     STORE_ROW_FORGOTTEN = 'Q',
+    STORE_ROW_RULE = 'U', /* See rule_rows.h */
     STORE_ROW_EXPIRES = 'X',
 };
 

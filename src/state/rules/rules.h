@@ -6,6 +6,7 @@
 #define TIERKV_STATE_RULES_RULES_H
 
 #include "base/form/form.h"
+#include "base/published.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -13,9 +14,10 @@
 #include <stdint.h>
 
 #define RULES_MAX             256
-#define RULE_BYTES_MAX        65536 /* As JSON, with its schema */
+#define RULE_BYTES_MAX        65536 /* Of its schema, as compact JSON */
 #define RULE_NAME_BYTES_MAX   255
 #define RULE_SUFFIX_BYTES_MAX 64
+#define RULES_CLUSTER_VERSION 3
 
 /* It matches the keys that begin with `prefix` and end with `suffix`. The strings are UTF-8. */
 struct rule {
@@ -24,6 +26,7 @@ struct rule {
     char *prefix, *suffix; /* Each may be empty */
     size_t prefix_len, suffix_len;
     uint64_t version; /* Of the rules, when this one was set */
+    unsigned kinds;   /* See rule_kinds() */
 
     enum form_syntax syntax;
     char *schema;                                         /* JSON; NULL: none */
@@ -34,21 +37,51 @@ struct rule {
 /* What a rule is about. */
 enum rule_kind { RULE_FORM = 1, RULE_ROOM = 2, RULE_SECRET = 4 };
 
+static inline unsigned rule_kinds(const struct rule *rule)
+{
+    const bool has_room = (rule->bytes_max | rule->keys_max | rule->write_bytes_per_second) != 0;
+    return (rule->syntax != FORM_NONE ? RULE_FORM : 0u) | (has_room ? RULE_ROOM : 0u) |
+           (rule->is_secret ? RULE_SECRET : 0u);
+}
+
+/* For a rule of rule_row_decode(), or NULL. */
+void rule_release(struct rule *rule);
+
 struct rules {
     atomic_uint references;
     uint64_t version; /* Grows with each change; the same on all members */
     unsigned kinds;   /* Of all rules together */
     size_t n;
     struct rule **items; /* By prefix, then by name */
+    struct rules_node *nodes;
 };
 
+/* Of version 0. It needs no memory, and its references do not count. */
+const struct rules *rules_empty(void);
+/* Takes a reference to each of the rules, whose names differ. NULL: out of memory. */
+const struct rules *rules_new(uint64_t version, struct rule *const *items, size_t n);
 const struct rules *rules_retain(const struct rules *rules);
 /* `rules` may be NULL. */
 void rules_release(const struct rules *rules);
 
+/* For other threads. The first opens `published` with rules_empty(). */
+void rules_publish_first(struct published *published);
+void rules_publish(struct published *published, const struct rules *rules);
+/* Any thread. Makes *own, which is NULL or has a reference of the caller, the present rules, and returns them.
+ * `published` may be NULL: they are empty. */
+static inline const struct rules *rules_renew(struct published *published, const struct rules **own)
+{
+    *own = published != NULL ? published_renew(published, (void *)(uintptr_t)*own) : rules_empty();
+    return *own;
+}
+
+/* NULL: there is none. Rules are valid as long as `rules`. */
+const struct rule *rules_find(const struct rules *rules, const char *name);
+
 /* Returns how many rules of these kinds match the key. For a key without one it costs one look-up. */
 size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, size_t key_len,
                    const struct rule *ret_matches[static RULES_MAX]);
+bool rules_is_secret(const struct rules *rules, const void *key, size_t key_len);
 
 /* Why a write was refused. */
 struct rule_refusal {

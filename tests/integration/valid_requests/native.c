@@ -93,6 +93,9 @@ const struct generator native_generators[] = {
     {3, "POST /users/ann/tokens", "{~('label':'ci',)^('secret':'" USER_TOKEN "'|)}"},
     {1, "(DELETE /users/$user~(/tokens/$token_id)|(PUT|DELETE) /users/$user/roles/$role|DELETE /roles/$role)"},
     {3, "^(PUT /roles/$role|POST /roles/$role/(grant|revoke))", "$grants"},
+    {2, "^(GET|HEAD) /rules(|/(a/|b))"},
+    {2, "PUT /rules/(a/|b)~(?dry_run)", "{^('prefix':'$folder/','secret':true|'prefix':'unused/','format':'json','keys':9)}"},
+    {1, "DELETE /rules/(a/|b)"},
     {0},
 };
 /* clang-format on */

@@ -140,6 +140,13 @@ class OpenApi(unittest.TestCase):
         for target in f"users/u/tokens/{token} users/u/roles/r users/u roles/r".split():
             self.call(f"DELETE /{target}")
 
+    def use_rules(self) -> None:
+        rule = {"prefix": "r/", "suffix": ".json", "format": "json", "keys": 9, "secret": True}
+        self.call("PUT /rules/r?dry_run", rule)
+        self.call("PUT /rules/r", rule)
+        for request in ("GET /rules", "GET /rules/r", "DELETE /rules/r"):
+            self.call(request)
+
     def use_members(self) -> None:
         token = self.cluster.stage.write("token", ROOT_TOKEN)
         self.cluster.add("node4", "--observer", f"--join-token-file={token}")
@@ -158,6 +165,7 @@ class OpenApi(unittest.TestCase):
         self.assertEqual(self.call("GET /status")["version"], FILE["info"]["version"])
         self.use_keys()
         self.use_rights()
+        self.use_rules()
         self.call("POST /transfer", {"id": "node1"})
         self.call("POST /defragment")
         for target in ("leader livez readyz metrics backup status/series status/events tiers tiers/curve "

@@ -190,7 +190,7 @@ void confirm_abandon(struct replica *replica)
     }
 }
 
-/* ---- Outdated grants ---- */
+/* ---- Outdated grants and rules ---- */
 
 /* A version is settled after half an election timeout at least, and so before a write gives up waiting. */
 static void version_look(struct replica *replica)
@@ -201,7 +201,7 @@ static void version_look(struct replica *replica)
         now - confirm->looked_ms < replica->options.election_timeout_ms / 2) {
         return;
     }
-    const uint64_t version = state_grants_version(replica->state);
+    const uint64_t version = state_policy_version(replica->state);
     confirm->version_settled = confirm->looked_ms != 0 ? confirm->version_recent : version;
     confirm->version_recent = version;
     confirm->looked_ms = now;

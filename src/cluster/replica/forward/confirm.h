@@ -1,12 +1,12 @@
-/* Makes a change of users and roles, or an erasure, hold on every node.
+/* Makes a change of users, roles or rules, or an erasure, hold on every node.
  *
  * The node that was asked holds the write back until each member has confirmed that its engine has the entry
  * durably: a restart then cannot bring the old rights back. After two election timeouts the write returns with
  * the names of the others.
  *
  * Those go on by old rights, but have no data from after the change. They must not get or change any through
- * the leader either. So a request says by which grants it was allowed, and the leader refuses it if those
- * have been outdated for some time. Raft loop. */
+ * the leader either. So a request says by which grants and rules it was allowed, and the leader refuses it
+ * if those have been outdated for some time. Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_FORWARD_CONFIRM_H
 #define TIERKV_CLUSTER_REPLICA_FORWARD_CONFIRM_H
 
@@ -27,7 +27,7 @@ struct confirm {
     uint64_t asked_ms;
     raft_index flush_to, flush_asked;
     struct confirm_peer peers[REPLICA_MEMBERS_MAX + 1];
-    uint64_t version_recent, version_settled; /* Of the grants, one and two looks ago */
+    uint64_t version_recent, version_settled; /* Of grants and rules, one and two looks ago */
     uint64_t looked_ms;
 };
 
@@ -43,7 +43,7 @@ void confirm_turn(struct replica *replica);
 /* Returns the writes that wait. */
 void confirm_abandon(struct replica *replica);
 
-/* Whether the grants that allowed this operation of another node have been outdated for too long. */
+/* Whether the grants or rules that allowed this operation of another node have been outdated for too long. */
 bool confirm_is_outdated(const struct replica *replica, const struct replica_operation *operation);
 
 #endif

@@ -6,6 +6,7 @@
 #include "runtime/log.h"
 #include "state/command/signature.h"
 #include "state/grants/change.h"
+#include "state/rules/rules.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -217,6 +218,9 @@ int cluster_version_check(const struct replica *replica, const struct replica_op
     unsigned type = *(const unsigned char *)write->command;
     if (type == COMMAND_ERASE && version_ahead(replica) < COMMAND_VERSION_OF_ERASE) {
         return early_check(replica, COMMAND_VERSION_OF_ERASE, REPLICA_TOO_EARLY);
+    }
+    if (type == COMMAND_RULE && version_ahead(replica) < RULES_CLUSTER_VERSION) {
+        return early_check(replica, RULES_CLUSTER_VERSION, REPLICA_TOO_EARLY);
     }
     if (type <= COMMAND_CLUSTER_VERSION || version_ahead(replica) > 0 ||
         !driver_is_leader(&replica->driver)) {

@@ -1,0 +1,273 @@
+/* See rules.h. */
+#include "api/access/rules.h"
+
+#include "api/access/form.h"
+#include "api/access/rule_body.h"
+#include "base/text.h"
+#include "front/http/call_error.h"
+#include "front/loop/runner.h"
+#include "security/rule_json.h"
+#include "state/rules/change.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define NUMBER_TEXT_BYTES 48
+
+static void refuse(h2o_req_t *req, struct loop *loop, enum rules_refusal refusal)
+{
+    const char *text = rules_refusal_text(refusal);
+    if (refusal == RULES_NO_RULE) {
+        respond_error(req, loop, 404, "no_rule", text, OUTCOME_NOT_APPLIED);
+    } else if (refusal == RULES_MISMATCH || refusal == RULES_EXISTS) {
+        respond_error(req, loop, 412, "changed", text, OUTCOME_NOT_APPLIED);
+    } else if (refusal == RULES_TOO_MANY) {
+        respond_error(req, loop, 409, "too_many", text, OUTCOME_NOT_APPLIED);
+    } else {
+        respond_error(req, loop, 400, "invalid_body", text, OUTCOME_NOT_APPLIED);
+    }
+}
+
+static bool name_read(h2o_req_t *req, struct loop *loop, h2o_iovec_t path,
+                      char ret_name[static RULE_NAME_BYTES_MAX + 1])
+{
+    char *decoded = h2o_mem_alloc_pool(&req->pool, path.len + 1);
+    const long n = uri_decode(path.base, path.len, decoded);
+    if (n < 0 || !rule_name_is_valid(decoded, (size_t)n)) {
+        respond_error(req, loop, 400, "invalid_name",
+                      "a rule's name has 1 to 255 bytes of UTF-8 without control characters",
+                      OUTCOME_NOT_APPLIED);
+        return false;
+    }
+    *(char *)mempcpy(ret_name, decoded, (size_t)n) = '\0';
+    return true;
+}
+
+static void etag_add(h2o_req_t *req, uint64_t version)
+{
+    char *text = h2o_mem_alloc_pool(&req->pool, NUMBER_TEXT_BYTES);
+    const int n = snprintf(text, NUMBER_TEXT_BYTES, "\"%" PRIu64 "\"", version);
+    respond_header(req, &H2O_TOKEN_ETAG->buf, text, (size_t)n);
+}
+
+/* ---- Reading ---- */
+
+/* Whether the caller may read or write a key with the rule's prefix. */
+static bool is_visible(h2o_req_t *req, struct loop *loop, const struct rule *rule)
+{
+    unsigned char end[RULE_PREFIX_BYTES_MAX];
+    struct scope scope = scope_keys(rule->prefix, rule->prefix_len, end,
+                                    grants_prefix_end(rule->prefix, rule->prefix_len, end));
+    return authorize_part(loop_grants(loop), &caller_of(req)->identity, RIGHT_READ | RIGHT_WRITE,
+                          &scope);
+}
+
+/* The schema goes in as the text that it is: all of them may have 16 MiB. */
+static void rule_write(struct text *text, const struct rule *rule)
+{
+    json_t *object = rule_json(rule);
+    const int error =
+        json_object_set_new(object, "version", json_integer((json_int_t)rule->version));
+    char *fields = error == 0 ? json_dumps(object, JSON_COMPACT) : NULL;
+    json_decref(object);
+    if (fields == NULL) {
+        text->failed = true;
+        return;
+    }
+    text_add(text, fields, strlen(fields) - 1);
+    free(fields);
+    if (rule->schema != NULL) {
+        text_add_string(text, ",\"schema\":");
+        text_add_string(text, rule->schema);
+    }
+    text_add_string(text, "}");
+}
+
+static void text_send(h2o_req_t *req, struct loop *loop, struct text *text)
+{
+    text_add_string(text, "\n");
+    if (text->failed) {
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NONE);
+    } else {
+        respond_json(req, loop, 200, text->bytes, text->n);
+    }
+    free(text->bytes);
+}
+
+void rules_endpoint(h2o_req_t *req, struct loop *loop)
+{
+    if (!form_lacks_query(req, loop)) {
+        return;
+    }
+    const struct rules *rules = loop_rules(loop);
+    struct text text = {0};
+    char head[NUMBER_TEXT_BYTES];
+    const char *separator = "";
+    snprintf(head, sizeof(head), "{\"version\":%" PRIu64 ",\"rules\":[", rules->version);
+    text_add_string(&text, head);
+    for (size_t i = 0; i < rules->n; i++) {
+        if (is_visible(req, loop, rules->items[i])) {
+            text_add_string(&text, separator);
+            rule_write(&text, rules->items[i]);
+            separator = ",";
+        }
+    }
+    text_add_string(&text, "]}");
+    text_send(req, loop, &text);
+}
+
+void rule_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size_t length)
+{
+    char name[RULE_NAME_BYTES_MAX + 1];
+    if (!name_read(req, loop, h2o_iovec_init(path, length), name) || !form_lacks_query(req, loop)) {
+        return;
+    }
+    const struct rule *rule = rules_find(loop_rules(loop), name);
+    if (rule == NULL || !is_visible(req, loop, rule)) {
+        refuse(req, loop, RULES_NO_RULE);
+    } else if (!preferences_match_holds(req, rule->version)) {
+        refuse(req, loop, RULES_MISMATCH);
+    } else {
+        struct text text = {0};
+        rule_write(&text, rule);
+        etag_add(req, rule->version);
+        text_send(req, loop, &text);
+    }
+}
+
+/* ---- Changing ---- */
+
+/* In the request's pool. */
+struct changing {
+    struct runner runner; /* First */
+    struct rules_change change;
+    bool is_dry;
+};
+
+static void changed(struct runner *runner)
+{
+    const struct changing *changing = (struct changing *)runner;
+    const struct replica_operation *operation = runner->call.reply;
+    struct loop *loop = runner->loop;
+    if (runner->call.error != KV_OK && runner->call.cause == REPLICA_REFUSED) {
+        refuse(request_take(runner->request), loop, (enum rules_refusal)operation->present);
+        return;
+    }
+    if (runner->call.error != KV_OK) {
+        respond_call_error(runner, true);
+        return;
+    }
+    h2o_req_t *req = request_take(runner->request);
+    if (changing->change.row != NULL) {
+        etag_add(req, operation->present);
+    }
+    respond_confirmed(req, loop, json_pack("{sI}", "version", (json_int_t)operation->present),
+                      operation->lagging);
+}
+
+/* By this node's state. */
+static void dry_answer(h2o_req_t *req, struct loop *loop, const struct rules_change *change)
+{
+    const struct rules *rules = loop_rules(loop);
+    const enum rules_refusal refusal = rules_change_check(rules, change);
+    json_t *answer = json_pack("{sI sb}", "version", (json_int_t)rules->version, "dry_run", true);
+    loop_view_renew(loop);
+    if (loop->view.cluster_version < RULES_CLUSTER_VERSION) {
+        respond_replica_status(req, loop, REPLICA_TOO_EARLY, true);
+    } else if (refusal != RULES_ACCEPTED) {
+        refuse(req, loop, refusal);
+    } else {
+        respond_object(req, loop, json_incref(answer), JSON_COMPACT);
+    }
+    json_decref(answer);
+}
+
+static void change_submit(struct changing *changing)
+{
+    struct runner *runner = &changing->runner;
+    if (changing->is_dry) {
+        dry_answer(request_take(runner->request), runner->loop, &changing->change);
+        return;
+    }
+    kv_operate(&runner->call, replica_rule_new(&changing->change));
+    runner_run(runner);
+}
+
+/* No rule has the version 0, so that no condition holds by it. */
+static uint64_t condition_of(const struct write_condition *condition)
+{
+    return !condition->is_given            ? 0
+           : condition->etag.is_any        ? RULE_ANY_VERSION
+           : condition->etag.revision == 0 ? RULE_ANY_VERSION - 1
+                                           : condition->etag.revision;
+}
+
+/* NULL: the request was answered. */
+static struct changing *changing_new(const struct write_request *write,
+                                     const struct rules_change *change)
+{
+    struct request *request = request_new(write->req, write->loop);
+    if (request == NULL) {
+        return NULL;
+    }
+    struct changing *changing = runner_new(request, sizeof(*changing), changed);
+    changing->change = *change;
+    changing->change.match = condition_of(&write->match);
+    changing->change.none_match = condition_of(&write->none_match);
+    changing->is_dry = write->query.dry_run;
+    return changing;
+}
+
+static bool schema_check(h2o_req_t *req, struct loop *loop, const char *text)
+{
+    struct form_schema *schema = NULL;
+    struct form_fault fault;
+    const enum form_result result = form_schema_new(text, strlen(text), &schema, &fault);
+    form_schema_free(schema);
+    if (result == FORM_NO_MEMORY) {
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NOT_APPLIED);
+    } else if (result == FORM_BROKEN) {
+        char message[sizeof(fault) + 32];
+        snprintf(message, sizeof(message), "in the schema%s%s: %s",
+                 fault.has_pointer && fault.pointer[0] != '\0' ? " at " : "",
+                 fault.has_pointer ? fault.pointer : "", fault.message);
+        respond_error(req, loop, 400, "invalid_body", message, OUTCOME_NOT_APPLIED);
+    }
+    return result == FORM_FITS;
+}
+
+void rule_put_endpoint(const struct write_request *write)
+{
+    h2o_req_t *req = write->req;
+    struct loop *loop = write->loop;
+    struct rules_change change = {0};
+    struct rule rule;
+    if (!name_read(req, loop, write->rest, change.name) ||
+        !rule_body_read(req, loop, change.name, &rule) ||
+        (rule.schema != NULL && !schema_check(req, loop, rule.schema))) {
+        return;
+    }
+    void *row = rule_row_encode(&rule, &change.row_bytes);
+    if (row == NULL) {
+        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NOT_APPLIED);
+        return;
+    }
+    change.row = h2o_strdup(&req->pool, row, change.row_bytes).base;
+    free(row);
+    struct changing *changing = changing_new(write, &change);
+    if (changing != NULL) {
+        change_submit(changing);
+    }
+}
+
+void rule_remove_endpoint(const struct write_request *write)
+{
+    struct rules_change change = {0};
+    struct changing *changing = name_read(write->req, write->loop, write->rest, change.name)
+                                    ? changing_new(write, &change)
+                                    : NULL;
+    if (changing != NULL) {
+        change_submit(changing);
+    }
+}

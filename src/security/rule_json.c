@@ -1,0 +1,23 @@
+/* See rule_json.h. */
+#include "security/rule_json.h"
+
+static int limit_add(json_t *object, const char *name, uint64_t limit)
+{
+    return limit != 0 ? json_object_set_new(object, name, json_integer((json_int_t)limit)) : 0;
+}
+
+json_t *rule_json(const struct rule *rule)
+{
+    json_t *object =
+        json_pack("{ss ss% ss* ss*}", "name", rule->name, "prefix", rule->prefix, rule->prefix_len,
+                  "suffix", rule->suffix_len > 0 ? rule->suffix : NULL, "format",
+                  rule->syntax != FORM_NONE ? form_syntax_name(rule->syntax) : NULL);
+    if (limit_add(object, "bytes", rule->bytes_max) != 0 ||
+        limit_add(object, "keys", rule->keys_max) != 0 ||
+        limit_add(object, "write_bytes_per_second", rule->write_bytes_per_second) != 0 ||
+        (rule->is_secret && json_object_set_new(object, "secret", json_true()) != 0)) {
+        json_decref(object);
+        return NULL;
+    }
+    return object;
+}

@@ -1,0 +1,191 @@
+/* See rules.h.
+ *
+ * The prefixes form a Patricia tree. A look-up reads one byte of the key at each fork, and compares the key only with
+ * prefixes that lie on its way. */
+#include "state/rules/rules.h"
+
+#include "base/key.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+/* The prefixes at and below a node agree in their first `depth` bytes. */
+struct rules_node {
+    uint16_t depth;
+    uint16_t first, n;  /* The items whose prefix has that length */
+    uint16_t next[256]; /* By the following byte; 0: there is no such node */
+};
+
+static struct rules empty;
+
+/* ---- References ---- */
+
+static struct rules *counted(const struct rules *rules)
+{
+    return (struct rules *)(uintptr_t)rules;
+}
+
+const struct rules *rules_empty(void)
+{
+    return &empty;
+}
+
+const struct rules *rules_retain(const struct rules *rules)
+{
+    if (rules != &empty) {
+        atomic_fetch_add(&counted(rules)->references, 1);
+    }
+    return rules;
+}
+
+void rule_release(struct rule *rule)
+{
+    if (rule != NULL && atomic_fetch_sub(&rule->references, 1) == 1) {
+        free(rule);
+    }
+}
+
+void rules_release(const struct rules *rules)
+{
+    if (rules == NULL || rules == &empty || atomic_fetch_sub(&counted(rules)->references, 1) > 1) {
+        return;
+    }
+    for (size_t i = 0; i < rules->n; i++) {
+        rule_release(rules->items[i]);
+    }
+    free(counted(rules));
+}
+
+static void retain(void *rules)
+{
+    (void)rules_retain(rules);
+}
+
+static void release(void *rules)
+{
+    rules_release(rules);
+}
+
+void rules_publish_first(struct published *published)
+{
+    static const struct published_kind kind = {retain, release};
+    published_open(published, &kind, &empty);
+}
+
+void rules_publish(struct published *published, const struct rules *rules)
+{
+    published_set(published, counted(rules));
+}
+
+/* ---- Building ---- */
+
+static int rule_order(const void *a, const void *b)
+{
+    const struct rule *x = *(struct rule *const *)a, *y = *(struct rule *const *)b;
+    const int order = key_compare(x->prefix, x->prefix_len, y->prefix, y->prefix_len);
+    return order != 0 ? order : strcmp(x->name, y->name);
+}
+
+/* A node begins with all items at and below it. Each has items of its own or forks, so there are fewer than 2n. */
+static void tree_build(struct rules *rules)
+{
+    struct rule *const *items = rules->items;
+    uint16_t n_nodes = 1;
+    rules->nodes[0].n = (uint16_t)rules->n;
+    for (struct rules_node *node = rules->nodes; node < rules->nodes + n_nodes; node++) {
+        const uint16_t end = (uint16_t)(node->first + node->n);
+        const struct rule *low = items[node->first], *high = items[end - 1];
+        const size_t most = low->prefix_len < high->prefix_len ? low->prefix_len : high->prefix_len;
+        node->depth = (uint16_t)key_shared(low->prefix, high->prefix, most);
+        for (uint16_t i = node->first; i < end; i++) {
+            if (items[i]->prefix_len == node->depth) {
+                continue;
+            }
+            uint16_t *next = &node->next[(unsigned char)items[i]->prefix[node->depth]];
+            if (*next == 0) {
+                assert(n_nodes < 2 * rules->n);
+                *next = n_nodes++;
+                rules->nodes[*next].first = i;
+            }
+            rules->nodes[*next].n++;
+            node->n--;
+        }
+    }
+}
+
+const struct rules *rules_new(uint64_t version, struct rule *const *items, size_t n)
+{
+    assert(n <= RULES_MAX);
+    struct rules *rules =
+        calloc(1, sizeof(*rules) + n * (sizeof(struct rule *) + 2 * sizeof(struct rules_node)));
+    if (rules == NULL) {
+        return NULL;
+    }
+    atomic_init(&rules->references, 1);
+    rules->version = version;
+    rules->n = n;
+    rules->items = (struct rule **)(rules + 1);
+    rules->nodes = (struct rules_node *)(rules->items + n);
+    for (size_t i = 0; i < n; i++) {
+        atomic_fetch_add(&items[i]->references, 1);
+        rules->items[i] = items[i];
+        rules->kinds |= items[i]->kinds;
+    }
+    if (n > 0) {
+        qsort(rules->items, n, sizeof(struct rule *), rule_order);
+        tree_build(rules);
+    }
+    return rules;
+}
+
+/* ---- Reading ---- */
+
+const struct rule *rules_find(const struct rules *rules, const char *name)
+{
+    for (size_t i = 0; i < rules->n; i++) {
+        if (strcmp(rules->items[i]->name, name) == 0) {
+            return rules->items[i];
+        }
+    }
+    return NULL;
+}
+
+static bool has_suffix(const struct rule *rule, const char *key, size_t key_len)
+{
+    const size_t n = rule->suffix_len;
+    return n == 0 || (n <= key_len && key[key_len - 1] == rule->suffix[n - 1] &&
+                      memcmp(key + key_len - n, rule->suffix, n) == 0);
+}
+
+size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, size_t key_len,
+                   const struct rule *ret_matches[static RULES_MAX])
+{
+    const unsigned char *bytes = key;
+    size_t n = 0;
+    if ((rules->kinds & kinds) == 0) {
+        return 0;
+    }
+    for (const struct rules_node *node = rules->nodes; node->depth <= key_len;) {
+        struct rule *const *items = rules->items + node->first;
+        if (node->n > 0 && node->depth > 0 && memcmp(key, items[0]->prefix, node->depth) != 0) {
+            break;
+        }
+        for (size_t i = 0; i < node->n; i++) {
+            if ((items[i]->kinds & kinds) != 0 && has_suffix(items[i], key, key_len)) {
+                ret_matches[n++] = items[i];
+            }
+        }
+        const size_t next = node->depth < key_len ? node->next[bytes[node->depth]] : 0;
+        if (next == 0) {
+            break;
+        }
+        node = &rules->nodes[next];
+    }
+    return n;
+}
+
+bool rules_is_secret(const struct rules *rules, const void *key, size_t key_len)
+{
+    const struct rule *matches[RULES_MAX];
+    return rules_match(rules, RULE_SECRET, key, key_len, matches) > 0;
+}
