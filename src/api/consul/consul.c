@@ -24,14 +24,17 @@ bool consul_has_path(const char *path, size_t length)
 bool consul_answer_error(h2o_req_t *req, struct loop *loop, int status, const char *code,
                          const char *message)
 {
-    bool is_known =
-        status == 400 || status == 403 || status == 404 || status == 405 || status == 413;
+    bool is_known = status == 400 || status == 403 || status == 404 || status == 405 ||
+                    status == 413 || strcmp(code, "quota_exceeded") == 0;
 
     if (!consul_has_path(req->path.base, req->path.len)) {
         return false;
     }
     if (!acl_answer_error(req, loop, code, message)) {
-        answer_text(req, loop, is_known ? status : 500,
+        answer_text(req, loop,
+                    is_known        ? status
+                    : status == 422 ? 400
+                                    : 500,
                     strcmp(code, "no_leader") == 0 ? "No cluster leader" : message);
     }
     return true;

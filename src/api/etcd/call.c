@@ -2,6 +2,7 @@
 #include "api/etcd/call.h"
 
 #include <stdatomic.h>
+#include <string.h>
 
 /* Of the rows in an answer. A range with a limit stops at half of it, and the client asks for the rest. */
 #define ANSWER_BYTES_MAX (32u << 20)
@@ -67,6 +68,10 @@ enum etcd_error etcd_call_error_of_replica(int status)
         return ETCD_KEY_TOO_EARLY;
     case REPLICA_TOO_MANY_KEYS:
         return ETCD_TOO_MANY_KEYS;
+    case REPLICA_BREAKS_RULE:
+        return ETCD_BREAKS_RULE;
+    case REPLICA_OVER_QUOTA:
+        return ETCD_OVER_QUOTA;
     case REPLICA_BUSY:
     case REPLICA_NO_MEMORY:
         return ETCD_BUSY;
@@ -137,6 +142,18 @@ enum etcd_error etcd_call_error(const struct kv_call *call)
     default:
         return errors[call->error];
     }
+}
+
+bool etcd_call_refusal(const struct kv_call *call, char ret_text[static ETCD_REFUSAL_BYTES])
+{
+    const struct runner *runner = (const struct runner *)call;
+    const struct rule_refusal *refusal =
+        call->error == KV_REPLICA ? refusal_of(runner->request, call->cause) : NULL;
+
+    if (refusal != NULL) {
+        refusal_describe(refusal, stpcpy(ret_text, "etcdserver: "));
+    }
+    return refusal != NULL;
 }
 
 struct etcd_header etcd_header_of(struct loop *loop, uint64_t revision)

@@ -5,6 +5,7 @@
 
 #include "api/etcd/message.h"
 #include "front/loop/caller.h"
+#include "front/loop/refusal.h"
 #include "front/loop/runner.h"
 
 /* Follows runner_open(). */
@@ -23,6 +24,9 @@ void etcd_call_lease_time_to_live(struct kv_call *call, int64_t id, bool keys);
 enum kv_step etcd_call_fail(struct kv_call *call, enum etcd_error error);
 /* Of a call that is done. */
 enum etcd_error etcd_call_error(const struct kv_call *call);
+/* If a rule has refused the call: a text that says more than that of its error. */
+#define ETCD_REFUSAL_BYTES (REFUSAL_TEXT_BYTES + sizeof("etcdserver: "))
+bool etcd_call_refusal(const struct kv_call *call, char ret_text[static ETCD_REFUSAL_BYTES]);
 enum etcd_error etcd_call_error_of_replica(int status);
 /* After ETCD_NO_IDENTITY and ETCD_INVALID_TOKEN, clients with a password log in and try again. */
 enum etcd_error etcd_call_error_of_verdict(struct loop *loop, const struct caller *caller,

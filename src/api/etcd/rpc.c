@@ -111,7 +111,10 @@ static void done(struct runner *runner)
     struct kv_call *call = &runner->call;
 
     if (call->error != KV_OK) {
-        rpc_fail(rpc->call, etcd_call_error(call));
+        const enum etcd_error error = etcd_call_error(call);
+        char text[ETCD_REFUSAL_BYTES];
+        grpc_end(rpc->call, etcd_error_code(error),
+                 etcd_call_refusal(call, text) ? text : etcd_error_text(error));
         request_take(runner->request);
         return;
     }
@@ -155,6 +158,7 @@ void rpc_call_message(struct grpc_call *call, const void *bytes, size_t n)
         return;
     }
     request->caller = &call->caller;
+    request->client = grpc_connection(call);
     request->needs_leader = call->needs_leader;
     runner_open(&rpc->runner, request, done);
     etcd_call_open(&rpc->runner.call);

@@ -120,9 +120,14 @@ static void done(struct runner *runner)
 
     if (call->error != KV_OK) {
         const enum etcd_error error = etcd_call_error(call);
+        char text[ETCD_REFUSAL_BYTES];
         kv_call_answered(&runner->call);
-        run_answer_refusal(request_take(runner->request), runner->loop, error,
-                           run->method->json_repeats);
+        h2o_req_t *req = request_take(runner->request);
+        if (etcd_call_refusal(call, text)) {
+            run_answer_error(req, runner->loop, etcd_error_code(error), text, method->json_repeats);
+        } else {
+            run_answer_refusal(req, runner->loop, error, method->json_repeats);
+        }
         return;
     }
     const struct etcd_header header = etcd_header_of(runner->loop, call->revision);

@@ -261,6 +261,18 @@ int replica_operation_id_add(struct replica_operation *operation,
                              uint64_t n_refused);
 /* Once that write has returned: makes `refused_at` and `counts` those of its command without the id. */
 void replica_operation_id_hide(struct replica_operation *operation);
+/* Calls `visit` for each put, lock and unlock of a user key in a write, until it returns false. */
+void replica_operation_puts_visit(const struct replica_operation *operation,
+                                  bool (*visit)(void *context, const struct command_op *put),
+                                  void *context);
+/* Two writes that change nothing, in place of a write of user keys. They have its signature, and their results name
+ * the places of its operations. NULL: out of memory, or it has too many operations.
+ *
+ * The first only checks the guards. The second is for a write with a client's id. It gets the result of an earlier
+ * request with that id. If there is none, it is refused at *ret_place, and the id stays unused. */
+struct replica_operation *replica_guards_new(const struct replica_operation *write);
+struct replica_operation *replica_recall_new(const struct replica_operation *write,
+                                             uint32_t *ret_place);
 /* LEASE_RENEW or LEASE_GET. NULL: out of memory. */
 struct replica_operation *replica_lease_new(enum replica_operation_type type, uint64_t id);
 /* For a change of the membership. Borrows `change` and empties its `detail`. NULL: out of

@@ -66,7 +66,9 @@ struct kv_branch_options {
     /* The state machine checks the compares, so that nothing is read. There is no `failure`, no range, and no
      * compare of a value. Only such a transaction may compare a token */
     bool is_direct;
-    bool is_dry;       /* Only rights and the outermost compares are checked. No operation runs */
+    /* Only rights and the outermost compares are checked. No operation runs. With txn.is_dry the rules see the puts
+     * and deletes that would run */
+    bool is_dry;
     bool is_permitted; /* The API has checked the keys by rules of its own */
 };
 

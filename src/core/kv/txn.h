@@ -32,6 +32,7 @@ struct kv_txn_options {
     size_t (*encoded_bytes)(const struct kv_row *row);
     struct kv_lease_use *uses; /* Checked first */
     size_t n_uses;
+    bool is_dry;       /* Of its commands: see struct replica_operation */
     bool is_read_only; /* Then call->freshness counts. Others are linearizable */
 };
 

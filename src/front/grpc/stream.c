@@ -289,6 +289,11 @@ static void result_count(const struct grpc_stream *stream)
     }
 }
 
+const void *grpc_connection(struct grpc_call *call)
+{
+    return stream_of(call)->session;
+}
+
 void grpc_end(struct grpc_call *call, int code, const char *text)
 {
     struct grpc_stream *stream = stream_of(call);

@@ -87,6 +87,7 @@ static struct request *attach(struct request *request, h2o_req_t *req, struct lo
         *(struct request **)h2o_mem_alloc_shared(&req->pool, sizeof(void *), pool_disposed) =
             request;
         request->req = req;
+        request->client = req->conn;
         request->caller = caller_of(req);
         request->id = request->caller != NULL ? http_caller_of(req)->request_id : NULL;
         request->redirects = redirects;

@@ -2,11 +2,13 @@
 #include "front/http/respond.h"
 
 #include "base/json/text.h"
+#include "base/json/writer.h"
 #include "base/utf8.h"
 #include "front/http/api.h"
 #include "front/http/connection.h"
 #include "front/http/h2o/answer_fields.h"
 #include "front/http/preferences.h"
+#include "front/loop/refusal.h"
 #include "runtime/metrics.h"
 
 #include <stdio.h>
@@ -49,6 +51,8 @@ const char *respond_reason(int status)
         return "Unsupported Media Type";
     case 421:
         return "Misdirected Request";
+    case 422:
+        return "Unprocessable Content";
     case 429:
         return "Too Many Requests";
     case 431:
@@ -375,9 +379,66 @@ const char *respond_disk_cause(h2o_req_t *req, struct loop *loop, int error)
                                    : NULL;
 }
 
+static void refusal_write(struct text *text, const char *code, const char *message,
+                          const struct rule_refusal *refusal)
+{
+    const struct form_fault *fault = &refusal->fault;
+
+    json_object_begin(text, NULL);
+    json_object_begin(text, "error");
+    json_put_string(text, "code", code);
+    json_put_string(text, "message", message);
+    json_put_string(text, "outcome", "not applied");
+    json_put_bytes(text, "key", refusal->key, refusal->key_len);
+    json_put_bytes(text, "rule", refusal->rule, strlen(refusal->rule));
+    if (fault->line != 0) {
+        json_put_u64(text, "line", fault->line);
+    }
+    if (fault->column != 0) {
+        json_put_u64(text, "column", fault->column);
+    }
+    if (fault->has_pointer) {
+        json_put_bytes(text, "pointer", fault->pointer, strlen(fault->pointer));
+    }
+    text_add_string(text, "}}\n");
+}
+
+static void respond_refusal(h2o_req_t *req, struct loop *loop, const struct rule_refusal *refusal)
+{
+    const struct http_api *api = loop->server->options.api;
+    const int status = refusal->cause == RULE_BREAKS_FORM ? 422 : 429;
+    const char *code = status == 422 ? "rule_violated" : "quota_exceeded";
+    char message[REFUSAL_TEXT_BYTES];
+    struct text text = {0};
+
+    refusal_describe(refusal, message);
+    if (refusal->cause == RULE_OVER_RATE) {
+        char *seconds = h2o_mem_alloc_pool(&req->pool, JSON_NUMBER_BYTES);
+        const uint64_t ms = refusal->retry_after_ms;
+        const char *end = json_number_write(seconds, ms > 1000 ? (ms - 1) / 1000 + 1 : 1);
+        respond_header(req, &H2O_TOKEN_RETRY_AFTER->buf, seconds, (size_t)(end - seconds));
+    }
+    if (api->answer_error != NULL && api->answer_error(req, loop, status, code, message)) {
+        return;
+    }
+    refusal_write(&text, code, message, refusal);
+    if (text.failed) {
+        respond_error(req, loop, status, code, message, OUTCOME_NOT_APPLIED);
+    } else {
+        respond_json(req, loop, status, text.bytes, text.n);
+    }
+    free(text.bytes);
+}
+
 void respond_replica_error(struct request *request, int error, bool write)
 {
-    respond_replica_status(request_take(request), request->loop, error, write);
+    const struct rule_refusal *refusal = refusal_of(request, error);
+
+    if (refusal != NULL) {
+        respond_refusal(request_take(request), request->loop, refusal);
+    } else {
+        respond_replica_status(request_take(request), request->loop, error, write);
+    }
 }
 
 void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool write)
@@ -419,6 +480,12 @@ void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool w
         break;
     case REPLICA_TOO_MANY_KEYS:
         respond_error(req, loop, 413, "too_many_keys", replica_strerror(error), not_applied);
+        break;
+    case REPLICA_BREAKS_RULE:
+        respond_error(req, loop, 422, "rule_violated", replica_strerror(error), not_applied);
+        break;
+    case REPLICA_OVER_QUOTA:
+        respond_error(req, loop, 429, "quota_exceeded", replica_strerror(error), not_applied);
         break;
     case REPLICA_TOO_EARLY:
     case REPLICA_KEY_TOO_EARLY:

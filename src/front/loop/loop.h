@@ -48,6 +48,7 @@ struct http_server {
     int watching_loops;        /* Those that want the feed of changes */
     struct audience *audience; /* Who watches */
     struct logins *logins;     /* The thread for passwords */
+    struct checker *checker;   /* The thread for the forms of values */
     struct {                   /* For handshake.c */
         pthread_mutex_t mutex;
         struct throttle *throttle; /* NULL: there is no limit */
@@ -155,6 +156,7 @@ struct loop {
     } handshakes;
     h2o_linklist_t compressing; /* Responses that wait: see http/gzip.h */
     struct runners *runners;
+    struct gate *gate;
     struct topics *topics;
     size_t n_keyless_waiters;   /* Waiting clients that watch no keys, but need a leader, too */
     struct watching *watching;  /* Requests that wait for changes */

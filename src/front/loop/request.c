@@ -71,6 +71,7 @@ void request_release(struct request *request)
         return;
     }
     assert(!request->listed && !request->reading);
+    free(request->refusal);
     free(request->lent);
     free(request);
 }
@@ -177,7 +178,7 @@ static void give_up(struct request *request, int status, const char *cause)
 
 /* Collects operations. They leave at the end of the loop's round, all at once, so that the Raft
  * loop wakes only once. */
-static void outgoing_add(struct loop *loop, struct replica_operation *operation)
+void request_outgoing_add(struct loop *loop, struct replica_operation *operation)
 {
     if (loop->outgoing_first == NULL) {
         loop->outgoing_first = operation;
@@ -227,7 +228,7 @@ int request_try_submit(struct request *request, struct replica_operation *operat
         replica_operation_free(operation);
         return status;
     }
-    outgoing_add(request->loop, operation);
+    request_outgoing_add(request->loop, operation);
     request_hold(request);
     return 0;
 }
@@ -258,7 +259,7 @@ void request_send_off(struct loop *loop, struct replica_operation *operation)
         free(request);
         return;
     }
-    outgoing_add(loop, operation);
+    request_outgoing_add(loop, operation);
     request->references = 1;
     loop->n_waiting++;
 }
@@ -337,7 +338,7 @@ void request_consistent_flush(struct loop *loop)
         batch_replied(loop, batch, &failed);
         return;
     }
-    outgoing_add(loop, operation);
+    request_outgoing_add(loop, operation);
 }
 
 /* The wait for a lock is no latency. */
@@ -345,6 +346,11 @@ static void operation_replied(struct request *request, struct replica_operation 
 {
     if (operation->type == REPLICA_WRITE && operation->wait_ms == 0) {
         metrics_observe(METRIC_WRITE_LATENCY, request->loop->replies_us - request->began_us);
+    }
+    if (operation->refusal != NULL || request->refusal != NULL) {
+        free(request->refusal);
+        request->refusal = operation->refusal;
+        operation->refusal = NULL;
     }
     if (request->id_is_added) {
         replica_operation_id_hide(operation);

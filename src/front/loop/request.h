@@ -37,7 +37,12 @@ struct request {
     const unsigned char *id;
     unsigned n_refused; /* Of these writes */
     bool id_is_added;   /* To the operation that is under way */
-    bool outlasts;      /* See runner_new_lasting() */
+    /* Of its last operation, or NULL. Freed with the request */
+    struct rule_refusal *refusal;
+    struct passage *passage; /* For gate.c. NULL: the gate has no write of this request */
+    /* Stands for its connection, whose writes keep their order. Never read through. May be NULL */
+    const void *client;
+    bool outlasts; /* See runner_new_lasting() */
     unsigned references;
     bool listed;
     bool reading;       /* `read` has not finished */
@@ -118,6 +123,8 @@ void request_replies(struct loop *loop);
 /* Begins the reads that the engine has refused, in their order, while it takes them. */
 void request_busy_retry(struct loop *loop);
 void request_consistent_flush(struct loop *loop);
+/* Collects an operation that the replica has admitted. */
+void request_outgoing_add(struct loop *loop, struct replica_operation *operation);
 /* Submits the operations of this round. */
 void request_outgoing_flush(struct loop *loop);
 void request_expire(struct loop *loop);

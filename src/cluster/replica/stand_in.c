@@ -1,0 +1,125 @@
+/* Looks into a write before it is proposed, and makes the writes that stand in for it: see operation.h. Runs on the
+ * requester's thread. */
+#include "cluster/replica/operation.h"
+
+#include "state/command/signature.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static bool is_about_keys(const struct replica_operation *write, struct command_view *ret_view)
+{
+    return command_decode(write->command, write->command_bytes, ret_view) == 0 &&
+           (ret_view->type == COMMAND_WRITE || ret_view->type == COMMAND_TXN);
+}
+
+void replica_operation_puts_visit(const struct replica_operation *operation,
+                                  bool (*visit)(void *context, const struct command_op *put),
+                                  void *context)
+{
+    struct command_view view;
+    struct command_op op;
+
+    if (operation->deletes || !is_about_keys(operation, &view)) {
+        return;
+    }
+    for (size_t i = 0; i < view.n_ops; i++) {
+        command_view_next(&view, &op);
+        if (command_op_puts(&op) && !visit(context, &op)) {
+            return;
+        }
+    }
+}
+
+static bool is_delete(const struct command_op *op)
+{
+    return op->type == COMMAND_OP_DELETE || op->type == COMMAND_OP_DELETE_RANGE;
+}
+
+/* No key has that version. */
+static struct command_op constant_guard(bool holds)
+{
+    return (struct command_op){
+        .type = COMMAND_OP_GUARD,
+        .options = COMMAND_GUARD(COMMAND_VERSION, holds ? COMMAND_NOT_EQUAL : COMMAND_EQUAL),
+        .key = "-",
+        .key_len = 1,
+        .flags = UINT64_MAX};
+}
+
+/* From malloc, or NULL. The changes begin at *ret_n_before. */
+static struct command_op *ops_read(const struct replica_operation *write,
+                                   struct command_view *ret_view, size_t *ret_n_before)
+{
+    struct command_op *ops =
+        is_about_keys(write, ret_view) ? calloc(ret_view->n_ops, sizeof(*ops)) : NULL;
+
+    *ret_n_before = 0;
+    for (size_t i = 0; ops != NULL && i < ret_view->n_ops; i++) {
+        command_view_next(ret_view, &ops[i]);
+        *ret_n_before += !command_op_puts(&ops[i]) && !is_delete(&ops[i]);
+    }
+    return ops;
+}
+
+/* Frees `ops`. */
+static struct replica_operation *stand_in_new(const struct command_view *view,
+                                              struct command_op *ops, size_t n)
+{
+    struct replica_operation *operation = replica_command_new(COMMAND_TXN, ops, n);
+    struct command_signature signature;
+    char user[COMMAND_USER_BYTES_MAX + 1] = "";
+
+    free(ops);
+    if (operation == NULL || !command_signature_read(view, &signature)) {
+        return operation;
+    }
+    memcpy(user, signature.user, signature.user_len);
+    if (!replica_operation_sign(operation, user, signature.address)) {
+        replica_operation_free(operation);
+        return NULL;
+    }
+    return operation;
+}
+
+struct replica_operation *replica_guards_new(const struct replica_operation *write)
+{
+    struct command_view view;
+    size_t n;
+    struct command_op *ops = ops_read(write, &view, &n);
+
+    if (ops == NULL) {
+        return NULL;
+    }
+    if (n == 0 ||
+        (ops[n - 1].type != COMMAND_OP_GUARD && ops[n - 1].type != COMMAND_OP_GUARD_RANGE)) {
+        ops[n++] = constant_guard(true); /* A command needs a guard or a change */
+    }
+    return stand_in_new(&view, ops, n);
+}
+
+/* A kept result fits a command with as many operations, and has counts only for one that deletes. */
+struct replica_operation *replica_recall_new(const struct replica_operation *write,
+                                             uint32_t *ret_place)
+{
+    struct command_view view;
+    size_t n_before;
+    struct command_op *ops = ops_read(write, &view, &n_before);
+    bool deletes = false;
+
+    if (ops == NULL) {
+        return NULL;
+    }
+    ops[0].options = COMMAND_REQUEST_WAITS;
+    for (size_t i = 1; i < view.n_ops; i++) {
+        deletes = deletes || is_delete(&ops[i]);
+        if (ops[i].type == COMMAND_OP_AUTHOR || ops[i].type == COMMAND_OP_NOTE) {
+            continue;
+        }
+        ops[i] = deletes && i > n_before && i + 1 == view.n_ops
+                     ? (struct command_op){.type = COMMAND_OP_DELETE, .key = "-", .key_len = 1}
+                     : constant_guard(i < n_before);
+    }
+    *ret_place = (uint32_t)n_before;
+    return stand_in_new(&view, ops, view.n_ops);
+}
