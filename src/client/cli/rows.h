@@ -2,8 +2,8 @@
 #ifndef TIERKV_CLIENT_CLI_ROWS_H
 #define TIERKV_CLIENT_CLI_ROWS_H
 
+#include "base/syntax/settings.h"
 #include "client/cli/cli.h"
-#include "client/cli/formats/settings.h"
 #include "client/cli/transient.h"
 
 #include <jansson.h>

@@ -2,8 +2,8 @@
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_SNAPSHOT_H
 #define TIERKV_CLIENT_CLI_DELIVERY_SNAPSHOT_H
 
+#include "base/syntax/settings.h"
 #include "client/cli/cli.h"
-#include "client/cli/formats/settings.h"
 
 #define PREFIXES_MAX 16
 

@@ -5,8 +5,8 @@
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_SUPERVISOR_H
 #define TIERKV_CLIENT_CLI_DELIVERY_SUPERVISOR_H
 
+#include "base/syntax/settings.h"
 #include "client/cli/cli.h"
-#include "client/cli/formats/settings.h"
 
 /* The end of the delivery cancels the client. `renews`: SIGHUP is only counted. False: see errno. */
 bool supervisor_open(struct tierkv_client *client, bool renews);

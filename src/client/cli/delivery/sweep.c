@@ -2,8 +2,8 @@
 #include "client/cli/delivery/sweep.h"
 
 #include "base/file.h"
+#include "base/syntax/settings.h"
 #include "client/cli/delivery/disk.h"
-#include "client/cli/formats/settings.h"
 
 #include <errno.h>
 #include <fnmatch.h>

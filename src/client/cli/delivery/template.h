@@ -3,7 +3,7 @@
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_TEMPLATE_H
 #define TIERKV_CLIENT_CLI_DELIVERY_TEMPLATE_H
 
-#include "client/cli/formats/settings.h"
+#include "base/syntax/settings.h"
 
 /* From malloc. NULL: a failure, which is reported. */
 char *template_read(const char *path);

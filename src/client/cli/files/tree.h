@@ -3,7 +3,7 @@
 #ifndef TIERKV_CLIENT_CLI_FILES_TREE_H
 #define TIERKV_CLIENT_CLI_FILES_TREE_H
 
-#include "client/cli/formats/settings.h"
+#include "base/syntax/settings.h"
 
 #include <sys/types.h>
 

@@ -1,11 +1,11 @@
-/* See formats.h. Encodings, line endings and duplicate names are handled here, once for all formats. */
+/* See formats.h. */
 #include "client/cli/formats/formats.h"
 
 #include "base/json/body_value.h"
+#include "base/syntax/unicode.h"
 #include "base/utf8.h"
 #include "client/cli/formats/outline.h"
 #include "client/cli/formats/shape.h"
-#include "client/cli/formats/unicode.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -57,56 +57,10 @@ bool format_decode(const char *bytes, size_t n, char **ret_text, size_t *ret_n,
     return true;
 }
 
-/* Makes every line end with \n. Drops the byte-order marks that concatenated files have at the start of a line,
- * and the Ctrl-Z that Windows' `copy` appends. */
-static bool lines_normalize(struct text *text, struct format_error *error)
-{
-    const char *in = text->bytes, *end = in + text->n;
-    char *out = text->bytes;
-
-    end -= end > in && end[-1] == '\x1a';
-    while (in < end) {
-        if (*in == '\0') {
-            return syntax_fail(error, syntax_line_at(text->bytes, (size_t)(out - text->bytes)),
-                               "a NUL byte: the file is binary, or mixes UTF-8 and UTF-16");
-        }
-        if (*in == '\r') {
-            in += strncmp(in, "\r\r\n", 3) == 0 ? 3 : in[1] == '\n' ? 2 : 1;
-            *out++ = '\n';
-        } else if ((out == text->bytes || out[-1] == '\n') && strncmp(in, SYNTAX_BOM, 3) == 0) {
-            in += 3;
-        } else {
-            *out++ = *in++;
-        }
-    }
-    *out = '\0';
-    return true;
-}
-
-static bool sort_distinct(struct settings *settings, struct format_error *error)
-{
-    const struct setting *again = settings_sort(settings);
-
-    return again == NULL || syntax_fail_duplicate(error, again->name, again[-1].line, again->line);
-}
-
 bool format_read(const struct format *format, const char *bytes, size_t n,
                  struct settings *ret_settings, struct format_error *ret_error)
 {
-    struct text text = {0};
-    struct settings settings = {0};
-    const bool ok = unicode_decode(bytes, n, format->may_be_latin1, &text, ret_error) &&
-                    lines_normalize(&text, ret_error) &&
-                    format->read(&(struct cursor){text.bytes, 1, ret_error}, &settings) &&
-                    sort_distinct(&settings, ret_error);
-
-    free(text.bytes);
-    if (ok) {
-        *ret_settings = settings;
-    } else {
-        settings_free(&settings);
-    }
-    return ok;
+    return syntax_file_read(format->read, format->may_be_latin1, bytes, n, ret_settings, ret_error);
 }
 
 bool format_write(const struct format *format, const struct settings *settings, char **ret_text,

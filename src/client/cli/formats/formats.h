@@ -3,16 +3,11 @@
 #ifndef TIERKV_CLIENT_CLI_FORMATS_FORMATS_H
 #define TIERKV_CLIENT_CLI_FORMATS_FORMATS_H
 
-#include "client/cli/formats/settings.h"
+#include "base/syntax/settings.h"
 
 #define FORMAT_NAMES "env, properties, json or yaml"
 
 struct format;
-
-struct format_error {
-    size_t line;       /* From 1 on; 0: none */
-    char message[512]; /* The cause, and the remedy if there is one. It names no file */
-};
 
 /* By one of FORMAT_NAMES, or by a path such as app.yml or .env.production. NULL: there is none. */
 const struct format *format_named(const char *name);
@@ -36,7 +31,5 @@ bool format_keeps_all(const struct format *format, const struct settings *settin
 /* Whether the text is JSON by the rules of PATCH. *ret_is_nested: it is an object or an array. */
 bool format_is_json(const char *text, size_t n, bool *ret_is_nested,
                     struct format_error *ret_error);
-/* Whether each $ of the value is written to .env as a reference: $NAME, or ${NAME and more. */
-bool format_has_references(const struct setting *setting);
 
 #endif

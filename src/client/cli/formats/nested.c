@@ -2,9 +2,9 @@
  * its settings. A value has no quotes if it is JSON that reads back byte for byte. Outside arrays, YAML has only
  * forms that mean the same in versions 1.1 and 1.2.
  * A setting's shape overrides these guesses, as far as it still fits the value. */
+#include "base/syntax/unicode.h"
 #include "client/cli/formats/outline.h"
 #include "client/cli/formats/shape.h"
-#include "client/cli/formats/unicode.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,8 @@
 #ifndef TIERKV_CLIENT_CLI_FORMATS_OUTLINE_H
 #define TIERKV_CLIENT_CLI_FORMATS_OUTLINE_H
 
-#include "client/cli/formats/syntax.h"
+#include "base/syntax/syntax.h"
+#include "client/cli/formats/formats.h"
 
 #define OUTLINE_DEPTH_MAX 128
 
@@ -47,6 +48,9 @@ struct outline {
     size_t n_nodes;
     bool is_file; /* Else the text is a stored value */
 };
+
+syntax_reader syntax_read_json, syntax_read_yaml;
+syntax_writer syntax_write_json, syntax_write_yaml;
 
 /* Returns the root of the text at the cursor. A text without content is an empty object. */
 typedef const struct outline_node *outline_parser(struct outline *outline);

@@ -4,9 +4,7 @@
 #ifndef TIERKV_CLIENT_CLI_FORMATS_SHAPE_H
 #define TIERKV_CLIENT_CLI_FORMATS_SHAPE_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "base/syntax/settings.h"
 
 #define SHAPE_BITS       24
 #define SHAPE_PLACE_BITS 22
@@ -14,15 +12,6 @@
 #define SHAPE_MARK       UINT64_C(0x6b)           /* Above both */
 /* Release 0.3 has no place, other bits for names, and this mark above 32 bits. */
 #define SHAPE_FORMER_MARK UINT64_C(0x544b)
-
-#define SHAPE_QUOTED 1u /* A string that looks like something else: "1.10" */
-/* Quotes would change its meaning in YAML: no, ~, 0644. In an array, a blank follows each such string. */
-#define SHAPE_BARE       2u
-#define SHAPE_REFERENCES 4u /* In .env, its $NAME and ${NAME} stand for other variables */
-#define SHAPE_VARIABLE   8u /* Its name is that of a variable, and keeps its letter case */
-/* The lowest of the bits that describe the name, from its end backwards. A slash has one, which is set if it opens
- * no level, as in kubernetes.io/name. A part that looks like a number or truth value has one, set if it is bare. */
-#define SHAPE_NAME 16u
 
 static inline bool shape_is_in_flags(uint64_t flags)
 {

@@ -23,45 +23,11 @@ struct reader {
     void *anchors; /* A tree of tsearch() */
 };
 
-static bool parser_fail(const struct reader *reader)
-{
-    const yaml_parser_t *parser = &reader->parser;
-    struct cursor place = {reader->cursor->at, 1, reader->cursor->error};
-
-    if (parser->error == YAML_MEMORY_ERROR) {
-        return syntax_fail_memory(place.error);
-    }
-    if (parser->error == YAML_READER_ERROR) {
-        return syntax_fail(place.error, syntax_line_at(place.at, parser->problem_offset), "%s",
-                           parser->problem);
-    }
-    while (place.line <= parser->problem_mark.line && *place.at != '\0') {
-        cursor_advance(&place, 1);
-    }
-    if (!cursor_check_debris(&place)) {
-        return false;
-    }
-    if (place.at[strspn(place.at, " ")] == '\t') {
-        return syntax_fail(place.error, place.line,
-                           "YAML allows no tab in indentation; use spaces");
-    }
-    if (strstr(parser->problem, "cannot start any token") != NULL) {
-        return syntax_fail(place.error, place.line,
-                           "quote a value that begins with @, %%, ` or a tab");
-    }
-    if (parser->context == NULL) {
-        return syntax_fail(place.error, place.line, "%s; check the indentation, or quote the value",
-                           parser->problem);
-    }
-    return syntax_fail(place.error, place.line, "%s %s that begins in line %zu", parser->problem,
-                       parser->context, parser->context_mark.line + 1);
-}
-
 static bool event_next(struct reader *reader)
 {
     yaml_event_delete(&reader->event);
     if (!yaml_parser_parse(&reader->parser, &reader->event)) {
-        return parser_fail(reader);
+        return syntax_fail_yaml(reader->cursor->error, &reader->parser, reader->cursor->at);
     }
     reader->cursor->line = reader->event.start_mark.line + 1;
     return true;

@@ -1,9 +1,7 @@
 /* .env files, which have no standard. The reader takes what people write for sh and for the dotenv libraries. The
  * writer uses the forms on which those agree, and escapes only if there is none. References to other variables
  * stay references; commands become text. */
-#include "client/cli/formats/formats.h"
-#include "client/cli/formats/shape.h"
-#include "client/cli/formats/syntax.h"
+#include "base/syntax/syntax.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* .properties files, by the rules of java.util.Properties. Dots in names stay dots. The writer emits only ASCII,
  * which means the same to readers of Latin-1 and of UTF-8. */
-#include "client/cli/formats/unicode.h"
+#include "base/syntax/unicode.h"
 
 #include <ctype.h>
 #include <stdio.h>

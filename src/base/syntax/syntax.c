@@ -1,5 +1,5 @@
 /* See syntax.h. */
-#include "client/cli/formats/syntax.h"
+#include "base/syntax/syntax.h"
 
 #include "base/utf8.h"
 

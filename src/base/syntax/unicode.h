@@ -1,8 +1,8 @@
-/* Converts between UTF-8, other encodings and \uXXXX escapes. Private to this folder. No I/O. */
-#ifndef TIERKV_CLIENT_CLI_FORMATS_UNICODE_H
-#define TIERKV_CLIENT_CLI_FORMATS_UNICODE_H
+/* Converts between UTF-8, other encodings and \uXXXX escapes. No I/O. */
+#ifndef TIERKV_BASE_SYNTAX_UNICODE_H
+#define TIERKV_BASE_SYNTAX_UNICODE_H
 
-#include "client/cli/formats/syntax.h"
+#include "base/syntax/syntax.h"
 
 /* Appends a file as UTF-8 without a byte-order mark, and a NUL that out->n does not count. It recognises UTF-8,
  * UTF-16 and UTF-32. */

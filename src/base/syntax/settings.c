@@ -1,5 +1,5 @@
 /* See settings.h. */
-#include "client/cli/formats/settings.h"
+#include "base/syntax/settings.h"
 
 #include "base/array.h"
 #include "base/key.h"

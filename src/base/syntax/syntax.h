@@ -1,9 +1,9 @@
-/* The readers and writers behind formats.h, and what they share. Private to this folder. No I/O. */
-#ifndef TIERKV_CLIENT_CLI_FORMATS_SYNTAX_H
-#define TIERKV_CLIENT_CLI_FORMATS_SYNTAX_H
+/* The readers and writers of .env and .properties, and what those of all configuration files share. No I/O. */
+#ifndef TIERKV_BASE_SYNTAX_SYNTAX_H
+#define TIERKV_BASE_SYNTAX_SYNTAX_H
 
+#include "base/syntax/settings.h"
 #include "base/text.h"
-#include "client/cli/formats/formats.h"
 
 #define SYNTAX_DIGITS  "0123456789"
 #define SYNTAX_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -23,9 +23,16 @@ typedef bool syntax_reader(struct cursor *cursor, struct settings *settings);
 typedef bool syntax_writer(const struct settings *settings, struct text *out,
                            struct format_error *error);
 
-syntax_reader syntax_read_env, syntax_read_properties, syntax_read_json, syntax_read_yaml;
-syntax_writer syntax_write_env, syntax_write_properties, syntax_write_json, syntax_write_yaml;
+syntax_reader syntax_read_env, syntax_read_properties;
+syntax_writer syntax_write_env, syntax_write_properties;
 bool syntax_env_has_escapes(const struct setting *setting);
+
+/* Turns the bytes of a file into a string for a cursor. The caller frees out->bytes, also after a failure. */
+bool syntax_file_decode(const char *bytes, size_t n, bool may_be_latin1, struct text *out,
+                        struct format_error *error);
+/* Decodes and reads a file. The settings are sorted and their names differ. Free them after success. */
+bool syntax_file_read(syntax_reader *read, bool may_be_latin1, const char *bytes, size_t n,
+                      struct settings *ret_settings, struct format_error *ret_error);
 
 /* These fill in the error and return false. Messages never show a value, which may be a secret. */
 bool syntax_fail(struct format_error *error, size_t line, const char *format, ...)
@@ -34,6 +41,10 @@ bool syntax_fail_memory(struct format_error *error);
 bool syntax_fail_duplicate(struct format_error *error, const char *name, size_t first_line,
                            size_t line);
 bool syntax_fail_key(struct format_error *error, const struct setting *setting, const char *cause);
+/* Explains why libyaml has failed on the string. */
+struct yaml_parser_s;
+bool syntax_fail_yaml(struct format_error *error, const struct yaml_parser_s *parser,
+                      const char *text);
 
 /* Adds a setting, unless its name is empty or memory has run out. */
 bool syntax_add(struct settings *settings, const struct text *name, const struct text *value,

@@ -1,5 +1,5 @@
 /* See unicode.h. Why not iconv: it loads modules at run time, which small container images lack. */
-#include "client/cli/formats/unicode.h"
+#include "base/syntax/unicode.h"
 
 #include "base/number.h"
 #include "base/utf8.h"

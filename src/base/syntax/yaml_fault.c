@@ -1,0 +1,37 @@
+/* See syntax.h. It names the usual mistakes behind libyaml's errors. */
+#include "base/syntax/syntax.h"
+
+#include <yaml.h>
+
+bool syntax_fail_yaml(struct format_error *error, const yaml_parser_t *parser, const char *text)
+{
+    struct cursor place = {text, 1, error};
+
+    if (parser->error == YAML_MEMORY_ERROR) {
+        return syntax_fail_memory(place.error);
+    }
+    if (parser->error == YAML_READER_ERROR) {
+        return syntax_fail(place.error, syntax_line_at(place.at, parser->problem_offset), "%s",
+                           parser->problem);
+    }
+    while (place.line <= parser->problem_mark.line && *place.at != '\0') {
+        cursor_advance(&place, 1);
+    }
+    if (!cursor_check_debris(&place)) {
+        return false;
+    }
+    if (place.at[strspn(place.at, " ")] == '\t') {
+        return syntax_fail(place.error, place.line,
+                           "YAML allows no tab in indentation; use spaces");
+    }
+    if (strstr(parser->problem, "cannot start any token") != NULL) {
+        return syntax_fail(place.error, place.line,
+                           "quote a value that begins with @, %%, ` or a tab");
+    }
+    if (parser->context == NULL) {
+        return syntax_fail(place.error, place.line, "%s; check the indentation, or quote the value",
+                           parser->problem);
+    }
+    return syntax_fail(place.error, place.line, "%s %s that begins in line %zu", parser->problem,
+                       parser->context, parser->context_mark.line + 1);
+}
