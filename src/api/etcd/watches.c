@@ -570,7 +570,7 @@ static bool watch_begin(struct watches *watches, struct watch *watch, const stru
     }
     watch->id = watch->id == 0 ? watches->next_id++ : watch->id;
     watch->subscribed = true;
-    subscriber_list(&watch->subscriber, watches->client, AUDIENCE_ETCD, false);
+    subscriber_list(&watch->subscriber, watches->client, AUDIENCE_ETCD, false, NULL);
     watch->revision = watch_revision(watch);
     watch->sent_ms = clock_now_ms();
     waiting_count(watches->loop, 1);

@@ -242,7 +242,8 @@ static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_key
     poll->waiter.subscriber.until_ms = access_check_login_end_ms(req, loop);
     poll->until_ms = clock_now_ms() + wait_ms;
     if (waiter_begin(&poll->waiter, &poll_type, keys, after, wait_ms)) {
-        subscriber_list(&poll->waiter.subscriber, spectator_client(req), AUDIENCE_NATIVE, true);
+        subscriber_list(&poll->waiter.subscriber, spectator_client(req), AUDIENCE_NATIVE, true,
+                        spectator_delivery(req));
         waiter_ready(&poll->waiter);
     }
 }

@@ -188,7 +188,8 @@ static bool stream_begin(struct stream *stream, const struct range_keys *keys, u
     if (!waiter_begin(waiter, &stream_type, keys, after, stream->wait_ms)) {
         return false;
     }
-    subscriber_list(&waiter->subscriber, spectator_client(waiter->req), AUDIENCE_NATIVE, false);
+    subscriber_list(&waiter->subscriber, spectator_client(waiter->req), AUDIENCE_NATIVE, false,
+                    spectator_delivery(waiter->req));
     stream->generator.proceed = stream_proceed;
     fields_send(waiter->req, waiter->loop);
     respond_stream(waiter->req, &stream->generator);

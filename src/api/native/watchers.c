@@ -1,6 +1,7 @@
 /* See watchers.h. The list names no keys: a watch may reach beyond the caller's grants. Runs on the loop's thread. */
 #include "api/native/watchers.h"
 
+#include "api/native/history_text.h"
 #include "base/json/writer.h"
 #include "front/loop/subscriber.h"
 
@@ -12,6 +13,22 @@ struct watcher_list {
     struct text text;
     size_t total;
 };
+
+static void delivery_write(struct text *text, const struct delivery_report *delivery)
+{
+    json_object_begin(text, "delivery");
+    json_put_string(text, "command", delivery->command);
+    json_put_string(text, "host", delivery->host);
+    json_put_u64(text, "applied", delivery->applied);
+    if (delivery->failure[0] != '\0') {
+        json_object_begin(text, "failure");
+        json_put_u64(text, "revision", delivery->failed);
+        json_put_string(text, "message", delivery->failure);
+        history_text_origin(text, delivery->failed_ms, &(struct history_origin){0});
+        json_object_end(text);
+    }
+    json_object_end(text);
+}
 
 static void watcher_write(void *context, const struct spectator *spectator, uint64_t revision)
 {
@@ -31,6 +48,9 @@ static void watcher_write(void *context, const struct spectator *spectator, uint
     json_put_string(text, "api", apis[spectator->api]);
     json_put_string(text, "kind", spectator->polls ? "poll" : "stream");
     json_put_u64(text, "revision", revision);
+    if (spectator->delivery != NULL) {
+        delivery_write(text, spectator->delivery);
+    }
     json_object_end(text);
 }
 

@@ -181,6 +181,9 @@ static const struct cli_option options[] = {
      "Run this after each switch."},
     {"command-timeout", 0, "TIME", KIND_ITEM, 0, "sync render exec",
      "Kill a check, a reload, or a command that ignores SIGTERM, after this time (30s)."},
+    {"instance", 0, "NAME", KIND_ITEM, 0, "sync render exec",
+     "With --follow: the name under which /watchers shows the applied revision and the last "
+     "failure; else the host name."},
     {"cache", 0, "FILE", KIND_TEXT, AT(cache), "sync render exec",
      "Keep the last good state here, and use it if no node can serve."},
     {"min-uptime", 0, "TIME", KIND_ITEM, 0, "exec",

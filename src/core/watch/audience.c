@@ -17,7 +17,10 @@ struct seat {
     TAILQ_ENTRY(seat) link;
     _Atomic uint64_t revision;
     uint64_t left_ms;
-    uint64_t hash; /* Of all that follows. Equal hashes count as one spectator */
+    struct delivery_report *delivery; /* May be NULL */
+    bool is_replaced; /* Its process has polled again, although this poll has not ended yet */
+    /* Of all that follows, and of a delivery's host and command. Equal hashes count as one spectator */
+    uint64_t hash;
     struct source source;
     uint32_t bytes, from_len, to_len;
     uint8_t api;
@@ -97,14 +100,44 @@ static struct seat *seat_new(const struct spectator *spectator)
     append(at + 1, spectator->user, user_len);
     const size_t skipped = offsetof(struct seat, source);
     seat->hash = XXH3_64bits((char *)seat + skipped, bytes - skipped);
+    const struct delivery_report *delivery = spectator->delivery;
+    if (delivery == NULL) {
+        return seat;
+    }
+    if ((seat->delivery = malloc(sizeof(*delivery))) == NULL) {
+        free(seat);
+        return NULL;
+    }
+    *seat->delivery = *delivery;
+    seat->bytes += (uint32_t)sizeof(*delivery);
+    seat->hash = XXH3_64bits_withSeed(delivery->host, strlen(delivery->host), seat->hash);
+    seat->hash = XXH3_64bits_withSeed(delivery->command, strlen(delivery->command), seat->hash);
     return seat;
+}
+
+static void seat_free(struct seat *seat)
+{
+    free(seat->delivery);
+    free(seat);
+}
+
+/* The newest seat of the same spectator; with `of_run`, also of the same process. NULL: there is none. */
+static struct seat *former_find(const struct seats *seats, const struct seat *seat, bool of_run)
+{
+    struct seat *former = TAILQ_FIRST(seats);
+    while (former != NULL && (former->hash != seat->hash ||
+                              (of_run && (former->delivery == NULL ||
+                                          former->delivery->run != seat->delivery->run)))) {
+        former = TAILQ_NEXT(former, link);
+    }
+    return former;
 }
 
 static void vacant_free(struct audience *audience, struct row *row, struct seat *seat)
 {
     TAILQ_REMOVE(&row->vacant, seat, link);
     atomic_fetch_sub(&audience->vacant_bytes, seat->bytes);
-    free(seat);
+    seat_free(seat);
 }
 
 struct seat *audience_enter(struct audience *audience, const struct spectator *spectator,
@@ -117,9 +150,17 @@ struct seat *audience_enter(struct audience *audience, const struct spectator *s
     seat_sent(seat, revision);
     struct row *row = &audience->rows[seat->hash % ROWS];
     pthread_mutex_lock(&row->mutex);
-    struct seat *former = seat->polls ? TAILQ_FIRST(&row->vacant) : NULL;
-    while (former != NULL && former->hash != seat->hash) {
-        former = TAILQ_NEXT(former, link);
+    const bool has_run = seat->polls && seat->delivery != NULL && seat->delivery->run != 0;
+    struct seat *former = has_run ? former_find(&row->vacant, seat, true) : NULL;
+    struct seat *open = has_run && former == NULL ? former_find(&row->taken, seat, true) : NULL;
+    const struct seat *known = open != NULL ? open : former;
+    if (known != NULL && known->delivery->serial > seat->delivery->serial) {
+        *seat->delivery = *known->delivery; /* An abandoned poll was overtaken */
+    }
+    if (open != NULL) {
+        open->is_replaced = true;
+    } else if (former == NULL && seat->polls) {
+        former = former_find(&row->vacant, seat, false);
     }
     if (former != NULL) {
         vacant_free(audience, row, former);
@@ -155,13 +196,13 @@ void audience_leave(struct audience *audience, struct seat *seat, uint64_t now_m
     struct row *row = &audience->rows[seat->hash % ROWS];
     pthread_mutex_lock(&row->mutex);
     TAILQ_REMOVE(&row->taken, seat, link);
-    if (seat->polls && now_ms != 0) {
+    if (seat->polls && now_ms != 0 && !seat->is_replaced) {
         seat->left_ms = now_ms;
         TAILQ_INSERT_HEAD(&row->vacant, seat, link);
         atomic_fetch_add(&audience->vacant_bytes, seat->bytes);
         row_sweep(audience, row, now_ms);
     } else {
-        free(seat);
+        seat_free(seat);
     }
     pthread_mutex_unlock(&row->mutex);
 }
@@ -186,10 +227,12 @@ static void seats_visit(const struct seats *seats, const struct range_keys *keys
     for (struct seat *seat = TAILQ_FIRST(seats); seat != NULL; seat = TAILQ_NEXT(seat, link)) {
         const struct range_keys own = {seat->texts, seat->texts + seat->from_len, seat->from_len,
                                        seat->to_len};
-        if (begins_before_end(&own, keys) && begins_before_end(keys, &own)) {
+        if (!seat->is_replaced && begins_before_end(&own, keys) && begins_before_end(keys, &own)) {
             const char *client = (const char *)own.to + own.to_len;
-            const struct spectator spectator = {
-                client, client + strlen(client) + 1, seat->source, seat->api, seat->polls, own};
+            const struct spectator spectator = {client,        client + strlen(client) + 1,
+                                                seat->source,  seat->api,
+                                                seat->polls,   own,
+                                                seat->delivery};
             visit(context, &spectator, atomic_load_explicit(&seat->revision, memory_order_relaxed));
         }
     }

@@ -18,12 +18,28 @@
 
 enum audience_api { AUDIENCE_NATIVE, AUDIENCE_ETCD, AUDIENCE_CONSUL };
 
+#define AUDIENCE_HOST_BYTES_MAX    64
+#define AUDIENCE_FAILURE_BYTES_MAX 120
+
+/* What `tierkv sync`, `render` or `exec` says about itself. The texts are UTF-8. */
+struct delivery_report {
+    const char *command; /* A static string */
+    uint64_t
+        run; /* The same in all reports of one process. A later one replaces the earlier; 0: unknown */
+    uint64_t serial;          /* Grows with each change within a run */
+    uint64_t applied, failed; /* Revisions */
+    uint64_t failed_ms;       /* Unix time, by the clock of its host */
+    char host[AUDIENCE_HOST_BYTES_MAX + 1];
+    char failure[AUDIENCE_FAILURE_BYTES_MAX + 1]; /* Empty: there was none */
+};
+
 struct spectator {
     const char *client, *user; /* Empty: it has none */
     struct source source;
     enum audience_api api;
     bool polls;
     struct range_keys keys;
+    const struct delivery_report *delivery; /* May be NULL */
 };
 
 struct audience *audience_new(void); /* NULL: out of memory */

@@ -2,7 +2,15 @@
 #include "front/http/spectator.h"
 
 #include "base/clock.h"
+#include "base/utf8.h"
+#include "front/http/uri.h"
 #include "front/loop/caller.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define DELIVERY_HEADER_BYTES_MAX 1024
+#define TIME_MS_MAX               UINT64_C(253402300799999) /* The end of the year 9999 */
 
 /* In the request's pool. */
 struct listed {
@@ -21,6 +29,72 @@ const char *spectator_client(h2o_req_t *req)
     const size_t most = AUDIENCE_CLIENT_ROOM - 1;
     const h2o_iovec_t name = req->headers.entries[at].value;
     return h2o_strdup(&req->pool, name.base, name.len < most ? name.len : most).base;
+}
+
+/* Decodes the value of NAME=VALUE among parts with & between them. Empty: there is none, or it is malformed. */
+static void part_read(h2o_iovec_t header, const char *name, char *ret_text, size_t bytes_max)
+{
+    const size_t skip = strlen(name) + 1;
+    char decoded[DELIVERY_HEADER_BYTES_MAX];
+    size_t n = 0;
+
+    for (size_t at = 0, length; at < header.len; at += length + 1) {
+        const char *part = header.base + at, *end = memchr(part, '&', header.len - at);
+        length = end != NULL ? (size_t)(end - part) : header.len - at;
+        if (length >= skip && memcmp(part, name, skip - 1) == 0 && part[skip - 1] == '=') {
+            const long found = uri_decode(part + skip, length - skip, decoded);
+            n = found > 0 ? (size_t)found : 0;
+        }
+    }
+    n = n < bytes_max ? n : bytes_max;
+    memcpy(ret_text, decoded, n);
+    ret_text[n] = '\0';
+    for (size_t i = 0; i < n; i++) {
+        if (utf8_is_control((const unsigned char *)ret_text + i)) {
+            ret_text[i] = '?';
+        }
+    }
+    utf8_repair(ret_text, n);
+}
+
+/* 0: it is no number up to `most`. */
+static uint64_t number_read(h2o_iovec_t header, const char *name, uint64_t most)
+{
+    char text[24];
+
+    part_read(header, name, text, sizeof(text) - 1);
+    const uint64_t number = strtoull(text, NULL, 10);
+    return text[strspn(text, "0123456789")] == '\0' && number <= most ? number : 0;
+}
+
+const struct delivery_report *spectator_delivery(h2o_req_t *req)
+{
+    static const char *const commands[] = {"sync", "render", "exec", NULL};
+    const ssize_t at = h2o_find_header_by_str(&req->headers, H2O_STRLIT("tierkv-delivery"), -1);
+    const char *const *command = commands;
+    char name[16];
+
+    if (at == -1 || req->headers.entries[at].value.len > DELIVERY_HEADER_BYTES_MAX) {
+        return NULL;
+    }
+    const h2o_iovec_t header = req->headers.entries[at].value;
+    part_read(header, "command", name, sizeof(name) - 1);
+    while (*command != NULL && strcmp(*command, name) != 0) {
+        command++;
+    }
+    if (*command == NULL) {
+        return NULL;
+    }
+    struct delivery_report *report = h2o_mem_alloc_pool(&req->pool, sizeof(*report));
+    *report = (struct delivery_report){.command = *command,
+                                       .run = number_read(header, "run", UINT64_MAX),
+                                       .serial = number_read(header, "serial", UINT64_MAX),
+                                       .applied = number_read(header, "applied", INT64_MAX),
+                                       .failed = number_read(header, "failed", INT64_MAX),
+                                       .failed_ms = number_read(header, "failed_ms", TIME_MS_MAX)};
+    part_read(header, "host", report->host, AUDIENCE_HOST_BYTES_MAX);
+    part_read(header, "failure", report->failure, AUDIENCE_FAILURE_BYTES_MAX);
+    return report;
 }
 
 static void listed_disposed(void *pointer)

@@ -7,6 +7,9 @@
 
 /* The header tierkv-client, else User-Agent, else empty. In the request's pool. */
 const char *spectator_client(h2o_req_t *req);
+/* The header tierkv-delivery, in the request's pool. NULL: it is absent, or names no known command. A report never
+ * fails a watch: unknown parts are ignored, and texts are cut and repaired. */
+const struct delivery_report *spectator_delivery(h2o_req_t *req);
 
 /* kv_wait(), for a call that reads this key or prefix. The request is listed as a long poll. Takes `own` of the
  * runner's request. */

@@ -143,13 +143,14 @@ bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
 }
 
 void subscriber_list(struct subscriber *subscriber, const char *client, enum audience_api api,
-                     bool polls)
+                     bool polls, const struct delivery_report *delivery)
 {
     const struct spectator spectator = {.client = client,
                                         .user = subscriber->caller->identity.name,
                                         .source = subscriber->caller->source,
                                         .api = api,
                                         .polls = polls,
+                                        .delivery = delivery,
                                         .keys = *watcher_keys(&subscriber->watcher)};
 
     subscriber->seat = audience_enter(subscriber->loop->server->audience, &spectator,

@@ -51,9 +51,10 @@ struct subscriber {
 bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
                     const struct subscriber_type *type, const struct range_keys *keys,
                     uint64_t after);
-/* After subscriber_add(), for one that has a caller: lists it among the node's watchers. Copies the name. */
+/* After subscriber_add(), for one that has a caller: lists it among the node's watchers. Copies the name, and the
+ * report, which may be NULL. */
 void subscriber_list(struct subscriber *subscriber, const char *client, enum audience_api api,
-                     bool polls);
+                     bool polls, const struct delivery_report *delivery);
 void subscriber_remove(struct subscriber *subscriber);
 /* The scope on which a subscriber of these keys needs its right. It points to their bounds. */
 struct scope subscriber_scope(const struct range_keys *keys);

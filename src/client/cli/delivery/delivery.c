@@ -36,13 +36,15 @@ struct delivery {
     struct prefixes prefixes;
     struct lookout *lookouts[PREFIXES_MAX];
     struct cache cache;
+    struct standing standing;
     int renewals;             /* Of the supervisor, as far as they are served */
     int stamp;                /* -1: none */
     struct position position; /* Of the last good state */
     bool owes_reload;
-    bool is_rejected;       /* By the last check, which may depend on more than the keys */
-    uint64_t revision_read; /* By the last reading; 0: it has failed */
-    int failure_told;       /* TIERKV_ code: an outage is reported once */
+    bool is_rejected;        /* By the last check, which may depend on more than the keys */
+    uint64_t revision_read;  /* By the last reading; 0: it has failed */
+    uint64_t revision_tried; /* By the last attempt to deliver */
+    int failure_told;        /* TIERKV_ code: an outage is reported once */
 };
 
 /* ---- The stamp ---- */
@@ -105,6 +107,31 @@ static int keys_read(struct delivery *delivery, struct snapshot *snapshot)
     return status == 0 ? CLI_OK : cli_exit_of(status);
 }
 
+static int hook_run(struct delivery *delivery, const struct hook *hook)
+{
+    const int verdict = supervisor_hook(hook);
+    if (verdict == CLI_NO) {
+        standing_fail(&delivery->standing, delivery->revision_tried, "%s failed with exit code %d",
+                      hook->option, supervisor_hook_code());
+    } else if (verdict != CLI_OK) {
+        standing_fail(&delivery->standing, delivery->revision_tried,
+                      "%s did not finish in time, or could not start", hook->option);
+    }
+    return verdict;
+}
+
+/* Notes an exit code of the output, and returns it. The details may quote a value, so they stay on this host. */
+static int output_judge(struct delivery *delivery, int code)
+{
+    if (code != CLI_OK) {
+        standing_fail(&delivery->standing, delivery->revision_tried, "%s; see the host's log",
+                      delivery->output->path == NULL ? "the command cannot get these keys"
+                      : code == CLI_NO               ? "the keys do not fit the output"
+                                                     : "the output cannot be written");
+    }
+    return code;
+}
+
 static int candidate_make(struct delivery *delivery, const struct snapshot *snapshot,
                           bool *ret_differs)
 {
@@ -114,10 +141,11 @@ static int candidate_make(struct delivery *delivery, const struct snapshot *snap
         if (snapshot->layers[i].n == 0 && !delivery->cli->allow_empty) {
             fprintf(stderr, "tierkv: there is no key below \"%s\"; --allow-empty accepts that\n",
                     delivery->prefixes.texts[i]);
+            standing_fail(&delivery->standing, delivery->revision_tried, "a prefix has no keys");
             return CLI_NO;
         }
     }
-    const int code = output->prepare(output, snapshot, ret_differs);
+    const int code = output_judge(delivery, output->prepare(output, snapshot, ret_differs));
     char path[PATH_MAX]; /* nginx, for one, does not look for a relative path here */
     const bool has_path = output->path != NULL && realpath(output->candidate, path) != NULL;
     const struct hook check = {.option = "--check",
@@ -128,7 +156,7 @@ static int candidate_make(struct delivery *delivery, const struct snapshot *snap
     if (code != CLI_OK || !*ret_differs || check.command == NULL) {
         return code;
     }
-    const int verdict = supervisor_hook(&check);
+    const int verdict = hook_run(delivery, &check);
     delivery->is_rejected = verdict != CLI_OK;
     return verdict;
 }
@@ -141,8 +169,8 @@ static int reload_run(struct delivery *delivery)
     if (!delivery->owes_reload || reload.command == NULL) {
         return CLI_OK;
     }
-    delivery->owes_reload = supervisor_hook(&reload) != CLI_OK;
-    return delivery->owes_reload ? CLI_FAILED : stamp_write(delivery);
+    delivery->owes_reload = hook_run(delivery, &reload) != CLI_OK;
+    return delivery->owes_reload ? CLI_FAILED : output_judge(delivery, stamp_write(delivery));
 }
 
 static int deliver(struct delivery *delivery, struct snapshot *snapshot)
@@ -150,6 +178,7 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot)
     const struct cli *cli = delivery->cli;
     struct output *output = delivery->output;
     bool differs = false;
+    delivery->revision_tried = snapshot->position.revision;
     int code = candidate_make(delivery, snapshot, &differs);
     /* A command that only gets --signal never lives with a later state. */
     const bool may_cache =
@@ -161,10 +190,10 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot)
         delivery->position = snapshot->position;
         const bool is_first_start = output->path == NULL && !output->has_state;
         delivery->owes_reload |= differs && !is_first_start && cli->reload != NULL;
-        code = stamp_write(delivery);
+        code = output_judge(delivery, stamp_write(delivery));
     }
     if (code == CLI_OK && differs) {
-        code = output->commit(output);
+        code = output_judge(delivery, output->commit(output));
     }
     if (code == CLI_OK && may_cache) {
         cache_trial_begin(&delivery->cache, snapshot, differs);
@@ -178,6 +207,9 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot)
     } else {
         fprintf(stderr, "tierkv: revision %" PRIu64 " is not delivered%s\n",
                 snapshot->position.revision, output->has_state ? "; the old state stays" : "");
+    }
+    if (code == CLI_OK) {
+        standing_apply(&delivery->standing, snapshot->position.revision);
     }
     output->clean(output);
     return code;
@@ -267,7 +299,8 @@ static bool renewal_take(struct delivery *delivery)
 static int follow(struct delivery *delivery, int code)
 {
     for (size_t i = 0; i < delivery->prefixes.n; i++) {
-        delivery->lookouts[i] = lookout_open(delivery->cli, delivery->prefixes.texts[i]);
+        delivery->lookouts[i] =
+            lookout_open(delivery->cli, delivery->prefixes.texts[i], &delivery->standing);
         if (delivery->lookouts[i] == NULL) {
             return cli_no_memory();
         }
@@ -336,6 +369,22 @@ static int cache_options_read(struct delivery *delivery)
     return CLI_OK;
 }
 
+/* No further poll would report a start that has failed, or the end of the command. */
+static void failure_leave(struct delivery *delivery)
+{
+    if (supervisor_has_failed()) {
+        standing_fail(&delivery->standing, delivery->position.revision,
+                      "the command ended with exit code %d", supervisor_end());
+        standing_apply(&delivery->standing, 0);
+    } else if (supervisor_end() >= 0 || delivery->output->has_state ||
+               delivery->revision_tried == 0) {
+        return;
+    }
+    for (size_t i = 0; i < delivery->prefixes.n; i++) {
+        lookout_farewell(delivery->cli, delivery->prefixes.texts[i], &delivery->standing);
+    }
+}
+
 static int supervised_run(struct delivery *delivery)
 {
     const struct cli *cli = delivery->cli;
@@ -353,6 +402,9 @@ static int supervised_run(struct delivery *delivery)
         lookout_close(delivery->lookouts[i]);
     }
     cache_close(&delivery->cache);
+    if (cli->follow) {
+        failure_leave(delivery);
+    }
     supervisor_close();
     return code;
 }
@@ -364,6 +416,8 @@ int delivery_run(struct output *output, char **prefixes, size_t n)
                                  : cli_usage_error("too many prefixes, from this one on: ",
                                                    prefixes[PREFIXES_MAX]);
     code = code == CLI_OK ? cache_options_read(&delivery) : code;
+    const int named = standing_open(&delivery.standing, output->cli, output->command);
+    code = code == CLI_OK ? named : code;
     for (size_t i = 0; code == CLI_OK && i < n; i++) {
         delivery.prefixes.texts[delivery.prefixes.n++] = cli_folder(prefixes[i]);
         code = delivery.prefixes.texts[i] != NULL ? CLI_OK : cli_no_memory();
@@ -380,5 +434,6 @@ int delivery_run(struct output *output, char **prefixes, size_t n)
     for (size_t i = 0; i < delivery.prefixes.n; i++) {
         free(delivery.prefixes.texts[i]);
     }
+    standing_close(&delivery.standing);
     return code;
 }

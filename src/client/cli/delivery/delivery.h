@@ -20,6 +20,7 @@ struct output {
     void (*renew)(struct output *output);
 
     struct cli *cli;
+    const char *command;              /* Its verb */
     const char *path;                 /* What is switched. NULL: a process */
     bool has_state;                   /* There is an old state to keep */
     char candidate[PATH_MAX];         /* For --check */

@@ -135,10 +135,13 @@ int cli_run_exec(struct cli *cli, char **arguments, int n)
     if (n_prefixes == 0 || n_prefixes + 1 >= n) {
         return cli_usage_error("exec needs PREFIX... -- COMMAND", "");
     }
-    struct exec exec = {
-        .output = {.prepare = exec_prepare, .commit = exec_commit, .clean = exec_clean, .cli = cli},
-        .command = arguments + n_prefixes + 1,
-        .file = -1};
+    struct exec exec = {.output = {.prepare = exec_prepare,
+                                   .commit = exec_commit,
+                                   .clean = exec_clean,
+                                   .cli = cli,
+                                   .command = "exec"},
+                        .command = arguments + n_prefixes + 1,
+                        .file = -1};
     exec.output.variables = &exec.next;
     if (cli->signal != NULL && (exec.signal = signal_named(cli->signal)) == 0) {
         return cli_usage_error("--signal must be a name such as HUP, not ", cli->signal);

@@ -13,33 +13,59 @@
 #include <string.h>
 
 /* A hanging node is noticed only when its answer is overdue. */
-#define WAIT_MS 3000
+#define WAIT_MS     3000
+#define FAREWELL_MS 1000
 
 struct lookout {
     struct tierkv_client *client;
     const char *prefix;
+    struct standing *standing;
     struct thread thread;
     atomic_bool is_armed;
     uint64_t after;
     int status;
 };
 
+/* Returns 0 or a TIERKV_ code. */
+static int poll_run(struct lookout *lookout, const char *query, uint64_t wait_ms, json_t **ret_root)
+{
+    char *target =
+        endpoint_key_target("/watch?prefix=", lookout->prefix, strlen(lookout->prefix), query);
+    char *header = standing_header(lookout->standing);
+    const struct call call = {
+        .method = "GET", .target = target, .header = header, .wait_ms = wait_ms};
+    const int status = target != NULL && header != NULL
+                           ? call_write(lookout->client, &call, ret_root)
+                           : TIERKV_NO_MEMORY;
+    free(header);
+    free(target);
+    return status;
+}
+
 static bool poll_is_quiet(struct lookout *lookout)
 {
     char query[80];
     snprintf(query, sizeof(query), "&values=false&wait=%dms&after=%" PRIu64, WAIT_MS,
              lookout->after);
-    char *target =
-        endpoint_key_target("/watch?prefix=", lookout->prefix, strlen(lookout->prefix), query);
-    const struct call call = {.method = "GET", .target = target, .wait_ms = WAIT_MS};
     json_t *root = NULL;
-    lookout->status = target != NULL ? call_write(lookout->client, &call, &root) : TIERKV_NO_MEMORY;
+    lookout->status = poll_run(lookout, query, WAIT_MS, &root);
     lookout->after = row_number(root, "revision");
     const json_t *events = json_object_get(root, "events");
     const bool is_quiet = json_is_array(events) && json_array_size(events) == 0;
     json_decref(root);
-    free(target);
     return is_quiet;
+}
+
+void lookout_farewell(const struct cli *cli, const char *prefix, struct standing *standing)
+{
+    struct lookout last = {.prefix = prefix, .standing = standing};
+    json_t *root = NULL;
+    if (identity_client_open(cli, cli->endpoints, FAREWELL_MS, &last.client) == 0) {
+        last.client->rotation.is_patient = false;
+        (void)poll_run(&last, "&values=false&wait=0ms", 0, &root);
+    }
+    json_decref(root);
+    tierkv_client_close(last.client);
 }
 
 static void lookout_run(void *argument)
@@ -55,13 +81,14 @@ static void lookout_run(void *argument)
     }
 }
 
-struct lookout *lookout_open(const struct cli *cli, const char *prefix)
+struct lookout *lookout_open(const struct cli *cli, const char *prefix, struct standing *standing)
 {
     struct lookout *lookout = calloc(1, sizeof(*lookout));
     if (lookout == NULL) {
         return NULL;
     }
     lookout->prefix = prefix;
+    lookout->standing = standing;
     lookout->thread.blocks_signals = true; /* They are for the main thread */
     if (identity_client_open(cli, cli->endpoints, cli->timeout_ms, &lookout->client) != 0 ||
         thread_start(&lookout->thread, "lookout", lookout_run, lookout) != 0) {

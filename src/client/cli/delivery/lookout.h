@@ -6,12 +6,12 @@
 #ifndef TIERKV_CLIENT_CLI_DELIVERY_LOOKOUT_H
 #define TIERKV_CLIENT_CLI_DELIVERY_LOOKOUT_H
 
-#include "client/cli/cli.h"
+#include "client/cli/delivery/standing.h"
 
 struct lookout;
 
-/* Borrows the prefix. NULL: out of memory. */
-struct lookout *lookout_open(const struct cli *cli, const char *prefix);
+/* Borrows the prefix, and the standing, which each poll reports. NULL: out of memory. */
+struct lookout *lookout_open(const struct cli *cli, const char *prefix, struct standing *standing);
 /* `lookout` may be NULL. */
 void lookout_close(struct lookout *lookout);
 /* Lets a resting lookout wait for changes after this revision. */
@@ -19,5 +19,9 @@ void lookout_arm(struct lookout *lookout, uint64_t revision);
 bool lookout_rests(const struct lookout *lookout);
 /* Reports the failure that has made it rest, once, and returns the exit code. CLI_OK: there is none. */
 int lookout_report(struct lookout *lookout);
+
+/* Reports the standing once more, by a poll that does not wait. The node lists it for a minute. Blocks for a second
+ * at most, and ignores failures. */
+void lookout_farewell(const struct cli *cli, const char *prefix, struct standing *standing);
 
 #endif

@@ -116,6 +116,7 @@ int cli_run_render(struct cli *cli, char **arguments, int n)
                                        .clean = render_clean,
                                        .renew = render_renew,
                                        .cli = cli,
+                                       .command = "render",
                                        .path = cli->to,
                                        .has_state = lstat(cli->to, &status) == 0},
                             .format = cli->format != NULL ? format_named(cli->format)

@@ -260,6 +260,11 @@ int supervisor_hook(const struct hook *hook)
     return self.hook_code == 0 ? CLI_OK : CLI_NO;
 }
 
+int supervisor_hook_code(void)
+{
+    return self.hook_code;
+}
+
 /* ---- The command ---- */
 
 static void command_stop(void)

@@ -35,6 +35,8 @@ struct hook {
 };
 /* Runs the hook with the shell. CLI_NO: it has failed. CLI_FAILED: it gave no verdict. Both are reported. */
 int supervisor_hook(const struct hook *hook);
+/* The exit code of the last hook that gave a verdict. */
+int supervisor_hook_code(void);
 
 /* Starts the command. First all processes of the previous one get SIGTERM, and SIGKILL after `grace_ms`. An
  * exit code. */

@@ -261,6 +261,7 @@ int cli_run_sync(struct cli *cli, char **arguments, int n)
                                    .commit = sync_commit,
                                    .clean = sync_clean,
                                    .cli = cli,
+                                   .command = "sync",
                                    .path = path,
                                    .has_state = exists && S_ISLNK(status.st_mode)}};
     const int code = disk_name_beside(path, "trees", sync.trees)

@@ -68,11 +68,40 @@ static void ended_polls_and_their_names_are_bounded(void **state)
     audience_free(audience);
 }
 
+static struct seat *delivery_begin(struct audience *audience, const char *host, uint64_t run,
+                                   uint64_t revision)
+{
+    struct delivery_report report = {.command = "sync", .run = run};
+    snprintf(report.host, sizeof(report.host), "%s", host);
+    const struct spectator spectator = {
+        .client = "", .user = "", .polls = true, .keys = KEYS("b", "d"), .delivery = &report};
+    return audience_enter(audience, &spectator, revision);
+}
+
+static void a_delivery_replaces_only_its_own_report(void **state)
+{
+    struct audience *audience = audience_new();
+    audience_leave(audience, delivery_begin(audience, "other", 1, 1), 1);
+    struct seat *abandoned = delivery_begin(audience, "web", 2, 10);
+    struct seat *twin = delivery_begin(audience, "web", 3, 100);
+    audience_leave(audience, twin, 1);
+    audience_leave(audience, delivery_begin(audience, "web", 2, 20), 1);
+    assert_int_equal(tally_of(audience, "", "").revisions, 121);
+    audience_leave(audience, abandoned, 1);
+    audience_leave(audience, delivery_begin(audience, "web", 3, 200), 1);
+    assert_int_equal(tally_of(audience, "", "").revisions, 221);
+    /* After a restart */
+    audience_leave(audience, delivery_begin(audience, "other", 4, 2), 1);
+    assert_int_equal(tally_of(audience, "", "").revisions, 222);
+    audience_free(audience);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_poll_stays_for_a_minute_and_counts_once),
         cmocka_unit_test(ended_polls_and_their_names_are_bounded),
+        cmocka_unit_test(a_delivery_replaces_only_its_own_report),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

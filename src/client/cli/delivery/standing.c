@@ -1,0 +1,87 @@
+/* See standing.h. */
+#include "client/cli/delivery/standing.h"
+
+#include "base/utf8.h"
+#include "client/cli/options.h"
+#include "client/library/endpoint.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <string.h>
+#include <sys/random.h>
+#include <unistd.h>
+
+static bool is_name(const char *text)
+{
+    const size_t n = strlen(text);
+    bool good = n > 0 && n <= STANDING_HOST_BYTES_MAX && utf8_prefix(text, n) == n;
+    for (size_t i = 0; good && i < n; i++) {
+        good = !utf8_is_control((const unsigned char *)text + i);
+    }
+    return good;
+}
+
+int standing_open(struct standing *standing, const struct cli *cli, const char *command)
+{
+    const char *instance = cli_item(cli, "instance");
+    *standing = (struct standing){.command = command};
+    pthread_mutex_init(&standing->mutex, NULL);
+    if (instance != NULL && !is_name(instance)) {
+        return cli_usage_error("--instance must be a text of 1 to 64 bytes", "");
+    }
+    if (instance != NULL) {
+        snprintf(standing->host, sizeof(standing->host), "%s", instance);
+    } else if (gethostname(standing->host, sizeof(standing->host)) != 0) {
+        standing->host[0] = '\0';
+    }
+    if (getrandom(&standing->run, sizeof(standing->run), GRND_NONBLOCK) < 0) {
+        standing->run = cli_now_ms(CLOCK_REALTIME) * (uint64_t)getpid();
+    }
+    return CLI_OK;
+}
+
+void standing_close(struct standing *standing)
+{
+    pthread_mutex_destroy(&standing->mutex);
+}
+
+void standing_apply(struct standing *standing, uint64_t revision)
+{
+    pthread_mutex_lock(&standing->mutex);
+    standing->serial++;
+    standing->applied = revision;
+    pthread_mutex_unlock(&standing->mutex);
+}
+
+void standing_fail(struct standing *standing, uint64_t revision, const char *format, ...)
+{
+    char message[sizeof(standing->failure)] = "";
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(message, sizeof(message), format, arguments);
+    va_end(arguments);
+
+    pthread_mutex_lock(&standing->mutex);
+    if (standing->failed != revision || strcmp(standing->failure, message) != 0) {
+        standing->serial++;
+        standing->failed = revision;
+        standing->failed_ms = cli_now_ms(CLOCK_REALTIME);
+        memcpy(standing->failure, message, sizeof(message));
+    }
+    pthread_mutex_unlock(&standing->mutex);
+}
+
+char *standing_header(struct standing *standing)
+{
+    char start[256];
+    pthread_mutex_lock(&standing->mutex);
+    snprintf(start, sizeof(start),
+             "tierkv-delivery: command=%s&run=%" PRIu64 "&serial=%" PRIu64 "&applied=%" PRIu64
+             "&failed=%" PRIu64 "&failed_ms=%" PRIu64,
+             standing->command, standing->run, standing->serial, standing->applied,
+             standing->failed, standing->failed_ms);
+    char *header = endpoint_parameter_add(strdup(start), "failure", standing->failure,
+                                          strlen(standing->failure));
+    pthread_mutex_unlock(&standing->mutex);
+    return endpoint_parameter_add(header, "host", standing->host, strlen(standing->host));
+}

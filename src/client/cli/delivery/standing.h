@@ -1,0 +1,35 @@
+/* What a delivery tells the node about itself, for /watchers: its host, the revision that is in use, and its last
+ * failure. It travels as a header of each poll. Only the main thread changes it; any thread reads it. */
+#ifndef TIERKV_CLIENT_CLI_DELIVERY_STANDING_H
+#define TIERKV_CLIENT_CLI_DELIVERY_STANDING_H
+
+#include "client/cli/cli.h"
+
+#include <pthread.h>
+
+#define STANDING_HOST_BYTES_MAX 64
+
+struct standing {
+    const char *command;
+    char host[STANDING_HOST_BYTES_MAX + 1];
+    uint64_t run;          /* Random: tells this process from others of its host */
+    pthread_mutex_t mutex; /* For the rest */
+    uint64_t serial;       /* Counts the changes */
+    uint64_t applied;      /* 0: nothing yet */
+    uint64_t failed, failed_ms;
+    char failure[80]; /* Empty: there was none */
+};
+
+/* Follows --instance. An exit code. Close it after a failure, too. */
+int standing_open(struct standing *standing, const struct cli *cli, const char *command);
+void standing_close(struct standing *standing);
+
+void standing_apply(struct standing *standing, uint64_t revision);
+/* Others read the message: it must hold no value, and no output of a command. A repeated failure keeps its time. */
+void standing_fail(struct standing *standing, uint64_t revision, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* The header, from malloc. NULL: out of memory. */
+char *standing_header(struct standing *standing);
+
+#endif
