@@ -91,6 +91,7 @@ if(TIERKV_PROGRAMS)
   pkg_check_modules(TIERKV_RAFT REQUIRED IMPORTED_TARGET raft>=0.22)
   pkg_check_modules(TIERKV_UV REQUIRED IMPORTED_TARGET libuv)
   pkg_check_modules(TIERKV_YAML REQUIRED IMPORTED_TARGET yaml-0.1)
+  pkg_check_modules(TIERKV_PCRE2 REQUIRED IMPORTED_TARGET libpcre2-8>=10.34)
   pkg_check_modules(TIERKV_NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
   find_library(TIERKV_WSLAY_LIBRARY wslay REQUIRED) # Debian has no file for pkg-config
   pkg_check_modules(TIERKV_ZLIB REQUIRED IMPORTED_TARGET zlib)

@@ -1,18 +1,23 @@
 /* See form.h. Each syntax has a reader that builds the same kind of tree. */
 #include "base/form/form.h"
 
-#include "base/form/tree.h"
+#include "base/form/schema.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
+
+#define BYTES_MAX (1U << 30) /* Lengths in a tree have 32 bits, and decoding may triple them */
 
 static const struct {
     const char *name;
     tree_reader *read;
 } syntaxes[] = {
-    [FORM_NONE] = {"none", NULL}, [FORM_JSON] = {"json", tree_read_json},
-    [FORM_YAML] = {"yaml", NULL}, [FORM_PROPERTIES] = {"properties", NULL},
-    [FORM_ENV] = {"env", NULL},
+    [FORM_NONE] = {"none", NULL},
+    [FORM_JSON] = {"json", tree_read_json},
+    [FORM_YAML] = {"yaml", tree_read_yaml},
+    [FORM_PROPERTIES] = {"properties", tree_read_properties},
+    [FORM_ENV] = {"env", tree_read_env},
 };
 
 enum form_syntax form_syntax_named(const char *name)
@@ -31,17 +36,45 @@ const char *form_syntax_name(enum form_syntax syntax)
     return syntaxes[syntax].name;
 }
 
+static bool size_check(struct tree *tree, size_t n)
+{
+    return n <= BYTES_MAX || tree_fail(tree, 0, 0, "the document has more than 1 GiB");
+}
+
+static enum form_result failure_of(const struct tree *tree)
+{
+    return tree->is_out_of_memory ? FORM_NO_MEMORY : FORM_BROKEN;
+}
+
 enum form_result form_schema_new(const char *text, size_t n, struct form_schema **ret_schema,
                                  struct form_fault *ret_fault)
 {
-    (void)text, (void)n, (void)ret_schema;
-    *ret_fault = (struct form_fault){.message = "schemas cannot be checked"};
-    return FORM_BROKEN;
+    struct form_schema *schema = calloc(1, sizeof(*schema));
+
+    if (schema == NULL) {
+        tree_fail_memory(&(struct tree){.fault = ret_fault});
+        return FORM_NO_MEMORY;
+    }
+    struct tree *tree = &schema->tree;
+    tree->fault = ret_fault;
+    const char *copy = size_check(tree, n) ? tree_copy(tree, text, n) : NULL;
+    if (copy == NULL || !tree_read_json(tree, copy, n) || !schema_compile(schema)) {
+        const enum form_result result = failure_of(tree);
+        form_schema_free(schema);
+        return result;
+    }
+    tree->fault = NULL;
+    *ret_schema = schema;
+    return FORM_FITS;
 }
 
 void form_schema_free(struct form_schema *schema)
 {
-    assert(schema == NULL);
+    if (schema != NULL) {
+        patterns_free(&schema->patterns);
+        tree_free(&schema->tree);
+        free(schema);
+    }
 }
 
 enum form_result form_check(enum form_syntax syntax, const struct form_schema *schema,
@@ -49,13 +82,12 @@ enum form_result form_check(enum form_syntax syntax, const struct form_schema *s
 {
     struct tree tree = {.fault = ret_fault};
 
-    assert(syntax <= FORM_ENV && schema == NULL);
+    assert(syntax <= FORM_ENV);
     if (syntax == FORM_NONE) {
         return FORM_FITS;
     }
-    const bool fits = syntaxes[syntax].read != NULL
-                          ? syntaxes[syntax].read(&tree, n > 0 ? value : "", n)
-                          : tree_fail(&tree, 0, 0, "this format cannot be checked");
+    const bool fits = size_check(&tree, n) && syntaxes[syntax].read(&tree, n > 0 ? value : "", n) &&
+                      (schema == NULL || schema_validate(schema, &tree));
     tree_free(&tree);
-    return fits ? FORM_FITS : tree.is_out_of_memory ? FORM_NO_MEMORY : FORM_BROKEN;
+    return fits ? FORM_FITS : failure_of(&tree);
 }

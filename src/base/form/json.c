@@ -139,11 +139,11 @@ bool tree_read_json(struct tree *tree, const char *bytes, size_t n)
     n -= mark;
     const char *encoding = body_fault_wide_encoding(reader.begin, n);
     if (encoding != NULL) {
-        return tree_fail(tree, 0, 0, "the document is %s or binary; save it as UTF-8", encoding);
+        return tree_fail(tree, 0, 0, TREE_WIDE, encoding);
     }
     size_t offset = utf8_prefix(reader.begin, n);
     if (offset < n) {
-        return fail_at(&reader, offset, "this is not UTF-8; save the file with the encoding UTF-8");
+        return fail_at(&reader, offset, TREE_NOT_UTF8);
     }
     while (reader.at < reader.end && *reader.at != '\0' && strchr(" \t\r\n", *reader.at) != NULL) {
         reader.at++;

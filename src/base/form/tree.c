@@ -2,6 +2,7 @@
 #include "base/form/tree.h"
 
 #include "base/array.h"
+#include "base/syntax/settings.h"
 #include "base/utf8.h"
 
 #include <stdarg.h>
@@ -80,6 +81,17 @@ bool tree_fail_memory(struct tree *tree)
 {
     tree->is_out_of_memory = true;
     return tree_fail(tree, 0, 0, "out of memory");
+}
+
+/* Only a lack of memory has no line. One message shows a byte of the file. */
+bool tree_fail_syntax(struct tree *tree, const struct format_error *error, size_t column)
+{
+    if (error->line == 0) {
+        return tree_fail_memory(tree);
+    }
+    return tree_fail(tree, error->line, column, "%s",
+                     strstr(error->message, "is not UTF-8") != NULL ? TREE_NOT_UTF8
+                                                                    : error->message);
 }
 
 bool tree_count(struct tree *tree, size_t n_nodes)

@@ -11,8 +11,18 @@
 #define TREE_NODES_MAX 100000 /* With aliases expanded */
 
 #define TREE_TOO_DEEP "the document has more than 64 levels"
+#define TREE_NOT_UTF8 "this is not UTF-8; save the file with the encoding UTF-8"
+#define TREE_WIDE     "the document is %s or binary; save it as UTF-8"
 
-enum tree_kind { TREE_NULL, TREE_BOOLEAN, TREE_NUMBER, TREE_STRING, TREE_ARRAY, TREE_OBJECT };
+enum tree_kind {
+    TREE_NULL,
+    TREE_BOOLEAN,
+    TREE_NUMBER,
+    TREE_STRING,
+    TREE_ARRAY,
+    TREE_OBJECT,
+    TREE_KINDS
+};
 
 /* Texts are UTF-8, may hold NULs, and do not end with one. */
 struct tree_node {
@@ -54,6 +64,8 @@ const char *tree_copy(struct tree *tree, const char *bytes, size_t n);
 bool tree_fail(struct tree *tree, size_t line, size_t column, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 bool tree_fail_memory(struct tree *tree);
+struct format_error;
+bool tree_fail_syntax(struct tree *tree, const struct format_error *error, size_t column);
 
 /* Counts the nodes that a reader is about to add. */
 bool tree_count(struct tree *tree, size_t n_nodes);

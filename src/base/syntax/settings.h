@@ -32,6 +32,7 @@ struct setting {
 struct settings {
     struct setting *list;
     size_t n, capacity;
+    size_t n_max; /* For a reader; 0: SETTINGS_NAMES_MAX */
 };
 
 struct format_error {

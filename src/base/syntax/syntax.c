@@ -52,8 +52,8 @@ bool syntax_add(struct settings *settings, const struct text *name, const struct
     if (name->n == 0) {
         return syntax_fail(error, line, "a value has no name");
     }
-    if (settings->n == SETTINGS_NAMES_MAX) {
-        return syntax_fail(error, line, "more than %d names; split the file", SETTINGS_NAMES_MAX);
+    if (settings->n == (settings->n_max != 0 ? settings->n_max : SETTINGS_NAMES_MAX)) {
+        return syntax_fail(error, line, "more than %zu names; split the file", settings->n);
     }
     struct setting *setting = settings_add(settings, name->bytes, name->n, value->bytes, value->n);
     if (setting == NULL) {

@@ -45,6 +45,8 @@ bool syntax_fail_key(struct format_error *error, const struct setting *setting, 
 struct yaml_parser_s;
 bool syntax_fail_yaml(struct format_error *error, const struct yaml_parser_s *parser,
                       const char *text);
+/* Fails at debris in a scalar of YAML that has no quotes. */
+bool syntax_check_yaml_scalar(const char *text, size_t line, struct format_error *error);
 
 /* Adds a setting, unless its name is empty or memory has run out. */
 bool syntax_add(struct settings *settings, const struct text *name, const struct text *value,

@@ -35,3 +35,12 @@ bool syntax_fail_yaml(struct format_error *error, const yaml_parser_t *parser, c
     return syntax_fail(place.error, place.line, "%s %s that begins in line %zu", parser->problem,
                        parser->context, parser->context_mark.line + 1);
 }
+
+/* A no-break space in the indentation, or after a colon or dash, silently changes the structure. */
+bool syntax_check_yaml_scalar(const char *text, size_t line, struct format_error *error)
+{
+    const char *colon = strstr(text, ":" SYNTAX_NBSP);
+
+    return cursor_check_debris(
+        &(struct cursor){colon != NULL ? colon + 1 : text + (*text == '-'), line, error});
+}

@@ -120,12 +120,8 @@ static const struct outline_node *scalar_read(const struct reader *reader)
                     "a key cannot keep the tag !!float; write the number with a point");
         return NULL;
     }
-    /* A no-break space in the indentation, or after a colon or dash, silently changes the structure. */
-    const char *colon = strstr(text, ":" SYNTAX_NBSP);
-    struct cursor place = *reader->cursor;
-    place.at = colon != NULL ? colon + 1 : text + (*text == '-');
     struct outline_node *node =
-        cursor_check_debris(&place)
+        syntax_check_yaml_scalar(text, reader->cursor->line, reader->cursor->error)
             ? outline_node_new(reader->outline, plain_kind(text, n), text, n)
             : NULL;
     if (node != NULL) {

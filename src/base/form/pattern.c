@@ -1,0 +1,193 @@
+/* See pattern.h. PCRE2's match limit starts anew at each position of the text, and ignores the bytes that a repeat
+ * reads. So PCRE2 also calls back before each item of the pattern, and the walk pays for the item. */
+#include "base/form/pattern.h"
+
+#include "base/number.h"
+#include "base/text.h"
+
+#define PCRE2_CODE_UNIT_WIDTH 8
+#include <pcre2.h>
+#include <stdlib.h>
+
+#define PATTERNS_BYTES_MAX (1 << 20) /* Compiled, for one schema */
+#define HEAP_KIB_MAX       16384     /* For backtracking, in one walk */
+
+#define OPTIONS                                                                                    \
+    (PCRE2_UTF | PCRE2_ALT_BSUX | PCRE2_DOLLAR_ENDONLY | PCRE2_ALLOW_EMPTY_CLASS |                 \
+     PCRE2_MATCH_UNSET_BACKREF | PCRE2_NEVER_BACKSLASH_C | PCRE2_AUTO_CALLOUT)
+
+struct pattern {
+    struct pattern *older;
+    pcre2_code *code;
+    uint32_t n_groups;
+    struct text text; /* A NUL follows */
+};
+
+struct matcher {
+    pcre2_match_context *context;
+    pcre2_match_data *data;
+    const struct pattern *pattern;
+    size_t position, weight; /* Of the last item */
+};
+
+static bool is_class_escape(const char *at, const char *end)
+{
+    return end - at >= 2 && at[0] == '\\' && at[1] != '\0' && strchr("dDsSwW", at[1]) != NULL;
+}
+
+/* In [\w-.] JavaScript takes the hyphen literally, while PCRE2 refuses it. */
+static void hyphens_escape(const char *at, const char *end, struct text *out)
+{
+    bool is_in_class = false, follows_escape = false;
+
+    while (at < end) {
+        const size_t n = *at == '\\' && end - at >= 2 ? 2 : 1;
+        if (*at == '-' && is_in_class && (follows_escape || is_class_escape(at + 1, end))) {
+            text_add(out, "\\", 1);
+        }
+        is_in_class = *at == '[' || (is_in_class && *at != ']');
+        follows_escape = is_class_escape(at, end);
+        text_add(out, at, n);
+        at += n;
+    }
+    text_add(out, "", 1);
+}
+
+/* Returns 0, or an error of PCRE2. */
+static int compile(struct pattern *pattern)
+{
+    pcre2_compile_context *context = pcre2_compile_context_create(NULL);
+    int error = PCRE2_ERROR_HEAP_FAILED;
+    size_t offset;
+
+    if (context != NULL && !pattern->text.failed) {
+        pcre2_set_newline(context, PCRE2_NEWLINE_ANYCRLF);
+        pcre2_set_compile_extra_options(context, PCRE2_EXTRA_ALT_BSUX);
+        pattern->code = pcre2_compile((PCRE2_SPTR)pattern->text.bytes, pattern->text.n - 1, OPTIONS,
+                                      &error, &offset, context);
+    }
+    pcre2_compile_context_free(context);
+    return pattern->code != NULL ? 0 : error;
+}
+
+const struct pattern *pattern_new(struct patterns *patterns, struct walk *walk,
+                                  const struct spot *spot, const char *text, size_t n)
+{
+    struct pattern *pattern = calloc(1, sizeof(*pattern));
+    size_t bytes = 0;
+
+    if (pattern == NULL) {
+        walk_stop_memory(walk);
+        return NULL;
+    }
+    pattern->older = patterns->newest;
+    patterns->newest = pattern;
+    hyphens_escape(text, text + n, &pattern->text);
+    const int error = compile(pattern);
+    if (error == PCRE2_ERROR_HEAP_FAILED) {
+        walk_stop_memory(walk);
+        return NULL;
+    }
+    if (error != 0) {
+        PCRE2_UCHAR cause[128];
+        pcre2_get_error_message(error, cause, sizeof(cause));
+        walk_fail(walk, spot, "the pattern is no regular expression: %s", (const char *)cause);
+        return NULL;
+    }
+    pcre2_pattern_info(pattern->code, PCRE2_INFO_CAPTURECOUNT, &pattern->n_groups);
+    pcre2_pattern_info(pattern->code, PCRE2_INFO_SIZE, &bytes);
+    patterns->bytes += bytes;
+    if (patterns->bytes > PATTERNS_BYTES_MAX) {
+        walk_fail(walk, spot, "the patterns of the schema take more than 1 MiB when compiled");
+        return NULL;
+    }
+    return pattern;
+}
+
+void patterns_free(struct patterns *patterns)
+{
+    while (patterns->newest != NULL) {
+        struct pattern *pattern = patterns->newest;
+        patterns->newest = pattern->older;
+        pcre2_code_free(pattern->code);
+        free(pattern->text.bytes);
+        free(pattern);
+    }
+}
+
+/* The bytes that an item may read and then fail, unseen: those of a{1000}, or of a back reference. */
+static size_t item_reach(const char *item, size_t n, size_t left)
+{
+    if (n >= 2 && item[0] == '\\' && item[1] != '\0' && strchr("123456789gk", item[1]) != NULL) {
+        return left;
+    }
+    const char *brace = memrchr(item, '{', n);
+    return brace != NULL ? number_least(strtoul(brace + 1, NULL, 10), left) : 0;
+}
+
+static int item_pay(pcre2_callout_block *block, void *context)
+{
+    struct walk *walk = context;
+    struct matcher *matcher = walk->matcher;
+    const size_t position = block->current_position;
+    const size_t moved =
+        position > matcher->position ? position - matcher->position : matcher->position - position;
+    const size_t reach = item_reach(matcher->pattern->text.bytes + block->pattern_position,
+                                    block->next_item_length, block->subject_length - position);
+    /* A long class is searched for each character, and each step copies all groups. */
+    const size_t weight = 1 + block->next_item_length / 64;
+    const size_t bytes = moved * matcher->weight + reach * weight + matcher->pattern->n_groups;
+
+    matcher->position = position;
+    matcher->weight = weight;
+    return walk_spend(walk, weight + bytes / WALK_STEP_BYTES) ? 0 : PCRE2_ERROR_CALLOUT;
+}
+
+static bool matcher_prepare(struct walk *walk)
+{
+    if (walk->matcher != NULL) {
+        return true;
+    }
+    struct matcher *matcher = calloc(1, sizeof(*matcher));
+    if (matcher == NULL) {
+        return walk_stop_memory(walk);
+    }
+    walk->matcher = matcher;
+    matcher->context = pcre2_match_context_create(NULL);
+    matcher->data = pcre2_match_data_create(1, NULL);
+    if (matcher->context == NULL || matcher->data == NULL) {
+        return walk_stop_memory(walk);
+    }
+    pcre2_set_match_limit(matcher->context, WALK_STEPS_MAX);
+    pcre2_set_heap_limit(matcher->context, HEAP_KIB_MAX);
+    pcre2_set_callout(matcher->context, item_pay, walk);
+    return true;
+}
+
+bool pattern_matches(const struct pattern *pattern, struct walk *walk, const char *text, size_t n)
+{
+    if (!walk_spend(walk, 1 + n / WALK_STEP_BYTES) || !matcher_prepare(walk)) {
+        return false;
+    }
+    struct matcher *matcher = walk->matcher;
+    matcher->pattern = pattern;
+    matcher->position = 0;
+    matcher->weight = 1;
+    const int result =
+        pcre2_match(pattern->code, (PCRE2_SPTR)text, n, 0, 0, matcher->data, matcher->context);
+    if (result >= 0 || result == PCRE2_ERROR_NOMATCH) {
+        return result >= 0;
+    }
+    return result == PCRE2_ERROR_NOMEMORY
+               ? walk_stop_memory(walk)
+               : walk_stop(walk, "a pattern of the schema takes too many steps or too much memory");
+}
+
+void pattern_matcher_free(struct matcher *matcher)
+{
+    if (matcher != NULL) {
+        pcre2_match_context_free(matcher->context);
+        pcre2_match_data_free(matcher->data);
+        free(matcher);
+    }
+}

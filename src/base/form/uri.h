@@ -1,0 +1,15 @@
+/* Resolves the references of $id and $ref (RFC 3986, section 5). Nothing is fetched. Private to this folder. */
+#ifndef TIERKV_BASE_FORM_URI_H
+#define TIERKV_BASE_FORM_URI_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#define URI_BYTES 1024
+
+/* `base` has no fragment. An empty fragment is dropped. False: the result is too long, or has a NUL. */
+bool uri_resolve(const char *base, const char *reference, size_t n, char ret_uri[URI_BYTES]);
+/* Decodes %XX in place, and returns the new length. */
+size_t uri_decode(char *text);
+
+#endif
