@@ -23,4 +23,4 @@ redis_memory() {
 }
 
 # cost_of MEMORY SSD HDD WHOLE: dollars for a GB of data and a month
-cost_of() { awk -v m="$1" -v s="$2" -v h="$3" -v all="$4" 'BEGIN { printf "%.3f", (3 * m + 0.08 * s + 0.015 * h) / all }'; }
+cost_of() { awk -v m="$1" -v s="$2" -v h="$3" -v all="$4" 'BEGIN { printf "%.3f", (4 * m + 0.1 * s + 0.02 * h) / all }'; }

@@ -2,7 +2,7 @@
 # shellcheck disable=SC2034,SC2154 # The variables are shared with bench/server and lib.sh
 # The parts of bench/server that fill a store first: steady, growth and cost. One store runs at a time, since
 # each goes on working after its load, and the disk's counter knows no process.
-# docs/guides/tierbench.md has the method.
+# docs/internals/benchmarks.md has the method.
 
 declare -A steady_figures=() # Of all rounds, by "SIDE FIGURE"
 steady_seed=0
