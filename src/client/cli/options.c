@@ -54,13 +54,14 @@ static const struct cli_option options[] = {
      "Time for the whole command, such as 500ms, 5s (default) or 1m. For commands that go on for "
      "long: time without an answer."},
     {"authority", 0, "FILE", KIND_TEXT, AT(security.authority), "",
-     "Use TLS, and trust only servers with a certificate of this authority (TIERKV_AUTHORITY)."},
+     "Use TLS, and trust only servers with a certificate of this CA (TIERKV_AUTHORITY)."},
     {"certificate", 0, "FILE", KIND_TEXT, AT(security.certificate), "",
      "Use TLS, and show this certificate (TIERKV_CERTIFICATE)."},
     {"key", 0, "FILE", KIND_TEXT, AT(security.key), "",
      "The key of the certificate (TIERKV_KEY_FILE)."},
     {"token", 0, "TOKEN", KIND_TEXT, AT(security.token), "",
-     "A token or a login. Other users of this machine can see an option, so prefer TIERKV_TOKEN."},
+     "An API token or a session token. Other users of this machine can see an option, so prefer "
+     "TIERKV_TOKEN."},
     {"token-file", 0, "FILE", KIND_TEXT, AT(token_file), "",
      "The same from the first line of FILE (TIERKV_TOKEN_FILE)."},
     {"user", 'u', "NAME", KIND_TEXT, AT(security.user), "",
@@ -138,9 +139,9 @@ static const struct cli_option options[] = {
      "Bring back one key as a permanent one, although it has ended with its lease, lock or TTL. "
      "With --prefix: take an empty one, for all keys."},
     {"folder", 0, "FOLDER", KIND_TEXT, AT(folder), "certificates",
-     "Where the authority and all certificates are; else ./certificates."},
+     "Where the CA and all certificates are; else ./certificates."},
     {"days", 0, "N", KIND_NUMBER, AT(days), "certificates",
-     "Lifetime; else 3650 for the authority, and 730 for nodes and clients."},
+     "Lifetime; else 3650 for the CA, and 730 for nodes and clients."},
     {"renew", 0, NULL, KIND_FLAG, AT(renew), "certificates",
      "Replace the key and certificate of a node or client. Without HOST a node keeps its hosts."},
     {"role", 0, "ROLE", KIND_ITEM, 0, "user",

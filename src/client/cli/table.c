@@ -31,7 +31,7 @@ static const char health_details[] =
     "  members                dead, empty, foreign, cut off, or over 1000 log entries behind\n"
     "  disks                  under 10 % free, full, hanging, failing or corrupt\n"
     "  tiers                  an index that takes over three quarters of warm-bytes\n"
-    "  certificates           under 14 days left, also for authorities\n"
+    "  certificates           under 14 days left, also for CAs\n"
     "  versions               not the same on all members\n"
     "  clocks                 over 1 s away from those of most members\n"
     "  state hashes           different on members at the same log index\n"
@@ -110,7 +110,7 @@ static const char watch_details[] =
 
 #define DELIVERY_DETAILS                                                                           \
     "\n"                                                                                           \
-    "An empty prefix, an unfit key or a failed check keeps the old state; the exit code is 1.\n"   \
+    "An empty prefix, an invalid key or a failed check keeps the old state; exit code 1.\n"        \
     "--follow outlasts these and outages, unless there is no old state yet.\n"
 
 static const char sync_details[] =
@@ -228,7 +228,7 @@ static const char backup_details[] =
     "  tierkv backup /var/backups/tierkv/ --keep 7\n";
 
 static const char certificates_details[] =
-    "  certificates init      Make an authority: ca.pem, and the secret ca.key.\n"
+    "  certificates init      Make a CA: ca.pem, and the secret ca.key.\n"
     "  certificates node NAME [HOST]...\n"
     "                         Make NAME.pem and NAME.key for the node with this --node-id.\n"
     "                         HOST is each DNS name or IP address by which clients and\n"
@@ -346,8 +346,8 @@ const struct cli_verb cli_verbs[] = {
     VERB("backup", "FILE|FOLDER/", 1, 1, cli_run_backup,
          "Store the whole state of the cluster in a file.", .details = backup_details),
     VERB("certificates", "ACTION", 1, INT_MAX, cli_run_certificates,
-         "Make an authority, and certificates for TLS.", .details = certificates_details,
-         .is_local = true, .actions = "init node client revoke"),
+         "Make a CA, and certificates for TLS.", .details = certificates_details, .is_local = true,
+         .actions = "init node client revoke"),
     VERB("user", "ACTION", 1, 3, cli_run_user, "Manage users, their passwords and tokens.",
          .details = user_details,
          .actions = "add set list show remove password grant revoke token remove-token"),
@@ -355,7 +355,7 @@ const struct cli_verb cli_verbs[] = {
          .details = role_details, .actions = "add list show remove grant revoke"),
     VERB("auth", "[enable|disable]", 0, 1, cli_run_auth, "Print or set whether rights are checked.",
          .details = auth_details, .actions = "enable disable"),
-    VERB("login", "[NAME]", 0, 1, cli_run_login, "Print a short-lived token for a user's password.",
+    VERB("login", "[NAME]", 0, 1, cli_run_login, "Print a session token for a user's password.",
          .details = login_details, .is_local = true),
     VERB("whoami", "", 0, 0, cli_run_whoami, "Print who this client is, and its roles."),
     {.name = "complete",

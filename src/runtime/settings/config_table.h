@@ -88,8 +88,8 @@
     X(text, tls_key, "", 0, 4096, SECURITY, MAIN, "PEM file with the key of tls-certificate.",     \
       "Set it with tls-certificate.")                                                              \
     X(text, tls_authority, "", 0, 4096, SECURITY, MAIN,                                            \
-      "PEM file with the authorities that sign the certificates of nodes and clients.",            \
-      "Set it with tls-certificate. It may also hold lists of revoked certificates.")              \
+      "PEM file with the CAs that sign the certificates of nodes and clients.",                    \
+      "Set it with tls-certificate. It may also hold revocation lists (CRLs).")                    \
     X(choice, tls_clients, "required", 0, 0, SECURITY, MORE,                                       \
       "{required,optional,off} Whether clients use TLS, if there is a certificate.",               \
       "Use optional while clients move to TLS: each port then takes both kinds.")                  \
@@ -98,12 +98,12 @@
       "Use optional while a running cluster moves to TLS, node by node.")                          \
     X(text, peer_certificate, "", 0, 4096, SECURITY, MORE,                                         \
       "Certificate that this node shows to other nodes; if empty, tls-certificate.",               \
-      "Set it, with peer-key, if clients get a certificate of a public authority.")                \
+      "Set it, with peer-key, if clients get a certificate of a public CA.")                       \
     X(text, peer_key, "", 0, 4096, SECURITY, MORE, "PEM file with the key of peer-certificate.",   \
       "Set it with peer-certificate.")                                                             \
     X(text, peer_authority, "", 0, 4096, SECURITY, MORE,                                           \
-      "Authorities that sign the certificates of nodes; if empty, tls-authority.",                 \
-      "Set it if the authority of clients must not be able to add nodes.")                         \
+      "CAs that sign the certificates of nodes; if empty, tls-authority.",                         \
+      "Set it if the CA of clients must not be able to add nodes.")                                \
     X(u64, handshakes_per_second_max, "1000", 0, 1000000, SECURITY, MORE,                          \
       "TLS connections that one address may open in a second; 0 means no limit.",                  \
       "Raise it if many clients come through one proxy.")                                          \
@@ -113,8 +113,7 @@
     X(list, check_networks, "", 0, 4096, SECURITY, MORE,                                           \
       "Networks that any health check may call, such as 10.0.0.0/8. The same on all nodes.",       \
       "Set it if services are registered from another address than their own.")                    \
-    X(ms, login_ttl, "15m", 1000, 86400000, SECURITY, MORE,                                        \
-      "Time for which a login with a password holds.",                                             \
+    X(ms, login_ttl, "15m", 1000, 86400000, SECURITY, MORE, "Lifetime of a session token.",        \
       "Raise it if clients cannot log in again by themselves.")                                    \
     X(text, join_token_file, "", 0, 4096, SECURITY, MORE,                                          \
       "File with a token by which this node joins, and asks other nodes for their status.",        \
@@ -123,13 +122,14 @@
       "File that gets a line of JSON for each change, login and refusal; - is standard output.",   \
       "Set it to know who changed what. A file that was renamed is followed by a new one.")        \
     X(list, join, "", 0, 4096, CLUSTER, MAIN,                                                      \
-      "Client addresses of running nodes whose cluster this node joins; if empty, it founds one.", \
+      "Client addresses of running nodes whose cluster this node joins; if empty, it bootstraps "  \
+      "a new one.",                                                                                \
       "Set it on each new node but the first. A node that belongs to a cluster needs it only "     \
       "if all addresses have changed.")                                                            \
     X(list, initial_cluster, "", 0, 4096, CLUSTER, MAIN,                                           \
       "Client addresses of all nodes that form a new cluster together.",                           \
       "Use it instead of join if all nodes start with the same settings. The first node in the "   \
-      "list founds the cluster when all others answer that they are empty.")                       \
+      "list bootstraps the cluster when all others answer that they are empty.")                   \
     X(flag, rejoin, "false", 0, 0, CLUSTER, MORE,                                                  \
       "At a start, takes this node's place again if it has lost a disk or was removed.",           \
       "Set it, with node-id and join or initial-cluster, if volumes may get lost. It needs a "     \
@@ -145,7 +145,7 @@
       "Set it on nodes that answer stale reads for many clients. It counts only when a node "      \
       "joins; tierkv members promote and demote change the role later.")                           \
     X(flag, forward, "false", 0, 0, CLUSTER, MORE,                                                 \
-      "Asks the leader in the place of clients, instead of redirecting them.",                     \
+      "Forwards requests to the leader, instead of redirecting the clients.",                      \
       "Turn it on if clients cannot follow redirects or cannot reach all nodes.")                  \
     X(ms, election_timeout, "1s", 50, 60000, CLUSTER, MAIN,                                        \
       "Time without a leader's message after which the nodes elect a new leader.",                 \
@@ -166,9 +166,9 @@
       "Lower it if clients notice a transfer. Raise it if a new node takes too long.")             \
     X(flag, force_new_cluster, "false", 0, 0, CLUSTER, MORE,                                       \
       "Starts a new cluster of one node with this node's data.",                                   \
-      "Use it only if the majority is lost for good, or to restore a backup.")                     \
+      "Use it only if the majority is lost for good, or on a copy of a data directory.")           \
     X(text, restore, "", 0, 4096, CLUSTER, MAIN,                                                   \
-      "Backup from which this node founds a new cluster; - reads standard input.",                 \
+      "Backup from which this node bootstraps a new cluster; - reads standard input.",             \
       "Use it with data-dir and cold-dir empty. With initial-cluster only the first node "         \
       "restores. "                                                                                 \
       "Remove the setting afterwards.")                                                            \
@@ -234,7 +234,7 @@
     X(bytes, max_value_bytes, "1536KiB", 1, 16777216, LIMITS, MAIN, "Largest size of a value.",    \
       "Raise it for larger values. A larger value is refused with 413.")                           \
     X(bytes, max_body_bytes, "4MiB", 64, 67108864, LIMITS, MORE,                                   \
-      "Largest size of the body of POST /key.",                                                    \
+      "Largest size of the body of POST /key and POST /txn.",                                      \
       "Raise it to set more keys in one request. A larger body is refused with 413.")              \
     X(u64, connections_max, "10000", 1, 1000000, LIMITS, MORE, "Client connections at one time.",  \
       "Raise it, and the limit of open files, for more clients.")                                  \
@@ -263,8 +263,8 @@
       "Memory for waiting writes; beyond it, 503.",                                                \
       "Set it only if auto does not fit: it must hold the largest write.")                         \
     X(share, buffers_bytes_max, "auto", 1048576, 1099511627776, LIMITS, MORE,                      \
-      "Memory for request bodies and answers in progress.",                                        \
-      "Raise it if the log reports connections that were cut to save memory.")                     \
+      "Memory that all requests share: bodies, responses and watch events.",                       \
+      "Raise it if requests wait for memory, or if large responses get 413.")                      \
     X(choice, log_level, "info", 0, 0, LOGGING, MAIN,                                              \
       "{debug,info,warning,error} Least severe level that is logged.",                             \
       "Use debug to look into a problem.")                                                         \
