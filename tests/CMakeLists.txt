@@ -155,7 +155,7 @@ foreach(source ${unit_sources})
   set(labels unit)
   # Those on faults and simulations run on one thread.
   if(folder MATCHES "${concurrent_folders}" AND NOT faults AND NOT simulated AND NOT program IN_LIST single_threaded_tests
-     AND NOT folder MATCHES "^(tiers/policy|base/json|runtime/settings)$"
+     AND NOT folder MATCHES "^(tiers/policy|base/(form|json)|runtime/settings)$"
      AND NOT program MATCHES "^(base_(base64|duration|utf8|nearest)|runtime_memory)")
     list(APPEND labels concurrent)
     add_dependencies(concurrent_tests ${program})
@@ -326,8 +326,8 @@ if(TIERKV_FUZZ)
     add_executable(${name} ${source})
     target_compile_options(${name} PRIVATE -fsanitize=fuzzer)
     target_link_options(${name} PRIVATE -fsanitize=fuzzer)
-    target_link_libraries(${name} PRIVATE tierkv_formats tierkv_api tierkv_server tierkv_dns tierkv_replica tierkv_state tierkv_command tierkv_tiers
-                          tierkv_runtime)
+    target_link_libraries(${name} PRIVATE tierkv_form tierkv_formats tierkv_api tierkv_server tierkv_dns tierkv_replica tierkv_state
+                          tierkv_command tierkv_tiers tierkv_runtime)
     add_dependencies(fuzzers ${name})
   endforeach()
   target_link_libraries(trace_fuzz PRIVATE benchlib)

@@ -1,0 +1,234 @@
+/* Documents as people write and save them, and those that would take too much. */
+#include "base/form/form.h"
+
+#include "base/text.h"
+#include "lib/test.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define BOM    "\xef\xbb\xbf"
+#define SECRET "hunter2"
+
+static void fits(enum form_syntax syntax, const char *text)
+{
+    struct form_fault fault;
+
+    if (form_check(syntax, NULL, text, strlen(text), &fault) != FORM_FITS) {
+        fail_msg("%.200s: %s", text, fault.message);
+    }
+}
+
+static void breaks(enum form_syntax syntax, const char *text, size_t line, size_t column,
+                   const char *cause)
+{
+    struct form_fault fault = {0};
+
+    if (form_check(syntax, NULL, text, strlen(text), &fault) != FORM_BROKEN || fault.line != line ||
+        fault.column != column || fault.has_pointer || strstr(fault.message, cause) == NULL ||
+        strstr(fault.message, SECRET) != NULL) {
+        fail_msg("%.200s: %zu:%zu: %s", text, fault.line, fault.column, fault.message);
+    }
+}
+
+/* The document means the same as the JSON. */
+static void equals(enum form_syntax syntax, const char *text, const char *json)
+{
+    struct form_schema *schema;
+    struct form_fault fault;
+    char source[512];
+
+    snprintf(source, sizeof(source), "{\"const\":%s}", json);
+    assert_int_equal(form_schema_new(source, strlen(source), &schema, &fault), FORM_FITS);
+    if (form_check(syntax, schema, text, strlen(text), &fault) != FORM_FITS) {
+        fail_msg("%s: %s", text, fault.message);
+    }
+    assert_int_equal(form_check(FORM_JSON, schema, "\"other\"", 7, &fault), FORM_BROKEN);
+    form_schema_free(schema);
+}
+
+/* `head`, `n` times `open` with its number in place of a #, `n` times `close`, and `tail`. Valid until the next call. */
+static const char *repeated(const char *head, const char *open, const char *close, size_t n,
+                            const char *tail)
+{
+    static char text[2 << 20];
+    const int before = (int)strcspn(open, "#");
+    char *out = stpcpy(text, head);
+
+    for (size_t i = 0; i < n; i++) {
+        out = open[before] == '#'
+                  ? out + snprintf(out, 256, "%.*s%zu%s", before, open, i, open + before + 1)
+                  : stpcpy(out, open);
+    }
+    for (size_t i = 0; i < n; i++) {
+        out = stpcpy(out, close);
+    }
+    stpcpy(out, tail);
+    return text;
+}
+
+static void syntaxes_have_names(void **state)
+{
+    (void)state;
+    for (enum form_syntax syntax = FORM_JSON; syntax <= FORM_ENV; syntax++) {
+        assert_int_equal(form_syntax_named(form_syntax_name(syntax)), syntax);
+        assert_non_null(strstr(FORM_NAMES, form_syntax_name(syntax)));
+    }
+    assert_int_equal(form_syntax_named("toml"), FORM_NONE);
+}
+
+static void json_is_strict(void **state)
+{
+    (void)state;
+    fits(FORM_JSON, "123456789012345678901234567890");
+    fits(FORM_JSON, "{\"a\\u0000b\":\"\\u0000\",\"a\\u0000c\":1e999,\"x\":{\"x\":[]}}");
+    breaks(FORM_JSON, " \n", 1, 1, "empty");
+    breaks(FORM_JSON, "{\"é\": " SECRET "}", 1, 7, "double quotes");
+    breaks(FORM_JSON, "[1,\r\n2,\r\n]", 3, 1, "remove the comma");
+    breaks(FORM_JSON, "// " SECRET "\n{}", 1, 1, "no comments");
+    breaks(FORM_JSON, "{\"a\":\"" SECRET, 1, 14, "ends here");
+    breaks(FORM_JSON, "{}\n{}", 2, 1, "second document");
+    breaks(FORM_JSON, "[\"\\ud800\"]", 1, 3, "half a character");
+    breaks(FORM_JSON, "[007]", 1, 2, "no number");
+}
+
+static void a_duplicate_name_is_refused_at_any_depth(void **state)
+{
+    (void)state;
+    breaks(FORM_JSON, "[{\"x\":{\"a\":1,\"b\":2,\n \"\\u0061\":3}}]", 2, 2, "duplicate");
+    breaks(FORM_JSON, repeated("{", "\"k#\":0,", "", 100, "\n\"k7\":0}"), 2, 1, "duplicate");
+    breaks(FORM_YAML, "x:\n  - a: 1\n    b: 2\n    'a': 3\n", 4, 5, "duplicate");
+    breaks(FORM_ENV, SECRET "=1\nB=2\nexport " SECRET "=3\n", 3, 0, "duplicate");
+    breaks(FORM_PROPERTIES, "a=1\n\\u0061:2\n", 2, 0, "duplicate");
+}
+
+static void files_may_have_a_mark_crlf_and_no_last_newline(void **state)
+{
+    static const char json[] = "{\"a\":\"é\",\"b\":\"y\"}";
+
+    (void)state;
+    equals(FORM_JSON, BOM "{\r\n\"b\": \"y\",\r\n\"a\": \"\\u00e9\"\r\n}", json);
+    equals(FORM_YAML, BOM "# note\r\na: é\r\nb: y", json);
+    equals(FORM_ENV, BOM "# note\r\nexport a='é'\r\nb=y", json);
+    equals(FORM_PROPERTIES, BOM "! note\r\na = \\u00e9\r\nb: \\\r\n  y", json);
+    equals(FORM_PROPERTIES, "a=\xe9\nb=y\n", json);
+    equals(FORM_YAML, "# nothing\n", "null");
+    equals(FORM_ENV, "", "{}");
+    equals(FORM_PROPERTIES, "a.b=1", "{\"a.b\":\"1\"}");
+}
+
+static void another_encoding_is_named(void **state)
+{
+    static const char wide[] = "\xff\xfe"
+                               "1\0";
+    struct form_fault fault;
+
+    (void)state;
+    breaks(FORM_JSON, "[\n\"\xe9\"]", 2, 2, "this is not UTF-8");
+    breaks(FORM_YAML, "a: 1\nb: \xe9\n", 2, 0, "this is not UTF-8");
+    breaks(FORM_ENV, "A=1\nB=\xe9\n", 2, 0, "this is not UTF-8");
+    assert_int_equal(form_check(FORM_YAML, NULL, wide, 4, &fault), FORM_FITS);
+    for (enum form_syntax syntax = FORM_JSON; syntax <= FORM_ENV; syntax++) {
+        if (syntax != FORM_YAML) {
+            assert_int_equal(form_check(syntax, NULL, wide, 4, &fault), FORM_BROKEN);
+            assert_non_null(strstr(fault.message, "UTF-16"));
+        }
+        assert_int_equal(form_check(syntax, NULL, "1234\0", 5, &fault), FORM_BROKEN);
+    }
+}
+
+static void yaml_scalars_follow_the_core_schema(void **state)
+{
+    (void)state;
+    equals(FORM_YAML, "[~, Null, TRUE, false, no, on, 'true', ! 1, !!str 2, !!int '3', !Ref 4]",
+           "[null,null,true,false,\"no\",\"on\",\"true\",\"1\",\"2\",3,\"4\"]");
+    equals(FORM_YAML, "[010, 0o17, 0xfF, +1., -.5, 1E+3, 0x10000000000000001]",
+           "[10,15,255,1,-0.5,1000,18446744073709551617]");
+    equals(FORM_YAML, "[1_000, 0b1, 0o8, 1e, ., +, 1.2.3, 2001-01-01, -.nan]",
+           "[\"1_000\",\"0b1\",\"0o8\",\"1e\",\".\",\"+\",\"1.2.3\",\"2001-01-01\",\"-.nan\"]");
+    equals(FORM_YAML, "%YAML 1.2\n---\n0x1: |\n  a\nTrue:\n", "{\"0x1\":\"a\\n\",\"True\":null}");
+    breaks(FORM_YAML, "a: !!int " SECRET, 1, 4, "its tag");
+}
+
+static void yaml_has_aliases_and_merge_keys(void **state)
+{
+    (void)state;
+    equals(FORM_YAML, "- &a {x: 1, y: 1}\n- &b {y: 2, z: 2}\n- {<<: [*a, *b], x: 3}\n- '<<': *b\n",
+           "[{\"x\":1,\"y\":1},{\"y\":2,\"z\":2},{\"x\":3,\"y\":1,\"z\":2},{\"<<\":{\"y\":2,\"z\":"
+           "2}}]");
+    equals(FORM_YAML, "- &a true\n- *a : 1\n- &a 2\n- *a\n", "[true,{\"true\":1},2,2]");
+    breaks(FORM_YAML, "a: *" SECRET, 1, 4, "no anchor");
+    breaks(FORM_YAML, "a: &x 1\n---\nb: *x", 3, 4, "no anchor");
+    breaks(FORM_YAML, "&a [*a]", 1, 5, "contains it");
+    breaks(FORM_YAML, "<<: " SECRET, 1, 1, "takes a mapping");
+    breaks(FORM_YAML, "<<: {}\n<<: {}", 2, 1, "duplicate merge key");
+}
+
+static void mistakes_are_named_without_the_value(void **state)
+{
+    (void)state;
+    breaks(FORM_YAML, "a:\n\tb: " SECRET, 2, 1, "no tab");
+    breaks(FORM_YAML, "a: 1\n---\nb: " SECRET ": c", 3, 11, "check the indentation");
+    breaks(FORM_YAML, "a: {{ " SECRET " }}", 1, 5, "begins with {{");
+    breaks(FORM_YAML, "a:\xc2\xa0" SECRET, 1, 1, "no-break space");
+    breaks(FORM_YAML, "a: \x01" SECRET, 1, 0, "control characters");
+    breaks(FORM_ENV, "A=1\n" SECRET "\n", 2, 0, "expected NAME=value");
+    breaks(FORM_ENV, "A=\"" SECRET "\n", 1, 0, "never closed");
+    breaks(FORM_PROPERTIES, "a=1\nb=\\u" SECRET, 2, 0, "hexadecimal");
+    breaks(FORM_PROPERTIES, "<<<<<<< HEAD\n", 1, 0, "merge conflict");
+}
+
+static void depth_and_size_have_limits(void **state)
+{
+    (void)state;
+    for (enum form_syntax syntax = FORM_JSON; syntax <= FORM_YAML; syntax++) {
+        fits(syntax, repeated("", "[", "]", 64, ""));
+        breaks(syntax, repeated("", "[", "]", 65, ""), 1, 65, "64 levels");
+        fits(syntax, repeated("[", "0,", "", 99998, "0]"));
+        breaks(syntax, repeated("[", "0,", "", 99999, "0]"), 0, 0, "100000 values");
+    }
+    breaks(FORM_JSON, repeated("", "[", "]", 100000, ""), 0, 0, "64 levels");
+    breaks(FORM_YAML, repeated("", "[", "]", 100000, ""), 1, 65, "64 levels");
+    breaks(FORM_YAML, repeated("- &a ", "[", "]", 63, "\n- [*a]"), 2, 4, "64 levels");
+    breaks(FORM_YAML, repeated("", "---\n", "", 100001, ""), 0, 0, "100000 values");
+    breaks(FORM_YAML, repeated("", "%TAG !a#! b\n", "", 999, "---\n"), 87, 0, "%TAG");
+    breaks(FORM_ENV, repeated("", "A#=\n", "", 100001, ""), 100001, 0, "100000 names");
+}
+
+static void aliases_count_as_expanded(void **state)
+{
+    struct text bomb = {0};
+
+    (void)state;
+    text_add_string(&bomb, "- &a0 x\n");
+    for (int i = 1; i < 40; i++) {
+        char line[64];
+        snprintf(line, sizeof(line), "- &a%d [*a%d, *a%d]\n", i, i - 1, i - 1);
+        text_add_string(&bomb, line);
+    }
+    text_add(&bomb, "", 1);
+    breaks(FORM_YAML, bomb.bytes, 0, 0, "100000 values");
+    bomb.n = 0;
+    text_add_string(&bomb, repeated("- &a ", "x", "", 100000, "\n"));
+    text_add_string(&bomb, repeated("", "- *a : 1\n", "", 1000, ""));
+    text_add(&bomb, "", 1);
+    breaks(FORM_YAML, bomb.bytes, 0, 0, "100000 values");
+    free(bomb.bytes);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(syntaxes_have_names),
+        cmocka_unit_test(json_is_strict),
+        cmocka_unit_test(a_duplicate_name_is_refused_at_any_depth),
+        cmocka_unit_test(files_may_have_a_mark_crlf_and_no_last_newline),
+        cmocka_unit_test(another_encoding_is_named),
+        cmocka_unit_test(yaml_scalars_follow_the_core_schema),
+        cmocka_unit_test(yaml_has_aliases_and_merge_keys),
+        cmocka_unit_test(mistakes_are_named_without_the_value),
+        cmocka_unit_test(depth_and_size_have_limits),
+        cmocka_unit_test(aliases_count_as_expanded),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
