@@ -36,6 +36,10 @@ static bool grammar_fail(const struct reader *reader, size_t offset, enum body_f
     if (fault == BODY_FAULT_REST && reader->begin[offset] == '{') {
         return fail_at(reader, offset, "a second document follows; JSON has only one");
     }
+    if (fault == BODY_FAULT_REST && strchr("}],\":", reader->begin[offset]) != NULL) {
+        return fail_at(reader, offset,
+                       "the document has ended; a brace or bracket is missing or extra");
+    }
     return fail_at(reader, offset, body_fault_cause(reader->begin, n, offset, fault));
 }
 

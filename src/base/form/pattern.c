@@ -19,7 +19,8 @@
 struct pattern {
     struct pattern *older;
     pcre2_code *code;
-    uint32_t n_groups;
+    size_t
+        overhead; /* Bytes that any item may cost: it copies all groups, or goes back to look behind */
     struct text text; /* A NUL follows */
 };
 
@@ -74,6 +75,7 @@ const struct pattern *pattern_new(struct patterns *patterns, struct walk *walk,
                                   const struct spot *spot, const char *text, size_t n)
 {
     struct pattern *pattern = calloc(1, sizeof(*pattern));
+    uint32_t n_groups = 0, lookbehind = 0;
     size_t bytes = 0;
 
     if (pattern == NULL) {
@@ -94,7 +96,9 @@ const struct pattern *pattern_new(struct patterns *patterns, struct walk *walk,
         walk_fail(walk, spot, "the pattern is no regular expression: %s", (const char *)cause);
         return NULL;
     }
-    pcre2_pattern_info(pattern->code, PCRE2_INFO_CAPTURECOUNT, &pattern->n_groups);
+    pcre2_pattern_info(pattern->code, PCRE2_INFO_CAPTURECOUNT, &n_groups);
+    pcre2_pattern_info(pattern->code, PCRE2_INFO_MAXLOOKBEHIND, &lookbehind);
+    pattern->overhead = (size_t)n_groups + lookbehind;
     pcre2_pattern_info(pattern->code, PCRE2_INFO_SIZE, &bytes);
     patterns->bytes += bytes;
     if (patterns->bytes > PATTERNS_BYTES_MAX) {
@@ -132,12 +136,17 @@ static int item_pay(pcre2_callout_block *block, void *context)
     const size_t position = block->current_position;
     const size_t moved =
         position > matcher->position ? position - matcher->position : matcher->position - position;
+    const size_t left = block->subject_length - position;
     const size_t reach = item_reach(matcher->pattern->text.bytes + block->pattern_position,
-                                    block->next_item_length, block->subject_length - position);
-    /* A long class is searched for each character, and each step copies all groups. */
-    const size_t weight = 1 + block->next_item_length / 64;
-    const size_t bytes = moved * matcher->weight + reach * weight + matcher->pattern->n_groups;
+                                    block->next_item_length, left);
+    /* A long class is searched for each character. */
+    const size_t weight = 1 + block->next_item_length / WALK_STEP_BYTES;
+    const size_t bytes = moved * matcher->weight + reach * weight + matcher->pattern->overhead;
 
+    /* A repeat pays afterwards, so it must not begin if it alone could take all steps. */
+    if (left * weight / WALK_STEP_BYTES > WALK_STEPS_MAX) {
+        return PCRE2_ERROR_CALLOUT;
+    }
     matcher->position = position;
     matcher->weight = weight;
     return walk_spend(walk, weight + bytes / WALK_STEP_BYTES) ? 0 : PCRE2_ERROR_CALLOUT;

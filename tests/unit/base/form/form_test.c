@@ -89,6 +89,7 @@ static void json_is_strict(void **state)
     breaks(FORM_JSON, "{\"a\":\"" SECRET, 1, 14, "ends here");
     breaks(FORM_JSON, "{}\n{}", 2, 1, "second document");
     breaks(FORM_JSON, "[\"\\ud800\"]", 1, 3, "half a character");
+    breaks(FORM_JSON, "[1]]", 1, 4, "document has ended");
     breaks(FORM_JSON, "[007]", 1, 2, "no number");
 }
 

@@ -205,6 +205,9 @@ static void the_work_has_a_limit(void **state)
     free(deep);
     breaks("{'not':{'pattern':'^(a+)+$'}}", repeated("", "a", 50, "!"), NULL, "steps");
     breaks("{'pattern':'[ab]*[cd]'}", repeated("", "a", 200000, ""), NULL, "steps");
+    char *long_class = strdup(repeated("{'pattern':'[", "一丂", 2000, "Ā]*[xy]'}"));
+    breaks(long_class, repeated("", "Ā", 100000, ""), NULL, "a pattern of the schema");
+    free(long_class);
     breaks("{'allOf':[{'not':{'uniqueItems':true}},{'not':{'uniqueItems':true}}]}",
            repeated("[", "1,", 99000, "]"), NULL, "steps");
 }
