@@ -32,7 +32,7 @@ static bool flat_read(struct tree *tree, syntax_reader *read, bool may_be_latin1
 {
     const char *encoding = body_fault_wide_encoding(bytes, n);
     struct settings settings = {.n_max = TREE_NODES_MAX};
-    struct format_error error;
+    struct format_error error = {0};
     struct text text = {0};
 
     /* An import converts such a file. A stored one reaches its readers as it is, and they fail. */

@@ -42,7 +42,7 @@ static bool fail_at(const struct reader *reader, const struct tree_node *node, c
 
 static bool event_next(struct reader *reader)
 {
-    struct format_error error;
+    struct format_error error = {0};
 
     yaml_event_delete(&reader->event);
     if (yaml_parser_parse(&reader->parser, &reader->event)) {
@@ -160,7 +160,7 @@ static enum tree_kind tag_kind(const char *tag, enum tree_kind otherwise)
 
 static bool debris_check(const struct reader *reader, const struct tree_node *node)
 {
-    struct format_error error;
+    struct format_error error = {0};
 
     return syntax_check_yaml_scalar(node->text, node->line, &error) ||
            tree_fail_syntax(reader->tree, &error, node->column);
@@ -403,7 +403,7 @@ static bool text_read(struct tree *tree, const char *text)
 
 bool tree_read_yaml(struct tree *tree, const char *bytes, size_t n)
 {
-    struct format_error error;
+    struct format_error error = {0};
     struct text text = {0};
     const bool ok = syntax_file_decode(bytes, n, false, &text, &error)
                         ? directives_check(tree, text.bytes) && text_read(tree, text.bytes)
