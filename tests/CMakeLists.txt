@@ -177,6 +177,8 @@ add_dependencies(concurrent_tests without_io_uring)
 target_link_options(cluster_replica_forward_client_test PRIVATE LINKER:--wrap=once_check,--wrap=forward_response_encode)
 target_link_options(cluster_replica_history_sharing_test PRIVATE LINKER:--wrap=forward_batch_send,--wrap=replica_loop_wake
                     LINKER:--wrap=state_cluster_version,--wrap=tiers_position_applied,--wrap=history_status,--wrap=history_submit)
+target_link_options(front_loop_gate_test PRIVATE LINKER:--wrap=form_check,--wrap=form_schema_new
+                    LINKER:--wrap=form_schema_free,--wrap=gate_submit)
 target_link_options(core_kv_call_test PRIVATE LINKER:--wrap=account_reserve
                     LINKER:--wrap=arena_take,--wrap=arena_take_zeros,--wrap=arena_copy,--wrap=arena_reserve)
 # It sees libh2o's connections, as src/front/http/h2o/answer_fields.c does.

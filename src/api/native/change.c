@@ -124,6 +124,14 @@ static void op_complete(const struct write_query *query, struct kv_change *op)
     }
 }
 
+/* `operation` may be NULL. */
+static void dry_run_mark(struct replica_operation *operation, const struct write_query *query)
+{
+    if (operation != NULL) {
+        operation->is_dry = query->dry_run;
+    }
+}
+
 /* A PUT that must first ask about its lease, or for the value that its key had earlier. In the request's pool. */
 struct put {
     struct runner runner; /* First */
@@ -257,7 +265,8 @@ static void put_continue(struct runner *runner)
         rollback_prepare(put, &former);
     }
     op_complete(&put->change.query, &put->op);
-    kv_write(&runner->call, &put->change.write, &put->op, !put->change.query.dry_run);
+    kv_write(&runner->call, &put->change.write, &put->op, 1);
+    dry_run_mark(runner->call.operation, &put->change.query);
     runner->done = put_done;
     runner_run(runner);
 }
@@ -272,7 +281,9 @@ void change_submit(h2o_req_t *req, struct loop *loop, const struct change *chang
     op.flags = query->flags;
     if (query->from == 0 && query->lease == 0) {
         op_complete(query, &op);
-        short_path_write(req, loop, kv_write_operation(write, &op, !query->dry_run),
+        struct replica_operation *operation = kv_write_operation(write, &op, 1);
+        dry_run_mark(operation, query);
+        short_path_write(req, loop, operation,
                          query->locked.n > 0 ? kv_write_first(&write->origin) + write->n_guards - 1
                                              : SHORT_PATH_NO_FENCE);
     } else if (query->from != 0 && req->entity.len > 0) {

@@ -8,6 +8,7 @@
 #include "base/json/text.h"
 #include "base/json/writer.h"
 #include "front/http/respond.h"
+#include "front/loop/gate.h"
 
 #include <string.h>
 
@@ -156,6 +157,7 @@ static void run_new(const struct write_request *write, enum mode mode)
     }
     if (mode == MODE_DRY_RUN) {
         options.is_dry = call->peeks = true;
+        options.txn.is_dry = gate_has_rules(loop);
         options.txn.origin = (struct kv_origin){0};
     }
     run->mode = mode;

@@ -217,7 +217,9 @@ static enum kv_error decide(struct kv_call *call)
     }
     for (struct branch_op *op = branching->ops; op < branching->end; op++) {
         const struct branch_op *parent = op->parent;
-        op->runs = parent == NULL || (parent->runs && !branching->options.is_dry &&
+        const bool is_wanted =
+            !branching->options.is_dry || (txn->options.is_dry && branch_op_writes(op));
+        op->runs = parent == NULL || (parent->runs && is_wanted &&
                                       (op < parent->failure) == (parent->failed == NULL));
         op->failed =
             op->runs && op->request->type == KV_BRANCH && !txn->is_final ? first_failed(op) : NULL;

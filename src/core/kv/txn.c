@@ -481,10 +481,12 @@ static enum kv_step command_send(struct kv_call *call)
     if (error != KV_OK) {
         return plan_failed(call, error);
     }
-    return kv_submit(
-        call,
-        replica_command_new(txn->is_plain ? COMMAND_WRITE : COMMAND_TXN, txn->ops, txn->n_ops),
-        command_replied);
+    struct replica_operation *operation =
+        replica_command_new(txn->is_plain ? COMMAND_WRITE : COMMAND_TXN, txn->ops, txn->n_ops);
+    if (operation != NULL) {
+        operation->is_dry = txn->options.is_dry;
+    }
+    return kv_submit(call, operation, command_replied);
 }
 
 /* ---- An attempt ---- */

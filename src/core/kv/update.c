@@ -67,7 +67,7 @@ static struct replica_operation *update_operation(const struct kv_update *update
     for (unsigned i = 1; i <= outcome; i++) {
         ops[n++] = revision_guard(row, i < outcome ? KV_EQUAL : KV_NOT_EQUAL);
     }
-    if (outcome == KV_UPDATE_DONE && !update->is_dry) {
+    if (outcome == KV_UPDATE_DONE) {
         /* Release 0.2 lacks keeps_expiry, so only a key that expires asks for it. */
         ops[n++] = write_change(&(struct kv_change){.key = row->key,
                                                     .value = row->value,
@@ -75,7 +75,11 @@ static struct replica_operation *update_operation(const struct kv_update *update
                                                     .keeps_flags = true,
                                                     .keeps_lease = true});
     }
-    return replica_command_new(COMMAND_TXN, ops, n);
+    struct replica_operation *operation = replica_command_new(COMMAND_TXN, ops, n);
+    if (operation != NULL) {
+        operation->is_dry = update->is_dry;
+    }
+    return operation;
 }
 
 static enum kv_step update_fetched(struct kv_call *call)

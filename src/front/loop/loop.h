@@ -45,11 +45,11 @@ struct http_server {
     _Atomic uint32_t connections;
     _Atomic uint32_t waiters; /* Requests that wait for changes: waiting_client.h */
     pthread_mutex_t watching_mutex;
-    int watching_loops;        /* Those that want the feed of changes */
-    struct audience *audience; /* Who watches */
-    struct logins *logins;     /* The thread for passwords */
-    struct checker *checker;   /* The thread for the forms of values */
-    struct {                   /* For handshake.c */
+    int watching_loops;                /* Those that want the feed of changes */
+    struct audience *audience;         /* Who watches */
+    struct logins *logins;             /* The thread for passwords */
+    struct form_checker *form_checker; /* The thread for the forms of values */
+    struct {                           /* For handshake.c */
         pthread_mutex_t mutex;
         struct throttle *throttle; /* NULL: there is no limit */
     } handshakes;

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "front/loop/caller.h"
+#include "front/loop/gate.h"
 #include "front/loop/waiting_client.h"
 #include "runtime/access_trace/trace.h"
 #include "runtime/metrics.h"
@@ -178,14 +179,20 @@ static void give_up(struct request *request, int status, const char *cause)
 
 /* Collects operations. They leave at the end of the loop's round, all at once, so that the Raft
  * loop wakes only once. */
-void request_outgoing_add(struct loop *loop, struct replica_operation *operation)
+int request_outgoing_add(struct loop *loop, struct replica_operation *operation)
 {
+    const int status = replica_admit(loop->server->options.replica, operation);
+
+    if (status != 0) {
+        return status;
+    }
     if (loop->outgoing_first == NULL) {
         loop->outgoing_first = operation;
     } else {
         loop->outgoing_last->item.next = &operation->item;
     }
     loop->outgoing_last = operation;
+    return 0;
 }
 
 void request_outgoing_flush(struct loop *loop)
@@ -220,15 +227,16 @@ int request_try_submit(struct request *request, struct replica_operation *operat
                           ? replica_operation_id_add(operation, request->id, request->n_refused)
                           : 0;
     request->id_is_added = added > 0;
-    const int status = added >= 0 && (request->caller == NULL ||
-                                      caller_sign(request->loop, request->caller, operation))
-                           ? replica_admit(request->loop->server->options.replica, operation)
-                           : REPLICA_NO_MEMORY;
+    int status = REPLICA_NO_MEMORY;
+    if (added >= 0 &&
+        (request->caller == NULL || caller_sign(request->loop, request->caller, operation))) {
+        status = operation->type == REPLICA_WRITE ? gate_submit(request, operation)
+                                                  : request_outgoing_add(request->loop, operation);
+    }
     if (status != 0) {
         replica_operation_free(operation);
         return status;
     }
-    request_outgoing_add(request->loop, operation);
     request_hold(request);
     return 0;
 }
@@ -254,12 +262,11 @@ void request_send_off(struct loop *loop, struct replica_operation *operation)
     }
     operation->owner = request;
     operation->reply = loop->inbox;
-    if (replica_admit(loop->server->options.replica, operation) != 0) {
+    if (request_outgoing_add(loop, operation) != 0) {
         replica_operation_free(operation);
         free(request);
         return;
     }
-    request_outgoing_add(loop, operation);
     request->references = 1;
     loop->n_waiting++;
 }
@@ -331,14 +338,12 @@ void request_consistent_flush(struct loop *loop)
     operation->owner = batch;
     operation->allowed_by = loop_allowed_by(loop, loop_rules(loop));
     operation->reply = loop->inbox;
-    failed.status = replica_admit(loop->server->options.replica, operation);
+    failed.status = request_outgoing_add(loop, operation);
     if (failed.status != 0) {
         replica_operation_free(operation);
         loop->replies_us = clock_now_us();
         batch_replied(loop, batch, &failed);
-        return;
     }
-    request_outgoing_add(loop, operation);
 }
 
 /* The wait for a lock is no latency. */
@@ -371,6 +376,9 @@ void request_replies(struct loop *loop)
             batch_replied(loop, operation->owner, operation);
         } else {
             struct request *request = operation->owner;
+            if (request->passage != NULL && !gate_returned(request, operation)) {
+                continue;
+            }
             loop->n_waiting--;
             if (request->waits) {
                 operation_replied(request, operation);

@@ -78,13 +78,13 @@ struct request *request_get_wait(struct loop *loop, void (*refused)(struct reque
 
 /* Submits the operation and waits for `replied`. Takes over the operation. If the replica refuses
  * it at once, this function answers the request. A write gets the request's id and its caller's signature,
- * and its latency is recorded. */
+ * passes the gate, and its latency is recorded. */
 void request_submit(struct request *request, struct replica_operation *operation,
                     void (*replied)(struct request *, const struct replica_operation *));
 /* The same, but a refusal is returned as a REPLICA_ code, and the request still waits. */
 int request_try_submit(struct request *request, struct replica_operation *operation,
                        void (*replied)(struct request *, const struct replica_operation *));
-/* Submits an operation whose result nobody waits for. Takes it over. */
+/* Submits an operation whose result nobody waits for. Takes it over. It passes no gate, so it must put no key. */
 void request_send_off(struct loop *loop, struct replica_operation *operation);
 /* Waits for the next read-index operation, which many reads share. Then records the latency, and calls
  * `replied`. */
@@ -123,8 +123,8 @@ void request_replies(struct loop *loop);
 /* Begins the reads that the engine has refused, in their order, while it takes them. */
 void request_busy_retry(struct loop *loop);
 void request_consistent_flush(struct loop *loop);
-/* Collects an operation that the replica has admitted. */
-void request_outgoing_add(struct loop *loop, struct replica_operation *operation);
+/* Takes over an operation, if the replica admits it. 0, or a REPLICA_ code. */
+int request_outgoing_add(struct loop *loop, struct replica_operation *operation);
 /* Submits the operations of this round. */
 void request_outgoing_flush(struct loop *loop);
 void request_expire(struct loop *loop);

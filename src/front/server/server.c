@@ -5,6 +5,7 @@
 #include "core/watch/audience.h"
 #include "front/http/entry.h"
 #include "front/http/h2o/guard.h"
+#include "front/loop/form_checker.h"
 #include "front/server/handshake.h"
 #include "front/server/metrics_port.h"
 #include "front/server/patrol.h"
@@ -135,7 +136,9 @@ int http_server_start(const struct http_server_options *options, struct http_ser
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }
-    if (!rooms_shared_open(server)) {
+    if (!rooms_shared_open(server) ||
+        (server->form_checker =
+             form_checker_start(server->budget, options->requests_in_flight_max / 2)) == NULL) {
         snprintf(error_text, error_text_size, "out of memory");
         goto fail;
     }
@@ -177,6 +180,8 @@ void http_server_stop(struct http_server *server, uint32_t drain_ms)
     ask_to_stop(server, drain_ms);
     logins_stop(server->logins);
     server->logins = NULL;
+    form_checker_stop(server->form_checker);
+    server->form_checker = NULL;
     for (size_t i = 0; i < server->n_loops; i++) {
         loop_close(&server->loops[i]);
     }

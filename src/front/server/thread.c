@@ -13,6 +13,7 @@
 #include "front/http/report.h"
 #include "front/http/topics.h"
 #include "front/loop/buffers.h"
+#include "front/loop/gate.h"
 #include "front/loop/passwords.h"
 #include "front/loop/request.h"
 #include "front/loop/runner.h"
@@ -520,6 +521,7 @@ void loop_free(struct loop *loop)
     if (loop->passwords != NULL) {
         password_replies(loop);
     }
+    gate_free(loop);
     watching_free(loop);
     grants_release(loop->grants);
     rules_release(loop->rules);

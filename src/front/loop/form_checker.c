@@ -1,0 +1,366 @@
+/* See form_checker.h. */
+#include "front/loop/form_checker.h"
+
+#include "base/clock.h"
+#include "base/thread.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define LIGHT_BYTES_MAX 2048
+#define SMALL_BYTES_MAX 16384
+/* After so long, a write with many values lets other lanes have their turn. */
+#define TURN_US 2000
+/* The parts of the budget that one lane may fill, and all together. */
+#define LANE_SHARE 8
+#define ALL_SHARE  2
+
+/* It exists while it has jobs. The job that is being checked is still its first. */
+struct lane {
+    const struct rule *rule;
+    bool is_large;
+    struct form_job *first, *last;
+    size_t n, bytes;
+    uint64_t served_us;
+    struct lane *next;
+};
+
+/* Compiled when they are first needed. */
+struct schemas {
+    const struct rules *rules; /* Retained, so that the address of a rule stands for its schema */
+    struct form_schema *items[RULES_MAX];
+};
+
+struct form_checker {
+    struct thread thread; /* Its lock guards the lanes and the two sums */
+    struct budget *budget;
+    size_t lane_jobs_max;
+    struct lane *lanes; /* The oldest first */
+    size_t bytes;
+    uint64_t served_us;     /* Of the lane that was chosen last. A new lane begins there */
+    struct schemas schemas; /* The thread's own */
+};
+
+/* ---- Which values a rule is about ---- */
+
+/* Whether the key stands for a lock, for a client that is present, or for a folder. */
+static bool is_marker(const struct command_op *put)
+{
+    return (put->options & COMMAND_LOCK_ENDS) != 0 ||
+           (put->value_len == 0 &&
+            (put->lease != 0 || ((const char *)put->key)[put->key_len - 1] == '/'));
+}
+
+/* Markers are no documents, unless a suffix says so. A lock can always be released. */
+static size_t rules_of(const struct rules *rules, const struct command_op *put,
+                       const struct rule *ret_rules[static RULES_MAX])
+{
+    const size_t n_matches = rules_match(rules, RULE_FORM, put->key, put->key_len, ret_rules);
+    size_t n = 0;
+
+    if (put->type == COMMAND_OP_UNLOCK && put->value_len == 0) {
+        return 0;
+    }
+    for (size_t i = 0; i < n_matches; i++) {
+        if (ret_rules[i]->suffix_len > 0 || !is_marker(put)) {
+            ret_rules[n++] = ret_rules[i];
+        }
+    }
+    return n;
+}
+
+struct survey {
+    struct form_job *job;
+    size_t bytes;
+};
+
+/* A few bytes of YAML can expand to many nodes, and a schema can take many steps. */
+static bool put_survey(void *context, const struct command_op *put)
+{
+    struct survey *survey = context;
+    struct form_job *job = survey->job;
+    const struct rule *rules[RULES_MAX];
+    const size_t n = rules_of(job->rules, put, rules);
+
+    if (n > 0 && job->rule == NULL) {
+        job->rule = rules[n - 1];
+    }
+    for (size_t i = 0; i < n; i++) {
+        survey->bytes += put->value_len + 1;
+        job->is_light = job->is_light && survey->bytes <= LIGHT_BYTES_MAX &&
+                        rules[i]->syntax == FORM_JSON && rules[i]->schema == NULL;
+    }
+    if (job->operation->is_dry && !job->has_quota) {
+        job->has_quota = rules_match(job->rules, RULE_ROOM, put->key, put->key_len, rules) > 0;
+    }
+    return job->is_light || job->operation->is_dry;
+}
+
+void form_checker_survey(struct form_job *job)
+{
+    replica_operation_puts_visit(job->operation, put_survey, &(struct survey){.job = job});
+}
+
+/* ---- Schemas ---- */
+
+/* rules->n: it is none of them. */
+static size_t place_of(const struct rules *rules, const struct rule *rule)
+{
+    size_t i = 0;
+
+    while (i < rules->n && rules->items[i] != rule) {
+        i++;
+    }
+    return i;
+}
+
+/* Keeps the schemas of the rules that have not changed. `rules` NULL: frees all. */
+static void schemas_follow(struct schemas *schemas, const struct rules *rules)
+{
+    if (schemas->rules == rules) {
+        return;
+    }
+    struct schemas next = {.rules = rules != NULL ? rules_retain(rules) : NULL};
+    for (size_t i = 0; schemas->rules != NULL && i < schemas->rules->n; i++) {
+        const size_t place = rules != NULL ? place_of(rules, schemas->rules->items[i]) : 0;
+        if (rules != NULL && place < rules->n) {
+            next.items[place] = schemas->items[i];
+        } else {
+            form_schema_free(schemas->items[i]);
+        }
+    }
+    rules_release(schemas->rules);
+    *schemas = next;
+}
+
+static enum form_result rule_check(struct schemas *schemas, const struct rule *rule,
+                                   const struct command_op *put, struct form_fault *ret_fault)
+{
+    if (schemas == NULL || rule->schema == NULL) {
+        return form_check(rule->syntax, NULL, put->value, put->value_len, ret_fault);
+    }
+    struct form_schema **schema = &schemas->items[place_of(schemas->rules, rule)];
+    const enum form_result result =
+        *schema == NULL ? form_schema_new(rule->schema, strlen(rule->schema), schema, ret_fault)
+                        : FORM_FITS;
+    if (result != FORM_FITS) {
+        *ret_fault = (struct form_fault){.message = "this node cannot use the rule's schema"};
+        return result;
+    }
+    return form_check(rule->syntax, *schema, put->value, put->value_len, ret_fault);
+}
+
+/* ---- Checking ---- */
+
+/* One go at a job. */
+struct turn {
+    struct form_job *job;
+    struct schemas *schemas; /* NULL: the job is light, and is checked to its end */
+    uint64_t until_us;
+    size_t n_seen;
+    bool is_cut_short;
+    int status;
+};
+
+static int refuse(struct replica_operation *operation, const struct rule *rule,
+                  const struct command_op *put, const struct form_fault *fault)
+{
+    struct rule_refusal *refusal = calloc(1, sizeof(*refusal) + put->key_len);
+
+    if (refusal == NULL) {
+        return REPLICA_NO_MEMORY;
+    }
+    refusal->cause = RULE_BREAKS_FORM;
+    memcpy(refusal->rule, rule->name, strnlen(rule->name, RULE_NAME_BYTES_MAX));
+    refusal->fault = *fault;
+    refusal->key_len = put->key_len;
+    memcpy(refusal->key, put->key, put->key_len);
+    operation->refusal = refusal;
+    return REPLICA_BREAKS_RULE;
+}
+
+static bool put_check(void *context, const struct command_op *put)
+{
+    struct turn *turn = context;
+    struct form_job *job = turn->job;
+    const struct rule *rules[RULES_MAX];
+    struct form_fault fault;
+
+    if (turn->n_seen++ < job->n_checked) {
+        return true;
+    }
+    if (turn->is_cut_short) {
+        return false;
+    }
+    const size_t n = rules_of(job->rules, put, rules);
+    for (size_t i = 0; i < n && turn->status == 0; i++) {
+        const enum form_result result = rule_check(turn->schemas, rules[i], put, &fault);
+        turn->status = result == FORM_FITS     ? 0
+                       : result == FORM_BROKEN ? refuse(job->operation, rules[i], put, &fault)
+                                               : REPLICA_NO_MEMORY;
+    }
+    job->n_checked++;
+    turn->is_cut_short = turn->schemas != NULL && clock_now_us() >= turn->until_us;
+    return turn->status == 0;
+}
+
+int form_checker_check_now(struct form_job *job)
+{
+    struct turn turn = {.job = job};
+
+    replica_operation_puts_visit(job->operation, put_check, &turn);
+    return turn.status;
+}
+
+/* True: the job is over, and its operation has a status. */
+static bool job_go_on(struct form_checker *checker, struct form_job *job, uint64_t now_us)
+{
+    struct turn turn = {.job = job, .schemas = &checker->schemas, .until_us = now_us + TURN_US};
+
+    if (atomic_load(&checker->thread.stopping)) {
+        turn.status = REPLICA_SHUTDOWN;
+    } else if (now_us / 1000 >= job->until_ms) {
+        turn.status = REPLICA_BUSY;
+    } else {
+        schemas_follow(&checker->schemas, job->rules);
+        replica_operation_puts_visit(job->operation, put_check, &turn);
+    }
+    job->operation->status = turn.status;
+    return turn.status != 0 || turn.n_seen == job->n_checked;
+}
+
+/* ---- Lanes ---- */
+
+static struct lane **lane_find(struct form_checker *checker, const struct rule *rule, bool is_large)
+{
+    struct lane **link = &checker->lanes;
+
+    while (*link != NULL && ((*link)->rule != rule || (*link)->is_large != is_large)) {
+        link = &(*link)->next;
+    }
+    return link;
+}
+
+/* Looks only at what already waits, so that a write of any size can get in. */
+static bool lane_is_full(const struct form_checker *checker, const struct lane *lane, bool is_large)
+{
+    const size_t most = budget_max(checker->budget);
+
+    if (checker->bytes >= most / ALL_SHARE && (lane != NULL || is_large)) {
+        return true;
+    }
+    return lane != NULL && (lane->n >= checker->lane_jobs_max || lane->bytes >= most / LANE_SHARE);
+}
+
+static int lane_add(struct form_checker *checker, struct form_job *job)
+{
+    const size_t bytes = job->operation->command_bytes;
+    const bool is_large = bytes > SMALL_BYTES_MAX;
+    struct lane **link = lane_find(checker, job->rule, is_large), *lane = *link;
+
+    if (lane_is_full(checker, lane, is_large)) {
+        return REPLICA_BUSY;
+    }
+    if (lane != NULL) {
+        lane->last->next = job;
+    } else if ((lane = *link = malloc(sizeof(*lane))) != NULL) {
+        *lane = (struct lane){
+            .rule = job->rule, .is_large = is_large, .first = job, .served_us = checker->served_us};
+    } else {
+        return REPLICA_NO_MEMORY;
+    }
+    lane->last = job;
+    lane->n++;
+    lane->bytes += bytes;
+    checker->bytes += bytes;
+    budget_force(checker->budget, bytes);
+    return 0;
+}
+
+int form_checker_submit(struct form_checker *checker, struct form_job *job)
+{
+    thread_lock(&checker->thread);
+    const int status = lane_add(checker, job);
+    thread_notify(&checker->thread);
+    thread_unlock(&checker->thread);
+    return status;
+}
+
+static void lane_remove_first(struct form_checker *checker, struct lane *lane)
+{
+    const size_t bytes = lane->first->operation->command_bytes;
+
+    budget_give(checker->budget, bytes);
+    checker->bytes -= bytes;
+    lane->bytes -= bytes;
+    lane->first = lane->first->next;
+    if (--lane->n == 0) {
+        *lane_find(checker, lane->rule, lane->is_large) = lane->next;
+        free(lane);
+    }
+}
+
+/* Waits for a job. NULL: the thread is to stop, and none is left. */
+static struct lane *lane_choose(struct form_checker *checker)
+{
+    while (checker->lanes == NULL && !atomic_load(&checker->thread.stopping)) {
+        (void)thread_wait(&checker->thread, NULL);
+    }
+    struct lane *chosen = checker->lanes;
+    for (struct lane *lane = chosen; lane != NULL; lane = lane->next) {
+        chosen = lane->served_us < chosen->served_us ? lane : chosen;
+    }
+    return chosen;
+}
+
+/* ---- The thread ---- */
+
+static void checker_run(void *context)
+{
+    struct form_checker *checker = context;
+
+    thread_lock(&checker->thread);
+    for (struct lane *lane; (lane = lane_choose(checker)) != NULL;) {
+        struct form_job *job = lane->first;
+        struct replica_operation *operation = job->operation;
+        checker->served_us = lane->served_us;
+        thread_unlock(&checker->thread);
+        const uint64_t began_us = clock_now_us();
+        const bool is_over = job_go_on(checker, job, began_us);
+        const uint64_t took_us = clock_now_us() - began_us + 1;
+        thread_lock(&checker->thread);
+        lane->served_us += took_us;
+        if (is_over) {
+            lane_remove_first(checker, lane);
+            thread_unlock(&checker->thread);
+            inbox_put_chain(operation->reply, &operation->item, &operation->item);
+            thread_lock(&checker->thread);
+        }
+    }
+    thread_unlock(&checker->thread);
+    schemas_follow(&checker->schemas, NULL);
+}
+
+struct form_checker *form_checker_start(struct budget *budget, size_t lane_jobs_max)
+{
+    struct form_checker *checker = calloc(1, sizeof(*checker));
+
+    if (checker == NULL) {
+        return NULL;
+    }
+    checker->budget = budget;
+    checker->lane_jobs_max = lane_jobs_max;
+    if (thread_start(&checker->thread, "forms", checker_run, checker) != 0) {
+        free(checker);
+        return NULL;
+    }
+    return checker;
+}
+
+void form_checker_stop(struct form_checker *checker)
+{
+    if (checker != NULL) {
+        thread_stop(&checker->thread);
+        free(checker);
+    }
+}

@@ -1,0 +1,247 @@
+/* See gate.h. Most writes need no passage: they have no rule or a light check, and nothing is ahead of them.
+ *
+ *   stage     the operation is                      then
+ *   CHECKED   with the checker                      READY
+ *   READY     behind others of its connection       proposed, refused, TRIED or RECALLED
+ *   TRIED     a dry run, with the leader's quotas   its guards are proposed, or it is refused
+ *   RECALLED  replaced by replica_recall_new()      the earlier result, or it is refused
+ *
+ * Results always return through the loop's inbox, so nothing here calls an API back. */
+#include "front/loop/gate.h"
+
+#include "base/clock.h"
+#include "front/loop/caller.h"
+#include "front/loop/form_checker.h"
+#include "runtime/metrics.h"
+
+#include <stdlib.h>
+
+#define LINE_BITS 8
+
+enum stage { STAGE_CHECKED, STAGE_READY, STAGE_TRIED, STAGE_RECALLED };
+
+struct passage {
+    h2o_linklist_t link; /* While it is CHECKED or READY */
+    const void *client;
+    enum stage stage;
+    struct form_job job;
+    struct replica_operation *guards; /* Of a dry run */
+    struct rule_refusal *refusal;     /* Of RECALLED */
+    uint32_t unknown_at;              /* The same */
+};
+
+/* Made for the first write that must wait. */
+struct gate {
+    size_t n_lined_up;
+    h2o_linklist_t lines[1 << LINE_BITS]; /* By a hash of the connection; the oldest first */
+};
+
+/* ---- The order of a connection's writes ---- */
+
+static h2o_linklist_t *line_of(struct gate *gate, const void *client)
+{
+    return &gate->lines[(uintptr_t)client * UINT64_C(0x9e3779b97f4a7c15) >> (64 - LINE_BITS)];
+}
+
+static struct passage *line_first(struct gate *gate, const void *client)
+{
+    h2o_linklist_t *line = line_of(gate, client);
+
+    for (h2o_linklist_t *link = line->next; link != line; link = link->next) {
+        struct passage *passage = H2O_STRUCT_FROM_MEMBER(struct passage, link, link);
+        if (passage->client == client) {
+            return passage;
+        }
+    }
+    return NULL;
+}
+
+static bool gate_open(struct loop *loop)
+{
+    if (loop->gate == NULL && (loop->gate = calloc(1, sizeof(*loop->gate))) != NULL) {
+        for (size_t i = 0; i < 1 << LINE_BITS; i++) {
+            h2o_linklist_init_anchor(&loop->gate->lines[i]);
+        }
+    }
+    return loop->gate != NULL;
+}
+
+void gate_free(struct loop *loop)
+{
+    free(loop->gate);
+}
+
+/* ---- On to the replica ---- */
+
+/* With a status other than 0, or if the replica refuses it, the operation returns as a result does. */
+static void send_or_return(struct loop *loop, struct replica_operation *operation, int status)
+{
+    operation->item.next = NULL;
+    operation->status = 0;
+    status = status == 0 ? request_outgoing_add(loop, operation) : status;
+    if (status != 0) {
+        metrics_add(METRIC_REFUSED_BUSY, status == REPLICA_BUSY);
+        operation->status = status;
+        inbox_put_chain(loop->inbox, &operation->item, &operation->item);
+    }
+}
+
+/* Passes NULL on. */
+static struct replica_operation *addressed(struct replica_operation *stand_in,
+                                           const struct replica_operation *write)
+{
+    if (stand_in != NULL) {
+        stand_in->owner = write->owner;
+        stand_in->reply = write->reply;
+        stand_in->forward = write->forward;
+        stand_in->allowed_by = write->allowed_by;
+        stand_in->contender = write->is_dry ? write->contender : 0;
+    }
+    return stand_in;
+}
+
+static void passage_end(struct request *request)
+{
+    struct passage *passage = request->passage;
+
+    request->passage = NULL;
+    rules_release(passage->job.rules);
+    replica_operation_free(passage->guards);
+    free(passage->refusal);
+    free(passage);
+}
+
+/* Sends what the replica is to get, or returns the write with this status. */
+static void passage_finish(struct request *request, struct replica_operation *operation, int status)
+{
+    struct passage *passage = request->passage;
+
+    if (status == 0 && passage->guards != NULL) {
+        replica_operation_free(operation);
+        operation = passage->guards;
+        passage->guards = NULL;
+    }
+    passage_end(request);
+    send_or_return(request->loop, operation, status);
+}
+
+/* The write has been checked, and it is its turn. */
+static void passage_go_on(struct passage *passage)
+{
+    struct replica_operation *operation = passage->job.operation, *recall;
+    struct request *request = operation->owner;
+
+    if (!request->waits) {
+        passage_end(request);
+        replica_operation_free(operation);
+        request_let_go(request);
+    } else if (operation->status == 0 && passage->job.has_quota) {
+        passage->stage = STAGE_TRIED;
+        send_or_return(request->loop, operation, 0);
+    } else if (operation->status == REPLICA_BREAKS_RULE && request->id_is_added &&
+               (recall = replica_recall_new(operation, &passage->unknown_at)) != NULL) {
+        passage->stage = STAGE_RECALLED;
+        passage->refusal = operation->refusal;
+        operation->refusal = NULL;
+        send_or_return(request->loop, addressed(recall, operation), 0);
+        replica_operation_free(operation);
+    } else {
+        passage_finish(request, operation, operation->status);
+    }
+}
+
+static void line_serve(struct gate *gate, const void *client)
+{
+    for (struct passage *first;
+         (first = line_first(gate, client)) != NULL && first->stage == STAGE_READY;) {
+        h2o_linklist_unlink(&first->link);
+        gate->n_lined_up--;
+        passage_go_on(first);
+    }
+}
+
+bool gate_returned(struct request *request, struct replica_operation *operation)
+{
+    struct passage *passage = request->passage;
+    const int status = operation->status;
+
+    if (passage->stage == STAGE_CHECKED) {
+        passage->stage = STAGE_READY;
+        line_serve(request->loop->gate, passage->client);
+        return false;
+    }
+    if (passage->stage == STAGE_TRIED && status == 0 && request->waits) {
+        passage_finish(request, operation, 0);
+        return false;
+    }
+    if (passage->stage == STAGE_RECALLED &&
+        (status == REPLICA_TOO_MANY_IDS ||
+         (status == REPLICA_REFUSED && operation->refused_at == passage->unknown_at))) {
+        operation->status = REPLICA_BREAKS_RULE;
+        operation->refusal = passage->refusal;
+        passage->refusal = NULL;
+    }
+    passage_end(request);
+    return true;
+}
+
+/* ---- The entrance ---- */
+
+static int passage_begin(struct request *request, const struct form_job *job)
+{
+    struct loop *loop = request->loop;
+    struct replica_operation *operation = job->operation;
+    struct passage *passage = gate_open(loop) ? malloc(sizeof(*passage)) : NULL;
+    int status = 0;
+
+    if (passage == NULL) {
+        return REPLICA_NO_MEMORY;
+    }
+    *passage = (struct passage){.client = request->client,
+                                .stage = job->is_light ? STAGE_READY : STAGE_CHECKED,
+                                .job = *job};
+    request->passage = passage;
+    (void)rules_retain(job->rules);
+    if (operation->is_dry &&
+        (passage->guards = addressed(replica_guards_new(operation), operation)) == NULL) {
+        status = REPLICA_NO_MEMORY;
+    } else if (!job->is_light) {
+        passage->job.until_ms = clock_now_ms() + loop->server->options.request_timeout_ms;
+        status = form_checker_submit(loop->server->form_checker, &passage->job);
+    }
+    if (status != 0) {
+        passage_end(request);
+        return status;
+    }
+    h2o_linklist_insert(line_of(loop->gate, passage->client), &passage->link);
+    loop->gate->n_lined_up++;
+    line_serve(loop->gate, passage->client);
+    return 0;
+}
+
+static bool is_behind_others(const struct request *request)
+{
+    struct gate *gate = request->loop->gate;
+
+    return gate != NULL && gate->n_lined_up > 0 && line_first(gate, request->client) != NULL;
+}
+
+int gate_submit(struct request *request, struct replica_operation *operation)
+{
+    struct form_job job = {
+        .operation = operation, .rules = loop_rules(request->loop), .is_light = true};
+
+    if ((job.rules->kinds & (operation->is_dry ? RULE_FORM | RULE_ROOM : RULE_FORM)) != 0) {
+        form_checker_survey(&job);
+        operation->status = job.rule != NULL && job.is_light ? form_checker_check_now(&job) : 0;
+    }
+    return operation->status == 0 && job.is_light && !operation->is_dry &&
+                   !is_behind_others(request)
+               ? request_outgoing_add(request->loop, operation)
+               : passage_begin(request, &job);
+}
+
+bool gate_has_rules(struct loop *loop)
+{
+    return (loop_rules(loop)->kinds & (RULE_FORM | RULE_ROOM)) != 0;
+}
