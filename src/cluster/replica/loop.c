@@ -196,6 +196,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
     replica->loop.replays =
         index <= replica->loop.replayed_index && term <= replica->loop.replayed_term;
     history_feed_begin(replica, index);
+    quotas_applying(&replica->quotas, index);
     int rv = type == RAFT_COMMAND ? propose_apply(replica, index, term, payload, &effects)
                                   : state_apply_empty(replica->state, index);
     if (rv != 0) {
@@ -204,6 +205,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
         return rv;
     }
     replica->loop.has_applied = true;
+    quotas_follow(replica);
     if (type == RAFT_COMMAND) {
         const size_t bytes = command_entry_bytes(payload->base, payload->len);
         brake_charge(&replica->throttle.applying, bytes);
@@ -357,6 +359,7 @@ static void driver_failed(void *context, const char *reason)
     leases_forget(replica, REPLICA_STOPPED);
     locks_forget(replica);
     precedence_forget(replica);
+    quotas_abandon(replica, REPLICA_STOPPED);
     propose_abandon(replica, REPLICA_STOPPED);
     forward_client_abandon(replica, REPLICA_STOPPED);
     confirm_abandon(replica);
@@ -460,9 +463,7 @@ void replica_loop_take(struct replica *replica, struct replica_operation *operat
         } else if (cluster_version_check(replica, operation) != 0) {
             queue_return(replica, operation, cluster_version_check(replica, operation));
         } else if (operation->is_dry) {
-            queue_return(replica, operation,
-                         driver_is_leader(&replica->driver) ? 0
-                                                            : replica_not_leader_status(replica));
+            quotas_try(replica, operation);
         } else if (operation->wait_ms == 0) {
             precedence_take(replica, operation);
         } else if (!locks_take(replica, operation)) {
@@ -522,6 +523,7 @@ static void linger_ends(uv_timer_t *timer)
 static void writes_turn(struct replica *replica)
 {
     const struct propose *propose = &replica->propose;
+    quotas_turn(replica);
     wire_cork(replica->wire, true);
     const bool responds = replica->server.done != NULL;
     forward_turn(replica);
@@ -529,8 +531,11 @@ static void writes_turn(struct replica *replica)
     session_orphans_turn(replica);
     propose_pump(replica);
     wire_cork(replica->wire, false);
-    const uint64_t until_ms =
+    const uint64_t writes_ms =
         propose->lingers_until_ms != 0 ? propose->lingers_until_ms : throttle_until_ms(replica);
+    const uint64_t quotas_ms = quotas_due_ms(&replica->quotas);
+    const uint64_t until_ms =
+        quotas_ms != 0 && (writes_ms == 0 || quotas_ms < writes_ms) ? quotas_ms : writes_ms;
     const uint64_t now = replica_now_ms(replica);
     if (until_ms != 0) {
         uv_timer_start(&replica->loop.linger, linger_ends, until_ms > now ? until_ms - now : 0, 0);
@@ -642,6 +647,7 @@ static void begin_stop(struct replica *replica)
     session_orphans_close(&replica->orphans);
     locks_forget(replica);
     precedence_forget(replica);
+    quotas_abandon(replica, REPLICA_SHUTDOWN);
     propose_abandon(replica, REPLICA_SHUTDOWN);
     forward_client_abandon(replica, REPLICA_SHUTDOWN);
     confirm_abandon(replica);

@@ -50,9 +50,36 @@ static void pending_append(struct propose *propose, struct replica_operation *op
     propose->pending_end = (struct replica_operation **)&operation->item.next;
 }
 
-void propose_hold(struct replica *replica, struct replica_operation *operation)
+/* For each write that is no longer pending or in flight. */
+static void charge_end(struct replica *replica, struct replica_operation *operation, bool refunds)
+{
+    if (operation->is_charged) {
+        quotas_settle(replica, operation, refunds);
+    }
+}
+
+void propose_pass(struct replica *replica, struct replica_operation *operation)
 {
     pending_append(&replica->propose, operation);
+}
+
+void propose_hold(struct replica *replica, struct replica_operation *operation)
+{
+    if (!replica->quotas.are_in_force || !quotas_take(replica, operation)) {
+        pending_append(&replica->propose, operation);
+    }
+}
+
+struct replica_operation *propose_recall(struct replica *replica)
+{
+    struct propose *propose = &replica->propose;
+    struct replica_operation *first = propose->pending;
+    for (struct replica_operation *at = first; at != NULL; at = next_write(at)) {
+        charge_end(replica, at, true);
+    }
+    propose->pending = NULL;
+    propose->pending_end = &propose->pending;
+    return first;
 }
 
 void propose_take(struct replica *replica, struct replica_operation *operation)
@@ -61,7 +88,7 @@ void propose_take(struct replica *replica, struct replica_operation *operation)
         queue_return(replica, operation, replica_not_leader_status(replica));
         return;
     }
-    pending_append(&replica->propose, operation);
+    propose_hold(replica, operation);
 }
 
 /* The number of pending writes for the next entry, and the size of that entry. */
@@ -158,6 +185,7 @@ static struct raft_buffer entry_compress(struct command_compressor *compressor,
 static void batch_return(struct replica *replica, struct propose_batch *batch, int status)
 {
     for (size_t i = 0; i < batch->n; i++) {
+        charge_end(replica, batch->operations[i], status != REPLICA_UNKNOWN);
         queue_return(replica, batch->operations[i], status);
     }
     free(batch);
@@ -320,6 +348,7 @@ int propose_apply(struct replica *replica, raft_index index, raft_term term,
                        payload->len);
     for (size_t i = 0; i < batch->n; i++) {
         struct replica_operation *operation = batch->operations[i];
+        charge_end(replica, operation, results[i].status != 0);
         if (results[i].status == STATE_POSTPONED) {
             leases_postponed(replica, operation);
             propose_take(replica, operation);
@@ -349,6 +378,7 @@ static void pending_return(struct replica *replica, bool internal_too, bool dele
     while (operation != NULL) {
         struct replica_operation *next = next_write(operation);
         if (operation->reply == NULL ? internal_too : deletes_too || !operation->deletes) {
+            charge_end(replica, operation, true);
             queue_return(replica, operation, status);
         } else {
             pending_append(propose, operation);

@@ -53,6 +53,10 @@ void propose_close(struct replica *replica);
 void propose_take(struct replica *replica, struct replica_operation *operation);
 /* Takes a write even if this node does not lead. For a loss of leadership: see propose_suspend. */
 void propose_hold(struct replica *replica, struct replica_operation *operation);
+/* Takes a write that the quotas have held back, and let pass now. */
+void propose_pass(struct replica *replica, struct replica_operation *operation);
+/* Gives up all pending writes, linked by item.next. The caller passes them to propose_hold. */
+struct replica_operation *propose_recall(struct replica *replica);
 /* Proposes a command of the replica itself; nobody receives the result. Takes ownership of
  * `command` (from malloc; NULL: out of memory). */
 void propose_internal(struct replica *replica, void *command, size_t bytes);

@@ -59,6 +59,7 @@ static void replica_free(struct replica *replica)
     if (replica->state != NULL) {
         state_close(replica->state);
     }
+    quotas_close(replica);
     queue_close(&replica->queue);
     propose_close(replica);
     forward_client_close(replica);
@@ -93,9 +94,9 @@ static struct replica *replica_new(const struct replica_options *options)
     replica->tiers = options->tiers;
     forward_client_open(replica);
     forward_server_open(replica);
-    if (options_copy(&replica->options, options) != 0 || queue_open(&replica->queue) != 0 ||
-        propose_open(replica) != 0 || mail_open(&replica->mail) != 0 ||
-        history_sharing_open(&replica->sharing) != 0) {
+    if (quotas_open(replica) != 0 || options_copy(&replica->options, options) != 0 ||
+        queue_open(&replica->queue) != 0 || propose_open(replica) != 0 ||
+        mail_open(&replica->mail) != 0 || history_sharing_open(&replica->sharing) != 0) {
         replica_free(replica);
         return NULL;
     }

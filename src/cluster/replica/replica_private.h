@@ -39,6 +39,7 @@
 #include "cluster/replica/precedence.h"
 #include "cluster/replica/propose.h"
 #include "cluster/replica/queue.h"
+#include "cluster/replica/quota/quotas.h"
 #include "cluster/replica/replica.h"
 #include "cluster/replica/status_private.h"
 #include "cluster/replica/throttle.h"
@@ -98,6 +99,7 @@ struct replica {
     struct timekeeper timekeeper;     /* The clock by which keys end */
     struct locks locks;               /* Writes that wait for a lock */
     struct precedence precedence;     /* Writes that wait for a contender */
+    struct quotas quotas;             /* The room of the rules */
     struct session_orphans orphans;   /* Keys of sessions that have ended */
     struct hint_relay hint_relay;     /* The leader's heat on its way to the other members */
 

@@ -7,6 +7,8 @@
 #include <stdint.h>
 
 struct replica;
+struct rule;
+struct rules;
 
 enum replica_role {
     REPLICA_FOLLOWER,
@@ -125,6 +127,27 @@ void replica_status(const struct replica *replica, struct replica_status *ret_st
 /* Any thread, cheap. Whether this node may answer a `default` read. Ask again for each read, after
  * the request has arrived: the process may have been paused since the last call. */
 bool replica_is_leader(const struct replica *replica);
+
+#define REPLICA_QUOTAS_MAX 256
+
+/* A rule about room, and what its keys take as far as this node has applied. */
+struct replica_quota {
+    const struct rule *rule;
+    bool is_counted; /* Otherwise the next three mean nothing yet */
+    uint64_t bytes, keys;
+    double share; /* The larger of the used fractions of the two limits */
+    /* Counters: writes that this node has refused as the leader */
+    uint64_t refused_bytes, refused_keys, refused_rate;
+};
+
+struct replica_quotas {
+    const struct rules *rules; /* They own the rules of the items */
+    size_t n;
+    struct replica_quota items[REPLICA_QUOTAS_MAX];
+};
+
+/* Any thread. Holds a mutex while it copies. The caller passes `rules` to rules_release. */
+void replica_quotas(struct replica *replica, struct replica_quotas *ret_quotas);
 
 /* Any thread. A node of another cluster of the same origin has just shown itself at this address. */
 void replica_rival_seen(struct replica *replica, uint64_t cluster_id, const char *address);

@@ -600,6 +600,11 @@ uint64_t state_preload_progress(const struct state *state)
     return progress;
 }
 
+bool state_is_repetition(struct state *state, const struct command_view *command)
+{
+    return once_has(&state->once, command);
+}
+
 bool state_ranges_preload(struct state *state, enum state_reader reader,
                           void (*announce)(void *context, struct tiers_preload *preload),
                           void *context)

@@ -142,6 +142,12 @@ static struct requests *table_of(struct once *once, const struct command_op *req
     return request->flags != 0 ? &once->forwarded : &once->clients;
 }
 
+bool once_has(struct once *once, const struct command_view *command)
+{
+    const struct command_op request = request_of(*command);
+    return requests_find(table_of(once, &request), request.key) != NULL;
+}
+
 int once_check(struct once *once, const struct store *store, uint64_t index,
                const struct command_view *command, struct state_result *ret_result,
                bool *ret_is_new)

@@ -176,6 +176,8 @@ bool state_revision_is_lost(struct state *state, uint64_t revision, uint64_t *re
 unsigned state_cluster_version(const struct state *state);
 /* Raft loop. Valid as long as the state. */
 const struct state_clock *state_clock(const struct state *state);
+/* Raft loop. For a command with an id: whether it repeats one whose result is saved, and so changes nothing. */
+bool state_is_repetition(struct state *state, const struct command_view *command);
 /* How many members the table takes at this cluster version. */
 size_t state_members_max(const struct state *state);
 

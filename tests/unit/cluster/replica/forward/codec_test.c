@@ -2,6 +2,7 @@
 #include "lib/test.h"
 
 #include "cluster/replica/forward/codec.h"
+#include "state/rules/rules.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -127,12 +128,50 @@ static void a_refusal_leaves_the_lease_empty(void **state)
     free(batch);
 }
 
+static void a_dry_write_stays_dry_and_its_refusal_comes_back(void **state)
+{
+    struct forward_batch *batch = calloc(1, sizeof(*batch));
+    struct replica_operation *asked = replica_delete_new("key", 3);
+    size_t bytes;
+    asked->is_dry = true;
+    forward_batch_begin(batch, FORWARD_REQUESTS, 1);
+    struct replica_operation *copy = request_pass(batch, asked);
+    assert_true(copy->is_dry && copy->deletes);
+
+    struct rule_refusal *refusal = copy->refusal = malloc(sizeof(*refusal) + 3);
+    *refusal = (struct rule_refusal){.cause = RULE_OVER_RATE,
+                                     .rule = "shop/",
+                                     .fault.message = "wait",
+                                     .retry_after_ms = 7,
+                                     .key_len = 3};
+    memcpy(refusal->key, (const char[]){'k', 0, 'y'}, 3);
+    copy->status = REPLICA_OVER_QUOTA;
+    assert_true(forward_response_encode(batch, 1, copy));
+    const unsigned char *frame = frame_of(batch, &bytes);
+    for (size_t n = 0; n + 8 <= bytes; n++) {
+        assert_false(forward_response_decode(frame, n, false, asked));
+    }
+    assert_true(forward_response_decode(frame, bytes, false, asked));
+    assert_int_equal(asked->status, REPLICA_OVER_QUOTA);
+    assert_int_equal(asked->refusal->cause, RULE_OVER_RATE);
+    assert_int_equal(asked->refusal->retry_after_ms, 7);
+    assert_string_equal(asked->refusal->rule, "shop/");
+    assert_string_equal(asked->refusal->fault.message, "wait");
+    assert_int_equal(asked->refusal->key_len, 3);
+    assert_memory_equal(asked->refusal->key, refusal->key, 3);
+    replica_operation_free(copy);
+    replica_operation_free(asked);
+    forward_batch_free(batch);
+    free(batch);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(requests_arrive_as_they_were_sent),
         cmocka_unit_test(a_lease_arrives_with_its_keys_and_no_frame_is_read_beyond_its_end),
         cmocka_unit_test(a_refusal_leaves_the_lease_empty),
+        cmocka_unit_test(a_dry_write_stays_dry_and_its_refusal_comes_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,75 @@
+/* See counter.h. The loop has no handle for the reader: it looks at it less and less often. */
+#include "cluster/replica/quota/counter.h"
+
+#define PAGE_KEYS      8192
+#define PAGE_BYTES     (1u << 20)
+#define PAUSE_FACTOR   3
+#define PAUSE_MS_MAX   1000
+#define AFTER_ERROR_MS 200
+
+static void page_done(struct tiers_range *page, int status)
+{
+    struct quota_counter *counter = page->owner;
+    const uint64_t full_ms = PAUSE_FACTOR * (counter->now_ms - counter->began_ms);
+    const uint64_t pause_ms = status != 0  ? AFTER_ERROR_MS
+                              : page->more ? full_ms
+                                           : full_ms * page->n / PAGE_KEYS;
+    ledger_page_end(counter->ledger, status == 0 ? page : NULL);
+    counter->ledger = NULL;
+    counter->due_ms = counter->now_ms + (pause_ms < PAUSE_MS_MAX ? pause_ms : PAUSE_MS_MAX);
+}
+
+static void page_begin(struct quota_counter *counter, struct tiers *tiers, struct ledger *ledger)
+{
+    do {
+        counter->place = (counter->place + 1) % ledger->n;
+    } while (ledger->accounts[counter->place].is_counted);
+    counter->page = (struct tiers_range){.space = TIERS_SPACE_USER,
+                                         .keys_max = PAGE_KEYS,
+                                         .bytes_max = PAGE_BYTES,
+                                         .done = page_done,
+                                         .owner = counter};
+    counter->ledger = ledger;
+    counter->began_ms = counter->now_ms;
+    ledger_page_begin(ledger, &ledger->accounts[counter->place], &counter->page, counter->end);
+    int error = counter->reader == NULL ? tiers_reader_open(tiers, &counter->reader) : 0;
+    error = error == 0 ? tiers_reader_range(counter->reader, &counter->page) : error;
+    if (error != 0) {
+        page_done(&counter->page, error);
+    }
+}
+
+void quota_counter_turn(struct quota_counter *counter, struct tiers *tiers, struct ledger *ledger,
+                        uint64_t now_ms)
+{
+    counter->now_ms = now_ms;
+    if (counter->reader != NULL) { /* Cancelled pages return, too */
+        tiers_reader_complete(counter->reader);
+    }
+    if (ledger->n_uncounted == 0) {
+        counter->due_ms = 0;
+    } else if (counter->ledger == NULL && now_ms >= counter->due_ms) {
+        page_begin(counter, tiers, ledger);
+    }
+    if (counter->ledger != NULL) {
+        counter->due_ms = now_ms + 1 + (now_ms - counter->began_ms) / 4;
+    }
+}
+
+void quota_counter_cancel(struct quota_counter *counter)
+{
+    if (counter->ledger != NULL) {
+        tiers_reader_range_cancel(counter->reader, &counter->page);
+        ledger_page_end(counter->ledger, NULL);
+        counter->ledger = NULL;
+    }
+    counter->due_ms = 0;
+}
+
+void quota_counter_close(struct quota_counter *counter)
+{
+    quota_counter_cancel(counter);
+    if (counter->reader != NULL) {
+        tiers_reader_close(counter->reader);
+    }
+}

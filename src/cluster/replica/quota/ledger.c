@@ -1,0 +1,204 @@
+/* See ledger.h. Entries are applied while a page is read, and only the page's position tells which of them it has seen.
+ * So the changes of that time are kept, and those that came too late for the page are added with it. */
+#include "cluster/replica/quota/ledger.h"
+
+#include "base/array.h"
+#include "base/key.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+/* The key follows. */
+struct late_change {
+    uint64_t index;
+    struct quota_amount growth;
+    size_t key_len;
+};
+
+/* ---- Accounts ---- */
+
+static void account_inherit(struct account *account, const struct account *old)
+{
+    const struct rule *rule = account->rule;
+    if (key_compare(rule->prefix, rule->prefix_len, old->rule->prefix, old->rule->prefix_len) ==
+            0 &&
+        key_compare(rule->suffix, rule->suffix_len, old->rule->suffix, old->rule->suffix_len) ==
+            0 &&
+        !account->is_counted) {
+        account->used = old->used;
+        account->is_counted = old->is_counted;
+        account->last_len = old->last_len;
+        memcpy(account->last, old->last, old->last_len);
+    }
+    if (strcmp(rule->name, old->rule->name) == 0) {
+        memcpy(account->refusals, old->refusals, sizeof(account->refusals));
+        if (rule->write_bytes_per_second == old->rule->write_bytes_per_second) {
+            account->full_ns = old->full_ns;
+        }
+    }
+}
+
+struct ledger *ledger_new(const struct rules *rules, const struct ledger *before)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < rules->n; i++) {
+        n += (rules->items[i]->kinds & RULE_ROOM) != 0;
+    }
+    struct ledger *ledger = calloc(1, sizeof(*ledger) + n * sizeof(struct account));
+    if (ledger == NULL) {
+        return NULL;
+    }
+    ledger->rules = rules_retain(rules);
+    ledger->has_changed = true;
+    for (size_t i = 0; i < rules->n; i++) {
+        if ((rules->items[i]->kinds & RULE_ROOM) == 0) {
+            continue;
+        }
+        struct account *account = &ledger->accounts[ledger->n];
+        account->rule = ledger->rule_of[ledger->n++] = rules->items[i];
+        for (size_t old = 0; before != NULL && old < before->n; old++) {
+            account_inherit(account, &before->accounts[old]);
+        }
+        ledger->n_uncounted += !account->is_counted;
+    }
+    return ledger;
+}
+
+void ledger_free(struct ledger *ledger)
+{
+    if (ledger != NULL) {
+        rules_release(ledger->rules);
+        free(ledger->late);
+        free(ledger);
+    }
+}
+
+size_t ledger_match(const struct ledger *ledger, const void *key, size_t key_len,
+                    uint16_t ret_places[static RULES_MAX])
+{
+    const struct rule *matches[RULES_MAX];
+    const size_t n = rules_match(ledger->rules, RULE_ROOM, key, key_len, matches);
+    for (size_t i = 0; i < n; i++) {
+        uint16_t place = 0;
+        while (ledger->rule_of[place] != matches[i]) {
+            place++;
+        }
+        ret_places[i] = place;
+    }
+    return n;
+}
+
+double account_share(const struct account *account)
+{
+    const struct rule *rule = account->rule;
+    const int64_t *used = account->used.of;
+    const double bytes =
+        rule->bytes_max != 0 ? (double)used[QUOTA_BYTES] / (double)rule->bytes_max : 0;
+    const double keys = rule->keys_max != 0 ? (double)used[QUOTA_KEYS] / (double)rule->keys_max : 0;
+    return bytes > keys ? bytes : keys;
+}
+
+/* ---- Changes ---- */
+
+static bool has_passed(const struct account *account, const void *key, size_t key_len)
+{
+    return account->is_counted || key_compare(key, key_len, account->last, account->last_len) <= 0;
+}
+
+static void late_keep(struct ledger *ledger, const struct late_change *change, const void *key)
+{
+    const size_t bytes = ledger->late_bytes + sizeof(*change) + change->key_len;
+    if (bytes > LEDGER_LATE_BYTES_MAX ||
+        !array_reserve(&ledger->late, &ledger->late_capacity, bytes)) {
+        ledger->late_are_lost = true;
+        return;
+    }
+    memcpy(mempcpy(ledger->late + ledger->late_bytes, change, sizeof(*change)), key,
+           change->key_len);
+    ledger->late_bytes = bytes;
+}
+
+void ledger_changed(struct ledger *ledger, uint64_t index, const void *key, size_t key_len,
+                    size_t former_len, size_t value_len)
+{
+    uint16_t places[RULES_MAX];
+    const size_t n = former_len != value_len ? ledger_match(ledger, key, key_len, places) : 0;
+    for (size_t i = 0; i < n; i++) {
+        struct account *account = &ledger->accounts[places[i]];
+        struct quota_amount growth = quota_amount_of(key_len, value_len);
+        quota_amount_add(&growth, -1, quota_amount_of(key_len, former_len));
+        if (has_passed(account, key, key_len)) {
+            quota_amount_add(&account->used, 1, growth);
+            ledger->has_changed = true;
+        } else if (account == ledger->paging) {
+            late_keep(ledger, &(struct late_change){index, growth, key_len}, key);
+        }
+    }
+}
+
+/* ---- Pages ---- */
+
+void ledger_page_begin(struct ledger *ledger, struct account *account, struct tiers_range *range,
+                       unsigned char end[static TIERS_LONG_KEY_BYTES_MAX])
+{
+    const struct rule *rule = account->rule;
+    assert(ledger->paging == NULL && !account->is_counted);
+    assert(rule->prefix_len <= TIERS_LONG_KEY_BYTES_MAX);
+    ledger->paging = account;
+    range->from = account->last_len > 0 ? (const void *)account->last : rule->prefix;
+    range->from_len = account->last_len > 0 ? account->last_len : rule->prefix_len;
+    range->to = memcpy(end, rule->prefix, rule->prefix_len);
+    range->to_len = rule->prefix_len;
+    if (rule->prefix_len > 0) {
+        end[rule->prefix_len - 1]++; /* UTF-8 has no byte 0xff */
+    }
+}
+
+static void rows_add(struct account *account, const struct tiers_range *range)
+{
+    const struct rule *rule = account->rule;
+    for (size_t i = 0; i < range->n; i++) {
+        const struct tiers_row *row = &range->rows[i];
+        const bool is_again = i == 0 && has_passed(account, row->key, row->key_len);
+        if (!is_again && row->key_len >= rule->suffix_len &&
+            memcmp((const char *)row->key + row->key_len - rule->suffix_len, rule->suffix,
+                   rule->suffix_len) == 0) {
+            quota_amount_add(&account->used, 1, quota_amount_of(row->key_len, row->value_len));
+        }
+    }
+    if (range->more) {
+        account->last_len = range->rows[range->n - 1].key_len;
+        memcpy(account->last, range->rows[range->n - 1].key, account->last_len);
+    }
+    account->is_counted = !range->more;
+}
+
+static void late_add(const struct ledger *ledger, struct account *account, uint64_t seen_index)
+{
+    for (size_t at = 0; at < ledger->late_bytes;) {
+        struct late_change change;
+        memcpy(&change, ledger->late + at, sizeof(change));
+        at += sizeof(change);
+        if (change.index > seen_index && has_passed(account, ledger->late + at, change.key_len)) {
+            quota_amount_add(&account->used, 1, change.growth);
+        }
+        at += change.key_len;
+    }
+}
+
+void ledger_page_end(struct ledger *ledger, const struct tiers_range *range)
+{
+    struct account *account = ledger->paging;
+    assert(account != NULL);
+    if (range != NULL && !ledger->late_are_lost) {
+        rows_add(account, range);
+        late_add(ledger, account, range->position.index);
+        ledger->n_uncounted -= account->is_counted;
+        ledger->has_changed = true;
+    }
+    free(ledger->late);
+    ledger->late = NULL;
+    ledger->late_bytes = ledger->late_capacity = 0;
+    ledger->late_are_lost = false;
+    ledger->paging = NULL;
+}

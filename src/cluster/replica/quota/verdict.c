@@ -1,0 +1,311 @@
+/* See verdict.h. A bucket is the time at which it is full again, and a token the time that its byte takes. */
+#include "cluster/replica/quota/verdict.h"
+
+#include "base/key.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define SECOND_NS UINT64_C(1000000000)
+#define BURST_NS  SECOND_NS
+
+/* What a write asks of one account. */
+struct demand {
+    struct account *account;
+    struct quota_amount most; /* If all its keys are new */
+    /* With sizes: what its keys add, without and with those that shrink or go. Another write in flight may free the
+     * same room, so only the first is safe beside one */
+    struct quota_amount gross, net;
+    struct tiers_key key, grower[QUOTA_MEASURES]; /* Its first key, and the first ones that grow */
+};
+
+struct demands {
+    size_t n;
+    struct demand items[RULES_MAX];
+};
+
+/* ---- Demands ---- */
+
+static bool is_charged(const struct command_op *op)
+{
+    return op->type == COMMAND_OP_PUT || op->type == COMMAND_OP_LOCK;
+}
+
+/* Without `adds`, NULL if the account has none. */
+static struct demand *demand_of(struct demands *demands, struct account *account,
+                                const struct command_op *op, bool adds)
+{
+    for (size_t i = 0; i < demands->n; i++) {
+        if (demands->items[i].account == account) {
+            return &demands->items[i];
+        }
+    }
+    if (!adds) {
+        return NULL;
+    }
+    demands->items[demands->n] = (struct demand){.account = account, .key = {op->key, op->key_len}};
+    return &demands->items[demands->n++];
+}
+
+static void demands_find(struct ledger *ledger, struct command_view command,
+                         struct demands *ret_demands)
+{
+    const bool has_keys = command.type == COMMAND_WRITE || command.type == COMMAND_TXN;
+    ret_demands->n = 0;
+    for (size_t i = 0; has_keys && i < command.n_ops; i++) {
+        struct command_op op;
+        uint16_t places[RULES_MAX];
+        command_view_next(&command, &op);
+        const size_t n = is_charged(&op) ? ledger_match(ledger, op.key, op.key_len, places) : 0;
+        for (size_t at = 0; at < n; at++) {
+            struct demand *demand =
+                demand_of(ret_demands, &ledger->accounts[places[at]], &op, true);
+            quota_amount_add(&demand->most, 1, quota_amount_of(op.key_len, op.value_len));
+        }
+    }
+}
+
+/* The last state of a key. */
+struct change {
+    struct tiers_key key;
+    size_t value_len;
+    bool is_release;
+};
+
+/* By key, then by the place in the command. */
+static int change_order(const void *left, const void *right)
+{
+    const struct tiers_key *a = &((const struct change *)left)->key;
+    const struct tiers_key *b = &((const struct change *)right)->key;
+    const int order = key_compare(a->bytes, a->len, b->bytes, b->len);
+    return order != 0 ? order : (a->bytes > b->bytes) - (a->bytes < b->bytes);
+}
+
+static void growth_add(struct ledger *ledger, struct demands *demands, const struct change *change,
+                       const struct verdict_sizes *sizes)
+{
+    const struct tiers_key key = change->key;
+    uint16_t places[RULES_MAX];
+    const size_t n = change->is_release ? 0 : ledger_match(ledger, key.bytes, key.len, places);
+    if (n == 0) {
+        return;
+    }
+    struct quota_amount growth = quota_amount_of(key.len, change->value_len);
+    quota_amount_add(&growth, -1,
+                     quota_amount_of(key.len, sizes->find(sizes->context, key.bytes, key.len)));
+    for (size_t i = 0; i < n; i++) {
+        struct demand *demand = demand_of(demands, &ledger->accounts[places[i]], NULL, false);
+        for (size_t m = 0; demand != NULL && m < QUOTA_MEASURES; m++) {
+            demand->net.of[m] += growth.of[m];
+            if (growth.of[m] > 0) {
+                demand->grower[m] = demand->gross.of[m] == 0 ? key : demand->grower[m];
+                demand->gross.of[m] += growth.of[m];
+            }
+        }
+    }
+}
+
+/* What a range deletes is not known, and frees no room for the same write. False: out of memory. */
+static bool growth_find(struct ledger *ledger, struct command_view command,
+                        const struct verdict_sizes *sizes, struct demands *demands)
+{
+    struct change *changes = malloc(command.n_ops * sizeof(*changes));
+    size_t n = 0;
+    if (changes == NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < command.n_ops; i++) {
+        struct command_op op;
+        command_view_next(&command, &op);
+        if (command_op_puts(&op) || op.type == COMMAND_OP_DELETE) {
+            changes[n++] = (struct change){{op.key, op.key_len},
+                                           command_op_puts(&op) ? op.value_len : TIERS_ABSENT,
+                                           op.type == COMMAND_OP_UNLOCK};
+        }
+    }
+    qsort(changes, n, sizeof(*changes), change_order);
+    for (size_t i = 0; i < n; i++) {
+        const struct tiers_key *key = &changes[i].key;
+        if (i + 1 == n || key_compare(key->bytes, key->len, changes[i + 1].key.bytes,
+                                      changes[i + 1].key.len) != 0) {
+            growth_add(ledger, demands, &changes[i], sizes);
+        }
+    }
+    free(changes);
+    return true;
+}
+
+/* ---- Bytes and keys ---- */
+
+static uint64_t limit_of(const struct rule *rule, enum quota_measure measure)
+{
+    return measure == QUOTA_BYTES ? rule->bytes_max : rule->keys_max;
+}
+
+static enum verdict_kind room_judge(const struct demand *demand, enum quota_measure measure,
+                                    bool has_sizes)
+{
+    const struct account *account = demand->account;
+    const uint64_t limit = limit_of(account->rule, measure);
+    const int64_t used = account->used.of[measure], in_flight = account->in_flight.of[measure];
+    const int64_t growth = (has_sizes ? demand->gross : demand->most).of[measure];
+    const int64_t net = demand->net.of[measure];
+    if (limit == 0) {
+        return VERDICT_FITS;
+    }
+    if (growth == 0) { /* It may bring back a key whose room another write is taking */
+        return account->lends ? VERDICT_DRAINS : VERDICT_FITS;
+    }
+    const bool fits = account->is_counted && (uint64_t)(used + in_flight + growth) <= limit;
+    if (!has_sizes) {
+        return fits && !account->drains ? VERDICT_FITS : VERDICT_NEEDS_SIZES;
+    }
+    if (!account->is_counted) {
+        return VERDICT_UNCOUNTED;
+    }
+    if (net > 0 && (uint64_t)(used + net) > limit) {
+        return VERDICT_OVER;
+    }
+    return fits ? VERDICT_FITS : in_flight == 0 ? VERDICT_BORROWS : VERDICT_DRAINS;
+}
+
+static struct verdict room_verdict(const struct demands *demands, bool has_sizes)
+{
+    struct verdict verdict = {.kind = VERDICT_FREE};
+    for (const struct demand *demand = demands->items; demand < demands->items + demands->n;
+         demand++) {
+        for (enum quota_measure measure = 0; measure < QUOTA_MEASURES; measure++) {
+            const enum verdict_kind kind = room_judge(demand, measure, has_sizes);
+            if (kind > verdict.kind) {
+                verdict =
+                    (struct verdict){kind, demand->account,
+                                     measure == QUOTA_BYTES ? RULE_OVER_BYTES : RULE_OVER_KEYS,
+                                     demand->grower[measure], demand->net.of[measure]};
+            }
+        }
+    }
+    return verdict;
+}
+
+/* ---- The rate ---- */
+
+/* A command has 1 GiB at most, so this does not overflow. 0 without a rate. */
+static uint64_t cost_ns(const struct demand *demand)
+{
+    const uint64_t rate = demand->account->rule->write_bytes_per_second;
+    return rate != 0 ? (uint64_t)demand->most.of[QUOTA_BYTES] * SECOND_NS / rate : 0;
+}
+
+/* The longest wait decides, so that all buckets have the tokens after it. */
+static struct verdict rate_verdict(const struct demands *demands, uint64_t now_ns)
+{
+    struct verdict verdict = {.kind = VERDICT_FITS};
+    for (const struct demand *demand = demands->items; demand < demands->items + demands->n;
+         demand++) {
+        const uint64_t cost = cost_ns(demand), spare_ns = cost < BURST_NS ? BURST_NS - cost : 0;
+        const int64_t wait_ns = (int64_t)demand->account->full_ns - (int64_t)(now_ns + spare_ns);
+        if (wait_ns > verdict.needed) {
+            verdict = (struct verdict){VERDICT_OVER, demand->account, RULE_OVER_RATE, demand->key,
+                                       wait_ns};
+        }
+    }
+    return verdict;
+}
+
+/* ---- Verdicts ---- */
+
+struct verdict verdict_find(struct ledger *ledger, const struct command_view *command,
+                            const struct verdict_sizes *sizes, uint64_t now_ns)
+{
+    struct demands demands;
+    demands_find(ledger, *command, &demands);
+    if (demands.n == 0) {
+        return (struct verdict){.kind = VERDICT_FREE};
+    }
+    if (sizes != NULL && !growth_find(ledger, *command, sizes, &demands)) {
+        return (struct verdict){.kind = VERDICT_NO_MEMORY};
+    }
+    /* The rate promises success after a wait, so a lack of room is told first. */
+    const struct verdict room = room_verdict(&demands, sizes != NULL);
+    if (room.kind >= VERDICT_NEEDS_SIZES) {
+        return room;
+    }
+    const struct verdict rate = rate_verdict(&demands, now_ns);
+    return rate.kind == VERDICT_OVER ? rate : room;
+}
+
+struct rule_refusal *verdict_refusal(const struct verdict *verdict)
+{
+    assert(verdict->kind == VERDICT_OVER);
+    const struct rule *rule = verdict->account->rule;
+    struct rule_refusal *refusal = calloc(1, sizeof(*refusal) + verdict->key.len);
+    if (refusal == NULL) {
+        return NULL;
+    }
+    refusal->cause = verdict->cause;
+    snprintf(refusal->rule, sizeof(refusal->rule), "%s", rule->name);
+    refusal->key_len = verdict->key.len;
+    memcpy(refusal->key, verdict->key.bytes, verdict->key.len);
+    char *message = refusal->fault.message;
+    if (verdict->cause == RULE_OVER_RATE) {
+        refusal->retry_after_ms = ((uint64_t)verdict->needed + 999999) / 1000000;
+        snprintf(message, sizeof(refusal->fault.message),
+                 "the write rate is limited to %" PRIu64 " bytes per second: try again in %" PRIu64
+                 " ms",
+                 rule->write_bytes_per_second, refusal->retry_after_ms);
+    } else {
+        const enum quota_measure measure =
+            verdict->cause == RULE_OVER_BYTES ? QUOTA_BYTES : QUOTA_KEYS;
+        snprintf(message, sizeof(refusal->fault.message),
+                 "%" PRId64 " of %" PRIu64 " %s are used, and the write needs %" PRId64 " more",
+                 verdict->account->used.of[measure], limit_of(rule, measure),
+                 measure == QUOTA_BYTES ? "bytes" : "keys", verdict->needed);
+    }
+    return refusal;
+}
+
+/* ---- Writes in flight ---- */
+
+void verdict_charge(struct ledger *ledger, const struct command_view *command,
+                    enum verdict_kind kind, uint64_t now_ns)
+{
+    struct demands demands;
+    demands_find(ledger, *command, &demands);
+    for (size_t i = 0; i < demands.n; i++) {
+        struct account *account = demands.items[i].account;
+        quota_amount_add(&account->in_flight, 1, demands.items[i].most);
+        account->lends = account->lends || kind == VERDICT_BORROWS;
+        account->full_ns =
+            (account->full_ns > now_ns ? account->full_ns : now_ns) + cost_ns(&demands.items[i]);
+    }
+}
+
+void verdict_carry(struct ledger *ledger, const struct command_view *command)
+{
+    struct demands demands;
+    demands_find(ledger, *command, &demands);
+    for (size_t i = 0; i < demands.n; i++) {
+        quota_amount_add(&demands.items[i].account->in_flight, 1, demands.items[i].most);
+    }
+}
+
+bool verdict_settle(struct ledger *ledger, const struct command_view *command, bool refunds)
+{
+    struct demands demands;
+    bool has_drained = false;
+    demands_find(ledger, *command, &demands);
+    for (size_t i = 0; i < demands.n; i++) {
+        struct account *account = demands.items[i].account;
+        const uint64_t refund_ns = refunds ? cost_ns(&demands.items[i]) : 0;
+        quota_amount_add(&account->in_flight, -1, demands.items[i].most);
+        assert(account->in_flight.of[QUOTA_KEYS] >= 0);
+        account->full_ns -= refund_ns < account->full_ns ? refund_ns : account->full_ns;
+        if (account->in_flight.of[QUOTA_KEYS] == 0) {
+            account->lends = false;
+            has_drained = has_drained || account->drains;
+        }
+    }
+    return has_drained;
+}

@@ -1,0 +1,266 @@
+/* Verdicts on writes to a store whose keys are single letters. */
+#include "rules_fixture.h"
+
+#include "cluster/replica/quota/verdict.h"
+#include "lib/random.h"
+
+#include <stdio.h>
+
+#define MS      UINT64_C(1000000)
+#define KEY     (1 + QUOTA_INDEX_BYTES)
+#define WRITERS 100
+
+static struct ledger *ledger;
+static size_t sizes[128];
+static uint64_t now_ns;
+
+struct write {
+    struct command_view view;
+    unsigned char bytes[8192];
+};
+
+static void store_open(const struct wish *wishes, bool counts)
+{
+    ledger = ledger_of(wishes, NULL);
+    if (counts) {
+        counted(ledger);
+    }
+    now_ns = 5000 * MS;
+    for (size_t i = 0; i < 128; i++) {
+        sizes[i] = TIERS_ABSENT;
+    }
+}
+
+#define OPEN(...) store_open((struct wish[]){{"r", "", __VA_ARGS__}, {0}}, true)
+
+static int store_close(void **state)
+{
+    ledger_free(ledger);
+    return 0;
+}
+
+static size_t size_find(void *context, const void *key, size_t key_len)
+{
+    return sizes[*(const unsigned char *)key];
+}
+
+/* Such as "a=10 b- c!5": a put of 10 bytes, a delete, and a release. */
+static void write_make(struct write *write, const char *text)
+{
+    static const char zeros[4096];
+    struct command_op ops[8];
+    size_t n = 0;
+    for (char *end; *text != '\0'; text = end + (*end == ' ')) {
+        const enum command_op_type type = text[1] == '='   ? COMMAND_OP_PUT
+                                          : text[1] == '-' ? COMMAND_OP_DELETE
+                                                           : COMMAND_OP_UNLOCK;
+        ops[n++] = (struct command_op){.type = type,
+                                       .key = text,
+                                       .key_len = 1,
+                                       .value = zeros,
+                                       .value_len = strtoul(text + 2, &end, 10),
+                                       .lease = type == COMMAND_OP_UNLOCK};
+    }
+    const size_t bytes = command_size(COMMAND_TXN, ops, n);
+    assert_in_range(bytes, 1, sizeof(write->bytes));
+    command_encode(COMMAND_TXN, ops, n, 0, write->bytes);
+    assert_int_equal(command_decode(write->bytes, bytes, &write->view), 0);
+}
+
+/* As the leader asks. It charges a write that fits. */
+static struct verdict write_judge(const struct write *write)
+{
+    struct verdict verdict = verdict_find(ledger, &write->view, NULL, now_ns);
+    if (verdict.kind == VERDICT_NEEDS_SIZES) {
+        verdict =
+            verdict_find(ledger, &write->view, &(struct verdict_sizes){size_find, NULL}, now_ns);
+    }
+    if (verdict.kind <= VERDICT_BORROWS) {
+        verdict_charge(ledger, &write->view, verdict.kind, now_ns);
+    }
+    return verdict;
+}
+
+static bool write_apply(const struct write *write)
+{
+    struct command_view view = write->view;
+    for (size_t i = 0; i < view.n_ops; i++) {
+        struct command_op op;
+        command_view_next(&view, &op);
+        size_t *size = &sizes[*(const unsigned char *)op.key];
+        const size_t former = *size;
+        *size = command_op_puts(&op) ? op.value_len : TIERS_ABSENT;
+        ledger_changed(ledger, 1, op.key, 1, former, *size);
+    }
+    return verdict_settle(ledger, &write->view, false);
+}
+
+/* Applies it if it passes. The verdict is valid until the next call. */
+static struct verdict try(const char *text)
+{
+    static struct write write;
+    write_make(&write, text);
+    const struct verdict verdict = write_judge(&write);
+    if (verdict.kind <= VERDICT_BORROWS) {
+        write_apply(&write);
+    }
+    return verdict;
+}
+
+static bool passes(const char *text)
+{
+    return try(text).kind <= VERDICT_BORROWS;
+}
+
+/* Returns retry_after_ms. */
+static uint64_t refusal_expect(const char *text, int cause, char key, const char *message)
+{
+    const struct verdict verdict = try(text);
+    assert_int_equal(verdict.kind, VERDICT_OVER);
+    struct rule_refusal *refusal = verdict_refusal(&verdict);
+    const uint64_t retry_after_ms = refusal->retry_after_ms;
+    assert_int_equal(refusal->cause, cause);
+    assert_string_equal(refusal->rule, "r");
+    assert_true(refusal->key_len == 1 && refusal->key[0] == key);
+    assert_non_null(strstr(refusal->fault.message, message));
+    free(refusal);
+    return retry_after_ms;
+}
+
+static void at_the_limit_of_keys_they_can_change_go_and_be_renamed(void **state)
+{
+    OPEN(.keys = 2);
+    assert_true(passes("a=1 b=1 b=2"));
+    refusal_expect("a=5 c=1", RULE_OVER_KEYS, 'c', "2 of 2 keys are used, and the write needs 1");
+    assert_true(passes("a=1000"));
+    assert_true(passes("a- c=1"));
+    assert_false(passes("a- d=1"));
+    assert_false(passes("c- c- d=1 e=1"));
+    assert_true(passes("c-"));
+    assert_true(passes("d=1"));
+}
+
+static void at_the_limit_of_bytes_a_value_can_stay_or_shrink(void **state)
+{
+    OPEN(.bytes = 2 * KEY + 100);
+    assert_true(passes("a=60 b=40"));
+    refusal_expect("a=61", RULE_OVER_BYTES, 'a', "174 of 174 bytes");
+    assert_true(passes("a=60"));
+    assert_true(passes("a=50 b=50"));
+    assert_true(passes("a!500")); /* A release */
+    assert_true(passes("a=400"));
+    assert_false(passes("a=300 a=300 b=200"));
+    assert_false(passes("c=0"));
+}
+
+static void before_the_count_only_growth_waits(void **state)
+{
+    store_open((struct wish[]){{"r", "", .bytes = 1000}, {0}}, false);
+    sizes['a'] = 10;
+    assert_int_equal(try("b=1").kind, VERDICT_UNCOUNTED);
+    assert_int_equal(try("a=11").kind, VERDICT_UNCOUNTED);
+    assert_true(passes("a=10"));
+    assert_int_equal(try("a-").kind, VERDICT_FREE);
+}
+
+static void writes_in_flight_delay_another_but_never_refuse_it(void **state)
+{
+    static struct write first;
+
+    OPEN(.keys = 2);
+    assert_true(passes("a=1"));
+    write_make(&first, "a=2");
+    assert_int_equal(write_judge(&first).kind, VERDICT_FITS);
+    assert_int_equal(try("b=1").kind, VERDICT_DRAINS);
+    ledger->accounts[0].drains = true;
+    assert_true(write_apply(&first));
+    assert_true(passes("b=1"));
+}
+
+static void a_hundred_writers_exceed_no_limit(void **state)
+{
+    static struct write writes[WRITERS];
+    struct random random = random_new();
+    size_t n_in = 0, n_out = 0, n_refused = 0;
+
+    OPEN(.bytes = 1500, .keys = 12);
+    for (int step = 0; step < 50000; step++) {
+        const char a = (char)('a' + random_below(&random, 20)),
+                   b = (char)('a' + random_below(&random, 20));
+        const int size = (int)random_below(&random, 200);
+        char text[32];
+        switch (random_below(&random, 8)) {
+        case 0:
+            snprintf(text, sizeof(text), "%c-", a);
+            break;
+        case 1:
+            snprintf(text, sizeof(text), "%c- %c=%d", a, b, size);
+            break;
+        default:
+            snprintf(text, sizeof(text), "%c=%d", a, size);
+        }
+        write_make(&writes[n_in % WRITERS], text);
+        const enum verdict_kind kind = write_judge(&writes[n_in % WRITERS]).kind;
+        n_in += kind <= VERDICT_BORROWS;
+        n_refused += kind == VERDICT_OVER;
+        while (n_out < n_in && (n_in - n_out == WRITERS || random_below(&random, 3) == 0)) {
+            write_apply(&writes[n_out++ % WRITERS]);
+            assert_in_range(ledger->accounts[0].used.of[QUOTA_BYTES], 0, 1500);
+            assert_in_range(ledger->accounts[0].used.of[QUOTA_KEYS], 0, 12);
+        }
+    }
+    assert_true(n_out > 1000 && n_refused > 100);
+}
+
+static void the_rate_has_a_burst_and_tells_the_true_wait(void **state)
+{
+    OPEN(.rate = 1000);
+    assert_true(passes("a=463") && passes("a=463"));
+    assert_int_equal(refusal_expect("a=63", RULE_OVER_RATE, 'a', "1000 bytes per second"), 100);
+    assert_true(passes("a-") && passes("a!900"));
+    now_ns += 99 * MS;
+    assert_false(passes("a=63"));
+    now_ns += MS;
+    assert_true(passes("a=63"));
+    now_ns += 60000 * MS;
+    assert_true(passes("a=963"));
+    assert_false(passes("a=0"));
+}
+
+static void a_value_above_the_burst_needs_a_full_bucket_and_leaves_a_debt(void **state)
+{
+    OPEN(.rate = 1000);
+    assert_true(passes("a=63"));
+    now_ns += refusal_expect("a=2963", RULE_OVER_RATE, 'a', "again in 100 ms") * MS;
+    assert_true(passes("a=2963"));
+    assert_int_equal(refusal_expect("a=63", RULE_OVER_RATE, 'a', ""), 2100);
+}
+
+static void a_refused_write_uses_up_nothing(void **state)
+{
+    static struct write guarded;
+
+    store_open((struct wish[]){{"all", "", .rate = 1000}, {"r", "a", .bytes = 100}, {0}}, true);
+    refusal_expect("a=900", RULE_OVER_BYTES, 'a', "");
+    write_make(&guarded, "b=963");
+    assert_int_equal(write_judge(&guarded).kind, VERDICT_FITS);
+    verdict_settle(ledger, &guarded.view, true);
+    assert_true(passes("b=963"));
+    refusal_expect("a=900", RULE_OVER_BYTES, 'a', ""); /* No wait would help */
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_teardown(name, store_close)
+    const struct CMUnitTest tests[] = {
+        TEST(at_the_limit_of_keys_they_can_change_go_and_be_renamed),
+        TEST(at_the_limit_of_bytes_a_value_can_stay_or_shrink),
+        TEST(before_the_count_only_growth_waits),
+        TEST(writes_in_flight_delay_another_but_never_refuse_it),
+        TEST(a_hundred_writers_exceed_no_limit),
+        TEST(the_rate_has_a_burst_and_tells_the_true_wait),
+        TEST(a_value_above_the_burst_needs_a_full_bucket_and_leaves_a_debt),
+        TEST(a_refused_write_uses_up_nothing),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
