@@ -185,6 +185,13 @@ groups:
         annotations:
           summary: "The index of {{ $labels.instance }} takes over three quarters of warm-bytes. Raise that setting, and reload the node."
 
+      - alert: TierKVQuotaNearlyUsed
+        expr: max by (cluster, namespace, service, rule) (tierkv_quota_used_ratio{job="tierkv"}) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The keys of rule {{ $labels.rule }} use {{ $value | humanizePercentage }} of their quota. At 100% writes that add to them fail."
+
       - alert: TierKVKeepWarmTooLarge
         expr: max by (cluster, namespace, service) (tierkv_tiers_keep_warm_over_budget{job="tierkv"}) == 1
         for: 5m

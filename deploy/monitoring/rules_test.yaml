@@ -215,6 +215,26 @@ tests:
           - {labels: '{alertname="TierKVKeepWarmTooLarge"}', value: 1}
           - {labels: '{alertname="TierKVCertificateExpires"}', value: 1}
 
+  - name: a quota raises one alert from 80 %, which names its rule
+    interval: 1m
+    input_series:
+      - {series: 'up{job="tierkv", instance="a"}', values: '1x20'}
+      - {series: 'tierkv_not_ready{job="tierkv", instance="a", reason="no_leader"}', values: '0x20'}
+      - {series: 'tierkv_quota_used_ratio{job="tierkv", instance="a", rule="shop/"}', values: '0.8x10 0.5x9'}
+      - {series: 'tierkv_quota_used_ratio{job="tierkv", instance="b", rule="shop/"}', values: '0.8x10 0.5x9'}
+      - {series: 'tierkv_quota_used_ratio{job="tierkv", instance="a", rule="web/"}', values: '0.79x20'}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="TierKVQuotaNearlyUsed", rule="shop/"}', value: 1}
+      - expr: *firing
+        eval_time: 20m
+        exp_samples: []
+
   - name: a wrong clock and a differing state name their node, and two clusters raise one alert
     interval: 1m
     input_series:

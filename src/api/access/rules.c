@@ -63,8 +63,25 @@ static bool is_visible(h2o_req_t *req, struct loop *loop, const struct rule *rul
                           &scope);
 }
 
+/* Adds nothing until this node has counted the keys of this version of the rule. */
+static void usage_write(struct text *text, const struct rule *rule,
+                        const struct replica_quotas *quotas)
+{
+    for (size_t i = 0; i < quotas->n; i++) {
+        const struct replica_quota *quota = &quotas->items[i];
+        char usage[3 * NUMBER_TEXT_BYTES];
+        if (quota->rule == rule && quota->is_counted) {
+            snprintf(usage, sizeof(usage),
+                     ",\"usage\":{\"bytes\":%" PRIu64 ",\"keys\":%" PRIu64 ",\"share\":%.15g}",
+                     quota->bytes, quota->keys, quota->share);
+            text_add_string(text, usage);
+        }
+    }
+}
+
 /* The schema goes in as the text that it is: all of them may have 16 MiB. */
-static void rule_write(struct text *text, const struct rule *rule)
+static void rule_write(struct text *text, const struct rule *rule,
+                       const struct replica_quotas *quotas)
 {
     json_t *object = rule_json(rule);
     const int error =
@@ -77,6 +94,7 @@ static void rule_write(struct text *text, const struct rule *rule)
     }
     text_add(text, fields, strlen(fields) - 1);
     free(fields);
+    usage_write(text, rule, quotas);
     if (rule->schema != NULL) {
         text_add_string(text, ",\"schema\":");
         text_add_string(text, rule->schema);
@@ -104,15 +122,18 @@ void rules_endpoint(h2o_req_t *req, struct loop *loop)
     struct text text = {0};
     char head[NUMBER_TEXT_BYTES];
     const char *separator = "";
+    struct replica_quotas quotas;
+    replica_quotas(loop->server->options.replica, &quotas);
     snprintf(head, sizeof(head), "{\"version\":%" PRIu64 ",\"rules\":[", rules->version);
     text_add_string(&text, head);
     for (size_t i = 0; i < rules->n; i++) {
         if (is_visible(req, loop, rules->items[i])) {
             text_add_string(&text, separator);
-            rule_write(&text, rules->items[i]);
+            rule_write(&text, rules->items[i], &quotas);
             separator = ",";
         }
     }
+    rules_release(quotas.rules);
     text_add_string(&text, "]}");
     text_send(req, loop, &text);
 }
@@ -130,7 +151,10 @@ void rule_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size
         refuse(req, loop, RULES_MISMATCH);
     } else {
         struct text text = {0};
-        rule_write(&text, rule);
+        struct replica_quotas quotas;
+        replica_quotas(loop->server->options.replica, &quotas);
+        rule_write(&text, rule, &quotas);
+        rules_release(quotas.rules);
         etag_add(req, rule->version);
         text_send(req, loop, &text);
     }

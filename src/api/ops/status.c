@@ -2,6 +2,7 @@
 #include "api/ops/status.h"
 
 #include "api/ops/probes.h"
+#include "api/ops/quotas.h"
 #include "base/clock.h"
 #include "base/utf8.h"
 #include "front/http/respond.h"
@@ -139,6 +140,7 @@ static json_t *status_json(struct http_server *server)
     if (expiry_s != INT64_MAX) {
         json_object_set_new(object, "certificate_expires_ms", json_integer(expiry_s * 1000));
     }
+    json_object_set_new(object, "quotas", quotas_json(server->options.replica));
     json_object_set_new(object, "history", history_json(&status));
     json_object_set_new(object, "raft", raft_json(&status));
     json_object_set_new(object, "tiers", tiers_json(server->options.tiers));
@@ -314,7 +316,8 @@ static void render_members(struct text *text, const struct replica_status *statu
     }
 }
 
-/* Anybody may read this on metrics_listen: no sample may name a key, a service or a user. */
+/* Anybody may read this on metrics_listen: no sample may name a key, a service or a user. The names of rules
+ * are shown. */
 static void render_all(struct text *text, struct http_server *server)
 {
     struct replica_status status;
@@ -328,6 +331,7 @@ static void render_all(struct text *text, struct http_server *server)
     render_obstacles(text, &status);
     render_agreement(text, &status);
     render_history(text, &status);
+    quotas_render(text, server->options.replica);
     tls_metrics_render(server->options.tls, text);
     metrics_render_one(text, "tierkv_watch_waiting", "gauge", "Requests that wait for changes",
                        (double)atomic_load(&server->waiters));

@@ -15,6 +15,7 @@
 #define DISK_FREE_BYTES_MIN  (48 << 20)
 #define CERTIFICATE_DAYS_MIN 14
 #define SKEW_MS_MAX          1000
+#define QUOTA_SHARE_MAX      0.8
 #define DAY_S                86400
 
 #define REPLACE "tierkv members replace NAME"
@@ -57,6 +58,8 @@
     X(INDEX, "index_over_budget", false,                                                           \
       "Set warm-bytes to twice the size of the index or more, and reload the node. Or delete "     \
       "keys.")                                                                                     \
+    X(QUOTA, "quota_nearly_used", false,                                                           \
+      "Delete keys under that prefix, or raise the limit with: tierkv rule set")                   \
     X(CERTIFICATE, "certificate_expires", false,                                                   \
       "Give the node a new one: tierkv certificates node NAME --renew")                            \
     X(REVOKED, "certificate_revoked", true,                                                        \
@@ -424,6 +427,27 @@ static void versions_judge(struct judge *judge)
     }
 }
 
+/* All members count the same, so the best informed one speaks for them. */
+static void quotas_judge(struct judge *judge, const json_t *quotas)
+{
+    for (size_t i = 0; i < json_array_size(quotas); i++) {
+        const json_t *quota = json_array_get(quotas, i);
+        const double share = json_number_value(json_object_get(quota, "share"));
+        if (share < QUOTA_SHARE_MAX) {
+            continue;
+        }
+        const uint64_t keys_max = row_number(quota, "keys_max");
+        const bool by_keys =
+            keys_max != 0 && (double)row_number(quota, "keys") / (double)keys_max >= share;
+        const char *unit = by_keys ? "keys" : "bytes";
+        note(judge, FINDING_QUOTA,
+             "the prefix \"%s\" uses %.0f %% of the quota of rule \"%s\": %" PRIu64 " of %" PRIu64
+             " %s",
+             row_text(quota, "prefix"), share * 100, row_text(quota, "rule"),
+             row_number(quota, unit), by_keys ? keys_max : row_number(quota, "bytes_max"), unit);
+    }
+}
+
 /* Replaces each advice that has this text. */
 static void advice_withdraw(struct judge *judge, const char *text, const char *advice)
 {
@@ -466,6 +490,9 @@ json_t *judge_cluster(const struct survey *survey, uint64_t now_s)
         member_judge(&judge, survey->members[i].row, survey->members[i].node);
     }
     versions_judge(&judge);
+    if (survey->view != NULL) {
+        quotas_judge(&judge, json_object_get(survey->view->status, "quotas"));
+    }
 
     const int quorum = judge.n_voters / 2 + 1;
     const bool has_quorum = judge.leader != NULL && judge.n_working >= quorum;
