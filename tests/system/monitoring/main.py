@@ -87,6 +87,9 @@ class Monitored(Stage):
 
 def check_metrics(stage: Monitored) -> None:
     stage.expect("all nodes are scraped", lambda: len(stage.query("up == 1")), len(stage.metrics))
+    rule = {"prefix": "shop/", "bytes": 1000, "keys": 10, "write_bytes_per_second": 1000}
+    ask(stage.main.nodes[0].address, "PUT", "/rules/a%22b", json.dumps(rule).encode(), FORWARD)
+    stage.expect("each member shows the rule's usage", lambda: len(stage.query("tierkv_quota_used_ratio")), 3)
     for address in stage.metrics.values():
         assert ask(address, "GET", "/readyz") == b"ok\n"
         subprocess.run(["promtool", "check", "metrics"], input=ask(address, "GET", "/metrics"), check=True)
