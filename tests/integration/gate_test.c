@@ -18,7 +18,7 @@ static size_t node;       /* That is asked. Each has keys and leases of its own 
 static uint64_t revision; /* Of the store, which no refusal may move */
 
 #define HERE NODE(cluster, node, .follow = true)
-/* Begins a request that the node passes on by itself. */
+/* With this header the node passes the request on by itself. */
 #define FORWARDED "\nTierKV-Forward: 1"
 
 static uint64_t revision_now(void)
@@ -74,7 +74,7 @@ static void the_native_api_refuses_on_every_path(void **state)
     expect(HERE, "PUT /key/old/n%zu " BAD, 200, "", node);
     const uint64_t bad_revision = answered_number("revision");
     expect(HERE, "PUT /key/old/n%zu {}", 200, "", node);
-    expect(HERE, "PUT /rules/later {'prefix':'old/n%zu','format':'json'}", 200, "", node);
+    eventually(HERE, "PUT /rules/later {'prefix':'old/n%zu','format':'json'}", 200, "", node);
     revision = revision_now();
 
     native_refuses("doc/a", "documents", "PUT /key/doc/a " BAD);
@@ -105,10 +105,10 @@ static void the_native_api_refuses_on_every_path(void **state)
 
 static void a_schema_is_checked_after_a_patch_and_as_it_is_now(void **state)
 {
-    expect(HERE,
-           "PUT /rules/typed {'prefix':'typed/','format':'json',"
-           "'schema':{'properties':{'port':{'type':'integer'}}}}",
-           200, "");
+    eventually(HERE,
+               "PUT /rules/typed {'prefix':'typed/','format':'json',"
+               "'schema':{'properties':{'port':{'type':'integer'}}}}",
+               200, "");
     expect(HERE, "PUT /key/typed/a {'port':1}", 200, "");
     expect(HERE, "PATCH /key/typed/a" FORWARDED "\n\n{'port':'hunter2'}", 422,
            "{'error':{'key':'typed/a','rule':'typed','pointer':'/port'}}");
@@ -116,9 +116,9 @@ static void a_schema_is_checked_after_a_patch_and_as_it_is_now(void **state)
     expect(HERE, "PATCH /key/typed/a?dry_run {'port':'x'}", 422, "{'error':{'pointer':'/port'}}");
     expect(HERE, "PATCH /key/typed/a?dry_run {'port':2}", 200, "");
     expect(HERE, "GET /key/typed/a?pointer=/port", 200, "=1");
-    expect(HERE,
-           "PUT /rules/typed {'prefix':'typed/','format':'json','schema':{'required':['host']}}",
-           200, "");
+    eventually(
+        HERE, "PUT /rules/typed {'prefix':'typed/','format':'json','schema':{'required':['host']}}",
+        200, "");
     expect(HERE, "PUT /key/typed/a {'port':1}", 422, "{'error':{'pointer':''}}");
     expect(HERE, "PUT /key/typed/a {'port':'x','host':1}", 200, "");
 }
@@ -126,9 +126,9 @@ static void a_schema_is_checked_after_a_patch_and_as_it_is_now(void **state)
 static void etcds_api_refuses_on_every_path(void **state)
 {
     expect(HERE, "POST /lease {'lease':2%zu,'ttl':'1h'}", 200, "", node);
-    expect(HERE, "DELETE /rules/documents", 200, "");
+    eventually(HERE, "PUT /rules/documents {'prefix':'elsewhere/','format':'json'}", 200, "");
     expect(HERE, "PUT /key/doc/stored " BAD, 200, "");
-    expect(HERE, "PUT /rules/documents {'prefix':'doc/','format':'json'}", 200, "");
+    eventually(HERE, "PUT /rules/documents {'prefix':'doc/','format':'json'}", 200, "");
     assert_int_equal(
         etcd(ELECTION "Campaign",
              textf("{'name#1': <doc/e%zu>, 'lease#2': 2%zu, 'value#3': <1>}", node, node))
@@ -192,8 +192,12 @@ static void locks_folders_and_deletes_pass(void **state)
     char session[64];
 
     session_make(session);
-    expect(HERE, "POST /lock/doc/native%zu {'value':'host 17'}", 200, "", node);
-    assert_int_equal(etcd("/v3lockpb.Lock/Lock", textf("{'name#1': <doc/etcd%zu>}", node)).code, 0);
+    expect(HERE, "POST /lease {'lease':4%zu,'ttl':'1h'}", 200, "", node);
+    expect(HERE, "POST /lock/doc/native%zu {'value':'host 17','ttl':'1h'}", 200, "", node);
+    assert_int_equal(
+        etcd("/v3lockpb.Lock/Lock", textf("{'name#1': <doc/etcd%zu>, 'lease#2': 4%zu}", node, node))
+            .code,
+        0);
     expect(HERE, "PUT /v1/kv/doc/consul?acquire=%s", 200, "=true", session);
     expect(HERE, "PUT /v1/kv/doc/consul?release=%s", 200, "=true", session);
     expect(HERE, "PUT /v1/kv/doc/folder%zu/", 200, "=true", node);
@@ -218,7 +222,7 @@ static void a_repetition_gets_the_first_result_whatever_the_rules_say_now(void *
     const uint64_t first = answered_number("revision");
     expect(HERE, "%s", 200, "~'existed':true", txn);
     expect(HERE, "PUT /key/once/b\nIdempotency-Key: c%zu\nIf-None-Match: *\n\n" BAD, 412, "", node);
-    expect(HERE, "PUT /rules/once {'prefix':'once/','format':'json'}", 200, "");
+    eventually(HERE, "PUT /rules/once {'prefix':'once/','format':'json'}", 200, "");
     revision = revision_now();
 
     expect(HERE, "%s", 200, "", put);
@@ -227,7 +231,7 @@ static void a_repetition_gets_the_first_result_whatever_the_rules_say_now(void *
     expect(HERE, "PUT /key/once/b\nIdempotency-Key: c%zu\nIf-None-Match: *\n\n" BAD, 412, "", node);
     expect(HERE, "PUT /key/once/c\nIdempotency-Key: n%zu\n\n" BAD, 422, "", node);
     assert_int_equal(revision_now(), revision);
-    expect(HERE, "DELETE /rules/once", 200, "");
+    eventually(HERE, "PUT /rules/once {'prefix':'elsewhere/','format':'json'}", 200, "");
     expect(HERE, "PUT /key/once/c\nIdempotency-Key: n%zu\n\n" BAD, 200, "", node);
 }
 
@@ -261,6 +265,25 @@ static void a_dry_run_gets_the_refusal_of_the_write_and_writes_nothing(void **st
     assert_int_equal(revision_now(), revision);
 }
 
+static void a_quota_refuses_in_all_apis_and_in_dry_runs(void **state)
+{
+    eventually(HERE, "PUT /rules/one {'prefix':'one/','keys':1}", 200, "");
+    eventually(HERE, "PUT /key/one/a 1", 200, "");
+    eventually(HERE, "PUT /key/one/b?dry_run" FORWARDED "\n\n1", 429,
+               "{'error':{'code':'quota_exceeded','key':'one/b','rule':'one'}}");
+    revision = revision_now();
+
+    eventually(HERE, "POST /txn?dry_run {'then':[{'put':'one/b','value':'1'}]}", 429, "~one/b");
+    eventually(HERE, "PUT /key/one/a?dry_run" FORWARDED "\n\n2", 200, "");
+    eventually(HERE, "PUT /key/one/a?dry_run\nIf-None-Match: *\n\n2", 412, "");
+    eventually(HERE, "PUT /key/one/b 1", 429, "{'error':{'outcome':'not applied'}}");
+    eventually(HERE, "PUT /v1/kv/one/b 1", 429, "^key 'one/b' exceeds the quota of rule 'one'");
+    const struct etcd_reply reply = etcd(RPC "KV/Put", "{'key#1': <one/b>}");
+    assert_int_equal(reply.code, 8);
+    assert_non_null(strstr(reply.error, "key \"one/b\" exceeds the quota of rule \"one\""));
+    assert_int_equal(revision_now(), revision);
+}
+
 static int leader_open(void **state)
 {
     cluster = cluster_new(2, NULL);
@@ -271,8 +294,8 @@ static int leader_open(void **state)
         cluster_node_run(cluster, i);
     }
     eventually(HERE, "PUT /rules/documents {'prefix':'doc/','format':'json'}", 200, "");
-    expect(HERE, "PUT /rules/suffixed {'prefix':'named/','suffix':'.json','format':'json'}", 200,
-           "");
+    eventually(HERE, "PUT /rules/suffixed {'prefix':'named/','suffix':'.json','format':'json'}",
+               200, "");
     return 0;
 }
 
@@ -298,6 +321,7 @@ int main(void)
         cmocka_unit_test(locks_folders_and_deletes_pass),
         cmocka_unit_test(a_repetition_gets_the_first_result_whatever_the_rules_say_now),
         cmocka_unit_test(a_dry_run_gets_the_refusal_of_the_write_and_writes_nothing),
+        cmocka_unit_test(a_quota_refuses_in_all_apis_and_in_dry_runs),
     };
     const int failed = cmocka_run_group_tests_name("the leader", tests, leader_open, NULL);
 
