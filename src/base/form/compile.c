@@ -288,7 +288,7 @@ static bool ref_fail(struct compiler *compiler, const struct spot *ref, const ch
 static bool pointer_follow(struct compiler *compiler, const struct spot *ref, char *pointer,
                            struct schema **target)
 {
-    const char *at = pointer, *end = pointer + uri_decode(pointer), *base = (*target)->base;
+    const char *at = pointer, *end = pointer + uri_unescape(pointer), *base = (*target)->base;
     const struct spot *spot = &(*target)->spot;
 
     while (at < end) {

@@ -85,7 +85,7 @@ bool uri_resolve(const char *base, const char *reference, size_t n, char ret_uri
     return true;
 }
 
-size_t uri_decode(char *text)
+size_t uri_unescape(char *text)
 {
     size_t n = 0;
 

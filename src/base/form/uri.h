@@ -10,6 +10,6 @@
 /* `base` has no fragment. An empty fragment is dropped. False: the result is too long, or has a NUL. */
 bool uri_resolve(const char *base, const char *reference, size_t n, char ret_uri[URI_BYTES]);
 /* Decodes %XX in place, and returns the new length. */
-size_t uri_decode(char *text);
+size_t uri_unescape(char *text);
 
 #endif
