@@ -3,6 +3,7 @@
 #include "cluster/replica/operation_private.h"
 #include "state/command/member.h"
 #include "state/machine/state.h"
+#include "state/rules/rules.h"
 
 #include <assert.h>
 #include <pthread.h>
@@ -282,6 +283,11 @@ void replica_status(const struct replica *replica, struct replica_status *ret_st
             ? ret_status->last_contact_ms
             : UINT64_MAX;
     unlock(locked);
+}
+
+void replica_quotas(struct replica *replica, struct replica_quotas *ret_quotas)
+{
+    *ret_quotas = (struct replica_quotas){.rules = rules_empty()};
 }
 
 bool replica_is_leader(const struct replica *replica)

@@ -17,7 +17,7 @@ struct late_change {
 
 /* ---- Accounts ---- */
 
-static void account_inherit(struct account *account, const struct account *old)
+static void account_inherit(struct quota_account *account, const struct quota_account *old)
 {
     const struct rule *rule = account->rule;
     if (key_compare(rule->prefix, rule->prefix_len, old->rule->prefix, old->rule->prefix_len) ==
@@ -44,7 +44,7 @@ struct ledger *ledger_new(const struct rules *rules, const struct ledger *before
     for (size_t i = 0; i < rules->n; i++) {
         n += (rules->items[i]->kinds & RULE_ROOM) != 0;
     }
-    struct ledger *ledger = calloc(1, sizeof(*ledger) + n * sizeof(struct account));
+    struct ledger *ledger = calloc(1, sizeof(*ledger) + n * sizeof(struct quota_account));
     if (ledger == NULL) {
         return NULL;
     }
@@ -54,7 +54,7 @@ struct ledger *ledger_new(const struct rules *rules, const struct ledger *before
         if ((rules->items[i]->kinds & RULE_ROOM) == 0) {
             continue;
         }
-        struct account *account = &ledger->accounts[ledger->n];
+        struct quota_account *account = &ledger->accounts[ledger->n];
         account->rule = ledger->rule_of[ledger->n++] = rules->items[i];
         for (size_t old = 0; before != NULL && old < before->n; old++) {
             account_inherit(account, &before->accounts[old]);
@@ -88,7 +88,7 @@ size_t ledger_match(const struct ledger *ledger, const void *key, size_t key_len
     return n;
 }
 
-double account_share(const struct account *account)
+double quota_account_share(const struct quota_account *account)
 {
     const struct rule *rule = account->rule;
     const int64_t *used = account->used.of;
@@ -100,7 +100,7 @@ double account_share(const struct account *account)
 
 /* ---- Changes ---- */
 
-static bool has_passed(const struct account *account, const void *key, size_t key_len)
+static bool has_passed(const struct quota_account *account, const void *key, size_t key_len)
 {
     return account->is_counted || key_compare(key, key_len, account->last, account->last_len) <= 0;
 }
@@ -124,7 +124,7 @@ void ledger_changed(struct ledger *ledger, uint64_t index, const void *key, size
     uint16_t places[RULES_MAX];
     const size_t n = former_len != value_len ? ledger_match(ledger, key, key_len, places) : 0;
     for (size_t i = 0; i < n; i++) {
-        struct account *account = &ledger->accounts[places[i]];
+        struct quota_account *account = &ledger->accounts[places[i]];
         struct quota_amount growth = quota_amount_of(key_len, value_len);
         quota_amount_add(&growth, -1, quota_amount_of(key_len, former_len));
         if (has_passed(account, key, key_len)) {
@@ -138,7 +138,8 @@ void ledger_changed(struct ledger *ledger, uint64_t index, const void *key, size
 
 /* ---- Pages ---- */
 
-void ledger_page_begin(struct ledger *ledger, struct account *account, struct tiers_range *range,
+void ledger_page_begin(struct ledger *ledger, struct quota_account *account,
+                       struct tiers_range *range,
                        unsigned char end[static TIERS_LONG_KEY_BYTES_MAX])
 {
     const struct rule *rule = account->rule;
@@ -154,7 +155,7 @@ void ledger_page_begin(struct ledger *ledger, struct account *account, struct ti
     }
 }
 
-static void rows_add(struct account *account, const struct tiers_range *range)
+static void rows_add(struct quota_account *account, const struct tiers_range *range)
 {
     const struct rule *rule = account->rule;
     for (size_t i = 0; i < range->n; i++) {
@@ -173,7 +174,8 @@ static void rows_add(struct account *account, const struct tiers_range *range)
     account->is_counted = !range->more;
 }
 
-static void late_add(const struct ledger *ledger, struct account *account, uint64_t seen_index)
+static void late_add(const struct ledger *ledger, struct quota_account *account,
+                     uint64_t seen_index)
 {
     for (size_t at = 0; at < ledger->late_bytes;) {
         struct late_change change;
@@ -188,7 +190,7 @@ static void late_add(const struct ledger *ledger, struct account *account, uint6
 
 void ledger_page_end(struct ledger *ledger, const struct tiers_range *range)
 {
-    struct account *account = ledger->paging;
+    struct quota_account *account = ledger->paging;
     assert(account != NULL);
     if (range != NULL && !ledger->late_are_lost) {
         rows_add(account, range);

@@ -33,7 +33,7 @@ static inline void quota_amount_add(struct quota_amount *sum, int sign, struct q
     sum->of[QUOTA_KEYS] += sign * amount.of[QUOTA_KEYS];
 }
 
-struct account {
+struct quota_account {
     const struct rule *rule;
     struct quota_amount used; /* Until it is counted: by the keys up to `last` */
     bool is_counted;
@@ -52,15 +52,15 @@ struct account {
 
 struct ledger {
     const struct rules *rules;
-    bool has_changed;       /* Some usage, since the owner has cleared this */
-    size_t n_uncounted;     /* Accounts */
-    struct account *paging; /* Whose page is being read; or NULL */
-    unsigned char *late;    /* Changes that this page may have missed */
+    bool has_changed;             /* Some usage, since the owner has cleared this */
+    size_t n_uncounted;           /* Accounts */
+    struct quota_account *paging; /* Whose page is being read; or NULL */
+    unsigned char *late;          /* Changes that this page may have missed */
     size_t late_bytes, late_capacity;
     bool late_are_lost;
     size_t n;
     const struct rule *rule_of[RULES_MAX]; /* Those of the accounts, close together for a search */
-    struct account accounts[];             /* In the order of the rules */
+    struct quota_account accounts[];       /* In the order of the rules */
 };
 
 /* Has an account for each rule about room, and a reference to `rules`. It takes over from `before`, which may be NULL,
@@ -79,12 +79,13 @@ void ledger_changed(struct ledger *ledger, uint64_t index, const void *key, size
 
 /* Sets the bounds of the next page of an account that is not counted. They point into the account, its rule and `end`.
  * The page must have room for two keys. */
-void ledger_page_begin(struct ledger *ledger, struct account *account, struct tiers_range *range,
+void ledger_page_begin(struct ledger *ledger, struct quota_account *account,
+                       struct tiers_range *range,
                        unsigned char end[static TIERS_LONG_KEY_BYTES_MAX]);
 /* Takes its rows, `more` and `position`. NULL: the page could not be read. */
 void ledger_page_end(struct ledger *ledger, const struct tiers_range *range);
 
 /* The larger of the used fractions of the two limits; 0 without any. */
-double account_share(const struct account *account);
+double quota_account_share(const struct quota_account *account);
 
 #endif

@@ -94,7 +94,7 @@ static struct replica_operation *writes_release(struct quotas *quotas, struct qu
 
 /* All together get half of the queue. Those of the account, which may be NULL, count twice: it leaves others as much
  * as it takes. */
-static bool has_place(const struct replica *replica, const struct account *account)
+static bool has_place(const struct replica *replica, const struct quota_account *account)
 {
     const struct quotas *quotas = &replica->quotas;
     const size_t n = account != NULL ? account->n_parked : 0;
@@ -104,7 +104,7 @@ static bool has_place(const struct replica *replica, const struct account *accou
 }
 
 static void write_park(struct replica *replica, struct replica_operation *operation,
-                       struct account *account, int status_if_late)
+                       struct quota_account *account, int status_if_late)
 {
     struct quotas *quotas = &replica->quotas;
     if (replica_now_ms(replica) >= operation->quota_until_ms || !has_place(replica, account)) {
@@ -129,7 +129,7 @@ static void parked_wake(struct quotas *quotas)
     quotas->parked.first = NULL;
     quotas->parked_are_due = false;
     for (size_t i = 0; i < quotas->ledger->n; i++) {
-        struct account *account = &quotas->ledger->accounts[i];
+        struct quota_account *account = &quotas->ledger->accounts[i];
         account->n_parked = account->parked_bytes = 0;
         account->drains = false;
     }
@@ -175,7 +175,7 @@ static void write_charge(struct replica *replica, struct replica_operation *oper
 
 /* `draining`: it waits behind the parked writes of this account; or NULL. */
 static void write_delay(struct replica *replica, struct replica_operation *operation,
-                        struct account *draining)
+                        struct quota_account *draining)
 {
     struct quotas *quotas = &replica->quotas;
     operation->quota_until_ms =
@@ -408,13 +408,13 @@ static void usage_show(struct quotas *quotas)
     shown->rules = rules_retain(ledger->rules);
     shown->n = ledger->n;
     for (size_t i = 0; i < ledger->n; i++) {
-        const struct account *account = &ledger->accounts[i];
+        const struct quota_account *account = &ledger->accounts[i];
         shown->items[i] =
             (struct replica_quota){.rule = account->rule,
                                    .is_counted = account->is_counted,
                                    .bytes = (uint64_t)account->used.of[QUOTA_BYTES],
                                    .keys = (uint64_t)account->used.of[QUOTA_KEYS],
-                                   .share = account_share(account),
+                                   .share = quota_account_share(account),
                                    .refused_bytes = account->refusals[RULE_OVER_BYTES],
                                    .refused_keys = account->refusals[RULE_OVER_KEYS],
                                    .refused_rate = account->refusals[RULE_OVER_RATE]};

@@ -13,7 +13,7 @@
 
 /* What a write asks of one account. */
 struct demand {
-    struct account *account;
+    struct quota_account *account;
     struct quota_amount most; /* If all its keys are new */
     /* With sizes: what its keys add, without and with those that shrink or go. Another write in flight may free the
      * same room, so only the first is safe beside one */
@@ -34,7 +34,7 @@ static bool is_charged(const struct command_op *op)
 }
 
 /* Without `adds`, NULL if the account has none. */
-static struct demand *demand_of(struct demands *demands, struct account *account,
+static struct demand *demand_of(struct demands *demands, struct quota_account *account,
                                 const struct command_op *op, bool adds)
 {
     for (size_t i = 0; i < demands->n; i++) {
@@ -147,7 +147,7 @@ static uint64_t limit_of(const struct rule *rule, enum quota_measure measure)
 static enum verdict_kind room_judge(const struct demand *demand, enum quota_measure measure,
                                     bool has_sizes)
 {
-    const struct account *account = demand->account;
+    const struct quota_account *account = demand->account;
     const uint64_t limit = limit_of(account->rule, measure);
     const int64_t used = account->used.of[measure], in_flight = account->in_flight.of[measure];
     const int64_t growth = (has_sizes ? demand->gross : demand->most).of[measure];
@@ -274,7 +274,7 @@ void verdict_charge(struct ledger *ledger, const struct command_view *command,
     struct demands demands;
     demands_find(ledger, *command, &demands);
     for (size_t i = 0; i < demands.n; i++) {
-        struct account *account = demands.items[i].account;
+        struct quota_account *account = demands.items[i].account;
         quota_amount_add(&account->in_flight, 1, demands.items[i].most);
         account->lends = account->lends || kind == VERDICT_BORROWS;
         account->full_ns =
@@ -297,7 +297,7 @@ bool verdict_settle(struct ledger *ledger, const struct command_view *command, b
     bool has_drained = false;
     demands_find(ledger, *command, &demands);
     for (size_t i = 0; i < demands.n; i++) {
-        struct account *account = demands.items[i].account;
+        struct quota_account *account = demands.items[i].account;
         const uint64_t refund_ns = refunds ? cost_ns(&demands.items[i]) : 0;
         quota_amount_add(&account->in_flight, -1, demands.items[i].most);
         assert(account->in_flight.of[QUOTA_KEYS] >= 0);

@@ -27,7 +27,7 @@ enum verdict_kind {
 
 struct verdict {
     enum verdict_kind kind;
-    struct account *account; /* That decides */
+    struct quota_account *account; /* That decides */
     /* Of VERDICT_OVER */
     int cause;            /* Of struct rule_refusal */
     struct tiers_key key; /* In the command */

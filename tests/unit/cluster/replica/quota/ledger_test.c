@@ -40,7 +40,7 @@ static void page_fill(struct tiers_range *range)
     }
 }
 
-static void usage_expect(const struct account *account)
+static void usage_expect(const struct quota_account *account)
 {
     const struct rule *rule = account->rule;
     size_t bytes = 0, keys = 0;
@@ -67,7 +67,7 @@ static void the_usage_is_exact_whatever_changes_during_the_count(void **state)
     for (int round = 0; round < 200; round++) {
         struct ledger *ledger = ledger_of(wishes, NULL);
         while (ledger->n_uncounted > 0) {
-            struct account *account = &ledger->accounts[random_below(&random, ledger->n)];
+            struct quota_account *account = &ledger->accounts[random_below(&random, ledger->n)];
             struct tiers_row rows[PAGE_KEYS];
             struct tiers_range range = {.rows = rows};
             unsigned char end[TIERS_LONG_KEY_BYTES_MAX];
@@ -121,7 +121,7 @@ static void another_limit_keeps_the_count_and_other_keys_do_not(void **state)
         before);
     ledger_free(before);
     assert_true(after->accounts[0].is_counted);
-    assert_int_equal(100 * account_share(&after->accounts[0]), 50);
+    assert_int_equal(100 * quota_account_share(&after->accounts[0]), 50);
     assert_false(after->accounts[1].is_counted);
     ledger_free(after);
 }

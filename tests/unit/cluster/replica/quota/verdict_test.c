@@ -113,7 +113,7 @@ static bool passes(const char *text)
 }
 
 /* Returns retry_after_ms. */
-static uint64_t refusal_expect(const char *text, int cause, char key, const char *message)
+static uint64_t refusal_expect(const char *text, int cause, unsigned char key, const char *message)
 {
     const struct verdict verdict = try(text);
     assert_int_equal(verdict.kind, VERDICT_OVER);
