@@ -272,12 +272,14 @@ static void only_a_write_that_is_carried_out_uses_the_rate(void **state)
     eventually(NODE(cluster, 0), "PUT /rules/q {'prefix':'q/','write_bytes_per_second':1}", 200,
                "");
     for (size_t node = 0; node < 2; node++) {
+        surely(node, "PUT /key/q/a?dry_run %s", 200, "", value);
         expect(FORWARDED(cluster, node), "PUT /key/q/a\nIf-Match: '1'\n\n%s", 412, "", value);
     }
     expect(NODE(cluster, 0), "GET /key/q/a", 404, "");
     for (size_t node = 0; node < 2; node++) {
         expect(FORWARDED(cluster, node), "PUT /key/q/a\nIdempotency-Key: once\n\n%s", 200, "",
                value);
+        surely(node, "PUT /key/q/a?dry_run v", 429, "");
         surely(node, "PUT /key/q/a v", 429, "~1 bytes per second");
         assert_in_range(strtoul(http_header(&answer, "retry-after"), NULL, 10), 9000, 10039);
     }

@@ -371,6 +371,11 @@ static bool signature_fits(size_t bytes, size_t command_bytes)
                           bytes <= command_bytes - HEAD_BYTES);
 }
 
+struct command_view command_view_of(const void *bytes, size_t size)
+{
+    return view_of(bytes, size);
+}
+
 int command_decode(const void *bytes, size_t size, struct command_view *ret_view)
 {
     const unsigned char *at = bytes;

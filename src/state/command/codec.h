@@ -22,6 +22,8 @@ struct command_view {
 /* 0, or TIERS_CORRUPT: the bytes are not exactly one valid command of a known type. Does not check
  * a member's JSON text. */
 int command_decode(const void *bytes, size_t size, struct command_view *ret_view);
+/* The same without a check, for a command that is valid. */
+struct command_view command_view_of(const void *bytes, size_t size);
 /* Returns the next operation. Call it n_ops times at most. */
 void command_view_next(struct command_view *view, struct command_op *ret_op);
 

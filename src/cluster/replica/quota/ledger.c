@@ -7,6 +7,8 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 /* The key follows. */
 struct late_change {
@@ -14,6 +16,35 @@ struct late_change {
     struct quota_amount growth;
     size_t key_len;
 };
+
+/* ---- The filter ---- */
+
+static size_t filter_bit(const struct ledger *ledger, const void *key)
+{
+    return XXH3_64bits(key, ledger->filter_len) % (64 * (size_t)LEDGER_FILTER_WORDS);
+}
+
+static void filter_fill(struct ledger *ledger)
+{
+    ledger->filter_len = SIZE_MAX;
+    for (size_t i = 0; i < ledger->n; i++) {
+        const size_t len = ledger->rule_of[i]->prefix_len;
+        ledger->filter_len = len < ledger->filter_len ? len : ledger->filter_len;
+    }
+    for (size_t i = 0; i < ledger->n; i++) {
+        const size_t bit = filter_bit(ledger, ledger->rule_of[i]->prefix);
+        ledger->filter[bit / 64] |= UINT64_C(1) << bit % 64;
+    }
+}
+
+bool ledger_may_match(const struct ledger *ledger, const void *key, size_t key_len)
+{
+    if (key_len < ledger->filter_len) {
+        return false;
+    }
+    const size_t bit = filter_bit(ledger, key);
+    return (ledger->filter[bit / 64] >> bit % 64 & 1) != 0;
+}
 
 /* ---- Accounts ---- */
 
@@ -61,6 +92,7 @@ struct ledger *ledger_new(const struct rules *rules, const struct ledger *before
         }
         ledger->n_uncounted += !account->is_counted;
     }
+    filter_fill(ledger);
     return ledger;
 }
 
@@ -122,7 +154,10 @@ void ledger_changed(struct ledger *ledger, uint64_t index, const void *key, size
                     size_t former_len, size_t value_len)
 {
     uint16_t places[RULES_MAX];
-    const size_t n = former_len != value_len ? ledger_match(ledger, key, key_len, places) : 0;
+    if (former_len == value_len || !ledger_may_match(ledger, key, key_len)) {
+        return;
+    }
+    const size_t n = ledger_match(ledger, key, key_len, places);
     for (size_t i = 0; i < n; i++) {
         struct quota_account *account = &ledger->accounts[places[i]];
         struct quota_amount growth = quota_amount_of(key_len, value_len);

@@ -12,6 +12,7 @@
 #define QUOTA_INDEX_BYTES 36
 /* Of the changes that are kept while a page is read. If they need more, the page is read again. */
 #define LEDGER_LATE_BYTES_MAX (4u << 20)
+#define LEDGER_FILTER_WORDS   256
 
 enum quota_measure { QUOTA_BYTES, QUOTA_KEYS, QUOTA_MEASURES };
 
@@ -58,6 +59,9 @@ struct ledger {
     unsigned char *late;          /* Changes that this page may have missed */
     size_t late_bytes, late_capacity;
     bool late_are_lost;
+    /* A bit for the first bytes of each prefix, as many as the shortest has */
+    size_t filter_len;
+    uint64_t filter[LEDGER_FILTER_WORDS];
     size_t n;
     const struct rule *rule_of[RULES_MAX]; /* Those of the accounts, close together for a search */
     struct quota_account accounts[];       /* In the order of the rules */
@@ -70,6 +74,8 @@ struct ledger *ledger_new(const struct rules *rules, const struct ledger *before
 /* `ledger` may be NULL. */
 void ledger_free(struct ledger *ledger);
 
+/* Cheap. False: the key surely has no account. */
+bool ledger_may_match(const struct ledger *ledger, const void *key, size_t key_len);
 /* Returns how many accounts the key has, and their places. */
 size_t ledger_match(const struct ledger *ledger, const void *key, size_t key_len,
                     uint16_t ret_places[static RULES_MAX]);

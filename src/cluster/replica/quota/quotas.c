@@ -40,10 +40,7 @@ void quotas_close(struct replica *replica)
 
 static struct command_view command_of(const struct replica_operation *operation)
 {
-    struct command_view command;
-    return command_decode(operation->command, operation->command_bytes, &command) == 0
-               ? command
-               : (struct command_view){0};
+    return command_view_of(operation->command, operation->command_bytes);
 }
 
 static uint64_t now_ns(const struct replica *replica)
@@ -198,7 +195,9 @@ void quotas_try(struct replica *replica, struct replica_operation *operation)
     }
 }
 
-bool quotas_take(struct replica *replica, struct replica_operation *operation)
+/* Not inline, so that writes outside all rules do not pay for its frame. */
+__attribute__((noinline)) static bool write_take(struct replica *replica,
+                                                 struct replica_operation *operation)
 {
     struct quotas *quotas = &replica->quotas;
     assert(!operation->is_charged);
@@ -222,6 +221,20 @@ bool quotas_take(struct replica *replica, struct replica_operation *operation)
                                                                                    : NULL);
     }
     return true;
+}
+
+bool quotas_take(struct replica *replica, struct replica_operation *operation)
+{
+    struct command_view command = command_of(operation);
+    for (size_t i = 0; i < command.n_ops; i++) {
+        struct command_op op;
+        command_view_next(&command, &op);
+        if (op.type != COMMAND_OP_REQUEST &&
+            ledger_may_match(replica->quotas.ledger, op.key, op.key_len)) {
+            return write_take(replica, operation);
+        }
+    }
+    return false;
 }
 
 void quotas_settle(struct replica *replica, struct replica_operation *operation, bool refunds)
