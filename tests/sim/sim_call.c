@@ -3,6 +3,7 @@
 
 #include "reader/page.h"
 #include "sim/sim_watch.h"
+#include "state/rules/rules.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -27,6 +28,11 @@ static const struct grants *host_grants(struct kv_call *call)
     return grants_empty();
 }
 
+static const struct rules *host_rules(struct kv_call *call)
+{
+    return rules_empty();
+}
+
 static enum verdict host_check(struct kv_call *call, unsigned rights, struct scope scope)
 {
     return authorize(grants_empty(), call->identity, rights, scope);
@@ -48,7 +54,7 @@ static bool host_lacks_state(struct kv_call *call)
 struct kv_call *sim_call_open(struct sim_node *node, uint64_t patience_ms, sim_call_done *done,
                               void *owner)
 {
-    static const struct kv_host host = {host_grants, host_check, host_state_age_ms,
+    static const struct kv_host host = {host_grants, host_rules, host_check, host_state_age_ms,
                                         host_lacks_state};
     static const struct client_identity local = {.trusted = true};
     struct sim_calls *calls = node->world->calls;

@@ -192,6 +192,7 @@ void etcd_call_range(struct kv_call *call, const struct kv_range *request,
                                .bytes_enough = ANSWER_BYTES_MAX / 2,
                                .bytes_max = ANSWER_BYTES_MAX,
                                .counts = true,
+                               .relists = request->range_end.n > 0,
                                .takes_row = true});
 }
 

@@ -82,7 +82,9 @@ static void part_open(struct answer *answer, size_t part)
         const struct history_version *version = &found->versions[part - 1];
         version_write(head, version);
         tail = part < found->n ? "}," : "}";
-        if (answer->versions.values && !version->deleted) {
+        if (!version->deleted && version->revision < answer->versions.secret_before) {
+            json_put_bool(head, "secret", true);
+        } else if (answer->versions.values && !version->deleted) {
             json_put_raw(head, answer->is_base64[part] ? "value_base64" : "value", "\"", 1);
             value = version->value;
             value_len = version->value_len;

@@ -29,7 +29,10 @@ static void change_write(struct text *text, const struct history_change *change,
 
     json_object_begin(text, NULL);
     json_put_string(text, "type", change->deleted ? "delete" : "put");
-    row_write(text, &row, with_value && !change->deleted);
+    row_write(text, &row, with_value && !change->deleted && !change->is_secret);
+    if (change->is_secret) {
+        json_put_bool(text, "secret", true);
+    }
     json_object_end(text);
 }
 

@@ -148,6 +148,13 @@ static void list_answer(struct runner *runner)
     const struct kv_page *page = &call->page;
     char before[64], after[LIST_CURSOR_TEXT_BYTES + 64];
 
+    if (call->error == KV_COMPACTED && call->wants_secret) {
+        value_answer_compacted(request_take(runner->request), runner->loop, call->oldest,
+                               "a secret key has changed since revision %" PRIu64
+                               ", and its earlier value needs the right admin: list the keys anew",
+                               cursor->revision);
+        return;
+    }
     if (call->error == KV_COMPACTED || call->error == KV_ANSWER_TOO_LARGE) {
         const uint64_t oldest = call->oldest != 0 ? call->oldest : call->revision;
         value_answer_compacted(request_take(runner->request), runner->loop, oldest,
@@ -216,6 +223,7 @@ void list_endpoint(h2o_req_t *req, struct loop *loop)
                           .bytes_enough = BYTES_MAX,
                           .bytes_max = SIZE_MAX,
                           .skips_hidden = true,
+                          .relists = true,
                           .is_folder = cursor->is_folder});
     runner_run(&list->runner);
 }

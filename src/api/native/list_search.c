@@ -5,6 +5,7 @@
 #include "api/native/row.h"
 #include "base/json/writer.h"
 #include "front/http/respond.h"
+#include "front/loop/caller.h"
 
 /* In the request's pool. */
 struct search {
@@ -31,7 +32,10 @@ static void search_answer(struct runner *runner)
         if (search->details) {
             row_details_write(&text, row);
         }
-        if (search->scan.kind == KV_SCAN_VALUES) {
+        if (search->scan.kind == KV_SCAN_VALUES &&
+            rules_is_secret(loop_rules(runner->loop), row->key.at, row->key.n)) {
+            json_put_bool(&text, "secret", true);
+        } else if (search->scan.kind == KV_SCAN_VALUES) {
             json_put_stringn(&text, "excerpt", row->value.at, row->value.n);
         }
         json_object_end(&text);

@@ -239,6 +239,7 @@ static void poll_watch(h2o_req_t *req, struct loop *loop, const struct range_key
     poll->after = after;
     poll->values = values;
     poll->waiter.subscriber.text = SUBSCRIBER_SHARED_TEXT;
+    poll->waiter.subscriber.omits_values = !values;
     poll->waiter.subscriber.until_ms = access_check_login_end_ms(req, loop);
     poll->until_ms = clock_now_ms() + wait_ms;
     if (waiter_begin(&poll->waiter, &poll_type, keys, after, wait_ms)) {

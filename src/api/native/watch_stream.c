@@ -184,6 +184,7 @@ static bool stream_begin(struct stream *stream, const struct range_keys *keys, u
     struct waiter *waiter = &stream->waiter;
 
     waiter->subscriber.text = SUBSCRIBER_SHARED_TEXT;
+    waiter->subscriber.omits_values = !stream->values;
     waiter->subscriber.until_ms = access_check_login_end_ms(waiter->req, waiter->loop);
     if (!waiter_begin(waiter, &stream_type, keys, after, stream->wait_ms)) {
         return false;

@@ -11,6 +11,7 @@ struct history_change {
     /* The key was there before this revision, or that is not known. A command may have changed it twice, and only
      * the last change is told */
     bool existed;
+    bool is_secret; /* For whoever has asked: it has dropped the value */
     uint64_t revision;
     size_t number;             /* Of the operation that made it, in its command */
     uint64_t created, version; /* 0: not known */

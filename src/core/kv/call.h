@@ -12,10 +12,14 @@
 #include "core/kv/fetch.h"
 #include "core/kv/txn.h"
 
+struct rules;
+
 /* What a call asks of its runner between the steps. */
 struct kv_host {
     /* Valid until the next call of one of these functions. */
     const struct grants *(*grants)(struct kv_call *call);
+    /* Valid until the next call of this one, or the next step. */
+    const struct rules *(*rules)(struct kv_call *call);
     /* As authorize(), but a refusal is counted and audited. */
     enum verdict (*check)(struct kv_call *call, unsigned rights, struct scope scope);
     /* See replica_status.state_age_ms. */
@@ -69,6 +73,7 @@ struct kv_call {
     enum kv_error error;
     int cause;
     unsigned rights_lacked;
+    bool wants_secret; /* It has failed for an earlier value of a secret key */
     uint64_t oldest;
     uint64_t revision; /* Of the store, for the answer */
     bool is_confirmed; /* This node has applied all that was committed when the reading began */

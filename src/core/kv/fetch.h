@@ -11,7 +11,9 @@ struct fetch {
     const struct kv_view *view; /* The parts of the span to read. NULL: all of it */
     uint64_t at;                /* The revision; 0: the present one */
     bool values;
-    size_t keep; /* It needs no more rows */
+    bool is_past; /* The client has named `at`, and gets the values: see secret.h */
+    bool relists; /* See kv_list.relists */
+    size_t keep;  /* It needs no more rows */
     /* In place of `keep`: it needs only the rows of select_best(), with `bytes_enough`. It counts. May be NULL */
     const struct kv_range *search;
     /* As in struct kv_list. A separator follows the first `prefix_len` bytes of a key. */

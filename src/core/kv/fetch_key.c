@@ -3,6 +3,7 @@
  * Most keys have not changed since, so that the engine has the version. Otherwise the history has it, if it
  * covers the revision or the key is quiet. */
 #include "core/kv/call.h"
+#include "core/kv/secret.h"
 
 #include <assert.h>
 
@@ -50,6 +51,9 @@ static enum kv_step version_taken(struct kv_call *call)
     }
     if (version->deleted) {
         return key_end(call, false);
+    }
+    if (!secret_permit(call, span->from, version->value_len)) {
+        return KV_STEP_DONE;
     }
     const struct tiers_meta meta = {.create_revision = version->created,
                                     .mod_revision = version->revision,

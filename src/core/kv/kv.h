@@ -15,7 +15,7 @@
 /* ---- Reads: as new as call->freshness says. They need RIGHT_READ ---- */
 
 /* One key, now or at a revision (0: now) -> call->record; NULL: it is absent. Its create_revision and version
- * may be 0 for an earlier version. KV_COMPACTED, KV_FUTURE_REVISION. */
+ * may be 0 for an earlier version. KV_COMPACTED, KV_FUTURE_REVISION. See secret.h for earlier values. */
 void kv_get(struct kv_call *call, struct kv_bytes key, uint64_t revision);
 
 /* The keys of a range, as all of them were at one revision -> call->page. KV_EMPTY_KEY, KV_COMPACTED,

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "core/kv/folder.h"
 #include "core/kv/kv.h"
+#include "core/kv/secret.h"
 #include "core/kv/select.h"
 #include "runtime/expiry_time.h"
 
@@ -263,7 +264,9 @@ static enum kv_step key_read(struct kv_call *call)
 {
     const struct listing *listing = call->listing;
 
-    call->fetch = (struct fetch){.span = listing->span, .at = (uint64_t)listing->range.revision};
+    call->fetch = (struct fetch){.span = listing->span,
+                                 .at = (uint64_t)listing->range.revision,
+                                 .is_past = listing->range.revision != 0};
     return call->fetch.at > call->revision ? kv_fail(call, KV_FUTURE_REVISION)
                                            : fetch_key(call, key_found);
 }
@@ -417,6 +420,8 @@ static enum kv_step page_fetch(struct kv_call *call)
                        .view = listing->fingerprint != 0 ? &listing->view : NULL,
                        .at = listing->range.revision > 0 ? (uint64_t)listing->range.revision : 0,
                        .values = select_values(&listing->range),
+                       .is_past = listing->range.revision > 0 && select_values(&listing->range),
+                       .relists = list->relists,
                        .peeks = listing->range.keys_only || listing->range.count_only,
                        .keep = keep,
                        .search = is_search ? &listing->range : NULL,
@@ -502,7 +507,8 @@ static enum kv_step read_begin(struct kv_call *call)
         return key_read(call);
     }
     if (listing->list.encode == NULL || listing->list.details || listing->rest.single ||
-        listing->rest.empty || (at != 0 && at < kv_floor(call))) {
+        listing->rest.empty ||
+        (at != 0 && (at < kv_floor(call) || secret_hides_some(call, &listing->rest)))) {
         call->question.n = 0;
         return page_fetch(call);
     }

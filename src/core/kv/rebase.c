@@ -11,6 +11,7 @@
 #include "core/kv/rebase.h"
 
 #include "core/kv/call.h"
+#include "core/kv/secret.h"
 
 #include <stdlib.h>
 
@@ -131,6 +132,9 @@ static enum kv_step version_taken(struct kv_call *call)
     }
     if (found->n == 0 || version->deleted) {
         return absence_note(call);
+    }
+    if (rebase->values && !secret_permit(call, row->key, version->value_len)) {
+        return KV_STEP_DONE;
     }
     const struct kv_row earlier = {.value = {version->value, version->value_len},
                                    .create_revision = version->created,

@@ -58,7 +58,9 @@ struct kv_list {
     bool takes_row;      /* A single key with a small value is not encoded: the call gets its row */
     bool accepts_inexact; /* If the history cannot tell, some rows may be newer than the revision */
     bool is_folder;       /* With `from`: the page before was of a folder */
-    bool details;         /* Rows say where they lie. The answer is not shared */
+    /* The client lists the keys anew after KV_COMPACTED. So it gets that in place of KV_DENIED: see secret.h */
+    bool relists;
+    bool details; /* Rows say where they lie. The answer is not shared */
 };
 
 struct kv_page {

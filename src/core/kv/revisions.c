@@ -2,6 +2,8 @@
  * the call begins again. */
 #include "core/kv/revisions.h"
 
+#include "core/kv/secret.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -49,6 +51,19 @@ static struct replica_operation *operation_new(const struct kv_revisions *asked,
 
 static enum kv_step attempt(struct kv_call *call);
 
+/* The history cannot tell which of the values is still the present one. */
+static void secrets_hide(struct kv_call *call, struct history_changes *found)
+{
+    for (size_t i = 0; i < found->n; i++) {
+        struct history_change *change = &found->changes[i];
+        if (!change->deleted &&
+            secret_hides(call, (struct kv_bytes){change->key, change->key_len})) {
+            change->is_secret = true;
+            change->value_len = 0;
+        }
+    }
+}
+
 static enum kv_step replied(struct kv_call *call)
 {
     const struct kv_revisions *asked = call->context;
@@ -59,6 +74,9 @@ static enum kv_step replied(struct kv_call *call)
     }
     if (kv_grants_changed(call)) {
         return kv_go(call, attempt, KV_STEP_AGAIN);
+    }
+    if (asked->values) {
+        secrets_hide(call, call->reply->changes);
     }
     asked->encode(&text, call->reply->changes);
     if (!account_reserve(&call->account, text.n)) {

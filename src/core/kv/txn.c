@@ -180,6 +180,7 @@ static enum kv_step read_fetch(struct kv_call *call, uint64_t at, kv_resume *the
                                  .view = read->skips_hidden ? &read->view : NULL,
                                  .at = at,
                                  .values = read->values,
+                                 .is_past = read->at != 0 && read->values,
                                  .keep = read->keep,
                                  .search = read->search,
                                  .bytes_enough = read->search != NULL     ? most

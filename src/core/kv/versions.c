@@ -2,6 +2,8 @@
  * begins, the engine has the newest one. */
 #include "core/kv/versions.h"
 
+#include "core/kv/secret.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -55,6 +57,27 @@ static bool present_add(struct kv_versions *versions, const struct kv_row *row)
 
 static enum kv_step history_ask(struct kv_call *call);
 
+/* Only the engine's version keeps its value. `present` is its revision; 0: the key is absent. */
+static void secrets_hide(struct kv_versions *versions, uint64_t present)
+{
+    versions->secret_before = present != 0 ? present : UINT64_MAX;
+    for (size_t i = 0; i < versions->found.n; i++) {
+        struct history_version *version = &versions->found.versions[i];
+        if (version->revision < versions->secret_before) {
+            free(version->value);
+            version->value = NULL;
+            version->value_len = 0;
+        }
+    }
+}
+
+static bool has_secrets(struct kv_call *call)
+{
+    const struct kv_versions *versions = call->context;
+
+    return versions->values && secret_hides(call, versions->key);
+}
+
 /* Unless the engine's version is older than the history, the key may have changed since the history answered. Then
  * neither has the versions in between, so the history is asked again. */
 static enum kv_step present_taken(struct kv_call *call)
@@ -75,6 +98,9 @@ static enum kv_step present_taken(struct kv_call *call)
     }
     versions->lacks_delete =
         call->status != 0 && versions->before == 0 && found->n > 0 && !found->versions[0].deleted;
+    if (has_secrets(call)) {
+        secrets_hide(versions, row.mod_revision);
+    }
     return !is_listed || present_add(versions, &row) ? KV_STEP_DONE : kv_fail_memory(call);
 }
 
@@ -90,7 +116,7 @@ static enum kv_step history_replied(struct kv_call *call)
     }
     versions->found = call->reply->history->versions;
     call->reply->history->versions = (struct history_versions){0};
-    if (versions->found.n > 0 && !versions->found.may_lack_newest) {
+    if (versions->found.n > 0 && !versions->found.may_lack_newest && !has_secrets(call)) {
         return KV_STEP_DONE;
     }
     call->key = versions->key;

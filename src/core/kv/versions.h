@@ -14,6 +14,8 @@ struct kv_versions {
     /* Answer. The caller frees it with history_versions_free(), however the call ends */
     struct history_versions found;
     bool lacks_delete; /* The key is gone, although the newest version is no delete */
+    /* The versions before this revision are secret, and have no value here. 0: none is */
+    uint64_t secret_before;
 
     unsigned repeats; /* For versions.c */
 };

@@ -18,6 +18,13 @@ void respond_call_error(struct runner *runner, bool is_write)
         return;
     }
     h2o_req_t *req = request_take(runner->request);
+    if (call->error == KV_DENIED && call->wants_secret) {
+        snprintf(message, sizeof(message),
+                 "%s lacks the right admin, which earlier values of a secret key need",
+                 call->identity->name);
+        respond_error(req, loop, 403, "forbidden", message, OUTCOME_NOT_APPLIED);
+        return;
+    }
     switch (call->error) {
     case KV_UNKNOWN_CALLER:
     case KV_DENIED:

@@ -38,6 +38,11 @@ static const struct grants *host_grants(struct kv_call *call)
     return loop_grants(runner_of(call)->loop);
 }
 
+static const struct rules *host_rules(struct kv_call *call)
+{
+    return loop_rules(runner_of(call)->loop);
+}
+
 static enum verdict host_check(struct kv_call *call, unsigned rights, struct scope scope)
 {
     const struct runner *runner = runner_of(call);
@@ -59,7 +64,7 @@ static bool host_lacks_state(struct kv_call *call)
 
 void runner_open(struct runner *runner, struct request *request, runner_done *done)
 {
-    static const struct kv_host host = {host_grants, host_check, host_state_age_ms,
+    static const struct kv_host host = {host_grants, host_rules, host_check, host_state_age_ms,
                                         host_lacks_state};
     const struct http_server *server = request->loop->server;
     struct kv_call *call = &runner->call;

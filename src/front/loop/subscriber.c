@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "front/loop/buffers.h"
 #include "front/loop/page_text.h"
+#include "front/loop/secret_replay.h"
 #include "front/loop/watching_private.h"
 #include "runtime/metrics.h"
 
@@ -82,8 +83,8 @@ static bool text_admit(struct subscriber *subscriber, const struct watch_page *p
     return false;
 }
 
-void subscriber_deliver(struct subscriber *subscriber, struct watch_page *page,
-                        const struct watch_event *previous)
+static void page_give(struct subscriber *subscriber, struct watch_page *page,
+                      const struct watch_event *previous)
 {
     if (text_admit(subscriber, page, previous)) {
         subscriber->plain = false;
@@ -91,6 +92,30 @@ void subscriber_deliver(struct subscriber *subscriber, struct watch_page *page,
         seat_sent(subscriber->seat, page->revision);
         subscriber->type->deliver(subscriber, page, previous);
     }
+}
+
+void subscriber_deliver(struct subscriber *subscriber, struct watch_page *page,
+                        const struct watch_event *previous)
+{
+    struct watch_event *events;
+    size_t n = 0;
+    const int failure = secret_replay_filter(subscriber, page, previous, &events, &n);
+
+    if (failure != 0) {
+        subscriber_refuse(subscriber, page);
+        subscriber->type->failed(subscriber, failure, subscriber->began + 1);
+    } else if (events == NULL) {
+        page_give(subscriber, page, previous);
+    } else if (n == 0) {
+        subscriber_ready(subscriber);
+    } else {
+        struct watch_page own = {.events = events, .n = n, .revision = page->revision};
+        page_give(subscriber, &own, NULL);
+        if (own.made != NULL) {
+            own.made_free(own.made);
+        }
+    }
+    free(events);
 }
 
 static void delivered(struct watcher *watcher, struct watch_page *page)
@@ -138,8 +163,9 @@ bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
     subscriber->loop = loop;
     subscriber->allowed_version = 0;
     watching_subscribe(loop->watching); /* First: the feed must have what follows the position */
+    subscriber->began = subscriber_applied(loop);
     return watcher_add(loop->watching->hub, &subscriber->watcher, &watcher_type, keys,
-                       after == UINT64_MAX ? subscriber_applied(loop) : after);
+                       after == UINT64_MAX ? subscriber->began : after);
 }
 
 void subscriber_list(struct subscriber *subscriber, const char *client, enum audience_api api,

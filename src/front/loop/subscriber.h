@@ -28,7 +28,8 @@ struct subscriber {
     struct watcher watcher; /* First */
     const struct subscriber_type *type;
     struct loop *loop;
-    bool wants_previous; /* Set these five before subscriber_add() */
+    bool wants_previous; /* Set these six before subscriber_add() */
+    bool omits_values;
     /* What it makes of a page. A large page waits until that has room in the memory budget */
     enum { SUBSCRIBER_NO_TEXT, SUBSCRIBER_SHARED_TEXT, SUBSCRIBER_OWN_TEXT } text;
     /* It gets changes only while the caller has one of these rights on all its keys. The caller is borrowed;
@@ -40,6 +41,7 @@ struct subscriber {
     /* For subscriber.c */
     bool plain; /* The next page comes without earlier versions: the history has none */
     uint64_t allowed_version; /* Of the grants that allow it, plus 1 */
+    uint64_t began;           /* What this node had applied then: see secret_replay.h */
     h2o_linklist_t former;
     struct seat *seat; /* NULL: it is not listed */
     struct room room;  /* For the text of its next page */

@@ -227,6 +227,11 @@ static inline const struct grants *host_grants(struct kv_call *asking)
     return present;
 }
 
+static inline const struct rules *host_rules(struct kv_call *asking)
+{
+    return state_rules(rig.node->state);
+}
+
 static inline enum verdict host_check(struct kv_call *asking, unsigned rights, struct scope scope)
 {
     const enum verdict verdict = authorize(present, asking->identity, rights, scope);
@@ -238,7 +243,8 @@ static inline enum verdict host_check(struct kv_call *asking, unsigned rights, s
 /* Closes the last call, and opens one for that user. NULL: for a client with all rights. */
 static inline void call_as(const char *user)
 {
-    static const struct kv_host host = {.grants = host_grants, .check = host_check};
+    static const struct kv_host host = {
+        .grants = host_grants, .rules = host_rules, .check = host_check};
 
     kv_call_close(call);
     rig.identity = user != NULL ? certified(user) : (struct client_identity){.trusted = true};

@@ -2,6 +2,7 @@
 #include "state/command/codec.h"
 #include "state/grants/change.h"
 #include "state/machine/store.h"
+#include "state/rules/change.h"
 #include "unit/cluster/replica/forward/stored_version.h"
 
 #define KEY "counter"
@@ -99,7 +100,7 @@ static int ask_allowed_by(struct node *node, struct replica_operation *operation
     return status;
 }
 
-static void outdated_rights_neither_read_nor_write_through_the_leader(void **state)
+static void outdated_rights_or_rules_neither_read_nor_write_through_the_leader(void **state)
 {
     struct fixture *fixture = *state;
     nodes_know_all(fixture);
@@ -112,6 +113,14 @@ static void outdated_rights_neither_read_nor_write_through_the_leader(void **sta
     assert_int_equal(ask_allowed_by(follower, replica_put_new(&one, 1), 0), REPLICA_BUSY);
     assert_int_equal(version_of(leader, KEY), 0);
     assert_int_equal(ask_allowed_by(follower, replica_put_new(&one, 1), 1), 0);
+
+    struct rules_change rule = {.name = "all"};
+    void *row = rule_row_encode(&(struct rule){.is_secret = true}, &rule.row_bytes);
+    rule.row = row;
+    WAIT_UNTIL(ask_allowed_by(follower, replica_rule_new(&rule), 1) == 0);
+    free(row);
+    WAIT_UNTIL(ask_allowed_by(follower, replica_put_new(&one, 1), 1) == REPLICA_BUSY);
+    WAIT_UNTIL(ask_allowed_by(follower, replica_put_new(&one, 1), 2) == 0);
 }
 
 /* Writes with a client's id, or without one. Whether the node then has a row of that table for the entry. */
@@ -231,7 +240,7 @@ int main(void)
         TEST(whoever_wrote_through_a_node_finds_the_write_there),
         TEST(a_read_through_a_node_sees_all_earlier_writes),
         TEST(without_a_leader_a_question_ends),
-        TEST(outdated_rights_neither_read_nor_write_through_the_leader),
+        TEST(outdated_rights_or_rules_neither_read_nor_write_through_the_leader),
         TEST(a_node_has_ids_of_its_own_kind_and_the_leader_lets_ids_age),
         TEST(each_write_is_done_once_however_often_the_leader_goes),
     };

@@ -7,6 +7,7 @@
 #include "cluster/peer/preamble.h"
 #include "lib/wire.h"
 #include "state/grants/change.h"
+#include "state/rules/change.h"
 
 static char key[TIERS_KEY_BYTES_MAX + 2];
 
@@ -54,6 +55,11 @@ static int erase(struct node *node)
     return submit_free(node, replica_command_new(COMMAND_ERASE, &op, 1));
 }
 
+static int rule_remove(struct node *node)
+{
+    return submit_free(node, replica_rule_new(&(struct rules_change){.name = "none"}));
+}
+
 static void expect_note_and_keep(struct fixture *fixture, int expected)
 {
     static const struct command_op ops[] = {
@@ -89,6 +95,7 @@ static void long_keys_begin_once_no_member_runs_release_0_2(void **state)
     expect_note_and_keep(fixture, REPLICA_TOO_EARLY);
     for (size_t k = 0; k < VOTERS; k++) {
         WAIT_UNTIL(erase(&fixture->nodes[k]) == REPLICA_TOO_EARLY);
+        WAIT_UNTIL(rule_remove(&fixture->nodes[k]) == REPLICA_TOO_EARLY);
     }
 
     node_stop(old);
@@ -100,6 +107,7 @@ static void long_keys_begin_once_no_member_runs_release_0_2(void **state)
     }
     expect_note_and_keep(fixture, 0);
     WAIT_UNTIL(erase(old) == 0);
+    WAIT_UNTIL(rule_remove(old) == REPLICA_REFUSED);
     wait_for_agreement(fixture);
 }
 

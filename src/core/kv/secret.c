@@ -1,0 +1,57 @@
+/* See secret.h. */
+#include "core/kv/secret.h"
+
+#include "state/rules/rules.h"
+
+static const struct scope cluster = {.shape = SCOPE_CLUSTER};
+
+bool secret_hides(struct kv_call *call, struct kv_bytes key)
+{
+    return rules_is_secret(call->host->rules(call), key.at, key.n) &&
+           !kv_has(call, RIGHT_ADMIN, cluster);
+}
+
+static bool overlaps(const struct rule *rule, const struct kv_span *span)
+{
+    const struct kv_bytes prefix = {rule->prefix, rule->prefix_len};
+    const struct kv_bytes head = {span->from.at, span->from.n < prefix.n ? span->from.n : prefix.n};
+
+    return bytes_compare(head, prefix) <= 0 &&
+           (span->to.n == 0 || bytes_compare(prefix, span->to) < 0);
+}
+
+bool secret_hides_some(struct kv_call *call, const struct kv_span *span)
+{
+    const struct rules *rules = call->host->rules(call);
+
+    for (size_t i = 0; (rules->kinds & RULE_SECRET) != 0 && i < rules->n; i++) {
+        if (rules->items[i]->is_secret && overlaps(rules->items[i], span)) {
+            return !kv_has(call, RIGHT_ADMIN, cluster);
+        }
+    }
+    return false;
+}
+
+/* Whether the key only counts for the row of its folder, which has no value. */
+static bool is_folded(const struct fetch *fetch, struct kv_bytes key)
+{
+    return fetch->separator.n > 0 && memmem(key.at + fetch->prefix_len, key.n - fetch->prefix_len,
+                                            fetch->separator.at, fetch->separator.n) != NULL;
+}
+
+bool secret_permit(struct kv_call *call, struct kv_bytes key, size_t value_len)
+{
+    const struct fetch *fetch = &call->fetch;
+
+    if (!fetch->is_past || value_len == 0 || is_folded(fetch, key) || !secret_hides(call, key)) {
+        return true;
+    }
+    call->wants_secret = true;
+    if (fetch->relists) {
+        call->error = KV_COMPACTED;
+        call->cause = 0;
+        call->oldest = kv_applied(call);
+        return false;
+    }
+    return kv_permit(call, RIGHT_ADMIN, cluster);
+}
