@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "front/http/call_error.h"
 #include "front/loop/runner.h"
+#include "front/loop/schema_check.h"
 #include "security/rule_json.h"
 #include "state/rules/change.h"
 
@@ -243,22 +244,26 @@ static struct changing *changing_new(const struct write_request *write,
     return changing;
 }
 
-static bool schema_check(h2o_req_t *req, struct loop *loop, const char *text)
+static void schema_checked(struct request *request, enum form_result result,
+                           const struct form_fault *fault)
 {
-    struct form_schema *schema = NULL;
-    struct form_fault fault;
-    const enum form_result result = form_schema_new(text, strlen(text), &schema, &fault);
-    form_schema_free(schema);
-    if (result == FORM_NO_MEMORY) {
-        respond_unavailable(req, loop, "out_of_memory", "out of memory", OUTCOME_NOT_APPLIED);
+    struct runner *runner = request->runner;
+    struct loop *loop = runner->loop;
+    char message[sizeof(*fault) + 32];
+    if (!kv_permit(&runner->call, RIGHT_ADMIN, (struct scope){.shape = SCOPE_CLUSTER})) {
+        respond_call_error(runner, true);
+    } else if (result == FORM_FITS) {
+        change_submit((struct changing *)runner);
     } else if (result == FORM_BROKEN) {
-        char message[sizeof(fault) + 32];
-        snprintf(message, sizeof(message), "in the schema%s%s: %s",
-                 fault.has_pointer && fault.pointer[0] != '\0' ? " at " : "",
-                 fault.has_pointer ? fault.pointer : "", fault.message);
-        respond_error(req, loop, 400, "invalid_body", message, OUTCOME_NOT_APPLIED);
+        const bool has_place = fault->has_pointer && fault->pointer[0] != '\0';
+        snprintf(message, sizeof(message), "in the schema%s%s: %s", has_place ? " at " : "",
+                 has_place ? fault->pointer : "", fault->message);
+        respond_error(request_take(request), loop, 400, "invalid_body", message,
+                      OUTCOME_NOT_APPLIED);
+    } else {
+        respond_unavailable(request_take(request), loop, "busy",
+                            "this node cannot check the schema now", OUTCOME_NOT_APPLIED);
     }
-    return result == FORM_FITS;
 }
 
 void rule_put_endpoint(const struct write_request *write)
@@ -268,8 +273,7 @@ void rule_put_endpoint(const struct write_request *write)
     struct rules_change change = {0};
     struct rule rule;
     if (!name_read(req, loop, write->rest, change.name) ||
-        !rule_body_read(req, loop, change.name, &rule) ||
-        (rule.schema != NULL && !schema_check(req, loop, rule.schema))) {
+        !rule_body_read(req, loop, change.name, &rule)) {
         return;
     }
     void *row = rule_row_encode(&rule, &change.row_bytes);
@@ -280,8 +284,15 @@ void rule_put_endpoint(const struct write_request *write)
     change.row = h2o_strdup(&req->pool, row, change.row_bytes).base;
     free(row);
     struct changing *changing = changing_new(write, &change);
-    if (changing != NULL) {
+    if (changing == NULL) {
+        return;
+    }
+    struct request *request = changing->runner.request;
+    request->runner = &changing->runner;
+    if (rule.schema == NULL) {
         change_submit(changing);
+    } else if (!schema_check_begin(request, rule.schema, schema_checked)) {
+        schema_checked(request, FORM_NO_MEMORY, NULL);
     }
 }
 

@@ -116,9 +116,10 @@ struct loop {
     struct inbox *inbox;            /* Replies of the replica */
     uint64_t replies_us;            /* When the current replies were taken from the inbox */
     h2o_socket_t *passwords_socket;
-    struct inbox *passwords;   /* For passwords.c */
-    struct grants *grants;     /* See loop_grants() */
-    const struct rules *rules; /* See loop_rules() */
+    struct inbox *passwords;             /* For passwords.c */
+    struct grants *grants;               /* See loop_grants() */
+    const struct rules *rules;           /* See loop_rules() */
+    struct schema_checks *schema_checks; /* For schema_check.c; may be NULL */
     struct tiers_reader *reader;
     struct access_lane *trace; /* NULL: reads are not traced */
     unsigned reads_begun;      /* May overflow */

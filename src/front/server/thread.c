@@ -17,6 +17,7 @@
 #include "front/loop/passwords.h"
 #include "front/loop/request.h"
 #include "front/loop/runner.h"
+#include "front/loop/schema_check.h"
 #include "front/loop/tls_socket.h"
 #include "front/loop/watching.h"
 #include "front/server/handshake.h"
@@ -489,6 +490,7 @@ void loop_close(struct loop *loop)
     runners_close(loop);
     topics_close(loop);
     watching_close(loop);
+    schema_checks_close(loop);
     if (loop->inbox_socket != NULL) {
         h2o_socket_close(loop->inbox_socket);
     }
@@ -523,6 +525,7 @@ void loop_free(struct loop *loop)
     }
     gate_free(loop);
     watching_free(loop);
+    schema_checks_free(loop);
     grants_release(loop->grants);
     rules_release(loop->rules);
     inbox_free(loop->passwords);

@@ -1,0 +1,127 @@
+/* See schema_check.h. */
+#include "front/loop/schema_check.h"
+
+#include "base/clock.h"
+#include "base/worker.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define WAITING_MAX 32
+
+struct schema_checks {
+    struct worker *worker;
+    struct inbox *replies;
+    h2o_socket_t *socket;
+};
+
+struct check {
+    struct worker_job job; /* First */
+    struct inbox_item item;
+    struct inbox *reply;
+    struct request *request;
+    schema_check_done done;
+    uint64_t until_ms; /* Later nobody needs the result */
+    enum form_result result;
+    struct form_fault fault;
+    char schema[];
+};
+
+static int check_run(struct worker_job *job)
+{
+    struct check *check = (struct check *)job;
+    struct form_schema *schema = NULL;
+
+    check->result =
+        clock_now_ms() < check->until_ms
+            ? form_schema_new(check->schema, strlen(check->schema), &schema, &check->fault)
+            : FORM_NO_MEMORY;
+    form_schema_free(schema);
+    inbox_put_chain(check->reply, &check->item, &check->item);
+    return 0;
+}
+
+static void replies_take(struct inbox *replies)
+{
+    for (struct inbox_item *item = inbox_take(replies); item != NULL;) {
+        struct check *check = H2O_STRUCT_FROM_MEMBER(struct check, item, item);
+        item = item->next;
+        if (check->request->waits) {
+            check->done(check->request, check->result, &check->fault);
+        }
+        request_let_go(check->request);
+        free(check);
+    }
+}
+
+static void on_replies(h2o_socket_t *socket, const char *error)
+{
+    const struct loop *loop = socket->data;
+
+    (void)error;
+    replies_take(loop->schema_checks->replies);
+}
+
+/* After a failure, the next call goes on with what is missing. */
+static bool checks_open(struct loop *loop)
+{
+    if (loop->schema_checks == NULL) {
+        loop->schema_checks = calloc(1, sizeof(*loop->schema_checks));
+    }
+    struct schema_checks *checks = loop->schema_checks;
+    if (checks == NULL || (checks->replies == NULL && (checks->replies = inbox_new()) == NULL)) {
+        return false;
+    }
+    if (checks->socket == NULL) {
+        checks->socket = loop_descriptor_watch(loop, inbox_fd(checks->replies), on_replies);
+    }
+    if (checks->worker == NULL) {
+        checks->worker = worker_new("schemas", -1, WAITING_MAX);
+    }
+    return checks->socket != NULL && checks->worker != NULL;
+}
+
+bool schema_check_begin(struct request *request, const char *schema, schema_check_done done)
+{
+    struct loop *loop = request->loop;
+    const size_t bytes = strlen(schema) + 1;
+    struct check *check = checks_open(loop) ? malloc(sizeof(*check) + bytes) : NULL;
+
+    if (check == NULL) {
+        return false;
+    }
+    *check = (struct check){.job.run = check_run,
+                            .reply = loop->schema_checks->replies,
+                            .request = request,
+                            .done = done,
+                            .until_ms = clock_now_ms() + loop->server->options.request_timeout_ms};
+    memcpy(check->schema, schema, bytes);
+    if (!worker_give(loop->schema_checks->worker, &check->job)) {
+        free(check);
+        return false;
+    }
+    request_hold(request);
+    return true;
+}
+
+void schema_checks_close(struct loop *loop)
+{
+    if (loop->schema_checks != NULL && loop->schema_checks->socket != NULL) {
+        h2o_socket_close(loop->schema_checks->socket);
+    }
+}
+
+void schema_checks_free(struct loop *loop)
+{
+    struct schema_checks *checks = loop->schema_checks;
+
+    if (checks == NULL) {
+        return;
+    }
+    worker_free(checks->worker);
+    if (checks->replies != NULL) {
+        replies_take(checks->replies);
+    }
+    inbox_free(checks->replies);
+    free(checks);
+}
