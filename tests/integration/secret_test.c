@@ -30,7 +30,11 @@ static char folder[TEMP_FOLDER_PATH_BYTES], trail[TEMP_FOLDER_PATH_BYTES + 8];
 /* Returns the revision, once both nodes have it. */
 static uint64_t write_text(const char *request)
 {
-    eventually(AS(rights.root, 1), "%s", 200, "", request);
+    static unsigned n_writes;
+    char id[32];
+    snprintf(id, sizeof(id), "Idempotency-Key: %u", n_writes++);
+    eventually(NODE(cluster, 1, .token = rights.root, .headers = {"tierkv-forward: true", id}),
+               "%s", 200, "", request);
     const uint64_t revision = answered_number("revision");
     for (size_t i = 0; i < NODES; i++) {
         WAIT_UNTIL(ask(WEB(i), "GET /key?prefix=none&level=stale") == 200 &&
