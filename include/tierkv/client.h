@@ -141,6 +141,10 @@ long tierkv_client_status(const struct tierkv_client *client);
  * TIERKV_OUTCOME_UNKNOWN means that one try may have happened, and that no later try succeeded in
  * time. Read the key with TIERKV_LEVEL_CONSISTENT before you write again.
  *
+ * A rule's refusal is TIERKV_REFUSED, at once. tierkv_client_error_code() is then "rule_violated" or
+ * "quota_exceeded", and the text names key, rule and place. At a rule's rate limit the client waits as long
+ * as the server asks. If its time is too short for that, it returns TIERKV_UNAVAILABLE and "quota_exceeded".
+ *
  * TIERKV_UNREACHABLE is returned at once if all endpoints refuse connections. If a server answered
  * recently, the client first waits for one to start again.
  */
@@ -161,6 +165,7 @@ struct tierkv_key_version {
     uint64_t revision;
     uint64_t time_ms; /* Unix time in milliseconds; 0: not known */
     int deleted;      /* 1: the key was deleted, and there is no value */
+    int secret;       /* 1: a rule withholds the value, since the user lacks the right admin */
     uint64_t flags;
     uint64_t expires_ms;
     void *value; /* Followed by a NUL; never NULL */

@@ -1,6 +1,7 @@
 /* See changes.h. */
 #include "client/cli/changes.h"
 
+#include "base/progress.h"
 #include "client/cli/key.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
@@ -8,6 +9,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define RATE_PAUSE_MS 1000
 
 void changes_close(struct changes *changes)
 {
@@ -36,10 +39,25 @@ static int changes_send(struct changes *changes, bool keeps)
 {
     struct tierkv_client *client = changes->cli->client;
     const uint64_t *present = changes->n_conditions > 0 ? &changes->conditions[0].number : NULL;
-    return changes->bytes > CHANGES_BYTES_MAX /* It is one large value */
-               ? changes_put_alone(client, changes->operations, present, keeps, &changes->revision)
-               : call_txn(client, changes->conditions, changes->n_conditions, changes->operations,
-                          changes->n, keeps, &changes->revision);
+    const unsigned options = keeps ? CALL_KEEPS : 0;
+    for (bool is_first = true;; is_first = false) {
+        const int status =
+            changes->bytes > CHANGES_BYTES_MAX /* It is one large value */
+                ? changes_put_alone(client, changes->operations, present, options,
+                                    &changes->revision)
+                : call_txn(client, changes->conditions, changes->n_conditions, changes->operations,
+                           changes->n, options, &changes->revision);
+        /* Once a step is written, a rate limit must not leave the others undone. */
+        if (status != TIERKV_UNAVAILABLE || changes->total == 0 ||
+            strcmp(client->code, "quota_exceeded") != 0) {
+            return status;
+        }
+        if (is_first) {
+            progress_clear();
+            fprintf(stderr, "tierkv: the next step waits: %s\n", tierkv_client_error_text(client));
+        }
+        call_sleep(client, RATE_PAUSE_MS);
+    }
 }
 
 int changes_finish(struct changes *changes)
@@ -66,12 +84,13 @@ int changes_finish(struct changes *changes)
 }
 
 int changes_put_alone(struct tierkv_client *client, const struct tierkv_operation *operation,
-                      const uint64_t *present, bool keeps, uint64_t *ret_revision)
+                      const uint64_t *present, unsigned options, uint64_t *ret_revision)
 {
+    const bool is_dry = (options & CALL_DRY) != 0;
     char query[128], condition[CLI_CONDITION_BYTES], *target = NULL;
     json_t *root = NULL;
-    int n = snprintf(query, sizeof(query), "?flags=%" PRIu64 "%s", operation->flags,
-                     keeps ? "&keep" : "");
+    int n = snprintf(query, sizeof(query), "?flags=%" PRIu64 "%s%s", operation->flags,
+                     (options & CALL_KEEPS) != 0 ? "&keep" : "", is_dry ? "&dry_run" : "");
     if (operation->lease != 0) {
         snprintf(query + n, sizeof(query) - (size_t)n, "&lease=%" PRIu64, operation->lease);
     } else if (operation->ttl_ms != 0) {
@@ -89,8 +108,8 @@ int changes_put_alone(struct tierkv_client *client, const struct tierkv_operatio
                        .body_len = operation->value_len,
                        .content_type = "application/octet-stream",
                        .header = present != NULL ? cli_key_condition(*present, condition) : NULL,
-                       .write = true,
-                       .once = true},
+                       .write = !is_dry,
+                       .once = !is_dry},
         &root);
     free(target);
     if (status == 0) {
@@ -100,13 +119,18 @@ int changes_put_alone(struct tierkv_client *client, const struct tierkv_operatio
     return status;
 }
 
+bool changes_lack_room(size_t n, size_t bytes, const struct tierkv_operation *operation)
+{
+    return n == CHANGES_MAX ||
+           (n > 0 && bytes + operation->key_len + operation->value_len > CHANGES_BYTES_MAX);
+}
+
 int changes_add(struct changes *changes, const struct tierkv_operation *operation,
                 const uint64_t *present)
 {
     size_t bytes = operation->key_len + operation->value_len;
-    int code = changes->n == CHANGES_MAX || changes->bytes + bytes > CHANGES_BYTES_MAX
-                   ? changes_finish(changes)
-                   : CLI_OK;
+    int code =
+        changes_lack_room(changes->n, changes->bytes, operation) ? changes_finish(changes) : CLI_OK;
     char *copy = code == CLI_OK ? malloc(bytes + 1) : NULL;
     if (copy == NULL) {
         return code == CLI_OK ? cli_no_memory() : code;

@@ -16,9 +16,12 @@ struct changes {
     size_t n_conditions, n, bytes;
     size_t total; /* Changes that were made */
     uint64_t revision;
+    bool breaks_rule; /* A dry run has found such a value */
     struct transients transients;
 };
 
+/* Whether a transaction of `n` changes and `bytes` is too full for this one. */
+bool changes_lack_room(size_t n, size_t bytes, const struct tierkv_operation *operation);
 /* Sets or deletes a key. A put keeps the lease and the expiry that the key has.
  * `present` is not NULL: only if it still has that revision (0: is absent). Copies key and value.
  * An exit code; failures are reported. */
@@ -26,10 +29,10 @@ int changes_add(struct changes *changes, const struct tierkv_operation *operatio
                 const uint64_t *present);
 /* Sends the rest. */
 int changes_finish(struct changes *changes);
-/* Sets one key, without JSON, which would make a large value too large for the server. `keeps` is as for
+/* Sets one key, without JSON, which would make a large value too large for the server. `options` are as for
  * call_txn(). 0 or a TIERKV_ code. */
 int changes_put_alone(struct tierkv_client *client, const struct tierkv_operation *operation,
-                      const uint64_t *present, bool keeps, uint64_t *ret_revision);
+                      const uint64_t *present, unsigned options, uint64_t *ret_revision);
 /* Reports the TIERKV_ code of a transaction with these operations. Returns the exit code. */
 int changes_fail(const struct cli *cli, int status, const struct tierkv_operation *operations,
                  size_t n);

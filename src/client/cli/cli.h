@@ -31,7 +31,7 @@ enum cli_exit {
 
 #define CLI_ITEMS_MAX 64
 
-/* An option of user, role or exec. Some may be repeated, and their order counts. */
+/* An option of user, role, rule or exec. Some may be repeated, and their order counts. */
 struct cli_item {
     const char *option; /* Its name */
     const char *text;   /* "" for an option without an argument */
@@ -47,7 +47,7 @@ struct cli {
     const char *from_etcd, *from_consul, *only, *etcd_user, *etcd_password_file; /* Of import */
     bool follow, delete, skip;
     const char *into, *format, *to; /* Of files */
-    bool dry_run, in_steps, allow_empty;
+    bool dry_run, in_steps, allow_empty, show_secrets;
     const char *template, *check_command, *reload, *cache, *mode, *signal; /* Of delivery */
     uint64_t settle_ms;
     const char *pointer, *if_revision;
@@ -62,6 +62,8 @@ struct cli {
     const char *token_file, *password_file;
     char *secret; /* A password or token that was read, for `security` */
     struct tierkv_client *client;
+    struct json_t *rules; /* See rules/rulebook.h */
+    bool has_asked_rules;
 };
 
 struct cli_verb {
@@ -90,6 +92,7 @@ int cli_report_errno(const char *path);
 int cli_run_auth(struct cli *cli, char **arguments, int n);
 int cli_run_backup(struct cli *cli, char **arguments, int n);
 int cli_run_certificates(struct cli *cli, char **arguments, int n);
+int cli_run_check(struct cli *cli, char **arguments, int n);
 int cli_run_defragment(struct cli *cli, char **arguments, int n);
 int cli_run_delete(struct cli *cli, char **arguments, int n);
 int cli_run_erase(struct cli *cli, char **arguments, int n);
@@ -111,6 +114,7 @@ int cli_run_put(struct cli *cli, char **arguments, int n);
 int cli_run_render(struct cli *cli, char **arguments, int n);
 int cli_run_role(struct cli *cli, char **arguments, int n);
 int cli_run_rollback(struct cli *cli, char **arguments, int n);
+int cli_run_rule(struct cli *cli, char **arguments, int n);
 int cli_run_status(struct cli *cli, char **arguments, int n);
 int cli_run_sync(struct cli *cli, char **arguments, int n);
 int cli_run_tiers(struct cli *cli, char **arguments, int n);
@@ -153,6 +157,8 @@ struct cli_size {
 struct cli_size cli_size(uint64_t bytes);
 /* "revision N" or {"revision":N}. */
 int cli_print_revision(uint64_t revision, bool json);
+/* Compact JSON whose numbers look as people wrote them. From malloc; NULL: out of memory. */
+char *cli_json_text(const struct json_t *json);
 /* A JSON text as it came. */
 int cli_print_text(const char *text);
 /* A JSON object as lines "path.to.name  value", aligned. */

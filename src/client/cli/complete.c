@@ -91,7 +91,7 @@ static void words_print(const char *words, const char *word)
     }
 }
 
-/* `kind` is "users" or "roles". */
+/* `kind` is "users", "roles" or "rules". */
 static void names_print(struct cli *cli, const char *kind, const struct place *place)
 {
     json_t *answer = NULL;
@@ -129,6 +129,7 @@ static void action_complete(struct cli *cli, const struct cli_verb *verb, char *
                             const struct place *place)
 {
     const bool of_user = strcmp(verb->name, "user") == 0, of_role = strcmp(verb->name, "role") == 0;
+    const bool of_rule = strcmp(verb->name, "rule") == 0;
     const bool gives = strcmp(words[1], "grant") == 0 || strcmp(words[1], "revoke") == 0;
     const bool adds = strcmp(words[1], "add") == 0;
     if (at == 1) {
@@ -139,6 +140,12 @@ static void action_complete(struct cli *cli, const struct cli_verb *verb, char *
         words_print("read write watch lock monitor join admin", words[at]);
     } else if ((of_user || of_role) && at == 2 && !adds) {
         names_print(cli, of_user ? "users" : "roles", place);
+    } else if (of_rule && strcmp(words[at - 1], "--format") == 0) {
+        words_print("json yaml properties env none", words[at]);
+    } else if (of_rule && at == 2 && strcmp(words[1], "set") == 0) {
+        keys_print(cli, place);
+    } else if (of_rule && (at == 2 || strcmp(words[at - 1], "--name") == 0)) {
+        names_print(cli, "rules", place);
     } else if (strcmp(verb->name, "members") == 0 && at == 2 && !adds) {
         members_print(cli, place);
     }
@@ -161,6 +168,8 @@ static int word_complete(struct cli *cli, char **words, int at, const struct pla
         members_print(cli, place);
     } else if (verb->actions != NULL) {
         action_complete(cli, verb, words + first, at - first, place);
+    } else if (strcmp(verb->name, "check") == 0 && at > first + 1 && *words[at - 1] != '-') {
+        /* A file, which the shell completes */
     } else if (begins(verb->arguments, "KEY") || begins(verb->arguments, "[PREFIX]") ||
                begins(verb->arguments, "PREFIX")) {
         keys_print(cli, place);

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 struct diff {
+    struct cli *cli;
     struct input input; /* Empty with --revision */
     bool differs;
 };
@@ -16,7 +17,7 @@ static int difference_print(void *context, const struct tierkv_row *before,
 {
     struct diff *diff = context;
     diff->differs = true;
-    input_difference_print(before, after);
+    input_difference_print(diff->cli, before, after);
     return CLI_OK;
 }
 
@@ -39,7 +40,7 @@ static int file_diff(struct cli *cli, const char *path, struct diff *diff)
 
 int cli_run_diff(struct cli *cli, char **arguments, int n)
 {
-    struct diff diff = {0};
+    struct diff diff = {.cli = cli};
     if (cli->revision == 0 && n == 0) {
         return cli_usage_error("diff needs a file, or --revision", "");
     }

@@ -1,5 +1,7 @@
 /* tierkv history: one line for each version of a key. */
 #include "client/cli/options.h"
+#include "client/cli/rules/rulebook.h"
+#include "client/library/row.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -40,7 +42,7 @@ static int cell_print(const char *text, int width)
 }
 
 static void version_print(const struct tierkv_key_version *version, struct widths widths,
-                          size_t columns)
+                          size_t columns, bool is_hidden)
 {
     char when[32] = "-";
     time_t seconds = (time_t)(version->time_ms / 1000);
@@ -55,6 +57,8 @@ static void version_print(const struct tierkv_key_version *version, struct width
     used += cell_print(version->note, widths.note);
     if (version->deleted) {
         puts("(deleted)");
+    } else if (is_hidden || version->secret) {
+        puts(RULEBOOK_MASK);
     } else {
         cli_print_line(version->value, version->value_len,
                        columns > (size_t)used ? columns - (size_t)used : 1);
@@ -73,6 +77,26 @@ static void missed_delete_tell(const struct tierkv_versions *versions)
     json_decref(root);
 }
 
+/* As the server lists versions that it withholds. */
+static int masked_print(const char *json)
+{
+    json_t *root = row_json_load(json, strlen(json));
+    const json_t *list = json_object_get(root, "versions");
+
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        json_t *version = json_array_get(list, i);
+        if (json_object_del(version, "value") == 0 ||
+            json_object_del(version, "value_base64") == 0) {
+            json_object_set_new(version, "secret", json_true());
+        }
+    }
+    char *text = json_dumps(root, JSON_COMPACT);
+    const int code = text != NULL ? cli_print_text(text) : cli_no_memory();
+    free(text);
+    json_decref(root);
+    return code;
+}
+
 int cli_run_history(struct cli *cli, char **arguments, int n)
 {
     struct tierkv_versions *versions;
@@ -87,9 +111,10 @@ int cli_run_history(struct cli *cli, char **arguments, int n)
     if (status != 0) {
         return cli_report(cli, status);
     }
+    const bool is_hidden = rulebook_hides(cli, arguments[0], strlen(arguments[0]));
     int code;
     if (cli->json) {
-        code = cli_print_text(versions->json);
+        code = is_hidden ? masked_print(versions->json) : cli_print_text(versions->json);
     } else {
         struct widths widths = {0};
         for (size_t i = 0; i < versions->n; i++) {
@@ -98,7 +123,7 @@ int cli_run_history(struct cli *cli, char **arguments, int n)
             widths.note = width_for(widths.note, versions->versions[i].note);
         }
         for (size_t i = 0; i < versions->n; i++) {
-            version_print(&versions->versions[i], widths, columns);
+            version_print(&versions->versions[i], widths, columns, is_hidden);
         }
         code = cli_print_finish();
         missed_delete_tell(versions);

@@ -11,6 +11,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -156,7 +157,8 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
         return cli_usage_error("unknown command ", argv[at]);
     }
     /* Before the verb, nobody knew whose option it was. */
-    if (has_items && strcmp(verb->name, "user") != 0 && strcmp(verb->name, "role") != 0) {
+    if (has_items && strcmp(verb->name, "user") != 0 && strcmp(verb->name, "role") != 0 &&
+        strcmp(verb->name, "rule") != 0) {
         return cli_usage_error("only user and role take --", cli->items[0].option);
     }
     if (!cli_options_hold(cli, verb)) {
@@ -194,6 +196,7 @@ int main(int argc, char **argv)
         code = verb->run(&cli, argv + first, argc - first);
     }
     progress_clear();
+    json_decref(cli.rules);
     tierkv_client_close(cli.client);
     identity_close(&cli);
     return code;

@@ -2,6 +2,7 @@
 #include "client/cli/options.h"
 
 #include "base/duration.h"
+#include "base/form/form.h"
 #include "client/cli/formats/formats.h"
 #include "client/library/call.h"
 
@@ -163,8 +164,10 @@ static const struct cli_option options[] = {
      "The names of the file or directory lie below PREFIX."},
     {"format", 0, "FORMAT", KIND_FORMAT, AT(format), "import diff export render",
      FORMAT_NAMES ". Not needed if a file's name tells it."},
-    {"dry-run", 0, NULL, KIND_FLAG, AT(dry_run), "import",
-     "Print what would change, and write nothing."},
+    {"dry-run", 0, NULL, KIND_FLAG, AT(dry_run), "import rollback",
+     "Print what would change, and write nothing. The server checks rights, limits and rules."},
+    {"show-secrets", 0, NULL, KIND_FLAG, AT(show_secrets), "import diff rollback history",
+     "Also print values that a rule marks as secret."},
     {"in-steps", 0, NULL, KIND_FLAG, AT(in_steps), "import",
      "Allow several transactions. Readers then see a part of the changes."},
     {"to", 0, "DIR", KIND_TEXT, AT(to), "export",
@@ -201,6 +204,22 @@ static const struct cli_option options[] = {
      "Only this part of a JSON value, such as /db/port."},
     {"if-revision", 0, "N", KIND_TEXT, AT(if_revision), "put patch",
      "Only if the key is at this revision. For put, 0: only if it is new."},
+    {"suffix", 0, "SUFFIX", KIND_ITEM, 0, "rule", "Only keys that end so, such as .json."},
+    {"format", 0, "FORMAT", KIND_ITEM, 0, "rule", "Values must be " FORM_NAMES "."},
+    {"schema", 0, "FILE", KIND_ITEM, 0, "rule",
+     "Values must also fit this JSON Schema (draft-07)."},
+    {"bytes", 0, "SIZE", KIND_ITEM, 0, "rule", "Room for all keys and values, such as 1GiB."},
+    {"keys", 0, "N", KIND_ITEM, 0, "rule", "At most N keys."},
+    {"write-bytes-per-second", 0, "SIZE", KIND_ITEM, 0, "rule",
+     "Rate limit of writes, such as 1MiB."},
+    {"secret", 0, NULL, KIND_ITEM, 0, "rule",
+     "Tools mask the values, and earlier versions need the right admin."},
+    {"no-secret", 0, NULL, KIND_ITEM, 0, "rule", "Undo --secret."},
+    {"name", 0, "NAME", KIND_ITEM, 0, "rule", "Name of the rule; else PREFIX, or PREFIX*SUFFIX."},
+    {"force", 'f', NULL, KIND_FLAG, AT(force), "rule",
+     "Set the rule although stored keys break it."},
+    {"dry-run", 0, NULL, KIND_FLAG, AT(dry_run), "rule",
+     "Check the rule and the stored keys, and set nothing."},
 };
 
 #define OPTIONS_N (sizeof(options) / sizeof(options[0]))

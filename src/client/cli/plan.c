@@ -3,6 +3,7 @@
 
 #include "base/array.h"
 #include "base/progress.h"
+#include "client/cli/rehearsal.h"
 #include "client/library/call.h"
 
 #include <stdlib.h>
@@ -45,9 +46,22 @@ void plan_free(struct plan *plan)
     free(plan->conditions);
 }
 
+size_t plan_step_end(const struct plan *plan, size_t first)
+{
+    size_t end = first;
+    for (size_t bytes = 0;
+         end < plan->n && !changes_lack_room(end - first, bytes, &plan->operations[end]); end++) {
+        bytes += plan->operations[end].key_len + plan->operations[end].value_len;
+    }
+    return end;
+}
+
 static int steps_write(const struct plan *plan, struct changes *changes)
 {
-    int code = CLI_OK;
+    int code = rehearsal_run(plan);
+    if (changes->cli->dry_run) {
+        return code;
+    }
     for (size_t i = 0; i < plan->n && code == CLI_OK; i++) {
         progress_show(i + 1, plan->n, "key %zu of %zu", i + 1, plan->n);
         code = changes_add(changes, &plan->operations[i], &plan->conditions[i].number);
@@ -55,35 +69,53 @@ static int steps_write(const struct plan *plan, struct changes *changes)
     return code == CLI_OK ? changes_finish(changes) : code;
 }
 
+/* The server has named one value at most. A rehearsal names all. */
+static int refusal_explain(const struct plan *plan, int status)
+{
+    struct cli *cli = plan->changes->cli;
+    char text[sizeof(cli->client->error_text)];
+    const bool is_too_much = tierkv_client_status(cli->client) == 413 &&
+                             strcmp(cli->client->code, "value_too_large") != 0;
+    memcpy(text, cli->client->error_text, sizeof(text));
+    int code = rehearsal_run(plan);
+    if (code != CLI_OK) {
+        return code;
+    }
+    code = changes_fail(cli, call_fail(cli->client, status, text), plan->operations, plan->n);
+    if (is_too_much) {
+        fputs(STEPS_ADVICE, stderr);
+    }
+    return code;
+}
+
 int plan_write(const struct plan *plan)
 {
     struct changes *changes = plan->changes;
-    const struct cli *cli = changes->cli;
+    struct cli *cli = changes->cli;
     if (plan->n > TRANSACTION_KEYS_MAX && !plan->in_steps) {
         fprintf(stderr, "tierkv: %zu keys differ, and a transaction takes %d\n" STEPS_ADVICE,
                 plan->n, TRANSACTION_KEYS_MAX);
         return CLI_REFUSED;
     }
-    if (plan->n == 0 || cli->dry_run) {
+    if (plan->n == 0) {
         return CLI_OK;
     }
     if (plan->n > TRANSACTION_KEYS_MAX || (plan->in_steps && plan->bytes > ATTEMPT_BYTES_MAX)) {
         return steps_write(plan, changes);
     }
+    const unsigned options =
+        (changes->transients.n_kept > 0 ? CALL_KEEPS : 0) | (cli->dry_run ? CALL_DRY : 0);
     const int status = call_txn(cli->client, plan->conditions, plan->n, plan->operations, plan->n,
-                                changes->transients.n_kept > 0, &changes->revision);
-    if (status == 0) {
+                                options, &changes->revision);
+    if (status == 0 || (cli->dry_run && rehearsal_is_unknown(cli->client))) {
         changes->total = plan->n;
         return CLI_OK;
     }
-    const bool is_too_much = tierkv_client_status(cli->client) == 413 &&
-                             strcmp(cli->client->code, "value_too_large") != 0;
-    if (is_too_much && plan->in_steps) {
+    const long answer = tierkv_client_status(cli->client);
+    if (answer == 413 && plan->in_steps) {
         return steps_write(plan, changes);
     }
-    const int code = changes_fail(cli, status, plan->operations, plan->n);
-    if (is_too_much) {
-        fputs(STEPS_ADVICE, stderr);
-    }
-    return code;
+    return status == TIERKV_REFUSED && (answer == 413 || answer == 422)
+               ? refusal_explain(plan, status)
+               : changes_fail(cli, status, plan->operations, plan->n);
 }

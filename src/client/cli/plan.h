@@ -15,9 +15,14 @@ struct plan {
     size_t n, bytes, conditions_capacity, operations_capacity;
 };
 
-/* `present`: the revision that the key must still have; 0: it must be absent. */
+#define PLAN_UNGUARDED UINT64_MAX
+
+/* Keys come in their order. `present`: the revision that the key must still have; 0: it must be absent.
+ * PLAN_UNGUARDED is for a plan that is only rehearsed. */
 int plan_add(struct plan *plan, struct tierkv_operation operation, uint64_t present);
-/* With --dry-run it only checks the number of keys. */
+/* Where the step ends that begins with this operation. */
+size_t plan_step_end(const struct plan *plan, size_t first);
+/* Steps are rehearsed before the first is written. With --dry-run the server only checks the changes. */
 int plan_write(const struct plan *plan);
 void plan_free(struct plan *plan);
 

@@ -149,6 +149,20 @@ int cli_print_revision(uint64_t revision, bool json)
     return cli_print_finish();
 }
 
+/* With 15 digits, 0.1 stays 0.1. Other numbers need 17. */
+char *cli_json_text(const json_t *json)
+{
+    const size_t flags = JSON_COMPACT | JSON_ENCODE_ANY;
+    char *text = json_dumps(json, flags | JSON_REAL_PRECISION(15));
+    json_t *again = text != NULL ? json_loads(text, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL) : NULL;
+    if (!json_equal(again, json)) {
+        free(text);
+        text = json_dumps(json, flags);
+    }
+    json_decref(again);
+    return text;
+}
+
 int cli_print_text(const char *text)
 {
     size_t length = strlen(text);

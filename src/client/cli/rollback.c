@@ -1,5 +1,6 @@
 /* tierkv rollback: gives one key, or all keys with a prefix, the values of an earlier revision. Each write holds
  * only if its key is still as it was read, so a lease or a lock that comes meanwhile is safe. */
+#include "client/cli/files/input.h"
 #include "client/cli/key.h"
 #include "client/cli/options.h"
 #include "client/cli/past.h"
@@ -25,9 +26,13 @@ static int difference_undo(void *context, const struct tierkv_row *before,
     if (before != NULL && stored != NULL && row_equal(before, stored, true)) {
         return CLI_OK;
     }
-    return transients_plan(&plan->changes->transients, before, stored, &operation)
-               ? plan_add(plan, operation, present)
-               : CLI_OK;
+    if (!transients_plan(&plan->changes->transients, before, stored, &operation)) {
+        return CLI_OK;
+    }
+    if (plan->changes->cli->dry_run) {
+        input_difference_print(plan->changes->cli, stored, before);
+    }
+    return plan_add(plan, operation, present);
 }
 
 static int prefix_rollback(struct cli *cli, const char *prefix, uint64_t revision)
@@ -40,6 +45,10 @@ static int prefix_rollback(struct cli *cli, const char *prefix, uint64_t revisio
     code = code == CLI_OK ? plan_write(&plan) : code;
     plan_free(&plan);
     changes_close(&changes);
+    if (code == CLI_OK && cli->dry_run) {
+        transients_report(&changes.transients);
+        return cli_print_finish();
+    }
     return code == CLI_OK ? changes_report(&changes) : code;
 }
 
@@ -53,7 +62,8 @@ static int key_write(struct cli *cli, const struct tierkv_row *before, uint64_t 
                      const struct tierkv_row *stored, uint64_t *ret_revision)
 {
     char query[128], condition[CLI_CONDITION_BYTES], *target = NULL;
-    const size_t n = (size_t)snprintf(query, sizeof(query), "?from=%" PRIu64, revision);
+    const size_t n = (size_t)snprintf(query, sizeof(query), "?from=%" PRIu64 "%s", revision,
+                                      cli->dry_run ? "&dry_run" : "");
     const uint64_t left_ms = transient_left_ms(before);
     if (transient_kind(stored) != NULL) {
         snprintf(query + n, sizeof(query) - n, "&keep&flags=%" PRIu64, before->flags);
@@ -72,8 +82,8 @@ static int key_write(struct cli *cli, const struct tierkv_row *before, uint64_t 
             .method = "PUT",
             .target = target,
             .header = cli_key_condition(stored != NULL ? stored->revision : 0, condition),
-            .write = true,
-            .once = true};
+            .write = !cli->dry_run,
+            .once = !cli->dry_run};
         status = call_write(cli->client, &call, &root);
     }
     if (status == 0) {
@@ -92,6 +102,9 @@ static int key_try(struct cli *cli, const struct tierkv_row *before, uint64_t re
         tierkv_get_row(cli->client, before->key, before->key_len, TIERKV_LEVEL_DEFAULT, 0, &stored);
     if (status == 0 || status == TIERKV_NOT_FOUND) {
         status = key_write(cli, before, revision, stored, ret_revision);
+    }
+    if (status == 0 && cli->dry_run && (stored == NULL || !row_equal(before, stored, true))) {
+        input_difference_print(cli, stored, before);
     }
     tierkv_row_free(stored);
     return status;
@@ -121,6 +134,9 @@ static int key_rollback(struct cli *cli, const char *key, uint64_t revision)
             transient_kind(before));
     }
     tierkv_row_free(before);
+    if (status == 0 && cli->dry_run) {
+        return cli_print_finish();
+    }
     return status == 0            ? cli_print_revision(written, cli->json)
            : status == WOULD_LAST ? CLI_NO
                                   : cli_report(cli, status);

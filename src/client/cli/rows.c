@@ -4,6 +4,7 @@
 #include "base/array.h"
 #include "base/key.h"
 #include "client/cli/formats/shape.h"
+#include "client/cli/rules/rulebook.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -178,22 +179,28 @@ int cli_file_read(const char *path, size_t bytes_max, char **ret_text, size_t *r
 
 /* ---- Printing ---- */
 
-static void side_print(char sign, const struct tierkv_row *row)
+static void side_print(struct cli *cli, char sign, const struct tierkv_row *row)
 {
     if (row == NULL) {
         return;
     }
+    const bool is_hidden = rulebook_hides(cli, row->key, row->key_len);
     printf("%c ", sign);
     cli_print_line(row->key, row->key_len, SIZE_MAX);
     putchar('\t');
-    cli_print_line(row->value, row->value_len, SIZE_MAX);
+    if (is_hidden) {
+        fputs(RULEBOOK_MASK, stdout);
+    } else {
+        cli_print_line(row->value, row->value_len, SIZE_MAX);
+    }
     putchar('\n');
 }
 
-void row_difference_print(const struct tierkv_row *before, const struct tierkv_row *after)
+void row_difference_print(struct cli *cli, const struct tierkv_row *before,
+                          const struct tierkv_row *after)
 {
-    side_print('-', before);
-    side_print('+', after);
+    side_print(cli, '-', before);
+    side_print(cli, '+', after);
 }
 
 static void number_print(FILE *out, const char *name, uint64_t number)

@@ -278,6 +278,27 @@ static const char role_details[] =
     "  tierkv role revoke app --prefix app/\n"
     "  tierkv role add prometheus monitor\n";
 
+static const char rule_details[] =
+    "  rule set PREFIX        Add or change a rule. What no option names stays as it is.\n"
+    "  rule list              Print all rules, with the room that is used.\n"
+    "  rule get NAME          Print one of them, with its schema.\n"
+    "  rule remove NAME       Remove a rule.\n"
+    "\n"
+    "Every rule that matches a key must hold for each write. Changes need the right admin.\n"
+    "The word none clears --format, --schema or a limit, and '' clears --suffix.\n"
+    "\n"
+    "set first lists the stored values that break a new form, and says if the stored data\n"
+    "exceeds the room. It then sets nothing and exits with 1, unless you add --force.\n"
+    "\n"
+    "  tierkv rule set shop/ --bytes 1GiB --keys 100000 --write-bytes-per-second 1MiB\n"
+    "  tierkv rule set shop/ --suffix .json --format json --schema shop.schema.json\n"
+    "  tierkv rule set shop/secrets/ --secret\n"
+    "  tierkv rule set shop/ --keys none\n";
+
+static const char check_details[] =
+    "A dry run of put: the server checks rights, limits and rules, and writes nothing. - reads\n"
+    "standard input. The exit code is 4 if the value is refused.\n";
+
 static const char auth_details[] =
     "The first administrator enables the checks by itself. disable keeps all users and roles.\n";
 
@@ -296,6 +317,8 @@ const struct cli_verb cli_verbs[] = {
     VERB("put", "KEY [VALUE]", 1, 2, cli_run_put,
          "Set a key. Without VALUE, or with -, read stdin."),
     VERB("get", "KEY", 1, 1, cli_run_get, "Print the value of a key."),
+    VERB("check", "KEY FILE", 2, 2, cli_run_check, "Ask whether a key could be set to a file.",
+         .details = check_details),
     VERB("patch", "KEY [JSON]", 1, 2, cli_run_patch, "Change a part of a JSON value.",
          .details = patch_details),
     VERB("edit", "KEY", 1, 1, cli_run_edit, "Change a value in your editor.",
@@ -353,6 +376,8 @@ const struct cli_verb cli_verbs[] = {
          .actions = "add set list show remove password grant revoke token remove-token"),
     VERB("role", "ACTION", 1, 3, cli_run_role, "Manage roles and their rights.",
          .details = role_details, .actions = "add list show remove grant revoke"),
+    VERB("rule", "ACTION", 1, 2, cli_run_rule, "Manage formats, quotas and secrets by prefix.",
+         .details = rule_details, .actions = "set list get remove"),
     VERB("auth", "[enable|disable]", 0, 1, cli_run_auth, "Print or set whether rights are checked.",
          .details = auth_details, .actions = "enable disable"),
     VERB("login", "[NAME]", 0, 1, cli_run_login, "Print a session token for a user's password.",

@@ -52,6 +52,7 @@ enum verdict {
     VERDICT_DONE,     /* The caller gets the answer */
     VERDICT_STOP,     /* A retry would not help */
     VERDICT_AGAIN,    /* The same node gets the request without its id */
+    VERDICT_WAIT,     /* The same node gets it after Retry-After */
     VERDICT_FOLLOW,   /* The answer names the leader */
     VERDICT_ELSEWHERE /* Try the next endpoint */
 };
@@ -173,6 +174,11 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
     if (status == 429 && strcmp(client->code, "too_many_logins") == 0) {
         progress->error = TIERKV_REFUSED;
         return VERDICT_STOP;
+    }
+    /* All nodes have the same quotas. Only a rate limit names a time, after which it has room again. */
+    if (status == 429 && strcmp(client->code, "quota_exceeded") == 0) {
+        progress->error = answer->retry_after_ms > 0 ? TIERKV_UNAVAILABLE : TIERKV_REFUSED;
+        return answer->retry_after_ms > 0 ? VERDICT_WAIT : VERDICT_STOP;
     }
     if (strcmp(client->code, "result_forgotten") == 0) {
         progress->unknown = true;
@@ -391,6 +397,9 @@ static bool move_on(struct tierkv_client *client, const char *endpoint, enum ver
 {
     if (verdict == VERDICT_AGAIN) {
         return true;
+    }
+    if (verdict == VERDICT_WAIT) {
+        return pause_between_rounds(client, progress);
     }
     if (verdict == VERDICT_FOLLOW) {
         /* Whatever the redirect says, nothing that went by TLS goes on without it. */

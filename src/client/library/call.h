@@ -32,7 +32,7 @@ struct tierkv_client {
     char once[64];
     bool repeat;
     char by[80]; /* A header that names the author of all writes in the history; empty: none */
-    char error_text[1024];
+    char error_text[1536];
 };
 
 /* Whether the program may see a key or a prefix of this length. */
@@ -82,10 +82,14 @@ int call_run(struct tierkv_client *client, const struct call *call,
 /* The same for a call whose answer is JSON. Call json_decref() on *ret_root. */
 int call_write(struct tierkv_client *client, const struct call *call, json_t **ret_root);
 
-/* As tierkv_txn(). `keeps`: a key keeps its lease and its expiry, unless its put names another. */
+enum {
+    CALL_KEEPS = 1, /* A key keeps its lease and its expiry, unless its put names another */
+    CALL_DRY = 2,   /* Only a dry run. Releases before 0.3 refuse it */
+};
+/* As tierkv_txn(), with CALL_ options. */
 int call_txn(struct tierkv_client *client, const struct tierkv_condition *conditions,
              size_t n_conditions, const struct tierkv_operation *operations, size_t n_operations,
-             bool keeps, uint64_t *ret_revision);
+             unsigned options, uint64_t *ret_revision);
 
 /* Returns early if the client is cancelled. */
 void call_sleep(const struct tierkv_client *client, uint64_t ms);

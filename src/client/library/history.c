@@ -39,9 +39,12 @@ static int version_read(const json_t *object, struct tierkv_key_version *version
     version->revision = row_number(object, "revision");
     version->time_ms = time_read(json_string_value(json_object_get(object, "time")));
     version->deleted = json_is_true(json_object_get(object, "deleted"));
+    version->secret =
+        value == NULL && !version->deleted && json_is_true(json_object_get(object, "secret"));
     version->flags = row_number(object, "flags");
     version->expires_ms = row_number(object, "expires_ms");
-    if (status == 0 && (version->revision == 0 || (value != NULL) == (version->deleted != 0))) {
+    if (status == 0 &&
+        (version->revision == 0 || (value != NULL) == (version->deleted || version->secret))) {
         status = TIERKV_PROTOCOL;
     }
     if (status == 0 && value == NULL && (value = calloc(1, 1)) == NULL) {

@@ -74,17 +74,17 @@ static bool is_remembered(const char *body)
     return remembered;
 }
 
-int tierkv_txn_json(struct tierkv_client *client, const char *body, char **ret_json)
+static int body_send(struct tierkv_client *client, const char *body, bool is_dry, char **ret_json)
 {
     struct exchange_answer answer;
-    bool remembered = is_remembered(body);
+    bool remembered = !is_dry && is_remembered(body);
     int status = call_run(client,
                           &(struct call){.method = "POST",
-                                         .target = "/txn",
+                                         .target = is_dry ? "/txn?dry_run" : "/txn",
                                          .body = body,
                                          .body_len = strlen(body),
                                          .content_type = "application/json",
-                                         .write = true,
+                                         .write = !is_dry,
                                          .once = remembered,
                                          .fragile = !remembered},
                           &answer);
@@ -95,6 +95,11 @@ int tierkv_txn_json(struct tierkv_client *client, const char *body, char **ret_j
         *ret_json = answer.body;
     }
     return status;
+}
+
+int tierkv_txn_json(struct tierkv_client *client, const char *body, char **ret_json)
+{
+    return body_send(client, body, false, ret_json);
 }
 
 /* ---- The body ---- */
@@ -188,7 +193,7 @@ static char *body_make(const struct tierkv_condition *conditions, size_t n_condi
 
 int call_txn(struct tierkv_client *client, const struct tierkv_condition *conditions,
              size_t n_conditions, const struct tierkv_operation *operations, size_t n_operations,
-             bool keeps, uint64_t *ret_revision)
+             unsigned options, uint64_t *ret_revision)
 {
     for (size_t i = 0; i < n_conditions + n_operations; i++) {
         const size_t n =
@@ -198,11 +203,12 @@ int call_txn(struct tierkv_client *client, const struct tierkv_condition *condit
         }
     }
     char *answer = NULL;
-    char *body = body_make(conditions, n_conditions, operations, n_operations, keeps);
+    char *body =
+        body_make(conditions, n_conditions, operations, n_operations, (options & CALL_KEEPS) != 0);
     if (body == NULL) {
         return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
     }
-    int status = tierkv_txn_json(client, body, &answer);
+    int status = body_send(client, body, (options & CALL_DRY) != 0, &answer);
     free(body);
     if (status != 0) {
         return status;
@@ -224,6 +230,5 @@ int tierkv_txn(struct tierkv_client *client, const struct tierkv_condition *cond
                size_t n_conditions, const struct tierkv_operation *operations, size_t n_operations,
                uint64_t *ret_revision)
 {
-    return call_txn(client, conditions, n_conditions, operations, n_operations, false,
-                    ret_revision);
+    return call_txn(client, conditions, n_conditions, operations, n_operations, 0, ret_revision);
 }

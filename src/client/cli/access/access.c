@@ -57,6 +57,7 @@ static char *target_make(const struct access_request *request)
             fprintf(out, isalnum(*at) ? "%c" : "%%%02X", *at);
         }
     }
+    fputs(request->query != NULL ? request->query : "", out);
     if (fclose(out) != 0) {
         free(target);
         return NULL;
@@ -70,31 +71,35 @@ int access_ask(struct cli *cli, struct access_request request, json_t **ret_answ
     char *body = request.body != NULL ? json_dumps(request.body, JSON_COMPACT) : NULL;
     int status = TIERKV_NO_MEMORY;
     if (target != NULL && (body != NULL) == (request.body != NULL)) {
-        status = call_write(
-            cli->client,
-            &(struct call){.method = request.method != NULL ? request.method : "GET",
-                           .target = target,
-                           .body = body,
-                           .body_len = body != NULL ? strlen(body) : 0,
-                           .content_type = "application/json",
-                           .header = request.header,
-                           .write = request.method != NULL && strcmp(request.kind, "login") != 0,
-                           .fragile = request.fragile},
-            ret_answer);
+        status =
+            call_write(cli->client,
+                       &(struct call){.method = request.method != NULL ? request.method : "GET",
+                                      .target = target,
+                                      .body = body,
+                                      .body_len = body != NULL ? strlen(body) : 0,
+                                      .content_type = "application/json",
+                                      .header = request.header,
+                                      .write = request.method != NULL && request.query == NULL &&
+                                               strcmp(request.kind, "login") != 0,
+                                      .fragile = request.fragile},
+                       ret_answer);
     }
     json_decref(request.body);
     secret_free(body);
     free(target);
     if (status == TIERKV_NOT_FOUND && strcmp(cli->client->code, "no_such_path") == 0) {
-        fputs("tierkv: this node has no users and roles: it needs version 0.2.0\n", stderr);
+        fputs(strcmp(request.kind, "rules") == 0
+                  ? "tierkv: this node has no rules: it needs version 0.4.0\n"
+                  : "tierkv: this node has no users and roles: it needs version 0.2.0\n",
+              stderr);
         return CLI_REFUSED;
     }
     return status == 0 ? CLI_OK : cli_report(cli, status);
 }
 
-static int json_print(const json_t *answer)
+int access_json_print(const json_t *answer)
 {
-    char *text = json_dumps(answer, JSON_COMPACT);
+    char *text = cli_json_text(answer);
     const int code = text != NULL ? cli_print_text(text) : cli_no_memory();
     free(text);
     return code;
@@ -105,7 +110,7 @@ int access_show(struct cli *cli, struct access_request request, int (*print)(jso
     json_t *answer = NULL;
     int code = access_ask(cli, request, &answer);
     if (code == CLI_OK) {
-        code = cli->json ? json_print(answer) : print(answer);
+        code = cli->json ? access_json_print(answer) : print(answer);
     }
     json_decref(answer);
     return code;
@@ -141,7 +146,9 @@ int access_change(struct cli *cli, struct access_request request)
     int code = access_ask(cli, request, &answer);
     if (code == CLI_OK) {
         const char *token = row_text(answer, "token");
-        code = cli->json ? json_print(answer) : *token != '\0' ? cli_print_text(token) : CLI_OK;
+        code = cli->json        ? access_json_print(answer)
+               : *token != '\0' ? cli_print_text(token)
+                                : CLI_OK;
         consequences_tell(cli, answer);
     }
     json_decref(answer);
@@ -164,9 +171,11 @@ static bool usage_has(const char *usage, const char *option)
 static bool action_fits(const struct cli *cli, const struct access_action *action, char **arguments,
                         int n)
 {
-    bool fits = n >= action->n_least && n <= action->n_most;
+    bool fits = n >= action->n_least && n <= action->n_most &&
+                (!cli->dry_run || usage_has(action->usage, "dry-run"));
+    const bool may_be_empty = strncmp(action->usage, "PREFIX", strlen("PREFIX")) == 0;
     for (int i = 0; i < n; i++) {
-        fits = fits && *arguments[i] != '\0';
+        fits = fits && (may_be_empty || *arguments[i] != '\0');
     }
     for (size_t i = 0; i < cli->n_items; i++) {
         fits = fits && usage_has(action->usage, cli->items[i].option);

@@ -1,4 +1,4 @@
-/* What the commands for users and roles share. Functions return an exit code, and report their failures. */
+/* What the commands for users, roles and rules share. Functions return an exit code, and report their failures. */
 #ifndef TIERKV_CLIENT_CLI_ACCESS_ACCESS_H
 #define TIERKV_CLIENT_CLI_ACCESS_ACCESS_H
 
@@ -11,6 +11,7 @@
 struct access_request {
     const char *method; /* NULL: GET */
     const char *kind, *name, *part, *item;
+    const char *query;  /* Of a dry run, with its question mark. May be NULL */
     const char *header; /* May be NULL */
     json_t *body;       /* Is released by the call. May be NULL */
     bool fragile;       /* A repetition would get another answer */
@@ -23,6 +24,7 @@ int access_show(struct cli *cli, struct access_request request, int (*print)(jso
 /* Makes a change. Prints the token that it has made, and tells what follows from it. */
 int access_change(struct cli *cli, struct access_request request);
 
+int access_json_print(const json_t *answer);
 /* Prints the texts of an array with commas between them, or "-". Returns the number of bytes. With `out`
  * NULL it only counts. */
 int access_list_print(FILE *out, const json_t *texts);

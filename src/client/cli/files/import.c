@@ -5,14 +5,13 @@
 #include "client/cli/files/input.h"
 #include "client/cli/options.h"
 #include "client/cli/plan.h"
-#include "client/library/call.h"
+#include "client/cli/rehearsal.h"
+#include "client/cli/rules/document.h"
 
 #include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define SMALL_VALUE_BYTES 1024
 
 struct comparison {
     const struct input *input;
@@ -27,7 +26,7 @@ static int difference_plan(void *context, const struct tierkv_row *own,
     const struct comparison *comparison = context;
     const struct input *input = comparison->input;
     struct plan *plan = comparison->plan;
-    const struct cli *cli = plan->changes->cli;
+    struct cli *cli = plan->changes->cli;
     const struct tierkv_row *row = own != NULL ? own : stored;
     assert(row != NULL);
     struct tierkv_operation operation;
@@ -48,7 +47,7 @@ static int difference_plan(void *context, const struct tierkv_row *own,
         operation.flags = input_flags(input, own, stored);
     }
     if (cli->dry_run) {
-        input_difference_print(stored, own);
+        input_difference_print(cli, stored, own);
     }
     if (cli->dry_run && operation.ttl_ms != 0) {
         fputs("~ ", stdout);
@@ -59,37 +58,6 @@ static int difference_plan(void *context, const struct tierkv_row *own,
 }
 
 /* ---- Writing ---- */
-
-/* Asks whether the cluster would take the largest value. No other refusal counts: a dry run needs no right to write. */
-static int size_check(const struct cli *cli, const struct plan *plan)
-{
-    struct tierkv_client *client = cli->client;
-    const struct tierkv_operation *largest = plan->operations;
-    for (size_t i = 1; i < plan->n; i++) {
-        largest =
-            plan->operations[i].value_len > largest->value_len ? &plan->operations[i] : largest;
-    }
-    char *target = NULL;
-    if (largest->value_len <= SMALL_VALUE_BYTES ||
-        call_target(client, "/key/", largest->key, largest->key_len, "?dry_run", &target) != 0) {
-        return CLI_OK;
-    }
-    const struct call call = {.method = "PUT",
-                              .target = target,
-                              .body = largest->value,
-                              .body_len = largest->value_len,
-                              .content_type = "application/octet-stream"};
-    json_t *root = NULL;
-    const int status = call_write(client, &call, &root);
-    json_decref(root);
-    free(target);
-    if (status == 0 || tierkv_client_status(client) != 413) {
-        return CLI_OK;
-    }
-    fprintf(stderr, "tierkv: nothing was written: the value of %s has %zu bytes\n",
-            (const char *)largest->key, largest->value_len);
-    return cli_report(cli, status);
-}
 
 static int input_check(const struct cli *cli, const char *path, const struct input *input)
 {
@@ -121,11 +89,16 @@ static int differences_write(struct cli *cli, const char *path, const struct inp
     struct plan plan = {.changes = changes, .in_steps = cli->in_steps};
     cli->level = TIERKV_LEVEL_CONSISTENT; /* Nothing guards the keys that seem equal */
     int code = input_check(cli, path, input);
+    code = code == CLI_OK ? document_check(cli, input) : code;
     code = code == CLI_OK
                ? input_compare(cli, input, difference_plan, &(struct comparison){input, &plan})
                : code;
-    code = code == CLI_OK && plan.n > 0 ? size_check(cli, &plan) : code;
+    code =
+        code == CLI_OK ? cli_print_finish() : code; /* The differences stand before the refusals */
     code = code == CLI_OK ? plan_write(&plan) : code;
+    if (changes->breaks_rule) {
+        document_explain(input);
+    }
     plan_free(&plan);
     return code;
 }
@@ -157,10 +130,27 @@ static int transients_mark(struct input *input, struct changes *changes)
                : cli_report(changes->cli, status);
 }
 
+/* A row that must be left out becomes `deleted`. */
+static int all_rehearse(struct input *input, struct changes *changes)
+{
+    struct plan plan = {.changes = changes};
+    int code = CLI_OK;
+    for (size_t i = 0; i < input->n && code == CLI_OK; i++) {
+        struct tierkv_row *row = &input->rows[i];
+        struct tierkv_operation put = {0};
+        row->deleted = row->deleted || !transients_plan(&changes->transients, row, NULL, &put);
+        code = row->deleted ? CLI_OK : plan_add(&plan, put, put.ttl_ms != 0 ? 0 : PLAN_UNGUARDED);
+    }
+    code = code == CLI_OK ? rehearsal_run(&plan) : code;
+    plan_free(&plan);
+    return code;
+}
+
 /* An export without further options may have any size, and needs no right to read, except for keys with a TTL. */
 static int all_write(struct input *input, struct changes *changes)
 {
     int code = transients_mark(input, changes);
+    code = code == CLI_OK ? all_rehearse(input, changes) : code;
     for (size_t i = 0; i < input->n && code == CLI_OK; i++) {
         const struct tierkv_row *row = &input->rows[i];
         struct tierkv_operation put;

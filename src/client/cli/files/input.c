@@ -28,6 +28,7 @@ void input_free(struct input *input)
     }
     free(input->rows);
     free(input->origins);
+    free(input->document);
     free(input->prefix);
 }
 
@@ -148,7 +149,12 @@ static int path_read(const struct cli *cli, const char *path, struct settings *s
     }
     int code = cli_file_read(path, SIZE_MAX, &bytes, &n);
     code = code == CLI_OK ? file_parse(cli, path, bytes, n, settings, input) : code;
-    free(bytes);
+    if (input->has_shapes) {
+        input->document = bytes;
+        input->document_len = n;
+    } else {
+        free(bytes);
+    }
     return code;
 }
 
@@ -404,7 +410,8 @@ int input_compare(struct cli *cli, const struct input *input, input_differs *dif
     return code;
 }
 
-void input_difference_print(const struct tierkv_row *before, const struct tierkv_row *after)
+void input_difference_print(struct cli *cli, const struct tierkv_row *before,
+                            const struct tierkv_row *after)
 {
     if (before != NULL && after != NULL && row_equal(before, after, false) &&
         (shape_is_in_flags(before->flags) || shape_is_in_flags(after->flags))) {
@@ -414,6 +421,6 @@ void input_difference_print(const struct tierkv_row *before, const struct tierkv
                  ? "\tonly its order"
                  : "\tonly its type or nesting");
     } else {
-        row_difference_print(before, after);
+        row_difference_print(cli, before, after);
     }
 }

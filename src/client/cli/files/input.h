@@ -23,6 +23,8 @@ struct input {
     bool has_shapes;              /* They replace the stored shapes */
     struct input_origin *origins; /* With has_shapes: one for each row */
     const char *path;
+    char *document; /* With has_shapes: the bytes of the file */
+    size_t document_len;
 };
 
 /* Follows --into and --format. "-" is standard input. An exit code; failures are reported. Call input_free() in
@@ -41,6 +43,7 @@ typedef int input_differs(void *context, const struct tierkv_row *own,
 int input_compare(struct cli *cli, const struct input *input, input_differs *differs,
                   void *context);
 /* As row_difference_print(), or one line with ~ if only shapes or places differ. */
-void input_difference_print(const struct tierkv_row *before, const struct tierkv_row *after);
+void input_difference_print(struct cli *cli, const struct tierkv_row *before,
+                            const struct tierkv_row *after);
 
 #endif

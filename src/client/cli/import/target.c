@@ -128,7 +128,7 @@ static int operations_send(struct target *target, const struct tierkv_operation 
         &target->conditions[operations - target->operations];
     for (;;) {
         int status =
-            alone ? changes_put_alone(client, operations, &conditions->number, false, ret_revision)
+            alone ? changes_put_alone(client, operations, &conditions->number, 0, ret_revision)
                   : tierkv_txn(client, conditions, n, operations, n, ret_revision);
         if (!retry_helps(status)) {
             retry_reset(&target->retry);
@@ -165,16 +165,17 @@ static int operations_write(struct target *target, const struct tierkv_operation
         target->leases.n = 0;
         return TARGET_ANEW;
     }
-    if (tierkv_client_status(target->cli->client) != 413) {
+    const long answer = tierkv_client_status(target->cli->client);
+    if (answer != 413 && answer != 422) {
         return cli_report(target->cli, status);
     }
     if (n == 1) {
-        char text[512];
+        char text[2048];
         snprintf(text, sizeof(text), "has a value of %zu bytes: %s", operations->value_len, why);
         return target_refuse(target, operations->key, operations->key_len, text);
     }
     int code = CLI_OK;
-    for (size_t i = 0; i < n && code == CLI_OK; i++) { /* Which one is too large? */
+    for (size_t i = 0; i < n && code == CLI_OK; i++) { /* Which one is refused? */
         code = operations_write(target, &operations[i], 1);
     }
     return code;

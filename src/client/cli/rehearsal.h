@@ -1,0 +1,14 @@
+/* Dry runs at the server, with the real values: rights, limits and rules. */
+#ifndef TIERKV_CLIENT_CLI_REHEARSAL_H
+#define TIERKV_CLIENT_CLI_REHEARSAL_H
+
+#include "client/cli/plan.h"
+
+/* Whether the last dry run has failed because the server has none, as before release 0.3. */
+bool rehearsal_is_unknown(const struct tierkv_client *client);
+
+/* Tries each step of a plan, and names all values that are refused. Then sums the steps against the quotas. A server
+ * without dry runs passes. An exit code; failures are reported. */
+int rehearsal_run(const struct plan *plan);
+
+#endif

@@ -1,0 +1,51 @@
+/* tierkv check: whether the cluster would take a file as the value of a key. */
+#include "client/cli/changes.h"
+#include "client/cli/key.h"
+#include "client/cli/rows.h"
+#include "client/cli/rules/rulebook.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* A mistyped key passes as well, so the user learns which rules have seen the value. */
+static int verdict_print(struct cli *cli, const char *key)
+{
+    const json_t *rules = rulebook_read(cli);
+    json_t *verdict = json_pack("{s[]}", "rules"), *names = json_object_get(verdict, "rules");
+    bool good = verdict != NULL && row_bytes_set(verdict, "key", key, strlen(key));
+    bool has_form = false;
+    for (size_t i = 0; i < json_array_size(rules) && good; i++) {
+        const json_t *rule = json_array_get(rules, i);
+        if (rulebook_matches(rule, key, strlen(key))) {
+            good = json_array_append(names, json_object_get(rule, "name")) == 0;
+            has_form = has_form || *row_text(rule, "format") != '\0';
+        }
+    }
+    if (rules != NULL && !has_form) {
+        fputs("tierkv: note: no rule demands a format for this key\n", stderr);
+    }
+    char *text = good ? json_dumps(verdict, JSON_COMPACT) : NULL;
+    const int code = text != NULL ? cli_print_text(cli->json ? text : "ok") : cli_no_memory();
+    free(text);
+    json_decref(verdict);
+    return code;
+}
+
+int cli_run_check(struct cli *cli, char **arguments, int n)
+{
+    struct tierkv_operation put = {.key = arguments[0], .key_len = strlen(arguments[0])};
+    char *value = NULL;
+    uint64_t revision;
+
+    (void)n;
+    int code = cli_file_read(arguments[1], CLI_VALUE_BYTES_MAX, &value, &put.value_len);
+    if (code == CLI_OK) {
+        put.value = value;
+        const int status = changes_put_alone(cli->client, &put, NULL, CALL_DRY, &revision);
+        code = status == 0 ? verdict_print(cli, arguments[0]) : cli_report(cli, status);
+    }
+    free(value);
+    return code;
+}

@@ -1,0 +1,125 @@
+/* See quota.h. A change counts with its difference to the stored value. A user who may not list the keys gets a
+ * warning in place of the sum. */
+#include "client/cli/rules/quota.h"
+
+#include "base/key.h"
+#include "base/number.h"
+#include "client/cli/rows.h"
+#include "client/cli/rules/rulebook.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+
+struct tally {
+    const json_t *rule;
+    struct rows rows;
+    const struct tierkv_row *stored; /* The first one that is not before the last change */
+    int64_t bytes, keys;
+};
+
+static bool is_matched(const json_t *rule, const struct tierkv_operation *operation)
+{
+    return rulebook_matches(rule, operation->key, operation->key_len);
+}
+
+static int change_count(struct tally *tally, const struct tierkv_operation *operation)
+{
+    int code = CLI_OK, order = 1;
+    while (code == CLI_OK && tally->stored != NULL &&
+           (order = key_compare(tally->stored->key, tally->stored->key_len, operation->key,
+                                operation->key_len)) < 0) {
+        code = rows_next(&tally->rows, &tally->stored);
+    }
+    if (order == 0) {
+        tally->bytes -= (int64_t)rulebook_charge(operation->key_len, tally->stored->size);
+        tally->keys--;
+    }
+    if (operation->change == TIERKV_CHANGE_PUT) {
+        tally->bytes += (int64_t)rulebook_charge(operation->key_len, operation->value_len);
+        tally->keys++;
+    }
+    return code;
+}
+
+/* A step that adds nothing passes even above the limit. */
+static bool exceeds(const json_t *rule, const char *limit, int64_t before, int64_t after)
+{
+    const int64_t most = (int64_t)row_number(rule, limit);
+    if (most == 0 || after <= most || after <= before) {
+        return false;
+    }
+    fprintf(stderr,
+            "tierkv: the changes exceed the quota of rule \"%s\": they reach %" PRId64
+            " %s of %" PRId64 "\n",
+            row_text(rule, "name"), after, limit, most);
+    return true;
+}
+
+static int steps_count(const struct plan *plan, struct tally *tally)
+{
+    int code = rows_next(&tally->rows, &tally->stored);
+    for (size_t i = 0; i < plan->n && code == CLI_OK;) {
+        const int64_t bytes = tally->bytes, keys = tally->keys;
+        for (const size_t end = plan_step_end(plan, i); i < end && code == CLI_OK; i++) {
+            code = is_matched(tally->rule, &plan->operations[i])
+                       ? change_count(tally, &plan->operations[i])
+                       : CLI_OK;
+        }
+        if (code == CLI_OK && (exceeds(tally->rule, "bytes", bytes, tally->bytes) ||
+                               exceeds(tally->rule, "keys", keys, tally->keys))) {
+            code = CLI_REFUSED;
+        }
+    }
+    return code;
+}
+
+static int rule_check(const struct plan *plan, const json_t *rule, bool *is_summed)
+{
+    struct cli *cli = plan->changes->cli;
+    const struct tierkv_operation *first = plan->operations, *end = first + plan->n;
+    while (first < end && !is_matched(rule, first)) {
+        first++;
+    }
+    if (first == end) {
+        return CLI_OK;
+    }
+    while (!is_matched(rule, end - 1)) {
+        end--;
+    }
+    const json_t *usage = json_object_get(rule, "usage");
+    struct tally tally = {.rule = rule,
+                          .bytes = (int64_t)row_number(usage, "bytes"),
+                          .keys = (int64_t)row_number(usage, "keys")};
+    rows_open(&tally.rows, cli, first->key,
+              key_shared(first->key, end[-1].key, number_least(first->key_len, end[-1].key_len)),
+              0);
+    tally.rows.options.keys_only = tally.rows.options.details = 1;
+    tally.rows.silent = true;
+    const int code = steps_count(plan, &tally), status = tally.rows.status;
+    rows_close(&tally.rows);
+    if (status == TIERKV_REFUSED) {
+        fprintf(stderr, "tierkv: warning: the steps are not summed against the rule \"%s\": %s\n",
+                row_text(rule, "name"), tierkv_client_error_text(cli->client));
+        *is_summed = false;
+        return CLI_OK;
+    }
+    return status != 0 ? cli_report(cli, status) : code;
+}
+
+int quota_check(const struct plan *plan, bool lacks_room)
+{
+    const json_t *rules = rulebook_read(plan->changes->cli);
+    bool is_summed = rules != NULL;
+    int code = CLI_OK;
+    for (size_t i = 0; i < json_array_size(rules) && code == CLI_OK; i++) {
+        const json_t *rule = json_array_get(rules, i);
+        if (row_number(rule, "bytes") != 0 || row_number(rule, "keys") != 0) {
+            code = rule_check(plan, rule, &is_summed);
+        }
+    }
+    if (code == CLI_OK && lacks_room && !is_summed) {
+        fputs("tierkv: one of the steps alone exceeds the quota of a rule\n", stderr);
+        return CLI_REFUSED;
+    }
+    return code;
+}

@@ -1,0 +1,337 @@
+/* tierkv rule. `set` changes the stored rule by If-Match, so that it never undoes the change of somebody else. */
+#include "base/decimal.h"
+#include "client/cli/access/access.h"
+#include "client/cli/options.h"
+#include "client/cli/rows.h"
+#include "client/cli/rules/rulebook.h"
+#include "client/cli/rules/stock.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define SCHEMA_FILE_BYTES_MAX (1u << 20)
+
+/* ---- Showing ---- */
+
+static struct cli_size amount_text(uint64_t amount, bool is_bytes)
+{
+    struct cli_size count;
+    snprintf(count.text, sizeof(count.text), "%" PRIu64, amount);
+    return is_bytes ? cli_size(amount) : count;
+}
+
+/* Such as "1.5 MiB of 1.0 GiB". */
+static json_t *limit_cell(const json_t *rule, const char *limit, bool is_bytes)
+{
+    const json_t *usage = json_object_get(rule, "usage");
+    const struct cli_size most = amount_text(row_number(rule, limit), is_bytes);
+    if (row_number(rule, limit) == 0) {
+        return json_null();
+    }
+    return json_object_get(usage, limit) == NULL
+               ? json_string(most.text)
+               : json_sprintf("%s of %s", amount_text(row_number(usage, limit), is_bytes).text,
+                              most.text);
+}
+
+/* NULL: out of memory. */
+static json_t *cells_make(const json_t *rule)
+{
+    return json_pack("{ss ss ss ss ss so so so ss}", "name", row_text(rule, "name"), "prefix",
+                     row_text(rule, "prefix"), "suffix", row_text(rule, "suffix"), "format",
+                     row_text(rule, "format"), "schema",
+                     json_object_get(rule, "schema") != NULL ? "yes" : "", "bytes",
+                     limit_cell(rule, "bytes", true), "keys", limit_cell(rule, "keys", false),
+                     "write_bytes_per_second", limit_cell(rule, "write_bytes_per_second", true),
+                     "secret", json_is_true(json_object_get(rule, "secret")) ? "yes" : "");
+}
+
+static int rule_print(json_t *rule)
+{
+    json_t *cells = cells_make(rule);
+    const json_t *schema = json_object_get(rule, "schema");
+    char *text = schema != NULL ? cli_json_text(schema) : NULL;
+    if (text != NULL) {
+        json_object_set_new(cells, "schema", json_string(text));
+    }
+    free(text);
+    text = json_dumps(cells, JSON_COMPACT);
+    const int code = text != NULL ? cli_print_properties(text) : cli_no_memory();
+    free(text);
+    json_decref(cells);
+    return code;
+}
+
+static int rules_print(json_t *answer)
+{
+    const json_t *rules = json_object_get(answer, "rules");
+    json_t *table = json_pack("{s[]}", "rules");
+    bool good = table != NULL;
+    for (size_t i = 0; i < json_array_size(rules) && good; i++) {
+        good = json_array_append_new(json_object_get(table, "rules"),
+                                     cells_make(json_array_get(rules, i))) == 0;
+    }
+    char *text = good ? json_dumps(table, JSON_COMPACT) : NULL;
+    const int code = text != NULL ? cli_print_table(text, "rules") : cli_no_memory();
+    free(text);
+    json_decref(table);
+    return code;
+}
+
+static int rule_list(struct cli *cli, char **arguments)
+{
+    (void)arguments;
+    return access_show(cli, (struct access_request){.kind = "rules"}, rules_print);
+}
+
+static int rule_get(struct cli *cli, char **arguments)
+{
+    return access_show(cli, (struct access_request){.kind = "rules", .name = arguments[0]},
+                       rule_print);
+}
+
+/* ---- Options ---- */
+
+/* As in the server's settings, 1GiB, 1GB and 1G are the same. */
+static bool size_read(const char *text, uint64_t *ret_bytes)
+{
+    static const char units[] = "KMGT";
+    struct decimal decimal;
+    uint64_t factor = 1;
+    if (!decimal_take(&text, &decimal)) {
+        return false;
+    }
+    for (unsigned i = 0; units[i] != '\0' && factor == 1; i++) {
+        if (strncasecmp(text, &units[i], 1) == 0) {
+            factor <<= 10 * (i + 1);
+            text += 1 + (text[1] == 'i' || text[1] == 'I');
+        }
+    }
+    return (*text == '\0' || strcasecmp(text, "B") == 0) &&
+           decimal_scale(&decimal, factor, ret_bytes);
+}
+
+static int schema_read(const char *path, json_t **ret_schema)
+{
+    json_error_t error;
+    char *text;
+    size_t n;
+    const int code = cli_file_read(path, SCHEMA_FILE_BYTES_MAX, &text, &n);
+    if (code != CLI_OK) {
+        return code;
+    }
+    *ret_schema =
+        json_loadb(text, n, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+    free(text);
+    return *ret_schema != NULL ? CLI_OK
+                               : cli_file_fail(path, "line %d, column %d: %s", error.line,
+                                               error.column, error.text);
+}
+
+/* Sets the member of the rule that an option names. null clears it. */
+static int option_take(const struct cli_item *item, json_t *changes)
+{
+    const char *member = item->option, *text = item->text;
+    const bool is_rate = strcmp(member, "write-bytes-per-second") == 0;
+    json_t *value = NULL;
+    uint64_t number = 0;
+    if (strcmp(member, "name") == 0 || strcmp(member, "suffix") == 0) {
+        value = *text != '\0' ? json_string(text) : json_null();
+    } else if (strstr(member, "secret") != NULL) {
+        value = strcmp(member, "secret") == 0 ? json_true() : json_null();
+        member = "secret";
+    } else if (strcmp(text, "none") == 0) {
+        value = json_null();
+    } else if (strcmp(member, "schema") == 0) {
+        if (schema_read(text, &value) != CLI_OK) {
+            return CLI_FAILED;
+        }
+    } else if (strcmp(member, "format") == 0) {
+        value = form_syntax_named(text) != FORM_NONE ? json_string(text) : NULL;
+    } else if (strcmp(member, "keys") == 0 ? cli_number_read(text, &number)
+                                           : size_read(text, &number)) {
+        value = number > 0 && number <= INT64_MAX ? json_integer((json_int_t)number) : NULL;
+    }
+    if (json_object_set_new(changes, is_rate ? "write_bytes_per_second" : member, value) != 0) {
+        fprintf(stderr, "tierkv: --%s cannot be '%s'; see tierkv rule --help\n", item->option,
+                text);
+        return CLI_USAGE;
+    }
+    return CLI_OK;
+}
+
+static int changes_read(const struct cli *cli, const char *prefix, json_t *changes)
+{
+    int code = json_object_set_new(changes, "prefix", json_string(prefix)) == 0
+                   ? CLI_OK
+                   : cli_usage_error("the prefix of a rule must be UTF-8", "");
+    for (size_t i = 0; i < cli->n_items && code == CLI_OK; i++) {
+        code = option_take(&cli->items[i], changes);
+    }
+    if (code != CLI_OK || *row_text(changes, "name") != '\0') {
+        return code;
+    }
+    const char *suffix = row_text(changes, "suffix");
+    if (*prefix == '\0' && *suffix == '\0') { /* It may be a variable that is not set */
+        return cli_usage_error("a rule for all keys needs --name", "");
+    }
+    json_t *name = json_sprintf("%s%s%s", prefix, *suffix != '\0' ? "*" : "", suffix);
+    return json_object_set_new(changes, "name", name) == 0 ? CLI_OK : cli_no_memory();
+}
+
+/* ---- Changes ---- */
+
+/* `old` may be NULL. NULL: out of memory. */
+static json_t *rule_merge(const json_t *old, json_t *changes)
+{
+    json_t *rule = old != NULL ? json_deep_copy(old) : json_object(), *value;
+    const char *member;
+    json_object_del(rule, "version");
+    json_object_del(rule, "usage");
+    json_object_foreach(changes, member, value)
+    {
+        if (json_is_null(value)) {
+            json_object_del(rule, member);
+        } else if (json_object_set(rule, member, value) != 0) {
+            json_decref(rule);
+            return NULL;
+        }
+    }
+    return rule;
+}
+
+static bool differs(const json_t *old, const json_t *rule, const char *member)
+{
+    const json_t *before = json_object_get(old, member), *after = json_object_get(rule, member);
+    return before != after && !json_equal(before, after);
+}
+
+static bool is_tighter(const json_t *old, const json_t *rule, const char *limit, bool has_moved)
+{
+    const uint64_t before = row_number(old, limit), after = row_number(rule, limit);
+    return after != 0 && (has_moved || before == 0 || after < before);
+}
+
+/* Only a new demand is checked: stored values must not keep anybody from adding --secret. */
+static int stock_judge(struct cli *cli, const json_t *old, const json_t *rule, json_t *report)
+{
+    const bool has_moved = differs(old, rule, "prefix") || differs(old, rule, "suffix");
+    const bool form = *row_text(rule, "format") != '\0' &&
+                      (has_moved || differs(old, rule, "format") || differs(old, rule, "schema"));
+    const bool room =
+        is_tighter(old, rule, "bytes", has_moved) || is_tighter(old, rule, "keys", has_moved);
+    const int code = form || room ? stock_check(cli, rule, form, room, report) : CLI_OK;
+    if (code != CLI_OK && !cli->force) {
+        fputs("tierkv: the rule is not set. --force sets it, and leaves the stored keys as they "
+              "are\n",
+              stderr);
+    }
+    return cli->force ? CLI_OK : code;
+}
+
+static int change_send(struct cli *cli, struct access_request request, json_t **ret_answer)
+{
+    request.kind = "rules";
+    request.fragile = request.query == NULL;
+    const int code = access_ask(cli, request, ret_answer);
+    const json_t *lagging = code == CLI_OK ? json_object_get(*ret_answer, "lagging") : NULL;
+    if (json_array_size(lagging) > 0) {
+        fputs("tierkv: the change is made, but these members lag, and may go by the old rules: ",
+              stderr);
+        access_list_print(stderr, lagging);
+        fputc('\n', stderr);
+    }
+    return code;
+}
+
+static int rule_put(struct cli *cli, const json_t *old, json_t *rule, bool is_dry)
+{
+    char header[48] = "If-None-Match: *";
+    json_t *answer = NULL;
+    if (old != NULL) {
+        snprintf(header, sizeof(header), "If-Match: \"%" PRIu64 "\"", row_number(old, "version"));
+    }
+    const int code = change_send(cli,
+                                 (struct access_request){.method = "PUT",
+                                                         .name = row_text(rule, "name"),
+                                                         .query = is_dry ? "?dry_run" : NULL,
+                                                         .header = header,
+                                                         .body = json_incref(rule)},
+                                 &answer);
+    if (code == CLI_NO) {
+        fputs("tierkv: another client has changed the rule meanwhile; try again\n", stderr);
+    }
+    json_decref(answer);
+    return code;
+}
+
+static int rule_change(struct cli *cli, const json_t *old, json_t *changes)
+{
+    if (old != NULL && !cli->force && !row_says(old, "prefix", row_text(changes, "prefix"))) {
+        fprintf(stderr, "tierkv: the rule %s guards the prefix '%s'. --force moves it\n",
+                row_text(old, "name"), row_text(old, "prefix"));
+        return CLI_NO;
+    }
+    json_t *rule = rule_merge(old, changes), *report = json_pack("{sO}", "rule", rule);
+    /* The server judges the rule and the user's right before any key is read. */
+    int code = report != NULL ? rule_put(cli, old, rule, true) : cli_no_memory();
+    const bool is_valid = code == CLI_OK;
+    code = code == CLI_OK ? stock_judge(cli, old, rule, report) : code;
+    const bool has_verdict = is_valid && (code == CLI_OK || code == CLI_NO);
+    code = code == CLI_OK && !cli->dry_run ? rule_put(cli, old, rule, false) : code;
+    if (cli->json && has_verdict && (code == CLI_OK || code == CLI_NO)) {
+        json_object_set_new(report, "set", json_boolean(code == CLI_OK && !cli->dry_run));
+        const int printed = access_json_print(report);
+        code = code == CLI_OK ? printed : code;
+    } else if (code == CLI_OK) {
+        code = rule_print(rule);
+    }
+    json_decref(report);
+    json_decref(rule);
+    return code;
+}
+
+static int rule_set(struct cli *cli, char **arguments)
+{
+    json_t *changes = json_object(), *answer = NULL;
+    int code = changes != NULL ? changes_read(cli, arguments[0], changes) : cli_no_memory();
+    code =
+        code == CLI_OK ? access_ask(cli, (struct access_request){.kind = "rules"}, &answer) : code;
+    const json_t *rules = json_object_get(answer, "rules"), *old = NULL;
+    for (size_t i = 0; i < json_array_size(rules); i++) {
+        if (row_says(json_array_get(rules, i), "name", row_text(changes, "name"))) {
+            old = json_array_get(rules, i);
+        }
+    }
+    code = code == CLI_OK ? rule_change(cli, old, changes) : code;
+    json_decref(answer);
+    json_decref(changes);
+    return code;
+}
+
+static int rule_remove(struct cli *cli, char **arguments)
+{
+    json_t *answer = NULL;
+    int code = change_send(cli, (struct access_request){.method = "DELETE", .name = arguments[0]},
+                           &answer);
+    code = code == CLI_OK && cli->json ? access_json_print(answer) : code;
+    json_decref(answer);
+    return code;
+}
+
+int cli_run_rule(struct cli *cli, char **arguments, int n)
+{
+    static const struct access_action actions[] = {
+        {"set",
+         "PREFIX [--suffix SUFFIX] [--format FORMAT] [--schema FILE] [--bytes SIZE] [--keys N] "
+         "[--write-bytes-per-second SIZE] [--secret|--no-secret] [--name NAME] [--force] "
+         "[--dry-run]",
+         1, 1, false, rule_set},
+        {"list", "", 0, 0, false, rule_list},
+        {"get", "NAME", 1, 1, false, rule_get},
+        {"remove", "NAME", 1, 1, false, rule_remove},
+        {0},
+    };
+    return access_run(cli, "rule", actions, arguments, n);
+}

@@ -1,0 +1,93 @@
+/* See rulebook.h. */
+#include "client/cli/rules/rulebook.h"
+
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* The server counts so much for the index entry of each key. */
+#define INDEX_BYTES 36
+
+const json_t *rulebook_read(struct cli *cli)
+{
+    if (!cli->has_asked_rules) {
+        const struct call call = {
+            .method = "GET", .target = "/rules", .anywhere = cli->level == TIERKV_LEVEL_STALE};
+        const int status = call_write(cli->client, &call, &cli->rules);
+        cli->has_asked_rules = true;
+        if (status == TIERKV_NOT_FOUND) {
+            cli->rules = json_pack("{s[]}", "rules");
+        } else if (status != 0) {
+            fprintf(stderr, "tierkv: warning: cannot read the rules: %s\n",
+                    tierkv_client_error_text(cli->client));
+        }
+    }
+    return json_object_get(cli->rules, "rules");
+}
+
+bool rulebook_hides(struct cli *cli, const void *key, size_t key_len)
+{
+    if (cli->show_secrets) {
+        return false;
+    }
+    const json_t *rules = rulebook_read(cli);
+    bool hides = rules == NULL;
+    for (size_t i = 0; i < json_array_size(rules) && !hides; i++) {
+        const json_t *rule = json_array_get(rules, i);
+        hides =
+            json_is_true(json_object_get(rule, "secret")) && rulebook_matches(rule, key, key_len);
+    }
+    return hides;
+}
+
+bool rulebook_matches(const json_t *rule, const void *key, size_t key_len)
+{
+    const char *prefix = row_text(rule, "prefix"), *suffix = row_text(rule, "suffix");
+    const size_t prefix_len = strlen(prefix), suffix_len = strlen(suffix);
+    return key_len >= prefix_len && key_len >= suffix_len && memcmp(key, prefix, prefix_len) == 0 &&
+           memcmp((const char *)key + key_len - suffix_len, suffix, suffix_len) == 0;
+}
+
+uint64_t rulebook_charge(size_t key_len, uint64_t value_len)
+{
+    return key_len + value_len + INDEX_BYTES;
+}
+
+int rulebook_form_read(const json_t *rule, struct rulebook_form *ret_form)
+{
+    struct rulebook_form form = {.syntax = form_syntax_named(row_text(rule, "format"))};
+    const json_t *schema = json_object_get(rule, "schema");
+    struct form_fault fault;
+    enum form_result result = FORM_FITS;
+    if (schema != NULL) {
+        char *text = cli_json_text(schema);
+        result = text != NULL ? form_schema_new(text, strlen(text), &form.schema, &fault)
+                              : FORM_NO_MEMORY;
+        free(text);
+    }
+    if (result == FORM_BROKEN) {
+        fputs("tierkv: the schema cannot be used", stderr);
+        rulebook_fault_write(stderr, &fault);
+        return CLI_FAILED;
+    }
+    if (result == FORM_NO_MEMORY) {
+        return cli_no_memory();
+    }
+    *ret_form = form;
+    return CLI_OK;
+}
+
+void rulebook_fault_write(FILE *out, const struct form_fault *fault)
+{
+    if (fault->has_pointer) {
+        fputs(fault->pointer[0] != '\0' ? " at " : " at the top level", out);
+        cli_write_line(out, fault->pointer, strlen(fault->pointer), SIZE_MAX);
+    } else if (fault->line != 0 && fault->column != 0) {
+        fprintf(out, " at line %zu, column %zu", fault->line, fault->column);
+    } else if (fault->line != 0) {
+        fprintf(out, " at line %zu", fault->line);
+    }
+    fprintf(out, ": %s\n", fault->message);
+}

@@ -1,0 +1,116 @@
+/* See stock.h. */
+#include "client/cli/rules/stock.h"
+
+#include "client/cli/rows.h"
+#include "client/cli/rules/rulebook.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* More broken values are only counted. */
+#define LISTED_MAX 1000
+
+struct stock {
+    struct rulebook_form form;
+    uint64_t keys, bytes, n_broken;
+    json_t *broken; /* NULL: they are printed */
+};
+
+/* NULL: out of memory. */
+static json_t *finding_make(const struct tierkv_row *row, const struct form_fault *fault)
+{
+    json_t *finding =
+        json_pack("{ss ss* so* so*}", "message", fault->message, "pointer",
+                  fault->has_pointer ? fault->pointer : NULL, "line",
+                  fault->line != 0 ? json_integer((json_int_t)fault->line) : NULL, "column",
+                  fault->column != 0 ? json_integer((json_int_t)fault->column) : NULL);
+    if (finding != NULL && !row_bytes_set(finding, "key", row->key, row->key_len)) {
+        json_decref(finding);
+        return NULL;
+    }
+    return finding;
+}
+
+static int row_count(struct stock *stock, const struct tierkv_row *row)
+{
+    struct form_fault fault;
+    stock->keys++;
+    stock->bytes += rulebook_charge(row->key_len, row->value != NULL ? row->value_len : row->size);
+    const enum form_result result = stock->form.syntax == FORM_NONE
+                                        ? FORM_FITS
+                                        : form_check(stock->form.syntax, stock->form.schema,
+                                                     row->value, row->value_len, &fault);
+    if (result == FORM_NO_MEMORY) {
+        return cli_no_memory();
+    }
+    if (result == FORM_FITS || ++stock->n_broken > LISTED_MAX) {
+        return CLI_OK;
+    }
+    if (stock->broken != NULL) {
+        return json_array_append_new(stock->broken, finding_make(row, &fault)) == 0
+                   ? CLI_OK
+                   : cli_no_memory();
+    }
+    cli_print_line(row->key, row->key_len, SIZE_MAX);
+    rulebook_fault_write(stdout, &fault);
+    return CLI_OK;
+}
+
+static int rows_count(struct cli *cli, const json_t *rule, struct stock *stock)
+{
+    const char *prefix = row_text(rule, "prefix");
+    const struct tierkv_row *row = NULL;
+    struct rows rows;
+    rows_open(&rows, cli, prefix, strlen(prefix), 0);
+    rows.options.limit = 0;
+    rows.options.keys_only = rows.options.details = stock->form.syntax == FORM_NONE;
+    int code = rows_next(&rows, &row);
+    while (code == CLI_OK && row != NULL) {
+        code = rulebook_matches(rule, row->key, row->key_len) ? row_count(stock, row) : CLI_OK;
+        code = code == CLI_OK ? rows_next(&rows, &row) : code;
+    }
+    rows_close(&rows);
+    return code;
+}
+
+static bool exceeds(const json_t *rule, const char *limit, uint64_t stored)
+{
+    const uint64_t most = row_number(rule, limit);
+    if (most != 0 && stored > most) {
+        fprintf(stderr,
+                "tierkv: the stored data already exceeds the room: %" PRIu64 " %s of %" PRIu64 "\n",
+                stored, limit, most);
+    }
+    return most != 0 && stored > most;
+}
+
+int stock_check(struct cli *cli, const json_t *rule, bool checks_form, bool checks_room,
+                json_t *report)
+{
+    struct stock stock = {.broken = cli->json ? json_array() : NULL};
+    if (cli->json && json_object_set_new(report, "broken", stock.broken) != 0) {
+        return cli_no_memory();
+    }
+    int code = checks_form ? rulebook_form_read(rule, &stock.form) : CLI_OK;
+    code = code == CLI_OK ? rows_count(cli, rule, &stock) : code;
+    code = code == CLI_OK ? cli_print_finish() : code;
+    form_schema_free(stock.form.schema);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (stock.n_broken > 0) {
+        fprintf(
+            stderr, "tierkv: the rule is broken by %" PRIu64 " of %" PRIu64 " stored values%s\n",
+            stock.n_broken, stock.keys, stock.n_broken > LISTED_MAX ? "; not all are listed" : "");
+    }
+    const bool over_bytes = checks_room && exceeds(rule, "bytes", stock.bytes);
+    const bool over_keys = checks_room && exceeds(rule, "keys", stock.keys);
+    json_t *stored =
+        json_pack("{sI sI sI sb}", "keys", (json_int_t)stock.keys, "bytes", (json_int_t)stock.bytes,
+                  "broken", (json_int_t)stock.n_broken, "exceeds_room", over_bytes || over_keys);
+    if (json_object_set_new(report, "stored", stored) != 0) {
+        return cli_no_memory();
+    }
+    return stock.n_broken > 0 || over_bytes || over_keys ? CLI_NO : CLI_OK;
+}

@@ -1,0 +1,268 @@
+/* tierkv rule and check, dry runs at the server, and masks. Each case is a shell script in a common folder. */
+#include "lib/cluster.h"
+#include "lib/process.h"
+#include "lib/test.h"
+#include "lib/wait.h"
+#include "tierkv/client.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* `t` acts as root, and `as` as another user. `no` demands an exit code. */
+#define PRELUDE                                                                                    \
+    "exec 2>&1; t() { \"$0\" -t 60s --token-file root.token \"$@\"; };"                            \
+    "as() { \"$0\" -t 60s --token-file \"$1.token\" \"${@:2}\"; };"                                \
+    "no() { local code=0; \"${@:2}\" || code=$?; test $code = $1 || exit 99; }; eval \"$1\""
+
+static struct cluster *cluster;
+
+static struct process_result run(const char *script)
+{
+    return process_run_list(300000, "/bin/bash", "-ec", PRELUDE, TIERKV_PATH, script, NULL);
+}
+
+/* The script must end with the status, and have the text in its output. No value that is hunter2 is ever shown. */
+static void expect(const char *script, int status, const char *text)
+{
+    struct process_result result = run(script);
+    if (result.status != status || strstr(result.output, text) == NULL ||
+        strstr(result.output, "hunter2") != NULL) {
+        fail_msg("%s: status %d: %s", script, result.status, result.output);
+    }
+    process_result_free(&result);
+}
+
+static bool holds(const char *script)
+{
+    struct process_result result = run(script);
+    const bool has_passed = result.status == 0;
+    process_result_free(&result);
+    return has_passed;
+}
+
+static void set_changes_only_the_given_fields(void **state)
+{
+    expect("t rule set a/ --bytes 1.5GiB --keys 100 --write-bytes-per-second 1M; t rule set a/ "
+           "--secret;"
+           "t rule get a/ --json",
+           0,
+           "\"bytes\":1610612736,\"keys\":100,\"write_bytes_per_second\":1048576,\"secret\":true");
+    expect(
+        "t rule set a/ --keys none --no-secret >/dev/null; t rule get a/ --json | grep -v secret",
+        0, "\"bytes\":1610612736,\"write_bytes_per_second\":1048576,");
+    expect("echo '{\"multipleOf\": 0.1}' >tenth; t put a/1.json 0.3;"
+           "t rule set a/ --suffix .json --format json --schema tenth;"
+           "t rule set a/ --suffix .json --secret >/dev/null; t rule get 'a/*.json' | tr -s ' '",
+           0, "format json\nschema {\"multipleOf\":0.1}\nbytes -\n");
+    expect("t rule list | tr -s ' '", 0, "\na/*.json a/ .json json yes - - - yes\n");
+    expect("t rule set b/ --name a/ --secret", 1, "guards the prefix 'a/'");
+    expect(
+        "for bad in '--bytes 0' '--bytes 1X' '--keys 1K' '--format toml'; do no 2 t rule set a/ "
+        "$bad; done;"
+        "no 2 t rule set '' --secret; no 2 t rule remove a/ --dry-run; no 2 t rule get a/ --secret",
+        0, "--format cannot be 'toml'");
+    expect("as writer rule set a/ --secret", 4, "admin");
+    expect("export TIERKV_TOKEN_FILE=root.token; t complete 3 tierkv rule get a; t complete 2 "
+           "tierkv rule r",
+           0, "a/\na/\\*.json\nremove\n");
+    expect(
+        "t rule set a/x/ --secret --dry-run; t rule remove a/; no 1 t rule get a/; t rule get a/x/",
+        1, "no such rule");
+}
+
+static void a_new_rule_first_lists_what_breaks_it(void **state)
+{
+    expect("mkdir c; for i in {1000..2100}; do echo 1 >c/$i.json; done; echo hunter2 | tee "
+           "c/x.json >c/x.txt;"
+           "printf '[\\n hunter2' >c/y.json; t import c --into c --in-steps;"
+           "no 1 t rule set c/ --suffix .json --format json >out; no 1 t rule get 'c/*.json';"
+           "grep -q 'broken by 2 of 1103' <(t rule set c/ --suffix .json --format json 2>&1); cat "
+           "out; cut -d: -f1 out",
+           0, "c/x.json at line 1, column 1\nc/y.json at line 2, column 2\n");
+    expect("t rule set c/ --suffix .json --format json --json", 1,
+           "\"line\":2,\"column\":2,\"key\":\"c/y.json\"}]");
+    expect(
+        "t rule set c/ --suffix .json --format json --force; t rule set c/ --suffix .json --secret",
+        0, "c/y.json at line 2");
+    expect("t rule set c/ --keys 1103", 1, "exceeds the room: 1104 keys of 1103");
+    /* The command and the server count alike. */
+    expect("t rule set c/ --bytes 1GiB --json | sed 's/.*\"stored\":{[^,]*,\\([^,]*\\),.*/\\1/' "
+           ">bytes; cat bytes",
+           0, "\"bytes\":");
+    WAIT_UNTIL(holds("t rule get c/ --json | grep -F \"\\\"usage\\\":{$(<bytes),\""));
+}
+
+static void check_asks_the_server_and_writes_nothing(void **state)
+{
+    expect("echo '{\"properties\":{\"port\":{\"type\":\"integer\"}}}' >schema;"
+           "t rule set d/ --suffix .json --format json --schema schema;"
+           "echo '{\"port\":1}' >good; as writer check d/a.json good --json; t get d/a.json",
+           1, "{\"rules\":[\"d/*.json\"],\"key\":\"d/a.json\"}");
+    expect("echo '{\"port\":\"hunter2\"}' | t check d/a.json -", 4,
+           "key \"d/a.json\" breaks rule \"d/*.json\" at /port");
+    expect("as reader check d/a.json good", 4, "write");
+    expect("t check d/a.jsn good", 0, "no rule demands a format");
+}
+
+static void a_dry_import_names_all_broken_files(void **state)
+{
+    expect("t rule set e/ --suffix .json --format json; mkdir e; for i in {1..9}; do echo $i "
+           ">e/$i.json; done;"
+           "as writer import e --into e --dry-run; no 1 t get e/1.json; as reader import e --into "
+           "e --dry-run",
+           4, "write");
+    expect("echo hunter2 | tee e/2.json >e/9.json; truncate -s 2M e/big;"
+           "for how in --dry-run --json --in-steps; do no 4 t import e --into e $how 2>out "
+           ">/dev/null; cat out;"
+           "grep -c -e 'e/[29].json\" breaks rule' -e 'e/big has 2097152' out | grep -x 3; done; t "
+           "get e/1.json",
+           1, "nothing was written: 3 of 10 changes are refused");
+}
+
+static void steps_are_tried_before_the_first_is_written(void **state)
+{
+    expect("seq -f K%g=1 1000 5999 >f.env; echo Z=hunter2 >>f.env; t rule set f/Z --format json;"
+           "no 4 t import f.env --into f --in-steps; t list f/ --keys | wc -l",
+           0, "its folder, or use tierkv put KEY < FILE\n0\n");
+    expect("t rule remove f/Z; t import f.env --into f --in-steps; t export f/ >dump; t del "
+           "--prefix f/;"
+           "t rule set f/Z --format json; no 4 t import dump; t rule remove f/Z; t get f/K1000",
+           1, "key \"f/Z\" breaks rule");
+}
+
+static void steps_are_summed_against_a_quota(void **state)
+{
+    expect("t rule set g/ --keys 5000; seq -f A%g=1 1000 6000 >g.env;"
+           "no 4 t import g.env --into g --in-steps --dry-run >/dev/null; no 4 t import g.env "
+           "--into g --in-steps; t get g/A1000",
+           1, "rule \"g/\": they reach 5001 keys of 5000");
+    expect("sed -i 1d g.env; t import g.env --into g --in-steps", 0, "5000 keys");
+    /* In a full quota, a key may change, or take the place of one that an earlier step deletes. */
+    expect("sed -i s/=1/=2/ g.env; t import g.env --into g --in-steps; sed -i s/A/B/ g.env;"
+           "t import g.env --into g --in-steps --delete",
+           0, "10000 keys");
+    expect("echo C=1 | t import - --format env --into g --dry-run", 4,
+           "exceeds the quota of rule \"g/\"");
+}
+
+static void a_rate_limit_stops_no_import_halfway(void **state)
+{
+    expect("mkdir l; truncate -s 400K l/a l/b; t import l --into l; t export l/ >l.dump; t del "
+           "--prefix l/;"
+           "t rule set l/ --write-bytes-per-second 1; touch l.log",
+           0, "");
+    const pid_t pid = process_start(
+        (const char *[]){"/bin/bash", "-ec", PRELUDE, TIERKV_PATH, "t import l.dump", NULL},
+        "l.log");
+    WAIT_UNTIL(holds("grep 'the next step waits' l.log"));
+    expect("t rule remove l/", 0, "");
+    assert_int_equal(process_wait(pid, WAIT_MS_MAX), 0);
+    expect("t list l/ --keys", 0, "l/a\nl/b\n");
+}
+
+static void a_split_document_is_held_against_the_rule_for_its_file(void **state)
+{
+    expect(
+        "t rule set h/ --suffix .json --format json --schema <(echo '{\"required\":[\"port\"]}');"
+        "echo '{\"host\":\"hunter2\"}' >app.json; no 4 t import - --format json --into h <app.json;"
+        "no 4 t import app.json --into h --dry-run; t get h/host",
+        1, "app.json breaks rule \"h/*.json\" at the top level");
+    expect("echo '{\"port\":\"1\",\"host\":\"db\"}' >app.json; t import app.json --into h; t get "
+           "h/host",
+           0, "the rule does not guard those");
+}
+
+static void edit_keeps_a_refused_text(void **state)
+{
+    expect("t rule set i/ --format json; t put i/a 1; mkdir drafts;"
+           "TMPDIR=drafts VISUAL='sed -i s/1/typo/' no 4 t edit i/a; grep -x typo drafts/*/i_a",
+           0, "breaks rule \"i/\"");
+}
+
+static void secret_values_are_masked(void **state)
+{
+    expect("t put j/open 1; t put j/s/key hunter2-old | cut -d' ' -f2 >first; t put j/s/key "
+           "hunter2; t put j/open 2;"
+           "t rule set j/s/ --secret; mkdir -p j/s; printf 3 >j/open; printf hunter2-new >j/s/key;"
+           "t import j --into j --dry-run",
+           0, "- j/open\t2\n+ j/open\t3\n- j/s/key\t(secret)\n+ j/s/key\t(secret)\n");
+    expect("for line in 'import j --into j --dry-run' 'diff j --into j' \"diff j/ --revision "
+           "$(<first)\" "
+           "\"rollback j/s/key $(<first) --dry-run\" \"rollback --prefix j/ $(<first) --dry-run\" "
+           "'history j/s/key' 'history j/s/key --json'; do "
+           "t $line | grep secret; t $line --show-secrets | grep -q hunter2; done; t get j/open",
+           0, "\n2");
+}
+
+static struct tierkv_client *client_open(uint32_t timeout_ms)
+{
+    struct tierkv_client *client = NULL;
+    const struct tierkv_security security = {
+        .size = sizeof(security), .user = "root", .password = "the-password"};
+    const struct tierkv_client_options options = {.endpoints = cluster_endpoints(cluster),
+                                                  .timeout_ms = timeout_ms};
+    assert_int_equal(tierkv_client_open_secure(&options, &security, &client), 0);
+    return client;
+}
+
+static void the_library_waits_only_at_a_rate_limit(void **state)
+{
+    static const char large[20000];
+    expect("t rule set k/form --format json; t rule set k/room --bytes 100;"
+           "t rule set k/fast --write-bytes-per-second 20000; t rule set k/slow "
+           "--write-bytes-per-second 1",
+           0, "");
+    struct tierkv_client *client = client_open(60000);
+    assert_int_equal(tierkv_put(client, "k/form", 6, "{", 1, NULL), TIERKV_REFUSED);
+    assert_string_equal(tierkv_client_error_code(client), "rule_violated");
+    assert_non_null(strstr(tierkv_client_error_text(client), "rule \"k/form\" at line 1"));
+    assert_int_equal(tierkv_put(client, "k/room", 6, large, 200, NULL), TIERKV_REFUSED);
+    assert_string_equal(tierkv_client_error_code(client), "quota_exceeded");
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(tierkv_put(client, "k/fast", 6, large, sizeof(large), NULL), 0);
+    }
+    assert_int_equal(tierkv_put(client, "k/slow", 6, large, sizeof(large), NULL), 0);
+    assert_int_equal(tierkv_put(client, "k/slow", 6, large, 1, NULL), TIERKV_UNAVAILABLE);
+    assert_string_equal(tierkv_client_error_code(client), "quota_exceeded");
+    tierkv_client_close(client);
+}
+
+static int set_up(void **state)
+{
+    cluster = cluster_start(1, NULL);
+    setenv("TIERKV_ENDPOINTS", cluster_endpoints(cluster), 1);
+    assert_int_equal(chdir(cluster_folder(cluster)), 0);
+    expect("t() { \"$0\" -t 60s \"$@\"; };"
+           "t role add reader read,watch --prefix ''; t role add writer read,write --prefix '';"
+           "for name in reader writer; do t user add $name --no-password --role $name; t user "
+           "token $name >$name.token; done;"
+           "echo the-password | t user add root --password-stdin; t user token root >root.token; t "
+           "user grant root root",
+           0, "rights are checked from now on");
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    cluster_stop(cluster);
+    return 0;
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(set_changes_only_the_given_fields),
+        cmocka_unit_test(a_new_rule_first_lists_what_breaks_it),
+        cmocka_unit_test(check_asks_the_server_and_writes_nothing),
+        cmocka_unit_test(a_dry_import_names_all_broken_files),
+        cmocka_unit_test(steps_are_tried_before_the_first_is_written),
+        cmocka_unit_test(steps_are_summed_against_a_quota),
+        cmocka_unit_test(a_rate_limit_stops_no_import_halfway),
+        cmocka_unit_test(a_split_document_is_held_against_the_rule_for_its_file),
+        cmocka_unit_test(edit_keeps_a_refused_text),
+        cmocka_unit_test(secret_values_are_masked),
+        cmocka_unit_test(the_library_waits_only_at_a_rate_limit),
+    };
+    return cmocka_run_group_tests(tests, set_up, tear_down);
+}
