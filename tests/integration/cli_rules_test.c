@@ -10,16 +10,16 @@
 #include <unistd.h>
 
 /* `t` acts as root, and `as` as another user. `no` demands an exit code. */
-#define PRELUDE                                                                                    \
-    "exec 2>&1; t() { \"$0\" -t 60s --token-file root.token \"$@\"; };"                            \
-    "as() { \"$0\" -t 60s --token-file \"$1.token\" \"${@:2}\"; };"                                \
-    "no() { local code=0; \"${@:2}\" || code=$?; test $code = $1 || exit 99; }; eval \"$1\""
+static const char prelude[] =
+    "exec 2>&1; t() { \"$0\" -t 60s --token-file root.token \"$@\"; };"
+    "as() { \"$0\" -t 60s --token-file \"$1.token\" \"${@:2}\"; };"
+    "no() { local code=0; \"${@:2}\" || code=$?; test $code = $1 || exit 99; }; eval \"$1\"";
 
 static struct cluster *cluster;
 
 static struct process_result run(const char *script)
 {
-    return process_run_list(300000, "/bin/bash", "-ec", PRELUDE, TIERKV_PATH, script, NULL);
+    return process_run_list(300000, "/bin/bash", "-ec", prelude, TIERKV_PATH, script, NULL);
 }
 
 /* The script must end with the status, and have the text in its output. No value that is hunter2 is ever shown. */
@@ -153,7 +153,7 @@ static void a_rate_limit_stops_no_import_halfway(void **state)
            "t rule set l/ --write-bytes-per-second 1; touch l.log",
            0, "");
     const pid_t pid = process_start(
-        (const char *[]){"/bin/bash", "-ec", PRELUDE, TIERKV_PATH, "t import l.dump", NULL},
+        (const char *[]){"/bin/bash", "-ec", prelude, TIERKV_PATH, "t import l.dump", NULL},
         "l.log");
     WAIT_UNTIL(holds("grep 'the next step waits' l.log"));
     expect("t rule remove l/", 0, "");
@@ -193,6 +193,7 @@ static void secret_values_are_masked(void **state)
            "'history j/s/key' 'history j/s/key --json'; do "
            "t $line | grep secret; t $line --show-secrets | grep -q hunter2; done; t get j/open",
            0, "\n2");
+    expect("as reader history j/s/key --show-secrets | tail -1", 0, "(secret)");
 }
 
 static struct tierkv_client *client_open(uint32_t timeout_ms)

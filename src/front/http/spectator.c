@@ -35,7 +35,7 @@ const char *spectator_client(h2o_req_t *req)
 static void part_read(h2o_iovec_t header, const char *name, char *ret_text, size_t bytes_max)
 {
     const size_t skip = strlen(name) + 1;
-    char decoded[DELIVERY_HEADER_BYTES_MAX];
+    char decoded[DELIVERY_HEADER_BYTES_MAX] = "";
     size_t n = 0;
 
     for (size_t at = 0, length; at < header.len; at += length + 1) {
