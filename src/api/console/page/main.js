@@ -15,6 +15,7 @@ const PAGES = {
   overview: {title: 'Overview', load: () => import('./overview.js')},
   keys: {title: 'Keys', load: () => import('./keys/page.js')},
   changes: {title: 'Changes', load: () => import('./changes.js')},
+  rules: {title: 'Rules', load: () => import('./rules/page.js')},
   cluster: {title: 'Cluster', load: () => import('./cluster.js')},
   access: {title: 'Access', load: () => import('./access.js')},
 };

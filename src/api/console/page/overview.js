@@ -1,7 +1,7 @@
 // The Overview shows the tiers of one node, because each node places its data by itself.
 import {get} from './api.js';
 import {fieldOf, shellQuote} from './bytes.js';
-import {h} from './dom.js';
+import {h, update} from './dom.js';
 import {sampled, short} from './format.js';
 import {Chart} from './ops/chart.js';
 import {hourCard, hourSource} from './ops/hour.js';
@@ -10,11 +10,13 @@ import {nodeChoice} from './ops/node_choice.js';
 import {finding, keysOf, ribbons, stack} from './ops/tiers.js';
 import {whatIf} from './ops/what_if.js';
 import {empty, panel, Source} from './panel.js';
+import {quotaWarnings} from './rules/quotas.js';
 import {keyLink, link, may, route, session} from './session.js';
 import {card, MEDIUM, segments, split, table, TIERS, visible} from './widgets.js';
 
 const TIERS_EVERY_MS = 2000;
 const TOP_EVERY_MS = 5000;
+const QUOTAS_EVERY_MS = 15000;
 
 /** A command that the user's rights allow, if there is one. */
 function firstWrite() {
@@ -45,6 +47,14 @@ function mostRead(signal, whose) {
 }
 
 /** @param {AbortSignal} signal */
+function tightQuotas(signal) {
+  const element = h('div.quotas');
+  const status = new Source(signal, signal => get('status', {}, signal), QUOTAS_EVERY_MS);
+  status.subscribe(() => update(element, !status.error && quotaWarnings(status.data?.quotas)));
+  return element;
+}
+
+/** @param {AbortSignal} signal */
 export default function overview(signal) {
   let span = 1;
   const {select, whose} = nodeChoice(signal, () => {
@@ -62,6 +72,7 @@ export default function overview(signal) {
   });
   return h('main.page.ops', null,
     lead('Overview', tiers, data => finding(data, span), select, spans),
+    tightQuotas(signal),
     h('section.card.hero', {'aria-label': 'Tiers'}, panel(tiers, 'monitor', data => [
       stack(data, span),
       keysOf(data) ? h('div.shares', null, ribbons(chart, data, span), chart.tableButton)

@@ -9,7 +9,7 @@ import {keyLink} from './session.js';
 import {icon, segments, spelled, visible, warning} from './widgets.js';
 
 /** @typedef {{contains: string, prefix: string, in: 'keys' | 'values', cold: boolean}} Question */
-/** @typedef {{keys: unknown[], examined: number, skipped: number, next?: string}} Found */
+/** @typedef {{keys: {secret?: boolean}[], examined: number, skipped: number, next?: string}} Found */
 
 await stylesheet('search.css');
 
@@ -44,11 +44,12 @@ function highlighted(text, part) {
   return [spelled(text.slice(0, start)), h('mark', null, spelled(text.slice(start, end))), spelled(text.slice(end))];
 }
 
-/** @param {unknown} row @param {string} part */
+/** The server sends no excerpt of a secret value. @param {{secret?: boolean}} row @param {string} part */
 function match(row, part) {
   const [key, excerpt] = [fieldOf(row), fieldOf(row, 'excerpt').replace(/\r?\n */g, ' ')];
   return h('li', null, h('a', {href: keyLink(key), click: event => event.target.closest('dialog').close()},
-    h('span.key', null, excerpt ? visible(key) : highlighted(key, part)),
+    h('span.key', null, excerpt || row.secret ? visible(key) : highlighted(key, part)),
+    row.secret && h('span.row.muted.small', null, icon('lock'), 'Secret: open the key to show the value'),
     excerpt && h('code.muted', null, highlighted(excerpt, part))));
 }
 

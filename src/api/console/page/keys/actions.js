@@ -4,6 +4,7 @@ import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
 import {bytes, count, plural} from '../format.js';
 import {Source, panel} from '../panel.js';
+import {veiled} from '../rules/secrets.js';
 import {keyLink, link, route} from '../session.js';
 import {announce, command, labeled, success, visible, warning} from '../widgets.js';
 import {diffView} from './diff.js';
@@ -108,7 +109,7 @@ export async function restoreKey(then, undone) {
   await dialog('Restore a key', [
     h('p', null, named(then.key),
       then.revision ? ` gets its value of revision ${count(then.revision)}. ` : ' is deleted. ', ONLY_DRAFTS),
-    h('div.framed', {tabindex: 0}, diffView(now.value, then.value, 3)),
+    h('div.framed', {tabindex: 0}, veiled(then.key, () => diffView(now.value, then.value, 3))),
     undone && undone.revision !== now.revision && h('p', null, warning('This also undoes the key’s later changes.')),
     caveats(added),
   ], {wide: true, action: now.value === then.value ? '' : 'Create draft', submit: () => add(added, keyLink(then.key))});

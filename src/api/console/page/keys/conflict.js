@@ -1,6 +1,7 @@
 // A draft whose key somebody else has changed: base, theirs and mine, and the ways out.
 import {h, keep} from '../dom.js';
 import {count} from '../format.js';
+import {veiled} from '../rules/secrets.js';
 import {warning} from '../widgets.js';
 import {diffView, plainView} from './diff.js';
 import {draftOf, drafts} from './drafts.js';
@@ -26,10 +27,10 @@ export function conflictView(draft, theirs) {
   const merged = base && mine && theirs.value && !whyNotText(base) && merge(base, theirs.value, mine);
   return keep(h('div.conflict', null,
     h('p', null, warning(h('b', null, 'Conflict.'), ' This key has changed since your draft began.')),
-    h('div.panes', null,
+    veiled(draft.key, () => h('div.panes', null,
       pane('Base', revision ? `revision ${count(revision)}` : 'did not exist', base !== null && plainView(base)),
       pane('Theirs', theirs.revision ? `revision ${count(theirs.revision)}` : 'deleted', diffView(base, theirs.value)),
-      pane('Mine', mine === null ? 'deleted' : 'draft', base !== mine && diffView(base, mine))),
+      pane('Mine', mine === null ? 'deleted' : 'draft', base !== mine && diffView(base, mine)))),
     h('div.tools', null,
       merged && choice('Merge both', merged), choice('Keep mine', mine), choice('Take theirs', theirs.value))));
 }

@@ -1,5 +1,7 @@
-// The changes that are not published yet. Each user has their own, in the tab's sessionStorage.
+// The changes that are not published yet. Each user has their own, in the tab's sessionStorage. The drafts of
+// secret keys are only in memory.
 import {field, fieldOf} from '../bytes.js';
+import {rules} from '../rules/known.js';
 import {onSession, session} from '../session.js';
 import {endOf} from './store.js';
 
@@ -43,11 +45,12 @@ class Drafts extends EventTarget {
     super();
     this.#load();
     onSession(['identity'], new AbortController().signal, () => this.#load());
+    rules.addEventListener('secrecy', () => this.#item && this.#save());
     addEventListener('beforeunload', event => {
       // Signing out has removed the item.
       if (sessionStorage.getItem(this.#item) === null) return;
       this.#save();
-      if (this.volatile) event.preventDefault();
+      if (this.volatile || this.hasSecrets) event.preventDefault();
     });
   }
 
@@ -63,7 +66,8 @@ class Drafts extends EventTarget {
   }
 
   #save() {
-    const all = this.all.map(draft => ({...draft, base: pack(draft.base), value: pack(draft.value)}));
+    const all = this.all.filter(({key}) => !rules.secretOf(key))
+      .map(draft => ({...draft, base: pack(draft.base), value: pack(draft.value)}));
     try {
       sessionStorage.setItem(this.#item, JSON.stringify({note: this.note, all}));
       this.volatile = false;
@@ -87,6 +91,10 @@ class Drafts extends EventTarget {
 
   get all() {
     return [...this.#byKey.values()];
+  }
+
+  get hasSecrets() {
+    return this.all.some(({key}) => rules.secretOf(key));
   }
 
   /** @param {string} key */

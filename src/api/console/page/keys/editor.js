@@ -115,9 +115,12 @@ export class Editor {
     this.#view.setValue(change(this.#value));
   }
 
-  /** @param {number} [line] counted from 1 */
-  focus(line) {
+  /** @param {number} [line] counted from 1, like the column */
+  focus(line, column = 1) {
     this.#view.focus();
-    if (line) this.#view.setCursor(line - 1, 0);
+    if (!line) return;
+    // The editor may have entered the page just now, and must know its size to scroll.
+    this.#view.refresh();
+    this.#view.setCursor(line - 1, column - 1);
   }
 }

@@ -4,6 +4,7 @@ import {encode} from '../bytes.js';
 import {h} from '../dom.js';
 import {bytes, count, plural} from '../format.js';
 import {Source, empty, panel} from '../panel.js';
+import {rulesCard} from '../rules/parts.js';
 import {link} from '../session.js';
 import {MEDIUM, TIERS, card, copy, icon, mark, menu, split} from '../widgets.js';
 import {drafts} from './drafts.js';
@@ -72,6 +73,6 @@ export function folderView(prefix, signal) {
       h('div.row.top', null, title(prefix), tools),
       card('sheet.recent', 'History', h('a.push', {href: link('changes', prefix)}, 'Follow live'), revisions.element),
     ],
-    right: [usageCard(prefix, signal), watchersCard({prefix}, signal)],
+    right: [rulesCard({prefix}, signal), usageCard(prefix, signal), watchersCard({prefix}, signal)],
   };
 }

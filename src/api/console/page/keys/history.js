@@ -1,13 +1,14 @@
 // The versions of a key. Each earlier one unfolds to what restoring it would change.
 import {fieldOf} from '../bytes.js';
 import {h} from '../dom.js';
-import {count} from '../format.js';
+import {count, sentence} from '../format.js';
 import {Source, empty, panel} from '../panel.js';
+import {masks, veiled} from '../rules/secrets.js';
 import {attempt, card, icon, visible} from '../widgets.js';
 import {restoreKey, restorePrefix} from './actions.js';
 import {diffView} from './diff.js';
 import {byline, since} from './parts.js';
-import {absent, folderOf, readKey, readVersions} from './store.js';
+import {absent, folderOf, readKey, readVersions, whyNoPast} from './store.js';
 
 /** @typedef {import('./store.js').Version} Version */
 
@@ -28,10 +29,12 @@ export class KeyHistory {
     this.source = new Source(entry.signal, signal => readVersions(key, this.#limit, signal));
     this.element = card('', 'History', null, panel(this.source, 'read', page => [
       h('span.muted.corner', {title: 'The history has all changes from then on'}, since(page)),
+      whyNoPast(key) && h('p.muted.small.withheld', null, visible(sentence(whyNoPast(key)))),
       page.versions.length ? h('ol.history', null, page.versions.map((version, i) => this.#item(version, i === 0)))
         : empty('No versions in this part of the history.'),
       page.next && this.#limit < VERSIONS_MAX && h('button', {click: () => this.#showOlder()}, 'Older'),
     ]));
+    masks.addEventListener('change', () => this.source.redraw(), {signal: entry.signal});
     /** @type {number | undefined} */
     let known;
     entry.subscribe(() => {
@@ -57,7 +60,7 @@ export class KeyHistory {
     const folder = revision >= (this.source.data?.oldest ?? 0) && folderOf(this.#key);
     return [
       h('p.muted.small', null, 'Restoring it would change:'),
-      h('div.framed', {tabindex: 0}, diffView(now.value, then.value, 0)),
+      h('div.framed', {tabindex: 0}, veiled(this.#key, () => diffView(now.value, then.value, 0))),
       h('button', {click: attempt(() => restoreKey(then))}, icon('back'), 'Restore…'),
       folder && h('p.small', null, h('button.link', {click: () => restorePrefix(folder, revision)},
         h('span', null, 'Restore all of ', visible(folder), ' to this moment…'))),

@@ -26,6 +26,32 @@ export function faultyLine(text) {
   return expected.length ? text.trimEnd().split('\n').length : 0;
 }
 
+/**
+ * Returns where the member or item with this path begins, or else its nearest parent.
+ * @param {string} text valid JSON @param {string[]} names
+ */
+export function offsetOf(text, names) {
+  /** The index in each open array, and -1 for each open object. @type {number[]} */
+  const open = [];
+  let [found, offset, previous] = [0, 0, ''];
+  for (const {0: token, index} of text.matchAll(TOKEN)) {
+    const depth = open.length;
+    if (token === '}' || token === ']') {
+      open.pop();
+      if (depth <= found + 1) break;
+    } else if (token === ',' && depth === found) {
+      break;
+    } else if (depth === found + 1 && ['{', '[', ','].includes(previous)) {
+      const name = open[found] < 0 ? JSON.parse(token) : String(open[found]++);
+      if (name === names[found]) [found, offset] = [found + 1, index];
+    }
+    if (found === names.length) break;
+    if (token === '{' || token === '[') open.push(token === '{' ? -1 : 0);
+    previous = token;
+  }
+  return offset;
+}
+
 /** Changes only the white space between the tokens. @param {string} text valid JSON */
 export function indent(text) {
   const newline = text.includes('\r\n') ? '\r\n' : '\n';

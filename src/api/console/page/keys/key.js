@@ -3,6 +3,7 @@ import {encode} from '../bytes.js';
 import {h, update} from '../dom.js';
 import {bytes, count, duration} from '../format.js';
 import {Source} from '../panel.js';
+import {rulesCard} from '../rules/parts.js';
 import {mayWrite} from '../session.js';
 import {MEDIUM, copy, fact, icon, mark, menu} from '../widgets.js';
 import {download, upload} from './actions.js';
@@ -67,6 +68,6 @@ export function keyView(key, signal) {
   drafts.addEventListener('published', () => source.reset(), {signal});
   return {
     middle: [h('div.row.top', null, title(key), tools), about, new ValueCard(source).element],
-    right: [watchersCard({key}, signal, history.source), history.element],
+    right: [rulesCard({key}, signal), watchersCard({key}, signal, history.source), history.element],
   };
 }

@@ -1,8 +1,11 @@
 // Turns drafts into one transaction, which applies only if no key has changed since its draft began.
 import {hasStatus, request} from '../api.js';
-import {encode, field, hex} from '../bytes.js';
+import {encode, field, fieldOf, hex} from '../bytes.js';
 
 /** @typedef {import('./drafts.js').Draft} Draft */
+/**
+ * @typedef {{message: string, key?: string, rule?: string, line?: number, column?: number, pointer?: string}} Refusal
+ */
 
 const RETRY_MS = 1000;
 /** Well within the five minutes for which the cluster remembers an idempotency key. */
@@ -15,31 +18,54 @@ function operation({key, revision, value, flags, expires_ms}) {
   return {...field('put', key), ...field('value', value), ...revision ? {keep: true} : {flags, ttl}};
 }
 
+/** @param {Draft} draft */
+const condition = ({key, revision}) => ({...field('key', key), ...revision ? {revision} : {exists: false}});
 /** @param {Draft[]} drafts */
-const transaction = drafts => ({
-  if: drafts.map(({key, revision}) => ({...field('key', key), ...revision ? {revision} : {exists: false}})),
-  then: drafts.map(operation),
-});
+const transaction = drafts => ({if: drafts.map(condition), then: drafts.map(operation)});
+/** @param {unknown} body @param {AbortSignal} signal @returns {Promise<boolean>} whether the conditions hold */
+const dryRun = async (body, signal) => (await request('POST', 'txn', {query: {dry_run: true}, body, signal})).succeeded;
 
 /**
- * Checks rights and conditions, and returns up to `max` drafts whose key has changed. A dry run does not say which
- * condition failed, so this bisects.
+ * Returns up to `max` drafts whose key has changed. A dry run does not say which condition failed, so this bisects.
  * @param {Draft[]} drafts @param {number} max @param {AbortSignal} signal @returns {Promise<Draft[]>}
  */
-export async function outdated(drafts, max, signal) {
-  if (!drafts.length || !max) return [];
-  const body = transaction(drafts.map(draft => ({...draft, value: draft.value && ''})));
-  if ((await request('POST', 'txn', {query: {dry_run: true}, body, signal})).succeeded) return [];
+async function outdated(drafts, max, signal) {
+  if (!max || await dryRun({if: drafts.map(condition), then: []}, signal)) return [];
   if (drafts.length === 1) return drafts;
   const half = drafts.length >> 1;
   const first = await outdated(drafts.slice(0, half), max, signal);
   return [...first, ...await outdated(drafts.slice(half), max - first.length, signal)];
 }
 
-/** The server names an operation by its index, and the user by its key. @param {any} error @param {Draft[]} drafts */
+/**
+ * The server may name an operation by its index, but the user knows its key.
+ * @param {any} error @param {Draft[]} drafts @returns {Refusal}
+ */
 function explained(error, drafts) {
-  if (hasStatus(error, 413) && !error.body) return new Error('a proxy in front of the node refuses so large a body');
-  return new Error(String(error.message).replace(/(?:if|then)\[(\d+)\]/, (_, i) => `key “${drafts[i].key}”`));
+  if (hasStatus(error, 413) && !error.body) return {message: 'a proxy in front of the node refuses so large a body'};
+  const details = error.body?.error ?? {};
+  if (details.rule !== undefined) return {...details, key: fieldOf(details)};
+  const [index, at] = /(?:if|then)\[(\d+)\]/.exec(error.message) ?? [];
+  const key = drafts[Number(at)]?.key;
+  return {key, message: index ? error.message.replace(index, () => `key “${key}”`) : error.message};
+}
+
+/**
+ * Asks the server what Publish would meet: rights, limits, rules and conditions. It names only its first refusal.
+ * @param {Draft[]} drafts @param {number} conflictsMax @param {AbortSignal} signal
+ * @returns {Promise<{refusal?: Refusal, conflicts: Draft[]}>}
+ */
+export async function rehearse(drafts, conflictsMax, signal) {
+  let refusal;
+  try {
+    if (!drafts.length || await dryRun(transaction(drafts), signal)) return {conflicts: []};
+  } catch (error) {
+    if (!hasStatus(error, 400, 413, 422) && !(hasStatus(error, 429) && error.code === 'quota_exceeded')) throw error;
+    refusal = explained(error, drafts);
+    // The conditions alone may break a limit, too.
+    if (refusal.rule === undefined) return {refusal, conflicts: []};
+  }
+  return {refusal, conflicts: await outdated(drafts, conflictsMax, signal)};
 }
 
 /**
@@ -58,7 +84,7 @@ export async function publish(drafts, note, repeating) {
     try {
       return await request('POST', 'txn', {body, headers});
     } catch (error) {
-      if (!hasStatus(error, 0, 502, 503, 504)) throw explained(error, drafts);
+      if (!hasStatus(error, 0, 502, 503, 504)) throw new Error(explained(error, drafts).message, {cause: error});
     }
     repeating();
     await new Promise(resolve => setTimeout(resolve, RETRY_MS));

@@ -1,24 +1,32 @@
-// The diff of all drafts, their conflicts, and Publish. Afterwards it shows the watchers catching up.
+// The diff of all drafts, their conflicts, what the server would refuse, and Publish. Afterwards it shows the
+// watchers catching up.
 import {hasStatus} from '../api.js';
 import {sizeOf} from '../bytes.js';
 import {dialog} from '../dialog.js';
 import {h, keep, update} from '../dom.js';
-import {count, plural} from '../format.js';
+import {count, plural, sentence} from '../format.js';
 import {Source, panel} from '../panel.js';
+import {rules} from '../rules/known.js';
+import {veiled} from '../rules/secrets.js';
 import {keyLink, mayWrite, onSession, session} from '../session.js';
 import {announce, failure, icon, spelled, success, visible, warning} from '../widgets.js';
 import {conflictView} from './conflict.js';
 import {diffView} from './diff.js';
 import {drafts} from './drafts.js';
 import {faultyLine} from './json.js';
-import {outdated, publish} from './publish.js';
+import {goTo, placeOf} from './place.js';
+import {publish, rehearse} from './publish.js';
 import {readKey} from './store.js';
-import {loadWatchers, progress} from './watchers.js';
+import {loadWatchers, progress, reached} from './watchers.js';
 
 /** @typedef {import('./drafts.js').Draft} Draft */
 /** @typedef {import('./store.js').Entry} Entry */
+/** @typedef {import('./publish.js').Refusal} Refusal */
 
 const CHECK_MS = 5000;
+/** Each check uploads all values, so large drafts that do not change are checked less often. */
+const LARGE_CHECK_MS = 60000;
+const LARGE_LENGTH = 65536;
 const RECEIPT_MS = 2000;
 const RECEIPT_KEYS_MAX = 3;
 const CONFLICTS_MAX = 10;
@@ -31,9 +39,17 @@ async function confirmJson(all) {
   const broken = all.flatMap(({key, base, value}) => {
     const line = base && value !== null && !faultyLine(base) && faultyLine(value);
     return line ? [h('div.field', null, h('p', null, h('code', null, visible(key)), `, line ${line}:`),
-      h('pre.command', null, h('code', null, spelled(value.split('\n')[line - 1].slice(0, EXCERPT_LENGTH_MAX)))))] : [];
+      veiled(key, () => h('pre.command', null,
+        h('code', null, spelled(value.split('\n')[line - 1].slice(0, EXCERPT_LENGTH_MAX))))))] : [];
   });
   return !broken.length || dialog('This is no longer valid JSON', broken, {action: 'Publish anyway'});
+}
+
+/** @param {Refusal} refusal @param {Draft} draft */
+function refusalView({message, line, column = 1, pointer}, {key, value}) {
+  const click = () => goTo(key, line ? {line, column} : placeOf(value ?? '', pointer ?? ''));
+  return h('div.row.refusal', {'data-id': 'refusal'}, warning(visible(sentence(message))),
+    (line || pointer !== undefined) && h('button.link', {click}, line ? `Go to line ${line}` : 'Go to that place'));
 }
 
 /** @param {Draft[]} sent @param {number} revision @param {AbortSignal} signal */
@@ -42,7 +58,7 @@ function catchingUp(sent, revision, signal) {
   /** @type {Source<import('./watchers.js').Audience[]>} */
   const source = new Source(signal, async until => {
     const audiences = await Promise.all(keys.map(key => loadWatchers({key}, until)));
-    const done = audiences.every(({watchers}) => watchers.every(watcher => watcher.revision >= revision));
+    const done = audiences.every(({watchers}) => watchers.every(watcher => reached(watcher) >= revision));
     source.everyMs = done ? 0 : RECEIPT_MS;
     return audiences;
   });
@@ -71,14 +87,21 @@ export class Review {
   #outcome = () => null;
   /** @type {{text: string, watchers: HTMLElement, shown: AbortController} | undefined} */
   #receipt;
-  /** The present state of the keys whose drafts are outdated. @type {Source<Entry[]>} */
+  /**
+   * The last dry run. `theirs` is the present state of the keys whose drafts are outdated.
+   * @type {Source<{checked: Draft[], refusal?: Refusal, theirs: Entry[]}>}
+   */
   #check;
 
   /** @param {AbortSignal} signal */
   constructor(signal) {
     this.#check = new Source(signal, async until => {
-      const conflicts = session.leaderless ? [] : await outdated(drafts.all, CONFLICTS_MAX, until);
-      return Promise.all(conflicts.map(({key}) => readKey(key)));
+      if (drafts.all.length) await rules.load();
+      const checked = session.leaderless ? [] : drafts.all;
+      const length = checked.reduce((sum, {value}) => sum + (value?.length ?? 0), 0);
+      this.#check.everyMs = length > LARGE_LENGTH ? LARGE_CHECK_MS : CHECK_MS;
+      const {refusal, conflicts} = await rehearse(checked, CONFLICTS_MAX, until);
+      return {checked, refusal, theirs: await Promise.all(conflicts.map(({key}) => readKey(key)))};
     }, CHECK_MS);
     this.#check.subscribe(() => this.#draw());
     onSession(['leaderless'], signal, () => this.#draw());
@@ -97,14 +120,27 @@ export class Review {
 
   /** During Publish, a new revision may be our own. @param {Draft} draft */
   #theirs({key, revision}) {
-    return this.#check.data?.find(entry => !this.#publishing && entry.key === key && entry.revision !== revision);
+    return this.#check.data?.theirs
+      .find(entry => !this.#publishing && entry.key === key && entry.revision !== revision);
+  }
+
+  /** A refusal holds only for the drafts that were checked. */
+  #refusal() {
+    const {checked = [], refusal} = this.#check.data ?? {};
+    return checked.every(draft => drafts.get(draft.key) === draft) ? refusal : undefined;
   }
 
   /** Says why the drafts cannot be published now, if so. */
   #obstacle() {
     if (session.leaderless) return 'Publishing needs a leader.';
     if (hasStatus(this.#check.error, 401, 403)) return 'Not permitted. This needs the right write on each key.';
-    return drafts.all.some(draft => this.#theirs(draft)) && 'Resolve the conflicts to publish.';
+    if (drafts.all.some(draft => this.#theirs(draft))) return 'Resolve the conflicts to publish.';
+    const refusal = this.#refusal();
+    return refusal && [
+      refusal.key && drafts.get(refusal.key) ? 'The cluster would refuse this change.'
+        : visible(sentence(refusal.message)),
+      ' ', h('button.link', {click: () => this.#check.refresh()}, 'Check again'),
+    ];
   }
 
   /** @param {Draft[]} sent */
@@ -137,6 +173,7 @@ export class Review {
       await this.#send(sent);
     } catch (error) {
       this.#outcome = () => failure(error);
+      this.#check.refresh();
     }
     this.#publishing = false;
     this.#draw();
@@ -147,8 +184,12 @@ export class Review {
   #item(draft) {
     const {key, revision, base, value, end, lostEnd} = draft;
     const theirs = this.#theirs(draft);
-    if (!this.#views.has(draft) || this.#views.get(draft)?.against !== theirs?.revision) {
-      const view = theirs ? conflictView(draft, theirs) : base !== undefined && diffView(base, value, 0);
+    const refusal = this.#check.data?.refusal?.key === key && this.#refusal();
+    const known = this.#views.get(draft);
+    // Outside the page, a view does not follow its mask.
+    if (!known || known.against !== theirs?.revision || (known.view && !known.view.isConnected)) {
+      const view = theirs ? conflictView(draft, theirs)
+        : base !== undefined && veiled(key, () => diffView(base, value, 0));
       this.#views.set(draft, {against: theirs?.revision, view});
     }
     const label = 'Discard this draft';
@@ -159,6 +200,7 @@ export class Review {
         lostEnd && warning(`This key had ${lostEnd}, and will be permanent`),
         !mayWrite(key) && warning('You may not write this key'),
         h('button.plain.push', {'aria-label': label, title: label, click: () => drafts.discard(draft)}, icon('close'))),
+      refusal && refusalView(refusal, draft),
       this.#views.get(draft)?.view);
   }
 
@@ -180,6 +222,7 @@ export class Review {
       h('p.notice', {role: 'alert'}, this.#outcome()),
       h('p.notice', null, !this.#outcome() && (obstacle ? warning(obstacle) : error && failure(error))),
       h('p.notice', null, drafts.volatile && warning('The drafts exceed the browser’s storage: a reload loses them.')),
+      h('p.notice', null, drafts.hasSecrets && 'The browser does not store drafts of secrets: a reload loses them.'),
       h('div.row.foot', null, this.#note, h('button', {click: discard, disabled: this.#publishing}, 'Discard'),
         h('button.primary', {'aria-disabled': this.#publishing || Boolean(obstacle), click: () => this.#publish()},
           this.#publishing ? 'Publishing…' : `Publish ${plural(all.length, 'key')}`)),
@@ -187,8 +230,9 @@ export class Review {
   }
 
   #draw() {
+    const refused = this.#refusal()?.key;
     /** Drafts that prevent publishing come first. @param {Draft} draft */
-    const rank = draft => this.#theirs(draft) || !mayWrite(draft.key) ? 0 : 1;
+    const rank = draft => this.#theirs(draft) || !mayWrite(draft.key) || draft.key === refused ? 0 : 1;
     const all = drafts.all.sort((a, b) => rank(a) - rank(b));
     const receipt = this.#receipt;
     if (this.#note.value !== drafts.note) this.#note.value = drafts.note;

@@ -3,6 +3,7 @@ import {fieldOf} from '../bytes.js';
 import {h} from '../dom.js';
 import {count, plural} from '../format.js';
 import {Source, empty, panel} from '../panel.js';
+import {veiled} from '../rules/secrets.js';
 import {keyLink} from '../session.js';
 import {icon, visible} from '../widgets.js';
 import {act, byline, firstWrite, since} from './parts.js';
@@ -31,7 +32,7 @@ function changeDiff(change, revision, signal) {
     return [
       h('div.file', null, h('a.key', {href: keyLink(key)}, visible(key)),
         h('button.link.push', {click: act(actions => actions.restoreKey(before, after))}, 'Undo…')),
-      diffView(before.value, after.value),
+      veiled(key, () => diffView(before.value, after.value)),
     ];
   });
   return panel(source, 'read', content => content);

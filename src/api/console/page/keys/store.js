@@ -1,6 +1,8 @@
 // Reads keys and their history. Every read peeks, so that looking at data moves none of it.
 import {hasStatus, read} from '../api.js';
 import {fieldOf, isUtf8, segment, sizeOf} from '../bytes.js';
+import {rules} from '../rules/known.js';
+import {may} from '../session.js';
 
 /**
  * @typedef {{key: string, revision: number, size?: number, tier?: import('../widgets.js').Tier, heat?: number,
@@ -71,8 +73,16 @@ async function readByPath(route, key, query, signal) {
 /** @param {string} key @returns {Entry} */
 export const absent = key => ({key, revision: 0, value: null});
 
+/** Says why the user cannot read the earlier values of a key, if so. @param {string} key */
+export function whyNoPast(key) {
+  const rule = !may('admin') && rules.secretOf(key);
+  return rule ? `earlier values need the right admin, because the rule “${rule.name}” makes “${key}” secret` : '';
+}
+
 /** Reads a key as it is, or as it was. @param {string} key @param {number} [revision] @returns {Promise<Entry>} */
 export async function readKey(key, revision) {
+  await rules.load();
+  if (revision !== undefined && whyNoPast(key)) throw new Error(whyNoPast(key));
   try {
     const row = await (UNFIT_FOR_PATH.test(key) ? listOne(key, {revision, values: 'true'})
       : readByPath('key', key, {revision, meta: true, peek: true}));

@@ -2,12 +2,15 @@
 import {hex, isUtf8, toBytes} from '../bytes.js';
 import {h} from '../dom.js';
 import {panel} from '../panel.js';
+import {rules} from '../rules/known.js';
+import {isMasked, mask, masks, reveal} from '../rules/secrets.js';
 import {link, mayWrite} from '../session.js';
 import {icon, spelled, success, visible, warning} from '../widgets.js';
 import {download, upload} from './actions.js';
 import {draftOf, drafts} from './drafts.js';
 import {Editor, formatOf} from './editor.js';
 import {faultyLine, indent} from './json.js';
+import {places, takePlace} from './place.js';
 import {whyNotText} from './store.js';
 
 /** @typedef {import('./store.js').Entry} Entry */
@@ -51,7 +54,7 @@ function examine(key, value) {
 }
 
 export class ValueCard {
-  #editor = new Editor(value => this.#shown && drafts.type({...this.#shown, value}));
+  #editor = new Editor(value => this.#shown && this.#typed({...this.#shown, value}));
   #editing = false;
   /** What the editor shows. An edit builds on this revision, whatever was loaded since. @type {Draft | undefined} */
   #shown;
@@ -70,6 +73,20 @@ export class ValueCard {
       this.#editing = this.#editor.element.contains(document.activeElement);
       source.redraw();
     }, {signal});
+    masks.addEventListener('change', () => source.redraw(), {signal});
+    places.addEventListener('wanted', () => source.redraw(), {signal});
+  }
+
+  /** The focus moves to the value, or back to its button. @param {string} key @param {boolean} shown */
+  #reveal(key, shown) {
+    reveal(key, shown);
+    /** @type {HTMLElement?} */ (this.element.querySelector('.CodeMirror-code, .preview, .mask button'))?.focus();
+  }
+
+  /** The first characters of a new secret must not mask it. @param {Draft} draft */
+  #typed(draft) {
+    drafts.type(draft);
+    if (isMasked(draft.key)) queueMicrotask(() => reveal(draft.key));
   }
 
   #edit() {
@@ -103,19 +120,26 @@ export class ValueCard {
     this.#shown = draft ?? draftOf(entry, entry.value);
     const {key, value, base} = this.#shown;
     if (value === null) return this.#withoutValue(entry);
-    if (this.#examined?.value !== value) this.#examined = examine(key, value);
-    const {format, obstacle, fault, traits} = this.#examined;
     const editable = this.#editing || Boolean(draft);
+    const isBlankNewKey = base === null && value === '';
+    const masked = isMasked(key) && !isBlankNewKey;
+    const hide = rules.secretOf(key) && !masked && !isBlankNewKey
+      && h('button', {'data-id': 'hide', click: () => this.#reveal(key, false)}, icon('lock'), 'Hide');
     /** @param {string} about @param {import('../dom.js').Child[]} tools */
     const head = (about, ...tools) => h('div.head', null, h('h2', null, editable ? 'Draft' : 'Value'),
-      h('span.muted', null, about), h('div.push.tools', null, tools));
+      h('span.muted', null, about), h('div.push.tools', null, tools, hide));
+    if (masked) return [head(''), h('div.blank', null, mask(() => this.#reveal(key, true)))];
+    if (this.#examined?.value !== value) this.#examined = examine(key, value);
+    const {format, obstacle, fault, traits} = this.#examined;
+    const place = takePlace(key);
     if (obstacle) {
       return [head(`A preview, because the value ${obstacle}`,
         h('button', {click: () => download(key, value)}, icon('down'), 'Download'),
         mayWrite(key) && h('button', {click: () => upload(entry)}, icon('up'), 'Upload…')), preview(value)];
     }
-    const isBlankNewKey = base === null && value === '';
-    if (isBlankNewKey && !this.#editor.element.isConnected) queueMicrotask(() => this.#editor.focus());
+    if (place || (isBlankNewKey && !this.#editor.element.isConnected)) {
+      queueMicrotask(() => place ? this.#editor.focus(place.line, place.column) : this.#editor.focus());
+    }
     this.#editor.show({value, base: base ?? value, format, editable});
     const edit = mayWrite(key) ? h('button', {click: () => this.#edit()}, icon('edit'), 'Edit')
       : h('span.row.muted', null, icon('lock'), 'Editing needs the right write');

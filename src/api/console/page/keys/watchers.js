@@ -1,4 +1,5 @@
-// Who watches a key or a prefix, and who has been sent its newest version. Each node knows only its own watchers.
+// Who watches a key or a prefix, and who has been sent or has applied its newest version. Each node knows only its
+// own watchers.
 import {get} from '../api.js';
 import {fieldOf, shellQuote} from '../bytes.js';
 import {dialog} from '../dialog.js';
@@ -7,10 +8,12 @@ import {count, plural} from '../format.js';
 import {Source, empty, panel} from '../panel.js';
 import {may} from '../session.js';
 import {card, table, visible, warning} from '../widgets.js';
+import {appliedOf, deliveryItem, failureOf, hostOf, isFailing} from './deliveries.js';
 import {drafts} from './drafts.js';
 
 /**
- * @typedef {{user?: string, from?: string, api: string, kind: string, revision: number, node?: string}} Watcher
+ * @typedef {{user?: string, from?: string, api: string, kind: string, revision: number, node?: string,
+ *   delivery?: import('./deliveries.js').Delivery}} Watcher
  * @typedef {{watchers: Watcher[], total: number, caveat: string}} Audience
  * @typedef {{key: string} | {prefix: string}} Range
  */
@@ -18,6 +21,7 @@ import {drafts} from './drafts.js';
 const REFRESH_MS = 4000;
 const CELLS_MAX = 120;
 const NAMES_MAX = 4;
+const DELIVERIES_MAX = 8;
 
 /** @param {Range} range @param {AbortSignal} signal @returns {Promise<Audience>} */
 export async function loadWatchers(range, signal) {
@@ -39,37 +43,57 @@ export async function loadWatchers(range, signal) {
   };
 }
 
+/** The revision that a watcher has applied, or else the one that it was sent. @param {Watcher} watcher */
+export const reached = ({delivery, revision}) => delivery ? delivery.applied ?? 0 : revision;
+
 /** @param {Audience} audience @param {number} revision */
 export function progress({watchers, total}, revision) {
-  const sent = watchers.filter(watcher => watcher.revision >= revision).length;
-  return [h('b', null, `${count(sent)} of ${count(watchers.length)}`), ` ${sent === 1 ? 'has' : 'have'} been sent `,
-    'this version', total > watchers.length && `; ${count(total - watchers.length)} more are not listed`];
+  const parts = ['applied', 'been sent'].flatMap(verb => {
+    const group = watchers.filter(({delivery}) => Boolean(delivery) === (verb === 'applied'));
+    const n = group.filter(watcher => reached(watcher) >= revision).length;
+    const share = h('b', null, `${count(n)} of ${count(group.length)}`);
+    return group.length ? [[share, ` ${n === 1 ? 'has' : 'have'} ${verb}`]] : [];
+  });
+  return [parts[0], ' this version', parts[1] && [', and ', parts[1], ' it'],
+    total > watchers.length && `; ${count(total - watchers.length)} more are not listed`];
 }
 
 /** @param {Watcher} watcher */
 const nameOf = watcher => h('code', {title: watcher.from}, visible(fieldOf(watcher, 'client') || 'unnamed'));
 
-/** @param {Watcher[]} watchers */
-function showAll(watchers) {
-  dialog('Watchers', table(['Client', 'User', 'From', 'Node', 'API', '>Revision sent'], watchers.map(one =>
-    [nameOf(one), visible(one.user ?? ''), one.from, one.node, `${one.api} ${one.kind}`, count(one.revision)])),
-  {wide: true});
+/** @param {Watcher[]} watchers @param {(watcher: Watcher) => boolean} isBehind */
+function showAll(watchers, isBehind) {
+  const reports = watchers.some(one => one.delivery) ? ['Host', 'Applied'] : [];
+  const heads = [...reports, 'Client', 'User', 'From', 'Node', 'API', '>Revision sent'];
+  dialog('Watchers', table(heads, watchers.map(one => [
+    ...one.delivery ? [[hostOf(one.delivery), ' ', visible(one.delivery.command)],
+      [appliedOf(one.delivery, isBehind(one)), failureOf(one.delivery)]] : reports.map(() => null),
+    nameOf(one), visible(one.user ?? ''), one.from, one.node, `${one.api} ${one.kind}`, count(one.revision),
+  ])), {wide: true});
 }
 
-/** @param {Audience} audience @param {{revision: number}[]} versions newest first */
+/** @param {Audience} audience @param {{revision: number}[]} versions of a key, newest first */
 function summary(audience, versions) {
   /** @param {Watcher} watcher */
-  const missed = watcher => versions.filter(({revision}) => revision > watcher.revision).length;
-  const watchers = [...audience.watchers]
-    .sort((a, b) => missed(b) - missed(a) || fieldOf(a, 'client').localeCompare(fieldOf(b, 'client')));
+  const missed = watcher => versions.filter(({revision}) => revision > reached(watcher)).length;
+  /** @param {Watcher} watcher */
+  const isBehind = watcher => missed(watcher) > 0 || Boolean(watcher.delivery && isFailing(watcher.delivery));
+  /** @param {Watcher} watcher */
+  const order = watcher => watcher.delivery ? fieldOf(watcher.delivery, 'host') : fieldOf(watcher, 'client');
+  const watchers = [...audience.watchers].sort((a, b) =>
+    Number(isBehind(b)) - Number(isBehind(a)) || missed(b) - missed(a) || order(a).localeCompare(order(b)));
+  const [reporting, others] = [watchers.filter(one => one.delivery), watchers.filter(one => !one.delivery)];
   return [
     h('p', null, versions.length ? progress(audience, versions[0].revision) : plural(audience.total, 'watcher')),
     versions.length > 0 && h('div.cells', {'aria-hidden': true},
       watchers.slice(0, CELLS_MAX).reverse().map(watcher => h(missed(watcher) ? 'i.behind' : 'i'))),
-    watchers.slice(0, NAMES_MAX).map(watcher => h('div.row.small', null, nameOf(watcher), missed(watcher)
+    reporting.slice(0, DELIVERIES_MAX).map(one => one.delivery && deliveryItem(one.delivery, isBehind(one))),
+    reporting.length > DELIVERIES_MAX
+      && h('p.muted.small', null, `and ${count(reporting.length - DELIVERIES_MAX)} more`),
+    others.slice(0, NAMES_MAX).map(watcher => h('div.row.small', null, nameOf(watcher), missed(watcher)
       ? h('span.push.care', null, `${plural(missed(watcher), 'version')} behind`)
       : h('span.push.muted', null, watcher.from))),
-    h('button.link.corner', {click: () => showAll(watchers)}, 'Show all'),
+    h('button.link.corner', {click: () => showAll(watchers, isBehind)}, 'Show all'),
   ];
 }
 

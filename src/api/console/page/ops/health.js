@@ -2,6 +2,7 @@
 import {get, hasStatus} from '../api.js';
 import {h} from '../dom.js';
 import {duration, plural} from '../format.js';
+import {quotaWarnings} from '../rules/quotas.js';
 
 /**
  * @typedef {{id: string, httpAddr: string, role: string, version: string, leader: boolean, tooFarBehind: boolean,
@@ -9,6 +10,7 @@ import {duration, plural} from '../format.js';
  * @typedef {{ready: boolean, not_ready?: {reason: string, message: string}, role: string, term: number,
  *   revision: number, uptime_ms: number, watchers: number, certificate_expires_ms?: number, raft: {no_space: boolean},
  *   clock_skew_ms?: number, state_differs?: boolean, other_cluster?: {address: string},
+ *   quotas?: import('../rules/quotas.js').Quota[],
  *   disks: Record<string, {free_bytes: number, size_bytes: number} | undefined>}} Status
  * @typedef {{status: Status, reads?: import('./tiers.js').Reads, takenMs: number}} Report
  * @typedef {{label: string, detail: string, silent?: boolean}} Trouble
@@ -124,5 +126,7 @@ export function finding(nodes) {
     : `All ${nodes.length} nodes are ready.`;
   const outlook = !nodes.some(node => node.leader) && 'Unless the others have a leader, all writes have stopped. ';
   const doubts = nodes.map(doubtsOf).join('');
-  return [h('h1', null, start, h(`em.${tone}`, null, rest)), h('p', null, outlook, doubts, troubles || calm)];
+  const quotas = nodes.find(node => node.leader && !node.stale)?.report?.status.quotas;
+  return [h('h1', null, start, h(`em.${tone}`, null, rest)), h('p', null, outlook, doubts, troubles || calm),
+    quotaWarnings(quotas)];
 }

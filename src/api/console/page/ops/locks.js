@@ -5,6 +5,7 @@ import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
 import {count, duration, plural} from '../format.js';
 import {empty, panel, Source} from '../panel.js';
+import {rules} from '../rules/known.js';
 import {keyLink} from '../session.js';
 import {announce, card, success, table, visible, warning} from '../widgets.js';
 import {rowAction} from './lead.js';
@@ -28,7 +29,11 @@ const time = seconds => seconds === undefined ? '–' : duration(1000 * seconds)
 function paged(signal, path, right, render) {
   /** Where each page up to the present one begins, except the first. @type {string[]} */
   let starts = [];
-  const source = new Source(signal, signal => read(path, {limit: PAGE_ROWS, next: starts.at(-1)}, signal), EVERY_MS);
+  const source = new Source(signal, async signal => {
+    const page = await read(path, {limit: PAGE_ROWS, next: starts.at(-1)}, signal);
+    if (page.locks?.length) await rules.load();
+    return page;
+  }, EVERY_MS);
   /** @param {string} label @param {string[] | false} to */
   const turn = (label, to) => h('button', {
     'aria-disabled': !to,
@@ -71,7 +76,8 @@ function lockTable({locks, next}, refresh) {
   if (!locks.length && !next) return empty('No lock is held.', 'tierkv lock jobs/nightly sleep 60');
   return table(['Key', 'Holder', '>Token', '>Expires in', '~Actions'], locks.map(lock => [
     h('a.key', {href: keyLink(fieldOf(lock))}, visible(fieldOf(lock))),
-    visible(fieldOf(lock, 'value').slice(0, HOLDER_LENGTH_MAX)),
+    rules.secretOf(fieldOf(lock)) ? h('span.tag', null, 'secret')
+      : visible(fieldOf(lock, 'value').slice(0, HOLDER_LENGTH_MAX)),
     lock.token,
     time(lock.left),
     rowAction('Release', fieldOf(lock), () => release(lock).then(refresh)),

@@ -1,0 +1,37 @@
+// What `tierkv sync`, `render` and `exec` report of themselves. All of it is the client's claim.
+import {fieldOf} from '../bytes.js';
+import {h} from '../dom.js';
+import {count, moment} from '../format.js';
+import {spelled, visible, warning} from '../widgets.js';
+
+/**
+ * @typedef {{command: string, host?: string, applied?: number,
+ *   failure?: {revision?: number, message?: string, time?: string}}} Delivery
+ */
+
+/** Whether nothing was applied since the last failure. @param {Delivery} delivery */
+export const isFailing = ({applied = 0, failure}) =>
+  Boolean(failure && (!applied || applied < (failure.revision ?? 0)));
+
+/** @param {Delivery} delivery */
+export const hostOf = delivery => h('code', null, visible(fieldOf(delivery, 'host') || 'unnamed'));
+
+/** @param {Delivery} delivery @param {boolean} isBehind */
+export function appliedOf({applied}, isBehind) {
+  if (!applied) return warning('nothing applied');
+  return isBehind ? warning(`behind, applied #${count(applied)}`) : h('span.muted', null, `applied #${count(applied)}`);
+}
+
+/** @param {Delivery} delivery */
+export function failureOf(delivery) {
+  const {failure} = delivery;
+  return failure && h(`p.failure.${isFailing(delivery) ? 'care' : 'muted'}`, null, 'Last failure',
+    failure.revision ? `, at #${count(failure.revision)}` : '', failure.time ? `, ${moment(failure.time)}` : '', ': ',
+    spelled(fieldOf(failure, 'message')));
+}
+
+/** @param {Delivery} delivery @param {boolean} isBehind */
+export const deliveryItem = (delivery, isBehind) => h('div.delivery.small', null,
+  h('div.row', null, hostOf(delivery), h('span.tag', null, visible(delivery.command)),
+    h('span.push', null, appliedOf(delivery, isBehind))),
+  failureOf(delivery));

@@ -1,0 +1,68 @@
+// The rules by prefix that the user may see. Whoever reads a value awaits `rules.load()` first, so that no secret
+// arrives before its rule.
+import {get, hasStatus} from '../api.js';
+import {session} from '../session.js';
+
+/**
+ * @typedef {{name: string, prefix?: string, suffix?: string, format?: string, schema?: unknown, bytes?: number,
+ *   keys?: number, write_bytes_per_second?: number, secret?: boolean,
+ *   usage?: {bytes: number, keys: number, share: number}}} Rule
+ */
+
+/** A response serves all reads within this time. */
+const FRESH_MS = 2000;
+
+/** @param {Rule[] | undefined} all */
+const secrecyOf = all => JSON.stringify(all?.filter(rule => rule.secret).map(({prefix, suffix}) => [prefix, suffix]));
+
+/** Sends the event `secrecy` when other keys are secret than before. */
+class Rules extends EventTarget {
+  /** Undefined until the first response. @type {Rule[] | undefined} */
+  all;
+  /** @type {{user?: string, staleMs: number, done: Promise<Rule[]>} | undefined} */
+  #request;
+
+  /** @param {string | undefined} user @returns {Promise<Rule[]>} */
+  async #fetch(user) {
+    const {rules: all} = await get('rules').catch(error => {
+      // A user who may neither read nor write has no rules.
+      if (hasStatus(error, session.identity?.by === 'none' ? 401 : 403)) return {rules: []};
+      throw error;
+    });
+    if (user !== session.identity?.user) return all;
+    const before = secrecyOf(this.all);
+    this.all = all;
+    if (secrecyOf(all) !== before) this.dispatchEvent(new Event('secrecy'));
+    return all;
+  }
+
+  /** Throws if the node does not tell the rules. */
+  refresh() {
+    const user = session.identity?.user;
+    if (this.#request?.user !== user) this.all = this.#request = undefined;
+    if (this.#request && performance.now() < this.#request.staleMs) return this.#request.done;
+    const request = {user, staleMs: Infinity, done: this.#fetch(user)};
+    request.done.then(() => FRESH_MS, () => 0).then(ms => {
+      request.staleMs = performance.now() + ms;
+    });
+    this.#request = request;
+    return request.done;
+  }
+
+  /** Like `refresh`, but content with the last known rules. */
+  async load() {
+    await this.refresh().catch(error => this.all ?? Promise.reject(error));
+  }
+
+  /** @param {string} key */
+  matching(key) {
+    return (this.all ?? []).filter(({prefix = '', suffix = ''}) => key.startsWith(prefix) && key.endsWith(suffix));
+  }
+
+  /** The rule that makes a key secret, if one is known. @param {string} key */
+  secretOf(key) {
+    return this.matching(key).find(rule => rule.secret);
+  }
+}
+
+export const rules = new Rules();

@@ -1,0 +1,67 @@
+// Masks the values of secret keys. A masked value is not in the page. A click shows the values of one key, until the
+// user hides them or goes elsewhere.
+import {h, keep, update} from '../dom.js';
+import {rules} from './known.js';
+import {onSession} from '../session.js';
+import {icon} from '../widgets.js';
+
+/** @typedef {import('../dom.js').Child} Child */
+
+/** Sends the event `change`. */
+export const masks = new EventTarget();
+/** @type {Set<string>} */
+const revealed = new Set();
+/** @type {WeakMap<Element, () => void>} */
+const redraws = new WeakMap();
+
+function changed() {
+  for (const element of document.querySelectorAll('.veil')) redraws.get(element)?.();
+  masks.dispatchEvent(new Event('change'));
+}
+
+function hideAll() {
+  if (!revealed.size) return;
+  revealed.clear();
+  changed();
+}
+
+/** While the rules are unknown, any key may be secret. @param {string} key */
+export const isMasked = key => !revealed.has(key) && (!rules.all || Boolean(rules.secretOf(key)));
+
+/** @param {string} key @param {boolean} shown */
+export function reveal(key, shown = true) {
+  if (shown === revealed.has(key)) return;
+  if (shown) revealed.add(key);
+  else revealed.delete(key);
+  changed();
+}
+
+/** What stands in place of a value. @param {() => unknown} click */
+export const mask = click =>
+  h('div.mask', null, icon('lock'), h('span', null, 'Secret'), h('button.link', {click}, 'Show the value'));
+
+/** Shows a mask or the content, and follows changes. @param {string} key @param {() => Child} content */
+export function veiled(key, content) {
+  const element = keep(h('div.veil'));
+  /** @type {boolean | undefined} */
+  let masked;
+  function show() {
+    // The button is about to go, and would take the focus with it.
+    element.tabIndex = -1;
+    element.focus();
+    reveal(key);
+  }
+  function draw() {
+    if (masked === isMasked(key)) return;
+    masked = isMasked(key);
+    update(element);
+    update(element, masked ? mask(show) : content());
+  }
+  redraws.set(element, draw);
+  draw();
+  return element;
+}
+
+rules.addEventListener('secrecy', changed);
+addEventListener('hashchange', hideAll);
+onSession(['refused'], new AbortController().signal, hideAll);
