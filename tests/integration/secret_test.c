@@ -76,7 +76,7 @@ static bool has_leak(const char *text)
     return strstr(text, LEAKED) != NULL || strstr(text, LEAKED_64) != NULL;
 }
 
-/* The administrator comes first, so that an answer which callers share would show. */
+/* The administrator gets the value by the same request. `form` has the number in place of its @. */
 static void expect_withheld(size_t node, const char *form, uint64_t at, long status,
                             const char *wanted)
 {
