@@ -4,6 +4,7 @@
 #include "lib/rights.h"
 #include "lib/temp_folder.h"
 #include "lib/whole_file.h"
+#include "lib/wire.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -100,6 +101,21 @@ static void a_typo_is_refused_by_name(void **state)
     expect(FIRST, "PUT /rules/a?force {" FIELDS "}", 400, "~invalid_query");
     expect(FIRST, "GET /rules", 200, "{'version':0}");
     cluster_stop(cluster);
+}
+
+/* Without its cache of stacks, glibc unmaps the memory of a thread that has ended. */
+static void a_node_stops_after_a_schema_and_while_a_connection_lingers(void **state)
+{
+    static const char refused[] = "PUT /key/a HTTP/1.1\r\nHost: localhost\r\n"
+                                  "Content-Length: 1\r\nContent-Length: 1\r\n\r\na";
+    setenv("GLIBC_TUNABLES", "glibc.pthread.stack_cache_size=0", 1);
+    start(1, NULL);
+    unsetenv("GLIBC_TUNABLES");
+    expect(FIRST, "PUT " SHOP " {" FIELDS "," SCHEMA "}", 200, "");
+    const int fd = wire_connect(cluster_address(cluster, 0));
+    assert_true(wire_write(fd, refused, strlen(refused)) && wire_wait_closed(fd, WAIT_MS_MAX));
+    cluster_stop(cluster);
+    close(fd);
 }
 
 static bool file_has(const char *path, const char *text)
@@ -201,6 +217,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(what_get_gives_put_takes_and_conditions_hold),
         TEST(a_typo_is_refused_by_name),
+        TEST(a_node_stops_after_a_schema_and_while_a_connection_lingers),
         TEST(users_see_the_rules_of_their_keys_and_changes_are_audited),
         TEST(rules_outlast_a_crash_a_transfer_and_a_restore),
     };

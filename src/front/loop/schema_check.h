@@ -13,7 +13,7 @@ typedef void (*schema_check_done)(struct request *request, enum form_result resu
 /* Copies the schema. False: too many wait, or there is no memory or thread. */
 bool schema_check_begin(struct request *request, const char *schema, schema_check_done done);
 
-/* For the loop: before its sockets are freed, and when no request waits any more. */
+/* For the loop: at the end of its thread, and when no request waits any more. */
 void schema_checks_close(struct loop *loop);
 void schema_checks_free(struct loop *loop);
 

@@ -404,6 +404,9 @@ static void loop_run(void *argument)
     /* Operations of the last turn go to the replica, too. loop_free() takes them back. */
     request_consistent_flush(loop);
     request_outgoing_flush(loop);
+    /* A socket of libh2o points into the thread that made it, so it must not outlast that thread. */
+    schema_checks_close(loop);
+    linger_end_all(loop);
 }
 
 /* ---- Opening and closing ---- */
@@ -490,7 +493,6 @@ void loop_close(struct loop *loop)
     runners_close(loop);
     topics_close(loop);
     watching_close(loop);
-    schema_checks_close(loop);
     if (loop->inbox_socket != NULL) {
         h2o_socket_close(loop->inbox_socket);
     }
@@ -509,7 +511,6 @@ void loop_close(struct loop *loop)
     free(loop->spare);
     grpc_close(loop);
     access_lane_close(loop->trace);
-    linger_end_all(loop);
     tls_socket_room_free(loop->handshakes.room);
     h2o_context_dispose(&loop->context);
     h2o_evloop_destroy(loop->context.loop); /* Frees the closed sockets, too */
