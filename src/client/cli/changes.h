@@ -16,7 +16,8 @@ struct changes {
     size_t n_conditions, n, bytes;
     size_t total; /* Changes that were made */
     uint64_t revision;
-    bool breaks_rule; /* A dry run has found such a value */
+    bool breaks_rule;   /* A dry run has found such a value */
+    bool deletes_first; /* A dry run has found that the steps only fit a quota in that order */
     struct transients transients;
 };
 

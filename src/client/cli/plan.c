@@ -56,17 +56,38 @@ size_t plan_step_end(const struct plan *plan, size_t first)
     return end;
 }
 
+bool plan_has_deletes(const struct plan *plan)
+{
+    size_t i = 0;
+    while (i < plan->n && plan->operations[i].change != TIERKV_CHANGE_DELETE) {
+        i++;
+    }
+    return i < plan->n;
+}
+
+int plan_round(const struct plan *plan, size_t i)
+{
+    return plan->changes->deletes_first && plan->operations[i].change != TIERKV_CHANGE_DELETE;
+}
+
 static int steps_write(const struct plan *plan, struct changes *changes)
 {
     int code = rehearsal_run(plan);
     if (changes->cli->dry_run) {
         return code;
     }
-    for (size_t i = 0; i < plan->n && code == CLI_OK; i++) {
-        progress_show(i + 1, plan->n, "key %zu of %zu", i + 1, plan->n);
-        code = changes_add(changes, &plan->operations[i], &plan->conditions[i].number);
+    size_t n = 0;
+    for (int round = 0; round < 2 && code == CLI_OK; round++) {
+        for (size_t i = 0; i < plan->n && code == CLI_OK; i++) {
+            if (plan_round(plan, i) == round) {
+                n++;
+                progress_show(n, plan->n, "key %zu of %zu", n, plan->n);
+                code = changes_add(changes, &plan->operations[i], &plan->conditions[i].number);
+            }
+        }
+        code = code == CLI_OK ? changes_finish(changes) : code;
     }
-    return code == CLI_OK ? changes_finish(changes) : code;
+    return code;
 }
 
 /* The server has named one value at most. A rehearsal names all. */

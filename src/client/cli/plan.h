@@ -22,6 +22,9 @@ struct plan {
 int plan_add(struct plan *plan, struct tierkv_operation operation, uint64_t present);
 /* Where the step ends that begins with this operation. */
 size_t plan_step_end(const struct plan *plan, size_t first);
+bool plan_has_deletes(const struct plan *plan);
+/* 0 or 1. All steps of round 0 are written first. */
+int plan_round(const struct plan *plan, size_t i);
 /* Steps are rehearsed before the first is written. With --dry-run the server only checks the changes. */
 int plan_write(const struct plan *plan);
 void plan_free(struct plan *plan);

@@ -17,7 +17,7 @@ struct rehearsal {
     struct cli *cli;
     size_t n_refused;
     bool is_unknown; /* To the server */
-    bool lacks_room; /* A part does by itself. The changes before it may free the room */
+    bool lacks_room; /* A part does by itself. Other changes may free the room */
 };
 
 bool rehearsal_is_unknown(const struct tierkv_client *client)
@@ -63,7 +63,8 @@ static int part_try(struct rehearsal *rehearsal, size_t first, size_t n)
         return CLI_OK;
     }
     if (status == TIERKV_REFUSED && strcmp(cli->client->code, "quota_exceeded") == 0 &&
-        (first > 0 || n < plan_step_end(rehearsal->plan, 0))) {
+        (first > 0 || n < plan_step_end(rehearsal->plan, 0) ||
+         (n < rehearsal->plan->n && plan_has_deletes(rehearsal->plan)))) {
         rehearsal->lacks_room = true;
         return CLI_OK;
     }

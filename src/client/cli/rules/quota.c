@@ -9,12 +9,18 @@
 #include "client/library/row.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
+
+struct amount {
+    int64_t bytes, keys;
+};
 
 struct tally {
     const json_t *rule;
     struct rows rows;
     const struct tierkv_row *stored; /* The first one that is not before the last change */
-    int64_t bytes, keys;
+    struct amount used;
+    bool is_quiet; /* Another order is yet to be tried */
 };
 
 static bool is_matched(const json_t *rule, const struct tierkv_operation *operation)
@@ -22,7 +28,8 @@ static bool is_matched(const json_t *rule, const struct tierkv_operation *operat
     return rulebook_matches(rule, operation->key, operation->key_len);
 }
 
-static int change_count(struct tally *tally, const struct tierkv_operation *operation)
+static int change_count(struct tally *tally, const struct tierkv_operation *operation,
+                        struct amount *growth)
 {
     int code = CLI_OK, order = 1;
     while (code == CLI_OK && tally->stored != NULL &&
@@ -31,22 +38,26 @@ static int change_count(struct tally *tally, const struct tierkv_operation *oper
         code = rows_next(&tally->rows, &tally->stored);
     }
     if (order == 0) {
-        tally->bytes -= (int64_t)rulebook_charge(operation->key_len, tally->stored->size);
-        tally->keys--;
+        growth->bytes -= (int64_t)rulebook_charge(operation->key_len, tally->stored->size);
+        growth->keys--;
     }
     if (operation->change == TIERKV_CHANGE_PUT) {
-        tally->bytes += (int64_t)rulebook_charge(operation->key_len, operation->value_len);
-        tally->keys++;
+        growth->bytes += (int64_t)rulebook_charge(operation->key_len, operation->value_len);
+        growth->keys++;
     }
     return code;
 }
 
 /* A step that adds nothing passes even above the limit. */
-static bool exceeds(const json_t *rule, const char *limit, int64_t before, int64_t after)
+static bool exceeds(const struct tally *tally, const char *limit, int64_t before, int64_t after)
 {
+    const json_t *rule = tally->rule;
     const int64_t most = (int64_t)row_number(rule, limit);
     if (most == 0 || after <= most || after <= before) {
         return false;
+    }
+    if (tally->is_quiet) {
+        return true;
     }
     fprintf(stderr,
             "tierkv: the changes exceed the quota of rule \"%s\": they reach %" PRId64
@@ -55,25 +66,51 @@ static bool exceeds(const json_t *rule, const char *limit, int64_t before, int64
     return true;
 }
 
-static int steps_count(const struct plan *plan, struct tally *tally)
+static bool round_fits(const struct plan *plan, int round, const struct amount *growths,
+                       struct tally *tally)
 {
-    int code = rows_next(&tally->rows, &tally->stored);
-    for (size_t i = 0; i < plan->n && code == CLI_OK;) {
-        const int64_t bytes = tally->bytes, keys = tally->keys;
-        for (const size_t end = plan_step_end(plan, i); i < end && code == CLI_OK; i++) {
-            code = is_matched(tally->rule, &plan->operations[i])
-                       ? change_count(tally, &plan->operations[i])
-                       : CLI_OK;
+    for (size_t i = 0; i < plan->n;) {
+        const struct amount before = tally->used;
+        for (size_t n = 0, bytes = 0; i < plan->n; i++) {
+            const struct tierkv_operation *operation = &plan->operations[i];
+            if (plan_round(plan, i) != round) {
+                continue;
+            }
+            if (changes_lack_room(n++, bytes, operation)) {
+                break;
+            }
+            bytes += operation->key_len + operation->value_len;
+            tally->used.bytes += growths[i].bytes;
+            tally->used.keys += growths[i].keys;
         }
-        if (code == CLI_OK && (exceeds(tally->rule, "bytes", bytes, tally->bytes) ||
-                               exceeds(tally->rule, "keys", keys, tally->keys))) {
-            code = CLI_REFUSED;
+        if (exceeds(tally, "bytes", before.bytes, tally->used.bytes) ||
+            exceeds(tally, "keys", before.keys, tally->used.keys)) {
+            return false;
         }
     }
+    return true;
+}
+
+static int steps_count(const struct plan *plan, struct tally *tally)
+{
+    struct amount *growths = calloc(plan->n, sizeof(*growths));
+    if (growths == NULL) {
+        return cli_no_memory();
+    }
+    int code = rows_next(&tally->rows, &tally->stored);
+    for (size_t i = 0; i < plan->n && code == CLI_OK; i++) {
+        code = is_matched(tally->rule, &plan->operations[i])
+                   ? change_count(tally, &plan->operations[i], &growths[i])
+                   : CLI_OK;
+    }
+    for (int round = 0; round < 2 && code == CLI_OK; round++) {
+        code = round_fits(plan, round, growths, tally) ? CLI_OK : CLI_REFUSED;
+    }
+    free(growths);
     return code;
 }
 
-static int rule_check(const struct plan *plan, const json_t *rule, bool *is_summed)
+static int rule_check(const struct plan *plan, const json_t *rule, bool is_quiet, bool *is_summed)
 {
     struct cli *cli = plan->changes->cli;
     const struct tierkv_operation *first = plan->operations, *end = first + plan->n;
@@ -87,9 +124,10 @@ static int rule_check(const struct plan *plan, const json_t *rule, bool *is_summ
         end--;
     }
     const json_t *usage = json_object_get(rule, "usage");
-    struct tally tally = {.rule = rule,
-                          .bytes = (int64_t)row_number(usage, "bytes"),
-                          .keys = (int64_t)row_number(usage, "keys")};
+    struct tally tally = {
+        .rule = rule,
+        .used = {(int64_t)row_number(usage, "bytes"), (int64_t)row_number(usage, "keys")},
+        .is_quiet = is_quiet};
     rows_open(&tally.rows, cli, first->key,
               key_shared(first->key, end[-1].key, number_least(first->key_len, end[-1].key_len)),
               0);
@@ -106,15 +144,29 @@ static int rule_check(const struct plan *plan, const json_t *rule, bool *is_summ
     return status != 0 ? cli_report(cli, status) : code;
 }
 
-int quota_check(const struct plan *plan, bool lacks_room)
+static int rules_check(const struct plan *plan, const json_t *rules, bool is_quiet, bool *is_summed)
 {
-    const json_t *rules = rulebook_read(plan->changes->cli);
-    bool is_summed = rules != NULL;
     int code = CLI_OK;
     for (size_t i = 0; i < json_array_size(rules) && code == CLI_OK; i++) {
         const json_t *rule = json_array_get(rules, i);
         if (row_number(rule, "bytes") != 0 || row_number(rule, "keys") != 0) {
-            code = rule_check(plan, rule, &is_summed);
+            code = rule_check(plan, rule, is_quiet, is_summed);
+        }
+    }
+    return code;
+}
+
+int quota_check(const struct plan *plan, bool lacks_room)
+{
+    const json_t *rules = rulebook_read(plan->changes->cli);
+    const bool has_deletes = plan_has_deletes(plan);
+    bool is_summed = rules != NULL;
+    int code = rules_check(plan, rules, has_deletes, &is_summed);
+    if (code == CLI_REFUSED && has_deletes) {
+        plan->changes->deletes_first = true;
+        code = rules_check(plan, rules, false, &is_summed);
+        if (code == CLI_OK) {
+            fputs("tierkv: note: a quota is short of room, so the deletes come first\n", stderr);
         }
     }
     if (code == CLI_OK && lacks_room && !is_summed) {

@@ -5,7 +5,7 @@
 #include "client/cli/plan.h"
 
 /* CLI_REFUSED: a step would end above a quota. Or the sum cannot be made, and a step alone
- * `lacks_room`. Failures are reported. */
+ * `lacks_room`. Sets `deletes_first` if the order of the keys does not fit. Failures are reported. */
 int quota_check(const struct plan *plan, bool lacks_room);
 
 #endif
