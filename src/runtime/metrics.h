@@ -30,6 +30,8 @@
     X(METRIC_REFUSED_BUSY, "tierkv_http_refused_total{reason=\"busy\"}", "Requests refused")       \
     X(METRIC_REFUSED_CONNECTIONS, "tierkv_http_refused_total{reason=\"connections\"}",             \
       "Requests refused")                                                                          \
+    X(METRIC_FORM_REFUSED, "tierkv_form_refused_total",                                            \
+      "Writes in which this node has found a value that breaks a rule")                            \
     X(METRIC_MEMORY_WAITS, "tierkv_buffers_waits_total",                                           \
       "Bodies, responses and watch events that waited for memory")                                 \
     X(METRIC_GRPC_OK, "tierkv_grpc_calls_total{result=\"ok\"}", "Calls of gRPC that ended")        \

@@ -142,6 +142,13 @@ static void steps_are_summed_against_a_quota(void **state)
     expect("sed -i s/=1/=2/ g.env; t import g.env --into g --in-steps; sed -i s/A/B/ g.env;"
            "t import g.env --into g --in-steps --delete",
            0, "10000 keys");
+    /* The new keys come before the old ones. */
+    expect("sed -i s/B/A/ g.env; t import g.env --into g --in-steps --delete; t get g/A6000; no 1 "
+           "t get g/B6000",
+           0, "the deletes come first");
+    expect("seq -f A0%g=1 1000 6000 >more.env;"
+           "no 4 t import more.env --into g --in-steps --delete; t get g/A6000",
+           0, "5001 keys of 5000");
     expect("echo C=1 | t import - --format env --into g --dry-run", 4,
            "exceeds the quota of rule \"g/\"");
 }
@@ -159,6 +166,26 @@ static void a_rate_limit_stops_no_import_halfway(void **state)
     expect("t rule remove l/", 0, "");
     assert_int_equal(process_wait(pid, WAIT_MS_MAX), 0);
     expect("t list l/ --keys", 0, "l/a\nl/b\n");
+}
+
+static void a_held_lock_breaks_no_new_rule_without_a_suffix(void **state)
+{
+    expect(
+        "t lock v/lock \"$0\" -t 60s --token-file root.token rule set v/ --format json;"
+        "t lock v/lock \"$0\" -t 60s --token-file root.token rule set v/ --suffix k --format json",
+        1, "broken by 1 of 1");
+}
+
+static void a_lock_says_why_it_waits(void **state)
+{
+    expect("t rule set w/ --write-bytes-per-second 1; touch w.log", 0, "");
+    const pid_t pid = process_start(
+        (const char *[]){"/bin/bash", "-ec", prelude, TIERKV_PATH,
+                         "until test -e w.end; do t lock w/$(printf %0200d 1) true; done", NULL},
+        "w.log");
+    WAIT_UNTIL(holds("grep 'waiting: .*rule \"w/\"' w.log"));
+    expect("touch w.end; t rule remove w/", 0, "");
+    assert_int_equal(process_wait(pid, WAIT_MS_MAX), 0);
 }
 
 static void a_split_document_is_held_against_the_rule_for_its_file(void **state)
@@ -260,6 +287,8 @@ int main(void)
         cmocka_unit_test(steps_are_tried_before_the_first_is_written),
         cmocka_unit_test(steps_are_summed_against_a_quota),
         cmocka_unit_test(a_rate_limit_stops_no_import_halfway),
+        cmocka_unit_test(a_held_lock_breaks_no_new_rule_without_a_suffix),
+        cmocka_unit_test(a_lock_says_why_it_waits),
         cmocka_unit_test(a_split_document_is_held_against_the_rule_for_its_file),
         cmocka_unit_test(edit_keeps_a_refused_text),
         cmocka_unit_test(secret_values_are_masked),

@@ -201,7 +201,13 @@ static void locks_folders_and_deletes_pass(void **state)
     expect(HERE, "PUT /v1/kv/doc/consul?acquire=%s", 200, "=true", session);
     expect(HERE, "PUT /v1/kv/doc/consul?release=%s", 200, "=true", session);
     expect(HERE, "PUT /v1/kv/doc/folder%zu/", 200, "=true", node);
+    const uint64_t n_refused =
+        http_metric(cluster_address(cluster, node), "tierkv_form_refused_total");
     expect(HERE, "PUT /v1/kv/doc/empty", 400, "~documents");
+    assert_int_equal(http_metric(cluster_address(cluster, node), "tierkv_form_refused_total"),
+                     n_refused + 1);
+    assert_int_equal(etcd("/v3/kv/put", textf("{'key#1': <doc/cfg>, 'lease#3': 4%zu}", node)).code,
+                     3);
     expect(HERE, "PUT /v1/kv/named/b.json?acquire=%s", 400, "~suffixed", session);
     expect(HERE, "PUT /v1/kv/named/b.json?acquire=%s {}", 200, "=true", session);
     expect(HERE, "PUT /v1/kv/named/b.json?release=%s", 200, "=true", session);

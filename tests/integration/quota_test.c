@@ -180,6 +180,15 @@ static void a_team_that_floods_causes_no_error_for_another(void **state)
 
 /* ---- The APIs ---- */
 
+static bool health_says(const char *text)
+{
+    struct process_result health = process_run_list(WAIT_MS_MAX, TIERKV_PATH, "--endpoints",
+                                                    cluster_endpoints(cluster), "health", NULL);
+    const bool is_said = strstr(health.output, text) != NULL;
+    process_result_free(&health);
+    return is_said;
+}
+
 static void refusals_expect(size_t node)
 {
     struct etcd_reply reply;
@@ -222,15 +231,7 @@ static void a_full_prefix_refuses_growth_in_every_api_and_is_named(void **state)
     }
     assert_true(n_refused >= 5 * NODES);
 
-    bool is_named = false;
-    WAIT_UNTIL(({
-        struct process_result health = process_run_list(WAIT_MS_MAX, TIERKV_PATH, "--endpoints",
-                                                        cluster_endpoints(cluster), "health", NULL);
-        is_named = strstr(health.output, "the prefix \"q/\" uses 100 % of the quota of rule \"q\": "
-                                         "2 of 2 keys") != NULL;
-        process_result_free(&health);
-        is_named;
-    }));
+    WAIT_UNTIL(health_says("the prefix \"q/\" uses 100 % of the quota of rule \"q\": 2 of 2 keys"));
     cluster_stop(cluster);
 }
 
@@ -246,7 +247,8 @@ static void deletes_expiry_and_releases_make_room_at_once(void **state)
     surely(0, "PUT /rules/q {'prefix':'q/','bytes':60}", 200, "");
     surely(0, "PUT /key/q/a " VALUE "!", 429, "~91 of 60 bytes");
     surely(0, "PUT /key/q/a short", 200, "");
-    surely(0, "PUT /v1/kv/q/lock?release=%s longer", 200, "^true", session);
+    surely(0, "PUT /v1/kv/q/lock?release=%s longer", 429, "", session);
+    surely(0, "PUT /v1/kv/q/lock?release=%s", 200, "^true", session);
     surely(0, "DELETE /key/q/lock", 200, "");
     surely(0, "PUT /key/q/b v", 429, "");
     surely(0, "DELETE /key/q/a", 200, "");
@@ -283,6 +285,11 @@ static void only_a_write_that_is_carried_out_uses_the_rate(void **state)
         surely(node, "PUT /key/q/a v", 429, "~1 bytes per second");
         assert_in_range(strtoul(http_header(&answer, "retry-after"), NULL, 10), 9000, 10039);
     }
+    cluster_wait_logged(cluster, 0, "rule=q limit=rate", 1);
+    assert_int_equal(cluster_logged(cluster, 0, "quota refuses writes"), 1);
+    WAIT_UNTIL(says(NODE(cluster, 0), "PUT /key/q/a v", 429, "") &&
+               health_says("rule \"q\" has refused writes"));
+    surely(1, "POST /lock/q/lock {'ttl':'1h'}", 200, "");
     surely(1, "DELETE /key/q/a", 200, "");
     cluster_stop(cluster);
 }

@@ -1,6 +1,7 @@
 /* See quotas.h. */
 #include "api/ops/quotas.h"
 
+#include "base/clock.h"
 #include "cluster/replica/status.h"
 #include "runtime/metrics.h"
 #include "state/rules/rules.h"
@@ -8,6 +9,7 @@
 #include <stdio.h>
 
 #define LABEL_BYTES (2 * RULE_NAME_BYTES_MAX + 1)
+#define RECENT_MS   60000
 
 /* NULL: there is none. */
 static json_t *limit_json(uint64_t limit)
@@ -24,12 +26,15 @@ json_t *quotas_json(struct replica *replica)
     for (const struct replica_quota *quota = quotas.items; quota < quotas.items + quotas.n;
          quota++) {
         const struct rule *rule = quota->rule;
+        const bool is_refusing =
+            quota->refused_ms != 0 && clock_now_ms() - quota->refused_ms < RECENT_MS;
         if (quota->is_counted) {
             json_array_append_new(
-                list, json_pack("{ss ss sI so* sI so* sf}", "rule", rule->name, "prefix",
+                list, json_pack("{ss ss sI so* sI so* sf so*}", "rule", rule->name, "prefix",
                                 rule->prefix, "bytes", (json_int_t)quota->bytes, "bytes_max",
                                 limit_json(rule->bytes_max), "keys", (json_int_t)quota->keys,
-                                "keys_max", limit_json(rule->keys_max), "share", quota->share));
+                                "keys_max", limit_json(rule->keys_max), "share", quota->share,
+                                "refusing", is_refusing ? json_true() : NULL));
         }
     }
     rules_release(quotas.rules);

@@ -2,6 +2,7 @@
  * option for one of them also hides the variables of the other. */
 #include "client/cli/identity.h"
 
+#include "base/progress.h"
 #include "client/cli/options.h"
 #include "client/cli/secret.h"
 #include "client/library/call.h"
@@ -113,6 +114,12 @@ void identity_close(struct cli *cli)
     cli->secret = NULL;
 }
 
+static void wait_tell(const char *reason)
+{
+    progress_clear();
+    fprintf(stderr, "tierkv: waiting: %s\n", reason);
+}
+
 int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t timeout_ms,
                          struct tierkv_client **ret_client)
 {
@@ -121,6 +128,7 @@ int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t 
     const int status = tierkv_client_open_secure(&options, &cli->security, ret_client);
     if (status == 0) {
         const bool has_password = cli->password_file != NULL;
+        (*ret_client)->wait_tell = wait_tell;
         rotation_begin(*ret_client,
                        (struct rotation){
                            .secret_path = has_password ? cli->password_file : cli->token_file,

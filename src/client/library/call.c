@@ -291,9 +291,17 @@ static enum verdict call_judge(struct tierkv_client *client, const struct call *
     }
 }
 
+void call_wait_tell(struct tierkv_client *client)
+{
+    if (client->wait_tell != NULL && strcmp(client->code, "quota_exceeded") == 0) {
+        client->wait_tell(client->error_text);
+        client->wait_tell = NULL;
+    }
+}
+
 /* Waits before the next round. Returns false if waiting is useless, or if too little time is
  * left. */
-static bool pause_between_rounds(const struct tierkv_client *client, struct progress *progress)
+static bool pause_between_rounds(struct tierkv_client *client, struct progress *progress)
 {
     /* No server has answered, now or recently: a short wait will not change that. */
     if (!client->met && !progress->met) {
@@ -306,6 +314,7 @@ static bool pause_between_rounds(const struct tierkv_client *client, struct prog
     if (exchange_now_ms() + wait_ms >= progress->deadline_ms) {
         return false;
     }
+    call_wait_tell(client);
     call_sleep(client, wait_ms);
     progress->pause_ms =
         progress->pause_ms * 2 < PAUSE_MS_MAX ? progress->pause_ms * 2 : PAUSE_MS_MAX;

@@ -33,7 +33,12 @@ struct tierkv_client {
     bool repeat;
     char by[80]; /* A header that names the author of all writes in the history; empty: none */
     char error_text[1536];
+    /* Is told the reason of the first wait at a rate limit. May be NULL */
+    void (*wait_tell)(const char *reason);
 };
+
+/* Before a wait that follows a failed try. */
+void call_wait_tell(struct tierkv_client *client);
 
 /* Whether the program may see a key or a prefix of this length. */
 static inline bool call_shows(const struct tierkv_client *client, size_t key_len)

@@ -118,6 +118,7 @@ int lock_turns_run(struct tierkv_client *client, const void *key, size_t key_len
         }
         const uint64_t turn_ms = exchange_now_ms() - turn_began_ms, rest_ms = left_ms(turns);
         const uint64_t pause_ms = turn_ms < TURN_MS_MIN ? TURN_MS_MIN - turn_ms : 0;
+        call_wait_tell(client);
         call_sleep(client, pause_ms < rest_ms ? pause_ms : rest_ms);
     }
     free(target);

@@ -138,6 +138,7 @@ struct replica_quota {
     double share; /* The larger of the used fractions of the two limits */
     /* Counters: writes that this node has refused as the leader */
     uint64_t refused_bytes, refused_keys, refused_rate;
+    uint64_t refused_ms; /* Of the last one, by clock_now_ms(); 0: none */
 };
 
 struct replica_quotas {

@@ -2,7 +2,9 @@
 #include "front/loop/form_checker.h"
 
 #include "base/clock.h"
+#include "base/form/marker.h"
 #include "base/thread.h"
+#include "runtime/metrics.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -43,12 +45,16 @@ struct form_checker {
 
 /* ---- Which values a rule is about ---- */
 
-/* Whether the key stands for a lock, for a client that is present, or for a folder. */
 static bool is_marker(const struct command_op *put)
 {
-    return (put->options & COMMAND_LOCK_ENDS) != 0 ||
-           (put->value_len == 0 &&
-            (put->lease != 0 || ((const char *)put->key)[put->key_len - 1] == '/'));
+    const bool locks = put->type == COMMAND_OP_LOCK;
+    const bool ends = put->type == COMMAND_OP_PUT || (put->options & COMMAND_LOCK_ENDS) != 0;
+
+    return form_key_is_marker(&(struct form_key){.key = put->key,
+                                                 .key_len = put->key_len,
+                                                 .value_len = put->value_len,
+                                                 .lease = ends ? put->lease : 0,
+                                                 .holder = locks ? put->lease : 0});
 }
 
 /* Markers are no documents, unless a suffix says so. A lock can always be released. */
@@ -176,6 +182,7 @@ static int refuse(struct replica_operation *operation, const struct rule *rule,
     refusal->key_len = put->key_len;
     memcpy(refusal->key, put->key, put->key_len);
     operation->refusal = refusal;
+    metrics_add(METRIC_FORM_REFUSED, !operation->is_dry);
     return REPLICA_BREAKS_RULE;
 }
 

@@ -60,6 +60,8 @@
       "keys.")                                                                                     \
     X(QUOTA, "quota_nearly_used", false,                                                           \
       "Delete keys under that prefix, or raise the limit with: tierkv rule set")                   \
+    X(THROTTLED, "quota_refuses_writes", false,                                                    \
+      "Find the client that writes so much, or raise the limit with: tierkv rule set")             \
     X(CERTIFICATE, "certificate_expires", false,                                                   \
       "Give the node a new one: tierkv certificates node NAME --renew")                            \
     X(REVOKED, "certificate_revoked", true,                                                        \
@@ -434,6 +436,11 @@ static void quotas_judge(struct judge *judge, const json_t *quotas)
         const json_t *quota = json_array_get(quotas, i);
         const double share = json_number_value(json_object_get(quota, "share"));
         if (share < QUOTA_SHARE_MAX) {
+            if (json_is_true(json_object_get(quota, "refusing"))) {
+                note(judge, FINDING_THROTTLED,
+                     "the quota of rule \"%s\" has refused writes to \"%s\" in the last minute",
+                     row_text(quota, "rule"), row_text(quota, "prefix"));
+            }
             continue;
         }
         const uint64_t keys_max = row_number(quota, "keys_max");

@@ -1,6 +1,7 @@
 /* See stock.h. */
 #include "client/cli/rules/stock.h"
 
+#include "base/form/marker.h"
 #include "client/cli/rows.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/row.h"
@@ -13,6 +14,7 @@
 
 struct stock {
     struct rulebook_form form;
+    bool skips_markers;
     uint64_t keys, bytes, n_broken;
     json_t *broken; /* NULL: they are printed */
 };
@@ -37,10 +39,12 @@ static int row_count(struct stock *stock, const struct tierkv_row *row)
     struct form_fault fault;
     stock->keys++;
     stock->bytes += rulebook_charge(row->key_len, row->value != NULL ? row->value_len : row->size);
-    const enum form_result result = stock->form.syntax == FORM_NONE
-                                        ? FORM_FITS
-                                        : form_check(stock->form.syntax, stock->form.schema,
-                                                     row->value, row->value_len, &fault);
+    const struct form_key key = {row->key, row->key_len, row->value_len, row->lease, row->holder};
+    const enum form_result result =
+        stock->form.syntax == FORM_NONE || (stock->skips_markers && form_key_is_marker(&key))
+            ? FORM_FITS
+            : form_check(stock->form.syntax, stock->form.schema, row->value, row->value_len,
+                         &fault);
     if (result == FORM_NO_MEMORY) {
         return cli_no_memory();
     }
@@ -88,7 +92,8 @@ static bool exceeds(const json_t *rule, const char *limit, uint64_t stored)
 int stock_check(struct cli *cli, const json_t *rule, bool checks_form, bool checks_room,
                 json_t *report)
 {
-    struct stock stock = {.broken = cli->json ? json_array() : NULL};
+    struct stock stock = {.skips_markers = *row_text(rule, "suffix") == '\0',
+                          .broken = cli->json ? json_array() : NULL};
     if (cli->json && json_object_set_new(report, "broken", stock.broken) != 0) {
         return cli_no_memory();
     }

@@ -63,8 +63,10 @@ static void account_inherit(struct quota_account *account, const struct quota_ac
     }
     if (strcmp(rule->name, old->rule->name) == 0) {
         memcpy(account->refusals, old->refusals, sizeof(account->refusals));
+        account->logged_ms = old->logged_ms;
+        account->refused_ms = rule == old->rule ? old->refused_ms : 0;
         if (rule->write_bytes_per_second == old->rule->write_bytes_per_second) {
-            account->full_ns = old->full_ns;
+            memcpy(account->buckets, old->buckets, sizeof(account->buckets));
         }
     }
 }

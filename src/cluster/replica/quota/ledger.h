@@ -34,6 +34,14 @@ static inline void quota_amount_add(struct quota_amount *sum, int sign, struct q
     sum->of[QUOTA_KEYS] += sign * amount.of[QUOTA_KEYS];
 }
 
+/* Locks have a bucket of their own, so that the debt of a large document stops none. */
+enum quota_flow { QUOTA_DOCUMENTS, QUOTA_LOCKS, QUOTA_FLOWS };
+
+struct quota_bucket {
+    uint64_t full_ns; /* When it is full again */
+    int last_class;   /* Of the size of the write that was charged last */
+};
+
 struct quota_account {
     const struct rule *rule;
     struct quota_amount used; /* Until it is counted: by the keys up to `last` */
@@ -44,9 +52,10 @@ struct quota_account {
     /* For verdict.c */
     struct quota_amount in_flight; /* The most that charged writes can add */
     bool lends;                    /* One of them needs the room that it frees itself */
-    uint64_t full_ns;              /* When the bucket of the rate is full again */
+    struct quota_bucket buckets[QUOTA_FLOWS];
     /* For quotas.c */
     uint64_t refusals[RULE_OVER_RATE + 1];
+    uint64_t refused_ms, logged_ms; /* The last refusal, and the last one in the log; 0: none */
     size_t n_parked, parked_bytes;
     bool drains; /* A write waits until nothing is in flight */
 };

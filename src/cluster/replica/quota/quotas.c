@@ -3,13 +3,16 @@
 
 #include "cluster/replica/replica_private.h"
 
+#include "base/clock.h"
 #include "cluster/replica/quota/verdict.h"
+#include "runtime/log.h"
 #include "state/command/request.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
 #define WAIT_TIMEOUTS 4
+#define LOG_PAUSE_MS  60000 /* For each rule */
 /* Beside 0 and the statuses of replica_not_leader_status(): it leads, but may lack entries or have been deposed. */
 #define STANDING_UNSURE 1
 
@@ -143,6 +146,19 @@ static int standing_of(struct replica *replica)
     return change_term_established(replica) && status_leads(replica) ? 0 : STANDING_UNSURE;
 }
 
+static void refusal_note(struct quota_account *account, int cause)
+{
+    static const char *const limits[] = {
+        [RULE_OVER_BYTES] = "bytes", [RULE_OVER_KEYS] = "keys", [RULE_OVER_RATE] = "rate"};
+    account->refusals[cause]++;
+    account->refused_ms = clock_now_ms();
+    if (account->logged_ms == 0 || account->refused_ms - account->logged_ms >= LOG_PAUSE_MS) {
+        account->logged_ms = account->refused_ms;
+        log_warning("quota refuses writes", LOG_TEXT("rule", account->rule->name),
+                    LOG_TEXT("limit", limits[cause]), LOG_U64("total", account->refusals[cause]));
+    }
+}
+
 static void write_refuse(struct replica *replica, struct replica_operation *operation,
                          const struct verdict *verdict)
 {
@@ -154,7 +170,7 @@ static void write_refuse(struct replica *replica, struct replica_operation *oper
         return;
     }
     if (!operation->is_dry) {
-        verdict->account->refusals[verdict->cause]++;
+        refusal_note(verdict->account, verdict->cause);
         replica->quotas.ledger->has_changed = true;
     }
     free(operation->refusal);
@@ -430,7 +446,8 @@ static void usage_show(struct quotas *quotas)
                                    .share = quota_account_share(account),
                                    .refused_bytes = account->refusals[RULE_OVER_BYTES],
                                    .refused_keys = account->refusals[RULE_OVER_KEYS],
-                                   .refused_rate = account->refusals[RULE_OVER_RATE]};
+                                   .refused_rate = account->refusals[RULE_OVER_RATE],
+                                   .refused_ms = account->refused_ms};
     }
     pthread_mutex_unlock(&quotas->mutex);
     rules_release(former);

@@ -10,6 +10,8 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 #define BURST_NS  SECOND_NS
+/* A lock with a longer value takes its tokens as a document does. */
+#define LOCK_BYTES_MAX 512
 
 /* What a write asks of one account. */
 struct demand {
@@ -18,6 +20,8 @@ struct demand {
     /* With sizes: what its keys add, without and with those that shrink or go. Another write in flight may free the
      * same room, so only the first is safe beside one */
     struct quota_amount gross, net;
+    uint64_t flow_bytes[QUOTA_FLOWS];             /* The bytes of `most` */
+    bool puts;                                    /* Otherwise it only releases */
     struct tiers_key key, grower[QUOTA_MEASURES]; /* Its first key, and the first ones that grow */
 };
 
@@ -30,7 +34,14 @@ struct demands {
 
 static bool is_charged(const struct command_op *op)
 {
-    return op->type == COMMAND_OP_PUT || op->type == COMMAND_OP_LOCK;
+    return command_op_puts(op) && (op->type != COMMAND_OP_UNLOCK || op->value_len > 0);
+}
+
+static enum quota_flow flow_of(const struct command_op *op)
+{
+    const bool is_lock = op->type == COMMAND_OP_LOCK ? op->value_len <= LOCK_BYTES_MAX
+                                                     : op->value_len == 0 && op->lease != 0;
+    return is_lock ? QUOTA_LOCKS : QUOTA_DOCUMENTS;
 }
 
 /* Without `adds`, NULL if the account has none. */
@@ -62,7 +73,10 @@ static void demands_find(struct ledger *ledger, struct command_view command,
         for (size_t at = 0; at < n; at++) {
             struct demand *demand =
                 demand_of(ret_demands, &ledger->accounts[places[at]], &op, true);
-            quota_amount_add(&demand->most, 1, quota_amount_of(op.key_len, op.value_len));
+            const struct quota_amount amount = quota_amount_of(op.key_len, op.value_len);
+            quota_amount_add(&demand->most, 1, amount);
+            demand->flow_bytes[flow_of(&op)] += (uint64_t)amount.of[QUOTA_BYTES];
+            demand->puts = demand->puts || op.type != COMMAND_OP_UNLOCK;
         }
     }
 }
@@ -71,7 +85,6 @@ static void demands_find(struct ledger *ledger, struct command_view command,
 struct change {
     struct tiers_key key;
     size_t value_len;
-    bool is_release;
 };
 
 /* By key, then by the place in the command. */
@@ -88,7 +101,7 @@ static void growth_add(struct ledger *ledger, struct demands *demands, const str
 {
     const struct tiers_key key = change->key;
     uint16_t places[RULES_MAX];
-    const size_t n = change->is_release ? 0 : ledger_match(ledger, key.bytes, key.len, places);
+    const size_t n = ledger_match(ledger, key.bytes, key.len, places);
     if (n == 0) {
         return;
     }
@@ -121,8 +134,7 @@ static bool growth_find(struct ledger *ledger, struct command_view command,
         command_view_next(&command, &op);
         if (command_op_puts(&op) || op.type == COMMAND_OP_DELETE) {
             changes[n++] = (struct change){{op.key, op.key_len},
-                                           command_op_puts(&op) ? op.value_len : TIERS_ABSENT,
-                                           op.type == COMMAND_OP_UNLOCK};
+                                           command_op_puts(&op) ? op.value_len : TIERS_ABSENT};
         }
     }
     qsort(changes, n, sizeof(*changes), change_order);
@@ -192,26 +204,69 @@ static struct verdict room_verdict(const struct demands *demands, bool has_sizes
 /* ---- The rate ---- */
 
 /* A command has 1 GiB at most, so this does not overflow. 0 without a rate. */
-static uint64_t cost_ns(const struct demand *demand)
+static uint64_t cost_ns(const struct demand *demand, enum quota_flow flow)
 {
     const uint64_t rate = demand->account->rule->write_bytes_per_second;
-    return rate != 0 ? (uint64_t)demand->most.of[QUOTA_BYTES] * SECOND_NS / rate : 0;
+    return rate != 0 ? demand->flow_bytes[flow] * SECOND_NS / rate : 0;
 }
 
-/* The longest wait decides, so that all buckets have the tokens after it. */
-static struct verdict rate_verdict(const struct demands *demands, uint64_t now_ns)
+/* Sizes of one class differ by less than a factor of 4. */
+static int class_of(uint64_t bytes)
+{
+    return __builtin_clzll(bytes) / 2;
+}
+
+/* 0 or less: none. */
+static int64_t wait_ns(const struct demand *demand, enum quota_flow flow, uint64_t now_ns)
+{
+    const struct quota_bucket *bucket = &demand->account->buckets[flow];
+    const uint64_t bytes = demand->flow_bytes[flow];
+    if (bytes == 0) {
+        return 0;
+    }
+    const uint64_t credit_ns = class_of(bytes) != bucket->last_class ? SECOND_NS : 0;
+    return (int64_t)bucket->full_ns - (int64_t)(now_ns + BURST_NS + credit_ns);
+}
+
+/* The longest wait decides, so that all buckets take the write after it. */
+static struct verdict rate_verdict(const struct demands *demands, bool has_sizes, uint64_t now_ns)
 {
     struct verdict verdict = {.kind = VERDICT_FITS};
     for (const struct demand *demand = demands->items; demand < demands->items + demands->n;
          demand++) {
-        const uint64_t cost = cost_ns(demand), spare_ns = cost < BURST_NS ? BURST_NS - cost : 0;
-        const int64_t wait_ns = (int64_t)demand->account->full_ns - (int64_t)(now_ns + spare_ns);
-        if (wait_ns > verdict.needed) {
-            verdict = (struct verdict){VERDICT_OVER, demand->account, RULE_OVER_RATE, demand->key,
-                                       wait_ns};
+        for (enum quota_flow flow = 0; flow < QUOTA_FLOWS; flow++) {
+            const int64_t wait = wait_ns(demand, flow, now_ns);
+            if (wait > 0 && !demand->puts && !has_sizes) {
+                return (struct verdict){.kind = VERDICT_NEEDS_SIZES, .account = demand->account};
+            }
+            if (wait > verdict.needed && (demand->puts || demand->gross.of[QUOTA_BYTES] > 0)) {
+                verdict = (struct verdict){VERDICT_OVER, demand->account, RULE_OVER_RATE,
+                                           demand->key, wait};
+            }
         }
     }
     return verdict;
+}
+
+static void tokens_take(const struct demand *demand, uint64_t now_ns)
+{
+    for (enum quota_flow flow = 0; flow < QUOTA_FLOWS; flow++) {
+        struct quota_bucket *bucket = &demand->account->buckets[flow];
+        if (demand->flow_bytes[flow] > 0) {
+            bucket->full_ns =
+                (bucket->full_ns > now_ns ? bucket->full_ns : now_ns) + cost_ns(demand, flow);
+            bucket->last_class = class_of(demand->flow_bytes[flow]);
+        }
+    }
+}
+
+static void tokens_refund(const struct demand *demand)
+{
+    for (enum quota_flow flow = 0; flow < QUOTA_FLOWS; flow++) {
+        uint64_t *full_ns = &demand->account->buckets[flow].full_ns;
+        const uint64_t cost = cost_ns(demand, flow);
+        *full_ns -= cost < *full_ns ? cost : *full_ns;
+    }
 }
 
 /* ---- Verdicts ---- */
@@ -232,8 +287,8 @@ struct verdict verdict_find(struct ledger *ledger, const struct command_view *co
     if (room.kind >= VERDICT_NEEDS_SIZES) {
         return room;
     }
-    const struct verdict rate = rate_verdict(&demands, now_ns);
-    return rate.kind == VERDICT_OVER ? rate : room;
+    const struct verdict rate = rate_verdict(&demands, sizes != NULL, now_ns);
+    return rate.kind >= VERDICT_NEEDS_SIZES ? rate : room;
 }
 
 struct rule_refusal *verdict_refusal(const struct verdict *verdict)
@@ -277,8 +332,7 @@ void verdict_charge(struct ledger *ledger, const struct command_view *command,
         struct quota_account *account = demands.items[i].account;
         quota_amount_add(&account->in_flight, 1, demands.items[i].most);
         account->lends = account->lends || kind == VERDICT_BORROWS;
-        account->full_ns =
-            (account->full_ns > now_ns ? account->full_ns : now_ns) + cost_ns(&demands.items[i]);
+        tokens_take(&demands.items[i], now_ns);
     }
 }
 
@@ -298,10 +352,11 @@ bool verdict_settle(struct ledger *ledger, const struct command_view *command, b
     demands_find(ledger, *command, &demands);
     for (size_t i = 0; i < demands.n; i++) {
         struct quota_account *account = demands.items[i].account;
-        const uint64_t refund_ns = refunds ? cost_ns(&demands.items[i]) : 0;
         quota_amount_add(&account->in_flight, -1, demands.items[i].most);
         assert(account->in_flight.of[QUOTA_KEYS] >= 0);
-        account->full_ns -= refund_ns < account->full_ns ? refund_ns : account->full_ns;
+        if (refunds) {
+            tokens_refund(&demands.items[i]);
+        }
         if (account->in_flight.of[QUOTA_KEYS] == 0) {
             account->lends = false;
             has_drained = has_drained || account->drains;

@@ -4,9 +4,10 @@
  * present sizes of its keys decide: a write that makes nothing larger passes, and only what is stored can refuse one.
  * If writes in flight would decide, it waits for them. So no limit is exceeded, however many write.
  *
- * The rate is a token bucket that holds one second. A larger write needs a full bucket, and leaves a debt.
+ * The rate is a token bucket that holds one second. A write of any size passes unless the bucket is in debt. One of
+ * another size than the last passes up to a debt of one second, so a writer that loops cannot keep it out.
  *
- * Deletes and releases of locks are never charged or refused. */
+ * Deletes and releases without a value are never charged or refused. Nor is a release refused that grows nothing. */
 #ifndef TIERKV_CLUSTER_REPLICA_QUOTA_VERDICT_H
 #define TIERKV_CLUSTER_REPLICA_QUOTA_VERDICT_H
 

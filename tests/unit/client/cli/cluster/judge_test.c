@@ -55,6 +55,7 @@ static const struct story {
     {"b", "warning 1 b:disk_corrupt", .status = "{\"tiers\":{\"scrub_damages\":1}}"},
     {"b", "warning 1 b:index_over_budget", .status = "{\"tiers\":{\"warm_index_over_budget\":1}}"},
     {"abcd", "healthy 1", .status = "{\"quotas\":[{\"share\":0.79}]}"},
+    {"abcd", "warning 1 :quota_refuses_writes", .status = "{\"quotas\":[{\"refusing\":true}]}"},
     {"abcd", "warning 1 :quota_nearly_used",
      .status = "{\"quotas\":[{\"share\":0},{\"share\":0.8}]}"},
     {"b", "healthy 1", .metrics = EXPIRY("peers", "certificate") "1001209600\n"},

@@ -36,6 +36,7 @@ static void store_open(const struct wish *wishes, bool counts)
 static int store_close(void **state)
 {
     ledger_free(ledger);
+    ledger = NULL;
     return 0;
 }
 
@@ -44,7 +45,7 @@ static size_t size_find(void *context, const void *key, size_t key_len)
     return sizes[*(const unsigned char *)key];
 }
 
-/* Such as "a=10 b- c!5": a put of 10 bytes, a delete, and a release. */
+/* Such as "a=10 b- c!5 d+5": a put of 10 bytes, a delete, a release, and a lock. */
 static void write_make(struct write *write, const char *text)
 {
     static const char zeros[4096];
@@ -53,13 +54,14 @@ static void write_make(struct write *write, const char *text)
     for (char *end; *text != '\0'; text = end + (*end == ' ')) {
         const enum command_op_type type = text[1] == '='   ? COMMAND_OP_PUT
                                           : text[1] == '-' ? COMMAND_OP_DELETE
+                                          : text[1] == '+' ? COMMAND_OP_LOCK
                                                            : COMMAND_OP_UNLOCK;
         ops[n++] = (struct command_op){.type = type,
                                        .key = text,
                                        .key_len = 1,
                                        .value = zeros,
                                        .value_len = strtoul(text + 2, &end, 10),
-                                       .lease = type == COMMAND_OP_UNLOCK};
+                                       .lease = text[1] == '!' || text[1] == '+'};
     }
     const size_t bytes = command_size(COMMAND_TXN, ops, n);
     assert_in_range(bytes, 1, sizeof(write->bytes));
@@ -147,8 +149,9 @@ static void at_the_limit_of_bytes_a_value_can_stay_or_shrink(void **state)
     refusal_expect("a=61", RULE_OVER_BYTES, 'a', "174 of 174 bytes");
     assert_true(passes("a=60"));
     assert_true(passes("a=50 b=50"));
-    assert_true(passes("a!500")); /* A release */
-    assert_true(passes("a=400"));
+    refusal_expect("a!51", RULE_OVER_BYTES, 'a', ""); /* A release */
+    assert_true(passes("a!50"));
+    assert_false(passes("c+0 c!0"));
     assert_false(passes("a=300 a=300 b=200"));
     assert_false(passes("c=0"));
 }
@@ -215,25 +218,51 @@ static void a_hundred_writers_exceed_no_limit(void **state)
 static void the_rate_has_a_burst_and_tells_the_true_wait(void **state)
 {
     OPEN(.rate = 1000);
-    assert_true(passes("a=463") && passes("a=463"));
-    assert_int_equal(refusal_expect("a=63", RULE_OVER_RATE, 'a', "1000 bytes per second"), 100);
-    assert_true(passes("a-") && passes("a!900"));
-    now_ns += 99 * MS;
-    assert_false(passes("a=63"));
+    assert_true(passes("a=463") && passes("a=463") && passes("a=463"));
+    assert_int_equal(refusal_expect("a=463", RULE_OVER_RATE, 'a', "1000 bytes per second"), 500);
+    now_ns += 499 * MS;
+    assert_false(passes("a=463"));
     now_ns += MS;
-    assert_true(passes("a=63"));
+    assert_true(passes("a=463"));
     now_ns += 60000 * MS;
-    assert_true(passes("a=963"));
-    assert_false(passes("a=0"));
+    assert_true(passes("a=2963"));
+    assert_int_equal(refusal_expect("a=63", RULE_OVER_RATE, 'a', ""), 1000);
 }
 
-static void a_value_above_the_burst_needs_a_full_bucket_and_leaves_a_debt(void **state)
+static void a_debt_stops_a_release_only_if_it_grows(void **state)
 {
-    OPEN(.rate = 1000);
-    assert_true(passes("a=63"));
-    now_ns += refusal_expect("a=2963", RULE_OVER_RATE, 'a', "again in 100 ms") * MS;
-    assert_true(passes("a=2963"));
-    assert_int_equal(refusal_expect("a=63", RULE_OVER_RATE, 'a', ""), 2100);
+    OPEN(.rate = 100);
+    assert_true(passes("a=1000"));
+    refusal_expect("a!1001", RULE_OVER_RATE, 'a', "");
+    assert_true(passes("a!1000") && passes("a!0") && passes("a-"));
+}
+
+static void locks_have_a_bucket_of_their_own(void **state)
+{
+    OPEN(.rate = 100);
+    assert_true(passes("a=4000"));
+    assert_false(passes("b+513"));
+    assert_true(passes("b+13") && passes("c+13") && passes("d+13"));
+    assert_int_equal(refusal_expect("e+13", RULE_OVER_RATE, 'e', ""), 500);
+}
+
+/* One writer tries in every millisecond, and the other once a second. */
+static void a_writer_that_loops_starves_no_other_size(void **state)
+{
+    static const char *const texts[] = {"a=63", "b=3963"};
+    static const int bytes[] = {100, 4000};
+
+    for (int loops = 0; loops < 2; loops++) {
+        int n[2] = {0};
+        store_close(NULL);
+        OPEN(.rate = 8000);
+        for (int ms = 0; ms < 60000; ms++, now_ns += MS) {
+            n[loops] += passes(texts[loops]);
+            n[!loops] += ms % 1000 == 999 && passes(texts[!loops]);
+        }
+        assert_true(n[!loops] >= 55);
+        assert_in_range(n[0] * bytes[0] + n[1] * bytes[1], 60 * 8000, 62 * 8000 + 4000);
+    }
 }
 
 static void a_refused_write_uses_up_nothing(void **state)
@@ -242,10 +271,10 @@ static void a_refused_write_uses_up_nothing(void **state)
 
     store_open((struct wish[]){{"all", "", .rate = 1000}, {"r", "a", .bytes = 100}, {0}}, true);
     refusal_expect("a=900", RULE_OVER_BYTES, 'a', "");
-    write_make(&guarded, "b=963");
+    write_make(&guarded, "b=2963");
     assert_int_equal(write_judge(&guarded).kind, VERDICT_FITS);
     verdict_settle(ledger, &guarded.view, true);
-    assert_true(passes("b=963"));
+    assert_true(passes("b=2963"));
     refusal_expect("a=900", RULE_OVER_BYTES, 'a', ""); /* No wait would help */
 }
 
@@ -259,7 +288,9 @@ int main(void)
         TEST(writes_in_flight_delay_another_but_never_refuse_it),
         TEST(a_hundred_writers_exceed_no_limit),
         TEST(the_rate_has_a_burst_and_tells_the_true_wait),
-        TEST(a_value_above_the_burst_needs_a_full_bucket_and_leaves_a_debt),
+        TEST(a_debt_stops_a_release_only_if_it_grows),
+        TEST(locks_have_a_bucket_of_their_own),
+        TEST(a_writer_that_loops_starves_no_other_size),
         TEST(a_refused_write_uses_up_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
