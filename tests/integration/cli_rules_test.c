@@ -170,8 +170,8 @@ static void a_rate_limit_stops_no_import_halfway(void **state)
 
 static void a_held_lock_breaks_no_new_rule_without_a_suffix(void **state)
 {
+    expect("t lock v/lock \"$0\" -t 60s --token-file root.token rule set v/ --format json", 0, "");
     expect(
-        "t lock v/lock \"$0\" -t 60s --token-file root.token rule set v/ --format json;"
         "t lock v/lock \"$0\" -t 60s --token-file root.token rule set v/ --suffix k --format json",
         1, "broken by 1 of 1");
 }
