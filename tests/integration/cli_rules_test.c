@@ -71,6 +71,31 @@ static void set_changes_only_the_given_fields(void **state)
         1, "no such rule");
 }
 
+static void a_star_parts_prefix_and_suffix(void **state)
+{
+    expect("t put m/v/a.json 1; t rule set 'm/v/*' --secret 2>err; test ! -s err; t rule get m/v/ "
+           "--json",
+           0, "\"prefix\":\"m/v/\",\"secret\":true");
+    expect("t rule set m/ --suffix '*.json' --format json 2>err; t rule set 'm/*.json' --keys 9 "
+           "2>>err;"
+           "test ! -s err; t rule get 'm/*.json' --json",
+           0, "\"prefix\":\"m/\",\"suffix\":\".json\",\"format\":\"json\",\"keys\":9");
+    expect(
+        "no 2 t rule set 'm/*.a' --suffix .b --secret; no 2 t rule set m/ --suffix '.*' --secret;"
+        "t rule set 'm/**/a' --secret",
+        2, "only one *");
+}
+
+static void set_warns_about_a_rule_that_does_nothing(void **state)
+{
+    expect("t rule set /n/ --secret", 0, "no stored key matches '/n/*'");
+    expect("t rule set /n/ --no-secret", 2, "tierkv rule remove '/n/'");
+    expect("t put n/a.yml 1; t rule set 'n/*.yaml' --secret", 0,
+           "no stored key matches 'n/*.yaml'");
+    expect("t rule set 'n/*.env' --format env --schema <(echo '{\"requried\":[]}')", 0,
+           "at /requried: this unknown keyword checks nothing; did you mean required?");
+}
+
 static void a_new_rule_first_lists_what_breaks_it(void **state)
 {
     expect("mkdir c; for i in {1000..2100}; do echo 1 >c/$i.json; done; echo hunter2 | tee "
@@ -195,6 +220,8 @@ static void a_split_document_is_held_against_the_rule_for_its_file(void **state)
         "echo '{\"host\":\"hunter2\"}' >app.json; no 4 t import - --format json --into h <app.json;"
         "no 4 t import app.json --into h --dry-run; t get h/host",
         1, "app.json breaks rule \"h/*.json\" at the top level");
+    expect("t import - --format json --into h <app.json", 4,
+           "the document on standard input breaks rule");
     expect("echo '{\"port\":\"1\",\"host\":\"db\"}' >app.json; t import app.json --into h; t get "
            "h/host",
            0, "the rule does not guard those");
@@ -221,6 +248,13 @@ static void secret_values_are_masked(void **state)
            "t $line | grep secret; t $line --show-secrets | grep -q hunter2; done; t get j/open",
            0, "\n2");
     expect("as reader history j/s/key --show-secrets | tail -1", 0, "(secret)");
+    expect("as reader diff j/ --revision $(<first)", 1,
+           "+ j/open\t2\n- j/s/key\t(secret)\n+ j/s/key\t(secret)\n");
+    expect(
+        "t user grant writer reader; no 4 as writer rollback --prefix j/ $(<first); t get j/open",
+        0,
+        "key j/s/key has changed since then. Ask an administrator, or choose a prefix without "
+        "it\n2");
 }
 
 static struct tierkv_client *client_open(uint32_t timeout_ms)
@@ -281,6 +315,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(set_changes_only_the_given_fields),
+        cmocka_unit_test(a_star_parts_prefix_and_suffix),
+        cmocka_unit_test(set_warns_about_a_rule_that_does_nothing),
         cmocka_unit_test(a_new_rule_first_lists_what_breaks_it),
         cmocka_unit_test(check_asks_the_server_and_writes_nothing),
         cmocka_unit_test(a_dry_import_names_all_broken_files),

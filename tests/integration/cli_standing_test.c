@@ -18,6 +18,7 @@ struct seen {
     size_t n; /* Entries of the host */
     char command[16], message[256], time[32];
     json_int_t applied, failed;
+    bool is_idle;
 };
 
 static struct seen seen(const char *prefix, const char *host)
@@ -39,6 +40,7 @@ static struct seen seen(const char *prefix, const char *host)
                         "revision", &failed, "message", &message, "time", &time) == 0 &&
             strcmp(name, host) == 0) {
             found = (struct seen){.n = found.n + 1, .applied = applied, .failed = failed};
+            found.is_idle = json_object_get(json_array_get(all, i), "idle_ms") != NULL;
             snprintf(found.command, sizeof(found.command), "%s", command);
             snprintf(found.message, sizeof(found.message), "%s", message);
             snprintf(found.time, sizeof(found.time), "%s", time);
@@ -130,6 +132,22 @@ static void a_delivery_that_ends_leaves_its_failure(void **state)
     assert_string_equal(one.message, "the command ended with exit code 9");
 }
 
+static bool is_waiting(const char *prefix, const char *host)
+{
+    const struct seen one = seen(prefix, host);
+    return one.applied != 0 && !one.is_idle;
+}
+
+static void a_killed_delivery_is_listed_as_idle(void **state)
+{
+    put("k/v", "fine");
+    const pid_t pid = start("sync", "k/ killed --instance killed");
+    WAIT_UNTIL(is_waiting("k/", "killed"));
+    assert_int_equal(kill(pid, SIGKILL), 0);
+    process_wait(pid, WAIT_MS_MAX);
+    WAIT_UNTIL(seen("k/", "killed").is_idle);
+}
+
 static void report(const char *header)
 {
     assert_int_equal(http_status((struct http_request){.address = cluster_address(cluster, 0),
@@ -179,6 +197,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_revision_is_applied_only_after_check_and_reload),
         cmocka_unit_test(a_delivery_that_ends_leaves_its_failure),
+        cmocka_unit_test(a_killed_delivery_is_listed_as_idle),
         cmocka_unit_test(a_malformed_or_late_report_is_cut_repaired_or_ignored),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);

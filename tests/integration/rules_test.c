@@ -42,6 +42,10 @@ static void what_get_gives_put_takes_and_conditions_hold(void **state)
         assert_string_equal(http_header(&answer, "etag"), "\"1\"");
     }
     expect(FIRST, "PUT " SHOP "\nIf-None-Match: *\n\n{" FIELDS "}", 412, "");
+    expect(FIRST, "GET /rules?schemas=false", 200, "~'has_schema':true");
+    assert_false(answered("~" SCHEMA));
+    expect(FIRST, "GET /rules?schema=false", 400, "~invalid_query");
+    expect(FIRST, "GET /rules", 200, "~" SCHEMA);
     expect(FIRST, "GET /rules/shop%%2F%%2A.json", 200,
            "{'name':'shop/*.json','version':1," FIELDS "}");
     assert_true(answered("~" SCHEMA));

@@ -5,6 +5,7 @@
 #include "api/access/rule_body.h"
 #include "base/text.h"
 #include "front/http/call_error.h"
+#include "front/http/parameters.h"
 #include "front/loop/runner.h"
 #include "front/loop/schema_check.h"
 #include "security/rule_json.h"
@@ -82,7 +83,7 @@ static void usage_write(struct text *text, const struct rule *rule,
 
 /* The schema goes in as the text that it is: all of them may have 16 MiB. */
 static void rule_write(struct text *text, const struct rule *rule,
-                       const struct replica_quotas *quotas)
+                       const struct replica_quotas *quotas, bool with_schema)
 {
     json_t *object = rule_json(rule);
     const int error =
@@ -96,7 +97,9 @@ static void rule_write(struct text *text, const struct rule *rule,
     text_add(text, fields, strlen(fields) - 1);
     free(fields);
     usage_write(text, rule, quotas);
-    if (rule->schema != NULL) {
+    if (rule->schema != NULL && !with_schema) {
+        text_add_string(text, ",\"has_schema\":true");
+    } else if (rule->schema != NULL) {
         text_add_string(text, ",\"schema\":");
         text_add_string(text, rule->schema);
     }
@@ -116,7 +119,15 @@ static void text_send(h2o_req_t *req, struct loop *loop, struct text *text)
 
 void rules_endpoint(h2o_req_t *req, struct loop *loop)
 {
-    if (!form_lacks_query(req, loop)) {
+    static const struct parameter known[] = {{"schemas", PARAMETER_FLAG, 0, 0, 0, NULL}};
+    static const struct parameter_list parameters = {"schemas", known, 1};
+    char error_text[URI_ERROR_BYTES];
+    bool with_schemas = true;
+    if (req->query_at != SIZE_MAX &&
+        !parameters_parse(&parameters, req->path.base + req->query_at + 1,
+                          req->path.len - req->query_at - 1, &with_schemas, sizeof(with_schemas),
+                          NULL, error_text)) {
+        respond_error(req, loop, 400, "invalid_query", error_text, OUTCOME_NOT_APPLIED);
         return;
     }
     const struct rules *rules = loop_rules(loop);
@@ -130,7 +141,7 @@ void rules_endpoint(h2o_req_t *req, struct loop *loop)
     for (size_t i = 0; i < rules->n; i++) {
         if (is_visible(req, loop, rules->items[i])) {
             text_add_string(&text, separator);
-            rule_write(&text, rules->items[i], &quotas);
+            rule_write(&text, rules->items[i], &quotas, with_schemas);
             separator = ",";
         }
     }
@@ -154,7 +165,7 @@ void rule_get_endpoint(h2o_req_t *req, struct loop *loop, const char *path, size
         struct text text = {0};
         struct replica_quotas quotas;
         replica_quotas(loop->server->options.replica, &quotas);
-        rule_write(&text, rule, &quotas);
+        rule_write(&text, rule, &quotas, true);
         rules_release(quotas.rules);
         etag_add(req, rule->version);
         text_send(req, loop, &text);

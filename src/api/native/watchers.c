@@ -2,6 +2,7 @@
 #include "api/native/watchers.h"
 
 #include "api/native/history_text.h"
+#include "base/clock.h"
 #include "base/json/writer.h"
 #include "front/loop/subscriber.h"
 
@@ -48,6 +49,9 @@ static void watcher_write(void *context, const struct spectator *spectator, uint
     json_put_string(text, "api", apis[spectator->api]);
     json_put_string(text, "kind", spectator->polls ? "poll" : "stream");
     json_put_u64(text, "revision", revision);
+    if (spectator->left_ms != 0) {
+        json_put_u64(text, "idle_ms", clock_now_ms() - spectator->left_ms);
+    }
     if (spectator->delivery != NULL) {
         delivery_write(text, spectator->delivery);
     }

@@ -1,20 +1,52 @@
-/* Reads .properties and .env into an object of strings, by the parsers of `tierkv import`. */
+/* Reads .properties and .env into an object of strings for each document, by the parsers of `tierkv import`. */
 #include "base/form/tree.h"
 #include "base/json/body_fault.h"
 #include "base/syntax/syntax.h"
 
 #include <stdlib.h>
+#include <string.h>
 
-static bool settings_push(struct tree *tree, const struct settings *settings)
+static bool digits_skip(const char **at, const char *signs)
 {
-    struct tree_node root = {.kind = TREE_OBJECT};
+    *at += **at != '\0' && strchr(signs, **at) != NULL;
+    const size_t n = strspn(*at, SYNTAX_DIGITS);
+    *at += n;
+    return n > 0;
+}
 
-    for (size_t i = 0; i < settings->n; i++) {
-        const struct setting *setting = &settings->list[i];
+/* What else the value can be read as, or 0. A NUL follows it. */
+static uint8_t other_kind(const char *value, size_t n)
+{
+    const char *at = value;
+
+    if ((n == 4 && strcmp(value, "true") == 0) || (n == 5 && strcmp(value, "false") == 0)) {
+        return TREE_BOOLEAN;
+    }
+    bool is_number = digits_skip(&at, "+-") && (*at != '.' || digits_skip(&at, "."));
+    if (is_number && (*at == 'e' || *at == 'E')) {
+        at++;
+        is_number = digits_skip(&at, "+-");
+    }
+    return is_number && at == value + n ? TREE_NUMBER : 0;
+}
+
+/* Pushes the document that begins with the setting *i, and moves *i behind it. */
+static bool document_push(struct tree *tree, const struct settings *settings, size_t *i)
+{
+    const bool is_empty = *i == settings->n;
+    const size_t first = tree->n_open;
+    const size_t document = is_empty ? 0 : syntax_document_of(&settings->list[*i]);
+    struct tree_node root = {.kind = TREE_OBJECT,
+                             .line = is_empty ? 1 : (uint32_t)settings->list[*i].line};
+
+    for (; *i < settings->n && syntax_document_of(&settings->list[*i]) == document; ++*i) {
+        const struct setting *setting = &settings->list[*i];
+        const size_t skip = document != 0 ? strcspn(setting->name, "/") + 1 : 0;
         const struct tree_node node = {
             .kind = TREE_STRING,
-            .name = tree_copy(tree, setting->name, setting->name_len),
-            .name_len = (uint32_t)setting->name_len,
+            .also = other_kind(setting->value, setting->value_len),
+            .name = tree_copy(tree, setting->name + skip, setting->name_len - skip),
+            .name_len = (uint32_t)(setting->name_len - skip),
             .text = tree_copy(tree, setting->value, setting->value_len),
             .n = (uint32_t)setting->value_len,
             .line = (uint32_t)setting->line,
@@ -24,7 +56,18 @@ static bool settings_push(struct tree *tree, const struct settings *settings)
             return false;
         }
     }
-    return tree_close(tree, 0, &root) && tree_push(tree, &root);
+    return tree_close(tree, first, &root) && tree_push(tree, &root);
+}
+
+static bool settings_push(struct tree *tree, const struct settings *settings)
+{
+    size_t i = 0;
+    bool ok;
+
+    do {
+        ok = document_push(tree, settings, &i);
+    } while (ok && i < settings->n);
+    return ok;
 }
 
 static bool flat_read(struct tree *tree, syntax_reader *read, bool may_be_latin1, const char *bytes,

@@ -80,7 +80,8 @@ void form_schema_free(struct form_schema *schema)
 enum form_result form_check(enum form_syntax syntax, const struct form_schema *schema,
                             const void *value, size_t n, struct form_fault *ret_fault)
 {
-    struct tree tree = {.fault = ret_fault};
+    struct tree tree = {.fault = ret_fault,
+                        .may_have_profiles = syntax == FORM_YAML || syntax == FORM_PROPERTIES};
 
     assert(syntax <= FORM_ENV);
     if (syntax == FORM_NONE) {

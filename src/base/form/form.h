@@ -34,6 +34,10 @@ enum form_result form_schema_new(const char *text, size_t n, struct form_schema 
 /* `schema` may be NULL. */
 void form_schema_free(struct form_schema *schema);
 
+/* Calls `tell` for each place of the schema that is valid, but probably a mistake for values of that syntax. */
+void form_schema_doubt(const struct form_schema *schema, enum form_syntax syntax,
+                       void (*tell)(const struct form_fault *doubt));
+
 /* `schema` may be NULL. A value that is too deep or takes too much work is FORM_BROKEN, too. */
 enum form_result form_check(enum form_syntax syntax, const struct form_schema *schema,
                             const void *value, size_t n, struct form_fault *ret_fault);

@@ -36,6 +36,7 @@ struct tree_node {
     uint32_t line, column; /* Of its name, if it has one. For JSON: 0, and the offset */
     uint32_t n_nodes;      /* Itself and all below */
     uint8_t kind, height;
+    uint8_t also; /* A string of a syntax without types may also be a number or a boolean; else 0 */
     bool
         is_inherited; /* From a merge key: it yields to the object's own members, and to earlier ones */
 };
@@ -44,6 +45,7 @@ struct tree_node {
 struct tree {
     struct form_fault *fault;
     bool is_out_of_memory;
+    bool may_have_profiles; /* Spring reads this syntax */
     struct tree_node *open; /* Values without a parent so far. In the end: the documents */
     size_t n_open, open_capacity;
     size_t n_nodes;

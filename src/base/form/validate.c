@@ -20,6 +20,26 @@ static bool tries(struct walk *walk, const struct schema *schema, const struct s
     return result;
 }
 
+/* For a condition: it asks what the document itself has, even in an overlay. */
+static bool holds_strictly(struct walk *walk, const struct schema *schema, const struct spot *spot)
+{
+    const bool is_overlay = walk->is_overlay;
+
+    walk->is_overlay = false;
+    const bool result = tries(walk, schema, spot);
+    walk->is_overlay = is_overlay;
+    return result;
+}
+
+/* An overlay merges objects, but replaces an array with all that is in it. */
+static bool is_partial(const struct walk *walk, const struct spot *spot)
+{
+    while (walk->is_overlay && spot != NULL && spot->node->kind == TREE_OBJECT) {
+        spot = spot->parent;
+    }
+    return spot == NULL;
+}
+
 static const struct clause *clause_find(const struct schema *schema, enum keyword keyword)
 {
     const struct clause *clause = schema->clauses;
@@ -169,6 +189,9 @@ static const struct tree_node *member_find(struct walk *walk, const struct tree_
 
 static bool has_names(struct walk *walk, const struct tree_node *names, const struct spot *object)
 {
+    if (is_partial(walk, object)) {
+        return true;
+    }
     for (size_t i = 0; i < names->n; i++) {
         const struct tree_node *name = &names->members[i];
         if (member_find(walk, object->node, name->text, name->n) == NULL) {
@@ -279,7 +302,7 @@ static bool all_fit(struct walk *walk, const struct clause *clause, const struct
 
 static bool choice_fits(struct walk *walk, const struct clause *clause, const struct spot *spot)
 {
-    const size_t enough = clause->keyword == KEYWORD_ONE_OF ? 2 : 1;
+    const size_t enough = clause->keyword == KEYWORD_ONE_OF && !is_partial(walk, spot) ? 2 : 1;
     size_t n = 0;
 
     for (size_t i = 0; i < clause->n_schemas && n < enough; i++) {
@@ -292,8 +315,8 @@ static bool choice_fits(struct walk *walk, const struct clause *clause, const st
 static bool branch_fits(struct walk *walk, const struct schema *schema, const struct clause *clause,
                         const struct spot *spot)
 {
-    const struct clause *branch =
-        clause_find(schema, tries(walk, clause->schemas[0], spot) ? KEYWORD_THEN : KEYWORD_ELSE);
+    const struct clause *branch = clause_find(
+        schema, holds_strictly(walk, clause->schemas[0], spot) ? KEYWORD_THEN : KEYWORD_ELSE);
 
     return branch == NULL || fits(walk, branch->schemas[0], spot);
 }
@@ -347,13 +370,33 @@ static bool clause_fits(struct walk *walk, const struct schema *schema, const st
     case KEYWORD_ONE_OF:
         return choice_fits(walk, clause, spot);
     case KEYWORD_NOT:
-        return !tries(walk, clause->schemas[0], spot) ||
+        return !holds_strictly(walk, clause->schemas[0], spot) ||
                walk_fail(walk, spot, "must not fit the schema of the keyword not");
     case KEYWORD_IF:
         return branch_fits(walk, schema, clause, spot);
     default: /* $ref and allOf */
         return all_fit(walk, clause, spot);
     }
+}
+
+/* For a string that is also a number or a boolean, and a keyword from type to multipleOf. Not inlined, so that its
+ * copy is no part of the recursion. */
+__attribute__((noinline)) static bool untyped_fits(struct walk *walk, const struct schema *schema,
+                                                   const struct clause *clause,
+                                                   const struct spot *spot)
+{
+    struct tree_node node = *spot->node;
+    const struct spot typed = {&node, spot->parent};
+
+    node.kind = node.also;
+    node.n = node.kind == TREE_BOOLEAN ? node.text[0] == 't' : node.n;
+    if (clause->keyword >= KEYWORD_MINIMUM) {
+        return node.kind != TREE_NUMBER || number_fits(walk, clause, &typed);
+    }
+    walk->n_trials++;
+    const bool fits_as_text = clause_fits(walk, schema, clause, spot);
+    walk->n_trials--;
+    return fits_as_text || clause_fits(walk, schema, clause, &typed);
 }
 
 static bool fits(struct walk *walk, const struct schema *schema, const struct spot *spot)
@@ -370,7 +413,10 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct sp
     walk->depth++;
     for (const struct clause *clause = schema->clauses; result && clause != NULL;
          clause = clause->next) {
-        if ((keywords[clause->keyword].kinds >> spot->node->kind & 1) != 0) {
+        if (spot->node->also != 0 && clause->keyword >= KEYWORD_TYPE &&
+            clause->keyword <= KEYWORD_MULTIPLE_OF) {
+            result = untyped_fits(walk, schema, clause, spot) && walk_spend(walk, 1);
+        } else if ((keywords[clause->keyword].kinds >> spot->node->kind & 1) != 0) {
             result = clause_fits(walk, schema, clause, spot) && walk_spend(walk, 1);
         }
     }
@@ -378,12 +424,34 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct sp
     return result;
 }
 
+/* Whether the object has a value of this dotted name, however its parts are nested. */
+static bool has_setting(const struct tree_node *object, const char *name)
+{
+    for (const char *dot = strchr(name, '.'); dot != NULL; dot = strchr(dot + 1, '.')) {
+        const struct tree_node *inner = tree_find(object, name, (size_t)(dot - name));
+        if (inner != NULL && has_setting(inner, dot + 1)) {
+            return true;
+        }
+    }
+    const struct tree_node *value = tree_find(object, name, strlen(name));
+    return value != NULL && value->kind != TREE_OBJECT && value->kind != TREE_NULL;
+}
+
+static bool document_fits(struct walk *walk, const struct schema *schema,
+                          const struct tree_node *document)
+{
+    walk->is_overlay = walk->tree->may_have_profiles &&
+                       (has_setting(document, "spring.config.activate.on-profile") ||
+                        has_setting(document, "spring.profiles"));
+    return fits(walk, schema, &(struct spot){document, NULL});
+}
+
 bool schema_validate(const struct form_schema *schema, struct tree *tree)
 {
     struct walk walk = {.tree = tree};
     size_t i = 0;
 
-    while (i < tree->n_open && fits(&walk, schema->root, &(struct spot){&tree->open[i], NULL})) {
+    while (i < tree->n_open && document_fits(&walk, schema->root, &tree->open[i])) {
         i++;
     }
     pattern_matcher_free(walk.matcher);

@@ -21,6 +21,7 @@ struct walk {
     size_t n_steps, depth;
     size_t n_trials; /* Above 0, a misfit is no fault yet: as within anyOf */
     bool is_stopped;
+    bool is_overlay; /* The document only changes another one, which may have what it lacks */
     struct matcher *matcher; /* See pattern.h */
 };
 

@@ -51,8 +51,8 @@ int cli_run_diff(struct cli *cli, char **arguments, int n)
     if (cli->revision != 0 && (cli->into != NULL || cli->format != NULL)) {
         return cli_usage_error("--into and --format need a file, not --revision", "");
     }
-    const struct past_range range = {.prefix = n > 0 ? arguments[0] : "",
-                                     .revision = cli->revision};
+    const struct past_range range = {
+        .prefix = n > 0 ? arguments[0] : "", .revision = cli->revision, .masks = true};
     int code = cli->revision != 0 ? past_compare(cli, &range, past_print, &diff)
                                   : file_diff(cli, arguments[0], &diff);
     if (code == CLI_OK) {

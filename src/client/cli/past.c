@@ -3,6 +3,7 @@
 
 #include "base/array.h"
 #include "client/cli/rows.h"
+#include "client/cli/rules/rulebook.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -151,13 +152,34 @@ static int lists_compare(struct cli *cli, const struct past_range *range, uint64
     return code;
 }
 
+static bool is_withheld(const struct cli *cli)
+{
+    return strcmp(tierkv_client_error_code(cli->client), "forbidden") == 0 &&
+           strstr(tierkv_client_error_text(cli->client), "secret key") != NULL;
+}
+
+static int secret_fail(const struct cli *cli, const struct tierkv_row *row, int status)
+{
+    const int code = cli_report(cli, status);
+    fputs("tierkv: the secret key ", stderr);
+    cli_write_line(stderr, row->key, row->key_len, SIZE_MAX);
+    fputs(" has changed since then. Ask an administrator, or choose a prefix without it\n", stderr);
+    return code;
+}
+
 /* Reads what the key was at the revision, and reports it. */
-static int key_report(struct cli *cli, const struct tierkv_row *after, uint64_t revision,
-                      past_difference differs, void *context)
+static int key_report(struct cli *cli, const struct tierkv_row *after,
+                      const struct past_range *range, past_difference differs, void *context)
 {
     struct tierkv_row *before = NULL;
-    const int status =
-        tierkv_get_row(cli->client, after->key, after->key_len, cli->level, revision, &before);
+    const int status = tierkv_get_row(cli->client, after->key, after->key_len, cli->level,
+                                      range->revision, &before);
+    if (status != 0 && is_withheld(cli)) {
+        char mask[] = RULEBOOK_MASK;
+        const struct tierkv_row masked = {
+            .key = after->key, .key_len = after->key_len, .value = mask, .value_len = strlen(mask)};
+        return range->masks ? differs(context, &masked, after) : secret_fail(cli, after, status);
+    }
     if (status != 0 && status != TIERKV_NOT_FOUND) {
         return cli_report(cli, status);
     }
@@ -195,7 +217,7 @@ int past_compare(struct cli *cli, const struct past_range *range, past_differenc
     past_unite(&past);
     code = past.is_gone ? lists_compare(cli, range, past.upto, differs, context) : code;
     for (size_t i = 0; i < past.n && code == CLI_OK && !past.is_gone; i++) {
-        code = key_report(cli, &past.rows[i], range->revision, differs, context);
+        code = key_report(cli, &past.rows[i], range, differs, context);
     }
     for (size_t i = 0; i < past.n; i++) {
         free(past.rows[i].key);

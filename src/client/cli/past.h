@@ -15,6 +15,7 @@ struct past_range {
     uint64_t revision,
         upto;       /* Keys that were changed after `revision`, up to `upto`; 0: up to now */
     bool keys_only; /* `after` has no value */
+    bool masks;     /* An earlier secret that the user may not read is a mask, and no failure */
 };
 
 /* Calls `differs` for each of these keys, in their order. An exit code; failures are reported. */

@@ -229,10 +229,10 @@ static void seats_visit(const struct seats *seats, const struct range_keys *keys
                                        seat->to_len};
         if (!seat->is_replaced && begins_before_end(&own, keys) && begins_before_end(keys, &own)) {
             const char *client = (const char *)own.to + own.to_len;
-            const struct spectator spectator = {client,        client + strlen(client) + 1,
-                                                seat->source,  seat->api,
-                                                seat->polls,   own,
-                                                seat->delivery};
+            const struct spectator spectator = {client,         client + strlen(client) + 1,
+                                                seat->source,   seat->api,
+                                                seat->polls,    own,
+                                                seat->delivery, seat->left_ms};
             visit(context, &spectator, atomic_load_explicit(&seat->revision, memory_order_relaxed));
         }
     }

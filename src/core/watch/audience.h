@@ -40,6 +40,7 @@ struct spectator {
     bool polls;
     struct range_keys keys;
     const struct delivery_report *delivery; /* May be NULL */
+    uint64_t left_ms; /* Only in a visit: when its last poll ended. 0: it is waiting */
 };
 
 struct audience *audience_new(void); /* NULL: out of memory */

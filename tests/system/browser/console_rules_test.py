@@ -49,6 +49,9 @@ class RulesTest(KeysCase):
         self.put("form/few/first", b"")
         self.open("keys/form/a.json")
         self.see(f"{MARKUP} for form/*.json JSON Schema", ".rules")
+        self.click("Schema…")
+        self.see('"maximum": 64', "dialog")
+        self.click("Close")
         self.replace("2500", "x2500")
         self.go("keys/form/b")
         self.replace("calm", "mine")
@@ -182,7 +185,7 @@ class RulesTest(KeysCase):
                             ("web2", ["render", "--format", "json", "hosts/", "--to"])):
             stage.start(name, tierkv, "-e", self.entry.address, "--token", ROOT_TOKEN, *words,
                         str(self.folder / name), "--follow", "--instance", f"<b>{name}")
-            self.addCleanup(stage.kill, name)
+            self.addCleanup(lambda one: stage.kill(one) if one in stage.processes else None, name)
             wait((self.folder / name).exists, lambda: stage.tail(name))
         bad = self.put("hosts/a", b"bad")
         wait(lambda: any("failure" in one.get("delivery", {})
@@ -198,6 +201,9 @@ class RulesTest(KeysCase):
         self.click("Show all")
         self.see(f"sync behind, applied #{good:,} Last failure", "dialog")
         self.keep("deliveries-all")
+        self.click("Close")
+        stage.kill("web2")
+        self.see("not waiting, last seen", ".watchers")
 
 
 if __name__ == "__main__":

@@ -144,7 +144,7 @@ class OpenApi(unittest.TestCase):
         rule = {"prefix": "r/", "suffix": ".json", "format": "json", "keys": 9, "secret": True}
         self.call("PUT /rules/r?dry_run", rule)
         self.call("PUT /rules/r", rule)
-        for request in ("GET /rules", "GET /rules/r", "DELETE /rules/r"):
+        for request in ("GET /rules", "GET /rules?schemas=false", "GET /rules/r", "DELETE /rules/r"):
             self.call(request)
 
     def use_members(self) -> None:

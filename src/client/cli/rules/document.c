@@ -9,6 +9,11 @@
 
 #define ADVICE "To store the file as one value, import its folder, or use tierkv put KEY < FILE\n"
 
+static const char *name_of(const struct input *input)
+{
+    return strcmp(input->path, "-") == 0 ? "the document on standard input" : input->path;
+}
+
 static int rule_check(const json_t *rule, const struct input *input)
 {
     struct rulebook_form form = {0};
@@ -24,15 +29,19 @@ static int rule_check(const json_t *rule, const struct input *input)
         return cli_no_memory();
     }
     if (result == FORM_BROKEN) {
-        fprintf(stderr, "tierkv: %s breaks rule \"%s\"", input->path, row_text(rule, "name"));
+        fprintf(stderr, "tierkv: %s breaks rule \"%s\"", name_of(input), row_text(rule, "name"));
         rulebook_fault_write(stderr, &fault);
+        fprintf(stderr,
+                "tierkv: the rule is for %s files under '%s'. An import checks such a document "
+                "as a whole, before it splits it into keys\n",
+                row_text(rule, "suffix"), row_text(rule, "prefix"));
         return CLI_REFUSED;
     }
     fprintf(
         stderr,
         "tierkv: warning: %s fits rule \"%s\", but becomes one key for each setting, and the rule "
         "does not guard those. " ADVICE,
-        input->path, row_text(rule, "name"));
+        name_of(input), row_text(rule, "name"));
     return CLI_OK;
 }
 
@@ -68,6 +77,6 @@ void document_explain(const struct input *input)
         fprintf(
             stderr,
             "tierkv: %s becomes one key for each setting, and a rule checks each alone. " ADVICE,
-            input->path);
+            name_of(input));
     }
 }

@@ -137,6 +137,7 @@ static int option_take(const struct cli_item *item, json_t *changes)
     json_t *value = NULL;
     uint64_t number = 0;
     if (strcmp(member, "name") == 0 || strcmp(member, "suffix") == 0) {
+        text += strcmp(member, "suffix") == 0 && *text == '*';
         value = *text != '\0' ? json_string(text) : json_null();
     } else if (strstr(member, "secret") != NULL) {
         value = strcmp(member, "secret") == 0 ? json_true() : json_null();
@@ -161,18 +162,37 @@ static int option_take(const struct cli_item *item, json_t *changes)
     return CLI_OK;
 }
 
-static int changes_read(const struct cli *cli, const char *prefix, json_t *changes)
+/* Reads PREFIX or PREFIX*SUFFIX, after the options. */
+static int pattern_take(const char *pattern, json_t *changes)
 {
-    int code = json_object_set_new(changes, "prefix", json_string(prefix)) == 0
-                   ? CLI_OK
-                   : cli_usage_error("the prefix of a rule must be UTF-8", "");
+    const size_t prefix_len = strcspn(pattern, "*");
+    const char *suffix = pattern + prefix_len + (pattern[prefix_len] == '*');
+    if (strchr(suffix, '*') != NULL || strchr(row_text(changes, "suffix"), '*') != NULL) {
+        return cli_usage_error("a rule takes only one *, between a prefix and a suffix: ",
+                               "'shop/*.json' matches at any depth below shop/");
+    }
+    if (*suffix != '\0' && json_object_get(changes, "suffix") != NULL &&
+        !row_says(changes, "suffix", suffix)) {
+        return cli_usage_error("--suffix differs from the suffix in ", pattern);
+    }
+    return json_object_set_new(changes, "prefix", json_stringn(pattern, prefix_len)) == 0 &&
+                   (*suffix == '\0' ||
+                    json_object_set_new(changes, "suffix", json_string(suffix)) == 0)
+               ? CLI_OK
+               : cli_usage_error("the prefix and suffix of a rule must be UTF-8", "");
+}
+
+static int changes_read(const struct cli *cli, const char *pattern, json_t *changes)
+{
+    int code = CLI_OK;
     for (size_t i = 0; i < cli->n_items && code == CLI_OK; i++) {
         code = option_take(&cli->items[i], changes);
     }
+    code = code == CLI_OK ? pattern_take(pattern, changes) : code;
     if (code != CLI_OK || *row_text(changes, "name") != '\0') {
         return code;
     }
-    const char *suffix = row_text(changes, "suffix");
+    const char *prefix = row_text(changes, "prefix"), *suffix = row_text(changes, "suffix");
     if (*prefix == '\0' && *suffix == '\0') { /* It may be a variable that is not set */
         return cli_usage_error("a rule for all keys needs --name", "");
     }
@@ -230,6 +250,40 @@ static int stock_judge(struct cli *cli, const json_t *old, const json_t *rule, j
     return cli->force ? CLI_OK : code;
 }
 
+static bool is_empty(const json_t *rule)
+{
+    static const char *const demands[] = {
+        "format", "schema", "bytes", "keys", "write_bytes_per_second", "secret"};
+    for (size_t i = 0; i < sizeof(demands) / sizeof(*demands); i++) {
+        if (json_object_get(rule, demands[i]) != NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void doubt_print(const struct form_fault *doubt)
+{
+    fputs("tierkv: warning: in the schema", stderr);
+    rulebook_fault_write(stderr, doubt);
+}
+
+/* Warns about what is new in a valid rule, and probably a mistake. */
+static void doubts_print(struct cli *cli, const json_t *old, const json_t *rule)
+{
+    struct rulebook_form form = {0};
+    if ((differs(old, rule, "schema") || differs(old, rule, "format")) &&
+        rulebook_form_read(rule, &form) == CLI_OK && form.schema != NULL) {
+        form_schema_doubt(form.schema, form.syntax, doubt_print);
+    }
+    form_schema_free(form.schema);
+    if ((old == NULL || differs(old, rule, "prefix") || differs(old, rule, "suffix")) &&
+        stock_is_empty(cli, rule)) {
+        fprintf(stderr, "tierkv: warning: no stored key matches '%s*%s' so far\n",
+                row_text(rule, "prefix"), row_text(rule, "suffix"));
+    }
+}
+
 static int change_send(struct cli *cli, struct access_request request, json_t **ret_answer)
 {
     request.kind = "rules";
@@ -269,14 +323,27 @@ static int rule_put(struct cli *cli, const json_t *old, json_t *rule, bool is_dr
 static int rule_change(struct cli *cli, const json_t *old, json_t *changes)
 {
     if (old != NULL && !cli->force && !row_says(old, "prefix", row_text(changes, "prefix"))) {
-        fprintf(stderr, "tierkv: the rule %s guards the prefix '%s'. --force moves it\n",
-                row_text(old, "name"), row_text(old, "prefix"));
+        fprintf(stderr,
+                "tierkv: the rule %s guards the prefix '%s'. To change the rule, give that prefix "
+                "and --name. --force moves it to '%s'\n",
+                row_text(old, "name"), row_text(old, "prefix"), row_text(changes, "prefix"));
         return CLI_NO;
     }
-    json_t *rule = rule_merge(old, changes), *report = json_pack("{sO}", "rule", rule);
+    json_t *rule = rule_merge(old, changes);
+    if (old != NULL && rule != NULL && is_empty(rule)) {
+        fprintf(stderr,
+                "tierkv: the rule would demand nothing. To remove it: tierkv rule remove '%s'\n",
+                row_text(old, "name"));
+        json_decref(rule);
+        return CLI_USAGE;
+    }
+    json_t *report = json_pack("{sO}", "rule", rule);
     /* The server judges the rule and the user's right before any key is read. */
     int code = report != NULL ? rule_put(cli, old, rule, true) : cli_no_memory();
     const bool is_valid = code == CLI_OK;
+    if (is_valid) {
+        doubts_print(cli, old, rule);
+    }
     code = code == CLI_OK ? stock_judge(cli, old, rule, report) : code;
     const bool has_verdict = is_valid && (code == CLI_OK || code == CLI_NO);
     code = code == CLI_OK && !cli->dry_run ? rule_put(cli, old, rule, false) : code;
@@ -324,7 +391,8 @@ int cli_run_rule(struct cli *cli, char **arguments, int n)
 {
     static const struct access_action actions[] = {
         {"set",
-         "PREFIX [--suffix SUFFIX] [--format FORMAT] [--schema FILE] [--bytes SIZE] [--keys N] "
+         "PREFIX[*SUFFIX] [--suffix SUFFIX] [--format FORMAT] [--schema FILE] [--bytes SIZE] "
+         "[--keys N] "
          "[--write-bytes-per-second SIZE] [--secret|--no-secret] [--name NAME] [--force] "
          "[--dry-run]",
          1, 1, false, rule_set},

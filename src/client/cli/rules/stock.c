@@ -11,6 +11,8 @@
 
 /* More broken values are only counted. */
 #define LISTED_MAX 1000
+/* Keys that are read in search of a first match. */
+#define SEARCHED_MAX 100000
 
 struct stock {
     struct rulebook_form form;
@@ -76,6 +78,25 @@ static int rows_count(struct cli *cli, const json_t *rule, struct stock *stock)
     }
     rows_close(&rows);
     return code;
+}
+
+bool stock_is_empty(struct cli *cli, const json_t *rule)
+{
+    const char *prefix = row_text(rule, "prefix");
+    const struct tierkv_row *row = NULL;
+    struct rows rows;
+    size_t n = 0;
+    int code;
+    rows_open(&rows, cli, prefix, strlen(prefix), 0);
+    rows.options.limit = *row_text(rule, "suffix") == '\0' ? 1 : 0;
+    rows.options.keys_only = rows.silent = true;
+    do {
+        code = rows_next(&rows, &row);
+    } while (code == CLI_OK && row != NULL && !rulebook_matches(rule, row->key, row->key_len) &&
+             ++n < SEARCHED_MAX);
+    const bool is_empty = code == CLI_OK && row == NULL;
+    rows_close(&rows);
+    return is_empty;
 }
 
 static bool exceeds(const json_t *rule, const char *limit, uint64_t stored)

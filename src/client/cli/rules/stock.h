@@ -11,5 +11,7 @@
  * CLI_NO: a value breaks the form, or with `checks_room` the keys exceed the room. Failures are reported. */
 int stock_check(struct cli *cli, const json_t *rule, bool checks_form, bool checks_room,
                 json_t *report);
+/* Whether no stored key matches the rule. False if that cannot be told cheaply; nothing is reported. */
+bool stock_is_empty(struct cli *cli, const json_t *rule);
 
 #endif

@@ -217,6 +217,96 @@ static void aliases_count_as_expanded(void **state)
     free(bomb.bytes);
 }
 
+/* ' stands for ". */
+static struct form_schema *schema_of(const char *source)
+{
+    struct form_schema *schema;
+    struct form_fault fault;
+    char text[512];
+    const size_t n = strlen(source);
+
+    for (size_t i = 0; i < n; i++) {
+        text[i] = (char)(source[i] == '\'' ? '"' : source[i]);
+    }
+    assert_int_equal(form_schema_new(text, n, &schema, &fault), FORM_FITS);
+    return schema;
+}
+
+/* `cause` NULL: the text fits. */
+static void judged(enum form_syntax syntax, const char *source, const char *text, const char *cause)
+{
+    struct form_schema *schema = schema_of(source);
+    struct form_fault fault = {0};
+    const enum form_result result = form_check(syntax, schema, text, strlen(text), &fault);
+
+    form_schema_free(schema);
+    if (cause == NULL ? result != FORM_FITS
+                      : result != FORM_BROKEN || strstr(fault.message, cause) == NULL) {
+        fail_msg("%s: %s", text, result == FORM_FITS ? "fits" : fault.message);
+    }
+}
+
+static void flat_values_are_also_numbers_and_booleans(void **state)
+{
+    const char *schema = "{'properties':{'i':{'type':'integer','maximum':99},'n':{'type':'number'},"
+                         "'b':{'type':'boolean','const':false},'s':{'type':'string'},"
+                         "'e':{'enum':[1,'2']}}}";
+    for (enum form_syntax syntax = FORM_PROPERTIES; syntax <= FORM_ENV; syntax++) {
+        judged(syntax, schema, "i=80\nn=-1.5e+3\nb=false\ns=1\ne=1", NULL);
+        judged(syntax, schema, "e=2\ns=true", NULL);
+        judged(syntax, schema, "i=100", "at most 99");
+        judged(syntax, schema, "i=1.5", "integer, not number");
+        judged(syntax, schema, "i=8o", "integer, not string");
+        judged(syntax, schema, "n=", "number, not string");
+        judged(syntax, schema, "n=1e", "number, not string");
+        judged(syntax, schema, "b=true", "const");
+        judged(syntax, schema, "e=3", "enum");
+    }
+    judged(FORM_YAML, schema, "i: '80'", "integer, not string");
+}
+
+#define PROFILE "spring.config.activate.on-profile"
+
+static void each_document_is_checked_and_a_profile_is_an_overlay(void **state)
+{
+    const char *schema =
+        "{'required':['a'],'not':{'required':['z']},"
+        "'oneOf':[{'required':['a']},{'required':['y']}],'properties':{"
+        "'a':{'maximum':9},'o':{'required':['x']},'l':{'items':{'required':['x']}}}}";
+    judged(FORM_PROPERTIES, schema, "a=1\n#---\n" PROFILE "=dev\n", NULL);
+    judged(FORM_PROPERTIES, schema, "a=1\n#---\n" PROFILE "=dev\na=10", "begins in line 3");
+    judged(FORM_PROPERTIES, schema, "b=1\n#---\n" PROFILE "=dev\na=1", "required");
+    judged(FORM_YAML, schema, "a: 1\n---\nspring: {config.activate: {on-profile: dev}}\no: {}",
+           NULL);
+    judged(FORM_YAML, schema, "a: 1\n---\nspring: {profiles: dev}", NULL);
+    judged(FORM_YAML, schema, "a: 1\n---\nspring.profiles: dev\na: 10", "at most 9");
+    judged(FORM_YAML, schema, "a: 1\n---\nspring.profiles: dev\nz: 1", "keyword not");
+    judged(FORM_YAML, schema, "a: 1\n---\nspring.profiles: dev\nl: [{}]", "required");
+    judged(FORM_YAML, schema, "spring: {profiles: {active: dev}}", "required");
+    judged(FORM_JSON, schema, "{\"spring.profiles\":\"dev\"}", "required");
+}
+
+static char doubts[256];
+
+static void doubt_note(const struct form_fault *doubt)
+{
+    const size_t n = strlen(doubts);
+    snprintf(doubts + n, sizeof(doubts) - n, "%.60s ", doubt->pointer);
+}
+
+static void typos_and_impossible_types_are_doubted(void **state)
+{
+    struct form_schema *schema =
+        schema_of("{'requried':[],'default':1,'example':1,'x-type':1,'type':'object','properties':{"
+                  "'a':{'tpye':'null'},'b':{'type':'array'},'typ':{'type':'integer'}}}");
+    form_schema_doubt(schema, FORM_JSON, doubt_note);
+    assert_string_equal(doubts, "/requried /properties/a/tpye ");
+    doubts[0] = '\0';
+    form_schema_doubt(schema, FORM_ENV, doubt_note);
+    assert_string_equal(doubts, "/requried /properties/a/tpye /properties/b ");
+    form_schema_free(schema);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -230,6 +320,9 @@ int main(void)
         cmocka_unit_test(mistakes_are_named_without_the_value),
         cmocka_unit_test(depth_and_size_have_limits),
         cmocka_unit_test(aliases_count_as_expanded),
+        cmocka_unit_test(flat_values_are_also_numbers_and_booleans),
+        cmocka_unit_test(each_document_is_checked_and_a_profile_is_an_overlay),
+        cmocka_unit_test(typos_and_impossible_types_are_doubted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

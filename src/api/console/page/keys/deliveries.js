@@ -1,13 +1,20 @@
 // What `tierkv sync`, `render` and `exec` report of themselves. All of it is the client's claim.
 import {fieldOf} from '../bytes.js';
 import {h} from '../dom.js';
-import {count, moment} from '../format.js';
+import {count, duration, moment} from '../format.js';
 import {spelled, visible, warning} from '../widgets.js';
 
 /**
  * @typedef {{command: string, host?: string, applied?: number,
  *   failure?: {revision?: number, message?: string, time?: string}}} Delivery
  */
+
+/** A shorter pause between two polls is no sign of trouble. */
+const IDLE_MS_MIN = 2000;
+
+/** @param {{idle_ms?: number}} watcher */
+export const absenceOf = ({idle_ms: idleMs = 0}) =>
+  idleMs >= IDLE_MS_MIN && h('p.small', null, warning(`not waiting, last seen ${duration(idleMs)} ago`));
 
 /** Whether nothing was applied since the last failure. @param {Delivery} delivery */
 export const isFailing = ({applied = 0, failure}) =>
@@ -30,8 +37,8 @@ export function failureOf(delivery) {
     spelled(fieldOf(failure, 'message')));
 }
 
-/** @param {Delivery} delivery @param {boolean} isBehind */
-export const deliveryItem = (delivery, isBehind) => h('div.delivery.small', null,
+/** @param {Delivery} delivery @param {boolean} isBehind @param {{idle_ms?: number}} watcher */
+export const deliveryItem = (delivery, isBehind, watcher) => h('div.delivery.small', null,
   h('div.row', null, hostOf(delivery), h('span.tag', null, visible(delivery.command)),
     h('span.push', null, appliedOf(delivery, isBehind))),
-  failureOf(delivery));
+  absenceOf(watcher), failureOf(delivery));

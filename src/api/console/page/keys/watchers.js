@@ -8,12 +8,12 @@ import {count, plural} from '../format.js';
 import {Source, empty, panel} from '../panel.js';
 import {may} from '../session.js';
 import {card, table, visible, warning} from '../widgets.js';
-import {appliedOf, deliveryItem, failureOf, hostOf, isFailing} from './deliveries.js';
+import {absenceOf, appliedOf, deliveryItem, failureOf, hostOf, isFailing} from './deliveries.js';
 import {drafts} from './drafts.js';
 
 /**
  * @typedef {{user?: string, from?: string, api: string, kind: string, revision: number, node?: string,
- *   delivery?: import('./deliveries.js').Delivery}} Watcher
+ *   idle_ms?: number, delivery?: import('./deliveries.js').Delivery}} Watcher
  * @typedef {{watchers: Watcher[], total: number, caveat: string}} Audience
  * @typedef {{key: string} | {prefix: string}} Range
  */
@@ -68,7 +68,8 @@ function showAll(watchers, isBehind) {
   dialog('Watchers', table(heads, watchers.map(one => [
     ...one.delivery ? [[hostOf(one.delivery), ' ', visible(one.delivery.command)],
       [appliedOf(one.delivery, isBehind(one)), failureOf(one.delivery)]] : reports.map(() => null),
-    nameOf(one), visible(one.user ?? ''), one.from, one.node, `${one.api} ${one.kind}`, count(one.revision),
+    nameOf(one), visible(one.user ?? ''), one.from, one.node, [`${one.api} ${one.kind}`, absenceOf(one)],
+    count(one.revision),
   ])), {wide: true});
 }
 
@@ -87,12 +88,12 @@ function summary(audience, versions) {
     h('p', null, versions.length ? progress(audience, versions[0].revision) : plural(audience.total, 'watcher')),
     versions.length > 0 && h('div.cells', {'aria-hidden': true},
       watchers.slice(0, CELLS_MAX).reverse().map(watcher => h(missed(watcher) ? 'i.behind' : 'i'))),
-    reporting.slice(0, DELIVERIES_MAX).map(one => one.delivery && deliveryItem(one.delivery, isBehind(one))),
+    reporting.slice(0, DELIVERIES_MAX).map(one => one.delivery && deliveryItem(one.delivery, isBehind(one), one)),
     reporting.length > DELIVERIES_MAX
       && h('p.muted.small', null, `and ${count(reporting.length - DELIVERIES_MAX)} more`),
-    others.slice(0, NAMES_MAX).map(watcher => h('div.row.small', null, nameOf(watcher), missed(watcher)
+    others.slice(0, NAMES_MAX).map(watcher => [h('div.row.small', null, nameOf(watcher), missed(watcher)
       ? h('span.push.care', null, `${plural(missed(watcher), 'version')} behind`)
-      : h('span.push.muted', null, watcher.from))),
+      : h('span.push.muted', null, watcher.from)), absenceOf(watcher)]),
     h('button.link.corner', {click: () => showAll(watchers, isBehind)}, 'Show all'),
   ];
 }

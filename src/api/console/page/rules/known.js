@@ -4,7 +4,7 @@ import {get, hasStatus} from '../api.js';
 import {session} from '../session.js';
 
 /**
- * @typedef {{name: string, prefix?: string, suffix?: string, format?: string, schema?: unknown, bytes?: number,
+ * @typedef {{name: string, prefix?: string, suffix?: string, format?: string, has_schema?: boolean, bytes?: number,
  *   keys?: number, write_bytes_per_second?: number, secret?: boolean,
  *   usage?: {bytes: number, keys: number, share: number}}} Rule
  */
@@ -24,7 +24,7 @@ class Rules extends EventTarget {
 
   /** @param {string | undefined} user @returns {Promise<Rule[]>} */
   async #fetch(user) {
-    const {rules: all} = await get('rules').catch(error => {
+    const {rules: all} = await get('rules', {schemas: 'false'}).catch(error => {
       // A user who may neither read nor write has no rules.
       if (hasStatus(error, session.identity?.by === 'none' ? 401 : 403)) return {rules: []};
       throw error;

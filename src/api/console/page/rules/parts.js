@@ -1,4 +1,6 @@
 // What a rule demands and how much of its quota is used, and the card of the rules for a key or a folder.
+import {get} from '../api.js';
+import {segment} from '../bytes.js';
 import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
 import {bytes, count, plural} from '../format.js';
@@ -19,17 +21,20 @@ const FORMATS = {json: 'JSON', yaml: 'YAML', properties: '.properties', env: '.e
 export const rulesSource = signal => new Source(signal, () => rules.refresh(), REFRESH_MS);
 
 /** @param {Rule} rule */
-function showSchema({name, schema}) {
-  const lines = JSON.stringify(schema, null, 2).split('\n').map(line => [spelled(line), '\n']);
+async function showSchema({name}) {
+  const text = await get(`rules/${segment(name)}`).then(
+    ({schema}) => JSON.stringify(schema, null, 2) ?? 'The rule no longer has a schema.',
+    error => `The schema cannot be read: ${error.message}`);
+  const lines = text.split('\n').map(line => [spelled(line), '\n']);
   dialog('Schema', [h('p.key', null, visible(name)), h('pre.schema', {tabindex: 0}, lines)], {wide: true});
 }
 
 /** @param {Rule} rule */
 export function demands(rule) {
-  const {format, schema, write_bytes_per_second: rate, secret} = rule;
+  const {format, has_schema: hasSchema, write_bytes_per_second: rate, secret} = rule;
   const tags = [format && (FORMATS[format] ?? format), rate && `writes up to ${bytes(rate)}/s`, secret && 'secret'];
   return h('div.demands', null, tags.map(text => text && h('span.tag', null, text)),
-    schema !== undefined && h('button.link', {click: () => showSchema(rule)}, 'Schema…'));
+    hasSchema && h('button.link', {click: () => showSchema(rule)}, 'Schema…'));
 }
 
 /** @param {Rule} rule */
