@@ -297,7 +297,6 @@ tierkv_test(static/documents static 1 ${CMAKE_CURRENT_SOURCE_DIR}/lint/documents
 # docs/reference/settings.md is made from the table of settings.
 add_executable(settings_page lint/settings_page.c)
 target_link_libraries(settings_page PRIVATE tierkv_runtime)
-tierkv_test(static/settings_page static 1 settings_page --check ${PROJECT_SOURCE_DIR}/docs/reference/settings.md)
 
 set(system ${CMAKE_CURRENT_SOURCE_DIR}/system)
 set(server $<TARGET_FILE:tierkvd>)
@@ -311,6 +310,8 @@ if(NOT TIERKV_SANITIZE)
   endforeach()
   tierkv_test(clients/guide clients 1 ${system}/guide/run $<TARGET_FILE:tierkv> ${server})
   tierkv_test(clients/tutorial clients 1 ${system}/tutorial/run $<TARGET_FILE:tierkv> ${server})
+  tierkv_test(clients/references clients 1 ${system}/references/run --check $<TARGET_FILE:tierkv> ${server}
+              $<TARGET_FILE:settings_page>)
   tierkv_test(clients/round_trip clients 1 ${system}/round_trip/run $<TARGET_FILE:tierkv> ${server})
   tierkv_test(clients/http2 clients 1 ${system}/http2/run ${server})
   tierkv_test(clients/openapi clients 1 ${system}/openapi/run ${server})

@@ -1,7 +1,4 @@
-/* docs/reference/settings.md, made from the table of settings.
- *
- *   settings_page             writes the page to standard output
- *   settings_page --check FILE   fails if FILE is not that page, and says how to make it anew */
+/* Prints docs/reference/settings.md from the table of settings, for tests/system/references. */
 #include "runtime/settings/config_name.h"
 #include "runtime/settings/config_reload.h"
 #include "runtime/settings/config_value.h"
@@ -113,49 +110,8 @@ static void page_print(FILE *out)
     }
 }
 
-static bool is_page(FILE *in, const char *page, size_t size)
+int main(void)
 {
-    for (size_t i = 0; i < size; i++) {
-        if (getc(in) != (unsigned char)page[i]) {
-            return false;
-        }
-    }
-    return getc(in) == EOF && !ferror(in);
-}
-
-static int check(const char *program, const char *path)
-{
-    char *page = NULL;
-    size_t size = 0;
-    FILE *out = open_memstream(&page, &size);
-    if (out == NULL) {
-        perror("settings_page");
-        return EXIT_FAILURE;
-    }
-    page_print(out);
-    fclose(out);
-    FILE *in = fopen(path, "re");
-    const bool same = in != NULL && is_page(in, page, size);
-    if (in != NULL) {
-        fclose(in);
-    }
-    free(page);
-    if (!same) {
-        fprintf(stderr, "%s differs from the table of settings. Make it anew:\n  %s >%s\n", path,
-                program, path);
-    }
-    return same ? EXIT_SUCCESS : EXIT_FAILURE;
-}
-
-int main(int argc, char **argv)
-{
-    if (argc == 3 && strcmp(argv[1], "--check") == 0) {
-        return check(argv[0], argv[2]);
-    }
-    if (argc != 1) {
-        fputs("usage: settings_page [--check FILE]\n", stderr);
-        return 2;
-    }
     page_print(stdout);
     return fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
