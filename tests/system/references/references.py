@@ -65,7 +65,7 @@ def metrics_page(stage: Stage, tierkv: str, tierkvd: str) -> str:
 
 
 def main(mode: str, *programs: str) -> None:
-    tierkv, tierkvd, settings_page = map(os.path.abspath, programs)
+    tierkv, tierkvd, settings_page = (os.path.abspath(program) for program in programs)
     with Stage("references") as stage:
         pages = {"settings": stage.run(settings_page), "commands": commands_page(stage, tierkv),
                  "metrics": metrics_page(stage, tierkv, tierkvd)}
