@@ -61,6 +61,10 @@ static const struct write {
     {"DELETE /history/gone", 200, "'erasure':1", "PUT /key/gone 1"},
     {"DELETE /history?prefix=gone", 200, "'erasure':2", "PUT /key/gone 2"},
 
+    {"PUT /rules/r {'prefix':'r/','secret':true}", 200, "version", "DELETE /rules/r"},
+    {"PUT /rules/r {'prefix':'r/','format':'json'}", 200, "version", NULL},
+    {"DELETE /rules/r", 200, "version", "PUT /rules/r {'prefix':'r/','secret':true}"},
+
     {"PUT /roles/r {}", 200, "version", NULL},
     {"POST /roles/r/grant {'allow':['monitor']}", 200, "version", "PUT /roles/s {}"},
     {"POST /roles/r/revoke {'allow':['monitor']}", 200, "version", NULL},
