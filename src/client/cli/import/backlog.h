@@ -1,4 +1,4 @@
-/* Changes of the source that wait to be written. One request reads what the cluster has for all of them, so that
+/* Changes of the source that wait to be written. One request reads what the target has for all of them, so that
  * each write can be judged and guarded as in a comparison. */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_BACKLOG_H
 #define TIERKV_CLIENT_CLI_IMPORT_BACKLOG_H
@@ -8,7 +8,7 @@
 /* Begins as zeros. It owns the bytes of its rows. */
 struct backlog {
     struct tierkv_row changes[CHANGES_MAX]; /* The last one of each key */
-    struct tierkv_row stored[CHANGES_MAX];  /* Revision 0: the cluster lacks the key */
+    struct tierkv_row stored[CHANGES_MAX];  /* Revision 0: the target lacks the key */
     size_t n, bytes;
 };
 
@@ -18,8 +18,6 @@ struct backlog {
 bool backlog_is_due(const struct backlog *backlog, bool is_between_revisions);
 /* Copies the change. The backlog must not be due. */
 int backlog_add(struct backlog *backlog, const struct tierkv_row *change);
-/* Fills `stored`. A value stays only if it is as long as that of the change. */
-int backlog_look_up(struct backlog *backlog, struct target *target);
 void backlog_clear(struct backlog *backlog);
 
 #endif

@@ -228,6 +228,7 @@ static enum source_status entry_read(struct consul *consul, const char *text, si
                                .key_len = key_len,
                                .value = malloc(value_len + 1),
                                .revision = row_number(entry, "ModifyIndex"),
+                               .created = row_number(entry, "CreateIndex"),
                                .flags = row_number(entry, "Flags")};
     if (row->key == NULL || row->value == NULL) {
         status = source_fail(source, SOURCE_REFUSED, "out of memory");

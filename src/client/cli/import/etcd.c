@@ -193,6 +193,8 @@ static bool bytes_read(const json_t *object, const char *name, char **ret_bytes,
 enum source_status etcd_row_read(struct etcd *etcd, const json_t *object, struct tierkv_row *row)
 {
     *row = (struct tierkv_row){.revision = row_number(object, "mod_revision"),
+                               .created = row_number(object, "create_revision"),
+                               .version = row_number(object, "version"),
                                .lease = row_number(object, "lease")};
     if (bytes_read(object, "key", &row->key, &row->key_len) &&
         bytes_read(object, "value", &row->value, &row->value_len) && row->key_len > 0) {

@@ -15,6 +15,7 @@
 #include "client/cli/import/origin.h"
 #include "client/cli/import/retry.h"
 #include "client/cli/import/source.h"
+#include "client/cli/import/summary.h"
 #include "client/cli/import/target.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
@@ -38,11 +39,12 @@ struct copy {
     struct cli *cli;
     struct source *source;
     struct retry retry; /* With the source */
-    struct target target;
+    struct target *target;
     struct backlog backlog;
     bool deletes; /* Also keys that the source lacks */
     /* At this revision the cluster had only copies and keys of the source. 0: a census must tell */
     uint64_t cleared;
+    bool has_begun;
     bool compared; /* At least once */
     bool is_whole; /* No change up to the source's `revision` was dropped */
     uint64_t n_equal;
@@ -64,20 +66,6 @@ static bool source_again(struct copy *copy, enum source_status status)
     return false;
 }
 
-/* An exit code for a list of the cluster's keys that failed. TierKV's own errors all have a code. */
-static int list_report(const struct cli *cli, int error)
-{
-    const long status = tierkv_client_status(cli->client);
-    if ((status != 404 && status != 405) || cli->client->code[0] != '\0') {
-        return cli_report(cli, error);
-    }
-    fprintf(stderr,
-            "tierkv: the target does not speak TierKV's own API (status %ld): -e must name "
-            "the cluster's http-listen, not a port for etcd or Consul\n",
-            status);
-    return CLI_REFUSED;
-}
-
 /* An exit code or TARGET_ANEW. */
 static int source_code(const struct copy *copy, enum source_status status)
 {
@@ -96,7 +84,11 @@ static int source_code(const struct copy *copy, enum source_status status)
 /* A renewal that finds no server is repeated by the next call. */
 static int leases_tend(struct copy *copy)
 {
-    enum source_status status = leases_renew(&copy->target.leases, copy->cli->client, copy->source);
+    if (copy->target->keeps_revisions) {
+        return CLI_OK;
+    }
+    enum source_status status =
+        leases_renew(&copy->target->leases, copy->cli->client, copy->source);
     return status == SOURCE_AGAIN ? CLI_OK : source_code(copy, status);
 }
 
@@ -104,7 +96,6 @@ static int leases_tend(struct copy *copy)
 
 /* Beside the rows, what shows that the source keeps the order of keys. */
 struct comparison {
-    struct rows rows;
     const struct tierkv_row *there, *here; /* NULL: no more */
     char *last;
     size_t last_len;
@@ -126,7 +117,7 @@ static int there_next(struct copy *copy, struct comparison *comparison)
         status = source_next(copy->source, &comparison->there);
         row = comparison->there;
         int code = status == SOURCE_ILLEGIBLE
-                       ? target_refuse(&copy->target, row->key, row->key_len,
+                       ? target_refuse(copy->target, row->key, row->key_len,
                                        "is not UTF-8, and the source does not tell its bytes")
                        : CLI_OK;
         if (code != CLI_OK) {
@@ -143,26 +134,6 @@ static int there_next(struct copy *copy, struct comparison *comparison)
     return source_code(copy, status);
 }
 
-static int here_next(struct copy *copy, struct comparison *comparison)
-{
-    struct rows *rows = &comparison->rows;
-    for (;;) {
-        rows->status = 0;
-        int code = rows_next(rows, &comparison->here);
-        if (code == CLI_OK) {
-            retry_reset(&copy->target.retry);
-            return CLI_OK;
-        }
-        if (rows->status == TIERKV_GONE) { /* It was changed too much meanwhile */
-            return TARGET_ANEW;
-        }
-        if (!retry_helps(rows->status) ||
-            !retry_wait(&copy->target.retry, tierkv_client_error_text(copy->cli->client))) {
-            return list_report(copy->cli, rows->status);
-        }
-    }
-}
-
 static bool is_equal(const struct tierkv_row *a, const struct tierkv_row *b)
 {
     return a->value_len == b->value_len && memcmp(a->value, b->value, a->value_len) == 0 &&
@@ -177,7 +148,7 @@ static int lease_is_copied(struct copy *copy, const struct tierkv_row *here, boo
         return CLI_OK;
     }
     enum origin origin = ORIGIN_UNKNOWN;
-    const int code = origin_find(&copy->target, here, &origin);
+    const int code = copy->target->type->origin_find(copy->target, here, &origin);
     *ret_is = origin == ORIGIN_OWN;
     if (code != CLI_OK || *ret_is || origin == ORIGIN_OTHER) {
         return code;
@@ -200,15 +171,15 @@ static int key_delete(struct copy *copy, const struct tierkv_row *here)
     if (transient_kind(here) != NULL) {
         code = lease_is_copied(copy, here, &is_own);
     } else if (here->revision > copy->cleared ||
-               (copy->cleared != UINT64_MAX && target_may_have_skipped(&copy->target, here))) {
+               (copy->cleared != UINT64_MAX && target_may_have_skipped(copy->target, here))) {
         enum origin origin = ORIGIN_UNKNOWN;
-        code = origin_find(&copy->target, here, &origin);
+        code = copy->target->type->origin_find(copy->target, here, &origin);
         is_own = origin == ORIGIN_OWN;
         why = "is not known to be a copy, so it is not deleted";
     }
     return code != CLI_OK ? code
-           : is_own       ? target_delete(&copy->target, here, here->revision)
-                          : target_leave(&copy->target, here, why);
+           : is_own       ? target_delete(copy->target, here, here->revision)
+                          : target_leave(copy->target, here, why);
 }
 
 /* `here` NULL: the cluster lacks the key. */
@@ -221,12 +192,12 @@ static int key_put(struct copy *copy, const struct tierkv_row *there, const stru
         code = lease_is_copied(copy, here, &is_own);
     }
     if (code == CLI_OK && !is_own && row_equal(there, here, true)) {
-        return target_leave(&copy->target, here,
+        return target_leave(copy->target, here,
                             "has the same value, and keeps its lease, lock or TTL in the cluster");
     }
     return code != CLI_OK ? code
-           : is_own       ? target_put(&copy->target, there, here != NULL ? here->revision : 0)
-                          : target_refuse(&copy->target, there->key, there->key_len,
+           : is_own       ? target_put(copy->target, there, here != NULL ? here->revision : 0)
+                          : target_refuse(copy->target, there->key, there->key_len,
                                           "has a lease, a lock or a TTL in the cluster");
 }
 
@@ -238,13 +209,13 @@ static int key_mend(struct copy *copy, const struct tierkv_row *there,
         return copy->deletes ? key_delete(copy, here) : CLI_OK;
     }
     if (there->holder != 0) {
-        return target_leave(&copy->target, there, "is the lock of a session, and may end with it");
+        return target_leave(copy->target, there, "is the lock of a session, and may end with it");
     }
     if (here == NULL || !is_equal(there, here)) {
         return key_put(copy, there, here);
     }
     copy->n_equal++;
-    return target_keep(&copy->target, there, here->revision);
+    return target_keep(copy->target, there, here->revision);
 }
 
 /* The same for the census, which writes nothing. */
@@ -252,7 +223,7 @@ static int key_count(struct copy *copy, struct census *census, const struct tier
                      const struct tierkv_row *here)
 {
     if (there == NULL) {
-        return transient_kind(here) == NULL ? census_extra(census, &copy->target, here) : CLI_OK;
+        return transient_kind(here) == NULL ? census_extra(census, copy->target, here) : CLI_OK;
     }
     census->n_common += here != NULL;
     return CLI_OK;
@@ -271,7 +242,7 @@ static int key_step(struct copy *copy, struct comparison *comparison)
         code = there_next(copy, comparison);
     }
     if (code == CLI_OK && order >= 0) {
-        code = here_next(copy, comparison);
+        code = copy->target->type->next(copy->target, &comparison->here);
     }
     return code;
 }
@@ -310,9 +281,20 @@ static int census_take(struct copy *copy, struct comparison *comparison)
     progress_clear();
     if (code == CLI_OK && comparison->here == NULL) {
         code = census_judge(&comparison->census);
-        copy->cleared = comparison->rows.revision > 0 ? comparison->rows.revision : 1;
+        copy->cleared = copy->target->scanned > 0 ? copy->target->scanned : 1;
     }
     return code == CLI_OK && !is_empty ? TARGET_ANEW : code;
+}
+
+static int copy_begin(struct copy *copy)
+{
+    struct target *target = copy->target;
+    if (copy->has_begun || import_is_ended()) {
+        return CLI_OK;
+    }
+    const int code = target->type->begin != NULL ? target->type->begin(target) : CLI_OK;
+    copy->has_begun = code == CLI_OK;
+    return code;
 }
 
 static int compare_once(struct copy *copy)
@@ -320,7 +302,7 @@ static int compare_once(struct copy *copy)
     struct comparison comparison = {0};
     enum source_status status;
     uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC);
-    int code = target_flush(&copy->target); /* Or the rows of the cluster would lack it */
+    int code = target_flush(copy->target); /* Or the rows of the cluster would lack it */
     if (code != CLI_OK) {
         return code;
     }
@@ -328,28 +310,25 @@ static int compare_once(struct copy *copy)
     do {
         status = source_scan(copy->source);
     } while (source_again(copy, status));
-    rows_open(&comparison.rows, copy->cli, copy->source->prefix, copy->source->prefix_len, 0);
-    comparison.rows.options.level = TIERKV_LEVEL_CONSISTENT;
-    comparison.rows.silent = true;
     code = source_code(copy, status);
     code = code == CLI_OK ? there_next(copy, &comparison) : code;
-    code = code == CLI_OK ? here_next(copy, &comparison) : code;
-    origin_sign(&copy->target);
+    code = code == CLI_OK ? copy->target->type->scan(copy->target) : code;
+    code = code == CLI_OK ? copy->target->type->next(copy->target, &comparison.here) : code;
     code = code == CLI_OK && copy->cleared == 0 ? census_take(copy, &comparison) : code;
     code = code == CLI_OK ? emptiness_check(copy, &comparison) : code;
+    code = code == CLI_OK ? copy_begin(copy) : code;
     while (code == CLI_OK && (comparison.there != NULL || comparison.here != NULL) &&
            !import_is_ended()) {
         progress_show(0, 0, "import: %" PRIu64 " keys set, %" PRIu64 " deleted, %" PRIu64 " equal",
-                      copy->target.n_set, copy->target.n_deleted, copy->n_equal);
+                      copy->target->n_set, copy->target->n_deleted, copy->n_equal);
         code = key_step(copy, &comparison);
         code = code == CLI_OK ? leases_tend(copy) : code;
     }
     if (code == CLI_OK || code == TARGET_ANEW) {
-        int flushed = target_flush(&copy->target);
+        int flushed = target_flush(copy->target);
         code = flushed != CLI_OK ? flushed : code;
     }
     progress_clear();
-    rows_close(&comparison.rows);
     free(comparison.last);
     if (code == CLI_OK && !import_is_ended()) {
         copy->compared = copy->is_whole = true;
@@ -376,16 +355,19 @@ static int compare_all(struct copy *copy)
 
 /* ---- Progress ---- */
 
-static int state_print(const struct copy *copy, uint64_t behind_ms)
+static int state_print(const struct copy *copy, uint64_t behind_ms, bool is_last)
 {
-    const struct target *target = &copy->target;
+    const struct target *target = copy->target;
     const struct source *source = copy->source;
     if (copy->cli->json) {
         printf("{\"revision\":%" PRIu64 ",\"caught_up\":%s,\"behind_ms\":%" PRIu64
-               ",\"set\":%" PRIu64 ",\"deleted\":%" PRIu64 ",\"equal\":%" PRIu64
-               ",\"skipped\":%zu}\n",
+               ",\"set\":%" PRIu64 ",\"deleted\":%" PRIu64 ",\"equal\":%" PRIu64 ",\"skipped\":%zu",
                source->revision, copy->caught_up ? "true" : "false", behind_ms, target->n_set,
                target->n_deleted, copy->n_equal, target->n_skipped);
+        if (is_last) {
+            summary_print(true);
+        }
+        puts("}");
         return cli_print_finish();
     }
     if (copy->caught_up) {
@@ -400,6 +382,9 @@ static int state_print(const struct copy *copy, uint64_t behind_ms)
            copy->n_equal == 1 ? "was" : "were");
     if (target->n_skipped > 0) {
         printf(", %zu skipped", target->n_skipped);
+    }
+    if (is_last) {
+        summary_print(false);
     }
     putchar('\n');
     return cli_print_finish();
@@ -424,7 +409,16 @@ static int progress_tell(struct copy *copy)
     copy->told_ms = now_ms;
     copy->told_revision = source->revision;
     copy->told_caught_up = copy->caught_up;
-    return state_print(copy, now_ms - copy->current_ms);
+    return state_print(copy, now_ms - copy->current_ms, false);
+}
+
+/* The target has all that the source has. */
+static int copy_end(struct copy *copy)
+{
+    struct target *target = copy->target;
+    const int code = target->type->end != NULL ? target->type->end(target) : CLI_OK;
+    copy->caught_up = true;
+    return code == CLI_OK ? state_print(copy, 0, true) : code;
 }
 
 /* ---- Changes ---- */
@@ -433,7 +427,8 @@ static int progress_tell(struct copy *copy)
 static int backlog_write(struct copy *copy)
 {
     struct backlog *backlog = &copy->backlog;
-    int code = backlog_look_up(backlog, &copy->target);
+    int code =
+        copy->target->type->look_up(copy->target, backlog->changes, backlog->stored, backlog->n);
     for (size_t i = 0; i < backlog->n && code == CLI_OK; i++) {
         const struct tierkv_row *here =
             backlog->stored[i].revision != 0 ? &backlog->stored[i] : NULL;
@@ -444,7 +439,7 @@ static int backlog_write(struct copy *copy)
         }
     }
     backlog_clear(backlog);
-    return code == CLI_OK ? target_flush(&copy->target) : code;
+    return code == CLI_OK ? target_flush(copy->target) : code;
 }
 
 static int changes_apply(struct copy *copy, const struct tierkv_row *rows, size_t n)
@@ -509,14 +504,13 @@ static int head_reach(struct copy *copy)
 static int follow_finish(struct copy *copy)
 {
     import_resume();
-    copy->retry.most_ms = copy->target.retry.most_ms = copy->target.lease_retry.most_ms =
+    copy->retry.most_ms = copy->target->retry.most_ms = copy->target->lease_retry.most_ms =
         copy->cli->timeout_ms;
     int code = head_reach(copy);
     code = code == CLI_OK ? backlog_write(copy) : code;
     code = code == CLI_OK ? leases_tend(copy) : code;
     code = code == TARGET_ANEW ? compare_all(copy) : code;
-    copy->caught_up = true;
-    return code == CLI_OK ? state_print(copy, 0) : code;
+    return code == CLI_OK ? copy_end(copy) : code;
 }
 
 static int follow(struct copy *copy)
@@ -548,28 +542,29 @@ int import_copy(struct cli *cli)
                          .deletes = cli->follow || cli->delete,
                          .cleared = cli->follow && !cli->delete &&!cli->force ? 0 : UINT64_MAX,
                          .current_ms = cli_now_ms(CLOCK_MONOTONIC),
-                         .retry = {.who = "the source", .most_ms = most_ms},
-                         .target = {.cli = cli,
-                                    .retry = {.who = "the cluster", .most_ms = most_ms},
-                                    .lease_retry = {.who = "a server", .most_ms = most_ms}}};
+                         .retry = {.who = "the source", .most_ms = most_ms}};
     int code =
         cli->from_etcd != NULL ? etcd_open(cli, &copy.source) : consul_open(cli, &copy.source);
+    code = code == CLI_OK ? cluster_target_open(&copy.target) : code;
     if (code != CLI_OK) {
+        source_close(copy.source);
         return code;
     }
-    copy.target.source = copy.source;
+    copy.target->cli = cli;
+    copy.target->source = copy.source;
+    copy.target->retry = (struct retry){.who = copy.target->type->name, .most_ms = most_ms};
+    copy.target->lease_retry = (struct retry){.who = "a server", .most_ms = most_ms};
     if (cli->follow) {
         import_end_on_signals();
     }
     code = compare_all(&copy);
     if (code == CLI_OK && !cli->follow) {
-        copy.caught_up = true;
-        code = state_print(&copy, 0);
+        code = copy_end(&copy);
     } else if (code == CLI_OK) {
         code = follow(&copy);
     }
     backlog_clear(&copy.backlog);
-    target_close(&copy.target);
+    target_close(copy.target);
     source_close(copy.source);
     return code;
 }

@@ -72,7 +72,7 @@ int origin_find(struct target *target, const struct tierkv_row *row, enum origin
 int census_extra(struct census *census, struct target *target, const struct tierkv_row *row)
 {
     enum origin origin = ORIGIN_UNKNOWN;
-    const int code = origin_find(target, row, &origin);
+    const int code = target->type->origin_find(target, row, &origin);
     if (code != CLI_OK || origin == ORIGIN_OWN) {
         return code;
     }

@@ -8,13 +8,6 @@
 
 #include "client/cli/import/target.h"
 
-/* Who wrote the present version of a key. */
-enum origin {
-    ORIGIN_OWN,     /* An import of this source */
-    ORIGIN_OTHER,   /* An import of another source */
-    ORIGIN_UNKNOWN, /* Another client, or the history does not tell */
-};
-
 /* Functions return an exit code, and report their failures. They need the source's `id`. */
 
 /* Names the source as the author of all later writes. */

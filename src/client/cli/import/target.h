@@ -1,5 +1,7 @@
-/* The cluster into which keys are copied. Collects changes, and writes them as transactions. While the cluster
- * does not answer, it waits, and then repeats the same transaction. */
+/* The store into which keys are copied. It collects changes, and writes them as transactions. While it does not
+ * answer, it waits, and then repeats the same transaction.
+ *
+ * Functions return an exit code or TARGET_ANEW, and report their failures. */
 #ifndef TIERKV_CLIENT_CLI_IMPORT_TARGET_H
 #define TIERKV_CLIENT_CLI_IMPORT_TARGET_H
 
@@ -7,23 +9,57 @@
 #include "client/cli/import/leases.h"
 #include "client/cli/import/retry.h"
 
-/* The cluster has lost what was copied before, or a key has changed there: compare all keys. Beside the exit
+/* The target has lost what was copied before, or a key has changed there: compare all keys. Beside the exit
  * codes. */
 #define TARGET_ANEW (-1)
 
-/* Revisions of the cluster in a row. */
+/* Who wrote the present version of a key. */
+enum origin {
+    ORIGIN_OWN,     /* A copy of this source */
+    ORIGIN_OTHER,   /* A copy of another source */
+    ORIGIN_UNKNOWN, /* Another client, or the target does not tell */
+};
+
+struct target;
+
+struct target_type {
+    const char *name; /* For messages */
+    /* Once, before the first write, also in a dry run. The source's `id` and `revision` are known. May be NULL */
+    int (*begin)(struct target *target);
+    /* Once, before the last line, if the target has all that the source has. May be NULL */
+    int (*end)(struct target *target);
+    /* Begins to read all keys with the source's prefix, as they are now. */
+    int (*scan)(struct target *target);
+    /* The next key, valid until the next call; NULL: that was the last. Sets `scanned`. */
+    int (*next)(struct target *target, const struct tierkv_row **ret_row);
+    /* Reads the keys of the changes into `stored`, which begins as zeros, and which the caller closes. A value may
+     * be NULL if it is not as long as that of the change. */
+    int (*look_up)(struct target *target, const struct tierkv_row *changes,
+                   struct tierkv_row *stored, size_t n);
+    int (*origin_find)(struct target *target, const struct tierkv_row *row,
+                       enum origin *ret_origin);
+    /* As target_put(), target_delete() and target_flush(). The row's lease exists. */
+    int (*put)(struct target *target, const struct tierkv_row *row, uint64_t present);
+    int (*delete)(struct target *target, const struct tierkv_row *row, uint64_t present);
+    int (*flush)(struct target *target);
+    void (*close)(struct target *target);
+};
+
+/* Revisions of the target in a row. */
 struct span {
     uint64_t first, last;
 };
 
 struct target {
+    const struct target_type *type;
     struct cli *cli;
     struct source *source;
     struct retry retry, lease_retry;
     struct leases leases;
-    struct tierkv_operation operations[CHANGES_MAX];
-    struct tierkv_condition conditions[CHANGES_MAX]; /* The revision that each key must have */
-    size_t n, bytes;
+    /* Set by begin() if puts keep `created`, `revision` and `version` of their rows, and no lease expires before
+     * end(). Then keys come in any order, and leases are not renewed. */
+    bool keeps_revisions;
+    uint64_t scanned;     /* The revision of the last scan */
     struct span *written; /* In their order. Once it is full, later ones are not noted */
     size_t n_written;
     uint64_t n_set, n_deleted;
@@ -31,25 +67,40 @@ struct target {
     size_t n_skipped;
 };
 
-/* These copy their arguments, and return an exit code or TARGET_ANEW. Failures are reported.
- * `present` is the revision that the key must still have; 0: it must be absent. No key may come twice
- * before a flush. */
+/* The cluster of the command line. The caller fills `cli`, `source` and the retries. */
+int cluster_target_open(struct target **ret_target);
+/* `target` may be NULL. */
+void target_close(struct target *target);
+
+/* These copy their arguments. `present` is the revision that the key must still have; 0: it must be absent. No key
+ * may come twice before a flush. */
 
 /* Sets a key with its value, flags and lease. */
 int target_put(struct target *target, const struct tierkv_row *row, uint64_t present);
-/* The cluster has the key already. Its lease must last. */
+/* The target has the key already. Its lease must last. */
 int target_keep(struct target *target, const struct tierkv_row *row, uint64_t present);
-/* Ends the import, or leaves the key out if the user wants that. `why` follows the key in a sentence. */
+/* Ends the run, or leaves the key out if the user wants that. `why` follows the key in a sentence. */
 int target_refuse(struct target *target, const void *key, size_t n, const char *why);
 /* Leaves the key out in any case. */
 int target_leave(struct target *target, const struct tierkv_row *row, const char *why);
-int target_delete(struct target *target, const struct tierkv_row *row, uint64_t present);
+
+static inline int target_delete(struct target *target, const struct tierkv_row *row,
+                                uint64_t present)
+{
+    return target->type->delete (target, row, present);
+}
+
 /* Writes what is waiting. */
-int target_flush(struct target *target);
+static inline int target_flush(struct target *target)
+{
+    return target->type->flush(target);
+}
+
+/* This run has made that revision. */
+void target_written_note(struct target *target, uint64_t revision);
 /* Whether this run is known to have made that revision. */
 bool target_has_written(const struct target *target, uint64_t revision);
 /* Whether this run may have left the key out. */
 bool target_may_have_skipped(const struct target *target, const struct tierkv_row *row);
-void target_close(struct target *target);
 
 #endif

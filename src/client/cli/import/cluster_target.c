@@ -1,0 +1,228 @@
+/* The cluster as the target of an import. In a dry run the server only tries each transaction. */
+#include "client/cli/import/lookup.h"
+#include "client/cli/import/origin.h"
+#include "client/cli/rehearsal.h"
+#include "client/cli/rows.h"
+
+#include "client/library/call.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct cluster {
+    struct target target; /* First */
+    struct rows rows;     /* Of the scan */
+    struct tierkv_operation operations[CHANGES_MAX];
+    struct tierkv_condition conditions[CHANGES_MAX]; /* The revision that each key must have */
+    size_t n, bytes;
+};
+
+/* ---- Reading ---- */
+
+/* An exit code for a list of the cluster's keys that failed. TierKV's own errors all have a code. */
+static int list_report(const struct cli *cli, int error)
+{
+    const long status = tierkv_client_status(cli->client);
+    if ((status != 404 && status != 405) || cli->client->code[0] != '\0') {
+        return cli_report(cli, error);
+    }
+    fprintf(stderr,
+            "tierkv: the target does not speak TierKV's own API (status %ld): -e must name "
+            "the cluster's http-listen, not a port for etcd or Consul\n",
+            status);
+    return CLI_REFUSED;
+}
+
+static int cluster_scan(struct target *target)
+{
+    struct rows *rows = &((struct cluster *)target)->rows;
+    origin_sign(target);
+    rows_close(rows);
+    rows_open(rows, target->cli, target->source->prefix, target->source->prefix_len, 0);
+    rows->options.level = TIERKV_LEVEL_CONSISTENT;
+    rows->silent = true;
+    return CLI_OK;
+}
+
+static int cluster_next(struct target *target, const struct tierkv_row **ret_row)
+{
+    struct rows *rows = &((struct cluster *)target)->rows;
+    for (;;) {
+        rows->status = 0;
+        int code = rows_next(rows, ret_row);
+        if (code == CLI_OK) {
+            target->scanned = rows->revision;
+            retry_reset(&target->retry);
+            return CLI_OK;
+        }
+        if (rows->status == TIERKV_GONE) { /* It was changed too much meanwhile */
+            return TARGET_ANEW;
+        }
+        if (!retry_helps(rows->status) ||
+            !retry_wait(&target->retry, tierkv_client_error_text(target->cli->client))) {
+            return list_report(target->cli, rows->status);
+        }
+    }
+}
+
+/* ---- Writing ---- */
+
+/* Repeats the transaction until the cluster has answered. A TIERKV_ code. */
+static int operations_send(struct target *target, const struct tierkv_operation *operations,
+                           size_t n, uint64_t *ret_revision)
+{
+    const struct cluster *cluster = (const struct cluster *)target;
+    struct tierkv_client *client = target->cli->client;
+    const unsigned options = target->cli->dry_run ? CALL_DRY : 0;
+    /* Only a transaction takes a lease whose id is negative in etcd. */
+    bool alone =
+        n == 1 && operations->change == TIERKV_CHANGE_PUT && operations->lease <= INT64_MAX;
+    const struct tierkv_condition *conditions =
+        &cluster->conditions[operations - cluster->operations];
+    for (;;) {
+        int status = alone ? changes_put_alone(client, operations, &conditions->number, options,
+                                               ret_revision)
+                           : call_txn(client, conditions, n, operations, n, options, ret_revision);
+        if (!retry_helps(status)) {
+            retry_reset(&target->retry);
+            return status;
+        }
+        if (!retry_wait(&target->retry, tierkv_client_error_text(client))) {
+            return status;
+        }
+        /* A first one that is still on its way does no harm later. */
+        client->repeat = true;
+    }
+}
+
+static int operations_write(struct target *target, const struct tierkv_operation *operations,
+                            size_t n)
+{
+    uint64_t revision = 0;
+    int status = operations_send(target, operations, n, &revision);
+    const char *why = tierkv_client_error_text(target->cli->client);
+    if (status == 0 || (target->cli->dry_run && rehearsal_is_unknown(target->cli->client))) {
+        if (!target->cli->dry_run) {
+            target_written_note(target, revision);
+        }
+        for (size_t i = 0; i < n; i++) {
+            bool is_put = operations[i].change == TIERKV_CHANGE_PUT;
+            target->n_set += is_put;
+            target->n_deleted += !is_put;
+        }
+        return CLI_OK;
+    }
+    if (status == TIERKV_CHANGED) {
+        source_fail(target->source, SOURCE_ANEW, "Other clients write these keys in the cluster");
+        return TARGET_ANEW;
+    }
+    if (status == TIERKV_NOT_FOUND) { /* A lease has ended */
+        target->leases.n = 0;
+        return TARGET_ANEW;
+    }
+    const long answer = tierkv_client_status(target->cli->client);
+    if (answer != 413 && answer != 422) {
+        return cli_report(target->cli, status);
+    }
+    if (n == 1) {
+        char text[2048];
+        snprintf(text, sizeof(text), "has a value of %zu bytes: %s", operations->value_len, why);
+        return target_refuse(target, operations->key, operations->key_len, text);
+    }
+    int code = CLI_OK;
+    for (size_t i = 0; i < n && code == CLI_OK; i++) { /* Which one is refused? */
+        code = operations_write(target, &operations[i], 1);
+    }
+    return code;
+}
+
+static int cluster_flush(struct target *target)
+{
+    struct cluster *cluster = (struct cluster *)target;
+    int code = cluster->n > 0 ? operations_write(target, cluster->operations, cluster->n) : CLI_OK;
+    for (size_t i = 0; i < cluster->n; i++) {
+        free((void *)(uintptr_t)cluster->operations[i].key);
+    }
+    cluster->n = cluster->bytes = 0;
+    return code;
+}
+
+/* ---- Collecting ---- */
+
+static int operation_add(struct target *target, const struct tierkv_row *row,
+                         const struct tierkv_operation *operation, uint64_t present)
+{
+    struct cluster *cluster = (struct cluster *)target;
+    size_t bytes = row->key_len + operation->value_len;
+    if (cluster->n == CHANGES_MAX || cluster->bytes + bytes > CHANGES_BYTES_MAX) {
+        int code = cluster_flush(target);
+        if (code != CLI_OK) {
+            return code;
+        }
+    }
+    char *copy = malloc(bytes + 1);
+    if (copy == NULL) {
+        return cli_no_memory();
+    }
+    memcpy(copy, row->key, row->key_len);
+    if (operation->value_len > 0) {
+        memcpy(copy + row->key_len, row->value, operation->value_len);
+    }
+    cluster->conditions[cluster->n] =
+        (struct tierkv_condition){.key = copy, .key_len = row->key_len, .number = present};
+    struct tierkv_operation *place = &cluster->operations[cluster->n++];
+    *place = *operation;
+    place->key = copy;
+    place->key_len = row->key_len;
+    place->value = copy + row->key_len;
+    cluster->bytes += bytes;
+    /* Such a value needs a request of its own. */
+    return operation->value_len > CHANGES_BYTES_MAX ? cluster_flush(target) : CLI_OK;
+}
+
+static int cluster_delete(struct target *target, const struct tierkv_row *row, uint64_t present)
+{
+    return operation_add(target, row, &(struct tierkv_operation){.change = TIERKV_CHANGE_DELETE},
+                         present);
+}
+
+static int cluster_put(struct target *target, const struct tierkv_row *row, uint64_t present)
+{
+    const struct tierkv_operation put = {.value_len = row->value_len,
+                                         .flags = row->flags,
+                                         .lease = target->cli->dry_run ? 0 : row->lease};
+    return operation_add(target, row, &put, present);
+}
+
+/* ---- Opening ---- */
+
+static void cluster_close(struct target *target)
+{
+    struct cluster *cluster = (struct cluster *)target;
+    for (size_t i = 0; i < cluster->n; i++) {
+        free((void *)(uintptr_t)cluster->operations[i].key);
+    }
+    rows_close(&cluster->rows);
+    free(cluster);
+}
+
+static const struct target_type type = {.name = "the cluster",
+                                        .scan = cluster_scan,
+                                        .next = cluster_next,
+                                        .look_up = lookup_run,
+                                        .origin_find = origin_find,
+                                        .put = cluster_put,
+                                        .delete = cluster_delete,
+                                        .flush = cluster_flush,
+                                        .close = cluster_close};
+
+int cluster_target_open(struct target **ret_target)
+{
+    struct cluster *cluster = calloc(1, sizeof(*cluster));
+    if (cluster == NULL) {
+        return cli_no_memory();
+    }
+    cluster->target.type = &type;
+    *ret_target = &cluster->target;
+    return CLI_OK;
+}
