@@ -1,5 +1,7 @@
 /* Any bytes are refused as an item, or encode to an equal one. Each of their lines is also the body of a
- * registration, whose kind its first byte chooses. Whatever is registered, all answers are JSON. */
+ * registration, whose kind its first byte chooses. Whatever is registered, all answers are JSON.
+ * A line that begins with ? is a filter: it is refused, or it and its negation share the matches. */
+#include "api/consul/naming/filter.h"
 #include "api/consul/naming/registration.h"
 #include "api/consul/naming/render.h"
 #include "front/loop/options.h"
@@ -35,6 +37,54 @@ static void line_translate(struct form *form, const uint8_t *line, size_t n)
         registration_of_session(form, body, "n", "member", 1);
     } else {
         registration_of_service(form, body, "n", &options, line[0] % 2 == 0);
+    }
+}
+
+static bool match_count(void *context, const struct naming_match *match)
+{
+    (void)match;
+    ++*(size_t *)context;
+    return true;
+}
+
+/* SIZE_MAX: the filter is refused or exhausted. */
+static size_t matches_count(const struct naming_catalog *catalog, enum naming_subject subject,
+                            enum render_shape shape, const char *opening, h2o_iovec_t text)
+{
+    h2o_mem_pool_t pool;
+    h2o_mem_init_pool(&pool);
+    struct form form = {.pool = &pool};
+    if (*opening != '\0') {
+        const h2o_iovec_t parts[] = {h2o_iovec_init(opening, strlen(opening)), text,
+                                     h2o_iovec_init(")", 1)};
+        text = h2o_concat_list(&pool, (h2o_iovec_t *)parts, 3);
+    }
+    const struct naming_query query = {
+        .subject = subject, .name = "n", .condition = filter_new(&form, text, shape, "dc1")};
+    size_t n = 0;
+    naming_select(catalog, &query, match_count, &n);
+    const bool is_whole = filter_pass_end(query.condition) && form.status == 0;
+    h2o_mem_clear_pool(&pool);
+    return is_whole ? n : SIZE_MAX;
+}
+
+static void filter_check(const struct naming_catalog *catalog, h2o_iovec_t text)
+{
+    static const struct {
+        enum naming_subject subject;
+        enum render_shape shape;
+    } kinds[] = {{NAMING_OF_NODES, RENDER_NODES},
+                 {NAMING_OF_SERVICES, RENDER_INSTANCES},
+                 {NAMING_OF_SERVICES, RENDER_HEALTH},
+                 {NAMING_OF_NODE_SERVICES, RENDER_NODE},
+                 {NAMING_OF_CHECKS, RENDER_CHECKS}};
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        const enum naming_subject subject = kinds[i].subject;
+        const enum render_shape shape = kinds[i].shape;
+        const size_t with = matches_count(catalog, subject, shape, "", text);
+        const size_t without = matches_count(catalog, subject, shape, "not (", text);
+        const size_t all = matches_count(catalog, subject, shape, "", h2o_iovec_init("", 0));
+        assert(with == SIZE_MAX || without == SIZE_MAX || with + without == all);
     }
 }
 
@@ -85,7 +135,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t at = 0; at < size;) {
         const uint8_t *end = memchr(data + at, '\n', size - at);
         const size_t n = end != NULL ? (size_t)(end - data) + 1 - at : size - at;
-        line_apply(&txn, data + at, n);
+        if (data[at] == '?') {
+            filter_check(&txn.catalog, h2o_iovec_init((const char *)data + at + 1, n - 1));
+        } else {
+            line_apply(&txn, data + at, n);
+        }
         at += n;
     }
     catalog_txn_end(&txn);

@@ -282,6 +282,7 @@ static void each_user_gets_an_answer_of_its_own(void **state)
     EXPECT_PICK("/v1/agent/services", "*.Service", "Vault web");
     as_user("ann", WEB);
     EXPECT_PICK("/v1/agent/services", "*.Service", "web");
+    EXPECT_PICK("/v1/agent/services?filter=Service!=none", "*.Service", "web");
     EXPECT_PICK("/v1/catalog/nodes", "Node", "127.0.0.1");
     EXPECT_PICK("/v1/catalog/node/safe", "", "null");
     assert_true(says_filtered("/v1/health/service/absent") &&

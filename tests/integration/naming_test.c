@@ -164,7 +164,6 @@ static void refusals_name_their_cause_and_change_nothing(void **state)
     naming_put_gets(CHECK "register", "{'Name':'c','TTL':'1s','ServiceID':'web'}", 500,
                     "ServiceID \"web\" does not exist");
     naming_put_gets(HEALTH, "", 405, "method PUT not allowed");
-    EXPECT_PICK(HEALTH "?filter=x", "", "400 filter is not supported");
     assert_int_equal(naming_index_of(HEALTH), index);
 }
 
@@ -258,6 +257,43 @@ static void a_query_wakes_only_for_what_it_asked(void **state)
     consul_poll_end(&instances, 200, "[]");
 }
 
+static void a_filter_joins_the_other_conditions_and_has_its_own_cached_answer(void **state)
+{
+    EXPECT_PICK(HEALTH "?filter=Service.ID==", "",
+                "400 Invalid filter at byte 13: expected a value");
+    expect(AT_CONSUL, "GET " CATALOG "?filter=Port==1", 400, "~unknown selector Port");
+    expect(AT_CONSUL, "GET " CATALOG "?filter=%%zz", 400, "");
+    naming_register("{'Name':'web','ID':'a','Port':1,'Tags':['x']," PASSING "}");
+    naming_register("{'Name':'web','ID':'b','Port':1,'Check':{'TTL':'2m'}}");
+    naming_register("{'Name':'db','Port':2,"
+                    "'Address':'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!'}");
+    for (int i = 0; i < 2; i++) {
+        EXPECT_PICK(HEALTH "?filter=", "Service.ID", "a b");
+        EXPECT_PICK(HEALTH "?filter=Service.ID==a", "Service.ID", "a");
+        EXPECT_PICK(HEALTH "?filter=Service.ID==b", "Service.ID", "b");
+        expect(AT_CONSUL, "GET /v1/agent/services?filter=Address+matches+%%22%%5E(a%%2B)%%2B$%%22",
+               400, "~too much work");
+    }
+    EXPECT_PICK(HEALTH "?filter=Service.Port==1&passing", "Service.ID", "a");
+    EXPECT_PICK(CATALOG "?filter=ServiceID!=a&tag=x", "", "");
+    EXPECT_PICK("/v1/catalog/services?filter=x+in+ServiceTags", "", "{\"web\":[\"x\"]}");
+    EXPECT_PICK("/v1/catalog/nodes?filter=Node==%22127.0.0.1%22", "Node", "127.0.0.1");
+    EXPECT_PICK("/v1/catalog/node/127.0.0.1?filter=Port==2", "Services.*.ID", "db");
+    EXPECT_PICK("/v1/catalog/node-services/127.0.0.1?filter=Port==2", "Services.ID", "db");
+    EXPECT_PICK("/v1/agent/checks?filter=Status==critical", "*.ServiceID", "b");
+    EXPECT_PICK("/v1/health/state/any?filter=x+in+ServiceTags", "ServiceID", "a");
+}
+
+static void a_filtered_query_wakes_only_for_its_matches(void **state)
+{
+    static struct consul_poll poll;
+    consul_poll_start(&poll, HEALTH "?filter=Service.Port==2", naming_index_of(HEALTH));
+    naming_register("{'Name':'web','Port':1}");
+    EXPECT_PICK(HEALTH, "Service.Port", "1");
+    naming_register("{'Name':'web','Port':2}");
+    consul_poll_end(&poll, 200, "\"Port\":2");
+}
+
 static uint64_t index_after(uint64_t index, const char *wait)
 {
     char path[128];
@@ -345,6 +381,8 @@ int main(void)
         CLEARED(heartbeats_that_change_no_status_are_not_logged),
         CLEARED(only_the_silent_service_goes),
         CLEARED(a_query_wakes_only_for_what_it_asked),
+        CLEARED(a_filter_joins_the_other_conditions_and_has_its_own_cached_answer),
+        CLEARED(a_filtered_query_wakes_only_for_its_matches),
         CLEARED(the_index_stays_unless_something_has_happened),
         CLEARED(one_service_is_awaited_by_its_hash),
         CLEARED(a_session_needs_its_node_and_healthy_checks),

@@ -123,6 +123,21 @@ static struct naming_match match_of(const struct naming_catalog *catalog,
     return match;
 }
 
+struct selection {
+    const struct naming_catalog *catalog;
+    struct naming_condition *condition;
+    naming_visit visit;
+    void *context;
+};
+
+static bool match_offer(void *context, const struct naming_match *match)
+{
+    const struct selection *selection = context;
+    struct naming_condition *condition = selection->condition;
+    return (condition != NULL && !condition->holds(condition, selection->catalog, match)) ||
+           selection->visit(selection->context, match);
+}
+
 void naming_select(const struct naming_catalog *catalog, const struct naming_query *query,
                    naming_visit visit, void *context)
 {
@@ -144,6 +159,7 @@ void naming_select(const struct naming_catalog *catalog, const struct naming_que
     const char *name = query->subject >= NAMING_OF_INSTANCES ? query->name : NULL;
     struct naming_cursor cursor;
     naming_seek(catalog, indexes[query->subject], name, query->id, &cursor);
+    struct selection selection = {catalog, query->condition, visit, context};
     bool goes_on = true;
     for (const struct naming_item *item; goes_on && (item = naming_next(&cursor)) != NULL;) {
         struct naming_match match = match_of(catalog, item);
@@ -152,8 +168,8 @@ void naming_select(const struct naming_catalog *catalog, const struct naming_que
         }
         if (is_wanted(query, &match) && is_shown(catalog, query->filter, &match)) {
             goes_on = query->subject == NAMING_OF_SERVICE_CHECKS
-                          ? checks_visit(catalog, match, visit, context)
-                          : visit(context, &match);
+                          ? checks_visit(catalog, match, match_offer, &selection)
+                          : match_offer(&selection, &match);
         }
     }
 }

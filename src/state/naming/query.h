@@ -23,6 +23,15 @@ struct naming_filter {
     bool (*shows)(const struct naming_filter *filter, const char *service);
 };
 
+struct naming_match;
+
+/* What a client asks of each match. It is never asked about a hidden one. */
+struct naming_condition {
+    bool (*holds)(struct naming_condition *condition, const struct naming_catalog *catalog,
+                  const struct naming_match *match);
+    const char *text; /* Equal texts are equal conditions */
+};
+
 struct naming_query {
     enum naming_subject subject;
     const char *name; /* Of the one service or node; else empty */
@@ -31,6 +40,7 @@ struct naming_query {
     struct naming_texts tags; /* An instance has all of them */
     struct naming_texts node_meta; /* Its node has all these pairs */
     unsigned unwanted;             /* A bit for each status that is left out */
+    struct naming_condition *condition;
     const struct naming_filter *filter;
 };
 

@@ -3,6 +3,7 @@
 #include "api/consul/naming/reads.h"
 
 #include "api/consul/answer.h"
+#include "api/consul/naming/filter.h"
 #include "api/consul/naming/form.h"
 #include "api/consul/naming/response_cache.h"
 #include "api/consul/poll.h"
@@ -104,6 +105,13 @@ static void answer_send(struct reading *reading, h2o_req_t *req, struct loop *lo
     if (reading->room != NULL) {
         room_leave(reading->room);
     }
+    if (filter_is_exhausted(reading->asked.query.condition)) {
+        blob_release(json);
+        answer_text(
+            req, loop, 400,
+            "The filter takes too much work: simplify it, or ask for one service or one node");
+        return;
+    }
     const bool is_too_large = bytes > RENDER_BYTES_MAX || bytes > room_bytes_max(loop->server);
     if (json == NULL && bytes > 0 && !is_too_large && reading->room == NULL) {
         reading->index = index;
@@ -147,7 +155,7 @@ static bool is_news(void *context)
         sight_of(reading) != reading->sight ||
         response_cache_fingerprint(&reading->asked, &catalog, revision) != reading->fingerprint;
     naming_catalog_free(&catalog);
-    return differs;
+    return differs || filter_is_exhausted(reading->asked.query.condition);
 }
 
 static void waited_answer(struct reading *reading, h2o_req_t *req)
@@ -197,6 +205,15 @@ static bool is_known(const struct reading *reading, h2o_req_t *req,
                                  naming_topic_of_query(&reading->asked.query)) <= index;
 }
 
+/* Notes what the client has. False: its filter is exhausted, so it cannot wait. */
+static bool known_note(struct reading *reading, const struct naming_catalog *catalog,
+                       uint64_t revision)
+{
+    reading->fingerprint = response_cache_fingerprint(&reading->asked, catalog, revision);
+    reading->sight = sight_of(reading);
+    return !filter_is_exhausted(reading->asked.query.condition);
+}
+
 static void catalog_read(struct runner *runner)
 {
     struct reading *reading = runner->call.context;
@@ -207,9 +224,8 @@ static void catalog_read(struct runner *runner)
     const uint64_t revision = catalog_take(reading, &catalog);
     if (options->index > revision && options->level == URI_LEVEL_STALE) {
         poll_confirm(runner);
-    } else if (is_known(reading, request->req, &catalog, revision)) {
-        reading->fingerprint = response_cache_fingerprint(&reading->asked, &catalog, revision);
-        reading->sight = sight_of(reading);
+    } else if (is_known(reading, request->req, &catalog, revision) &&
+               known_note(reading, &catalog, revision)) {
         const struct topic_wait wait = {.topic = naming_topic_of_query(&reading->asked.query),
                                         .after = revision,
                                         .until_ms = reading->poll.until_ms,
@@ -263,9 +279,7 @@ static struct naming_texts values_read(struct form *form, h2o_req_t *req, const 
 
 static void conditions_read(struct form *form, h2o_req_t *req, struct naming_query *query)
 {
-    if (query_value(req, "filter").len > 0) {
-        form_fail(form, 400, "filter is not supported");
-    }
+    (void)values_read(form, req, "filter", false); /* A bad escape must not ask for everything */
     query->node_meta = values_read(form, req, "node-meta", true);
     if (query->subject == NAMING_OF_INSTANCES || query->subject == NAMING_OF_HEALTH) {
         query->tags = values_read(form, req, "tag", false);
@@ -292,6 +306,8 @@ void naming_read(h2o_req_t *req, struct loop *loop, struct naming_query query,
         .loop = loop,
         .caller = caller_of(req)};
     conditions_read(&reading->form, req, &reading->asked.query);
+    reading->asked.query.condition = filter_new(&reading->form, query_value(req, "filter"), shape,
+                                                loop->server->options.datacenter);
     if (reading->form.status != 0) {
         answer_text(req, loop, reading->form.status, reading->form.error);
     } else {

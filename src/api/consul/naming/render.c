@@ -11,6 +11,11 @@
 
 static const char *const statuses[] = {"passing", "warning", "critical"};
 
+const char *render_status_name(uint64_t status)
+{
+    return statuses[status];
+}
+
 bool render_status_read(const char *name, uint64_t *ret_status)
 {
     for (size_t i = 0; i <= NAMING_CRITICAL; i++) {

@@ -32,6 +32,7 @@ struct blob *render_blob(const struct naming_catalog *catalog, const struct nami
                          size_t *ret_bytes);
 /* The name of the instance's worst status, or "maintenance". */
 const char *render_verdict(const struct naming_catalog *catalog, const struct naming_match *match);
+const char *render_status_name(uint64_t status);
 /* The enum naming_status with this name. False: there is none. */
 bool render_status_read(const char *name, uint64_t *ret_status);
 

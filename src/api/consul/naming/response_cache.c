@@ -1,6 +1,8 @@
 /* See response_cache.h. An entry holds until its topic is touched. Without memory there are none. */
 #include "api/consul/naming/response_cache.h"
 
+#include "api/consul/naming/filter.h"
+
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -75,6 +77,7 @@ static struct entry *entry_find(const struct response_cache_question *question, 
     key_add(&key, query->id, query->id != NULL);
     key_add(&key, query->tags.first, query->tags.n);
     key_add(&key, query->node_meta.first, query->node_meta.n);
+    key_add(&key, query->condition != NULL ? query->condition->text : "", 1);
     if (query->filter != NULL) {
         const struct services_reader *reader = &question->reader;
         const struct client_identity *identity = reader->identity;
@@ -105,7 +108,7 @@ uint64_t response_cache_fingerprint(const struct response_cache_question *questi
         return entry->fingerprint;
     }
     const uint64_t fingerprint = naming_fingerprint(catalog, &question->query);
-    if (entry != NULL) {
+    if (filter_pass_end(question->query.condition) && entry != NULL) {
         entry->fingerprint = fingerprint;
     }
     return fingerprint;
@@ -123,7 +126,8 @@ struct blob *response_cache_answer(const struct response_cache_question *questio
     }
     struct blob *json =
         render_blob(catalog, &question->query, question->shape, datacenter, account, ret_bytes);
-    if (entry != NULL && json != NULL && json->bytes <= ENTRY_BYTES_MAX &&
+    if (filter_pass_end(question->query.condition) && entry != NULL && json != NULL &&
+        json->bytes <= ENTRY_BYTES_MAX &&
         kept_bytes + json->bytes <= budget_max(account->budget) / 16) {
         kept_bytes += json->bytes;
         entry->json = blob_retain(json);

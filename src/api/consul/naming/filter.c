@@ -1,0 +1,219 @@
+/* See filter.h. As in Consul, a comparison with `Checks.` holds if it does for any check. A key that a map lacks is
+ * empty, but equals, contains and matches nothing. */
+#include "api/consul/naming/filter.h"
+
+#include "api/consul/naming/expression.h"
+#include "base/number.h"
+
+#include <string.h>
+
+#define STEP_BYTES 16
+
+struct filter {
+    struct naming_condition condition; /* First */
+    const struct expression *expression;
+    struct regexes *regexes;
+    const char *datacenter;
+    size_t steps_left; /* 0: exhausted */
+};
+
+static bool spend(struct filter *filter, size_t n_steps)
+{
+    filter->steps_left -= number_least(n_steps, filter->steps_left);
+    return filter->steps_left > 0;
+}
+
+/* ---- Values. These ignore `is_opposite` ---- */
+
+/* `text` is NULL for a missing key. */
+static bool text_fits(struct filter *filter, const struct expression *comparison, const char *text)
+{
+    if (comparison->verb == EXPRESSION_IS_EMPTY) {
+        return text == NULL || *text == '\0';
+    }
+    if (text == NULL || !spend(filter, strlen(text) / STEP_BYTES)) {
+        return false;
+    }
+    return comparison->verb == EXPRESSION_EQUALS ? strcmp(text, comparison->text) == 0
+           : comparison->verb == EXPRESSION_CONTAINS
+               ? strstr(text, comparison->text) != NULL
+               : regexes_match(filter->regexes, comparison->pattern, text, &filter->steps_left);
+}
+
+/* Looks at every `stride`th text. NULL: none is the wanted one. */
+static const char *texts_find(struct filter *filter, struct naming_texts texts, size_t stride,
+                              const char *wanted)
+{
+    const char *text = texts.first;
+    for (size_t i = 0; i < texts.n && spend(filter, 1 + strlen(text) / STEP_BYTES); i++) {
+        if (i % stride == 0 && strcmp(text, wanted) == 0) {
+            return text;
+        }
+        text = naming_text_next(text);
+    }
+    return NULL;
+}
+
+static bool texts_fit(struct filter *filter, const struct expression *comparison,
+                      struct naming_texts texts, size_t stride)
+{
+    if (comparison->key != NULL) {
+        const char *name = texts_find(filter, texts, stride, comparison->key);
+        return text_fits(filter, comparison, name != NULL ? naming_text_next(name) : NULL);
+    }
+    return comparison->verb == EXPRESSION_IS_EMPTY
+               ? texts.n == 0
+               : texts_find(filter, texts, stride, comparison->text) != NULL;
+}
+
+static bool addresses_fit(struct filter *filter, const struct expression *comparison,
+                          const char *json)
+{
+    json_t *all = NULL;
+    bool fits;
+    if (*json != '\0' && spend(filter, strlen(json))) {
+        all = json_loads(json, 0, NULL);
+        filter->steps_left = all != NULL ? filter->steps_left : 0;
+    }
+    if (comparison->key == NULL) {
+        fits = comparison->verb == EXPRESSION_IS_EMPTY
+                   ? json_object_size(all) == 0
+                   : json_object_get(all, comparison->text) != NULL;
+    } else {
+        const struct selector *member = comparison->member;
+        const json_t *value = json_object_get(all, comparison->key);
+        value = member != NULL ? json_object_get(value, member->name) : value;
+        fits = member != NULL && member->kind == SELECTOR_NUMBER
+                   ? value != NULL && (uint64_t)json_integer_value(value) == comparison->number
+                   : text_fits(filter, comparison, json_string_value(value));
+    }
+    json_decref(all);
+    return fits;
+}
+
+static bool value_fits(struct filter *filter, const struct expression *comparison,
+                       const struct naming_match *match)
+{
+    static const struct naming_item blank = {.id = "", .name = ""};
+    const struct selector *selector = comparison->selector;
+    const struct naming_item *items[] = {[SELECTOR_OF_NODE] = match->node,
+                                         [SELECTOR_OF_SERVICE] = match->service,
+                                         [SELECTOR_OF_CHECK] = match->check};
+    const struct naming_item *item = items[selector->item] != NULL ? items[selector->item] : &blank;
+    const void *member = (const char *)item + selector->offset;
+    switch (selector->kind) {
+    case SELECTOR_STATUS:
+        return text_fits(filter, comparison, render_status_name(item->status));
+    case SELECTOR_DATACENTER:
+        return text_fits(filter, comparison, filter->datacenter);
+    case SELECTOR_NUMBER:
+        return *(const uint64_t *)member == comparison->number;
+    case SELECTOR_TAG_OVERRIDE:
+        return ((item->flags & NAMING_TAG_OVERRIDE) != 0) == (comparison->number != 0);
+    case SELECTOR_TAGS:
+        return texts_fit(filter, comparison, item->tags, 1);
+    case SELECTOR_META:
+        return texts_fit(filter, comparison, item->meta, 2);
+    case SELECTOR_ADDRESSES:
+        return addresses_fit(filter, comparison, item->details);
+    default:
+        return text_fits(filter, comparison, *(const char *const *)member);
+    }
+}
+
+/* ---- Expressions ---- */
+
+struct search {
+    struct filter *filter;
+    const struct expression *comparison;
+    bool found;
+};
+
+static bool check_try(void *context, const struct naming_match *match)
+{
+    struct search *search = context;
+    const struct expression *comparison = search->comparison;
+    search->found = !comparison->is_of_checks ||
+                    value_fits(search->filter, comparison, match) != comparison->is_opposite;
+    return spend(search->filter, 1) && !search->found;
+}
+
+static bool comparison_holds(struct filter *filter, const struct expression *comparison,
+                             const struct naming_catalog *catalog, const struct naming_match *match)
+{
+    if (!comparison->is_of_checks && comparison->selector->kind != SELECTOR_CHECKS) {
+        return value_fits(filter, comparison, match) != comparison->is_opposite;
+    }
+    struct search search = {filter, comparison, false};
+    if (spend(filter, 32)) { /* Two searches of an index */
+        naming_select_checks(catalog, match, check_try, &search);
+    }
+    return comparison->is_of_checks ? search.found : search.found == comparison->is_opposite;
+}
+
+static bool expression_holds(struct filter *filter, const struct expression *expression,
+                             const struct naming_catalog *catalog, const struct naming_match *match)
+{
+    if (!spend(filter, 1)) {
+        return false;
+    }
+    if (expression->parts == NULL) {
+        return comparison_holds(filter, expression, catalog, match) != expression->is_negated;
+    }
+    const bool decisive = expression->verb == EXPRESSION_ANY;
+    bool holds = !decisive;
+    for (const struct expression *part = expression->parts; part != NULL && holds != decisive;
+         part = part->next) {
+        holds = expression_holds(filter, part, catalog, match);
+    }
+    return holds != expression->is_negated;
+}
+
+static bool filter_holds(struct naming_condition *condition, const struct naming_catalog *catalog,
+                         const struct naming_match *match)
+{
+    struct filter *filter = (struct filter *)condition;
+    return expression_holds(filter, filter->expression, catalog, match) && filter->steps_left > 0;
+}
+
+/* ---- Lifecycle ---- */
+
+static void filter_dispose(void *filter)
+{
+    regexes_free(((struct filter *)filter)->regexes);
+}
+
+struct naming_condition *filter_new(struct form *form, h2o_iovec_t text, enum render_shape shape,
+                                    const char *datacenter)
+{
+    if (text.len == 0 || selectors_of(shape) == NULL) {
+        return NULL;
+    }
+    struct filter *filter = h2o_mem_alloc_shared(form->pool, sizeof(*filter), filter_dispose);
+    *filter = (struct filter){
+        .condition = {filter_holds, h2o_strdup(form->pool, text.base, text.len).base},
+        .regexes = regexes_new(),
+        .datacenter = datacenter,
+        .steps_left = FILTER_STEPS_MAX};
+    if (filter->regexes == NULL) {
+        form_fail(form, 500, "out of memory");
+        return NULL;
+    }
+    filter->expression = expression_parse(form, text, selectors_of(shape), filter->regexes);
+    return filter->expression != NULL ? &filter->condition : NULL;
+}
+
+bool filter_pass_end(struct naming_condition *condition)
+{
+    struct filter *filter = (struct filter *)condition;
+    if (filter != NULL) {
+        regexes_rest(filter->regexes);
+        filter->steps_left = filter->steps_left > 0 ? FILTER_STEPS_MAX : 0;
+    }
+    return !filter_is_exhausted(condition);
+}
+
+bool filter_is_exhausted(const struct naming_condition *condition)
+{
+    return condition != NULL && ((const struct filter *)condition)->steps_left == 0;
+}

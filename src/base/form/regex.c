@@ -1,0 +1,65 @@
+/* See regex.h. Each call is a walk of its own, through a tree that only takes the fault. */
+#include "base/form/regex.h"
+
+#include "base/form/pattern.h"
+#include "base/number.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct regexes {
+    struct patterns patterns;
+    struct form_fault fault;
+    struct tree tree;
+    struct walk walk;
+};
+
+struct regexes *regexes_new(void)
+{
+    struct regexes *regexes = calloc(1, sizeof(*regexes));
+    if (regexes != NULL) {
+        regexes->tree.fault = &regexes->fault;
+        regexes->walk.tree = &regexes->tree;
+    }
+    return regexes;
+}
+
+void regexes_free(struct regexes *regexes)
+{
+    if (regexes != NULL) {
+        regexes_rest(regexes);
+        patterns_free(&regexes->patterns);
+        free(regexes);
+    }
+}
+
+const struct pattern *regexes_add(struct regexes *regexes, const char *text, const char **ret_why)
+{
+    const struct pattern *pattern =
+        pattern_new(&regexes->patterns, &regexes->walk, NULL, text, strlen(text));
+    const bool is_large = regexes->patterns.bytes > REGEXES_BYTES_MAX;
+    if (pattern == NULL || is_large) {
+        *ret_why =
+            is_large ? "the patterns take more than 64 KiB when compiled" : regexes->fault.message;
+        return NULL;
+    }
+    return pattern;
+}
+
+bool regexes_match(struct regexes *regexes, const struct pattern *pattern, const char *text,
+                   size_t *steps_left)
+{
+    struct walk *walk = &regexes->walk;
+    const size_t before = WALK_STEPS_MAX - number_least(*steps_left, WALK_STEPS_MAX);
+    walk->n_steps = before;
+    walk->is_stopped = false;
+    const bool matches = pattern_matches(pattern, walk, text, strlen(text));
+    *steps_left = walk->is_stopped ? 0 : *steps_left - (walk->n_steps - before);
+    return matches;
+}
+
+void regexes_rest(struct regexes *regexes)
+{
+    pattern_matcher_free(regexes->walk.matcher);
+    regexes->walk.matcher = NULL;
+}
