@@ -94,7 +94,7 @@ static bool addresses_fit(struct filter *filter, const struct expression *compar
 static bool value_fits(struct filter *filter, const struct expression *comparison,
                        const struct naming_match *match)
 {
-    static const struct naming_item blank = {.id = "", .name = ""};
+    static const struct naming_item blank = {.id = "", .name = "", .details = ""};
     const struct selector *selector = comparison->selector;
     const struct naming_item *items[] = {[SELECTOR_OF_NODE] = match->node,
                                          [SELECTOR_OF_SERVICE] = match->service,

@@ -312,7 +312,8 @@ static const char *node_id_read(struct form *form, json_t *body)
     return id;
 }
 
-/* Nobody runs such a check, as in Consul: it has the status that its last registration gave it. */
+/* Nobody runs such a check, as in Consul: it has the status that its last registration gave it.
+ * HeartbeatTTL is not Consul's: with it an imported TTL check takes the heartbeats of its service. */
 static void catalog_check_add(struct form *form, json_t *object, const char *node)
 {
     struct naming_item check = check_read(form, object, node);
@@ -323,6 +324,7 @@ static void catalog_check_add(struct form *form, json_t *object, const char *nod
         form_fail(form, 500, "Must provide a check's CheckID or Name");
     }
     check.type = form_text(form, object, "Type", "");
+    check.ttl_ms = form_duration_ms(form, object, "HeartbeatTTL");
     check.output = form_output(form, form_text(form, object, "Output", ""));
     form_step(form, NAMING_SET, &check);
 }

@@ -12,6 +12,7 @@
 
 #include "base/array.h"
 #include "client/cli/import/backlog.h"
+#include "client/cli/import/extras.h"
 #include "client/cli/import/origin.h"
 #include "client/cli/import/retry.h"
 #include "client/cli/import/source.h"
@@ -417,6 +418,9 @@ static int copy_end(struct copy *copy)
 {
     struct target *target = copy->target;
     const int code = target->type->end != NULL ? target->type->end(target) : CLI_OK;
+    if (code == CLI_OK) {
+        extras_copy(copy->cli, copy->source, true);
+    }
     copy->caught_up = true;
     return code == CLI_OK ? state_print(copy, 0, true) : code;
 }
@@ -561,6 +565,7 @@ int import_copy(struct cli *cli)
     if (code == CLI_OK && !cli->follow) {
         code = copy_end(&copy);
     } else if (code == CLI_OK) {
+        extras_copy(cli, copy.source, false);
         code = follow(&copy);
     }
     backlog_clear(&copy.backlog);

@@ -1,0 +1,168 @@
+/* See catalog_read.h. An instance comes in one answer with its checks, so it never seems to have none. */
+#include "client/cli/import/catalog_read.h"
+
+#include "client/cli/secret.h"
+#include "client/library/endpoint.h"
+#include "client/library/row.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define ANSWER_BYTES_MAX (128u << 20) /* The cluster's catalog takes no more */
+
+struct reader {
+    struct extras *extras;
+    struct fetch *fetch; /* NULL: it asks the cluster */
+    char token[4096];    /* A header; empty: none */
+};
+
+/* ---- Requests ---- */
+
+static json_t *source_get(struct reader *reader, const char *path)
+{
+    struct fetch *fetch = reader->fetch;
+    const struct fetch_request request = {
+        .path = path,
+        .headers = {reader->token[0] != '\0' ? reader->token : NULL},
+        .silence_ms = reader->extras->cli->timeout_ms};
+    enum fetch_event event = fetch_start(fetch, &request) ? FETCH_QUIET : FETCH_FAILED;
+    const char *text = "";
+    size_t n = 0;
+    while ((event == FETCH_QUIET || event == FETCH_BYTES) && n <= ANSWER_BYTES_MAX) {
+        event = fetch_wait(fetch, 200);
+        text = fetch_text(fetch, &n);
+    }
+    json_t *root = NULL;
+    if (event != FETCH_ENDED) {
+        extras_fail(reader->extras, "%s",
+                    event == FETCH_FAILED ? fetch_error(fetch) : "Consul's answer is too long");
+    } else if (fetch_status(fetch) != 200 || (root = row_json_load(text, n)) == NULL) {
+        extras_fail(reader->extras, "Consul answered %ld: %.80s", fetch_status(fetch), text);
+    }
+    const char *hides = fetch_header(fetch, "X-Consul-Results-Filtered-By-ACLs");
+    if (root != NULL && hides != NULL && strcmp(hides, "true") == 0) {
+        extras_fail(reader->extras, "the token may not read all nodes and services");
+        json_decref(root);
+        root = NULL;
+    }
+    return root;
+}
+
+/* Asks for PREFIX and NAME. NULL: it has failed, or the answer has another type. */
+static json_t *get(struct reader *reader, const char *prefix, const char *name, json_type type)
+{
+    char *path = endpoint_key_target(prefix, name, strlen(name), "?consistent");
+    if (path == NULL) {
+        extras_fail(reader->extras, "out of memory");
+        return NULL;
+    }
+    json_t *root =
+        reader->fetch != NULL ? source_get(reader, path) : extras_get(reader->extras, path);
+    /* Any of the endpoints may be down. */
+    for (const char *comma = reader->fetch != NULL ? reader->extras->cli->from_consul : "";
+         root == NULL && (comma = strchr(comma, ',')) != NULL; comma++) {
+        fetch_elsewhere(reader->fetch);
+        root = source_get(reader, path);
+    }
+    if (root != NULL && json_typeof(root) != type) {
+        extras_fail(reader->extras, "the answer to %s is not Consul's", path);
+        json_decref(root);
+        root = NULL;
+    }
+    free(path);
+    return root;
+}
+
+/* ---- Answers. These return false without memory ---- */
+
+static bool node_add(json_t *catalog, json_t *node)
+{
+    const char *name = row_text(node, "Node");
+    return json_object_get(catalog, name) != NULL ||
+           json_object_set_new(catalog, name,
+                               json_pack("{sO s{} s{}}", "Node", node, "Services", "Checks")) == 0;
+}
+
+static bool checks_add(json_t *catalog, const json_t *checks)
+{
+    bool good = true;
+    for (size_t i = 0; i < json_array_size(checks) && good; i++) {
+        json_t *check = json_array_get(checks, i);
+        const json_t *entry = json_object_get(catalog, row_text(check, "Node"));
+        good = entry == NULL || json_object_set(json_object_get(entry, "Checks"),
+                                                row_text(check, "CheckID"), check) == 0;
+    }
+    return good;
+}
+
+static bool instance_add(json_t *catalog, const json_t *instance)
+{
+    json_t *node = json_object_get(instance, "Node");
+    json_t *service = json_object_get(instance, "Service");
+    return node_add(catalog, node) &&
+           json_object_set(
+               json_object_get(json_object_get(catalog, row_text(node, "Node")), "Services"),
+               row_text(service, "ID"), service) == 0 &&
+           checks_add(catalog, json_object_get(instance, "Checks"));
+}
+
+static json_t *catalog_read(struct reader *reader)
+{
+    json_t *nodes = get(reader, "/v1/catalog/nodes", "", JSON_ARRAY);
+    json_t *checks = nodes != NULL ? get(reader, "/v1/health/state/any", "", JSON_ARRAY) : NULL;
+    json_t *names = checks != NULL ? get(reader, "/v1/catalog/services", "", JSON_OBJECT) : NULL;
+    json_t *catalog = json_object();
+    bool is_answered = names != NULL, fits = catalog != NULL;
+    for (size_t i = 0; i < json_array_size(nodes) && fits; i++) {
+        fits = node_add(catalog, json_array_get(nodes, i));
+    }
+    fits = fits && checks_add(catalog, checks);
+    for (void *at = json_object_iter(names); at != NULL && is_answered && fits;
+         at = json_object_iter_next(names, at)) {
+        json_t *all = get(reader, "/v1/health/service/", json_object_iter_key(at), JSON_ARRAY);
+        is_answered = all != NULL;
+        for (size_t i = 0; i < json_array_size(all) && fits; i++) {
+            fits = instance_add(catalog, json_array_get(all, i));
+        }
+        json_decref(all);
+    }
+    if (!is_answered || (!fits && !extras_fail(reader->extras, "it cannot be read into memory"))) {
+        json_decref(catalog);
+        catalog = NULL;
+    }
+    json_decref(names);
+    json_decref(checks);
+    json_decref(nodes);
+    return catalog;
+}
+
+json_t *catalog_read_cluster(struct extras *extras)
+{
+    return catalog_read(&(struct reader){.extras = extras});
+}
+
+json_t *catalog_read_source(struct extras *extras)
+{
+    const struct fetch_options options = {.endpoints = extras->cli->from_consul,
+                                          .port = "8500",
+                                          .authority = source_variable("CONSUL_CACERT"),
+                                          .certificate = source_variable("CONSUL_CLIENT_CERT"),
+                                          .key = source_variable("CONSUL_CLIENT_KEY"),
+                                          .authority_variable = "CONSUL_CACERT"};
+    struct reader reader = {.extras = extras};
+    const char *path = source_variable("CONSUL_HTTP_TOKEN_FILE");
+    char *secret = path != NULL ? secret_reload(path, false) : NULL;
+    const char *token = secret != NULL ? secret : source_variable("CONSUL_HTTP_TOKEN");
+    if (token != NULL) {
+        snprintf(reader.token, sizeof(reader.token), "X-Consul-Token: %.*s",
+                 (int)strcspn(token, "\r\n"), token);
+    }
+    secret_free(secret);
+    const char *wrong = fetch_open(&options, &reader.fetch);
+    if (wrong != NULL) {
+        extras_fail(extras, "%s", wrong);
+    }
+    json_t *catalog = wrong == NULL ? catalog_read(&reader) : NULL;
+    fetch_close(reader.fetch);
+    return catalog;
+}

@@ -1,0 +1,265 @@
+/* Copies Consul's nodes, services and checks: see extras.h.
+ *
+ * A copied node has the id of its source in its metadata. Only such nodes are written again, and only from them does
+ * --delete remove what Consul no longer has.
+ *
+ * No agent feeds the copied checks. A TTL check takes heartbeats; Consul does not tell its time, so it gets a long one.
+ * Other checks keep their status: if they turned critical, all services would vanish at once. */
+#include "client/cli/import/catalog_read.h"
+#include "client/cli/import/summary.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#define MARK        "tierkv-import"
+#define AGENT_CHECK "serfHealth"
+#define TTL         "10m"
+
+#define EACH(at, object)                                                                           \
+    for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at))
+
+struct copy {
+    struct extras *extras;
+    char mark[17];
+    bool has_failed;
+    size_t n_nodes, n_services, n_checks, n_frozen, n_stale;
+    json_t *foreign, *failed, *mesh, *refused; /* Lists of names */
+};
+
+/* Releases the body. False: it was not carried out. */
+static bool change(struct copy *copy, const char *path, json_t *body, const char *name)
+{
+    if (copy->has_failed) {
+        json_decref(body);
+        return false;
+    }
+    const enum extras_result result = extras_put(copy->extras, path, NULL, body, name);
+    copy->has_failed = result == EXTRAS_FAILED;
+    if (result == EXTRAS_REFUSED) {
+        (void)json_array_append_new(copy->refused, json_string(name));
+    }
+    return result == EXTRAS_DONE;
+}
+
+static bool is_own(const struct copy *copy, const json_t *entry)
+{
+    return row_says(json_object_get(json_object_get(entry, "Node"), "Meta"), MARK, copy->mark);
+}
+
+/* ---- What is left out ---- */
+
+/* Takes out the services and checks of Consul itself. False: the whole node is left out. */
+static bool node_trim(struct copy *copy, const char *name, json_t *entry)
+{
+    json_t *services = json_object_get(entry, "Services"), *service;
+    json_t *checks = json_object_get(entry, "Checks");
+    const char *id;
+    void *next;
+    /* Without that check the services of a dead host would seem healthy. */
+    if (row_says(json_object_get(checks, AGENT_CHECK), "Status", "critical")) {
+        (void)json_array_append_new(copy->failed, json_string(name));
+        return false;
+    }
+    (void)json_object_del(checks, AGENT_CHECK);
+    const bool is_server = json_object_del(services, "consul") == 0;
+    json_object_foreach_safe(services, next, id, service)
+    {
+        if (*row_text(service, "Kind") != '\0' ||
+            json_is_true(json_object_get(json_object_get(service, "Connect"), "Native"))) {
+            (void)json_array_append_new(copy->mesh, json_string(id));
+            (void)json_object_del(services, id);
+        }
+    }
+    return !is_server || json_object_size(services) > 0;
+}
+
+/* ---- Registering ---- */
+
+/* Registers a node or a service together with its checks. Releases the body. */
+static bool item_register(struct copy *copy, json_t *body, const json_t *entry, const char *service,
+                          const char *name)
+{
+    json_t *all = json_object_get(entry, "Checks"), *checks = json_array();
+    size_t n = 0, n_frozen = 0;
+    bool good = json_object_set_new(body, "Checks", checks) == 0;
+    EACH(at, all)
+    {
+        json_t *check = json_object_iter_value(at);
+        if (!good || !row_says(check, "ServiceID", service)) {
+            continue;
+        }
+        const bool has_ttl = row_says(check, "Type", "ttl");
+        good = json_array_append(checks, check) == 0 &&
+               (!has_ttl || json_object_set_new(check, "HeartbeatTTL", json_string(TTL)) == 0);
+        n_frozen +=
+            !has_ttl && !row_says(check, "Type", "") && !row_says(check, "Type", "maintenance");
+        n++;
+    }
+    if (!good) {
+        json_decref(body);
+    }
+    if (!change(copy, "/v1/catalog/register", good ? body : NULL, name)) {
+        return false;
+    }
+    copy->n_checks += n;
+    copy->n_frozen += n_frozen;
+    return true;
+}
+
+static void node_copy(struct copy *copy, const char *name, const json_t *entry)
+{
+    const json_t *node = json_object_get(entry, "Node");
+    json_t *services = json_object_get(entry, "Services"), *meta = json_object();
+    (void)json_object_update(meta, json_object_get(node, "Meta"));
+    json_t *body = json_object_set_new(meta, MARK, json_string(copy->mark)) != 0
+                       ? NULL
+                       : json_pack("{ss ss ss sO* sO}", "Node", name, "ID", row_text(node, "ID"),
+                                   "Address", row_text(node, "Address"), "TaggedAddresses",
+                                   json_object_get(node, "TaggedAddresses"), "NodeMeta", meta);
+    json_decref(meta);
+    if (!item_register(copy, body, entry, "", name)) {
+        return;
+    }
+    copy->n_nodes++;
+    EACH(at, services)
+    {
+        const char *id = json_object_iter_key(at);
+        json_t *service = json_object_iter_value(at);
+        (void)json_object_del(service, "Connect");
+        body = json_pack("{ss sb sO}", "Node", name, "SkipNodeUpdate", true, "Service", service);
+        copy->n_services += item_register(copy, body, entry, id, id);
+    }
+}
+
+/* ---- What Consul no longer has ---- */
+
+/* `member` and `id` are NULL for the node itself. */
+static void stale_note(struct copy *copy, const char *node, const char *member, const char *id)
+{
+    if (copy->extras->cli->delete) {
+        json_t *body = member != NULL ? json_pack("{ss ss}", "Node", node, member, id)
+                                      : json_pack("{ss}", "Node", node);
+        copy->n_stale += change(copy, "/v1/catalog/deregister", body, id != NULL ? id : node);
+    } else {
+        copy->n_stale++;
+    }
+}
+
+static void stale_find(struct copy *copy, const char *name, const json_t *here, const json_t *there)
+{
+    static const char *const kinds[][2] = {{"Services", "ServiceID"}, {"Checks", "CheckID"}};
+    if (there == NULL) {
+        stale_note(copy, name, NULL, NULL);
+        return;
+    }
+    /* Services first: one without its failing check would seem healthy. */
+    for (size_t i = 0; i < 2; i++) {
+        json_t *items = json_object_get(here, kinds[i][0]);
+        EACH(at, items)
+        {
+            const char *id = json_object_iter_key(at);
+            if (json_object_get(json_object_get(there, kinds[i][0]), id) == NULL) {
+                stale_note(copy, name, kinds[i][1], id);
+            }
+        }
+    }
+}
+
+/* ---- All ---- */
+
+/* The cluster compares the names of nodes whatever their case. */
+static bool is_taken(const struct copy *copy, json_t *here, const char *name)
+{
+    const json_t *same = json_object_get(here, name);
+    if (same != NULL) {
+        return !is_own(copy, same);
+    }
+    EACH(at, here)
+    {
+        if (strcasecmp(json_object_iter_key(at), name) == 0) {
+            return !is_own(copy, json_object_iter_value(at));
+        }
+    }
+    return false;
+}
+
+static void all_copy(struct copy *copy, json_t *there, json_t *here)
+{
+    const char *name;
+    json_t *entry;
+    void *next;
+    json_object_foreach_safe(there, next, name, entry)
+    {
+        if (!node_trim(copy, name, entry)) {
+            (void)json_object_del(there, name);
+        }
+    }
+    /* Removals come first, since they must not hit a name that only changed its case. */
+    EACH(at, here)
+    {
+        name = json_object_iter_key(at);
+        if (is_own(copy, json_object_iter_value(at))) {
+            stale_find(copy, name, json_object_iter_value(at), json_object_get(there, name));
+        }
+    }
+    EACH(at, there)
+    {
+        name = json_object_iter_key(at);
+        if (is_taken(copy, here, name)) {
+            (void)json_array_append_new(copy->foreign, json_string(name));
+        } else {
+            node_copy(copy, name, json_object_iter_value(at));
+        }
+    }
+}
+
+static void counts_tell(const struct copy *copy)
+{
+    const struct cli *cli = copy->extras->cli;
+    if (copy->n_nodes > 0) {
+        summary_note("%s nodes: %zu, services: %zu, checks: %zu",
+                     cli->dry_run ? "would register" : "registered", copy->n_nodes,
+                     copy->n_services, copy->n_checks);
+    }
+    if (copy->n_frozen > 0) {
+        summary_note("checks that no agent runs any more, and that keep their status: %zu",
+                     copy->n_frozen);
+    }
+    if (copy->n_stale > 0) {
+        summary_note("copied nodes, services and checks that Consul no longer has: %zu (%s)",
+                     copy->n_stale,
+                     !cli->delete   ? "--delete removes them"
+                     : cli->dry_run ? "would be removed"
+                                    : "removed");
+    }
+}
+
+bool consul_catalog_copy(struct extras *extras)
+{
+    json_t *there = catalog_read_source(extras);
+    if (there != NULL && json_object_size(there) == 0) { /* Consul's servers are always in it */
+        json_decref(there);
+        return extras_fail(extras, "Consul shows no node: the token may not read any");
+    }
+    json_t *here = there != NULL ? catalog_read_cluster(extras) : NULL;
+    if (here == NULL) {
+        json_decref(there);
+        return false;
+    }
+    struct copy copy = {.extras = extras,
+                        .foreign = json_array(),
+                        .failed = json_array(),
+                        .mesh = json_array(),
+                        .refused = json_array()};
+    snprintf(copy.mark, sizeof(copy.mark), "%" PRIx64, extras->source->id);
+    all_copy(&copy, there, here);
+    counts_tell(&copy);
+    extras_omit(extras, "nodes whose names the cluster has already", copy.foreign);
+    extras_omit(extras, "nodes whose agents have failed", copy.failed);
+    extras_omit(extras, "services of Connect", copy.mesh);
+    extras_omit(extras, "nodes and services that the cluster refuses", copy.refused);
+    json_decref(here);
+    json_decref(there);
+    return !copy.has_failed;
+}

@@ -1,0 +1,132 @@
+/* See extras.h. */
+#include "client/cli/import/extras.h"
+
+#include "base/utf8.h"
+#include "client/cli/import/summary.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NAMES_BYTES_MAX 200 /* In one clause. A longer list goes to standard error */
+
+bool extras_fail(struct extras *extras, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(extras->why, sizeof(extras->why), format, arguments);
+    va_end(arguments);
+    extras->why[strcspn(extras->why, "\r\n")] = '\0';
+    utf8_repair(extras->why, strlen(extras->why));
+    return false;
+}
+
+/* The texts come from another store. */
+static void text_tell(const char *before, const char *text)
+{
+    fputs(before, stderr);
+    cli_write_line(stderr, text, strlen(text), SIZE_MAX);
+}
+
+/* ---- The cluster ---- */
+
+json_t *extras_get(struct extras *extras, const char *path)
+{
+    struct tierkv_client *client = extras->cli->client;
+    struct exchange_answer answer;
+    if (call_run(client, &(struct call){.method = "GET", .target = path}, &answer) != 0) {
+        extras_fail(extras, "the cluster: %s", tierkv_client_error_text(client));
+        return NULL;
+    }
+    json_t *root = answer.body != NULL ? row_json_load(answer.body, answer.body_len) : NULL;
+    exchange_answer_free(&answer);
+    if (root == NULL) {
+        extras_fail(extras, "the cluster does not answer %s with JSON", path);
+    }
+    return root;
+}
+
+enum extras_result extras_put(struct extras *extras, const char *path, const char *header,
+                              json_t *body, const char *name)
+{
+    struct tierkv_client *client = extras->cli->client;
+    char *text = body != NULL ? json_dumps(body, JSON_COMPACT) : NULL;
+    json_decref(body);
+    if (text == NULL || path == NULL) {
+        free(text);
+        extras_fail(extras, "out of memory");
+        return EXTRAS_FAILED;
+    }
+    struct exchange_answer answer = {0};
+    const struct call call = {.method = "PUT",
+                              .target = path,
+                              .body = text,
+                              .body_len = strlen(text),
+                              .content_type = "application/json",
+                              .header = header,
+                              .write = true};
+    const int error = extras->cli->dry_run ? 0 : call_run(client, &call, &answer);
+    free(text);
+    if (error == 0) {
+        exchange_answer_free(&answer);
+        return EXTRAS_DONE;
+    }
+    const long status = tierkv_client_status(client);
+    if (status != 400 && status != 404 && status != 409 && status != 412 && status != 413) {
+        extras_fail(extras, "the cluster: %s", tierkv_client_error_text(client));
+        return EXTRAS_FAILED;
+    }
+    text_tell("tierkv: note: the cluster refuses ", name);
+    text_tell(": ", tierkv_client_error_text(client));
+    fputc('\n', stderr);
+    return EXTRAS_REFUSED;
+}
+
+/* ---- Clauses ---- */
+
+void extras_omit(const struct extras *extras, const char *what, json_t *names)
+{
+    char list[NAMES_BYTES_MAX] = "";
+    const size_t n = json_array_size(names);
+    size_t used = 0;
+    for (size_t i = 0; i < n && used < sizeof(list); i++) {
+        used += (size_t)snprintf(list + used, sizeof(list) - used, "%s%s", i > 0 ? ", " : "",
+                                 json_string_value(json_array_get(names, i)));
+    }
+    if (n > 0 && (used >= sizeof(list) || !extras->is_last)) {
+        fprintf(stderr, "tierkv: note: not copied: %s", what);
+        for (size_t i = 0; i < n; i++) {
+            text_tell(i > 0 ? ", " : ": ", json_string_value(json_array_get(names, i)));
+        }
+        fputc('\n', stderr);
+        snprintf(list, sizeof(list), "%zu, listed above", n);
+    }
+    if (n > 0 && extras->is_last) {
+        summary_omit("%s (%s)", what, list);
+    }
+    json_decref(names);
+}
+
+void extras_copy(struct cli *cli, struct source *source, bool is_last)
+{
+    static bool has_users; /* An earlier call has copied them */
+    struct extras extras = {.cli = cli, .source = source, .is_last = is_last};
+    const bool is_whole = source->prefix_len == 0;
+    if (!is_whole) {
+        extras_fail(&extras, "--prefix");
+    }
+    if (cli->from_etcd != NULL && (is_whole || is_last)) {
+        const char *what = has_users ? "recent changes of users and roles" : "users and roles";
+        has_users = is_whole && etcd_users_copy(&extras);
+        if (!has_users) {
+            extras_omit(&extras, what, json_pack("[s]", extras.why));
+        }
+    } else if (cli->from_consul != NULL && is_last) {
+        summary_omit("ACL tokens and policies, sessions, prepared queries, intentions");
+        if (!is_whole || !consul_catalog_copy(&extras)) {
+            extras_omit(&extras, "the catalog", json_pack("[s]", extras.why));
+        }
+    }
+}
