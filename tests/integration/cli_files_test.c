@@ -215,8 +215,7 @@ static void a_dry_run_changes_nothing_or_is_refused(void **state)
     expect("t put dry/a 1 | cut -d' ' -f2 >first; t put dry/a 2; t export >before;"
            "printf 'A=%02000d' 0 >dry.env; t --dry-run import dry.env --into dry --delete;"
            "t --dry-run rollback dry/a $(<first); t rollback --prefix dry/ $(<first) --dry-run;"
-           "for line in 'del dry/a' 'put dry/a 3' 'rule remove dry/' 'lease end 1' "
-           "'import --from-etcd 127.0.0.1:1'; do "
+           "for line in 'del dry/a' 'put dry/a 3' 'rule remove dry/' 'lease end 1'; do "
            "for all in \"--dry-run $line\" \"$line --dry-run\" \"--dry-run -- $line\"; do "
            "t $all && exit 9 || test $? = 2; done; done; t export | diff - before",
            0, "del takes no --dry-run");

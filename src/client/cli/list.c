@@ -1,5 +1,6 @@
 /* tierkv list and tierkv export: keys in order. */
 #include "client/cli/files/export.h"
+#include "client/cli/import/import.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
 
@@ -146,6 +147,10 @@ int cli_run_list(struct cli *cli, char **arguments, int n)
 
 int cli_run_export(struct cli *cli, char **arguments, int n)
 {
+    if (cli->to_etcd != NULL || cli->follow || cli->only != NULL || cli->delete || cli->skip ||
+        cli->force || cli->dry_run || cli->etcd_user != NULL || cli->etcd_password_file != NULL) {
+        return export_copy(cli, arguments, n);
+    }
     if (cli->format != NULL || cli->to != NULL) {
         return export_files(cli, n > 0 ? arguments[0] : "");
     }

@@ -197,12 +197,24 @@ static const char import_details[] =
     "It does not start if the prefix has keys of another or an unknown origin, unless --delete\n"
     "lets it delete them.\n"
     "\n"
-    "A key with a lease of etcd gets one with the same id and time. The import renews it while it\n"
-    "follows. Then the key ends unless its owner renews the lease in this cluster.\n"
+    "Each lease of etcd gets one with the same id and time. The import renews it while it "
+    "follows.\n"
+    "Then its keys end unless its owner renews the lease in this cluster.\n"
     "\n"
     "Certificates and tokens come from the variables of the stores' own tools: ETCDCTL_CACERT,\n"
     "ETCDCTL_CERT, ETCDCTL_KEY, CONSUL_CACERT, CONSUL_CLIENT_CERT, CONSUL_CLIENT_KEY,\n"
     "CONSUL_HTTP_TOKEN and CONSUL_HTTP_TOKEN_FILE.\n";
+
+static const char export_details[] =
+    "The output is for import and diff. --to-etcd is the way back from import --from-etcd, and\n"
+    "takes the same credentials and certificates. You can interrupt and repeat it at any time.\n"
+    "\n"
+    "  tierkv export --to-etcd http://10.0.0.1:2379 --follow\n"
+    "\n"
+    "Leases keep their ids, and etcd's locks their order. Without --delete it deletes only keys\n"
+    "whose value is in the cluster's history. At its end it raises etcd's revision above the\n"
+    "cluster's and compacts etcd, so that no watcher is silent. The last line names what was not\n"
+    "copied, and what you must still do.\n";
 
 static const char diff_details[] =
     "Compares the keys with a file or directory that import takes. Lines with - stand in the "
@@ -350,7 +362,7 @@ const struct cli_verb cli_verbs[] = {
     VERB("erase", "KEY", 1, 1, cli_run_erase, "Erase the earlier versions of a key for good.",
          .details = erase_details),
     VERB("export", "[PREFIX]", 0, 1, cli_run_export,
-         "Print keys or write them to files, for import and diff."),
+         "Print keys, write them to files, or copy them into etcd.", .details = export_details),
     VERB("import", "[FILE|DIR]", 0, 1, cli_run_import, "Copy keys from files, etcd or Consul.",
          .details = import_details),
     VERB("diff", "[FILE|PREFIX]", 0, 1, cli_run_diff,

@@ -135,7 +135,8 @@ static bool read_error(struct tierkv_client *client, const char *endpoint,
                        : json_loadb(answer->body, answer->body_len, JSON_REJECT_DUPLICATES, NULL);
     if (root == NULL || json_unpack(root, "{s:{s?s,s?s,s?s}}", "error", "code", &code, "message",
                                     &message, "outcome", &outcome) != 0) {
-        message = "no explanation was given";
+        message = json_string_value(json_object_get(root, "message")); /* Of etcd's API */
+        message = message != NULL ? message : "no explanation was given";
     }
     snprintf(client->error_text, sizeof(client->error_text), "%s answered %ld%s%s: %s", endpoint,
              answer->status, *code != '\0' ? " " : "", code, message);

@@ -200,9 +200,8 @@ int cli_run_import(struct cli *cli, char **arguments, int n)
     if (cli->from_etcd == NULL && (cli->etcd_user != NULL || cli->etcd_password_file != NULL)) {
         return cli_usage_error("--etcd-user and --etcd-password-file are for --from-etcd", "");
     }
-    if (n == 0 && has_file_options(cli)) {
-        return cli_usage_error(
-            "--into, --format, --dry-run, --in-steps and --allow-empty need a file", "");
+    if (n == 0 && (cli->into != NULL || cli->format != NULL || cli->in_steps || cli->allow_empty)) {
+        return cli_usage_error("--into, --format, --in-steps and --allow-empty need a file", "");
     }
     if (n > 0 && (cli->follow || cli->skip || cli->only != NULL)) {
         return cli_usage_error("--follow, --skip and --prefix are not for a file", "");

@@ -1,7 +1,6 @@
 /* Requests to etcd's JSON API: where the server has it, who asks, and what its errors mean. */
 #include "client/cli/import/etcd.h"
 
-#include "client/cli/import/retry.h"
 #include "client/cli/rows.h"
 
 #include "base/base64.h"
@@ -34,7 +33,12 @@ enum source_status etcd_judge(struct etcd *etcd, struct fetch *fetch, const json
     const char *endpoint = fetch_endpoint(fetch);
     message = message != NULL ? message : json_string_value(error);
     if (message == NULL) {
-        return source_strange(source, fetch, "its port for clients is 2379 by default");
+        return source_strange(
+            source, fetch,
+            fetch_status(fetch) == 404
+                ? "its JSON gateway must be on (--enable-grpc-gateway, or enable-grpc-gateway: "
+                  "true in its file), and its port for clients is 2379 by default"
+                : "its port for clients is 2379 by default");
     }
     if (says(message, "compacted") || says(message, "future revision")) {
         return source_fail(source, SOURCE_ANEW, "%s: %s", endpoint, message);
@@ -47,7 +51,7 @@ enum source_status etcd_judge(struct etcd *etcd, struct fetch *fetch, const json
     if (says(message, "permission denied")) {
         return source_fail(
             source, SOURCE_REFUSED,
-            "%s: the user may not read all of these keys: name another --etcd-user, or a "
+            "%s: the user lacks a right to some of these keys: name another --etcd-user, or a "
             "--prefix",
             endpoint);
     }
@@ -76,7 +80,7 @@ enum source_status etcd_identify(struct etcd *etcd, const struct fetch *fetch, c
                ? SOURCE_OK
                : source_fail(source, SOURCE_REFUSED,
                              "%s belongs to another cluster of etcd: its id is %" PRIx64
-                             ", and the import began with %" PRIx64,
+                             ", and the copy began with %" PRIx64,
                              fetch_endpoint(fetch), id, source->id);
 }
 
@@ -97,6 +101,28 @@ enum source_status etcd_begin(struct etcd *etcd, struct fetch *fetch, const char
         free(target);
     }
     return good ? SOURCE_OK : source_fail(&etcd->source, SOURCE_REFUSED, "out of memory");
+}
+
+json_t *etcd_answer_load(const char *text, size_t n)
+{
+    json_t *root = row_json_load(text, n);
+    if (root != NULL || n == 0) {
+        return root;
+    }
+    root = json_pack("{s[]}", "stream");
+    json_t *stream = json_object_get(root, "stream");
+    for (const char *end = text + n, *newline; text < end; text = newline + 1) {
+        newline = memchr(text, '\n', (size_t)(end - text));
+        if (newline == NULL ||
+            json_array_append_new(stream, row_json_load(text, (size_t)(newline - text))) != 0) {
+            break;
+        }
+    }
+    if (json_array_size(stream) == 0) {
+        json_decref(root);
+        return NULL;
+    }
+    return root;
 }
 
 /* One request to the present endpoint. */
@@ -120,7 +146,7 @@ static enum source_status ask_once(struct etcd *etcd, const char *path, const ch
         return status != SOURCE_OK ? status : source_unreachable(&etcd->source, fetch);
     }
     const char *text = fetch_text(fetch, &n);
-    json_t *root = row_json_load(text, n);
+    json_t *root = etcd_answer_load(text, n);
     status = fetch_status(fetch) == 200 && json_is_object(root) ? etcd_identify(etcd, fetch, root)
                                                                 : etcd_judge(etcd, fetch, root);
     if (status == SOURCE_OK) {
@@ -205,22 +231,6 @@ enum source_status etcd_row_read(struct etcd *etcd, const json_t *object, struct
                        fetch_endpoint(etcd->fetch));
 }
 
-static enum source_status etcd_lease_ttl(struct source *source, uint64_t lease,
-                                         uint64_t *ret_seconds)
-{
-    struct etcd *etcd = (struct etcd *)source;
-    char body[40];
-    json_t *root = NULL;
-    bool is_long;
-    snprintf(body, sizeof(body), "{\"ID\":\"%" PRId64 "\"}", (int64_t)lease);
-    enum source_status status = etcd_ask(etcd, "kv/lease/timetolive", body, 0, &root, &is_long);
-    if (status == SOURCE_OK) { /* What is left is -1 for a lease that is over */
-        *ret_seconds = row_number(root, "grantedTTL");
-    }
-    json_decref(root);
-    return status;
-}
-
 /* ---- Opening ---- */
 
 static void etcd_close(struct source *source)
@@ -242,7 +252,7 @@ static const struct source_type type = {.name = "etcd",
                                         .next = etcd_next,
                                         .follow = etcd_follow,
                                         .head_read = etcd_head_read,
-                                        .lease_ttl = etcd_lease_ttl,
+
                                         .close = etcd_close};
 
 /* An exit code. */
@@ -277,25 +287,66 @@ static int password_read(const struct cli *cli, struct etcd *etcd)
                      ", or name an --etcd-password-file");
 }
 
+static struct fetch_options options_make(const char *endpoints)
+{
+    return (struct fetch_options){.endpoints = endpoints,
+                                  .port = "2379",
+                                  .authority = source_variable("ETCDCTL_CACERT"),
+                                  .certificate = source_variable("ETCDCTL_CERT"),
+                                  .key = source_variable("ETCDCTL_KEY"),
+                                  .authority_variable = "ETCDCTL_CACERT"};
+}
+
+bool etcd_imitate(const struct etcd *model, struct etcd **twin)
+{
+    struct etcd *etcd = *twin;
+    if (etcd == NULL) {
+        const struct fetch_options options = options_make(model->endpoints);
+        etcd = calloc(1, sizeof(*etcd));
+        if (etcd == NULL) {
+            return false;
+        }
+        etcd->source.type = &type;
+        etcd->user = model->user;
+        etcd->password_file = model->password_file;
+        etcd->password = model->user != NULL ? strdup(model->password) : NULL;
+        etcd->timeout_ms = model->timeout_ms;
+        if ((model->user != NULL && etcd->password == NULL) ||
+            fetch_open(&options, &etcd->fetch) != NULL) {
+            etcd_close(&etcd->source);
+            return false;
+        }
+        *twin = etcd;
+    }
+    etcd->source.id = model->source.id;
+    etcd->api = model->api;
+    if (model->token[0] != '\0') {
+        memcpy(etcd->token, model->token, sizeof(etcd->token));
+    }
+    while (strcmp(fetch_endpoint(etcd->fetch), fetch_endpoint(model->fetch)) != 0) {
+        fetch_elsewhere(etcd->fetch);
+    }
+    return true;
+}
+
 int etcd_open(const struct cli *cli, struct source **ret_source)
 {
     const char *prefix = cli->only != NULL ? cli->only : "";
-    const struct fetch_options options = {.endpoints = cli->from_etcd,
-                                          .port = "2379",
-                                          .authority = source_variable("ETCDCTL_CACERT"),
-                                          .certificate = source_variable("ETCDCTL_CERT"),
-                                          .key = source_variable("ETCDCTL_KEY"),
-                                          .authority_variable = "ETCDCTL_CACERT"};
+    const struct fetch_options options =
+        options_make(cli->to_etcd != NULL ? cli->to_etcd : cli->from_etcd);
     struct etcd *etcd = calloc(1, sizeof(*etcd));
     if (etcd == NULL) {
         return cli_no_memory();
     }
     etcd->source = (struct source){.type = &type, .prefix = prefix, .prefix_len = strlen(prefix)};
     etcd->timeout_ms = cli->timeout_ms;
+    etcd->endpoints = options.endpoints;
     int code = password_read(cli, etcd);
     const char *wrong = code == CLI_OK ? fetch_open(&options, &etcd->fetch) : NULL;
     wrong = code == CLI_OK && wrong == NULL ? fetch_open(&options, &etcd->watch) : wrong;
-    code = wrong != NULL ? source_open_fail("--from-etcd", wrong) : code;
+    code = wrong != NULL
+               ? source_open_fail(cli->to_etcd != NULL ? "--to-etcd" : "--from-etcd", wrong)
+               : code;
     if (code != CLI_OK) {
         etcd_close(&etcd->source);
         return code;

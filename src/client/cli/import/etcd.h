@@ -9,8 +9,9 @@
 struct etcd {
     struct source source; /* First */
     struct fetch *fetch;  /* All requests but for the watch */
-    size_t api;           /* Under which path the server has its API */
-    const char *user;     /* NULL: none */
+    const char *endpoints;
+    size_t api;       /* Under which path the server has its API */
+    const char *user; /* NULL: none */
     char *password;
     const char *password_file; /* NULL: none */
     char token[4096];          /* A header; empty: not known */
@@ -32,6 +33,11 @@ struct etcd {
  * bytes_max 0: it may have any length. Beyond that *ret_long becomes true, without an error. */
 enum source_status etcd_ask(struct etcd *etcd, const char *path, const char *body, size_t bytes_max,
                             json_t **ret_root, bool *ret_long);
+/* Reads an answer. Several messages, each on a line, become the array "stream" of one object. NULL: it is no JSON. */
+json_t *etcd_answer_load(const char *text, size_t n);
+/* Makes *twin ask the same server as the model, as the same user. If it is NULL, it is opened for etcd_ask(); call
+ * source_close() on it. False: out of memory. */
+bool etcd_imitate(const struct etcd *model, struct etcd **twin);
 /* Gets a token for the user, unless there is one. */
 enum source_status etcd_authenticate(struct etcd *etcd);
 /* Begins a request on another connection. */

@@ -1,188 +1,408 @@
-/* See leases.h. */
+/* See leases.h. One list shows that the source still has its leases, and one request renews several. A member's list
+ * may lag, so a lease that it lacks is asked for by itself. Only etcd's API takes negative ids. */
 #include "client/cli/import/leases.h"
 
 #include "base/array.h"
-#include "client/cli/import/retry.h"
-#include "client/library/call.h"
+#include "base/number.h"
 #include "client/library/row.h"
 
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* A lease is renewed so often within its time. */
 #define RENEWALS 3
 #define AGAIN_MS 200 /* After a server has not answered */
+#define LIST_MS  1000
+/* Taken between two looks at the renewals. */
+#define TAKE_N 512
+/* Renewed by one request. etcd's gateway may drop what follows the first 512 bytes. */
+#define RENEW_N    16
+#define BODY_BYTES 32
+/* Only a grant tells how far a target raises short times. A dry run expects this at most. */
+#define RAISED_SECONDS_USUAL 10
 
-static enum source_status cluster_fail(struct source *source, const struct tierkv_client *client,
-                                       int error)
+/* Leases for the crew. Each job has its own. */
+struct batch {
+    const struct leases *leases;
+    struct lease *list;
+    size_t n;
+    atomic_bool has_lost;
+};
+
+/* Also for a struct lease, which begins with its id. */
+static int id_compare(const void *a, const void *b)
 {
-    return source_fail(source, retry_helps(error) ? SOURCE_AGAIN : SOURCE_REFUSED, "lease: %s",
-                       tierkv_client_error_text(client));
+    const uint64_t one = *(const uint64_t *)a, other = *(const uint64_t *)b;
+    return one < other ? -1 : one > other;
 }
 
-/* Where the lease is, or belongs. */
-static size_t lease_find(const struct leases *leases, uint64_t id)
+static struct lease *lease_find(const struct leases *leases, uint64_t id)
 {
-    size_t from = 0, to = leases->n;
-    while (from < to) {
-        size_t middle = from + (to - from) / 2;
-        if (leases->list[middle].id < id) {
-            from = middle + 1;
-        } else {
-            to = middle;
-        }
-    }
-    return from;
+    return leases->n > 0 ? bsearch(&id, leases->list, leases->n, sizeof(*leases->list), id_compare)
+                         : NULL;
 }
 
-static bool lease_add(struct leases *leases, size_t at, const struct lease *lease)
+enum lease_finding leases_find(const struct leases *leases, uint64_t id)
 {
-    if (!array_reserve(&leases->list, &leases->capacity, leases->n + 1)) {
-        return false;
-    }
-    memmove(&leases->list[at + 1], &leases->list[at], (leases->n - at) * sizeof(*leases->list));
-    leases->list[at] = *lease;
-    leases->n++;
-    leases->due_ms =
-        lease->due_ms < leases->due_ms || leases->n == 1 ? lease->due_ms : leases->due_ms;
-    return true;
+    const struct lease *lease = lease_find(leases, id);
+    return lease == NULL ? LEASE_OVER : lease->granted == leases->round ? LEASE_NEW : LEASE_KEPT;
 }
+
+static void due_set(struct lease *lease, uint64_t now_ms)
+{
+    lease->due_ms = now_ms + lease->seconds * 1000 / RENEWALS;
+}
+
+static enum source_status memory_fail(const struct leases *leases)
+{
+    return source_fail(leases->source, SOURCE_REFUSED, "out of memory");
+}
+
+/* ---- Requests ---- */
 
 struct terms {
     uint64_t id, seconds;
 };
 
-/* Calls etcd's API of the cluster, as only that takes negative ids. *terms become those of the answer.
- * TIERKV_NOT_FOUND: it has no such lease. */
-static int lease_call(struct tierkv_client *client, struct call call, struct terms *terms)
+/* The time is 0 if there is no such lease. */
+static struct terms terms_read(const json_t *root)
+{
+    const json_t *answer = json_object_get(root, "result"); /* Of a stream */
+    answer = answer != NULL ? answer : root;
+    uint64_t seconds = row_number(answer, "grantedTTL");
+    seconds = seconds != 0 ? seconds : row_number(answer, "TTL");
+    return (struct terms){row_number(answer, "ID"), (int64_t)seconds > 0 ? seconds : 0};
+}
+
+/* *terms become those of the answer. */
+static enum source_status lease_call(struct hand *hand, enum side side, const char *path,
+                                     struct terms *terms)
 {
     json_t *root = NULL;
     char body[80];
-    call.method = "POST";
-    call.content_type = "application/json";
-    call.body = body;
-    call.body_len =
-        (size_t)snprintf(body, sizeof(body), "{\"ID\":\"%" PRId64 "\",\"TTL\":\"%" PRIu64 "\"}",
-                         (int64_t)terms->id, terms->seconds);
-    int error = call_write(client, &call, &root);
-    const json_t *answer = json_object_get(root, "result"); /* Of a stream */
-    answer = answer != NULL ? answer : root;
-    uint64_t granted = row_number(answer, "grantedTTL");
-    *terms = (struct terms){row_number(answer, "ID"),
-                            granted != 0 ? granted : row_number(answer, "TTL")};
-    json_decref(root);
-    if (error == 0 && terms->id == 0) {
-        return call_fail(client, TIERKV_UNAVAILABLE, "the answer names no lease");
-    }
-    return error == 0 && (int64_t)terms->seconds <= 0 ? TIERKV_NOT_FOUND : error;
-}
-
-/* The id may be 0: any. The cluster may raise the time. */
-static int lease_grant(struct tierkv_client *client, struct terms *terms)
-{
-    return lease_call(
-        client, (struct call){.target = "/v3/lease/grant", .write = true, .anywhere = true}, terms);
-}
-
-static int lease_renew(struct tierkv_client *client, uint64_t id)
-{
-    return lease_call(client, (struct call){.target = "/v3/lease/keepalive"},
-                      &(struct terms){.id = id});
-}
-
-/* Renews the cluster's lease if an import of these terms may have made it. TIERKV_CHANGED: it has another
- * time, *ret_seconds. TIERKV_NOT_FOUND: there is none. */
-static int lease_adopt(struct tierkv_client *client, struct terms terms, uint64_t *ret_seconds)
-{
-    struct terms found = {.id = terms.id}, trial = {.seconds = terms.seconds};
-    int error = lease_call(client, (struct call){.target = "/v3/lease/timetolive"}, &found);
-    if (error == 0 && found.seconds > terms.seconds) {
-        error = lease_grant(client, &trial); /* Only that tells how far times are raised */
-    }
-    if (error != 0) {
-        return error;
-    }
-    if (trial.id != 0) {
-        (void)tierkv_lease_end(client, trial.id); /* Or it ends by itself */
-    }
-    *ret_seconds = found.seconds;
-    return found.seconds == trial.seconds ? lease_renew(client, terms.id) : TIERKV_CHANGED;
-}
-
-enum source_status leases_take(struct leases *leases, struct tierkv_client *client,
-                               struct source *source, uint64_t id, enum lease_finding *ret_finding)
-{
-    size_t at = lease_find(leases, id);
-    uint64_t seconds = 0;
-    *ret_finding = LEASE_OVER;
-    if (at < leases->n && leases->list[at].id == id) {
-        *ret_finding = leases->list[at].is_new ? LEASE_NEW : LEASE_KEPT;
-        return SOURCE_OK;
-    }
-    enum source_status status = source_lease_ttl(source, id, &seconds);
-    if (status != SOURCE_OK || seconds == 0) {
+    snprintf(body, sizeof(body), "{\"ID\":\"%" PRId64 "\",\"TTL\":\"%" PRIu64 "\"}",
+             (int64_t)terms->id, terms->seconds);
+    const enum source_status status = hand_ask(hand, side, path, body, &root);
+    if (status != SOURCE_OK) {
         return status;
     }
-    struct terms terms = {id, seconds};
-    uint64_t found_seconds = 0;
-    int error = lease_adopt(client, terms, &found_seconds);
-    if (error == TIERKV_CHANGED) {
-        return source_fail(
-            source, SOURCE_REFUSED,
-            "the lease %" PRId64 " has a TTL of %" PRIu64 " s in %s, but the cluster has a lease "
-            "with that id and %" PRIu64 " s: end one of them, or name a --prefix without its keys",
-            (int64_t)id, seconds, source->type->name, found_seconds);
-    }
-    bool is_new = error == TIERKV_NOT_FOUND;
-    *ret_finding = is_new ? LEASE_NEW : LEASE_KEPT;
-    error = is_new ? lease_grant(client, &terms) : error;
-    if (error != 0) {
-        return cluster_fail(source, client, error);
-    }
-    const struct lease lease = {.id = id,
-                                .is_new = is_new,
-                                .ttl_ms = seconds * 1000,
-                                .due_ms = cli_now_ms(CLOCK_MONOTONIC) + seconds * 1000 / RENEWALS};
-    return lease_add(leases, at, &lease) ? SOURCE_OK
-                                         : source_fail(source, SOURCE_REFUSED, "out of memory");
+    *terms = terms_read(root);
+    json_decref(root);
+    return terms->id != 0 ? SOURCE_OK
+                          : hand_fail(hand, SOURCE_AGAIN, "%s: the answer names no lease", path);
 }
 
-enum source_status leases_renew(struct leases *leases, struct tierkv_client *client,
-                                struct source *source)
+/* A job: asks the source for the time of a lease. */
+static enum source_status time_read(struct hand *hand, void *context, size_t i)
 {
-    uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC), next_ms = UINT64_MAX;
-    enum source_status status = SOURCE_OK;
-    size_t kept = 0;
-    if (leases->n == 0 || now_ms < leases->due_ms) {
+    const struct batch *batch = context;
+    struct terms terms = {.id = batch->list[i].id};
+    const enum source_status status =
+        lease_call(hand, batch->leases->from, "kv/lease/timetolive", &terms);
+    batch->list[i].seconds = status == SOURCE_OK ? terms.seconds : batch->list[i].seconds;
+    return status;
+}
+
+enum source_status leases_ask(struct leases *leases, uint64_t id, bool *ret_lives)
+{
+    struct lease lease = {.id = id};
+    const enum source_status status =
+        crew_run(leases->crew, 1, time_read, &(struct batch){.leases = leases, .list = &lease});
+    *ret_lives = lease.seconds > 0;
+    return status;
+}
+
+static enum source_status list_read(struct hand *hand, void *context, size_t i)
+{
+    struct leases *leases = context;
+    json_t *root = NULL;
+    enum source_status status = hand_ask(hand, leases->from, "kv/lease/leases", "{}", &root);
+    const json_t *list = json_object_get(root, "leases");
+    leases->n_listed = 0;
+    if (status == SOURCE_OK && !array_resize(&leases->listed, json_array_size(list) + 1)) {
+        status = hand_fail(hand, SOURCE_REFUSED, "out of memory");
+    } else if (status == SOURCE_OK) {
+        for (i = 0; i < json_array_size(list); i++) {
+            leases->listed[leases->n_listed++] = row_number(json_array_get(list, i), "ID");
+        }
+        qsort(leases->listed, leases->n_listed, sizeof(*leases->listed), id_compare);
+    } else if (status == SOURCE_REFUSED) {
+        leases->is_hidden = true;
+        status = SOURCE_OK;
+    }
+    json_decref(root);
+    return status;
+}
+
+/* Asks at most every second, and for at most a tenth of the time. */
+static enum source_status list_refresh(struct leases *leases)
+{
+    const uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC);
+    if (began_ms < leases->list_ms || leases->is_hidden) {
         return SOURCE_OK;
     }
-    for (size_t i = 0; i < leases->n; i++) {
-        struct lease lease = leases->list[i];
-        uint64_t seconds = 1;
-        if (status == SOURCE_OK && now_ms >= lease.due_ms) {
-            status = source_lease_ttl(source, lease.id, &seconds);
-            int error = status == SOURCE_OK && seconds > 0 ? lease_renew(client, lease.id) : 0;
-            if (status == SOURCE_OK && error == 0) {
-                lease.due_ms = now_ms + lease.ttl_ms / RENEWALS;
-            } else if (error == TIERKV_NOT_FOUND) {
-                seconds = 0;
-                status = source_fail(source, SOURCE_ANEW, "the cluster has lost a lease");
-            } else if (error != 0) {
-                status = cluster_fail(source, client, error);
-            }
+    const enum source_status status = crew_run(leases->crew, 1, list_read, leases);
+    const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC), pause_ms = 9 * (now_ms - began_ms);
+    leases->list_ms = now_ms + (pause_ms > LIST_MS && status == SOURCE_OK ? pause_ms : LIST_MS);
+    return status;
+}
+
+static bool is_listed(const struct leases *leases, uint64_t id)
+{
+    return leases->n_listed > 0 &&
+           bsearch(&id, leases->listed, leases->n_listed, sizeof(id), id_compare) != NULL;
+}
+
+/* ---- Renewing ---- */
+
+/* A job: renews up to RENEW_N. A lease that the answer does not confirm gets a request of its own. */
+static enum source_status some_renew(struct hand *hand, void *context, size_t job)
+{
+    struct batch *batch = context;
+    struct lease *list = &batch->list[job * RENEW_N];
+    const size_t n = number_least(batch->n - job * RENEW_N, RENEW_N);
+    const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
+    char body[RENEW_N * BODY_BYTES], *end = body;
+    json_t *root = NULL;
+    for (size_t i = 0; i < n; i++) {
+        end += snprintf(end, BODY_BYTES, "{\"ID\":\"%" PRId64 "\"}", (int64_t)list[i].id);
+    }
+    enum source_status status =
+        n > 1 ? hand_ask(hand, batch->leases->to, "lease/keepalive", body, &root) : SOURCE_OK;
+    status = status == SOURCE_REFUSED ? SOURCE_OK : status;
+    for (size_t i = 0; i < n && status == SOURCE_OK; i++) {
+        struct terms terms = terms_read(json_array_get(json_object_get(root, "stream"), i));
+        if (terms.id != list[i].id) {
+            terms = (struct terms){.id = list[i].id};
+            status = lease_call(hand, batch->leases->to, "lease/keepalive", &terms);
         }
-        if (seconds > 0) { /* Else the source has ended it, and tells of its keys */
-            leases->list[kept++] = lease;
-            next_ms = lease.due_ms < next_ms ? lease.due_ms : next_ms;
+        if (status == SOURCE_OK && terms.seconds == 0) {
+            list[i].seconds = 0;
+            atomic_store(&batch->has_lost, true);
+        } else if (status == SOURCE_OK) {
+            due_set(&list[i], now_ms);
+        }
+    }
+    json_decref(root);
+    return status;
+}
+
+/* Takes those that are nearly due as well, so that they stay together. */
+static void due_collect(struct batch *batch, uint64_t now_ms, bool only_unlisted)
+{
+    const struct leases *leases = batch->leases;
+    batch->n = 0;
+    for (size_t i = 0; i < leases->n; i++) {
+        const struct lease *lease = &leases->list[i];
+        if (lease->seconds > 0 && lease->due_ms <= now_ms + lease->seconds * 1000 / RENEWALS / 4 &&
+            !(only_unlisted && is_listed(leases, lease->id))) {
+            batch->list[batch->n++] = *lease;
+        }
+    }
+}
+
+static void batch_return(struct leases *leases, const struct batch *batch)
+{
+    for (size_t i = 0; i < batch->n; i++) {
+        *lease_find(leases, batch->list[i].id) = batch->list[i];
+    }
+}
+
+/* Drops those that are over. The source tells of their keys. */
+static void list_tidy(struct leases *leases)
+{
+    size_t kept = 0;
+    leases->due_ms = UINT64_MAX;
+    for (size_t i = 0; i < leases->n; i++) {
+        if (leases->list[i].seconds > 0) {
+            leases->due_ms = number_least(leases->due_ms, leases->list[i].due_ms);
+            leases->list[kept++] = leases->list[i];
         }
     }
     leases->n = kept;
-    leases->due_ms = status == SOURCE_AGAIN ? cli_now_ms(CLOCK_MONOTONIC) + AGAIN_MS : next_ms;
+}
+
+static enum source_status due_renew(struct leases *leases)
+{
+    const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
+    if (leases->n == 0 || now_ms < leases->due_ms || leases->is_dry) {
+        return SOURCE_OK;
+    }
+    struct batch batch = {.leases = leases, .list = calloc(leases->n, sizeof(*batch.list))};
+    if (batch.list == NULL) {
+        return memory_fail(leases);
+    }
+    enum source_status status = list_refresh(leases);
+    if (status == SOURCE_OK) {
+        due_collect(&batch, now_ms, true);
+        status = crew_run(leases->crew, batch.n, time_read, &batch);
+        batch_return(leases, &batch);
+    }
+    if (status == SOURCE_OK) {
+        due_collect(&batch, now_ms, false);
+        for (size_t i = 0; i < batch.n && *leases->never_expire; i++) {
+            due_set(&batch.list[i], now_ms);
+        }
+        const size_t n_jobs = *leases->never_expire ? 0 : (batch.n + RENEW_N - 1) / RENEW_N;
+        status = crew_run(leases->crew, n_jobs, some_renew, &batch);
+        batch_return(leases, &batch);
+    }
+    free(batch.list);
+    list_tidy(leases);
+    if (status == SOURCE_AGAIN) {
+        leases->due_ms = cli_now_ms(CLOCK_MONOTONIC) + AGAIN_MS;
+    }
+    return atomic_load(&batch.has_lost) && status != SOURCE_REFUSED
+               ? source_fail(leases->source, SOURCE_ANEW, "The copy of a lease has expired")
+               : status;
+}
+
+/* ---- Granting ---- */
+
+/* The time that the target grants for this one. */
+static enum source_status time_try(struct hand *hand, enum side side, uint64_t *seconds)
+{
+    struct terms trial = {.seconds = *seconds};
+    const enum source_status status = lease_call(hand, side, "lease/grant", &trial);
+    if (status == SOURCE_OK) {
+        *seconds = trial.seconds;
+        (void)lease_call(hand, side, "kv/lease/revoke", &trial); /* Or it ends by itself */
+    }
+    return status;
+}
+
+/* The target may have a lease with this id. It is renewed if a copy of these terms may have made it. */
+static enum source_status lease_adopt(struct hand *hand, const struct leases *leases,
+                                      const struct lease *lease)
+{
+    struct terms found = {.id = lease->id};
+    uint64_t seconds = lease->seconds;
+    enum source_status status = lease_call(hand, leases->to, "kv/lease/timetolive", &found);
+    if (status == SOURCE_OK && found.seconds > seconds && !leases->is_dry) {
+        status = time_try(hand, leases->to, &seconds);
+    } else if (found.seconds > seconds && found.seconds <= RAISED_SECONDS_USUAL) {
+        seconds = found.seconds;
+    }
+    if (status == SOURCE_OK && found.seconds != 0 && found.seconds != seconds) {
+        return hand_fail(
+            hand, SOURCE_REFUSED,
+            "the lease %" PRId64 " has a TTL of %" PRIu64 " s in %s, but %s has a lease "
+            "with that id and %" PRIu64 " s: end one of them, or name a --prefix without its keys",
+            (int64_t)lease->id, lease->seconds, leases->source->type->name,
+            leases->to == SIDE_ETCD ? "etcd" : "the cluster", found.seconds);
+    }
+    if (status != SOURCE_OK || leases->is_dry) {
+        return status;
+    }
+    status = lease_call(hand, leases->to, "lease/keepalive", &found);
+    return status != SOURCE_OK || found.seconds != 0
+               ? status
+               : hand_fail(hand, SOURCE_AGAIN, "the copy of a lease is just ending");
+}
+
+/* A job. `due_ms` is set once the target has the lease. */
+static enum source_status lease_copy(struct hand *hand, void *context, size_t i)
+{
+    const struct batch *batch = context;
+    const struct leases *leases = batch->leases;
+    struct lease *lease = &batch->list[i];
+    enum source_status status = time_read(hand, context, i);
+    if (status != SOURCE_OK || lease->seconds == 0) {
+        return status;
+    }
+    const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
+    if (!leases->is_dry) {
+        status =
+            lease_call(hand, leases->to, "lease/grant", &(struct terms){lease->id, lease->seconds});
+        lease->granted = status == SOURCE_OK ? leases->round : 0;
+    }
+    if (leases->is_dry || (status != SOURCE_OK && hand_says(hand, "already exists"))) {
+        status = lease_adopt(hand, leases, lease);
+    }
+    if (status == SOURCE_OK) {
+        due_set(lease, now_ms);
+    }
+    return status;
+}
+
+/* Both lists are in order, and are merged from their ends. */
+static enum source_status batch_take(struct leases *leases, struct batch *batch)
+{
+    if (!array_reserve(&leases->list, &leases->capacity, leases->n + batch->n)) {
+        return memory_fail(leases);
+    }
+    const enum source_status status = crew_run(leases->crew, batch->n, lease_copy, batch);
+    for (size_t old = leases->n, fresh = batch->n; fresh > 0;) {
+        struct lease *place = &leases->list[old + fresh - 1];
+        if (old > 0 && leases->list[old - 1].id > batch->list[fresh - 1].id) {
+            *place = leases->list[--old];
+        } else {
+            *place = batch->list[--fresh];
+            place->seconds = place->due_ms != 0 ? place->seconds : 0;
+        }
+    }
+    leases->n += batch->n;
+    list_tidy(leases);
+    return status;
+}
+
+enum source_status leases_take(struct leases *leases, uint64_t *ids, size_t n)
+{
+    struct lease list[TAKE_N];
+    enum source_status status = SOURCE_OK;
+    if (n > 1) {
+        qsort(ids, n, sizeof(*ids), id_compare);
+    }
+    for (size_t i = 0; i < n && status == SOURCE_OK;) {
+        struct batch batch = {.leases = leases, .list = list};
+        for (; i < n && batch.n < TAKE_N; i++) {
+            if (ids[i] != 0 && (i == 0 || ids[i] != ids[i - 1]) &&
+                lease_find(leases, ids[i]) == NULL) {
+                list[batch.n++] = (struct lease){.id = ids[i]};
+            }
+        }
+        status = batch.n > 0 ? batch_take(leases, &batch) : SOURCE_OK;
+        status = status == SOURCE_OK && i < n ? due_renew(leases) : status;
+    }
+    return status;
+}
+
+/* The renewals in between may replace the list. */
+static enum source_status listed_take(struct leases *leases)
+{
+    uint64_t *ids = calloc(leases->n_listed + 1, sizeof(*ids));
+    if (ids == NULL) {
+        return memory_fail(leases);
+    }
+    for (size_t i = 0; i < leases->n_listed; i++) {
+        ids[i] = leases->listed[i];
+    }
+    const enum source_status status = leases_take(leases, ids, leases->n_listed);
+    free(ids);
+    return status;
+}
+
+enum source_status leases_tend(struct leases *leases, bool is_last)
+{
+    if (leases->crew == NULL) {
+        return SOURCE_OK;
+    }
+    leases->list_ms = is_last ? 0 : leases->list_ms;
+    const bool takes = leases->source->prefix_len == 0 && !leases->is_hidden &&
+                       cli_now_ms(CLOCK_MONOTONIC) >= leases->list_ms;
+    enum source_status status = due_renew(leases);
+    if (status == SOURCE_OK && takes) {
+        status = list_refresh(leases);
+        status = status == SOURCE_OK ? listed_take(leases) : status;
+    }
     return status;
 }
 
 void leases_close(struct leases *leases)
 {
+    crew_close(leases->crew);
     free(leases->list);
+    free(leases->listed);
 }

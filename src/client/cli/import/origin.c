@@ -39,22 +39,18 @@ static enum origin origin_read(const struct target *target, const json_t *histor
                                                                      : ORIGIN_OTHER;
 }
 
-int origin_find(struct target *target, const struct tierkv_row *row, enum origin *ret_origin)
+/* *ret_history stays NULL if the cluster does not tell. */
+static int history_read(struct target *target, const struct tierkv_row *row, const char *query,
+                        json_t **ret_history)
 {
-    if (target_has_written(target, row->revision)) {
-        *ret_origin = ORIGIN_OWN;
-        return CLI_OK;
-    }
     struct tierkv_client *client = target->cli->client;
-    char query[80], *path = NULL;
-    json_t *history = NULL;
-    snprintf(query, sizeof(query), "?limit=1&values=false&before=%" PRIu64, row->revision + 1);
+    char *path = NULL;
     int status = call_target(client, "/history/", row->key, row->key_len, query, &path);
-    if (status != 0) {
-        return cli_report(target->cli, status);
+    if (status != 0) { /* The cluster cannot have a key that is too long */
+        return status == TIERKV_INVALID ? CLI_OK : cli_report(target->cli, status);
     }
     do {
-        status = call_write(client, &(struct call){.method = "GET", .target = path}, &history);
+        status = call_write(client, &(struct call){.method = "GET", .target = path}, ret_history);
     } while (retry_helps(status) && retry_wait(&target->retry, tierkv_client_error_text(client)));
     free(path);
     if (status != 0 && status != TIERKV_NOT_FOUND && status != TIERKV_GONE &&
@@ -62,9 +58,39 @@ int origin_find(struct target *target, const struct tierkv_row *row, enum origin
         return cli_report(target->cli, status);
     }
     retry_reset(&target->retry);
+    return CLI_OK;
+}
+
+int origin_find(struct target *target, const struct tierkv_row *row, enum origin *ret_origin)
+{
+    if (target_has_written(target, row->revision)) {
+        *ret_origin = ORIGIN_OWN;
+        return CLI_OK;
+    }
+    char query[80];
+    json_t *history = NULL;
+    snprintf(query, sizeof(query), "?limit=1&values=false&before=%" PRIu64, row->revision + 1);
+    const int code = history_read(target, row, query, &history);
     *ret_origin = origin_read(target, history, row->revision);
     json_decref(history);
-    return CLI_OK;
+    return code;
+}
+
+int origin_in_history(struct target *target, const struct tierkv_row *row, bool *ret_is)
+{
+    json_t *history = NULL;
+    const int code = history_read(target, row, "?limit=1000", &history);
+    const json_t *versions = json_object_get(history, "versions");
+    *ret_is = false;
+    for (size_t i = 0; i < json_array_size(versions) && !*ret_is; i++) {
+        char *value = NULL;
+        size_t n = 0;
+        *ret_is = row_bytes_read(json_array_get(versions, i), "value", &value, &n) == 0 &&
+                  value != NULL && n == row->value_len && memcmp(value, row->value, n) == 0;
+        free(value);
+    }
+    json_decref(history);
+    return code;
 }
 
 /* ---- The census ---- */

@@ -62,8 +62,7 @@ bool retry_wait(struct retry *retry, const char *why)
     }
     if (lasted_ms >= TELL_MS && !retry->told) {
         retry->told = true;
-        fprintf(stderr, "tierkv: %s does not answer: %s; the import waits for it\n", retry->who,
-                why);
+        fprintf(stderr, "tierkv: %s does not answer: %s; the copy waits for it\n", retry->who, why);
     }
     import_pause(retry->pause_ms);
     retry->pause_ms = 2 * retry->pause_ms < PAUSE_MS_MAX ? 2 * retry->pause_ms : PAUSE_MS_MAX;

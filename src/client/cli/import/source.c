@@ -1,6 +1,8 @@
 /* What etcd and Consul have in common: how their failures are told. */
 #include "client/cli/import/source.h"
 
+#include "base/progress.h"
+#include "client/cli/import/target.h"
 #include "client/cli/options.h"
 
 #include <stdarg.h>
@@ -23,6 +25,21 @@ enum source_status source_fail(struct source *source, enum source_status status,
     return status;
 }
 
+int source_report(const struct source *source, enum source_status status)
+{
+    if (status == SOURCE_OK) {
+        return CLI_OK;
+    }
+    if (status == SOURCE_ANEW) {
+        return TARGET_ANEW;
+    }
+    if (!import_is_ended()) {
+        progress_clear();
+        fprintf(stderr, "tierkv: %s\n", source->error);
+    }
+    return status == SOURCE_AGAIN ? CLI_UNAVAILABLE : CLI_REFUSED;
+}
+
 enum source_status source_unreachable(struct source *source, struct fetch *fetch)
 {
     source_fail(source, SOURCE_AGAIN, "%s", fetch_error(fetch));
@@ -40,10 +57,10 @@ enum source_status source_strange(struct source *source, const struct fetch *fet
                            fetch_endpoint(fetch));
     }
     if (memmem(text, n, "CommonName", 10) != NULL) {
-        return source_fail(
-            source, SOURCE_REFUSED,
-            "%s takes no user from a certificate: use one without a common name, and --etcd-user",
-            fetch_endpoint(fetch));
+        return source_fail(source, SOURCE_REFUSED,
+                           "%s takes no user from a certificate at its JSON gateway, because of "
+                           "its --client-cert-auth: use one without a common name, and --etcd-user",
+                           fetch_endpoint(fetch));
     }
     return source_fail(source, SOURCE_REFUSED, "%s does not answer as %s does (status %ld): %s",
                        fetch_endpoint(fetch), source->type->name, fetch_status(fetch), expected);

@@ -1,4 +1,4 @@
-/* Another store whose keys are copied: etcd or Consul.
+/* A store whose keys are copied: etcd, Consul or the cluster.
  *
  * First all keys of one state are read: source_scan(), then source_next() up to the end. Then source_follow()
  * tells what has changed since, again and again. */
@@ -28,8 +28,6 @@ struct source_type {
                                  const struct tierkv_row **ret_rows, size_t *ret_n);
     /* Brings source.head up to date. NULL: only a scan tells what the source has now */
     enum source_status (*head_read)(struct source *source);
-    /* NULL: keys have no leases */
-    enum source_status (*lease_ttl)(struct source *source, uint64_t lease, uint64_t *ret_seconds);
     void (*close)(struct source *source);
 };
 
@@ -47,6 +45,7 @@ struct source {
 /* An exit code; failures are reported. */
 int etcd_open(const struct cli *cli, struct source **ret_source);
 int consul_open(const struct cli *cli, struct source **ret_source);
+int cluster_source_open(struct cli *cli, struct source **ret_source);
 
 /* Begins to read all keys as they are now. */
 static inline enum source_status source_scan(struct source *source)
@@ -70,13 +69,6 @@ static inline enum source_status source_follow(struct source *source, uint64_t w
     return source->type->follow(source, wait_ms, ret_rows, ret_n);
 }
 
-/* The whole time of a lease; 0: it is over. */
-static inline enum source_status source_lease_ttl(struct source *source, uint64_t lease,
-                                                  uint64_t *ret_seconds)
-{
-    return source->type->lease_ttl(source, lease, ret_seconds);
-}
-
 static inline void source_close(struct source *source)
 {
     if (source != NULL) {
@@ -91,6 +83,8 @@ const char *source_variable(const char *name);
 /* Notes why a call failed. Returns `status`. */
 __attribute__((format(printf, 3, 4))) enum source_status
 source_fail(struct source *source, enum source_status status, const char *format, ...);
+/* Reports the last failure, if `status` is one. An exit code or TARGET_ANEW. */
+int source_report(const struct source *source, enum source_status status);
 /* Notes what fetch_error() says. SOURCE_AGAIN; the next requests go to the next endpoint. */
 enum source_status source_unreachable(struct source *source, struct fetch *fetch);
 /* For an answer that is not the store's own: it may be that of another server. SOURCE_REFUSED. */

@@ -1,6 +1,8 @@
 /* See target.h. */
 #include "client/cli/import/target.h"
 
+#include "base/progress.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -108,32 +110,45 @@ bool target_has_written(const struct target *target, uint64_t revision)
                                             sizeof(*target->written), span_compare) != NULL;
 }
 
-/* ---- Keys with leases ---- */
+/* ---- Leases ---- */
 
-static int lease_take(struct target *target, uint64_t lease, enum lease_finding *ret_finding)
+static bool leases_again(struct target *target, enum source_status status)
 {
-    enum source_status status;
-    if (lease == 0 || target->cli->dry_run) {
-        *ret_finding = LEASE_KEPT;
-        return CLI_OK;
-    }
-    do {
-        status =
-            leases_take(&target->leases, target->cli->client, target->source, lease, ret_finding);
-    } while (status == SOURCE_AGAIN && retry_wait(&target->lease_retry, target->source->error));
-    if (status != SOURCE_OK) {
-        fprintf(stderr, "tierkv: %s\n", target->source->error);
-        return status == SOURCE_AGAIN ? CLI_UNAVAILABLE : CLI_REFUSED;
+    if (status == SOURCE_AGAIN) {
+        return retry_wait(&target->lease_retry, target->source->error);
     }
     retry_reset(&target->lease_retry);
-    return CLI_OK;
+    return false;
 }
 
-int target_keep(struct target *target, const struct tierkv_row *row, uint64_t present)
+int target_leases_take(struct target *target, uint64_t *ids, size_t n)
 {
-    enum lease_finding finding;
-    int code = lease_take(target, row->lease, &finding);
-    return code == CLI_OK && finding == LEASE_NEW ? target_put(target, row, present) : code;
+    enum source_status status;
+    do {
+        status = leases_take(&target->leases, ids, n);
+    } while (leases_again(target, status));
+    return source_report(target->source, status);
+}
+
+int target_leases_tend(struct target *target, bool is_last)
+{
+    enum source_status status;
+    do {
+        status = leases_tend(&target->leases, is_last);
+    } while (is_last && leases_again(target, status));
+    return status == SOURCE_AGAIN && !is_last ? CLI_OK : source_report(target->source, status);
+}
+
+/* ---- Changes ---- */
+
+static void dry_tell(const struct target *target, const char *verb, const struct tierkv_row *row)
+{
+    if (target->cli->dry_run && !target->cli->json) {
+        progress_clear();
+        printf("would %s ", verb);
+        cli_print_line(row->key, row->key_len, SIZE_MAX);
+        putchar('\n');
+    }
 }
 
 int target_put(struct target *target, const struct tierkv_row *row, uint64_t present)
@@ -144,11 +159,18 @@ int target_put(struct target *target, const struct tierkv_row *row, uint64_t pre
                  TIERKV_LONG_KEY_BYTES_MAX);
         return target_refuse(target, row->key, row->key_len, text);
     }
-    enum lease_finding finding;
-    int code = lease_take(target, row->lease, &finding);
-    if (code != CLI_OK ||
-        finding == LEASE_OVER) { /* So is the key: the source tells of that later */
-        return code;
+    if (row->lease != 0) {
+        const int code = target_leases_take(target, &(uint64_t){row->lease}, 1);
+        if (code != CLI_OK || leases_find(&target->leases, row->lease) == LEASE_OVER) {
+            return code; /* So is the key: the source tells of that later */
+        }
     }
+    dry_tell(target, "set", row);
     return target->type->put(target, row, present);
+}
+
+int target_delete(struct target *target, const struct tierkv_row *row, uint64_t present)
+{
+    dry_tell(target, "delete", row);
+    return target->type->delete (target, row, present);
 }

@@ -23,9 +23,12 @@ enum origin {
 struct target;
 
 struct target_type {
-    const char *name; /* For messages */
+    const char *name;   /* For messages */
+    bool copies_expiry; /* A key with `expires_ms` in it is a copy */
     /* Once, before the first write, also in a dry run. The source's `id` and `revision` are known. May be NULL */
     int (*begin)(struct target *target);
+    /* A step of other work while changes follow and none waits. *ret_more: there is another. May be NULL */
+    int (*idle)(struct target *target, bool *ret_more);
     /* Once, before the last line, if the target has all that the source has. May be NULL */
     int (*end)(struct target *target);
     /* Begins to read all keys with the source's prefix, as they are now. */
@@ -62,13 +65,16 @@ struct target {
     uint64_t scanned;     /* The revision of the last scan */
     struct span *written; /* In their order. Once it is full, later ones are not noted */
     size_t n_written;
-    uint64_t n_set, n_deleted;
+    uint64_t n_set, n_deleted, n_equal;
+    uint64_t n_extra;  /* Permanent keys that the source lacks, and that stay */
     uint64_t *skipped; /* Hashes of the keys that were left out */
     size_t n_skipped;
 };
 
 /* The cluster of the command line. The caller fills `cli`, `source` and the retries. */
 int cluster_target_open(struct target **ret_target);
+/* Borrows what etcd_open() has made. */
+int etcd_target_open(struct source *etcd, struct target **ret_target);
 /* `target` may be NULL. */
 void target_close(struct target *target);
 
@@ -77,24 +83,22 @@ void target_close(struct target *target);
 
 /* Sets a key with its value, flags and lease. */
 int target_put(struct target *target, const struct tierkv_row *row, uint64_t present);
-/* The target has the key already. Its lease must last. */
-int target_keep(struct target *target, const struct tierkv_row *row, uint64_t present);
+int target_delete(struct target *target, const struct tierkv_row *row, uint64_t present);
 /* Ends the run, or leaves the key out if the user wants that. `why` follows the key in a sentence. */
 int target_refuse(struct target *target, const void *key, size_t n, const char *why);
 /* Leaves the key out in any case. */
 int target_leave(struct target *target, const struct tierkv_row *row, const char *why);
-
-static inline int target_delete(struct target *target, const struct tierkv_row *row,
-                                uint64_t present)
-{
-    return target->type->delete (target, row, present);
-}
 
 /* Writes what is waiting. */
 static inline int target_flush(struct target *target)
 {
     return target->type->flush(target);
 }
+
+/* As leases_take(), and waits for either side. */
+int target_leases_take(struct target *target, uint64_t *ids, size_t n);
+/* As leases_tend(). Only the last call waits for a server; else the next call tries again. */
+int target_leases_tend(struct target *target, bool is_last);
 
 /* This run has made that revision. */
 void target_written_note(struct target *target, uint64_t revision);

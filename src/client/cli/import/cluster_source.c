@@ -1,0 +1,183 @@
+/* The cluster as the source of an export. Its rows lose what etcd cannot hold, and the last line names that. */
+#include "client/cli/import/retry.h"
+#include "client/cli/import/source.h"
+#include "client/cli/import/summary.h"
+#include "client/cli/rows.h"
+
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct cluster_source {
+    struct source source; /* First */
+    struct cli *cli;
+    struct rows rows; /* Of the scan */
+    struct tierkv_row row;
+    struct tierkv_row *changes; /* Of the last poll */
+    size_t n_changes;
+};
+
+static enum source_status cluster_fail(struct cluster_source *cluster, int error)
+{
+    const enum source_status status = error == TIERKV_GONE ? SOURCE_ANEW
+                                      : retry_helps(error) ? SOURCE_AGAIN
+                                                           : SOURCE_REFUSED;
+    return source_fail(&cluster->source, status, "%s",
+                       tierkv_client_error_text(cluster->cli->client));
+}
+
+/* A lock that ends with its holder keeps its `holder`, and so is left out. */
+static void row_adapt(struct tierkv_row *row)
+{
+    if (row->flags != 0) {
+        summary_omit("flags");
+    }
+    if (row->holder != 0) {
+        summary_omit("locks of TierKV's and Consul's API");
+    }
+    if (row->lease != 0 && row->holder == 0 && row->expires_ms != 0) {
+        summary_omit("TTLs of keys that also have a lease");
+    } else if (row->holder == 0 && row->expires_ms != 0) {
+        summary_note("keys with a TTL have got a lease for the rest of it");
+    }
+    row->flags = 0;
+    row->holder = row->lease != 0 ? row->holder : 0;
+    row->expires_ms = row->lease == 0 ? (row->expires_ms + 999) / 1000 * 1000 : 0;
+}
+
+static void rows_begin(const struct cluster_source *cluster, struct rows *rows)
+{
+    rows_open(rows, cluster->cli, cluster->source.prefix, cluster->source.prefix_len, 0);
+    rows->options.level = TIERKV_LEVEL_CONSISTENT;
+    rows->silent = true;
+}
+
+static enum source_status cluster_scan(struct source *source)
+{
+    struct cluster_source *cluster = (struct cluster_source *)source;
+    rows_close(&cluster->rows);
+    rows_begin(cluster, &cluster->rows);
+    return SOURCE_OK;
+}
+
+static enum source_status cluster_next(struct source *source, const struct tierkv_row **ret_row)
+{
+    struct cluster_source *cluster = (struct cluster_source *)source;
+    const struct tierkv_row *row = NULL;
+    if (rows_next(&cluster->rows, &row) != CLI_OK) {
+        return cluster_fail(cluster, cluster->rows.status);
+    }
+    source->revision = source->head = cluster->rows.revision;
+    if (row != NULL) {
+        cluster->row = *row;
+        row_adapt(&cluster->row);
+    }
+    *ret_row = row != NULL ? &cluster->row : NULL;
+    return SOURCE_OK;
+}
+
+static enum source_status cluster_head_read(struct source *source)
+{
+    struct cluster_source *cluster = (struct cluster_source *)source;
+    const struct tierkv_row *row;
+    struct rows rows;
+    rows_begin(cluster, &rows);
+    rows.options.limit = 1;
+    rows.options.keys_only = 1;
+    const int code = rows_next(&rows, &row);
+    source->head = code == CLI_OK ? rows.revision : source->head;
+    rows_close(&rows);
+    return code == CLI_OK ? SOURCE_OK : cluster_fail(cluster, rows.status);
+}
+
+/* ---- Changes ---- */
+
+static void changes_free(struct cluster_source *cluster)
+{
+    for (size_t i = 0; i < cluster->n_changes; i++) {
+        row_close(&cluster->changes[i]);
+    }
+    free(cluster->changes);
+    cluster->changes = NULL;
+    cluster->n_changes = 0;
+}
+
+/* A TIERKV_ code. */
+static int changes_read(struct cluster_source *cluster, const json_t *root)
+{
+    const json_t *events = json_object_get(root, "events");
+    const uint64_t revision = row_number(root, "revision");
+    struct source *source = &cluster->source;
+    cluster->changes = calloc(json_array_size(events) + 1, sizeof(*cluster->changes));
+    int error = cluster->changes == NULL                 ? TIERKV_NO_MEMORY
+                : json_is_array(events) && revision != 0 ? 0
+                                                         : TIERKV_PROTOCOL;
+    for (size_t i = 0; i < json_array_size(events) && error == 0; i++) {
+        error = row_read(json_array_get(events, i), &cluster->changes[cluster->n_changes++]);
+        row_adapt(&cluster->changes[i]);
+    }
+    if (error != 0) {
+        return call_fail(cluster->cli->client, error, tierkv_strerror(error));
+    }
+    source->revision = revision > source->revision ? revision : source->revision;
+    source->head = revision > source->head ? revision : source->head;
+    return 0;
+}
+
+static enum source_status cluster_follow(struct source *source, uint64_t wait_ms,
+                                         const struct tierkv_row **ret_rows, size_t *ret_n)
+{
+    struct cluster_source *cluster = (struct cluster_source *)source;
+    json_t *root = NULL;
+    char query[64];
+    changes_free(cluster);
+    snprintf(query, sizeof(query), "&wait=%" PRIu64 "ms&after=%" PRIu64, wait_ms, source->revision);
+    char *target = endpoint_key_target("/watch?prefix=", source->prefix, source->prefix_len, query);
+    if (target == NULL) {
+        return source_fail(source, SOURCE_REFUSED, "out of memory");
+    }
+    const struct call call = {
+        .method = "GET", .target = target, .anywhere = true, .wait_ms = wait_ms};
+    int error = call_write(cluster->cli->client, &call, &root);
+    error = error == 0 ? changes_read(cluster, root) : error;
+    json_decref(root);
+    free(target);
+    source->attached = error == 0;
+    *ret_rows = cluster->changes;
+    *ret_n = error == 0 ? cluster->n_changes : 0;
+    return error == 0 ? SOURCE_OK : cluster_fail(cluster, error);
+}
+
+/* ---- Opening ---- */
+
+static void cluster_close(struct source *source)
+{
+    struct cluster_source *cluster = (struct cluster_source *)source;
+    changes_free(cluster);
+    rows_close(&cluster->rows);
+    free(cluster);
+}
+
+static const struct source_type type = {.name = "TierKV",
+                                        .scan = cluster_scan,
+                                        .next = cluster_next,
+                                        .follow = cluster_follow,
+                                        .head_read = cluster_head_read,
+                                        .close = cluster_close};
+
+int cluster_source_open(struct cli *cli, struct source **ret_source)
+{
+    const char *prefix = cli->only != NULL ? cli->only : "";
+    struct cluster_source *cluster = calloc(1, sizeof(*cluster));
+    if (cluster == NULL) {
+        return cli_no_memory();
+    }
+    cluster->source =
+        (struct source){.type = &type, .prefix = prefix, .prefix_len = strlen(prefix)};
+    cluster->cli = cli;
+    *ret_source = &cluster->source;
+    return CLI_OK;
+}

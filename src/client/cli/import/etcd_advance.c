@@ -1,0 +1,123 @@
+/* Makes etcd's revision safe for clients that return from the cluster.
+ *
+ * A watch that begins above etcd's revision is silent, and one that begins below it hears another history. So writes
+ * raise the revision above the cluster's, and a compaction then cancels all such watches. A wide gap needs etcdutl.
+ *
+ * Keys are copied before the revision passes theirs. A waiter of a lock still looks for keys that were created before
+ * its revision in the cluster, and must find them. */
+#include "client/cli/import/etcd_target.h"
+
+#include "base/base64.h"
+#include "base/number.h"
+#include "base/progress.h"
+#include "client/cli/import/summary.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Each revision costs etcd a write. */
+#define GAP_MAX 100000
+/* The gap that stays while changes follow. */
+#define GAP_LEFT 200
+/* Writes between two looks at the leases. */
+#define STEP_N 1000
+
+static enum source_status tick_put(struct hand *hand, void *context, size_t i)
+{
+    json_t *root = NULL;
+    (void)i;
+    const enum source_status status = hand_ask(hand, SIDE_ETCD, "kv/put", context, &root);
+    json_decref(root);
+    return status;
+}
+
+/* Writes the key up to `n` times. Then it is deleted, which takes one more revision, and tells the present one. */
+static int ticks_write(struct etcd_target *own, size_t n)
+{
+    struct target *target = &own->target;
+    char *key = base64_string(own->tick, strlen(own->tick)), *body = NULL;
+    const int length = key != NULL ? asprintf(&body, "{\"key\":\"%s\"}", key) : -1;
+    free(key);
+    if (length < 0) {
+        return cli_no_memory();
+    }
+    const enum source_status status = crew_run(target->leases.crew, n, tick_put, body);
+    int code = CLI_OK;
+    if (status == SOURCE_OK) {
+        retry_reset(&target->lease_retry);
+    } else if (status != SOURCE_AGAIN || !retry_wait(&target->lease_retry, target->source->error)) {
+        code = source_report(target->source, status);
+    }
+    const int deleted = etcd_target_report(own, etcd_target_ask(own, "kv/deleterange", body, NULL));
+    free(body);
+    return code != CLI_OK ? code : deleted;
+}
+
+static uint64_t gap_to(const struct etcd_target *own, uint64_t revision)
+{
+    return revision > own->revision ? revision - own->revision : 0;
+}
+
+int etcd_advance_idle(struct target *target, bool *ret_more)
+{
+    struct etcd_target *own = (struct etcd_target *)target;
+    const uint64_t gap = gap_to(own, target->source->revision);
+    *ret_more = gap > GAP_LEFT && gap <= GAP_MAX;
+    if (!*ret_more) {
+        return CLI_OK;
+    }
+    progress_show(0, 0, "export: etcd's revision is %" PRIu64 " behind", gap);
+    const int code = ticks_write(own, number_least(gap - 1, STEP_N));
+    progress_clear();
+    return code;
+}
+
+/* The history of other keys is not the export's to delete. */
+static int history_end(struct etcd_target *own, uint64_t revision)
+{
+    const struct target *target = &own->target;
+    enum source_status status = SOURCE_REFUSED;
+    if (target->source->prefix_len == 0 && target->n_extra == 0) {
+        char body[48];
+        snprintf(body, sizeof(body), "{\"revision\":\"%" PRIu64 "\"}", revision);
+        status =
+            target->cli->dry_run ? SOURCE_OK : etcd_target_ask(own, "kv/compaction", body, NULL);
+    }
+    if (status == SOURCE_AGAIN) {
+        return etcd_target_report(own, status);
+    }
+    if (status == SOURCE_REFUSED) {
+        summary_note("before watchers return, run etcdctl compact %" PRIu64, revision);
+    } else { /* Also if it was compacted before */
+        summary_note("etcd %s compacted at revision %" PRIu64 ", so earlier watches are cancelled",
+                     target->cli->dry_run ? "would be" : "is", revision);
+    }
+    return CLI_OK;
+}
+
+int etcd_advance_end(struct target *target)
+{
+    struct etcd_target *own = (struct etcd_target *)target;
+    const struct source *source = target->source;
+    /* A watcher that has heard everything begins one above the head. */
+    const uint64_t wanted = (source->head > source->revision ? source->head : source->revision) + 2;
+    int code = target->cli->dry_run ? CLI_OK : ticks_write(own, 0);
+    summary_omit("earlier versions, users and roles, rules, Consul's services and sessions");
+    summary_note(own->etcd->user != NULL ? "etcd checks rights" : "etcd checks no rights");
+    if (code == CLI_OK && gap_to(own, wanted) > GAP_MAX + 2) {
+        summary_note(
+            "etcd's revision is too low for clients of the cluster: before they return, restore a "
+            "snapshot of etcd with etcdutl snapshot restore --bump-revision %" PRIu64
+            " --mark-compacted",
+            gap_to(own, wanted));
+        return CLI_OK;
+    }
+    while (code == CLI_OK && gap_to(own, wanted) > 0 && !target->cli->dry_run) {
+        progress_show(0, 0, "export: etcd's revision is %" PRIu64 " behind", gap_to(own, wanted));
+        code = ticks_write(own, number_least(gap_to(own, wanted), STEP_N));
+        code = code == CLI_OK ? target_leases_tend(target, false) : code;
+    }
+    progress_clear();
+    return code == CLI_OK ? history_end(own, own->revision + gap_to(own, wanted)) : code;
+}

@@ -1,0 +1,209 @@
+/* Decides what the target needs for a key of a comparison, and for a change that follows. */
+#include "client/cli/import/copy.h"
+
+#include "client/cli/rows.h"
+
+#include <string.h>
+
+/* ---- One key ---- */
+
+static bool is_equal(const struct copy *copy, const struct tierkv_row *a,
+                     const struct tierkv_row *b)
+{
+    return a->value_len == b->value_len && memcmp(a->value, b->value, a->value_len) == 0 &&
+           a->flags == b->flags && a->lease == b->lease && a->expires_ms == b->expires_ms &&
+           (!copy->target->keeps_revisions || a->revision == b->revision);
+}
+
+/* Finds whether a transient key of the target is a copy of one of the source. */
+static int transient_is_copied(struct copy *copy, const struct tierkv_row *here, bool *ret_is)
+{
+    struct target *target = copy->target;
+    *ret_is = here->expires_ms != 0 && target->type->copies_expiry;
+    if (here->holder != 0 || here->expires_ms != 0 || target->leases.crew == NULL) {
+        return CLI_OK;
+    }
+    enum origin origin = ORIGIN_UNKNOWN;
+    const int code = target->type->origin_find(target, here, &origin);
+    *ret_is = origin == ORIGIN_OWN;
+    if (code != CLI_OK || *ret_is || origin == ORIGIN_OTHER) {
+        return code;
+    }
+    enum source_status status;
+    do {
+        status = leases_ask(&target->leases, here->lease, ret_is);
+    } while (copy_source_again(copy, status));
+    return source_report(copy->source, status);
+}
+
+static int change_forecast(struct copy *copy, const struct tierkv_row *before,
+                           const struct tierkv_row *after)
+{
+    return copy->cli->dry_run && copy->cli->to_etcd == NULL
+               ? forecast_add(&copy->forecast, copy->cli, before, after)
+               : CLI_OK;
+}
+
+/* Skips a key because of what it is in the target. */
+static int transient_skip(struct target *target, const struct tierkv_row *here, const char *before,
+                          const char *after, bool may_stay)
+{
+    char why[160];
+    snprintf(why, sizeof(why), "%s in %s%s", before, target->type->name, after);
+    return may_stay ? target_leave(target, here, why)
+                    : target_refuse(target, here->key, here->key_len, why);
+}
+
+/* The source lacks the key. */
+static int key_delete(struct copy *copy, const struct tierkv_row *here)
+{
+    struct target *target = copy->target;
+    bool is_own = true;
+    int code = CLI_OK;
+    if (transient_kind(here) != NULL) {
+        code = transient_is_copied(copy, here, &is_own);
+    } else if (here->revision > copy->cleared ||
+               (copy->cleared != UINT64_MAX && target_may_have_skipped(target, here))) {
+        enum origin origin = ORIGIN_UNKNOWN;
+        code = target->type->origin_find(target, here, &origin);
+        is_own = origin == ORIGIN_OWN;
+    }
+    if (code != CLI_OK || is_own) {
+        code = code == CLI_OK ? change_forecast(copy, here, NULL) : code;
+        return code == CLI_OK ? target_delete(target, here, here->revision) : code;
+    }
+    if (transient_kind(here) != NULL) {
+        return transient_skip(target, here, "has a lease, a lock or a TTL",
+                              ", so it is not deleted", true);
+    }
+    target->n_extra++;
+    return target_leave(target, here, "is not known to be a copy, so it is not deleted");
+}
+
+/* Finds whether the key may be set, and skips it otherwise. `here` NULL: the target lacks the key. */
+static int put_judge(struct copy *copy, const struct tierkv_row *there,
+                     const struct tierkv_row *here, bool *ret_may)
+{
+    *ret_may = there->holder == 0;
+    if (!*ret_may) {
+        return target_leave(copy->target, there, "is the lock of a session, and may end with it");
+    }
+    int code = CLI_OK;
+    if (here != NULL && transient_kind(here) != NULL &&
+        (here->lease != there->lease || here->holder != 0 || here->expires_ms != 0)) {
+        code = transient_is_copied(copy, here, ret_may);
+    }
+    if (code != CLI_OK || *ret_may) {
+        return code == CLI_OK ? change_forecast(copy, here, there) : code;
+    }
+    return row_equal(there, here, true)
+               ? transient_skip(copy->target, here,
+                                "has the same value, and keeps its lease, lock or TTL", "", true)
+               : transient_skip(copy->target, here, "has a lease, a lock or a TTL", "", false);
+}
+
+int mend_key(struct copy *copy, const struct tierkv_row *there, const struct tierkv_row *here)
+{
+    struct target *target = copy->target;
+    if (there == NULL) {
+        target->n_extra += !copy->deletes && transient_kind(here) == NULL;
+        return copy->deletes ? key_delete(copy, here) : CLI_OK;
+    }
+    const bool has_it = there->holder == 0 && here != NULL && is_equal(copy, there, here);
+    bool may = true;
+    const int code = has_it ? CLI_OK : put_judge(copy, there, here, &may);
+    if (code != CLI_OK || !may) {
+        return code;
+    }
+    if (there->lease != 0) {
+        return leased_add(&copy->leased, target, there, here, has_it);
+    }
+    target->n_equal += has_it;
+    return has_it ? CLI_OK : target_put(target, there, here != NULL ? here->revision : 0);
+}
+
+/* ---- Changes ---- */
+
+static int key_put(struct copy *copy, const struct tierkv_row *there, const struct tierkv_row *here)
+{
+    bool may = true;
+    const int code = put_judge(copy, there, here, &may);
+    return code == CLI_OK && may
+               ? target_put(copy->target, there, here != NULL ? here->revision : 0)
+               : code;
+}
+
+int mend_backlog(struct copy *copy)
+{
+    struct backlog *backlog = &copy->backlog;
+    struct target *target = copy->target;
+    uint64_t ids[CHANGES_MAX];
+    size_t n_ids = 0;
+    for (size_t i = 0; i < backlog->n; i++) {
+        ids[n_ids] = backlog->changes[i].lease;
+        n_ids += ids[n_ids] != 0 && !backlog->changes[i].deleted;
+    }
+    int code = n_ids > 0 ? target_leases_take(target, ids, n_ids) : CLI_OK;
+    code = code == CLI_OK
+               ? target->type->look_up(target, backlog->changes, backlog->stored, backlog->n)
+               : code;
+    for (size_t i = 0; i < backlog->n && code == CLI_OK; i++) {
+        const struct tierkv_row *here =
+            backlog->stored[i].revision != 0 ? &backlog->stored[i] : NULL;
+        if (!backlog->changes[i].deleted) {
+            code = key_put(copy, &backlog->changes[i], here);
+        } else if (here != NULL) {
+            code = key_delete(copy, here);
+        }
+    }
+    backlog_clear(backlog);
+    return code == CLI_OK ? target_flush(target) : code;
+}
+
+/* Whether the revision that begins with these rows needs a new transaction. A key with a lease must be created after
+ * its own deletion, and after the keys that wait for the same lock: see leased.h. */
+static bool needs_own_revision(const struct backlog *backlog, const struct tierkv_row *rows,
+                               size_t n)
+{
+    for (size_t i = 0; i < n && rows[i].revision == rows->revision; i++) {
+        if (rows[i].deleted || rows[i].lease == 0 || rows[i].created != rows[i].revision) {
+            continue;
+        }
+        for (size_t j = 0; j < backlog->n; j++) {
+            const struct tierkv_row *waiting = &backlog->changes[j];
+            if ((waiting->lease != 0 && !waiting->deleted) || row_compare(waiting, &rows[i]) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static int backlog_end(struct copy *copy)
+{
+    const int code = mend_backlog(copy);
+    return code == CLI_OK ? target_leases_tend(copy->target, false) : code;
+}
+
+int mend_changes(struct copy *copy, const struct tierkv_row *rows, size_t n)
+{
+    struct backlog *backlog = &copy->backlog;
+    int code = CLI_OK;
+    for (size_t i = 0; i < n && code == CLI_OK; i++) {
+        if (!copy->target->keeps_revisions &&
+            (i == 0 || rows[i - 1].revision != rows[i].revision) &&
+            needs_own_revision(backlog, &rows[i], n - i)) {
+            code = backlog_end(copy);
+        }
+        if (code == CLI_OK && rows[i].key_len <= TIERKV_LONG_KEY_BYTES_MAX) {
+            code = backlog_add(backlog, &rows[i]);
+        } else if (code == CLI_OK && !rows[i].deleted) { /* The cluster cannot have it */
+            code = key_put(copy, &rows[i], NULL);
+        }
+        if (code == CLI_OK &&
+            backlog_is_due(backlog, i + 1 == n || rows[i + 1].revision != rows[i].revision)) {
+            code = backlog_end(copy);
+        }
+    }
+    return code;
+}
