@@ -5,6 +5,8 @@
 #include "lib/process.h"
 #include "lib/test.h"
 
+#include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -97,6 +99,8 @@ static void users_and_roles_are_added_but_rbac_stays_off(void **state)
     }
     source_fill();
     source_user_add("anonymous", "reader");
+    IMPORT("--from-etcd", etcd.address, "--dry-run");
+    expect_told("2 users and 2 roles would be added");
     IMPORT("--from-etcd", etcd.address, "--prefix", "a/");
     expect_told("users and roles (--prefix)");
     expect(OWN, "GET /roles", 200, "{'roles':[{'name':'root'}]}");
@@ -104,6 +108,7 @@ static void users_and_roles_are_added_but_rbac_stays_off(void **state)
     IMPORT("--from-etcd", etcd.address);
     expect_told(
         "passwords (ann, bob), administrators, since the first one switches RBAC on (root)");
+    expect_told("the cluster checks no rights");
     expect(OWN, "GET /auth", 200, "{'enabled':false}");
     expect(OWN, "GET /users", 200,
            "{'users':[{'name':'ann','roles':['team/a']},{'name':'bob','roles':['reader']}]}");
@@ -146,6 +151,26 @@ static void what_differs_stays_and_only_an_administrator_lists_users(void **stat
     cluster_stop(cluster);
 }
 
+static void users_arrive_while_the_import_follows(void **state)
+{
+    char output[TEMP_FOLDER_PATH_BYTES + 16];
+    if (!etcd_start(&etcd)) {
+        skip();
+    }
+    source_fill();
+    snprintf(output, sizeof(output), "%s/output", temp_folder);
+    const pid_t import =
+        process_start((const char *const[]){TIERKV_PATH, "-e", cluster_endpoints(cluster), "import",
+                                            "--from-etcd", etcd.address, "--follow", NULL},
+                      output);
+    eventually(OWN, "GET /users/bob", 200, "");
+    source_user_add("late", "reader");
+    assert_int_equal(kill(import, SIGTERM), 0);
+    assert_int_equal(process_wait(import, WAIT_MS_MAX), 0);
+    expect(OWN, "GET /users/late", 200, "{'roles':['reader']}");
+    cluster_stop(cluster);
+}
+
 /* ---- Consul ---- */
 
 static void a_catalog_is_copied_again_and_again_but_only_into_its_own_nodes(void **state)
@@ -168,6 +193,8 @@ static void a_catalog_is_copied_again_and_again_but_only_into_its_own_nodes(void
                     "'Check':{'CheckID':'serfHealth'}}",
            200, "");
     eventually(OWN, REGISTER "{'Node':'Taken','Address':'own'}", 200, "");
+    IMPORT("--from-consul", source, "--dry-run");
+    expect_told("would register nodes: 2, services: 3, checks: 2");
     IMPORT("--from-consul", source, "--prefix", "a");
     expect_told("the catalog (--prefix)");
     expect(OWN, "GET /v1/catalog/node/a", 200, "=null");
@@ -186,6 +213,7 @@ static void a_catalog_is_copied_again_and_again_but_only_into_its_own_nodes(void
     expect(AT(source), "PUT /v1/catalog/deregister {'Node':'b','ServiceID':'old'}", 200, "");
     IMPORT("--from-consul", source);
     expect_told("no longer has: 2 (--delete removes them)");
+    IMPORT("--from-consul", source, "--delete", "--dry-run");
     expect(OWN, "GET /v1/catalog/services", 200, "{'db':[],'old':[],'web':['x']}");
     IMPORT("--from-consul", source, "--delete");
     expect(OWN, "GET /v1/catalog/services?filter=ServiceName!=consul", 200, "={'db':[]}");
@@ -199,6 +227,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(users_and_roles_are_added_but_rbac_stays_off, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(users_arrive_while_the_import_follows, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_differs_stays_and_only_an_administrator_lists_users,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(

@@ -63,7 +63,8 @@ static json_t *source_ask(struct extras *extras, const char *path, json_t *reque
     if (status != SOURCE_OK || is_long) {
         extras_fail(extras, "%s",
                     is_long ? "etcd's answer is too long"
-                    : strstr(source->error, "may not read") != NULL
+                    : status == SOURCE_REFUSED &&
+                            fetch_status(((struct etcd *)source)->fetch) == 403
                         ? "etcd lists them only for an --etcd-user with the role root"
                         : source->error);
     }
