@@ -1,6 +1,7 @@
 /* See node_client.h. */
 #include "node/node_client.h"
 
+#include "base/authorities.h"
 #include "base/clock.h"
 #include "base/file.h"
 #include "client/library/call.h"
@@ -77,7 +78,10 @@ static char *authorities_read(const char *of_clients, const char *of_peers)
         return NULL;
     }
     file_append(out, of_peers);
-    if (*of_clients != '\0' && strcmp(of_clients, of_peers) != 0) {
+    if (*of_clients == '\0') {
+        of_clients = authorities_of_system(NULL).file;
+    }
+    if (of_clients != NULL && strcmp(of_clients, of_peers) != 0) {
         file_append(out, of_clients);
     }
     if (fclose(out) != 0) {

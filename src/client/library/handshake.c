@@ -2,9 +2,22 @@
  * them apart. With another library of TLS the user gets that library's text. */
 #include "client/library/handshake.h"
 
+#include "base/authorities.h"
+
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+
+bool handshake_trust_system(CURL *curl)
+{
+    char *built_in = NULL;
+    (void)curl_easy_getinfo(curl, CURLINFO_CAINFO, &built_in);
+    const struct authorities authorities = authorities_of_system(built_in);
+    /* Some libraries of TLS know no folder. */
+    return curl_easy_setopt(curl, CURLOPT_CAINFO, authorities.file) != CURLE_OUT_OF_MEMORY &&
+           (authorities.folder == NULL ||
+            curl_easy_setopt(curl, CURLOPT_CAPATH, authorities.folder) != CURLE_OUT_OF_MEMORY);
+}
 
 static bool trust_prepare(CURL *curl, const struct credentials *credentials)
 {
@@ -16,7 +29,7 @@ static bool trust_prepare(CURL *curl, const struct credentials *credentials)
     } else if (credentials->authority != NULL) {
         good = curl_easy_setopt(curl, CURLOPT_CAINFO, credentials->authority) == CURLE_OK;
     } else {
-        return true;
+        return handshake_trust_system(curl);
     }
     /* Else the system's folder of authorities would count, too. Some libraries of TLS know no folder. */
     if (!credentials->trusts_system) {

@@ -12,6 +12,9 @@ enum handshake_fault {
     HANDSHAKE_FAILED,   /* A certificate or file is wrong */
 };
 
+/* Trusts the CAs of the system (base/authorities.h). False: out of memory. */
+bool handshake_trust_system(CURL *curl);
+
 /* `credentials` must outlive the request. False: out of memory. */
 bool handshake_prepare(CURL *curl, const struct credentials *credentials);
 

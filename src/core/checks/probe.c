@@ -1,6 +1,7 @@
 /* See probe.h. */
 #include "core/checks/probe.h"
 
+#include "base/authorities.h"
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/utf8.h"
@@ -201,12 +202,15 @@ static bool server_name_prepare(struct probe *probe)
 /* Without a folder of authorities, libcurl reads their file once for all transfers. */
 static bool tls_prepare(struct probe *probe)
 {
-    const char *authorities = getenv("SSL_CERT_FILE");
-    (void)SET(CAPATH, NULL);
     if (probe->definition->skips_verify) {
+        (void)SET(CAPATH, NULL);
         return SET(SSL_VERIFYPEER, 0L) && SET(SSL_VERIFYHOST, 0L) && SET(CAINFO, NULL);
     }
-    return authorities == NULL || SET(CAINFO, authorities);
+    char *built_in = NULL;
+    (void)curl_easy_getinfo(probe->transfer, CURLINFO_CAINFO, &built_in);
+    const struct authorities authorities = authorities_of_system(built_in);
+    (void)SET(CAPATH, authorities.folder);
+    return SET(CAINFO, authorities.file);
 }
 
 static bool transfer_prepare(struct probe *probe)

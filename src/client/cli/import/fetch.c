@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "client/cli/cli.h"
+#include "client/library/handshake.h"
 
 #include <curl/curl.h>
 #include <stdlib.h>
@@ -191,8 +192,9 @@ static bool tls_set(const struct fetch *fetch)
     curl_easy_setopt(curl, CURLOPT_CA_CACHE_TIMEOUT, 0L);
 #endif
     return curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L) == CURLE_OK &&
-           (options->authority == NULL ||
-            curl_easy_setopt(curl, CURLOPT_CAINFO, options->authority) == CURLE_OK) &&
+           (options->authority == NULL
+                ? handshake_trust_system(curl)
+                : curl_easy_setopt(curl, CURLOPT_CAINFO, options->authority) == CURLE_OK) &&
            (options->certificate == NULL ||
             curl_easy_setopt(curl, CURLOPT_SSLCERT, options->certificate) == CURLE_OK) &&
            (options->key == NULL ||
