@@ -68,8 +68,9 @@ set_source_files_properties(
   PROPERTIES INCLUDE_DIRECTORIES ${CMAKE_CURRENT_SOURCE_DIR}/front/http/h2o/internal)
 
 tierkv_module(api/console tierkv_base PkgConfig::TIERKV_ZLIB)
-find_path(TIERKV_CODEMIRROR lib/codemirror.js PATHS /usr/share/javascript/codemirror REQUIRED)
-find_file(TIERKV_JSDIFF diff/lib/index.mjs PATHS /usr/share/nodejs REQUIRED)
+set(npm_folders /usr/lib/node_modules /usr/local/lib/node_modules)
+find_path(TIERKV_CODEMIRROR lib/codemirror.js PATHS /usr/share/javascript ${npm_folders} PATH_SUFFIXES codemirror REQUIRED)
+find_file(TIERKV_JSDIFF diff/lib/index.mjs PATHS /usr/share/nodejs ${npm_folders} REQUIRED)
 set(page ${CMAKE_CURRENT_SOURCE_DIR}/api/console/page)
 set(embed ${PROJECT_SOURCE_DIR}/cmake/embed_console.cmake)
 set(libraries lib/diff.js=${TIERKV_JSDIFF})
