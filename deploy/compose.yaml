@@ -1,4 +1,5 @@
 # Three nodes on one machine, for development: docker compose -f deploy/compose.yaml up --wait
+# Load the image first, or build it: docker build -t localhost/tierkv:0.4.0 .
 # They have no TLS and no users, so their ports are published on loopback only. See docs/operating/kubernetes.md.
 name: tierkv
 
