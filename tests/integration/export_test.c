@@ -287,6 +287,58 @@ static long seconds_left(const char *address, int lease)
     return strtol(answered_text("TTL"), NULL, 10);
 }
 
+#define RENEWED_N 20
+
+/* Renews the leases in the cluster. True: the time of each copy has grown since an earlier call. */
+static bool all_are_renewed(long least[RENEWED_N])
+{
+    bool are = true;
+    usleep(200000); /* Spares the processor */
+    for (int i = 0; i < RENEWED_N; i++) {
+        ask(AT(own), "POST /v3/lease/keepalive {'ID':%d}", i + 1);
+        const long left = seconds_left(etcd.address, i + 1);
+        least[i] = least[i] == 0 || left < least[i] ? left : least[i];
+        are = are && left > least[i];
+    }
+    return are;
+}
+
+static void copies_of_leases_are_renewed(void **state)
+{
+    long least[RENEWED_N] = {0};
+    if (!has_etcd) {
+        return;
+    }
+    put(own, "a", 0);
+    const pid_t export = follow_begin("export", "--to-etcd");
+    for (int i = 0; i < RENEWED_N; i++) {
+        grant(own, i + 1, 24);
+    }
+    WAIT_UNTIL(leases_count(etcd.address) == RENEWED_N);
+    WAIT_UNTIL(all_are_renewed(least));
+    follow_end(export);
+}
+
+/* A restore raises the revision beyond all that writes could reach. */
+static void a_wide_gap_of_revisions_is_named(void **state)
+{
+    char restore[sizeof(output) + 16], bump[80];
+    if (!has_etcd) {
+        return;
+    }
+    put(own, "a", 0);
+    RUN(0, "", "backup", output, NULL);
+    cluster_stop(cluster);
+    snprintf(restore, sizeof(restore), "--restore=%s", output);
+    cluster = cluster_start(1, (const char *const[]){restore, NULL});
+    own = cluster_address(cluster, 0);
+    WAIT_UNTIL(says(AT(own), "GET /key/a", 200, ""));
+    EXPORT(0, "1 key set", NULL);
+    snprintf(bump, sizeof(bump), "--bump-revision %lld --mark-compacted",
+             revision(own) + 2 - revision(etcd.address));
+    EXPORT(0, bump, NULL);
+}
+
 static void an_import_copies_all_leases(void **state)
 {
     if (!has_etcd) {
@@ -342,6 +394,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(no_watcher_that_returns_is_silent, set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             old_keys_in_etcd_get_their_new_place_and_only_copies_are_deleted, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(copies_of_leases_are_renewed, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_wide_gap_of_revisions_is_named, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_import_copies_all_leases, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_dry_import_writes_nothing_and_fails_as_the_real_one,
                                         set_up, tear_down),
