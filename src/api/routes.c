@@ -8,6 +8,7 @@
 #include "api/etcd/rights.h"
 #include "api/native/erase.h"
 #include "api/native/history.h"
+#include "api/native/import.h"
 #include "api/native/keys.h"
 #include "api/native/lease.h"
 #include "api/native/list.h"
@@ -139,6 +140,7 @@ static const struct route rows[] = {
     {ROUTE_AT("/backup"),                  .methods = "GET",    .rights = RIGHT_ADMIN,   .handler = backup_endpoint},
     {ROUTE_AT("/backup/history"),          .methods = "GET",    .rights = RIGHT_ADMIN,   .handler = backup_history_endpoint},
     {ROUTE_AT("/defragment"),              .methods = "POST",   .rights = RIGHT_ADMIN,   .write = defragment_endpoint},
+    {ROUTE_AT("/import"),                  .methods = "POST",   .rights = RIGHT_ADMIN,   .write = import_endpoint},
 
     {ROUTE_AT("/login"),                   .methods = "POST",   .rights = RIGHTS_PUBLIC, .write = login_endpoint},
     {ROUTE_AT("/whoami"),                  .methods = READS,    .rights = RIGHT_SELF,    .handler = whoami_endpoint},

@@ -152,6 +152,21 @@ static const char *rule_tell(const struct command_op *op, struct made *made,
     return change.row != NULL ? "rule_set" : "rule_remove";
 }
 
+static const char *import_tell(const struct command_op *op, struct audit_event *event)
+{
+    static const char *const names[] = {[COMMAND_IMPORT_RAISE] = "revision_raise",
+                                        [COMMAND_IMPORT_BEGIN] = "import_begin",
+                                        [COMMAND_IMPORT_END] = "import_end",
+                                        [COMMAND_IMPORT_ABORT] = "import_abort"};
+    if (op->type != COMMAND_OP_GUARD) {
+        return key_tell(op, event);
+    }
+    if (op->expires_ms == COMMAND_IMPORT_BEGIN) {
+        event->texts[SUBJECT] = (struct audit_text){"store", op->key, op->key_len};
+    }
+    return names[op->expires_ms];
+}
+
 static const char *op_tell(enum command_type type, const struct command_op *op, struct made *made,
                            struct audit_event *event)
 {
@@ -166,6 +181,8 @@ static const char *op_tell(enum command_type type, const struct command_op *op, 
         return key_tell(op, event) == NULL     ? NULL
                : op->type == COMMAND_OP_DELETE ? "erase"
                                                : "erase_range";
+    case COMMAND_IMPORT:
+        return import_tell(op, event);
     case COMMAND_NAMING:
         return name_tell(op, event);
     case COMMAND_GRANT:

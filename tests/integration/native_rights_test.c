@@ -135,6 +135,7 @@ static const struct rights_probe routes[] = {
     {.path = "/backup", ADMIN},
     {.path = "/backup/history?revision=1", ADMIN},
     {ASK("POST", "/defragment"), ADMIN},
+    {ASK("POST", "/import"), .body = "{'step':'abort'}", ADMIN},
     {ASK("DELETE", "/history/a/gone"), ADMIN},
     {ASK("DELETE", "/history?prefix=a/gone"), ADMIN},
     {ASK("POST", "/login"), .body = "[]", .status = 400},

@@ -24,6 +24,8 @@
     X(ETCD_NESTED, 3, "etcdserver: transactions are nested more than 32 deep")                     \
     X(ETCD_BREAKS_RULE, 3, "etcdserver: a value breaks a rule")                                    \
     X(ETCD_OVER_QUOTA, 8, "etcdserver: a rule's quota is used up")                                 \
+    X(ETCD_IMPORTING, 14,                                                                          \
+      "etcdserver: an import is filling this cluster: try again when it has ended")                \
     X(ETCD_COMPACTED, 11, "etcdserver: mvcc: required revision has been compacted")                \
     X(ETCD_FUTURE_REVISION, 11, "etcdserver: mvcc: required revision is a future revision")        \
     X(ETCD_NO_SPACE, 8, "etcdserver: mvcc: database space exceeded")                               \

@@ -605,6 +605,10 @@ static void watches_create(struct watches *watches, const struct etcd_watch_crea
         watches->form->fail(watches, ETCD_INVALID_TOKEN);
         return;
     }
+    if (replica_is_importing(watches->loop->server->options.replica)) {
+        watches->form->fail(watches, ETCD_IMPORTING); /* A canceled watch would not come again */
+        return;
+    }
     static const struct kv_bytes lowest = {"", 1};
     struct arena arena = {0};
     struct watch *watch = watch_new(watches, create);

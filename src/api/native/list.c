@@ -171,7 +171,10 @@ static void list_answer(struct runner *runner)
     char *end =
         stpcpy(after, cursor->delimiter_len > 0 && !page->has_folded ? "],\"prefixes\":[]" : "]");
     if (page->more) {
-        cursor->revision = page->revision;
+        /* An import keeps no earlier state, so each page is then of its own moment. */
+        if (!replica_is_importing(call->replica)) {
+            cursor->revision = page->revision;
+        }
         cursor->is_folder = page->is_folder && !call->peeks;
         cursor->from_len = page->next.n;
         cursor->from = page->next.at;

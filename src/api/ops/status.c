@@ -102,6 +102,20 @@ static json_t *history_json(const struct replica_status *status)
                            "copied_bytes", (json_int_t)status->history_copied_bytes);
 }
 
+static void import_add(json_t *object, const struct replica_status *status)
+{
+    const char *state = status->import.is_running   ? "running"
+                        : status->import.is_aborted ? "aborted"
+                                                    : "done";
+    if (status->import.source[0] != '\0') {
+        json_object_set_new(object, "import",
+                            json_pack("{ss ss sI sI}", "state", state, "source",
+                                      status->import.source, "began_ms",
+                                      (json_int_t)status->import.began_ms, "revision",
+                                      (json_int_t)status->import.ended));
+    }
+}
+
 static json_t *status_json(struct http_server *server)
 {
     struct replica_status status;
@@ -130,6 +144,7 @@ static json_t *status_json(struct http_server *server)
     json_object_set_new(object, "durable_index", json_integer(durable.index));
     readiness_add(object, &status);
     agreement_add(object, &status);
+    import_add(object, &status);
     json_object_set_new(object, "erasures", json_integer(status.erasures));
     json_object_set_new(object, "erasures_pending", json_integer(status.erasures_pending));
     json_object_set_new(object, "watchers", json_integer(atomic_load(&server->waiters)));

@@ -45,8 +45,8 @@ struct cli {
     uint64_t before, limit, revision, after, ttl_ms, wait_ms, lease, keep;
     const char *delimiter, *exec, *node;
     const char *from_etcd, *from_consul, *only, *etcd_user, *etcd_password_file; /* Of import */
-    const char *to_etcd;
-    bool follow, delete, skip;
+    const char *to_etcd, *revisions;
+    bool follow, delete, skip, abort;
     const char *into, *format, *to; /* Of files */
     bool dry_run, in_steps, allow_empty, show_secrets;
     const char *template, *check_command, *reload, *cache, *mode, *signal; /* Of delivery */

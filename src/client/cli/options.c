@@ -106,6 +106,12 @@ static const struct cli_option options[] = {
      "Delete all keys that the source lacks, except those with a lease, a lock or a TTL."},
     {"skip", 0, NULL, KIND_FLAG, AT(skip), "import export",
      "Leave out keys and values that the target cannot take. Without it they end the copy."},
+    {"revisions", 0, "keep|raise", KIND_TEXT, AT(revisions), "import",
+     "keep: an empty cluster gets etcd's revisions, and refuses writers and watchers until the "
+     "import ends. raise: keys get new ones. Default: keep for an unused cluster, without "
+     "--follow."},
+    {"abort", 0, NULL, KIND_FLAG, AT(abort), "import",
+     "Open a cluster whose import is unfinished. The copied keys stay."},
     {"etcd-user", 0, "NAME", KIND_TEXT, AT(etcd_user), "import export",
      "User of etcd. The password comes from the environment variable ETCDCTL_PASSWORD."},
     {"etcd-password-file", 0, "FILE", KIND_TEXT, AT(etcd_password_file), "import export",

@@ -60,6 +60,11 @@ struct news {
     struct history_place from;
 };
 
+/* See history_restart. Index 0: there was none. */
+struct restart {
+    uint64_t index, revision;
+};
+
 struct history {
     struct history_options options;
     _Atomic uint64_t asks; /* See history_asks */
@@ -76,6 +81,7 @@ struct history {
     uint64_t stop_index, stop_ms; /* A stop waits for the outcomes up to that entry, until then */
     bool sync_soon;
     struct news told;
+    struct restart restart;
     struct outcome_queue outcomes;
     bool outcomes_lost; /* There were too many: the history has a gap */
     struct replaced_list replaced;
@@ -479,12 +485,27 @@ static int entries_add(struct history *history, const struct log_entry *entries,
     return error;
 }
 
+/* After a crash the log may bring the entry again, although the history has begun there already. */
+static int restart_follow(struct history *history, struct restart restart)
+{
+    const struct history_place place = history->past.archive.writer.place;
+    if (place.index < restart.index || archive_begin(&history->past.archive) >= restart.revision) {
+        return 0;
+    }
+    const int error = all_forget(history, &place);
+    return error == 0 ? horizon_follow(history) : error;
+}
+
 static void piece_read(struct history *history)
 {
     struct news *news = &history->news;
     uint64_t next = history->past.archive.writer.place.index + 1;
     assert(history->trouble == 0 && next <= news->upto);
-    uint64_t left = news->upto - next + 1;
+    thread_lock(&history->thread);
+    const struct restart restart = history->restart;
+    thread_unlock(&history->thread);
+    const bool restarts = restart.index >= next && restart.index < news->upto;
+    uint64_t left = (restarts ? restart.index : news->upto) - next + 1;
     struct log_entry entries[PIECE_ENTRIES];
     size_t n;
     int error = log_reader_read(history->reader, &news->place, next, PIECE_BYTES,
@@ -492,6 +513,7 @@ static void piece_read(struct history *history)
     if (error == 0) {
         error = entries_add(history, entries, n);
     }
+    error = error == 0 ? restart_follow(history, restart) : error;
     const bool has_grown = past_bytes(&history->past) > history->bytes_trimmed + TRIM_BYTES;
     uint64_t soon = clock_now_ms() + (has_grown ? 0 : TRIM_BUSY_MS);
     history->trim_at_ms = history->trim_at_ms < soon ? history->trim_at_ms : soon;
@@ -805,6 +827,14 @@ void history_begin(struct history *history, const struct history_place *from)
                               .from = *from};
     horizon_raise(history, from->revision);
     tell(history, &news);
+}
+
+void history_restart(struct history *history, uint64_t index, uint64_t revision)
+{
+    horizon_raise(history, revision);
+    thread_lock(&history->thread);
+    history->restart = (struct restart){index, revision};
+    thread_unlock(&history->thread);
 }
 
 /* The thread sees this index, or this call sees its new horizon. */

@@ -63,6 +63,9 @@ void history_tell(struct history *history, const struct log_place *place, uint64
 /* The log does not have that entry, or outcomes are lost: the history goes on after a gap, behind the last
  * applied entry. */
 void history_begin(struct history *history, const struct history_place *from);
+/* Right after that entry is applied: the state has versions up to that revision of which no outcome has told. Once the
+ * history has the entry, it removes everything and begins there. */
+void history_restart(struct history *history, uint64_t index, uint64_t revision);
 /* Before an entry is applied. Returns the revision up to which the history may lack versions. */
 uint64_t history_horizon(struct history *history, uint64_t index);
 /* While it is applied: it replaces such a version (tiers/replaced.h). Its outcome is then needed.

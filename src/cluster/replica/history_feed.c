@@ -184,7 +184,9 @@ void history_feed_begin(struct replica *replica, raft_index index)
     struct history_feed *feed = &replica->history_feed;
     if (feed->history != NULL) {
         feed->applying = index;
-        tiers_apply_observe_replaced(replica->tiers, history_horizon(feed->history, index),
+        const uint64_t horizon = history_horizon(feed->history, index);
+        tiers_apply_observe_replaced(replica->tiers,
+                                     state_import(replica->state)->is_running ? 0 : horizon,
                                      replaced, replica);
     }
 }
@@ -216,6 +218,9 @@ void history_feed_applied(struct replica *replica, raft_index index, size_t byte
     }
     if (effects->members_changed) { /* A start should know the members */
         feed->urgent = index;
+    }
+    if (effects->import_changed && !state_import(replica->state)->is_running) {
+        history_restart(feed->history, index, effects->revision);
     }
     history_outcome(feed->history, index, effects->outcome, effects->outcome_bytes,
                     feed->needed == index);
@@ -311,6 +316,17 @@ void history_feed_status(const struct replica *replica, struct replica_status *s
     status->history_failing = history.failing;
 }
 
+/* The first revision after which these changes can be told. An import tells none of its own. */
+static uint64_t changes_floor(const struct replica *replica, const struct history_changes *changes,
+                              uint64_t applied)
+{
+    const struct state_import *import = state_import(replica->state);
+    return changes->back != NULL     ? 0
+           : import->is_running      ? applied
+           : changes->is_for_watcher ? import->floor
+                                     : import->ended;
+}
+
 void history_feed_take(struct replica *replica, struct replica_operation *operation)
 {
     struct tiers_position applied;
@@ -323,6 +339,15 @@ void history_feed_take(struct replica *replica, struct replica_operation *operat
     if (operation->type == REPLICA_CHANGES &&
         state_revision_is_lost(replica->state, operation->changes->after,
                                &operation->changes->oldest)) {
+        queue_return(replica, operation, 0);
+        return;
+    }
+    const uint64_t floor = operation->type == REPLICA_CHANGES
+                               ? changes_floor(replica, operation->changes, applied.revision)
+                               : 0;
+    if (floor != 0 && operation->changes->after < floor) {
+        operation->changes->upto = operation->changes->after;
+        operation->changes->oldest = floor + 1;
         queue_return(replica, operation, 0);
         return;
     }

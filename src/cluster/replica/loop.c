@@ -226,7 +226,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
         change_rows_changed(replica);
         admission_cluster_applied(replica);
     }
-    if (effects.members_changed || type == RAFT_CHANGE) {
+    if (effects.members_changed || effects.import_changed || type == RAFT_CHANGE) {
         status_publish(replica);
     }
     return 0;

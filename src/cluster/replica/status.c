@@ -124,6 +124,16 @@ static void fill_member(const struct replica *replica, const struct raft_server 
     member->match_index = match;
 }
 
+static void import_fill(const struct state_import *import, struct replica_status *status)
+{
+    _Static_assert(sizeof(status->import.source) == sizeof(import->source), "the source fits");
+    status->import.is_running = import->is_running;
+    status->import.is_aborted = import->is_aborted;
+    status->import.began_ms = import->began_ms;
+    status->import.ended = import->ended;
+    memcpy(status->import.source, import->source, sizeof(import->source));
+}
+
 static void status_fill(const struct replica *replica, struct replica_status *status)
 {
     const struct driver *driver = &replica->driver;
@@ -186,6 +196,7 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->cluster_version = state_cluster_version(replica->state);
     history_feed_status(replica, status);
     eraser_status(replica, status);
+    import_fill(state_import(replica->state), status);
     for (unsigned i = 0; i < configuration->n && status->n_members < REPLICA_MEMBERS_MAX; i++) {
         struct replica_member *member = &status->members[status->n_members++];
         fill_member(replica, &configuration->servers[i], member);
@@ -229,6 +240,7 @@ void status_publish(struct replica *replica)
     status->published = latest;
     status->published_ms = replica_now_ms(replica);
     pthread_mutex_unlock(&status->mutex);
+    atomic_store(&status->is_importing, latest.import.is_running);
     changed = leadership_renew(replica) || changed;
     if (changed) {
         atomic_fetch_add(&status->version, 1);
@@ -263,6 +275,11 @@ static uint64_t version_at(const struct replica *replica, uint64_t now_ms)
 {
     uint64_t version = atomic_load_explicit(&replica->status.version, memory_order_acquire);
     return 2 * version + has_lapsed(replica, now_ms);
+}
+
+bool replica_is_importing(const struct replica *replica)
+{
+    return atomic_load(&replica->status.is_importing);
 }
 
 void replica_removed(struct replica *replica)

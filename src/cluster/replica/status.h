@@ -113,6 +113,11 @@ struct replica_status {
     size_t n_voters, n_voters_answering; /* Only the leader knows who answers */
     uint64_t erasures;                   /* The serial of the last one that is applied */
     uint64_t erasures_pending;           /* So many of the last ones have yet to leave the files */
+    struct { /* The last one that kept revisions: see state_import. No source: there was none */
+        bool is_running, is_aborted;
+        uint64_t began_ms, ended;
+        char source[129];
+    } import;
     size_t n_members;
     struct replica_member members[REPLICA_MEMBERS_MAX];
 };
@@ -127,6 +132,8 @@ void replica_status(const struct replica *replica, struct replica_status *ret_st
 /* Any thread, cheap. Whether this node may answer a `default` read. Ask again for each read, after
  * the request has arrived: the process may have been paused since the last call. */
 bool replica_is_leader(const struct replica *replica);
+/* Any thread, cheap. Whether an import keeps other writers and watchers out. */
+bool replica_is_importing(const struct replica *replica);
 
 #define REPLICA_QUOTAS_MAX 256
 

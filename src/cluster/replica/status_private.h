@@ -14,7 +14,8 @@ struct status {
     _Atomic uint64_t version;
     _Atomic uint64_t leads_until_ms; /* See leader_lease_until_ms */
     _Atomic bool removed;            /* The cluster no longer lists this node */
-    pthread_mutex_t mutex;           /* Guards the members below */
+    _Atomic bool is_importing;
+    pthread_mutex_t mutex; /* Guards the members below */
     struct replica_status published;
     uint64_t published_ms;
     struct replica_cold_disk cold_disk; /* See replica_on_cold_disk */

@@ -45,6 +45,10 @@ void *waiter_new(h2o_req_t *req, struct loop *loop, size_t bytes)
                             "this node knows no leader, or lags far behind it", OUTCOME_NONE);
         return NULL;
     }
+    if (status == REPLICA_IMPORTING) {
+        respond_replica_status(req, loop, status, false);
+        return NULL;
+    }
     if (status != 0) {
         respond_error(req, loop, 429, "too_many_watches",
                       "too many requests wait for changes (watches_max)", OUTCOME_NONE);

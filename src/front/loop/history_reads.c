@@ -105,6 +105,7 @@ static struct replica_operation *operation_new(const struct watching *watching,
         replica_changes_new(keys->from, keys->from_len, keys->to, keys->to_len, after, bytes);
 
     if (operation != NULL) {
+        operation->changes->is_for_watcher = true;
         operation->changes->with_previous = with_previous;
         operation->changes->held_bytes_max = (with_previous ? 3 : 2) * bytes;
     }

@@ -125,6 +125,9 @@ int waiting_admit(const struct loop *loop)
     if (!waiting_has_leader(loop)) {
         return REPLICA_NO_LEADER;
     }
+    if (replica_is_importing(loop->server->options.replica)) {
+        return REPLICA_IMPORTING;
+    }
     return waiting_has_room(loop) ? 0 : REPLICA_BUSY;
 }
 

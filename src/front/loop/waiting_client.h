@@ -47,7 +47,7 @@ bool waiting_has_leader(const struct loop *loop);
 bool waiting_is_cut_off(const struct loop *loop, uint64_t now_ms);
 /* That, and for longer than an election takes. Streams that demand a leader then end. */
 bool waiting_is_hopeless(const struct loop *loop, uint64_t now_ms);
-/* Whether one more may wait for changes: 0, REPLICA_NO_LEADER or REPLICA_BUSY. */
+/* Whether one more may wait for changes: 0, REPLICA_NO_LEADER, REPLICA_IMPORTING or REPLICA_BUSY. */
 int waiting_admit(const struct loop *loop);
 /* The same, with or without a leader. */
 bool waiting_has_room(const struct loop *loop);

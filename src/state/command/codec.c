@@ -133,6 +133,23 @@ static bool op_of_naming(const struct command_op *op)
            op->key_len == 1 && op->flags == 0 && op->expires_ms == 0;
 }
 
+static bool op_of_import(const struct command_op *op)
+{
+    if (op->options != 0 || op->flags > COMMAND_IMPORT_REVISION_MAX) {
+        return false;
+    }
+    if (op->type == COMMAND_OP_GUARD) {
+        return op->lease == 0 && op->key_len <= COMMAND_IMPORT_SOURCE_BYTES_MAX &&
+               op->value_len == COMMAND_IMPORT_HEAD_BYTES &&
+               op->expires_ms >= COMMAND_IMPORT_RAISE && op->expires_ms <= COMMAND_IMPORT_ABORT;
+    }
+    return op->type == COMMAND_OP_PUT
+               ? op->expires_ms >= 1 && op->expires_ms <= op->flags &&
+                     op->value_len >= COMMAND_IMPORT_VERSION_BYTES &&
+                     little_endian_get(op->value, COMMAND_IMPORT_VERSION_BYTES) != 0
+               : op->type == COMMAND_OP_DELETE && op_bare(op);
+}
+
 /* Whether a command of this type may have this operation. */
 static bool op_valid(enum command_type type, const struct command_op *op)
 {
@@ -153,6 +170,8 @@ static bool op_valid(enum command_type type, const struct command_op *op)
     case COMMAND_LEASE_SET:
     case COMMAND_LEASE_END:
         return op->type == COMMAND_OP_REQUEST ? op_of_txn(op) : op_of_id(type, op);
+    case COMMAND_IMPORT:
+        return op_of_import(op);
     case COMMAND_EXPIRE:
         return op->type == COMMAND_OP_DELETE && op_plain(op) && op->value_len == 0 &&
                op->flags != 0 && op->expires_ms != 0;
@@ -193,6 +212,11 @@ static bool order_goes_on(struct order *order, enum command_type type, const str
     if (type == COMMAND_LEASE_SET || type == COMMAND_LEASE_END) {
         return is_last == (op->type != COMMAND_OP_REQUEST);
     }
+    if (type == COMMAND_IMPORT) {
+        return order->n++ == 0 ? op->type == COMMAND_OP_GUARD &&
+                                     is_last == (op->expires_ms != COMMAND_IMPORT_KEYS)
+                               : op->type != COMMAND_OP_GUARD;
+    }
     if (type != COMMAND_TXN && type != COMMAND_NAMING && type != COMMAND_GRANT &&
         type != COMMAND_ERASE && type != COMMAND_RULE) {
         return true;
@@ -225,6 +249,8 @@ static bool op_count_valid(enum command_type type, size_t n_ops)
         return n_ops == 1 || n_ops == 2;
     case COMMAND_ERASE:
         return n_ops >= 1 && n_ops <= 4;
+    case COMMAND_IMPORT:
+        return n_ops >= 1 && n_ops <= 1 + COMMAND_OPS_MAX;
     case COMMAND_MEMBER_SET:
     case COMMAND_MEMBER_REMOVE:
     case COMMAND_CLUSTER_INIT:
@@ -521,7 +547,8 @@ bool command_entry_puts_keys(const void *entry, size_t bytes)
     }
     for (size_t i = 0; i < view.count; i++) {
         command_entry_view_next(&view, &command);
-        bool user = command.type == COMMAND_WRITE || command.type == COMMAND_TXN;
+        bool user = command.type == COMMAND_WRITE || command.type == COMMAND_TXN ||
+                    command.type == COMMAND_IMPORT;
         for (size_t k = 0; k < command.n_ops && user; k++) {
             command_view_next(&command, &op);
             if (command_op_puts(&op)) {

@@ -73,6 +73,13 @@
  *
  * ERASE may begin with a request, an author and a note. Then it has one delete or delete range, which names the keys.
  *
+ * IMPORT has one guard, which names the step. With COMMAND_IMPORT_KEYS, puts and deletes follow:
+ *
+ *   operation     key          value; flags; expires_ms
+ *   guard         the source   u64 run, u64 number; a revision; enum command_import_step
+ *   put           key          u64 version, then the value; mod_revision; create_revision. It may have a lease
+ *   delete        key          -
+ *
  * In the log, the expires_ms of a key is by the cluster's clock: see replica/lease/expiry_clock.h.
  *
  * A range ends before its end. An empty end means that there is none. Each content has exactly one
@@ -118,14 +125,35 @@ enum command_type {
     COMMAND_COMPACT = 12, /* Versions before that revision count as removed: see state_hooks */
     COMMAND_NAMING = 13,  /* Changes services, their nodes and checks: all steps, or none */
     COMMAND_GRANT = 14,   /* Changes users and roles */
-    COMMAND_CLOCK = 16, /* From cluster version 3 on. Notes the cluster's clock: see state_clock */
-    COMMAND_ERASE = 17, /* From cluster version 3 on. Erases earlier versions: see state_erasure */
-    COMMAND_RULE = 18,  /* From cluster version 3 on. Sets or removes a rule by prefix */
+    COMMAND_CLOCK = 16,  /* From cluster version 3 on. Notes the cluster's clock: see state_clock */
+    COMMAND_ERASE = 17,  /* From cluster version 3 on. Erases earlier versions: see state_erasure */
+    COMMAND_RULE = 18,   /* From cluster version 3 on. Sets or removes a rule by prefix */
+    COMMAND_IMPORT = 19, /* From cluster version 3 on. A step of a move: see machine/import.h */
 };
 /* Cluster version 2 has no command of its own. It limits the work of an entry: see state/store.h. And it
  * allows keys and bounds of ranges above TIERS_KEY_BYTES_MAX, notes, and COMMAND_KEEP_EXPIRY. */
 #define COMMAND_CLUSTER_VERSION_NOW 3
 #define COMMAND_VERSION_OF_ERASE    3
+#define COMMAND_VERSION_OF_IMPORT   3
+
+enum command_import_step {
+    COMMAND_IMPORT_RAISE = 1,
+    COMMAND_IMPORT_BEGIN,
+    COMMAND_IMPORT_KEYS,
+    COMMAND_IMPORT_END,
+    COMMAND_IMPORT_ABORT,
+};
+
+enum command_import_refusal {
+    COMMAND_IMPORT_NOT_EMPTY = 1,
+    COMMAND_IMPORT_OTHER_SOURCE,
+    COMMAND_IMPORT_OVERTAKEN, /* By an abort, another run, or a later step */
+};
+#define COMMAND_IMPORT_SOURCE_BYTES_MAX 128
+#define COMMAND_IMPORT_HEAD_BYTES       16
+#define COMMAND_IMPORT_VERSION_BYTES    8
+/* JavaScript counts exactly up to 2^53, which leaves 10^15 revisions. */
+#define COMMAND_IMPORT_REVISION_MAX UINT64_C(8000000000000000)
 
 enum command_op_type {
     COMMAND_OP_PUT = 1,

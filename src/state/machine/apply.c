@@ -14,6 +14,7 @@
 #include "state/machine/cluster.h"
 #include "state/machine/effects.h"
 #include "state/machine/erasure_rows.h"
+#include "state/machine/import.h"
 #include "state/machine/lease.h"
 #include "state/machine/names.h"
 #include "state/machine/once.h"
@@ -49,6 +50,8 @@ struct state {
     bool is_applying;      /* An entry: hooks must not call what needs the state between entries */
     bool members_changed;  /* The current entry has changed the cluster */
     bool is_repeated;      /* The current command has got the result of an earlier one */
+    bool import_changed;   /* The current entry has begun or ended an import */
+    struct state_import import;
     struct cluster cluster;
     struct access access;
     struct rule_rows rules;
@@ -86,6 +89,9 @@ static int row_load(void *context, const struct tiers_row *row)
         uint64_t number = command_id_decode(row->value);
         *(is_cluster_version ? &state->cluster_version : &state->compacted) = number;
         return is_cluster_version && number > COMMAND_CLUSTER_VERSION_NOW ? TIERS_VERSION : 0;
+    }
+    if (row_has_key(row, IMPORT_KEY)) {
+        return import_load(&state->import, row);
     }
     if (store_load(&state->store, row)) {
         return 0;
@@ -215,6 +221,11 @@ unsigned state_cluster_version(const struct state *state)
 const struct state_clock *state_clock(const struct state *state)
 {
     return &state->store.clock;
+}
+
+const struct state_import *state_import(const struct state *state)
+{
+    return &state->import;
 }
 
 size_t state_members_max(const struct state *state)
@@ -453,6 +464,15 @@ static int apply_cluster_version(struct state *state, struct command_view *comma
                          op.key_len);
 }
 
+static int compacted_set(struct state *state, uint64_t revision)
+{
+    unsigned char value[COMMAND_ID_BYTES];
+    command_id_encode(revision, value);
+    state->compacted = revision;
+    compacted_tell(state);
+    return store_row_put(&state->store, COMPACTED_KEY, strlen(COMPACTED_KEY), value, sizeof(value));
+}
+
 static int apply_compact(struct state *state, struct command_view *command, int *ret_status)
 {
     struct command_op op;
@@ -462,9 +482,46 @@ static int apply_compact(struct state *state, struct command_view *command, int 
         *ret_status = STATE_REFUSED;
         return 0;
     }
-    state->compacted = revision;
-    compacted_tell(state);
-    return store_row_put(&state->store, COMPACTED_KEY, strlen(COMPACTED_KEY), op.key, op.key_len);
+    return compacted_set(state, revision);
+}
+
+/* Clients of etcd must not take this cluster's past for that of the source. Watchers ask the history after a step,
+ * and so learn of the floor. */
+static int apply_import(struct state *state, const struct command_view *command,
+                        struct state_result *ret_result)
+{
+    const struct state_import *import = &state->import;
+    const bool was_running = import->is_running;
+    const int error = import_apply(&state->import, &state->store, *command, ret_result);
+    state->import_changed = import->is_running != was_running;
+    state->effects.is_muted = import->is_running;
+    state->effects.changes_lost |= state->store.taken;
+    return error == 0 && import->floor > state->compacted ? compacted_set(state, import->floor)
+                                                          : error;
+}
+
+static bool writes_keys(enum command_type type)
+{
+    return type == COMMAND_WRITE || type == COMMAND_TXN || type == COMMAND_ERASE;
+}
+
+/* 0, or why the command is not even tried. The history stops and begins between entries, so no key changes in the
+ * rest of an entry that begins or ends an import. */
+static int command_refusal(const struct state *state, enum command_type type)
+{
+    if ((type > COMMAND_CLUSTER_VERSION && state->cluster_version == 0) ||
+        (type == COMMAND_ERASE && state->cluster_version < COMMAND_VERSION_OF_ERASE) ||
+        (type == COMMAND_IMPORT && state->cluster_version < COMMAND_VERSION_OF_IMPORT) ||
+        (type == COMMAND_RULE && state->cluster_version < RULES_CLUSTER_VERSION)) {
+        return STATE_TOO_EARLY;
+    }
+    if (state->import_changed &&
+        (writes_keys(type) || type == COMMAND_IMPORT || type == COMMAND_LEASE_END)) {
+        return STATE_POSTPONED;
+    }
+    return state->import.is_running && (writes_keys(type) || type == COMMAND_COMPACT)
+               ? STATE_IMPORTING
+               : 0;
 }
 
 static int apply_clock(struct state *state, struct command_view *command)
@@ -485,10 +542,8 @@ static int apply_command(struct state *state, struct command_view *command,
     state->is_repeated = false;
     store_command(&state->store);
     state->store.time_ms = store_time(&state->store, command->time_ms);
-    if ((command->type > COMMAND_CLUSTER_VERSION && state->cluster_version == 0) ||
-        (command->type == COMMAND_ERASE && state->cluster_version < COMMAND_VERSION_OF_ERASE) ||
-        (command->type == COMMAND_RULE && state->cluster_version < RULES_CLUSTER_VERSION)) {
-        ret_result->status = STATE_TOO_EARLY;
+    ret_result->status = command_refusal(state, command->type);
+    if (ret_result->status != 0) {
         ret_result->revision = state->store.revision;
         return 0;
     }
@@ -513,6 +568,9 @@ static int apply_command(struct state *state, struct command_view *command,
         break;
     case COMMAND_COMPACT:
         error = apply_compact(state, command, &ret_result->status);
+        break;
+    case COMMAND_IMPORT:
+        error = apply_import(state, command, ret_result);
         break;
     case COMMAND_CLOCK:
         error = apply_clock(state, command);
@@ -702,11 +760,12 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
         return error;
     }
 
-    state->members_changed = false;
+    state->members_changed = state->import_changed = false;
     state->index = index;
     store_entry(&state->store);
     names_begin(&state->names, index);
     effects_begin(&state->effects, view);
+    state->effects.is_muted = state->effects.changes_lost = state->import.is_running;
     if (state->effects.needed && state->hooks.outcome_due != NULL) {
         state->hooks.outcome_due(state->hooks.context, index);
     }
@@ -720,6 +779,7 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
     group_end(state, index);
     effects_end(&state->effects, state->store.revision, ret_effects);
     ret_effects->members_changed = state->members_changed;
+    ret_effects->import_changed = state->import_changed;
     return names_publish(&state->names);
 }
 

@@ -26,7 +26,7 @@ static void change_keep(struct effects *effects, const struct tiers_record *reco
 static void changed(void *context, const struct tiers_record *record)
 {
     struct effects *effects = context;
-    if (record->space != TIERS_SPACE_USER) {
+    if (record->space != TIERS_SPACE_USER || effects->is_muted) {
         return;
     }
     if (effects->needed) {
@@ -45,7 +45,7 @@ static void changed(void *context, const struct tiers_record *record)
 static void former_keep(void *context, const struct tiers_record *record)
 {
     struct effects *effects = context;
-    if (effects->n_formers < EFFECTS_FORMERS_MAX &&
+    if (!effects->is_muted && effects->n_formers < EFFECTS_FORMERS_MAX &&
         effects->formers_bytes + record->charge <= FORMERS_BYTES_MAX) {
         tiers_record_retain(record);
         effects->formers[effects->n_formers++] = record;

@@ -15,6 +15,7 @@ struct effects {
     struct state_hooks wanted;
     bool with_expiry; /* See outcome_add */
     bool needed;      /* The history needs the outcome of the present entry */
+    bool is_muted;    /* The present command's changes belong to an import */
     uint32_t command; /* The present one */
     uint64_t time_ms; /* Of that command */
     struct outcome outcome;

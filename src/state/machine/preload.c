@@ -1,6 +1,7 @@
 /* See preload.h. Errors are ignored: applying meets them again, or only waits for the disk. */
 #include "state/machine/preload.h"
 
+#include "state/machine/import.h"
 #include "state/machine/ranges.h"
 #include "state/naming/catalog_txn.h"
 
@@ -242,6 +243,19 @@ static void lease_op_add(struct preload *preload, const struct names *names,
     }
 }
 
+static void import_op_add(struct preload *preload, struct command_op op)
+{
+    if (op.type != COMMAND_OP_GUARD) {
+        op.expires_ms = 0; /* It is a revision */
+        op_add(preload, &op);
+        return;
+    }
+    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, IMPORT_KEY, strlen(IMPORT_KEY));
+    if (op.expires_ms == COMMAND_IMPORT_BEGIN) {
+        range_add(preload, TIERS_SPACE_USER, "", 1, "", 0, 1, false);
+    }
+}
+
 static void commands_add(struct preload *preload, const struct names *names, uint64_t index,
                          struct command_entry_view entry)
 {
@@ -267,6 +281,8 @@ static void commands_add(struct preload *preload, const struct names *names, uin
                 lease_op_add(preload, names, &command, command_id_decode(op.key));
             } else if (type == COMMAND_NAMING) {
                 step_add(preload, names, &op);
+            } else if (type == COMMAND_IMPORT) {
+                import_op_add(preload, op);
             }
         }
         if (type == COMMAND_NAMING || type == COMMAND_LEASE_END) {

@@ -73,7 +73,7 @@ static int key_put(struct store *store, const struct rollback_key *earlier,
     meta.create_revision = meta.create_revision != 0 ? meta.create_revision : meta.mod_revision;
     meta.version = meta.version != 0 ? meta.version : 1;
     meta.expires_ms = meta.expires_ms != 0 ? store_time(store, meta.expires_ms) : 0;
-    return store_put_meta(store, &op, &meta, claims);
+    return store_put_meta(store, &op, &meta, claims, NULL);
 }
 
 /* The key is deleted first, so that no lease, holder or end of its present version lasts. */

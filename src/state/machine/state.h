@@ -3,6 +3,7 @@
 #ifndef TIERKV_STATE_MACHINE_STATE_H
 #define TIERKV_STATE_MACHINE_STATE_H
 
+#include "state/command/command.h"
 #include "state/command/member.h"
 #include "tiers/tiers.h"
 
@@ -30,6 +31,7 @@ enum state_status {
     STATE_POSTPONED,    /* The entry has done enough work; the leader proposes the command again */
     STATE_FORGOTTEN,    /* An earlier command with its id may have been carried out: see once.h */
     STATE_TOO_MANY_IDS, /* Its id could not be remembered */
+    STATE_IMPORTING,    /* Only the import may write keys: see state_import */
 };
 
 struct state_result {
@@ -79,6 +81,18 @@ struct state_erasure {
 };
 typedef void (*state_erasure_visit)(void *context, const struct state_erasure *erasure);
 
+/* Moves from another store: see import.h. Zeros: there was none. */
+struct state_import {
+    /* Then other writes of keys are refused, and no change of a key is told to the history or to watchers */
+    bool is_running;
+    bool is_aborted;
+    uint64_t run, number; /* Of the last step */
+    uint64_t began_ms;    /* A Unix time */
+    uint64_t ended; /* All keys up to this revision came from the source. The history begins here */
+    uint64_t floor; /* A watcher before this revision may know another store's past */
+    char source[COMMAND_IMPORT_SOURCE_BYTES_MAX + 1];
+};
+
 /* Loads the member table and the cluster id from the engine, which stays the caller's. 0 or a
  * TIERS_ code. TIERS_VERSION: a later version of the program has stored something that this one
  * does not know. */
@@ -111,6 +125,7 @@ void state_hooks_set(struct state *state, const struct state_hooks *hooks);
 struct state_effects {
     uint64_t revision;    /* The store's after the entry */
     bool members_changed; /* The member table, the cluster id or the cluster version */
+    bool import_changed;  /* An import has begun or ended */
     /* If wanted: see command/outcome.h. NULL: there was no memory */
     const void *outcome;
     size_t outcome_bytes;
@@ -176,6 +191,8 @@ bool state_revision_is_lost(struct state *state, uint64_t revision, uint64_t *re
 unsigned state_cluster_version(const struct state *state);
 /* Raft loop. Valid as long as the state. */
 const struct state_clock *state_clock(const struct state *state);
+/* The same. */
+const struct state_import *state_import(const struct state *state);
 /* Raft loop. For a command with an id: whether it repeats one whose result is saved, and so changes nothing. */
 bool state_is_repetition(struct state *state, const struct command_view *command);
 /* How many members the table takes at this cluster version. */

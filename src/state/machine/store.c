@@ -209,10 +209,11 @@ int store_put(struct store *store, const struct command_op *op, uint64_t flags,
 }
 
 int store_put_meta(struct store *store, const struct command_op *op, const struct tiers_meta *meta,
-                   const struct tiers_claims *claims)
+                   const struct tiers_claims *claims, const struct store_key *old)
 {
     assert(store->taken); /* The key keeps its own revisions */
-    int error = key_bind(store, op, &(struct bonds){0}, meta->expires_ms, claims);
+    const struct bonds was = old != NULL ? bonds_of(old) : (struct bonds){0};
+    int error = key_bind(store, op, &was, meta->expires_ms, claims);
     return error != 0 ? error
                       : tiers_put_meta(store->tiers, TIERS_SPACE_USER, op->key, op->key_len,
                                        op->value, op->value_len, meta, claims);

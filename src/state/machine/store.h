@@ -91,9 +91,9 @@ int store_lease_exists(struct store *store, uint64_t lease, bool *ret_exists);
 /* Puts a user key. `old`: what store_look has found; NULL: it has neither claims nor an end. */
 int store_put(struct store *store, const struct command_op *op, uint64_t flags,
               const struct tiers_claims *claims, const struct store_key *old);
-/* Puts a user key that does not exist, with all its metadata. Takes no revision. */
+/* The same with all its metadata. Takes no revision. */
 int store_put_meta(struct store *store, const struct command_op *op, const struct tiers_meta *meta,
-                   const struct tiers_claims *claims);
+                   const struct tiers_claims *claims, const struct store_key *old);
 int store_delete(struct store *store, const void *key, size_t key_len, bool *ret_existed);
 
 /* Rows in TIERS_SPACE_SYSTEM. They take no revision of their own. */

@@ -82,6 +82,9 @@ const struct generator native_generators[] = {
     {1, "(DELETE /members/spare|POST /members/spare/(promote|demote))?~(force=true)", NULL, WAITS},
     {1, "POST /transfer", "^({'id':'spare'}|{'id':'n(0|1)'}|)", WAITS},
     {1, "POST /defragment", NULL, WAITS},
+    {1, "POST /import",
+     "^({'step':'raise','revision':(0|50|5000)}|{'step':'abort'}|"
+     "{'step':'end','run':1,'number':1,'revision':9})"},
     {1, "DELETE /history(/$key|?prefix=$prefix)", NULL, WAITS},
 
     {1, "POST /login", "{'user':'$user','password':'secret'}"},

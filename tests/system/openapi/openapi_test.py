@@ -168,6 +168,7 @@ class OpenApi(unittest.TestCase):
         self.use_rules()
         self.call("POST /transfer", {"id": "node1"})
         self.call("POST /defragment")
+        self.call("POST /import", {"step": "abort"})
         for target in ("leader livez readyz metrics backup status/series status/events tiers tiers/curve "
                        "tiers/cost?quantile=0.9&hot_bytes=9999999 tiers/top "
                        "backup/history?revision=1").split():

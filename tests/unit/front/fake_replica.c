@@ -298,6 +298,12 @@ bool replica_is_leader(const struct replica *replica)
     return leader;
 }
 
+bool replica_is_importing(const struct replica *replica)
+{
+    (void)replica;
+    return false;
+}
+
 const char *replica_role_name(enum replica_role role)
 {
     return role == REPLICA_LEADER ? "leader" : "follower";

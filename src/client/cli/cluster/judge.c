@@ -70,6 +70,9 @@
       "Add a new authority to the file on all nodes, renew all certificates with it, then remove " \
       "the old one.")                                                                              \
     X(VERSIONS, "mixed_versions", false, "Finish the upgrade, one node at a time.")                \
+    X(IMPORT, "importing", false,                                                                  \
+      "End the import, or repeat its command if it has failed. To give it up: tierkv import "      \
+      "--abort")                                                                                   \
     X(CLOCK, "clock_skew", false,                                                                  \
       "Check the time and its synchronization (NTP) on all members, and first on NAME.")           \
     X(TWO_CLUSTERS, "two_clusters", false,                                                         \
@@ -455,6 +458,14 @@ static void quotas_judge(struct judge *judge, const json_t *quotas)
     }
 }
 
+static void import_judge(struct judge *judge, const json_t *import)
+{
+    if (row_says(import, "state", "running")) {
+        note(judge, FINDING_IMPORT, "an import of %s keeps other writers and watchers out",
+             row_text(import, "source"));
+    }
+}
+
 /* Replaces each advice that has this text. */
 static void advice_withdraw(struct judge *judge, const char *text, const char *advice)
 {
@@ -499,6 +510,7 @@ json_t *judge_cluster(const struct survey *survey, uint64_t now_s)
     versions_judge(&judge);
     if (survey->view != NULL) {
         quotas_judge(&judge, json_object_get(survey->view->status, "quotas"));
+        import_judge(&judge, json_object_get(survey->view->status, "import"));
     }
 
     const int quorum = judge.n_voters / 2 + 1;

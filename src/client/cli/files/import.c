@@ -3,6 +3,7 @@
 #include "client/cli/import/import.h"
 #include "base/progress.h"
 #include "client/cli/files/input.h"
+#include "client/cli/import/revisions.h"
 #include "client/cli/options.h"
 #include "client/cli/plan.h"
 #include "client/cli/rehearsal.h"
@@ -194,7 +195,18 @@ static int file_import(struct cli *cli, const char *path)
 
 int cli_run_import(struct cli *cli, char **arguments, int n)
 {
-    if (n + (cli->from_etcd != NULL) + (cli->from_consul != NULL) != 1) {
+    const int n_sources = n + (cli->from_etcd != NULL) + (cli->from_consul != NULL);
+    if (cli->abort) {
+        return n_sources == 0 && !cli->dry_run
+                   ? revisions_abort(cli)
+                   : cli_usage_error("--abort takes no source, and has no dry run", "");
+    }
+    if (cli->revisions != NULL &&
+        (cli->from_etcd == NULL ||
+         (strcmp(cli->revisions, "keep") != 0 && strcmp(cli->revisions, "raise") != 0))) {
+        return cli_usage_error("--revisions is keep or raise, and is for --from-etcd", "");
+    }
+    if (n_sources != 1) {
         return cli_usage_error("import needs one of FILE, --from-etcd and --from-consul", "");
     }
     if (cli->from_etcd == NULL && (cli->etcd_user != NULL || cli->etcd_password_file != NULL)) {

@@ -1,6 +1,7 @@
 /* The cluster as the target of an import. In a dry run the server only tries each transaction. */
 #include "client/cli/import/lookup.h"
 #include "client/cli/import/origin.h"
+#include "client/cli/import/revisions.h"
 #include "client/cli/rehearsal.h"
 #include "client/cli/rows.h"
 
@@ -14,7 +15,9 @@ struct cluster {
     struct rows rows;     /* Of the scan */
     struct tierkv_operation operations[CHANGES_MAX];
     struct tierkv_condition conditions[CHANGES_MAX]; /* The revision that each key must have */
+    struct key_revisions of_keys[CHANGES_MAX];
     size_t n, bytes;
+    struct revisions revisions;
 };
 
 /* ---- Reading ---- */
@@ -41,7 +44,7 @@ static int cluster_scan(struct target *target)
     rows_open(rows, target->cli, target->source->prefix, target->source->prefix_len, 0);
     rows->options.level = TIERKV_LEVEL_CONSISTENT;
     rows->silent = true;
-    return CLI_OK;
+    return revisions_look(&((struct cluster *)target)->revisions, target);
 }
 
 static int cluster_next(struct target *target, const struct tierkv_row **ret_row)
@@ -65,13 +68,30 @@ static int cluster_next(struct target *target, const struct tierkv_row **ret_row
     }
 }
 
+/* The history knows no author of a key that has kept its revision. */
+static int cluster_origin_find(struct target *target, const struct tierkv_row *row,
+                               enum origin *ret_origin)
+{
+    const struct revisions *revisions = &((struct cluster *)target)->revisions;
+    if (row->revision > revisions->kept_until) {
+        return origin_find(target, row, ret_origin);
+    }
+    *ret_origin = revisions->kept_origin;
+    return CLI_OK;
+}
+
 /* ---- Writing ---- */
 
 /* Repeats the transaction until the cluster has answered. A TIERKV_ code. */
 static int operations_send(struct target *target, const struct tierkv_operation *operations,
                            size_t n, uint64_t *ret_revision)
 {
-    const struct cluster *cluster = (const struct cluster *)target;
+    struct cluster *cluster = (struct cluster *)target;
+    if (target->keeps_revisions) {
+        return revisions_write(&cluster->revisions, target, operations,
+                               &cluster->of_keys[operations - cluster->operations], n,
+                               ret_revision);
+    }
     struct tierkv_client *client = target->cli->client;
     const unsigned options = target->cli->dry_run ? CALL_DRY : 0;
     /* Only a transaction takes a lease whose id is negative in etcd. */
@@ -124,6 +144,12 @@ static int operations_write(struct target *target, const struct tierkv_operation
     if (answer != 413 && answer != 422) {
         return cli_report(target->cli, status);
     }
+    struct revisions *revisions = &((struct cluster *)target)->revisions;
+    if (n == 1 && target->keeps_revisions && revisions->was_unasked &&
+        strcmp(target->cli->client->code, "body_too_large") == 0) { /* It fits without JSON */
+        const int code = revisions_give_up(revisions, target);
+        return code == CLI_OK ? TARGET_ANEW : code;
+    }
     if (n == 1) {
         char text[2048];
         snprintf(text, sizeof(text), "has a value of %zu bytes: %s", operations->value_len, why);
@@ -170,6 +196,8 @@ static int operation_add(struct target *target, const struct tierkv_row *row,
     }
     cluster->conditions[cluster->n] =
         (struct tierkv_condition){.key = copy, .key_len = row->key_len, .number = present};
+    cluster->of_keys[cluster->n] =
+        (struct key_revisions){row->revision, row->created, row->version};
     struct tierkv_operation *place = &cluster->operations[cluster->n++];
     *place = *operation;
     place->key = copy;
@@ -188,6 +216,13 @@ static int cluster_delete(struct target *target, const struct tierkv_row *row, u
 
 static int cluster_put(struct target *target, const struct tierkv_row *row, uint64_t present)
 {
+    if (target->keeps_revisions && present == row->revision) {
+        fputs(
+            "tierkv: the cluster has other contents at a revision of the source, so it was filled "
+            "from another store with the same id\n",
+            stderr);
+        return CLI_REFUSED;
+    }
     const struct tierkv_operation put = {.value_len = row->value_len,
                                          .flags = row->flags,
                                          .lease = target->cli->dry_run ? 0 : row->lease};
@@ -196,9 +231,27 @@ static int cluster_put(struct target *target, const struct tierkv_row *row, uint
 
 /* ---- Opening ---- */
 
+static int cluster_begin(struct target *target)
+{
+    return revisions_begin(&((struct cluster *)target)->revisions, target);
+}
+
+static int cluster_idle(struct target *target, bool *ret_has_more)
+{
+    revisions_idle(&((struct cluster *)target)->revisions, target);
+    *ret_has_more = false;
+    return CLI_OK;
+}
+
+static int cluster_end(struct target *target)
+{
+    return revisions_end(&((struct cluster *)target)->revisions, target);
+}
+
 static void cluster_close(struct target *target)
 {
     struct cluster *cluster = (struct cluster *)target;
+    revisions_close(&cluster->revisions, target);
     for (size_t i = 0; i < cluster->n; i++) {
         free((void *)(uintptr_t)cluster->operations[i].key);
     }
@@ -207,10 +260,13 @@ static void cluster_close(struct target *target)
 }
 
 static const struct target_type type = {.name = "the cluster",
+                                        .begin = cluster_begin,
+                                        .idle = cluster_idle,
+                                        .end = cluster_end,
                                         .scan = cluster_scan,
                                         .next = cluster_next,
                                         .look_up = lookup_run,
-                                        .origin_find = origin_find,
+                                        .origin_find = cluster_origin_find,
                                         .put = cluster_put,
                                         .delete = cluster_delete,
                                         .flush = cluster_flush,

@@ -149,6 +149,9 @@ static int copy_begin(struct copy *copy)
     }
     const int code = target->type->begin != NULL ? target->type->begin(target) : CLI_OK;
     copy->has_begun = code == CLI_OK;
+    if (target->keeps_revisions) { /* All its keys are from an unfinished import of this source */
+        copy->deletes = true;
+    }
     return code;
 }
 

@@ -543,7 +543,9 @@ void leases_turn(struct replica *replica)
     uint64_t now = replica_now_ms(replica);
     uint64_t since_ms = now - leases->turned_ms;
     leases->turned_ms = now;
-    leases->clock_ms += since_ms < TURN_MS_MAX ? since_ms : TURN_MS_MAX;
+    if (!state_import(replica->state)->is_running) { /* Their clients still renew them elsewhere */
+        leases->clock_ms += since_ms < TURN_MS_MAX ? since_ms : TURN_MS_MAX;
+    }
     if (!leases_begin(replica)) {
         return;
     }

@@ -219,6 +219,9 @@ int cluster_version_check(const struct replica *replica, const struct replica_op
     if (type == COMMAND_ERASE && version_ahead(replica) < COMMAND_VERSION_OF_ERASE) {
         return early_check(replica, COMMAND_VERSION_OF_ERASE, REPLICA_TOO_EARLY);
     }
+    if (type == COMMAND_IMPORT && version_ahead(replica) < COMMAND_VERSION_OF_IMPORT) {
+        return early_check(replica, COMMAND_VERSION_OF_IMPORT, REPLICA_TOO_EARLY);
+    }
     if (type == COMMAND_RULE && version_ahead(replica) < RULES_CLUSTER_VERSION) {
         return early_check(replica, RULES_CLUSTER_VERSION, REPLICA_TOO_EARLY);
     }

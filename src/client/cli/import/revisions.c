@@ -1,0 +1,411 @@
+/* See revisions.h. Each step can be repeated, so all are sent again until the cluster has answered. */
+#include "client/cli/import/revisions.h"
+
+#include "base/base64.h"
+#include "client/cli/import/stale_leases.h"
+#include "client/cli/import/summary.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+/* A source that has stopped may have given out revisions of which the import has not heard. */
+#define MARGIN 1000000
+/* Between two looks for leases that the source has lost. */
+#define SWEEP_MS 2000
+
+/* ---- Requests ---- */
+
+/* A TIERKV_ code. `retry` may be NULL. */
+static int call_repeat(struct tierkv_client *client, struct retry *retry, const struct call *call,
+                       json_t **ret_answer)
+{
+    int status;
+    do {
+        status = call_write(client, call, ret_answer);
+    } while (retry != NULL && retry_helps(status) &&
+             retry_wait(retry, tierkv_client_error_text(client)));
+    if (retry != NULL && !retry_helps(status)) {
+        retry_reset(retry);
+    }
+    return status;
+}
+
+/* Takes over the step. A TIERKV_ code. */
+static int step_send(struct tierkv_client *client, struct retry *retry, json_t *step,
+                     uint64_t *ret_revision)
+{
+    char *body = step != NULL ? json_dumps(step, JSON_COMPACT) : NULL;
+    json_t *answer = NULL;
+    json_decref(step);
+    if (body == NULL) {
+        return call_fail(client, TIERKV_NO_MEMORY, tierkv_strerror(TIERKV_NO_MEMORY));
+    }
+    const struct call call = {.method = "POST",
+                              .target = "/import",
+                              .body = body,
+                              .body_len = strlen(body),
+                              .content_type = "application/json",
+                              .write = true};
+    const int status = call_repeat(client, retry, &call, &answer);
+    if (status == 0 && ret_revision != NULL) {
+        *ret_revision = row_number(answer, "revision");
+    }
+    json_decref(answer);
+    free(body);
+    return status;
+}
+
+/* NULL: the cluster does not tell. */
+static json_t *answer_get(struct target *target, const char *path)
+{
+    json_t *answer = NULL;
+    (void)call_repeat(target->cli->client, &target->retry,
+                      &(struct call){.method = "GET", .target = path}, &answer);
+    return answer;
+}
+
+static bool list_is_empty(struct target *target, const char *path, const char *member)
+{
+    json_t *answer = answer_get(target, path);
+    const bool has_none = json_array_size(json_object_get(answer, member)) == 0;
+    json_decref(answer);
+    return has_none;
+}
+
+/* ---- The choice ---- */
+
+/* Why the last step was refused for good. NULL: it was not. */
+static const char *obstacle_find(const struct tierkv_client *client)
+{
+    switch (tierkv_client_status(client)) {
+    case 401:
+    case 403:
+        return "the user lacks the right admin";
+    case 404:
+    case 405:
+    case 501:
+        return "the cluster needs TierKV 0.4 on all members";
+    default:
+        return NULL;
+    }
+}
+
+static int revisions_lose(struct revisions *revisions, const struct target *target, const char *why)
+{
+    revisions->are_lost = true;
+    fprintf(stderr,
+            "tierkv: warning: the revision cannot be raised above that of %s: %s. A running "
+            "watcher may then miss changes without an error, so restart all clients\n",
+            target->source->type->name, why);
+    return CLI_OK;
+}
+
+/* The store, then its prefix. Returns the length of the former. */
+static size_t source_name(const struct source *source, char ret_name[static REVISIONS_SOURCE_BYTES])
+{
+    const size_t n = (size_t)snprintf(ret_name, REVISIONS_SOURCE_BYTES, "%s %016" PRIx64,
+                                      source->type->name, source->id);
+    if (source->prefix_len > 0) {
+        snprintf(ret_name + n, REVISIONS_SOURCE_BYTES - n, " prefix %016" PRIx64,
+                 source_hash(source->prefix, source->prefix_len));
+    }
+    return n;
+}
+
+static bool is_empty(struct target *target)
+{
+    return list_is_empty(target, "/key?limit=1&values=false&peek=true", "keys") &&
+           list_is_empty(target, "/lease?limit=1", "leases");
+}
+
+/* Keeping revisions ends the history of deleted keys, and no rule checks the keys. */
+static bool is_unused(struct target *target)
+{
+    return is_empty(target) && list_is_empty(target, "/history?prefix=&limit=1", "revisions") &&
+           list_is_empty(target, "/rules", "rules");
+}
+
+static bool is_asked(const struct cli *cli, const char *choice)
+{
+    return cli->revisions != NULL && strcmp(cli->revisions, choice) == 0;
+}
+
+/* Steps of earlier runs are refused afterwards. A TIERKV_ code. */
+static int run_begin(struct revisions *revisions, struct target *target)
+{
+    if (getrandom(&revisions->run, sizeof(revisions->run), 0) != sizeof(revisions->run)) {
+        revisions->run = cli_now_ms(CLOCK_REALTIME) << 12;
+    }
+    revisions->run = (revisions->run >> 12) + 1;
+    revisions->number = 0;
+    const int status = step_send(target->cli->client, &target->retry,
+                                 json_pack("{ss ss sI}", "step", "begin", "source",
+                                           revisions->source, "run", (json_int_t)revisions->run),
+                                 NULL);
+    revisions->is_in_doubt = status != 0;
+    return status;
+}
+
+/* `must`: a refusal is a failure. */
+static int keeping_begin(struct revisions *revisions, struct target *target, bool must)
+{
+    struct cli *cli = target->cli;
+    const int status = run_begin(revisions, target);
+    const char *obstacle = status != 0 ? obstacle_find(cli->client) : NULL;
+    if (obstacle != NULL && must) {
+        fprintf(stderr, "tierkv: revisions cannot be kept: %s\n", obstacle);
+        return CLI_REFUSED;
+    }
+    if (status != 0) {
+        return obstacle != NULL ? revisions_lose(revisions, target, obstacle)
+               : !must && strcmp(cli->client->code, "not_empty") == 0 ? CLI_OK
+                                                                      : cli_report(cli, status);
+    }
+    target->keeps_revisions = true;
+    revisions->was_unasked = !must;
+    revisions->kept_until = UINT64_MAX;
+    revisions->kept_origin = ORIGIN_OWN;
+    if (cli->follow) {
+        fputs("tierkv: revisions are kept. The cluster refuses other writers and watchers until "
+              "you end this command\n",
+              stderr);
+    }
+    return CLI_OK;
+}
+
+/* The user should learn of an obstacle before the clients move. A step without a name changes nothing. */
+static int raising_begin(struct revisions *revisions, struct target *target)
+{
+    const struct cli *cli = target->cli;
+    (void)step_send(cli->client, &target->retry, json_object(), NULL);
+    const char *obstacle = obstacle_find(cli->client);
+    if (obstacle == NULL && cli->follow && cli->from_etcd != NULL && cli->revisions == NULL) {
+        fputs("tierkv: keys get new revisions, and the cluster stays open. An empty one can keep "
+              "those of etcd: --revisions keep\n",
+              stderr);
+    }
+    return obstacle != NULL ? revisions_lose(revisions, target, obstacle) : CLI_OK;
+}
+
+int revisions_look(struct revisions *revisions, struct target *target)
+{
+    const struct cli *cli = target->cli;
+    if (revisions->source[0] != '\0') {
+        return CLI_OK;
+    }
+    const size_t store_len = source_name(target->source, revisions->source);
+    json_t *status = answer_get(target, "/status");
+    const json_t *import = json_object_get(status, "import");
+    const char *earlier = row_text(import, "source");
+    const bool is_same = strcmp(earlier, revisions->source) == 0;
+    int code = CLI_OK;
+
+    revisions->was_running = row_says(import, "state", "running");
+    revisions->was_aborted = is_same && row_says(import, "state", "aborted") &&
+                             row_number(import, "revision") == row_number(status, "revision");
+    revisions->kept_until = revisions->was_running ? UINT64_MAX : row_number(import, "revision");
+    revisions->kept_origin =
+        strncmp(earlier, revisions->source, store_len) == 0 ? ORIGIN_OWN : ORIGIN_OTHER;
+    if (revisions->was_running && (!is_same || is_asked(cli, "raise") || cli->dry_run)) {
+        fprintf(stderr,
+                "tierkv: an import of %s is unfinished: repeat its command, or end it with: tierkv "
+                "import --abort\n",
+                earlier);
+        code = CLI_REFUSED;
+    }
+    json_decref(status);
+    return code;
+}
+
+int revisions_begin(struct revisions *revisions, struct target *target)
+{
+    const struct cli *cli = target->cli;
+    const bool must = revisions->was_running || is_asked(cli, "keep");
+    const bool may = cli->from_etcd != NULL && cli->revisions == NULL && !cli->follow;
+    const bool keeps = must || (may && (revisions->was_aborted || is_unused(target)));
+    if (must && !revisions->was_running && !revisions->was_aborted && !is_empty(target)) {
+        fputs("tierkv: only a cluster without keys and leases can keep revisions\n", stderr);
+        return CLI_REFUSED;
+    }
+    if (cli->dry_run) {
+        const int code = raising_begin(revisions, target);
+        summary_note(revisions->are_lost ? "revisions would not be raised"
+                     : keeps             ? "revisions would be kept"
+                                         : "keys would get new revisions");
+        return code;
+    }
+    return keeps ? keeping_begin(revisions, target, must) : raising_begin(revisions, target);
+}
+
+/* ---- Keys ---- */
+
+/* Takes over the step, and gives it the next number. An unanswered step may have used that number, and another one
+ * would pass as its repetition. So a new run follows it. A TIERKV_ code. */
+static int numbered_send(struct revisions *revisions, struct target *target, json_t *step,
+                         uint64_t *ret_revision)
+{
+    int status = revisions->is_in_doubt ? run_begin(revisions, target) : 0;
+    if (status != 0) {
+        json_decref(step);
+        return status;
+    }
+    json_object_set_new(step, "run", json_integer((json_int_t)revisions->run));
+    json_object_set_new(step, "number", json_integer((json_int_t)revisions->number + 1));
+    status = step_send(target->cli->client, &target->retry, step, ret_revision);
+    revisions->number += status == 0;
+    revisions->is_in_doubt = retry_helps(status);
+    return status;
+}
+
+/* NULL: out of memory. */
+static json_t *key_json(const struct tierkv_operation *operation,
+                        const struct key_revisions *of_key)
+{
+    const bool is_put = operation->change == TIERKV_CHANGE_PUT;
+    char *key = base64_string(operation->key, operation->key_len), lease[24];
+    char *value = is_put ? base64_string(operation->value, operation->value_len) : NULL;
+    snprintf(lease, sizeof(lease), "%" PRIu64, operation->lease);
+    json_t *object = is_put ? json_pack("{ss ss sI sI sI ss}", "key_base64", key, "value_base64",
+                                        value, "revision", (json_int_t)of_key->revision, "created",
+                                        (json_int_t)of_key->created, "version",
+                                        (json_int_t)of_key->version, "lease", lease)
+                            : json_pack("{ss}", "key_base64", key);
+    free(key);
+    free(value);
+    return object;
+}
+
+int revisions_write(struct revisions *revisions, struct target *target,
+                    const struct tierkv_operation *operations, const struct key_revisions *of_keys,
+                    size_t n, uint64_t *ret_revision)
+{
+    json_t *keys = json_array();
+    for (size_t i = 0; i < n && keys != NULL; i++) {
+        if (json_array_append_new(keys, key_json(&operations[i], &of_keys[i])) != 0) {
+            json_decref(keys);
+            keys = NULL;
+        }
+    }
+    return numbered_send(revisions, target, json_pack("{ss so}", "step", "keys", "keys", keys),
+                         ret_revision);
+}
+
+void revisions_idle(struct revisions *revisions, struct target *target)
+{
+    if (target->keeps_revisions && cli_now_ms(CLOCK_MONOTONIC) >= revisions->sweep_ms) {
+        (void)stale_leases_end(target->leases.crew, false); /* The end tries again */
+        revisions->sweep_ms = cli_now_ms(CLOCK_MONOTONIC) + SWEEP_MS;
+    }
+}
+
+/* ---- The end ---- */
+
+static int last_sweep(struct target *target)
+{
+    enum source_status status;
+    do {
+        status = stale_leases_end(target->leases.crew, true);
+    } while (status == SOURCE_AGAIN && retry_wait(&target->lease_retry, target->source->error));
+    return source_report(target->source, status);
+}
+
+int revisions_give_up(struct revisions *revisions, struct target *target)
+{
+    struct cli *cli = target->cli;
+    const int status = step_send(
+        cli->client, NULL, json_pack("{ss sI}", "step", "abort", "run", (json_int_t)revisions->run),
+        &revisions->kept_until);
+    target->keeps_revisions = status != 0;
+    return status == 0 ? CLI_OK : cli_report(cli, status);
+}
+
+static int keeping_end(struct revisions *revisions, struct target *target, uint64_t head)
+{
+    struct cli *cli = target->cli;
+    const struct source *source = target->source;
+    const bool has_stopped = cli->follow && !source->attached;
+    const int code = has_stopped ? CLI_OK : last_sweep(target);
+    if (code != CLI_OK) {
+        return code;
+    }
+    const int status = numbered_send(revisions, target,
+                                     json_pack("{ss sI}", "step", "end", "revision",
+                                               (json_int_t)head + (has_stopped ? MARGIN : 0)),
+                                     NULL);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    revisions->has_ended = true;
+    if (has_stopped) {
+        fprintf(stderr,
+                "tierkv: warning: %s does not answer. The cluster lacks any change after its "
+                "revision %" PRIu64 "\n",
+                source->type->name, source->revision);
+    }
+    summary_note("revisions are kept");
+    return CLI_OK;
+}
+
+int revisions_end(struct revisions *revisions, struct target *target)
+{
+    struct cli *cli = target->cli;
+    const struct source *source = target->source;
+    const uint64_t head = source->head > source->revision ? source->head : source->revision;
+    uint64_t revision = 0;
+    if (cli->dry_run) {
+        return CLI_OK;
+    }
+    if (target->keeps_revisions) {
+        return keeping_end(revisions, target, head);
+    }
+    if (revisions->kept_origin == ORIGIN_OWN && head <= revisions->kept_until &&
+        target->n_set + target->n_deleted == 0) {
+        return CLI_OK; /* A repetition must not end the watches that have moved */
+    }
+    const int status =
+        revisions->are_lost
+            ? 0
+            : step_send(cli->client, &target->retry,
+                        json_pack("{ss sI}", "step", "raise", "revision", (json_int_t)head),
+                        &revision);
+    const char *obstacle = status != 0 ? obstacle_find(cli->client) : NULL;
+    if (status != 0 && obstacle == NULL) {
+        return cli_report(cli, status);
+    }
+    if (obstacle != NULL) {
+        (void)revisions_lose(revisions, target, obstacle);
+    }
+    if (revisions->are_lost) {
+        summary_note("revisions are neither kept nor raised");
+    } else {
+        summary_note("keys have new revisions, and the cluster is at %" PRIu64, revision);
+    }
+    return CLI_OK;
+}
+
+void revisions_close(struct revisions *revisions, struct target *target)
+{
+    if (target->keeps_revisions && !revisions->has_ended &&
+        (!revisions->was_unasked || revisions_give_up(revisions, target) != CLI_OK)) {
+        fputs("tierkv: the cluster refuses writers and watchers while an import is unfinished: "
+              "repeat this command, or run: tierkv import --abort\n",
+              stderr);
+    }
+}
+
+int revisions_abort(struct cli *cli)
+{
+    uint64_t revision = 0;
+    const int status = step_send(cli->client, NULL, json_pack("{ss}", "step", "abort"), &revision);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    printf(cli->json ? "{\"revision\":%" PRIu64 "}\n"
+                     : "the cluster is open at revision %" PRIu64 "; copied keys stay\n",
+           revision);
+    return cli_print_finish();
+}

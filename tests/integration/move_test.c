@@ -1,0 +1,402 @@
+/* A real etcd moves into a cluster and back, under a watcher, a lock with waiters and thousands of leases. */
+#include "base/base64.h"
+#include "client/cli/cli.h"
+#include "lib/etcd.h"
+#include "lib/expect.h"
+#include "lib/process.h"
+#include "lib/rights.h"
+#include "lib/watch_stream.h"
+#include "lib/websocket.h"
+#include "lib/whole_file.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LEASES  5000
+#define THREADS 8
+#define PUTS    100 /* In one transaction */
+/* The leases of a lock's queue. Their keys sort the other way round. */
+enum { HOLDER = 9, FIRST = 8, SECOND = 7 };
+
+static struct cluster *cluster;
+static struct etcd etcd;
+static bool has_etcd;
+static const char *own; /* The cluster's address */
+static char output[TEMP_FOLDER_PATH_BYTES + 16];
+
+static int set_up(void **state)
+{
+    temp_folder_set_up(state);
+    snprintf(output, sizeof(output), "%s/output", temp_folder);
+    has_etcd = etcd_start(&etcd);
+    cluster = cluster_start(1, NULL);
+    own = cluster_address(cluster, 0);
+    eventually(AT(own), "POST /import {'step':'abort'}", 200, ""); /* It has its cluster version */
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    if (has_etcd) {
+        etcd_remove(&etcd);
+    }
+    cluster_stop(cluster);
+    return cluster_teardown(state) | temp_folder_tear_down(state);
+}
+
+/* ---- The command line ---- */
+
+#define RUN(status, text, ...)                                                                     \
+    result_expect((status), (text),                                                                \
+                  process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-e", own, __VA_ARGS__, NULL))
+#define FOLLOW(...)                                                                                \
+    follow_begin(                                                                                  \
+        (const char *const[]){TIERKV_PATH, "-t", "60s", "-e", own, __VA_ARGS__, "--follow", NULL})
+#define IMPORT "import", "--from-etcd", etcd.address
+
+static void result_expect(int status, const char *text, struct process_result result)
+{
+    if (result.status != status ||
+        (strstr(result.output, text) == NULL && strstr(result.errors, text) == NULL)) {
+        fail_msg("status %d: %s%s instead of %s", result.status, result.output, result.errors,
+                 text);
+    }
+    process_result_free(&result);
+}
+
+static bool is_told(const char *text)
+{
+    char *told = whole_file_read(output, NULL);
+    const bool found = strstr(told, text) != NULL;
+    free(told);
+    return found;
+}
+
+static pid_t follow_begin(const char *const arguments[])
+{
+    unlink(output);
+    const pid_t pid = process_start(arguments, output);
+    int status = -1;
+    WAIT_UNTIL(is_told("caught up") || (status = process_wait(pid, 0)) != -1);
+    assert_int_equal(status, -1);
+    return pid;
+}
+
+static void follow_end(pid_t pid, const char *what)
+{
+    const uint64_t began_ms = clock_now_ms();
+    kill(pid, SIGTERM);
+    assert_int_equal(process_wait(pid, WAIT_MS_MAX), 0);
+    printf("the last step %s took %" PRIu64 " ms\n", what, clock_now_ms() - began_ms);
+}
+
+/* ---- Both stores, by etcd's API ---- */
+
+struct coded {
+    char text[64];
+};
+
+static struct coded coded(const char *key)
+{
+    struct coded result = {{0}};
+    base64_encode(result.text, key, strlen(key));
+    return result;
+}
+
+static uint64_t answered_revision(void)
+{
+    return strtoull(answered_text("header.revision"), NULL, 10);
+}
+
+static uint64_t put(const char *address, const char *key, int lease)
+{
+    expect(AT(address), "POST /v3/kv/put {'key':'%s','value':'dg==','lease':%d}", 200, "",
+           coded(key).text, lease);
+    return answered_revision();
+}
+
+static void drop(const char *address, const char *key)
+{
+    expect(AT(address), "POST /v3/kv/deleterange {'key':'%s'}", 200, "", coded(key).text);
+}
+
+static void grant(int lease)
+{
+    expect(AT(etcd.address), "POST /v3/lease/grant {'ID':%d,'TTL':3600}", 200, "", lease);
+}
+
+static void *leases_grant(void *context)
+{
+    for (int lease; (lease = atomic_fetch_add((atomic_int *)context, 1)) <= LEASES;) {
+        grant(lease);
+    }
+    return NULL;
+}
+
+/* A fifth of the leases get a key. */
+static void leases_make(void)
+{
+    pthread_t threads[THREADS];
+    atomic_int next = 1;
+    for (size_t i = 0; i < THREADS; i++) {
+        assert_int_equal(pthread_create(&threads[i], NULL, leases_grant, &next), 0);
+    }
+    for (size_t i = 0; i < THREADS; i++) {
+        pthread_join(threads[i], NULL);
+    }
+    for (int lease = 100; lease < 100 + LEASES / 5;) {
+        char list[PUTS * 80], *end = list;
+        for (size_t i = 0; i < PUTS; i++, lease++) {
+            end += sprintf(end, ",{\"request_put\":{\"key\":\"%s\",\"lease\":%d}}",
+                           coded(textf("svc/%d", lease)).text, lease);
+        }
+        expect(AT(etcd.address), "POST /v3/kv/txn {'success':[%s]}", 200, "", list + 1);
+    }
+}
+
+static void expect_leases(const char *address, size_t n)
+{
+    expect(AT(address), "POST /v3/lease/leases {}", 200, "");
+    assert_int_equal(json_array_size(answered_json("leases")), n);
+}
+
+static json_t *keys_of(const char *address, bool with_revisions)
+{
+    expect(AT(address), "POST /v3/kv/range {'key':'AA==','range_end':'AA=='}", 200, "");
+    json_t *keys = json_incref(answered_json("kvs"));
+    for (size_t i = 0; i < json_array_size(keys) && !with_revisions; i++) {
+        json_object_del(json_array_get(keys, i), "create_revision");
+        json_object_del(json_array_get(keys, i), "mod_revision");
+        json_object_del(json_array_get(keys, i), "version");
+    }
+    return keys;
+}
+
+static void expect_equal(bool with_revisions)
+{
+    json_t *theirs = keys_of(etcd.address, with_revisions), *ours = keys_of(own, with_revisions);
+    assert_true(json_equal(theirs, ours));
+    json_decref(theirs);
+    json_decref(ours);
+}
+
+/* A watcher that has seen everything up to `seen` comes to this store, and its key changes. */
+static void expect_watcher(const char *address, uint64_t seen, const char *wanted)
+{
+    struct watch_stream stream = {.fd = websocket_client_open(address, "/v3/watch", "")};
+    assert_true(stream.fd >= 0);
+    watch_stream_create(&stream, (struct watch_wish){.key = "mode", .start = seen + 1});
+    assert_non_null(strstr(watch_stream_next(&stream), "created"));
+    put(address, "mode", 0);
+    if (strstr(watch_stream_next(&stream), wanted) == NULL) {
+        fail_msg("%s instead of %s", stream.answer, wanted);
+    }
+    close(stream.fd);
+}
+
+/* ---- The lock ---- */
+
+/* As etcd's clients line up. */
+static void queue_make(void)
+{
+    for (int lease = HOLDER; lease >= SECOND; lease--) {
+        put(etcd.address, textf("job/%x", lease), lease);
+    }
+}
+
+struct waiter {
+    pthread_t thread;
+    const char *address;
+    int lease;
+    atomic_bool may_hold, holds, was_early;
+};
+
+static void *waiter_run(void *context)
+{
+    struct waiter *waiter = context;
+    expect(AT(waiter->address, .timeout_ms = WAIT_MS_MAX),
+           "POST /v3/lock/lock {'name':'%s','lease':%d}", 200, "~key", coded("job").text,
+           waiter->lease);
+    waiter->was_early = !waiter->may_hold;
+    waiter->holds = true;
+    return NULL;
+}
+
+/* The holder still has the lock in this store, and the next in the queue gets it only from the holder. */
+static void expect_handover(const char *address, int holder)
+{
+    struct waiter waiter = {.address = address, .lease = holder - 1};
+    assert_int_equal(pthread_create(&waiter.thread, NULL, waiter_run, &waiter), 0);
+    expect(AT(address), "POST /v3/lock/lock {'name':'%s','lease':%d}", 200, "~key",
+           coded("job").text, holder);
+    expect(AT(address),
+           "POST /v3/kv/range {'key':'%s','range_end':'%s','sort_target':'CREATE',"
+           "'sort_order':'ASCEND'}",
+           200, textf("{'count':'%d'}", holder - SECOND + 1), coded("job/").text,
+           coded("job0").text);
+    uint64_t before = 0;
+    for (int i = 0; i <= holder - SECOND; i++) {
+        const uint64_t created =
+            strtoull(answered_text(textf("kvs.%d.create_revision", i)), NULL, 10);
+        assert_int_equal(strtol(answered_text(textf("kvs.%d.lease", i)), NULL, 10), holder - i);
+        assert_true(created > before);
+        before = created;
+    }
+    waiter.may_hold = true;
+    drop(address, textf("job/%x", holder));
+    pthread_join(waiter.thread, NULL);
+    assert_true(waiter.holds && !waiter.was_early);
+}
+
+/* ---- Tests ---- */
+
+static void clients_survive_the_move_over_and_back(void **state)
+{
+    (void)state;
+    if (!has_etcd) {
+        skip();
+    }
+    leases_make();
+    put(etcd.address, "job/7", SECOND);
+    put(etcd.address, "dropped", 0);
+    const uint64_t quiet = put(etcd.address, "mode", 0);
+    pid_t pid = FOLLOW(IMPORT, "--revisions", "keep");
+    kill(pid, SIGKILL);
+    assert_int_equal(process_wait(pid, WAIT_MS_MAX), 128 + SIGKILL);
+
+    /* The waiter's key comes again with the same value, but at the end of the queue. */
+    drop(etcd.address, "job/7");
+    drop(etcd.address, "dropped");
+    queue_make();
+    expect(AT(etcd.address), "POST /v3/lease/revoke {'ID':100}", 200, "");
+    expect(AT(own), "PUT /key/early 1", 503, "~importing");
+    RUN(CLI_REFUSED, "is unfinished", IMPORT, "--prefix", "svc/");
+    pid = FOLLOW(IMPORT);
+    expect(AT(etcd.address), "POST /v3/lease/revoke {'ID':%d}", 200, "", LEASES);
+    uint64_t head = 0;
+    for (int i = 0; i < 20; i++) {
+        head = put(etcd.address, "busy", 0);
+    }
+    follow_end(pid, "over");
+    assert_true(is_told("revisions are kept"));
+    expect_equal(true);
+    expect_leases(own, LEASES - 2);
+    const bool is_level = cluster_status_number(cluster, 0, "revision") == head;
+    expect_watcher(own, head, is_level ? "mode=v" : "compacted");
+    expect_watcher(own, quiet, "compacted");
+    expect_handover(own, HOLDER);
+
+    pid = FOLLOW("export", "--to-etcd", etcd.address, "--delete");
+    for (int i = 0; i < 20; i++) {
+        head = put(own, "busy", 0);
+    }
+    follow_end(pid, "back");
+    expect_equal(false);
+    expect_leases(etcd.address, LEASES - 2);
+    expect_watcher(etcd.address, head - 1, "compacted");
+    expect_handover(etcd.address, FIRST);
+}
+
+static void the_cluster_opens_although_etcd_has_stopped(void **state)
+{
+    (void)state;
+    if (!has_etcd) {
+        skip();
+    }
+    const pid_t pid = FOLLOW(IMPORT, "--revisions", "keep");
+    const uint64_t head = put(etcd.address, "mode", 0);
+    eventually(AT(own), "GET /key?prefix=", 200,
+               textf("{'keys':[{'revision':%" PRIu64 "}]}", head));
+    etcd_end(&etcd);
+    follow_end(pid, "without etcd");
+    assert_true(is_told("does not answer"));
+    expect_watcher(own, head + 5, "compacted");
+}
+
+static void a_cluster_in_use_rises_above_etcd(void **state)
+{
+    (void)state;
+    if (!has_etcd) {
+        skip();
+    }
+    for (int lease = SECOND; lease <= HOLDER; lease++) {
+        grant(lease);
+    }
+    queue_make();
+    uint64_t head = 0;
+    for (int i = 0; i < 20; i++) {
+        head = put(etcd.address, "mode", 0);
+    }
+    put(own, "own", 0);
+    RUN(CLI_REFUSED, "without keys", IMPORT, "--revisions", "keep");
+    drop(own, "own");
+    expect(AT(own), "POST /v3/lease/grant {'ID':99,'TTL':3600}", 200, "");
+    RUN(CLI_REFUSED, "and leases", IMPORT, "--revisions", "keep");
+    expect(AT(own), "POST /v3/lease/revoke {'ID':99}", 200, "");
+    RUN(CLI_OK, "new revisions", IMPORT);
+    expect(AT(own), "GET /history/own", 200, "~'v'");
+    expect_watcher(own, head, "compacted");
+    expect_handover(own, HOLDER);
+}
+
+static void a_failed_import_leaves_the_cluster_open_and_can_be_repeated(void **state)
+{
+    (void)state;
+    if (!has_etcd) {
+        skip();
+    }
+    char long_key[2801] = ""; /* In base64 */
+    memset(long_key, 'z', sizeof(long_key) - 1);
+    for (int i = 0; i < 20; i++) {
+        put(etcd.address, "mode", 0);
+    }
+    expect(AT(etcd.address), "POST /v3/kv/put {'key':'%s'}", 200, "", long_key);
+    RUN(CLI_REFUSED, "--skip", IMPORT);
+    expect(AT(own), "GET /status", 200, "{'import':{'state':'aborted'}}");
+    RUN(CLI_REFUSED, "--abort", IMPORT, "--revisions", "keep");
+    RUN(CLI_OK, "is open", "import", "--abort");
+
+    expect(AT(etcd.address), "POST /v3/kv/deleterange {'key':'%s'}", 200, "", long_key);
+    const uint64_t head = answered_revision();
+    RUN(CLI_OK, "revisions are kept", IMPORT);
+    RUN(CLI_OK, "1 was equal", IMPORT);
+    expect_equal(true);
+    expect_watcher(own, head, "mode=v");
+}
+
+static void a_user_without_admin_gets_the_keys_and_a_warning(void **state)
+{
+    (void)state;
+    if (!has_etcd) {
+        skip();
+    }
+    static struct rights rights;
+    put(etcd.address, "mode", 0);
+    rights_open(&rights, own);
+    const char *token =
+        rights_user(&rights, "writer", "{'grants':[{'prefix':'','allow':['read','write']}]}");
+    setenv("TIERKV_TOKEN", token, 1);
+    RUN(CLI_REFUSED, "lacks the right admin", IMPORT, "--revisions", "keep");
+    RUN(CLI_OK, "restart all clients", IMPORT);
+    unsetenv("TIERKV_TOKEN");
+    expect(AT(own, .token = token), "GET /key/mode", 200, "{'mode':'v'}");
+}
+
+#define TEST(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(clients_survive_the_move_over_and_back),
+        TEST(the_cluster_opens_although_etcd_has_stopped),
+        TEST(a_cluster_in_use_rises_above_etcd),
+        TEST(a_failed_import_leaves_the_cluster_open_and_can_be_repeated),
+        TEST(a_user_without_admin_gets_the_keys_and_a_warning),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
