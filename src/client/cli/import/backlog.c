@@ -21,7 +21,7 @@ bool backlog_is_due(const struct backlog *backlog, bool is_between_revisions)
 static char *bytes_copy(const char *bytes, size_t n)
 {
     char *copy = calloc(1, n + 1);
-    return copy != NULL ? memcpy(copy, bytes, n) : NULL;
+    return copy != NULL && n > 0 ? memcpy(copy, bytes, n) : copy;
 }
 
 int backlog_add(struct backlog *backlog, const struct tierkv_row *change)
