@@ -2,10 +2,11 @@
  *
  *   any        = all {"or" all}
  *   all        = term {"and" term}
- *   term       = {"not"} ("(" any ")" | comparison)
+ *   term       = {"not"} ("(" any ")" | loop | comparison)
+ *   loop       = ("any" | "all") selector "as" name ["," name] "{" any "}"
  *   comparison = value ["not"] "in" selector | selector "is" ["not"] "empty"
  *              | selector ("==" | "!=" | ["not"] "contains" | ["not"] "matches") value
- *   selector   = name {"." name | "[" string "]"} */
+ *   selector   = name {"." name | "[" string "]"} | a JSON pointer in quotes */
 #include "api/consul/naming/expression.h"
 
 #include "base/utf8.h"
@@ -17,12 +18,20 @@
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
 #define BARE_LETTERS NAME_LETTERS "."
 
+/* The names that a loop gives to the place and the value of an element. */
+struct binding {
+    const struct binding *outer;
+    const struct expression *loop;
+    struct selector names[3];
+};
+
 struct parser {
     struct form *form;
     const char *text, *at;
     const struct selector *selectors;
     struct regexes *regexes;
     size_t depth;
+    const struct binding *scope; /* The innermost, or NULL */
 };
 
 /* ---- Words ---- */
@@ -121,6 +130,26 @@ static const char *step_take(struct parser *parser)
     return name;
 }
 
+/* The next name of a JSON pointer. NULL: it has ended. */
+static const char *segment_take(struct parser *parser, const char **pointer)
+{
+    if (**pointer != '/') {
+        return NULL;
+    }
+    const char *at = *pointer + 1;
+    char *name = h2o_strdup(parser->form->pool, at, strcspn(at, "/")).base, *end = name;
+    for (; *at != '/' && *at != '\0'; at++) {
+        if (at[0] == '~' && (at[1] == '0' || at[1] == '1')) {
+            *end++ = *++at == '0' ? '~' : '/';
+        } else {
+            *end++ = *at;
+        }
+    }
+    *end = '\0';
+    *pointer = at;
+    return name;
+}
+
 static const struct selector *member_find(const struct selector *members, const char *name)
 {
     for (; members != NULL && members->name != NULL; members++) {
@@ -144,12 +173,28 @@ static void unknown_fail(struct parser *parser, const char *begin, const struct 
     fail_at(parser, begin, why);
 }
 
+/* The table in which a selector's first name is looked up. */
+static const struct selector *roots_find(const struct parser *parser, const char *name,
+                                         struct expression *comparison)
+{
+    for (const struct binding *scope = parser->scope; scope != NULL; scope = scope->outer) {
+        if (member_find(scope->names, name) != NULL) {
+            comparison->loop = scope->loop->loop;
+            return scope->names;
+        }
+    }
+    return parser->selectors;
+}
+
 static void selector_take(struct parser *parser, struct expression *comparison)
 {
     const char *begin = blanks_skip(parser);
-    const struct selector *members = parser->selectors;
-    for (const char *name = letters_take(parser, NAME_LETTERS, "expected a selector");
-         name != NULL && !has_failed(parser); name = step_take(parser)) {
+    const char *pointer = *begin == '"' && begin[1] == '/' ? string_take(parser) : NULL;
+    const char *name = pointer != NULL ? segment_take(parser, &pointer)
+                                       : letters_take(parser, NAME_LETTERS, "expected a selector");
+    const struct selector *members = name != NULL ? roots_find(parser, name, comparison) : NULL;
+    for (; name != NULL && !has_failed(parser);
+         name = pointer != NULL ? segment_take(parser, &pointer) : step_take(parser)) {
         const struct selector *outer = comparison->selector;
         if (outer != NULL && comparison->key == NULL &&
             (outer->kind == SELECTOR_META || outer->kind == SELECTOR_ADDRESSES)) {
@@ -157,6 +202,11 @@ static void selector_take(struct parser *parser, struct expression *comparison)
             continue;
         }
         const struct selector *found = member_find(members, name);
+        if (outer != NULL && (outer->kind == SELECTOR_TAGS || outer->kind == SELECTOR_CHECKS) &&
+            *name >= '0' && *name <= '9') {
+            fail_at(parser, begin, "an index into a list is not supported: use any");
+            return;
+        }
         if (found == NULL) {
             unknown_fail(parser, begin, members);
             return;
@@ -182,6 +232,7 @@ static const char *verb_check(enum selector_kind kind, enum expression_verb verb
 {
     switch (kind) {
     case SELECTOR_NUMBER:
+    case SELECTOR_INDEX:
     case SELECTOR_TAG_OVERRIDE:
         return verb == EXPRESSION_EQUALS ? NULL : "a number or a boolean takes only == and !=";
     case SELECTOR_TAGS:
@@ -211,7 +262,7 @@ static const char *value_convert(struct parser *parser, struct expression *compa
     const char *text = comparison->text, *why = NULL;
     if (comparison->verb == EXPRESSION_MATCHES) {
         comparison->pattern = regexes_add(parser->regexes, text, &why);
-    } else if (kind_of(comparison) == SELECTOR_NUMBER) {
+    } else if (kind_of(comparison) == SELECTOR_NUMBER || kind_of(comparison) == SELECTOR_INDEX) {
         char *end;
         errno = 0;
         comparison->number = (uint64_t)strtoll(text, &end, 0);
@@ -238,6 +289,8 @@ static void verb_take(struct parser *parser, struct expression *comparison)
     comparison->is_opposite = word_take(parser, "not");
     if (is && word_take(parser, "empty")) {
         comparison->verb = EXPRESSION_IS_EMPTY;
+    } else if (is && word_take(parser, "nil")) {
+        fail_at(parser, begin, "is nil is not supported: use is empty");
     } else if (!is && word_take(parser, "contains")) {
         comparison->verb = EXPRESSION_CONTAINS;
     } else if (!is && word_take(parser, "matches")) {
@@ -259,7 +312,7 @@ static void comparison_take(struct parser *parser, struct expression *comparison
     if (word_take(parser, "in")) {
         comparison->verb = EXPRESSION_CONTAINS;
         selector_take(parser, comparison);
-    } else if (is_quote(*begin)) {
+    } else if (is_quote(*begin) && strncmp(begin, "\"/", 2) != 0) {
         fail_at(parser, parser->at, "expected in or not in after a value");
     } else {
         parser->at = begin;
@@ -290,6 +343,88 @@ static struct expression *expression_new(struct parser *parser)
 
 static struct expression *parts_take(struct parser *parser, enum expression_verb verb);
 
+/* Takes what follows an opening parenthesis or brace. */
+static struct expression *group_take(struct parser *parser, const char *closing)
+{
+    if (parser->depth == EXPRESSION_DEPTH_MAX) {
+        fail_at(parser, parser->at - 1, "parentheses are nested more than 32 deep");
+        return expression_new(parser);
+    }
+    parser->depth++;
+    struct expression *group = parts_take(parser, EXPRESSION_ANY);
+    parser->depth--;
+    if (!sign_take(parser, closing)) {
+        fail_at(parser, parser->at, form_print(parser->form, "expected and, or, or %s", closing));
+    }
+    return group;
+}
+
+/* Before `in`, the word is a value. */
+static bool quantifier_take(struct parser *parser, const char *word)
+{
+    const char *begin = parser->at;
+    if (word_take(parser, word) && !word_take(parser, "in") && !word_take(parser, "not")) {
+        return true;
+    }
+    parser->at = begin;
+    return false;
+}
+
+/* A single name is the key of a map, or the value of a list. */
+static void names_take(struct parser *parser, const struct selector *collection,
+                       struct selector names[static 3])
+{
+    const bool is_map = collection->kind == SELECTOR_META;
+    blanks_skip(parser);
+    const char *first = letters_take(parser, NAME_LETTERS, "expected a name");
+    const struct selector value =
+        collection->kind == SELECTOR_CHECKS
+            ? (struct selector){.kind = SELECTOR_OBJECT, .members = collection->members}
+            : selector_value;
+    names[0] = is_map ? selector_key : value;
+    if (sign_take(parser, ",")) {
+        blanks_skip(parser);
+        names[0] = is_map ? selector_key : (struct selector){.kind = SELECTOR_INDEX};
+        names[1] = value;
+        names[1].name = letters_take(parser, NAME_LETTERS, "expected a name");
+    }
+    names[0].name = first;
+}
+
+/* "All fit" becomes "none does not fit". */
+static struct expression *loop_take(struct parser *parser, bool is_all)
+{
+    struct expression *loop = expression_new(parser);
+    const char *begin = blanks_skip(parser);
+    selector_take(parser, loop);
+    if (has_failed(parser) || loop->selector == NULL) {
+        return loop;
+    }
+    const enum selector_kind kind = kind_of(loop);
+    if (loop->is_of_checks || loop->loop != 0 ||
+        (kind != SELECTOR_TAGS && kind != SELECTOR_META && kind != SELECTOR_CHECKS)) {
+        fail_at(parser, begin,
+                "any and all are supported only on tags, metadata and Checks, not within a check");
+    } else if (!word_take(parser, "as")) {
+        fail_at(parser, parser->at, "expected as");
+    }
+    struct binding *scope = h2o_mem_alloc_pool(parser->form->pool, sizeof(*scope));
+    *scope = (struct binding){.outer = parser->scope, .loop = loop};
+    names_take(parser, loop->selector, scope->names);
+    if (has_failed(parser) || !sign_take(parser, "{")) {
+        fail_at(parser, parser->at, "expected {");
+        return loop;
+    }
+    loop->verb = EXPRESSION_SOME;
+    loop->loop = parser->depth + 1;
+    parser->scope = scope;
+    loop->parts = group_take(parser, "}");
+    parser->scope = scope->outer;
+    loop->parts->is_negated ^= is_all;
+    loop->is_negated = is_all;
+    return loop;
+}
+
 static struct expression *term_take(struct parser *parser)
 {
     bool is_negated = false;
@@ -297,19 +432,14 @@ static struct expression *term_take(struct parser *parser)
     while (word_take(parser, "not")) {
         is_negated = !is_negated;
     }
-    if (!sign_take(parser, "(")) {
+    const bool is_all = quantifier_take(parser, "all");
+    if (is_all || quantifier_take(parser, "any")) {
+        term = loop_take(parser, is_all);
+    } else if (sign_take(parser, "(")) {
+        term = group_take(parser, ")");
+    } else {
         term = expression_new(parser);
         comparison_take(parser, term);
-    } else if (parser->depth == EXPRESSION_DEPTH_MAX) {
-        fail_at(parser, parser->at - 1, "parentheses are nested more than 32 deep");
-        term = expression_new(parser);
-    } else {
-        parser->depth++;
-        term = parts_take(parser, EXPRESSION_ANY);
-        parser->depth--;
-        if (!sign_take(parser, ")")) {
-            fail_at(parser, parser->at, "expected and, or, or )");
-        }
     }
     term->is_negated ^= is_negated;
     return term;
@@ -339,7 +469,7 @@ const struct expression *expression_parse(struct form *form, h2o_iovec_t text,
         return NULL;
     }
     const char *copy = h2o_strdup(form->pool, text.base, text.len).base;
-    struct parser parser = {form, copy, copy, selectors, regexes, 0};
+    struct parser parser = {form, copy, copy, selectors, regexes, 0, NULL};
     const size_t n_good = utf8_prefix(copy, strlen(copy));
     if (n_good < text.len) {
         fail_at(&parser, copy + n_good, "it is not UTF-8, or has a NUL");

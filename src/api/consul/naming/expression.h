@@ -7,11 +7,12 @@
 #include "base/form/regex.h"
 
 #define EXPRESSION_BYTES_MAX 4096
-#define EXPRESSION_DEPTH_MAX 32 /* Of parentheses */
+#define EXPRESSION_DEPTH_MAX 32 /* Of parentheses and braces */
 
 enum expression_verb {
     EXPRESSION_ANY, /* Of its parts */
     EXPRESSION_ALL,
+    EXPRESSION_SOME, /* Its one part holds for an element of its selector */
     EXPRESSION_EQUALS,
     EXPRESSION_CONTAINS,
     EXPRESSION_IS_EMPTY,
@@ -23,7 +24,8 @@ struct expression {
     bool is_negated;                 /* By `not` before it */
     struct expression *parts, *next; /* Its first part, and the next part of its parent */
 
-    /* Of a comparison */
+    /* Of a comparison. EXPRESSION_SOME has `loop` and `selector` too */
+    size_t loop;       /* The depth of the loop that it is, or whose element it reads; 0: none */
     bool is_opposite;  /* As != is of ==. It differs from `is_negated` with several checks */
     bool is_of_checks; /* It must hold for one of an instance's checks */
     const struct selector *selector;

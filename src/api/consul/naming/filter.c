@@ -9,12 +9,19 @@
 
 #define STEP_BYTES 16
 
+/* Where a loop stands. */
+struct element {
+    const struct naming_match *match; /* Its check is the element */
+    uint64_t index;
+};
+
 struct filter {
     struct naming_condition condition; /* First */
     const struct expression *expression;
     struct regexes *regexes;
     const char *datacenter;
-    size_t steps_left; /* 0: exhausted */
+    size_t steps_left;                                 /* 0: exhausted */
+    struct element elements[EXPRESSION_DEPTH_MAX + 1]; /* By the depth of their loops */
 };
 
 static bool spend(struct filter *filter, size_t n_steps)
@@ -91,15 +98,21 @@ static bool addresses_fit(struct filter *filter, const struct expression *compar
     return fits;
 }
 
-static bool value_fits(struct filter *filter, const struct expression *comparison,
-                       const struct naming_match *match)
+static const struct naming_item *item_of(const struct selector *selector,
+                                         const struct naming_match *match)
 {
     static const struct naming_item blank = {.id = "", .name = "", .details = ""};
-    const struct selector *selector = comparison->selector;
     const struct naming_item *items[] = {[SELECTOR_OF_NODE] = match->node,
                                          [SELECTOR_OF_SERVICE] = match->service,
                                          [SELECTOR_OF_CHECK] = match->check};
-    const struct naming_item *item = items[selector->item] != NULL ? items[selector->item] : &blank;
+    return items[selector->item] != NULL ? items[selector->item] : &blank;
+}
+
+static bool value_fits(struct filter *filter, const struct expression *comparison,
+                       const struct naming_match *match)
+{
+    const struct selector *selector = comparison->selector;
+    const struct naming_item *item = item_of(selector, match);
     const void *member = (const char *)item + selector->offset;
     switch (selector->kind) {
     case SELECTOR_STATUS:
@@ -108,6 +121,8 @@ static bool value_fits(struct filter *filter, const struct expression *compariso
         return text_fits(filter, comparison, filter->datacenter);
     case SELECTOR_NUMBER:
         return *(const uint64_t *)member == comparison->number;
+    case SELECTOR_INDEX:
+        return filter->elements[comparison->loop].index == comparison->number;
     case SELECTOR_TAG_OVERRIDE:
         return ((item->flags & NAMING_TAG_OVERRIDE) != 0) == (comparison->number != 0);
     case SELECTOR_TAGS:
@@ -142,6 +157,7 @@ static bool comparison_holds(struct filter *filter, const struct expression *com
                              const struct naming_catalog *catalog, const struct naming_match *match)
 {
     if (!comparison->is_of_checks && comparison->selector->kind != SELECTOR_CHECKS) {
+        match = comparison->loop != 0 ? filter->elements[comparison->loop].match : match;
         return value_fits(filter, comparison, match) != comparison->is_opposite;
     }
     struct search search = {filter, comparison, false};
@@ -152,6 +168,55 @@ static bool comparison_holds(struct filter *filter, const struct expression *com
 }
 
 static bool expression_holds(struct filter *filter, const struct expression *expression,
+                             const struct naming_catalog *catalog,
+                             const struct naming_match *match);
+
+struct round {
+    struct filter *filter;
+    const struct expression *loop;
+    const struct naming_catalog *catalog;
+    const struct naming_match *match;
+    uint64_t n_tried;
+    bool found;
+};
+
+static bool element_try(void *context, const struct naming_match *element)
+{
+    struct round *round = context;
+    struct element *slot = &round->filter->elements[round->loop->loop];
+    *slot = (struct element){element, round->n_tried++};
+    round->found =
+        expression_holds(round->filter, round->loop->parts, round->catalog, round->match);
+    slot->match = NULL;
+    return round->filter->steps_left > 0 && !round->found;
+}
+
+static bool loop_holds(struct round round)
+{
+    const struct selector *selector = round.loop->selector;
+    if (selector->kind == SELECTOR_CHECKS) {
+        if (spend(round.filter, 32)) {
+            naming_select_checks(round.catalog, round.match, element_try, &round);
+        }
+        return round.found;
+    }
+    const bool is_map = selector->kind == SELECTOR_META;
+    const struct naming_item *item = item_of(selector, round.match);
+    const struct naming_texts texts = is_map ? item->meta : item->tags;
+    const char *text = texts.first;
+    for (size_t i = 0; i < texts.n; i += is_map ? 2 : 1) {
+        const struct naming_item pair = {.id = text,
+                                         .name = is_map ? naming_text_next(text) : text};
+        text = naming_text_next(pair.name);
+        if (!spend(round.filter, (size_t)(text - pair.id) / STEP_BYTES) ||
+            !element_try(&round, &(struct naming_match){.check = &pair})) {
+            break;
+        }
+    }
+    return round.found;
+}
+
+static bool expression_holds(struct filter *filter, const struct expression *expression,
                              const struct naming_catalog *catalog, const struct naming_match *match)
 {
     if (!spend(filter, 1)) {
@@ -159,6 +224,10 @@ static bool expression_holds(struct filter *filter, const struct expression *exp
     }
     if (expression->parts == NULL) {
         return comparison_holds(filter, expression, catalog, match) != expression->is_negated;
+    }
+    if (expression->verb == EXPRESSION_SOME) {
+        return loop_holds((struct round){filter, expression, catalog, match, 0, false}) !=
+               expression->is_negated;
     }
     const bool decisive = expression->verb == EXPRESSION_ANY;
     bool holds = !decisive;

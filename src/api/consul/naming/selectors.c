@@ -66,6 +66,9 @@ static const struct selector instance[] = {
     AT("ServiceName", TEXT, SERVICE, name),
     SERVICE_MEMBERS("Service"),
     {0}};
+const struct selector selector_key = AT("", TEXT, CHECK, id);
+const struct selector selector_value = AT("", TEXT, CHECK, name);
+
 static const struct selector check[] = {
     AT("Node", TEXT, CHECK, node),
     AT("CheckID", TEXT, CHECK, id),

@@ -9,6 +9,7 @@ enum selector_kind {
     SELECTOR_STATUS,     /* A text */
     SELECTOR_DATACENTER, /* A text */
     SELECTOR_NUMBER,
+    SELECTOR_INDEX,        /* A number: the place of a loop's element */
     SELECTOR_TAG_OVERRIDE, /* A boolean */
     SELECTOR_TAGS,         /* A list of texts */
     SELECTOR_META,         /* A map of texts */
@@ -31,6 +32,9 @@ struct selector {
     size_t offset; /* In struct naming_item */
     const struct selector *members;
 };
+
+/* A loop shows an element of tags or of a map as a check with these members. */
+extern const struct selector selector_key, selector_value;
 
 /* NULL: Consul does not filter such answers. */
 const struct selector *selectors_of(enum render_shape shape);

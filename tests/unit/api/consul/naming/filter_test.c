@@ -31,7 +31,7 @@ static void body_register(const char *body)
 
 static int set_up(void **state)
 {
-    body_register("{'Node':'a','Address':'10.0.0.1','TaggedAddresses':{'lan':'l'},"
+    body_register("{'Node':'a','Address':'10.0.0.1','TaggedAddresses':{'lan':'l','x/~':'y'},"
                   "'NodeMeta':{'rack':'r1'},'Service':{'Service':'web','ID':'1','Port':80,"
                   "'Tags':['blue','ç x'],'Meta':{'v':'1.2','a-b':'v'},'EnableTagOverride':true,"
                   "'TaggedAddresses':{'wan':{'Address':'w','Port':8}}},'Checks':["
@@ -126,6 +126,18 @@ static void each_operator_selects_as_in_consul(void **state)
         {"Checks.ServiceName == \"\"", "a"},
         {"green in Checks.ServiceTags", "b"},
         {"Checks is empty", "c"},
+        {"\"/Service/Meta/v\" == 2 or blue in \"/Service/Tags\"", "ab"},
+        {"\"/Node/TaggedAddresses/x~1~0\" is not empty", "a"},
+        {"\"/Service/ID\" not in Service.Tags and any not in Service.Tags", "abc"},
+        {"any Service.Tags as t { t matches `^g` }", "b"},
+        {"all Service.Tags as t {t != blue}", "bc"},
+        {"not all Service.Tags as i, _ { i == 0 }", "a"},
+        {"any Service.Meta as k { k == `a-b` }", "a"},
+        {"any \"/Service/Meta\" as k, v { k == v and \"/v\" == 2 }", "b"},
+        {"all Checks as c { c.Status == passing }", "bc"},
+        {"any Checks as c { c.Name == up and c.Status == warning }", ""},
+        {"any Checks as i, c { i == 1 and blue in c.ServiceTags and Node.Node == a }", "a"},
+        {"any Checks as c { any Checks as d { c.Name == up and d.Name == disk } }", "a"},
         {"Checks is not empty", "ab"},
         {"Node.Node == a or Node.Node == b and Service.Port == 0", "a"},
         {"(Node.Node == a or Node.Node == b) and Service.Port == 81", "b"},
@@ -163,6 +175,14 @@ static void a_refusal_names_its_place(void **state)
         {"1 in Service.Port", "byte 1: a number or a boolean takes only"},
         {"Service is empty", "byte 1: the selector is an object"},
         {"Service.TaggedAddresses.wan == w", "byte 1: the selector is an object"},
+        {"\"/Service/Prot\" == 1", "byte 1: unknown selector \"/Service/Prot\""},
+        {"\"/Service/Tags/0\" == a", "byte 1: an index into a list is not supported"},
+        {"Service.Meta is nil", "byte 14: is nil is not supported"},
+        {"any Node.TaggedAddresses as k { k == a }", "byte 5: any and all are supported only"},
+        {"any Checks as c { all c.ServiceTags as t { t == a } }", "byte 23: any and all are"},
+        {"any Service.Tags { t == a }", "byte 18: expected as"},
+        {"any Service.Tags as t { t == a", "byte 31: expected and, or, or }"},
+        {"any Service.Tags as t { t == a } or t == a", "byte 37: unknown selector t"},
         {"a in Checks", "byte 1: name a field of the checks"},
         {"Service.Meta[v] == 1", "byte 14: expected a string in quotes"},
         {"Service.ID == \"1\\", "byte 15: the string does not end"},
@@ -188,6 +208,12 @@ static void length_depth_and_work_are_bounded(void **state)
     assert_non_null(strstr(healthy(text), "byte 33: parentheses are nested"));
     text[4096] = '(';
     assert_non_null(strstr(healthy(text), "more than 4096 bytes"));
+    char *end = text;
+    for (int i = 0; i < 32; i++) {
+        end = stpcpy(end, "any Service.Tags as t {");
+    }
+    stpcpy(end, "t == none }}}}}}}}}}}}}}}}}}}}}}}}}}}}}}}}");
+    assert_string_equal(healthy(text), "exhausted");
     assert_string_equal(healthy("Node.Address not matches `^(a+)+$`"), "exhausted");
 }
 
