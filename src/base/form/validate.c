@@ -437,12 +437,28 @@ static bool has_setting(const struct tree_node *object, const char *name)
     return value != NULL && value->kind != TREE_OBJECT && value->kind != TREE_NULL;
 }
 
+/* Whether the object has a value whose dotted name goes on after `prefix`, which ends with a dot. */
+static bool has_setting_below(const struct tree_node *object, const char *prefix)
+{
+    const size_t n = strlen(prefix);
+    for (size_t i = 0; object->kind == TREE_OBJECT && i < object->n; i++) {
+        const struct tree_node *member = &object->members[i];
+        const size_t len = member->name_len;
+        if (len >= n ? memcmp(member->name, prefix, n) == 0 && member->kind != TREE_NULL
+                     : prefix[len] == '.' && memcmp(member->name, prefix, len) == 0 &&
+                           has_setting_below(member, prefix + len + 1)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool document_fits(struct walk *walk, const struct schema *schema,
                           const struct tree_node *document)
 {
-    walk->is_overlay = walk->tree->may_have_profiles &&
-                       (has_setting(document, "spring.config.activate.on-profile") ||
-                        has_setting(document, "spring.profiles"));
+    walk->is_overlay =
+        walk->tree->may_have_profiles && (has_setting_below(document, "spring.config.activate.") ||
+                                          has_setting(document, "spring.profiles"));
     return fits(walk, schema, &(struct spot){document, NULL});
 }
 

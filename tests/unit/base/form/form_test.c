@@ -278,6 +278,9 @@ static void each_document_is_checked_and_a_profile_is_an_overlay(void **state)
     judged(FORM_PROPERTIES, schema, "b=1\n#---\n" PROFILE "=dev\na=1", "required");
     judged(FORM_YAML, schema, "a: 1\n---\nspring: {config.activate: {on-profile: dev}}\no: {}",
            NULL);
+    judged(FORM_PROPERTIES, schema, "a=1\n#---\nspring.config.activate.on-cloud-platform=k", NULL);
+    judged(FORM_YAML, schema, "a: 1\n---\nspring.config.activate.on-cloud-platform: k", NULL);
+    judged(FORM_YAML, schema, "spring.config: {activate: {}, activated: {a: k}}", "required");
     judged(FORM_YAML, schema, "a: 1\n---\nspring: {profiles: dev}", NULL);
     judged(FORM_YAML, schema, "a: 1\n---\nspring.profiles: dev\na: 10", "at most 9");
     judged(FORM_YAML, schema, "a: 1\n---\nspring.profiles: dev\nz: 1", "keyword not");
