@@ -86,6 +86,25 @@ static void a_star_parts_prefix_and_suffix(void **state)
         2, "only one *");
 }
 
+static void get_and_remove_take_what_set_takes(void **state)
+{
+    expect("t rule set 'g/*' --secret; t rule get 'g/*'; t rule remove 'g/*'; no 1 t rule get g/;"
+           "t rule set 'g/*.a' --secret; t rule remove g/ --suffix .a; no 1 t rule get 'g/*.a';"
+           "no 2 t rule remove; no 2 t rule remove '*'; no 2 t rule remove --name ''",
+           0, "");
+    expect("t rule set 'g/*.a' --name own --format json", 0, "");
+    const char *hint = "the rule own has this prefix; use --name own";
+    expect("t rule get 'g/*.a'", 1, hint);
+    expect("t rule remove 'g/*.a'", 1, hint);
+    expect("t rule set 'g/*.a' --keys none", 1, hint);
+    expect("t rule set 'g/*.a' --schema <(echo {})", 1, hint);
+    expect("t rule get g/", 1, "no such rule");
+    expect("t rule remove h/ --name own", 1, "guards the prefix 'g/'");
+    expect("t rule set 'g/*.a' --secret; t rule remove 'g/*.a'; t rule get own;"
+           "t rule get --name own; t rule remove 'g/*.a' --name own; no 1 t rule get own",
+           0, "");
+}
+
 static void set_warns_about_a_rule_that_does_nothing(void **state)
 {
     expect("t rule set /n/ --secret", 0, "no stored key matches '/n/*'");
@@ -288,6 +307,7 @@ static void the_library_waits_only_at_a_rate_limit(void **state)
     assert_int_equal(tierkv_put(client, "k/slow", 6, large, 1, NULL), TIERKV_UNAVAILABLE);
     assert_string_equal(tierkv_client_error_code(client), "quota_exceeded");
     tierkv_client_close(client);
+    expect("t put k/slow 1", 3, "that is longer than --timeout");
 }
 
 static int set_up(void **state)
@@ -316,6 +336,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(set_changes_only_the_given_fields),
         cmocka_unit_test(a_star_parts_prefix_and_suffix),
+        cmocka_unit_test(get_and_remove_take_what_set_takes),
         cmocka_unit_test(set_warns_about_a_rule_that_does_nothing),
         cmocka_unit_test(a_new_rule_first_lists_what_breaks_it),
         cmocka_unit_test(check_asks_the_server_and_writes_nothing),

@@ -301,6 +301,7 @@ static const char rule_details[] =
     "\n"
     "Every rule that matches a key must hold for each write. Changes need the right admin.\n"
     "'shop/*.json' is short for shop/ --suffix .json. There are no other wildcards.\n"
+    "get and remove also take a PREFIX, --suffix and --name, as set does.\n"
     "The word none clears --format, --schema or a limit, and '' clears --suffix.\n"
     "\n"
     "set first lists the stored values that break a new form, and says if the stored data\n"

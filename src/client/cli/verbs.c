@@ -24,7 +24,9 @@ int cli_report(const struct cli *cli, int error)
     } else if (error == TIERKV_NOT_FOUND && strncmp(code, "no_", 3) == 0) { /* Such as no_user */
         snprintf(what, sizeof(what), "no such %s", code + 3);
     }
-    fprintf(stderr, "tierkv: %s%s%s\n", what, *detail != '\0' ? ": " : "", detail);
+    const bool is_rate = error == TIERKV_UNAVAILABLE && strcmp(code, "quota_exceeded") == 0;
+    fprintf(stderr, "tierkv: %s%s%s%s\n", what, *detail != '\0' ? ": " : "", detail,
+            is_rate ? "; that is longer than --timeout lets this command wait" : "");
     return cli_exit_of(error);
 }
 

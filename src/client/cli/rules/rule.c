@@ -85,12 +85,6 @@ static int rule_list(struct cli *cli, char **arguments)
     return access_show(cli, (struct access_request){.kind = "rules"}, rules_print);
 }
 
-static int rule_get(struct cli *cli, char **arguments)
-{
-    return access_show(cli, (struct access_request){.kind = "rules", .name = arguments[0]},
-                       rule_print);
-}
-
 /* ---- Options ---- */
 
 /* As in the server's settings, 1GiB, 1GB and 1G are the same. */
@@ -198,6 +192,97 @@ static int changes_read(const struct cli *cli, const char *pattern, json_t *chan
     }
     json_t *name = json_sprintf("%s%s%s", prefix, *suffix != '\0' ? "*" : "", suffix);
     return json_object_set_new(changes, "name", name) == 0 ? CLI_OK : cli_no_memory();
+}
+
+/* ---- Finding ---- */
+
+static const json_t *rule_named(const json_t *rules, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(rules); i++) {
+        if (row_says(json_array_get(rules, i), "name", name)) {
+            return json_array_get(rules, i);
+        }
+    }
+    return NULL;
+}
+
+static bool has_option(const struct cli *cli, const char *option)
+{
+    for (size_t i = 0; i < cli->n_items; i++) {
+        if (strcmp(cli->items[i].option, option) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Names the rules with the wanted prefix and suffix, unless the user gave a name. False: it has named none. */
+static bool others_tell(const struct cli *cli, const json_t *rules, const json_t *wanted)
+{
+    bool has_told = false;
+    for (size_t i = 0; i < json_array_size(rules) && !has_option(cli, "name"); i++) {
+        const json_t *rule = json_array_get(rules, i);
+        if (strcmp(row_text(rule, "prefix"), row_text(wanted, "prefix")) == 0 &&
+            strcmp(row_text(rule, "suffix"), row_text(wanted, "suffix")) == 0) {
+            fprintf(stderr, "tierkv: the rule %s has this prefix; use --name %s\n",
+                    row_text(rule, "name"), row_text(rule, "name"));
+            has_told = true;
+        }
+    }
+    return has_told;
+}
+
+/* Sets the name in `wanted`. The argument is a rule's name, or else what `set` takes. */
+static int name_resolve(const struct cli *cli, const json_t *rules, const char *argument,
+                        json_t *wanted)
+{
+    if (cli->n_items == 0 && rule_named(rules, argument) != NULL) {
+        return json_object_set_new(wanted, "name", json_string(argument)) == 0 ? CLI_OK
+                                                                               : cli_no_memory();
+    }
+    const int code = changes_read(cli, argument, wanted);
+    if (code != CLI_OK) {
+        return code;
+    }
+    const json_t *rule = rule_named(rules, row_text(wanted, "name"));
+    if (rule == NULL) {
+        return others_tell(cli, rules, wanted) ? CLI_NO : CLI_OK;
+    }
+    if (*argument != '\0' && strcmp(row_text(rule, "prefix"), row_text(wanted, "prefix")) != 0) {
+        fprintf(stderr, "tierkv: the rule %s guards the prefix '%s'\n", row_text(rule, "name"),
+                row_text(rule, "prefix"));
+        return CLI_NO;
+    }
+    return CLI_OK;
+}
+
+/* `argument` may be NULL. */
+static int named_run(struct cli *cli, const char *argument,
+                     int (*run)(struct cli *cli, const char *name))
+{
+    if (argument == NULL && !has_option(cli, "name")) {
+        return cli_usage_error("name a rule, or its prefix", "");
+    }
+    json_t *wanted = json_object(), *answer = NULL;
+    int code = wanted != NULL ? access_ask(cli, (struct access_request){.kind = "rules"}, &answer)
+                              : cli_no_memory();
+    code = code == CLI_OK ? name_resolve(cli, json_object_get(answer, "rules"),
+                                         argument != NULL ? argument : "", wanted)
+                          : code;
+    code = code == CLI_OK ? run(cli, row_text(wanted, "name")) : code;
+    json_decref(answer);
+    json_decref(wanted);
+    return code;
+}
+
+static int named_get(struct cli *cli, const char *name)
+{
+    return access_show(cli, (struct access_request){.kind = "rules", .name = name}, rule_print);
+}
+
+static int rule_get(struct cli *cli, char **arguments)
+{
+    return named_run(cli, arguments[0], named_get);
 }
 
 /* ---- Changes ---- */
@@ -359,17 +444,26 @@ static int rule_change(struct cli *cli, const json_t *old, json_t *changes)
     return code;
 }
 
+/* Whether the changes make no rule by themselves. */
+static bool needs_old(json_t *changes)
+{
+    json_t *rule = rule_merge(NULL, changes);
+    const bool needs = is_empty(rule) || (json_object_get(rule, "schema") != NULL &&
+                                          json_object_get(rule, "format") == NULL);
+    json_decref(rule);
+    return needs;
+}
+
 static int rule_set(struct cli *cli, char **arguments)
 {
     json_t *changes = json_object(), *answer = NULL;
     int code = changes != NULL ? changes_read(cli, arguments[0], changes) : cli_no_memory();
     code =
         code == CLI_OK ? access_ask(cli, (struct access_request){.kind = "rules"}, &answer) : code;
-    const json_t *rules = json_object_get(answer, "rules"), *old = NULL;
-    for (size_t i = 0; i < json_array_size(rules); i++) {
-        if (row_says(json_array_get(rules, i), "name", row_text(changes, "name"))) {
-            old = json_array_get(rules, i);
-        }
+    const json_t *rules = json_object_get(answer, "rules");
+    const json_t *old = rule_named(rules, row_text(changes, "name"));
+    if (code == CLI_OK && old == NULL && needs_old(changes) && others_tell(cli, rules, changes)) {
+        code = CLI_NO;
     }
     code = code == CLI_OK ? rule_change(cli, old, changes) : code;
     json_decref(answer);
@@ -377,14 +471,18 @@ static int rule_set(struct cli *cli, char **arguments)
     return code;
 }
 
-static int rule_remove(struct cli *cli, char **arguments)
+static int named_remove(struct cli *cli, const char *name)
 {
     json_t *answer = NULL;
-    int code = change_send(cli, (struct access_request){.method = "DELETE", .name = arguments[0]},
-                           &answer);
+    int code = change_send(cli, (struct access_request){.method = "DELETE", .name = name}, &answer);
     code = code == CLI_OK && cli->json ? access_json_print(answer) : code;
     json_decref(answer);
     return code;
+}
+
+static int rule_remove(struct cli *cli, char **arguments)
+{
+    return named_run(cli, arguments[0], named_remove);
 }
 
 int cli_run_rule(struct cli *cli, char **arguments, int n)
@@ -397,9 +495,11 @@ int cli_run_rule(struct cli *cli, char **arguments, int n)
          "[--dry-run]",
          1, 1, false, rule_set},
         {"list", "", 0, 0, false, rule_list},
-        {"get", "NAME", 1, 1, false, rule_get},
-        {"remove", "NAME", 1, 1, false, rule_remove},
+        {"get", "[NAME|PREFIX[*SUFFIX]] [--suffix SUFFIX] [--name NAME]", 0, 1, false, rule_get},
+        {"remove", "[NAME|PREFIX[*SUFFIX]] [--suffix SUFFIX] [--name NAME]", 0, 1, false,
+         rule_remove},
         {0},
     };
-    return access_run(cli, "rule", actions, arguments, n);
+    char *bare[] = {arguments[0], NULL};
+    return access_run(cli, "rule", actions, n == 1 ? bare : arguments, n);
 }
