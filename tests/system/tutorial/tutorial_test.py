@@ -12,8 +12,8 @@ import sys
 
 from harness import ROOT, WAIT_S_MAX, Stage, expect, wait
 
-# These commands change nothing. They are repeated until they show what happens in the background.
-LOOKS = ("cat ", "curl ", "leader=", "tierkv health", "tierkv history", "tierkv list", "tierkv tiers")
+# No later command depends on these. They are repeated, since a busy machine may elect or move values late.
+LOOKS = ("curl ", "tierkv health", "tierkv history", "tierkv list", "tierkv tiers")
 
 
 class Shell:
