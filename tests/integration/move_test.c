@@ -3,7 +3,9 @@
 #include "client/cli/cli.h"
 #include "lib/etcd.h"
 #include "lib/expect.h"
+#include "lib/port.h"
 #include "lib/process.h"
+#include "lib/relay.h"
 #include "lib/rights.h"
 #include "lib/watch_stream.h"
 #include "lib/websocket.h"
@@ -27,6 +29,7 @@ static struct cluster *cluster;
 static struct etcd etcd;
 static bool has_etcd;
 static const char *own; /* The cluster's address */
+static char own_grpc[32];
 static char output[TEMP_FOLDER_PATH_BYTES + 16];
 
 static int set_up(void **state)
@@ -34,7 +37,8 @@ static int set_up(void **state)
     temp_folder_set_up(state);
     snprintf(output, sizeof(output), "%s/output", temp_folder);
     has_etcd = etcd_start(&etcd);
-    cluster = cluster_start(1, NULL);
+    snprintf(own_grpc, sizeof(own_grpc), "127.0.0.1:%u", port_free());
+    cluster = cluster_start(1, (const char *const[]){textf("--etcd-listen=%s", own_grpc), NULL});
     own = cluster_address(cluster, 0);
     eventually(AT(own), "POST /import {'step':'abort'}", 200, ""); /* It has its cluster version */
     return 0;
@@ -199,6 +203,66 @@ static void expect_watcher(const char *address, uint64_t seen, const char *wante
     close(stream.fd);
 }
 
+static void expect_watch(struct watch_wish wish, const char *wanted)
+{
+    struct watch_stream stream = {.fd = websocket_client_open(own, "/v3/watch", "")};
+    assert_true(stream.fd >= 0);
+    watch_stream_create(&stream, wish);
+    assert_non_null(strstr(watch_stream_next(&stream), "created"));
+    if (strstr(watch_stream_next(&stream), wanted) == NULL) {
+        fail_msg("%s instead of %s", stream.answer, wanted);
+    }
+    close(stream.fd);
+}
+
+/* ---- etcd's own client ---- */
+
+#define ETCDCTL_PATH "/usr/bin/etcdctl"
+
+struct etcdctl {
+    pid_t pid;
+    char output[TEMP_FOLDER_PATH_BYTES + 16];
+};
+
+/* `flag` may be NULL. */
+static struct etcdctl etcdctl_start(const struct relay *relay, const char *command, const char *key,
+                                    const char *flag)
+{
+    static int n_started;
+    struct etcdctl client;
+    snprintf(client.output, sizeof(client.output), "%s/ctl%d", temp_folder, n_started++);
+    client.pid =
+        process_start((const char *const[]){ETCDCTL_PATH, "--dial-timeout=60s", "--endpoints",
+                                            relay_address(relay), command, key, flag, NULL},
+                      client.output);
+    return client;
+}
+
+/* Fails if it has ended. */
+static bool etcdctl_says(const struct etcdctl *client, const char *text)
+{
+    const int status = process_wait(client->pid, 0);
+    char *told = whole_file_read(client->output, NULL);
+    const bool found = strstr(told, text) != NULL;
+    if (status != -1) {
+        fail_msg("etcdctl has ended with %d: %s", status, told);
+    }
+    free(told);
+    return found;
+}
+
+static void etcdctl_end(const struct etcdctl *client, int signal)
+{
+    kill(client->pid, signal);
+    assert_int_not_equal(process_wait(client->pid, WAIT_MS_MAX), -1);
+}
+
+static void etcd_watchers_await(int n)
+{
+    WAIT_UNTIL(http_says(etcd.address, "/metrics", 200,
+                         textf("\netcd_debugging_mvcc_watcher_total %d\n", n)));
+}
+
 /* ---- The lock ---- */
 
 /* As etcd's clients line up. */
@@ -286,9 +350,9 @@ static void clients_survive_the_move_over_and_back(void **state)
     assert_true(is_told("revisions are kept"));
     expect_equal(true);
     expect_leases(own, LEASES - 2);
-    const bool is_level = cluster_status_number(cluster, 0, "revision") == head;
-    expect_watcher(own, head, is_level ? "mode=v" : "compacted");
-    expect_watcher(own, quiet, "compacted");
+    expect_watcher(own, head, "mode=v");
+    expect_watcher(own, quiet - 1, "compacted");
+    expect_watcher(own, quiet, "mode=v");
     expect_handover(own, HOLDER);
 
     pid = FOLLOW("export", "--to-etcd", etcd.address, "--delete");
@@ -300,6 +364,75 @@ static void clients_survive_the_move_over_and_back(void **state)
     expect_leases(etcd.address, LEASES - 2);
     expect_watcher(etcd.address, head - 1, "compacted");
     expect_handover(etcd.address, FIRST);
+}
+
+static void waiters_of_etcdctl_get_the_lock_in_turn_after_the_move(void **state)
+{
+    (void)state;
+    if (!has_etcd || access(ETCDCTL_PATH, X_OK) != 0) {
+        skip();
+    }
+    struct relay *relay = relay_start(etcd.address);
+    struct etcdctl queue[3];
+    put(etcd.address, "mode", 0);
+    for (int i = 0; i < 3; i++) {
+        queue[i] = etcdctl_start(relay, "lock", "job", "--ttl=600");
+        WAIT_UNTIL(etcdctl_says(&queue[0], "job/"));
+        etcd_watchers_await(i);
+    }
+    const struct etcdctl watcher = etcdctl_start(relay, "watch", "mode", "--rev=3");
+    etcd_watchers_await(3);
+    put(etcd.address, "busy", 0);
+    RUN(CLI_OK, "revisions are kept", IMPORT, "--revisions", "keep");
+    relay_point(relay, own_grpc);
+    kill(etcd.pid, SIGKILL);
+
+    put(own, "mode", 0);
+    WAIT_UNTIL(etcdctl_says(&watcher, "PUT\nmode\n"));
+    for (int holder = 0; holder < 3; holder++) {
+        WAIT_UNTIL(etcdctl_says(&queue[holder], "job/"));
+        for (int i = holder + 1; i < 3; i++) {
+            assert_false(etcdctl_says(&queue[i], "job/"));
+        }
+        etcdctl_end(&queue[holder], SIGINT);
+    }
+    etcdctl_end(&watcher, SIGKILL);
+    relay_stop(relay);
+}
+
+static void only_a_watch_of_an_unchanged_key_goes_on(void **state)
+{
+    (void)state;
+    if (!has_etcd) {
+        skip();
+    }
+    put(etcd.address, "quiet", 0);
+    put(etcd.address, "gone", 0);
+    put(etcd.address, "again", 0);
+    const uint64_t start = put(etcd.address, "changed", 0) + 1;
+    put(etcd.address, "changed", 0);
+    drop(etcd.address, "gone");
+    drop(etcd.address, "again");
+    put(etcd.address, "again", 0);
+    RUN(CLI_OK, "revisions are kept", IMPORT, "--revisions", "keep");
+    for (int round = 0; round < 2; round++) { /* By the engine, and then by the history */
+        static const char *const keys[] = {"changed", "gone", "again", "never"};
+        for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+            expect_watch((struct watch_wish){.key = keys[i], .start = start}, "compacted");
+            put(own, keys[i], 0);
+        }
+    }
+    drop(own, "quiet");
+    const uint64_t dropped = answered_revision();
+    expect_watch((struct watch_wish){.key = "q", .end = "r", .start = start}, "compacted");
+    expect_watch((struct watch_wish){.key = "quiet", .start = start, .prev_kv = true}, "-quiet<v");
+    cluster_node_stop(cluster, 0);
+    cluster_node_run(cluster, 0);
+    eventually(AT(own), "PUT /key/up 1", 200, "");
+    expect_watch((struct watch_wish){.key = "quiet", .start = start}, "-quiet");
+
+    expect(AT(own), "POST /v3/kv/compaction {'revision':%" PRIu64 "}", 200, "", dropped);
+    expect_watch((struct watch_wish){.key = "quiet", .start = start}, "compacted");
 }
 
 static void the_cluster_opens_although_etcd_has_stopped(void **state)
@@ -315,7 +448,8 @@ static void the_cluster_opens_although_etcd_has_stopped(void **state)
     etcd_end(&etcd);
     follow_end(pid, "without etcd");
     assert_true(is_told("does not answer"));
-    expect_watcher(own, head + 5, "compacted");
+    expect_watcher(own, head + 5, "mode=v");
+    expect_watch((struct watch_wish){.key = "m", .end = "n", .start = head + 6}, "compacted");
 }
 
 static void a_cluster_in_use_rises_above_etcd(void **state)
@@ -393,6 +527,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(clients_survive_the_move_over_and_back),
+        TEST(waiters_of_etcdctl_get_the_lock_in_turn_after_the_move),
+        TEST(only_a_watch_of_an_unchanged_key_goes_on),
         TEST(the_cluster_opens_although_etcd_has_stopped),
         TEST(a_cluster_in_use_rises_above_etcd),
         TEST(a_failed_import_leaves_the_cluster_open_and_can_be_repeated),

@@ -318,7 +318,8 @@ static bool created_tell(struct watch *watch)
     watch->tells_created = false;
     if (watch->refused != NULL) {
         watch_free(watch);
-    } else if (watch->start != 0 && watch->start < etcd_call_floor()) {
+    } else if (watch->start != 0 && watch->start < etcd_call_floor() &&
+               watch->subscriber.kept != etcd_call_floor()) {
         watch_cancel(watch, etcd_call_floor());
         watch->revision = 0;
     } else {
@@ -561,7 +562,9 @@ static bool watch_begin(struct watches *watches, struct watch *watch, const stru
     static const struct subscriber_type type = {delivered, failed};
     const struct range_keys keys = keys_of(span);
     const uint64_t after = watch->start != 0 ? watch->start - 1 : UINT64_MAX;
+    const uint64_t kept = replica_kept_revision(watches->loop->server->options.replica);
 
+    watch->subscriber.kept = span->single && kept == etcd_call_floor() ? kept : 0;
     if (!subscriber_add(&watch->subscriber, watches->loop, &type, &keys, after)) {
         return false;
     }

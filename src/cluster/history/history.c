@@ -583,6 +583,17 @@ static void copy_end(struct history *history, uint64_t wanted)
 
 /* ---- The thread ---- */
 
+/* See history_versions.present. */
+static uint64_t present_find(struct history *history, const struct history_query *query)
+{
+    struct tiers_meta meta;
+    const bool is_found = (history->values != NULL ||
+                           tiers_reader_open(history->options.tiers, &history->values) == 0) &&
+                          tiers_reader_peek_meta(history->values, TIERS_SPACE_USER, query->key,
+                                                 query->key_len, &meta) == 0;
+    return is_found ? meta.mod_revision : 0;
+}
+
 static void answer(struct history *history, struct history_query *query)
 {
     struct past *past = &history->past;
@@ -597,6 +608,7 @@ static void answer(struct history *history, struct history_query *query)
                     : history_changes_find(past, query->changes, query->before);
     } else if (error == 0) {
         error = history_versions_find(past, query);
+        query->versions.present = query->asks_engine ? present_find(history, query) : 0;
     }
     if (error != 0) {
         history_versions_free(&query->versions);

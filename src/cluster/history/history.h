@@ -120,6 +120,7 @@ struct history_query {
     uint64_t before; /* UINT64_MAX: all */
     bool
         gaps; /* Older versions count although one is missing, or is not known to have lasted until `before` */
+    bool asks_engine; /* See history_versions.present */
     size_t n_max;     /* At least 1 */
     size_t bytes_max; /* Of all values; one is returned in any case. 0: without values */
     uint64_t index;   /* Changes up to this applied entry are included */

@@ -34,6 +34,8 @@ struct history_versions {
     uint64_t oldest_ms;   /* And from this time on; 0: not known */
     /* Only with gaps: revision, time and origin of a later version, which the engine may have. Revision 0: none */
     struct history_version later;
+    /* Only with history_query.asks_engine: the revision of the key's present version. 0: absent, or not known */
+    uint64_t present;
 };
 
 void history_versions_free(struct history_versions *versions);

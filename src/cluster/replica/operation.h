@@ -188,7 +188,7 @@ struct replica_history {
     size_t key_len;
     uint64_t before; /* Only versions before this revision; UINT64_MAX: all */
     size_t n_max, bytes_max;
-    bool gaps;                        /* See history_query */
+    bool gaps, asks_engine;           /* See history_query */
     struct history_versions versions; /* Result; freed with the operation */
 };
 

@@ -134,6 +134,14 @@ static void import_fill(const struct state_import *import, struct replica_status
     memcpy(status->import.source, import->source, sizeof(import->source));
 }
 
+static uint64_t kept_revision(const struct state *state)
+{
+    const struct state_import *import = state_import(state);
+    const bool is_kept = !import->is_aborted && import->floor == import->ended &&
+                         state_cluster_id_before(state) == 0;
+    return is_kept ? import->ended : 0;
+}
+
 static void status_fill(const struct replica *replica, struct replica_status *status)
 {
     const struct driver *driver = &replica->driver;
@@ -240,6 +248,7 @@ void status_publish(struct replica *replica)
     status->published = latest;
     status->published_ms = replica_now_ms(replica);
     pthread_mutex_unlock(&status->mutex);
+    atomic_store(&status->kept_revision, kept_revision(replica->state));
     atomic_store(&status->is_importing, latest.import.is_running);
     changed = leadership_renew(replica) || changed;
     if (changed) {
@@ -280,6 +289,11 @@ static uint64_t version_at(const struct replica *replica, uint64_t now_ms)
 bool replica_is_importing(const struct replica *replica)
 {
     return atomic_load(&replica->status.is_importing);
+}
+
+uint64_t replica_kept_revision(const struct replica *replica)
+{
+    return atomic_load(&replica->status.kept_revision);
 }
 
 void replica_removed(struct replica *replica)

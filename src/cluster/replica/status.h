@@ -134,6 +134,9 @@ void replica_status(const struct replica *replica, struct replica_status *ret_st
 bool replica_is_leader(const struct replica *replica);
 /* Any thread, cheap. Whether an import keeps other writers and watchers out. */
 bool replica_is_importing(const struct replica *replica);
+/* Any thread, cheap. Where an import has ended whose keys have the revisions of their source. 0: there was none, it was
+ * aborted, or a raise or a restore has followed. */
+uint64_t replica_kept_revision(const struct replica *replica);
 
 #define REPLICA_QUOTAS_MAX 256
 

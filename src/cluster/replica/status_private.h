@@ -15,6 +15,7 @@ struct status {
     _Atomic uint64_t leads_until_ms; /* See leader_lease_until_ms */
     _Atomic bool removed;            /* The cluster no longer lists this node */
     _Atomic bool is_importing;
+    _Atomic uint64_t kept_revision;
     pthread_mutex_t mutex; /* Guards the members below */
     struct replica_status published;
     uint64_t published_ms;

@@ -155,6 +155,11 @@ bool watcher_wants_previous(const struct watcher *watcher)
     return watcher->type == &watcher_type && ((const struct subscriber *)watcher)->wants_previous;
 }
 
+uint64_t watcher_kept(const struct watcher *watcher)
+{
+    return watcher->type == &watcher_type ? ((const struct subscriber *)watcher)->kept : 0;
+}
+
 bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
                     const struct subscriber_type *type, const struct range_keys *keys,
                     uint64_t after)

@@ -28,7 +28,7 @@ struct subscriber {
     struct watcher watcher; /* First */
     const struct subscriber_type *type;
     struct loop *loop;
-    bool wants_previous; /* Set these six before subscriber_add() */
+    bool wants_previous; /* Set these seven before subscriber_add() */
     bool omits_values;
     /* What it makes of a page. A large page waits until that has room in the memory budget */
     enum { SUBSCRIBER_NO_TEXT, SUBSCRIBER_SHARED_TEXT, SUBSCRIBER_OWN_TEXT } text;
@@ -37,6 +37,9 @@ struct subscriber {
     const struct caller *caller;
     unsigned rights;
     uint64_t until_ms; /* When the caller's login ends, in Unix time; 0: never */
+    /* Only for one key, whose position is from the source of an import: replica_kept_revision(). Else 0. It goes on
+     * from there if the key has not changed in between */
+    uint64_t kept;
 
     /* For subscriber.c */
     bool plain; /* The next page comes without earlier versions: the history has none */

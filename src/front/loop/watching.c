@@ -87,7 +87,9 @@ static void hub_begins(void *context)
 
 static void hub_reads(void *context, struct hub_reading *reading)
 {
-    history_read(context, reading);
+    if (!kept_watch_read(context, reading)) {
+        history_read(context, reading);
+    }
 }
 
 static bool hub_admits(void *context, size_t bytes)

@@ -70,6 +70,11 @@ void subscriber_deliver(struct subscriber *subscriber, struct watch_page *page,
 /* Tells those who have caught up. After the hub has delivered what it has. */
 void catch_ups_look(struct watching *watching);
 
+/* kept_watch.c: takes the reading if its watcher is before subscriber.kept. */
+bool kept_watch_read(struct watching *watching, struct hub_reading *reading);
+/* subscriber.c: 0 for other watchers. */
+uint64_t watcher_kept(const struct watcher *watcher);
+
 /* history_reads.c: reads changes for the hub. */
 void history_read(struct watching *watching, struct hub_reading *reading);
 /* Whether a key was not made by its event, so that it had a version before. */

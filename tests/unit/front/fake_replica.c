@@ -304,6 +304,12 @@ bool replica_is_importing(const struct replica *replica)
     return false;
 }
 
+uint64_t replica_kept_revision(const struct replica *replica)
+{
+    (void)replica;
+    return 0;
+}
+
 const char *replica_role_name(enum replica_role role)
 {
     return role == REPLICA_LEADER ? "leader" : "follower";

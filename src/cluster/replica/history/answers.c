@@ -58,6 +58,7 @@ static void versions_join(struct replica_history *asked, struct history_versions
         return;
     }
     heads_join(&joined, own, other);
+    joined.present = own->present;
     const uint64_t end = page_end(own) > page_end(other) ? page_end(own) : page_end(other);
     size_t i = 0, k = 0, bytes = 0;
     while (i < own->n || k < other->n) {

@@ -40,6 +40,7 @@ static void query_set(struct history_query *query, const struct replica_operatio
     /* After a crash the history may be ahead of the state. */
     query->before = wanted->before <= revision ? wanted->before : revision + 1;
     query->gaps = wanted->gaps;
+    query->asks_engine = wanted->asks_engine;
     query->n_max = wanted->n_max;
     query->bytes_max = wanted->bytes_max;
 }

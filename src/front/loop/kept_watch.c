@@ -1,0 +1,81 @@
+/* Carries a watch of one key over an import that has kept the revisions of its source, but not its history.
+ *
+ * If the version that the key had at the import's end is no newer than the watcher's position, the watcher has missed
+ * nothing: any change, also a delete and a new put, would have left a later revision. So it goes on from that end. The
+ * engine has this version, or the history has it if it was replaced since. No value is read into the answer.
+ *
+ * Failure: in all other cases the position counts as compacted. */
+#include "front/loop/watching_private.h"
+
+#include <stdlib.h>
+
+struct kept_question {
+    struct question question; /* First */
+    struct hub_reading *reading;
+    uint64_t kept;
+    bool is_repeated;
+};
+
+static void answered(struct watching *watching, struct question *question,
+                     const struct replica_operation *operation);
+
+static void kept_ask(struct watching *watching, struct hub_reading *reading, bool is_repeated)
+{
+    const uint64_t kept = watcher_kept(reading->watcher);
+    struct kept_question *question = malloc(sizeof(*question));
+    struct replica_operation *operation =
+        replica_history_new(reading->keys->from, reading->keys->from_len, kept + 1, 1, 0);
+    int status = REPLICA_NO_MEMORY;
+
+    if (question != NULL && operation != NULL) {
+        *question = (struct kept_question){{answered}, reading, kept, is_repeated};
+        operation->history->asks_engine = true;
+        status = watching->is_closed ? REPLICA_SHUTDOWN
+                                     : watching_ask(watching, operation, &question->question);
+    }
+    if (status != 0) {
+        free(question);
+        replica_operation_free(operation);
+        hub_read_failed(reading, status, 0);
+    }
+}
+
+/* The revision of the key's version at the import's end. 0: it was absent, or that is not known. */
+static uint64_t revision_found(const struct history_versions *found, uint64_t kept)
+{
+    if (found->present != 0 && found->present <= kept) {
+        return found->present;
+    }
+    return found->n > 0 && !found->versions[0].deleted ? found->versions[0].revision : 0;
+}
+
+static void answered(struct watching *watching, struct question *question,
+                     const struct replica_operation *operation)
+{
+    const struct kept_question asked = *(struct kept_question *)question;
+    struct hub_reading *reading = asked.reading;
+    const int status = operation->status;
+    const uint64_t revision =
+        status == 0 ? revision_found(&operation->history->versions, asked.kept) : 0;
+
+    free(question);
+    if (status != 0 && status != REPLICA_NO_HISTORY) {
+        hub_read_failed(reading, status, 0);
+    } else if (revision != 0 && revision <= reading->after) {
+        hub_read_done(reading, &(struct watch_page){.revision = asked.kept});
+    } else if (status == 0 && revision == 0 && !asked.is_repeated && reading->watcher != NULL) {
+        kept_ask(watching, reading, true); /* The engine may have been ahead of the history */
+    } else {
+        hub_read_failed(reading, HUB_COMPACTED, asked.kept + 1);
+    }
+}
+
+bool kept_watch_read(struct watching *watching, struct hub_reading *reading)
+{
+    const bool is_before = reading->after < watcher_kept(reading->watcher);
+
+    if (is_before) {
+        kept_ask(watching, reading, false);
+    }
+    return is_before;
+}
