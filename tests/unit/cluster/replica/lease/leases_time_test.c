@@ -87,6 +87,12 @@ int state_lease_keys(struct state *state, uint64_t lease, state_key_visit visit,
     return 0;
 }
 
+const struct state_import *state_import(const struct state *state)
+{
+    static const struct state_import none;
+    return &none;
+}
+
 uint64_t state_expires_first_ms(const struct state *state)
 {
     return UINT64_MAX;
