@@ -157,11 +157,12 @@ static const char *import_tell(const struct command_op *op, struct audit_event *
     static const char *const names[] = {[COMMAND_IMPORT_RAISE] = "revision_raise",
                                         [COMMAND_IMPORT_BEGIN] = "import_begin",
                                         [COMMAND_IMPORT_END] = "import_end",
-                                        [COMMAND_IMPORT_ABORT] = "import_abort"};
+                                        [COMMAND_IMPORT_ABORT] = "import_abort",
+                                        [COMMAND_IMPORT_NOTE] = "import_note"};
     if (op->type != COMMAND_OP_GUARD) {
         return key_tell(op, event);
     }
-    if (op->expires_ms == COMMAND_IMPORT_BEGIN) {
+    if (op->expires_ms == COMMAND_IMPORT_BEGIN || op->expires_ms == COMMAND_IMPORT_NOTE) {
         event->texts[SUBJECT] = (struct audit_text){"store", op->key, op->key_len};
     }
     return names[op->expires_ms];

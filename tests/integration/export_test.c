@@ -337,6 +337,7 @@ static void a_wide_gap_of_revisions_is_named(void **state)
     snprintf(bump, sizeof(bump), "--bump-revision %lld --mark-compacted",
              revision(own) + 2 - revision(etcd.address));
     EXPORT(0, bump, NULL);
+    EXPORT(0, "Restart all clients", NULL);
 }
 
 static void an_import_copies_all_leases(void **state)

@@ -298,6 +298,11 @@ static void the_cluster_follows_a_consul_but_not_into_emptiness(void **state)
     IMPORT(CLI_REFUSED, "is not UTF-8", "--from-consul", source);
     IMPORT(0, "1 key set, 0 deleted, 1 was equal, 1 skipped", "--from-consul", source, "--skip");
     change("DELETE", source, "/v1/kv/b%FF");
+    expect(AT(own), "POST /key {'c':2}", 200, "");
+    IMPORT(CLI_REFUSED, "c was written", "--from-consul", source);
+    setenv("CONSUL_HTTP_TOKEN", "secret", 1);
+    IMPORT(0, "switch RBAC on", "--from-consul", source, "--overwrite");
+    unsetenv("CONSUL_HTTP_TOKEN");
 
     pid_t import = BEGIN("--from-consul", source, "--follow");
     WAIT_UNTIL(is_told("caught up"));

@@ -503,6 +503,159 @@ static void a_failed_import_leaves_the_cluster_open_and_can_be_repeated(void **s
     expect_watcher(own, head, "mode=v");
 }
 
+static void set(const char *address, const char *key, const char *value)
+{
+    expect(AT(address), "POST /v3/kv/put {'key':'%s','value':'%s'}", 200, "", coded(key).text,
+           coded(value).text);
+}
+
+static uint64_t revision_of(const char *address)
+{
+    expect(AT(address), "POST /v3/kv/range {'key':'AA=='}", 200, "");
+    return answered_revision();
+}
+
+/* No way to repeat the copy writes anything. */
+static void expect_conflict(const char *verb, const char *option, const char *target,
+                            const char *text)
+{
+    const uint64_t before = revision_of(target);
+    RUN(CLI_REFUSED, text, verb, option, etcd.address, "--delete");
+    RUN(CLI_REFUSED, text, verb, option, etcd.address, "--delete", "--follow");
+    RUN(CLI_REFUSED, "--overwrite", verb, option, etcd.address, "--delete", "--dry-run");
+    assert_int_equal(revision_of(target), before);
+}
+
+/* After a finished copy. The source's new key comes first, and must not be written either. */
+static void expect_conflicts(const char *verb, const char *option, const char *source,
+                             const char *target)
+{
+    put(source, textf("a/%s", verb), 0);
+    set(target, "mode", "newer");
+    RUN(CLI_REFUSED, "mode was written", verb, option, etcd.address);
+    RUN(CLI_REFUSED, "mode was written", verb, option, etcd.address, "--prefix", "mo");
+    set(source, "mode", verb);
+    expect_conflict(verb, option, target, "mode was written");
+    RUN(CLI_OK, "2 keys set", verb, option, etcd.address, "--overwrite");
+
+    put(target, "fresh", 0);
+    expect_conflict(verb, option, target, "fresh was written");
+    drop(target, "fresh");
+    drop(target, "mode");
+    expect_conflict(verb, option, target, "mode was deleted");
+    drop(target, "job/9");
+    expect_conflict(verb, option, target, "job/9 was deleted");
+    put(target, "job/9", HOLDER);
+    expect_conflict(verb, option, target, "job/9 was written");
+    RUN(CLI_OK, "", verb, option, etcd.address, "--overwrite");
+
+    /* The source is still in use, and a run is interrupted. */
+    const pid_t pid = FOLLOW(verb, option, etcd.address);
+    set(source, "mode", "first");
+    eventually(AT(target), "POST /v3/kv/range {'key':'%s'}", 200, textf("~%s", coded("first").text),
+               coded("mode").text);
+    kill(pid, SIGKILL);
+    assert_int_equal(process_wait(pid, WAIT_MS_MAX), 128 + SIGKILL);
+    set(source, "mode", "second");
+    RUN(CLI_OK, "1 key set", verb, option, etcd.address);
+    expect_equal(false);
+}
+
+static void a_repetition_undoes_nothing_that_clients_have_done(void **state)
+{
+    (void)state;
+    if (!has_etcd) {
+        skip();
+    }
+    grant(HOLDER);
+    put(etcd.address, "job/9", HOLDER);
+    put(etcd.address, "mode", 0);
+    RUN(CLI_OK, "revisions are kept", IMPORT);
+    cluster_node_kill(cluster, 0);
+    cluster_node_run(cluster, 0);
+    eventually(AT(own), "POST /import {'step':'abort'}", 200, "");
+    expect_conflicts("import", "--from-etcd", etcd.address, own);
+
+    set(own, "mode", "back");
+    RUN(CLI_OK, "1 key set", "export", "--to-etcd", etcd.address);
+    expect_conflicts("export", "--to-etcd", own, etcd.address);
+
+    set(etcd.address, "mode", "over");
+    RUN(CLI_OK, "1 key set", IMPORT);
+    drop(own, "mode");
+    put(etcd.address, "late", 0);
+    RUN(CLI_REFUSED, "mode was deleted", IMPORT);
+    RUN(CLI_OK, "1 key set", IMPORT, "--overwrite", "--prefix", "mode");
+    drop(etcd.address, "mode");
+    RUN(CLI_REFUSED, "mode was deleted", "export", "--to-etcd", etcd.address);
+}
+
+static bool returns_after_a_renewal(void)
+{
+    expect(AT(etcd.address), "POST /v3/lease/keepalive {'ID':%d}", 200, "", HOLDER);
+    struct process_result result =
+        process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-e", own, IMPORT, "--skip", NULL);
+    const bool has_run = result.status == CLI_OK;
+    process_result_free(&result);
+    return has_run;
+}
+
+static void skipped_and_expired_keys_are_no_conflict(void **state)
+{
+    (void)state;
+    if (!has_etcd) {
+        skip();
+    }
+    grant(HOLDER);
+    put(etcd.address, "job/9", HOLDER);
+    put(etcd.address, "mode", 0);
+    put(etcd.address, "x", 0);
+    RUN(CLI_OK, "", "rule", "set", "x", "--format", "json");
+    RUN(CLI_OK, "1 skipped", IMPORT, "--skip");
+    expect(AT(own), "POST /v3/lease/revoke {'ID':%d}", 200, "", HOLDER);
+    RUN(CLI_REFUSED, "job/9 was deleted", IMPORT, "--skip");
+    WAIT_UNTIL(returns_after_a_renewal());
+    expect(AT(own), "GET /key/job/9", 200, "");
+    drop(own, "mode");
+    RUN(CLI_REFUSED, "mode was deleted", IMPORT, "--skip");
+}
+
+static void the_cluster_remembers_the_newest_copies(void **state)
+{
+    (void)state;
+    const uint64_t before = put(own, "mode", 0);
+    for (int i = 0; i <= 70; i++) {
+        expect(AT(own),
+               "POST /import {'step':'note','source':'s%d','revision':%d,'other_revision':7}", 200,
+               "", i < 70 ? i : 30, i);
+    }
+    expect(AT(own), "POST /import {'step':'note','source':'s','revision':1,'other_revision':-1}",
+           400, "");
+    assert_int_equal(revision_of(own), before);
+    cluster_node_kill(cluster, 0);
+    cluster_node_run(cluster, 0);
+    eventually(AT(own), "POST /import {'step':'abort'}", 200, ""); /* It has applied its log */
+    expect(AT(own), "GET /status", 200, "");
+    assert_string_equal(answered_text("copies.0.source"), "s30");
+    assert_int_equal(json_integer_value(answered_json("copies.0.revision")), 70);
+    assert_int_equal(json_integer_value(answered_json("copies.0.other_revision")), 7);
+    assert_int_equal(json_array_size(answered_json("copies")), 64);
+    assert_string_equal(answered_text("copies.1.source"), "s69");
+    assert_string_equal(answered_text("copies.63.source"), "s6");
+}
+
+static void a_cluster_is_not_copied_into_itself(void **state)
+{
+    (void)state;
+    const uint64_t before = put(own, "mode", 0);
+    RUN(CLI_REFUSED, "the cluster itself", "export", "--to-etcd", own);
+    assert_int_equal(revision_of(own), before);
+    drop(own, "mode");
+    RUN(CLI_REFUSED, "the cluster itself", "import", "--from-etcd", own, "--follow", "--revisions",
+        "keep");
+    put(own, "mode", 0);
+}
+
 static void a_user_without_admin_gets_the_keys_and_a_warning(void **state)
 {
     (void)state;
@@ -532,6 +685,10 @@ int main(void)
         TEST(the_cluster_opens_although_etcd_has_stopped),
         TEST(a_cluster_in_use_rises_above_etcd),
         TEST(a_failed_import_leaves_the_cluster_open_and_can_be_repeated),
+        TEST(a_repetition_undoes_nothing_that_clients_have_done),
+        TEST(skipped_and_expired_keys_are_no_conflict),
+        TEST(the_cluster_remembers_the_newest_copies),
+        TEST(a_cluster_is_not_copied_into_itself),
         TEST(a_user_without_admin_gets_the_keys_and_a_warning),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

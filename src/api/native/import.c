@@ -87,12 +87,11 @@ static bool key_read(struct step *step, json_t *object, size_t value_bytes_max,
 /* 0: there is none of that name. */
 static enum command_import_step step_find(const char *name)
 {
-    static const char *const names[] = {[COMMAND_IMPORT_RAISE] = "raise",
-                                        [COMMAND_IMPORT_BEGIN] = "begin",
-                                        [COMMAND_IMPORT_KEYS] = "keys",
-                                        [COMMAND_IMPORT_END] = "end",
-                                        [COMMAND_IMPORT_ABORT] = "abort"};
-    enum command_import_step step = COMMAND_IMPORT_ABORT;
+    static const char *const names[] = {
+        [COMMAND_IMPORT_RAISE] = "raise", [COMMAND_IMPORT_BEGIN] = "begin",
+        [COMMAND_IMPORT_KEYS] = "keys",   [COMMAND_IMPORT_END] = "end",
+        [COMMAND_IMPORT_ABORT] = "abort", [COMMAND_IMPORT_NOTE] = "note"};
+    enum command_import_step step = COMMAND_IMPORT_NOTE;
     while (step > 0 && strcmp(name, names[step]) != 0) {
         step--;
     }
@@ -113,7 +112,7 @@ static bool members_read(struct step *step, json_t *root, json_t **keys)
 {
     const char *name = json_string_value(json_object_get(root, "step")), *source = NULL;
     const enum command_import_step kind = name != NULL ? step_find(name) : 0;
-    json_int_t run = 1, number = 1, revision = 0;
+    json_int_t run = 1, number = 1, revision = 0, other = 0;
     json_error_t error;
     int failed;
 
@@ -137,21 +136,25 @@ static bool members_read(struct step *step, json_t *root, json_t **keys)
     case COMMAND_IMPORT_ABORT:
         failed = json_unpack_ex(root, &error, JSON_STRICT, "{ss s?I}", "step", &name, "run", &run);
         break;
+    case COMMAND_IMPORT_NOTE:
+        failed = json_unpack_ex(root, &error, JSON_STRICT, "{ss ss sI sI}", "step", &name, "source",
+                                &source, "revision", &revision, "other_revision", &other);
+        break;
     default:
-        return refuse(step, "step must be raise, begin, keys, end or abort");
+        return refuse(step, "step must be raise, begin, keys, end, abort or note");
     }
     if (failed != 0) {
         return body_refuse(&step->error, 400, "invalid_body", "%s: %.100s", name, error.text);
     }
-    if (run < 1 || number < 1 || (uint64_t)revision > COMMAND_IMPORT_REVISION_MAX) {
+    if (run < 1 || number < 1 || other < 0 || (uint64_t)revision > COMMAND_IMPORT_REVISION_MAX) {
         return refuse(step, "run and number begin at 1, and a revision is 0 to 8000000000000000");
     }
-    step->import =
-        (struct kv_import){.step = kind,
-                           .source = source,
-                           .run = json_object_get(root, "run") != NULL ? (uint64_t)run : 0,
-                           .number = (uint64_t)number,
-                           .revision = (uint64_t)revision};
+    step->import = (struct kv_import){.step = kind,
+                                      .source = source,
+                                      .run = json_object_get(root, "run") != NULL ? (uint64_t)run
+                                                                                  : (uint64_t)other,
+                                      .number = (uint64_t)number,
+                                      .revision = (uint64_t)revision};
     return source == NULL || source_is_valid(source) ||
            refuse(step, "a source has 1 to 128 characters of ASCII");
 }

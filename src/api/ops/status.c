@@ -116,6 +116,18 @@ static void import_add(json_t *object, const struct replica_status *status)
     }
 }
 
+static void copy_add(void *object, const struct replica_copy *copy)
+{
+    if (json_object_get(object, "copies") == NULL) {
+        json_object_set_new(object, "copies", json_array());
+    }
+    json_array_append_new(json_object_get(object, "copies"),
+                          json_pack("{ss sI sI sI}", "source", copy->name, "revision",
+                                    (json_int_t)copy->revision, "other_revision",
+                                    (json_int_t)copy->other_revision, "time_ms",
+                                    (json_int_t)copy->time_ms));
+}
+
 static json_t *status_json(struct http_server *server)
 {
     struct replica_status status;
@@ -145,6 +157,7 @@ static json_t *status_json(struct http_server *server)
     readiness_add(object, &status);
     agreement_add(object, &status);
     import_add(object, &status);
+    replica_copies(server->options.replica, copy_add, object);
     json_object_set_new(object, "erasures", json_integer(status.erasures));
     json_object_set_new(object, "erasures_pending", json_integer(status.erasures_pending));
     json_object_set_new(object, "watchers", json_integer(atomic_load(&server->waiters)));

@@ -148,7 +148,8 @@ int cli_run_list(struct cli *cli, char **arguments, int n)
 int cli_run_export(struct cli *cli, char **arguments, int n)
 {
     if (cli->to_etcd != NULL || cli->follow || cli->only != NULL || cli->delete || cli->skip ||
-        cli->force || cli->dry_run || cli->etcd_user != NULL || cli->etcd_password_file != NULL) {
+        cli->overwrite || cli->force || cli->dry_run || cli->etcd_user != NULL ||
+        cli->etcd_password_file != NULL) {
         return export_copy(cli, arguments, n);
     }
     if (cli->format != NULL || cli->to != NULL) {

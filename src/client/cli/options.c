@@ -104,6 +104,8 @@ static const struct cli_option options[] = {
      "Only keys that begin with PREFIX."},
     {"delete", 0, NULL, KIND_FLAG, AT(delete), "import export",
      "Delete all keys that the source lacks, except those with a lease, a lock or a TTL."},
+    {"overwrite", 0, NULL, KIND_FLAG, AT(overwrite), "import export",
+     "Also undo what others have changed in the target since the last finished copy."},
     {"skip", 0, NULL, KIND_FLAG, AT(skip), "import export",
      "Leave out keys and values that the target cannot take. Without it they end the copy."},
     {"revisions", 0, "keep|raise", KIND_TEXT, AT(revisions), "import",

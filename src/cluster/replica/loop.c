@@ -226,7 +226,8 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
         change_rows_changed(replica);
         admission_cluster_applied(replica);
     }
-    if (effects.members_changed || effects.import_changed || type == RAFT_CHANGE) {
+    if (effects.members_changed || effects.import_changed || type == RAFT_CHANGE ||
+        state_copies(replica->state)->n_changes != replica->status.copies.n_changes) {
         status_publish(replica);
     }
     return 0;

@@ -246,6 +246,12 @@ void status_publish(struct replica *replica)
     }
     memcpy(latest.join_refusal, status->join_refusal, sizeof(latest.join_refusal));
     status->published = latest;
+    const struct state_copies *copies = state_copies(replica->state);
+    if (copies->n_changes != status->copies.n_changes ||
+        (copies->n > 0 &&
+         copies->list[0].time_ms != status->copies.list[0].time_ms)) { /* A snapshot counts anew */
+        status->copies = *copies;
+    }
     status->published_ms = replica_now_ms(replica);
     pthread_mutex_unlock(&status->mutex);
     atomic_store(&status->kept_revision, kept_revision(replica->state));
@@ -271,6 +277,18 @@ void status_refresh(struct replica *replica)
 }
 
 /* ---- What other threads call ---- */
+
+void replica_copies(struct replica *replica, replica_copy_visit visit, void *context)
+{
+    pthread_mutex_lock(&replica->status.mutex);
+    const struct state_copies copies = replica->status.copies;
+    pthread_mutex_unlock(&replica->status.mutex);
+    for (size_t i = 0; i < copies.n; i++) {
+        const struct state_copy *copy = &copies.list[i];
+        visit(context, &(struct replica_copy){copy->name, copy->revision, copy->other_revision,
+                                              copy->time_ms});
+    }
+}
 
 /* This node led, but its lease has run out. */
 static bool has_lapsed(const struct replica *replica, uint64_t now_ms)

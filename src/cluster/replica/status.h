@@ -122,6 +122,15 @@ struct replica_status {
     struct replica_member members[REPLICA_MEMBERS_MAX];
 };
 
+/* A finished copy from or to another store: see state_copy. */
+struct replica_copy {
+    const char *name;
+    uint64_t revision, other_revision, time_ms;
+};
+typedef void (*replica_copy_visit)(void *context, const struct replica_copy *copy);
+/* Any thread. The newest comes first. They are large and seldom asked for, and so no part of the status. */
+void replica_copies(struct replica *replica, replica_copy_visit visit, void *context);
+
 /* Any thread. The version changes with the role, the term, the leader or its address, so compare it
  * before you copy the status. It also changes when a leader's lease runs out: for an election timeout
  * no majority has confirmed that it still leads. The status then shows a follower that knows no

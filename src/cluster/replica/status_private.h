@@ -4,6 +4,7 @@
 #define TIERKV_CLUSTER_REPLICA_STATUS_PRIVATE_H
 
 #include "cluster/replica/replica.h"
+#include "state/machine/state.h"
 
 #include <pthread.h>
 #include <raft.h>
@@ -17,6 +18,7 @@ struct status {
     _Atomic bool is_importing;
     _Atomic uint64_t kept_revision;
     pthread_mutex_t mutex; /* Guards the members below */
+    struct state_copies copies;
     struct replica_status published;
     uint64_t published_ms;
     struct replica_cold_disk cold_disk; /* See replica_on_cold_disk */

@@ -141,7 +141,7 @@ static bool op_of_import(const struct command_op *op)
     if (op->type == COMMAND_OP_GUARD) {
         return op->lease == 0 && op->key_len <= COMMAND_IMPORT_SOURCE_BYTES_MAX &&
                op->value_len == COMMAND_IMPORT_HEAD_BYTES &&
-               op->expires_ms >= COMMAND_IMPORT_RAISE && op->expires_ms <= COMMAND_IMPORT_ABORT;
+               op->expires_ms >= COMMAND_IMPORT_RAISE && op->expires_ms <= COMMAND_IMPORT_NOTE;
     }
     return op->type == COMMAND_OP_PUT
                ? op->expires_ms >= 1 && op->expires_ms <= op->flags &&

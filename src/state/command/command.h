@@ -142,6 +142,7 @@ enum command_import_step {
     COMMAND_IMPORT_KEYS,
     COMMAND_IMPORT_END,
     COMMAND_IMPORT_ABORT,
+    COMMAND_IMPORT_NOTE, /* In place of `run` it has the revision of the other store */
 };
 
 enum command_import_refusal {

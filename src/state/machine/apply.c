@@ -12,6 +12,7 @@
 #include "state/command/request.h"
 #include "state/machine/access.h"
 #include "state/machine/cluster.h"
+#include "state/machine/copies.h"
 #include "state/machine/effects.h"
 #include "state/machine/erasure_rows.h"
 #include "state/machine/import.h"
@@ -52,6 +53,7 @@ struct state {
     bool is_repeated;      /* The current command has got the result of an earlier one */
     bool import_changed;   /* The current entry has begun or ended an import */
     struct state_import import;
+    struct state_copies copies;
     struct cluster cluster;
     struct access access;
     struct rule_rows rules;
@@ -92,6 +94,9 @@ static int row_load(void *context, const struct tiers_row *row)
     }
     if (row_has_key(row, IMPORT_KEY)) {
         return import_load(&state->import, row);
+    }
+    if (row_has_key(row, COPIES_KEY)) {
+        return copies_load(&state->copies, row);
     }
     if (store_load(&state->store, row)) {
         return 0;
@@ -226,6 +231,11 @@ const struct state_clock *state_clock(const struct state *state)
 const struct state_import *state_import(const struct state *state)
 {
     return &state->import;
+}
+
+const struct state_copies *state_copies(const struct state *state)
+{
+    return &state->copies;
 }
 
 size_t state_members_max(const struct state *state)
@@ -492,7 +502,8 @@ static int apply_import(struct state *state, const struct command_view *command,
 {
     const struct state_import *import = &state->import;
     const bool was_running = import->is_running;
-    const int error = import_apply(&state->import, &state->store, *command, ret_result);
+    const int error =
+        import_apply(&state->import, &state->copies, &state->store, *command, ret_result);
     state->import_changed = import->is_running != was_running;
     state->effects.is_muted = import->is_running;
     state->effects.changes_lost |= state->store.taken;

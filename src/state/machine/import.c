@@ -2,6 +2,7 @@
 #include "state/machine/import.h"
 
 #include "base/bytes.h"
+#include "state/machine/copies.h"
 
 #include <string.h>
 
@@ -218,8 +219,18 @@ static int numbered_apply(struct state_import *import, struct store *store,
     return row_write(import, store);
 }
 
-int import_apply(struct state_import *import, struct store *store, struct command_view command,
-                 struct state_result *ret_result)
+static int note_apply(struct state_copies *copies, struct store *store,
+                      const struct command_op *head, uint64_t time_ms)
+{
+    struct state_copy copy = {.revision = head->flags,
+                              .other_revision = little_endian_get(head->value, 8),
+                              .time_ms = time_ms};
+    memcpy(copy.name, head->key, head->key_len);
+    return copies_note(copies, store, &copy);
+}
+
+int import_apply(struct state_import *import, struct state_copies *copies, struct store *store,
+                 struct command_view command, struct state_result *ret_result)
 {
     struct command_op head;
     command_view_next(&command, &head);
@@ -229,6 +240,8 @@ int import_apply(struct state_import *import, struct store *store, struct comman
         return raise_apply(import, store, head.flags, ret_result);
     case COMMAND_IMPORT_BEGIN:
         return begin_apply(import, store, &head, command.time_ms, ret_result);
+    case COMMAND_IMPORT_NOTE:
+        return note_apply(copies, store, &head, command.time_ms);
     case COMMAND_IMPORT_ABORT:
         return abort_apply(import, store, little_endian_get(head.value, 8), ret_result);
     default:

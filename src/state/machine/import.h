@@ -7,6 +7,7 @@
  *   KEYS    the run's next number         puts keys with the source's revisions, and deletes keys
  *   END     the run's next number         raises the revision to the given one, and opens the cluster
  *   ABORT   an import runs                opens the cluster with the keys that it has
+ *   NOTE    always                        remembers a finished copy: see copies.h
  *
  * Each KEYS takes a revision that is new, and no lower than those of its keys. So a revision still names one state,
  * and no key is newer than the store. A repetition of the last step changes nothing, and an older step is refused.
@@ -23,7 +24,7 @@
 /* Reads the value of that row. */
 int import_load(struct state_import *import, const struct tiers_row *row);
 /* With STATE_REFUSED, `present` of the result is an enum command_import_refusal. */
-int import_apply(struct state_import *import, struct store *store, struct command_view command,
-                 struct state_result *ret_result);
+int import_apply(struct state_import *import, struct state_copies *copies, struct store *store,
+                 struct command_view command, struct state_result *ret_result);
 
 #endif

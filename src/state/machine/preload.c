@@ -1,6 +1,7 @@
 /* See preload.h. Errors are ignored: applying meets them again, or only waits for the disk. */
 #include "state/machine/preload.h"
 
+#include "state/machine/copies.h"
 #include "state/machine/import.h"
 #include "state/machine/ranges.h"
 #include "state/naming/catalog_txn.h"
@@ -250,7 +251,8 @@ static void import_op_add(struct preload *preload, struct command_op op)
         op_add(preload, &op);
         return;
     }
-    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, IMPORT_KEY, strlen(IMPORT_KEY));
+    const char *row = op.expires_ms == COMMAND_IMPORT_NOTE ? COPIES_KEY : IMPORT_KEY;
+    (void)tiers_preload_key(preload->engine, TIERS_SPACE_SYSTEM, row, strlen(row));
     if (op.expires_ms == COMMAND_IMPORT_BEGIN) {
         range_add(preload, TIERS_SPACE_USER, "", 1, "", 0, 1, false);
     }

@@ -93,6 +93,21 @@ struct state_import {
     char source[COMMAND_IMPORT_SOURCE_BYTES_MAX + 1];
 };
 
+#define STATE_COPIES_MAX 64
+
+/* A finished copy from or to another store: see copies.h. */
+struct state_copy {
+    uint64_t revision, other_revision; /* At these the cluster and that store had the same keys */
+    uint64_t time_ms;                  /* A Unix time */
+    char name[COMMAND_IMPORT_SOURCE_BYTES_MAX + 1];
+};
+
+struct state_copies {
+    uint64_t n_changes; /* In this process */
+    size_t n;
+    struct state_copy list[STATE_COPIES_MAX]; /* The newest first */
+};
+
 /* Loads the member table and the cluster id from the engine, which stays the caller's. 0 or a
  * TIERS_ code. TIERS_VERSION: a later version of the program has stored something that this one
  * does not know. */
@@ -193,6 +208,7 @@ unsigned state_cluster_version(const struct state *state);
 const struct state_clock *state_clock(const struct state *state);
 /* The same. */
 const struct state_import *state_import(const struct state *state);
+const struct state_copies *state_copies(const struct state *state);
 /* Raft loop. For a command with an id: whether it repeats one whose result is saved, and so changes nothing. */
 bool state_is_repetition(struct state *state, const struct command_view *command);
 /* How many members the table takes at this cluster version. */

@@ -215,8 +215,8 @@ int cli_run_import(struct cli *cli, char **arguments, int n)
     if (n == 0 && (cli->into != NULL || cli->format != NULL || cli->in_steps || cli->allow_empty)) {
         return cli_usage_error("--into, --format, --in-steps and --allow-empty need a file", "");
     }
-    if (n > 0 && (cli->follow || cli->skip || cli->only != NULL)) {
-        return cli_usage_error("--follow, --skip and --prefix are not for a file", "");
+    if (n > 0 && (cli->follow || cli->skip || cli->overwrite || cli->only != NULL)) {
+        return cli_usage_error("--follow, --skip, --overwrite and --prefix are not for a file", "");
     }
     return n == 0 ? import_copy(cli) : file_import(cli, arguments[0]);
 }

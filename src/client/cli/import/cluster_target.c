@@ -80,6 +80,31 @@ static int cluster_origin_find(struct target *target, const struct tierkv_row *r
     return CLI_OK;
 }
 
+static int cluster_presence_find(struct target *target, const struct tierkv_row *row,
+                                 uint64_t revision, enum presence *ret_presence)
+{
+    struct tierkv_client *client = target->cli->client;
+    *ret_presence = PRESENCE_NO;
+    if (row->key_len > TIERKV_LONG_KEY_BYTES_MAX) {
+        return CLI_OK;
+    }
+    int status;
+    do {
+        struct tierkv_row *earlier = NULL;
+        status = tierkv_get_row(client, row->key, row->key_len, TIERKV_LEVEL_DEFAULT, revision,
+                                &earlier);
+        tierkv_row_free(earlier);
+    } while (retry_helps(status) && retry_wait(&target->retry, tierkv_client_error_text(client)));
+    if (retry_helps(status)) {
+        return cli_report(target->cli, status);
+    }
+    retry_reset(&target->retry);
+    *ret_presence = status == 0                  ? PRESENCE_YES
+                    : status == TIERKV_NOT_FOUND ? PRESENCE_NO
+                                                 : PRESENCE_UNKNOWN;
+    return CLI_OK;
+}
+
 /* ---- Writing ---- */
 
 /* Repeats the transaction until the cluster has answered. A TIERKV_ code. */
@@ -267,6 +292,7 @@ static const struct target_type type = {.name = "the cluster",
                                         .next = cluster_next,
                                         .look_up = lookup_run,
                                         .origin_find = cluster_origin_find,
+                                        .presence_find = cluster_presence_find,
                                         .put = cluster_put,
                                         .delete = cluster_delete,
                                         .flush = cluster_flush,

@@ -327,6 +327,7 @@ static int token_read(struct consul *consul)
                  (int)strcspn(token, "\r\n"), token) >= (int)sizeof(consul->token)) {
         code = source_open_fail("--from-consul", "needs a shorter token");
     }
+    consul->source.has_credentials = token != NULL;
     free(text);
     return code;
 }

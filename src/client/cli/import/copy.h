@@ -4,6 +4,7 @@
 #define TIERKV_CLIENT_CLI_IMPORT_COPY_H
 
 #include "client/cli/import/backlog.h"
+#include "client/cli/import/baseline.h"
 #include "client/cli/import/forecast.h"
 #include "client/cli/import/leased.h"
 
@@ -15,7 +16,9 @@ struct copy {
     struct backlog backlog;
     struct leased leased;
     struct forecast forecast;
-    bool deletes; /* Also keys that the source lacks */
+    struct baselines baselines;
+    bool is_surveyed; /* A comparison without writes has found no obstacle, or none is needed */
+    bool deletes;     /* Also keys that the source lacks */
     /* At this revision the target had only copies and keys of the source. 0: a census must tell */
     uint64_t cleared;
     bool has_begun;
@@ -42,6 +45,8 @@ static inline bool copy_source_again(struct copy *copy, enum source_status statu
 
 /* A key of a comparison. One of the rows is NULL if that side lacks the key. */
 int mend_key(struct copy *copy, const struct tierkv_row *there, const struct tierkv_row *here);
+/* The same, but it only refuses a conflict: see baseline.h. */
+int mend_survey(struct copy *copy, const struct tierkv_row *there, const struct tierkv_row *here);
 /* Takes changes of the source: whole revisions, in their order. Some may stay in the backlog. */
 int mend_changes(struct copy *copy, const struct tierkv_row *rows, size_t n);
 /* Writes the backlog. */

@@ -339,6 +339,7 @@ int etcd_open(const struct cli *cli, struct source **ret_source)
         return cli_no_memory();
     }
     etcd->source = (struct source){.type = &type, .prefix = prefix, .prefix_len = strlen(prefix)};
+    etcd->source.has_credentials = cli->etcd_user != NULL;
     etcd->timeout_ms = cli->timeout_ms;
     etcd->endpoints = options.endpoints;
     int code = password_read(cli, etcd);

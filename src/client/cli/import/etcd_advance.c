@@ -106,10 +106,14 @@ int etcd_advance_end(struct target *target)
     summary_omit("earlier versions, users and roles, rules, Consul's services and sessions");
     summary_note(own->etcd->user != NULL ? "etcd checks rights" : "etcd checks no rights");
     if (code == CLI_OK && gap_to(own, wanted) > GAP_MAX + 2) {
+        fprintf(stderr,
+                "tierkv: warning: etcd's revision stays below the cluster's, so watchers that "
+                "return would miss changes without an error. Restart all clients, unless you first "
+                "restore etcd with --bump-revision (etcd 3.5.10 or later)\n");
         summary_note(
             "etcd's revision is too low for clients of the cluster: before they return, restore a "
             "snapshot of etcd with etcdutl snapshot restore --bump-revision %" PRIu64
-            " --mark-compacted",
+            " --mark-compacted (etcd 3.5.10 or later)",
             gap_to(own, wanted));
         return CLI_OK;
     }
@@ -119,5 +123,6 @@ int etcd_advance_end(struct target *target)
         code = code == CLI_OK ? target_leases_tend(target, false) : code;
     }
     progress_clear();
+    target->ended = own->revision;
     return code == CLI_OK ? history_end(own, own->revision + gap_to(own, wanted)) : code;
 }

@@ -200,9 +200,29 @@ static int origin_tell(struct target *target, const struct tierkv_row *row, enum
 {
     bool is_own =
         target->cli->delete || row->expires_ms != 0 || target_has_written(target, row->revision);
-    const int code = is_own ? CLI_OK : origin_in_history(target, row, &is_own);
+    const int code = is_own ? CLI_OK : origin_in_history(target, row, 0, &is_own);
     *ret_origin = is_own ? ORIGIN_OWN : ORIGIN_UNKNOWN;
     return code;
+}
+
+static int presence_tell(struct target *target, const struct tierkv_row *row, uint64_t revision,
+                         enum presence *ret_presence)
+{
+    struct etcd_target *own = (struct etcd_target *)target;
+    json_t *root = NULL;
+    const enum source_status status =
+        txn_ask(own,
+                json_pack("{s[{s{sososb}}]}", "success", "request_range", "key",
+                          bytes_pack(row->key, row->key_len), "revision", number_pack(revision),
+                          "count_only", true),
+                0, &root);
+    const json_t *range =
+        json_object_get(json_array_get(json_object_get(root, "responses"), 0), "response_range");
+    *ret_presence = status != SOURCE_OK              ? PRESENCE_UNKNOWN
+                    : row_number(range, "count") > 0 ? PRESENCE_YES
+                                                     : PRESENCE_NO;
+    json_decref(root);
+    return status == SOURCE_ANEW ? CLI_OK : etcd_target_report(own, status); /* It is compacted */
 }
 
 /* ---- Writing ---- */
@@ -365,6 +385,7 @@ static const struct target_type type = {.name = "etcd",
                                         .next = key_next,
                                         .look_up = keys_look_up,
                                         .origin_find = origin_tell,
+                                        .presence_find = presence_tell,
                                         .put = key_put,
                                         .delete = key_delete,
                                         .flush = changes_flush,

@@ -1,8 +1,9 @@
 /* Copies the keys of another store into the cluster, or those of the cluster into etcd.
  *
- * A comparison reads all keys of both sides in their order, and writes what differs. It needs no memory of
- * earlier runs, so that an import can end anywhere and begin again. With --follow the changes after that state
- * follow. If the source has lost some of them, or the target a lease, the next comparison mends it.
+ * A comparison reads all keys of both sides in their order, and writes what differs. So an import can end
+ * anywhere and begin again. After a finished one it undoes no writes of others: see baseline.h.
+ * With --follow the changes after that state follow. If the source has lost some of them, or the target a lease, the
+ * next comparison mends it.
  *
  * Keys with a lease, a lock or a TTL of the target's own stay. Without --delete, --follow deletes only keys that
  * were copied from this source: see origin.h. If there are others at its start, it writes nothing.
@@ -93,8 +94,12 @@ static int key_step(struct copy *copy, struct comparison *comparison)
     const int order = there == NULL ? 1 : here == NULL ? -1 : row_compare(there, here);
     there = order <= 0 ? there : NULL;
     here = order >= 0 ? here : NULL;
-    int code = copy->cleared == 0 ? key_count(copy, &comparison->census, there, here)
-                                  : mend_key(copy, there, here);
+    int code = copy->is_surveyed       ? mend_key(copy, there, here)
+               : copy->baselines.n > 0 ? mend_survey(copy, there, here)
+                                       : CLI_OK;
+    if (code == CLI_OK && copy->cleared == 0) {
+        code = key_count(copy, &comparison->census, there, here);
+    }
     if (code == CLI_OK && order <= 0) {
         code = there_next(copy, comparison);
     }
@@ -124,17 +129,24 @@ static int emptiness_check(const struct copy *copy, const struct comparison *com
     return CLI_REFUSED;
 }
 
-/* Reads the target's keys to their end. TARGET_ANEW: the import may begin. */
-static int census_take(struct copy *copy, struct comparison *comparison)
+static bool survey_goes_on(const struct copy *copy, const struct comparison *comparison)
 {
-    const bool is_empty = comparison->here == NULL;
-    int code = CLI_OK;
-    while (code == CLI_OK && comparison->here != NULL && !import_is_ended()) {
+    return copy->baselines.n > 0 ? comparison->here != NULL || comparison->there != NULL
+                                 : copy->cleared == 0 && comparison->here != NULL;
+}
+
+/* Looks for foreign keys and conflicts, and writes nothing. TARGET_ANEW: it has read keys, and the import may begin. */
+static int survey_take(struct copy *copy, struct comparison *comparison)
+{
+    int code = baselines_read(&copy->baselines, copy->target);
+    const bool is_empty = !survey_goes_on(copy, comparison);
+    while (code == CLI_OK && survey_goes_on(copy, comparison) && !import_is_ended()) {
         progress_show(0, 0, "%" PRIu64 " keys are there already", comparison->census.n_common);
         code = key_step(copy, comparison);
     }
     progress_clear();
-    if (code == CLI_OK && comparison->here == NULL) {
+    copy->is_surveyed = code == CLI_OK && !survey_goes_on(copy, comparison);
+    if (copy->is_surveyed && copy->cleared == 0) {
         code = census_judge(&comparison->census);
         copy->cleared = copy->target->scanned > 0 ? copy->target->scanned : 1;
     }
@@ -175,7 +187,7 @@ static int compare_once(struct copy *copy)
     code = code == CLI_OK ? there_next(copy, &comparison) : code;
     code = code == CLI_OK ? copy->target->type->scan(copy->target) : code;
     code = code == CLI_OK ? copy->target->type->next(copy->target, &comparison.here) : code;
-    code = code == CLI_OK && copy->cleared == 0 ? census_take(copy, &comparison) : code;
+    code = code == CLI_OK && !copy->is_surveyed ? survey_take(copy, &comparison) : code;
     code = code == CLI_OK ? emptiness_check(copy, &comparison) : code;
     code = code == CLI_OK ? copy_begin(copy) : code;
     while (code == CLI_OK && (comparison.there != NULL || comparison.here != NULL) &&
@@ -279,21 +291,27 @@ static int progress_tell(struct copy *copy)
     return state_print(copy, now_ms - copy->current_ms, false);
 }
 
-/* What the last line says of each import. */
-static void import_summarize(const struct copy *copy)
+/* Tells the last line whether the cluster checks rights, or only warns. */
+static void rights_tell(const struct copy *copy, bool is_last)
 {
     json_t *auth = NULL;
-    if (copy->cli->from_etcd != NULL) {
-        summary_omit("earlier versions");
-    }
+    const char *note = NULL;
     if (call_write(copy->cli->client, &(struct call){.method = "GET", .target = "/auth"}, &auth) ==
         0) {
-        summary_note(json_is_true(json_object_get(auth, "enabled"))
-                         ? "the cluster checks rights"
-                         : "the cluster checks no rights");
+        const bool checks = json_is_true(json_object_get(auth, "enabled"));
+        note = checks ? "the cluster checks rights" : "the cluster checks no rights";
+        if (!checks && copy->source->has_credentials) {
+            fprintf(stderr,
+                    "tierkv: warning: %s is read with credentials, but the cluster checks no "
+                    "rights. Set the passwords and switch RBAC on before clients move\n",
+                    copy->source->type->name);
+        }
     } else if (tierkv_client_status(copy->cli->client) == 401 ||
                tierkv_client_status(copy->cli->client) == 403) {
-        summary_note("the cluster checks rights");
+        note = "the cluster checks rights";
+    }
+    if (is_last && note != NULL) {
+        summary_note("%s", note);
     }
     json_decref(auth);
 }
@@ -306,10 +324,16 @@ static int copy_end(struct copy *copy)
     if (target->leases.crew != NULL && (target->leases.is_hidden || copy->source->prefix_len > 0)) {
         summary_omit("leases without copied keys");
     }
+    /* Clients may write as soon as the end is reached, even if this process does not live to see it. */
+    code = code == CLI_OK ? baselines_note(&copy->baselines, target) : code;
     code = code == CLI_OK && target->type->end != NULL ? target->type->end(target) : code;
+    code = code == CLI_OK && target->ended != 0 ? baselines_note(&copy->baselines, target) : code;
     if (code == CLI_OK && copy->cli->to_etcd == NULL) {
         extras_copy(copy->cli, copy->source, true);
-        import_summarize(copy);
+        if (copy->cli->from_etcd != NULL) {
+            summary_omit("earlier versions");
+        }
+        rights_tell(copy, true);
     }
     code = code == TARGET_ANEW ? source_report(copy->source, SOURCE_REFUSED) : code;
     copy->caught_up = true;
@@ -438,6 +462,7 @@ static int sides_open(struct copy *copy, struct source *etcd)
         return code;
     }
     struct target *target = copy->target;
+    copy->baselines.other = exports ? etcd : copy->source;
     target->cli = cli;
     target->source = copy->source;
     target->retry = (struct retry){.who = target->type->name, .most_ms = copy->retry.most_ms};
@@ -474,6 +499,9 @@ int import_copy(struct cli *cli)
     code = code == CLI_OK ? compare_all(&copy) : code;
     if (code == CLI_OK && follows) {
         extras_copy(cli, copy.source, false);
+        if (copy.source->has_credentials) {
+            rights_tell(&copy, false);
+        }
         code = follow(&copy);
     } else if (code == CLI_OK) {
         code = copy_end(&copy);
@@ -489,9 +517,10 @@ int import_copy(struct cli *cli)
 int export_copy(struct cli *cli, char **arguments, int n)
 {
     if (cli->to_etcd == NULL) {
-        return cli_usage_error("--follow, --prefix, --delete, --skip, --force, --dry-run and the "
-                               "user of etcd are for --to-etcd",
-                               "");
+        return cli_usage_error(
+            "--follow, --prefix, --delete, --skip, --force, --overwrite, --dry-run and the "
+            "user of etcd are for --to-etcd",
+            "");
     }
     if (cli->format != NULL || cli->to != NULL || cli->revision != 0 ||
         (n > 0 && cli->only != NULL)) {

@@ -54,8 +54,8 @@ static int transient_skip(struct target *target, const struct tierkv_row *here, 
                     : target_refuse(target, here->key, here->key_len, why);
 }
 
-/* The source lacks the key. */
-static int key_delete(struct copy *copy, const struct tierkv_row *here)
+/* Finds whether a key that the source lacks is to be deleted. */
+static int delete_judge(struct copy *copy, const struct tierkv_row *here, bool *ret_may)
 {
     struct target *target = copy->target;
     bool is_own = true;
@@ -68,7 +68,18 @@ static int key_delete(struct copy *copy, const struct tierkv_row *here)
         code = target->type->origin_find(target, here, &origin);
         is_own = origin == ORIGIN_OWN;
     }
-    if (code != CLI_OK || is_own) {
+    *ret_may = is_own;
+    return code == CLI_OK && is_own ? baselines_judge(&copy->baselines, target, NULL, here, false)
+                                    : code;
+}
+
+/* The source lacks the key. */
+static int key_delete(struct copy *copy, const struct tierkv_row *here)
+{
+    struct target *target = copy->target;
+    bool may = true;
+    int code = delete_judge(copy, here, &may);
+    if (code != CLI_OK || may) {
         code = code == CLI_OK ? change_forecast(copy, here, NULL) : code;
         return code == CLI_OK ? target_delete(target, here, here->revision) : code;
     }
@@ -102,6 +113,16 @@ static int put_judge(struct copy *copy, const struct tierkv_row *there,
                : transient_skip(copy->target, here, "has a lease, a lock or a TTL", "", false);
 }
 
+int mend_survey(struct copy *copy, const struct tierkv_row *there, const struct tierkv_row *here)
+{
+    bool may;
+    if (there == NULL) {
+        return copy->deletes ? delete_judge(copy, here, &may) : CLI_OK;
+    }
+    return baselines_judge(&copy->baselines, copy->target, there, here,
+                           here != NULL && is_equal(copy, there, here));
+}
+
 int mend_key(struct copy *copy, const struct tierkv_row *there, const struct tierkv_row *here)
 {
     struct target *target = copy->target;
@@ -111,7 +132,9 @@ int mend_key(struct copy *copy, const struct tierkv_row *there, const struct tie
     }
     const bool has_it = there->holder == 0 && here != NULL && is_equal(copy, there, here);
     bool may = true;
-    const int code = has_it ? CLI_OK : put_judge(copy, there, here, &may);
+    int code = has_it ? CLI_OK : put_judge(copy, there, here, &may);
+    code = code == CLI_OK && may ? baselines_judge(&copy->baselines, target, there, here, has_it)
+                                 : code;
     if (code != CLI_OK || !may) {
         return code;
     }
@@ -127,7 +150,10 @@ int mend_key(struct copy *copy, const struct tierkv_row *there, const struct tie
 static int key_put(struct copy *copy, const struct tierkv_row *there, const struct tierkv_row *here)
 {
     bool may = true;
-    const int code = put_judge(copy, there, here, &may);
+    int code = put_judge(copy, there, here, &may);
+    code = code == CLI_OK && may
+               ? baselines_judge(&copy->baselines, copy->target, there, here, false)
+               : code;
     return code == CLI_OK && may
                ? target_put(copy->target, there, here != NULL ? here->revision : 0)
                : code;

@@ -76,7 +76,8 @@ int origin_find(struct target *target, const struct tierkv_row *row, enum origin
     return code;
 }
 
-int origin_in_history(struct target *target, const struct tierkv_row *row, bool *ret_is)
+int origin_in_history(struct target *target, const struct tierkv_row *row, uint64_t after,
+                      bool *ret_is)
 {
     json_t *history = NULL;
     const int code = history_read(target, row, "?limit=1000", &history);
@@ -85,7 +86,8 @@ int origin_in_history(struct target *target, const struct tierkv_row *row, bool 
     for (size_t i = 0; i < json_array_size(versions) && !*ret_is; i++) {
         char *value = NULL;
         size_t n = 0;
-        *ret_is = row_bytes_read(json_array_get(versions, i), "value", &value, &n) == 0 &&
+        *ret_is = row_number(json_array_get(versions, i), "revision") > after &&
+                  row_bytes_read(json_array_get(versions, i), "value", &value, &n) == 0 &&
                   value != NULL && n == row->value_len && memcmp(value, row->value, n) == 0;
         free(value);
     }

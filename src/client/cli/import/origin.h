@@ -14,8 +14,9 @@
 void origin_sign(const struct target *target);
 int origin_find(struct target *target, const struct tierkv_row *row, enum origin *ret_origin);
 
-/* Whether the cluster's history has the row's value among the last versions of its key. */
-int origin_in_history(struct target *target, const struct tierkv_row *row, bool *ret_is);
+/* Whether the cluster's history has the row's value among the last versions of its key after that revision. */
+int origin_in_history(struct target *target, const struct tierkv_row *row, uint64_t after,
+                      bool *ret_is);
 
 /* What a comparison without writes has found. Begins as zeros. */
 struct census {

@@ -59,6 +59,13 @@ static int step_send(struct tierkv_client *client, struct retry *retry, json_t *
     return status;
 }
 
+int revisions_ask(struct target *target, const char *path, json_t **ret_answer)
+{
+    const int status = call_repeat(target->cli->client, &target->retry,
+                                   &(struct call){.method = "GET", .target = path}, ret_answer);
+    return retry_helps(status) ? cli_report(target->cli, status) : CLI_OK;
+}
+
 /* NULL: the cluster does not tell. */
 static json_t *answer_get(struct target *target, const char *path)
 {
@@ -335,7 +342,7 @@ static int keeping_end(struct revisions *revisions, struct target *target, uint6
     const int status = numbered_send(revisions, target,
                                      json_pack("{ss sI}", "step", "end", "revision",
                                                (json_int_t)head + (has_stopped ? MARGIN : 0)),
-                                     NULL);
+                                     &target->ended);
     if (status != 0) {
         return cli_report(cli, status);
     }
@@ -385,6 +392,19 @@ int revisions_end(struct revisions *revisions, struct target *target)
         summary_note("keys have new revisions, and the cluster is at %" PRIu64, revision);
     }
     return CLI_OK;
+}
+
+int revisions_note(struct target *target, const char *name, uint64_t revision,
+                   uint64_t other_revision, const char **ret_obstacle)
+{
+    struct cli *cli = target->cli;
+    const int status =
+        step_send(cli->client, &target->retry,
+                  json_pack("{ss ss sI sI}", "step", "note", "source", name, "revision",
+                            (json_int_t)revision, "other_revision", (json_int_t)other_revision),
+                  NULL);
+    *ret_obstacle = status != 0 ? obstacle_find(cli->client) : NULL;
+    return status == 0 || *ret_obstacle != NULL ? CLI_OK : cli_report(cli, status);
 }
 
 void revisions_close(struct revisions *revisions, struct target *target)

@@ -47,6 +47,12 @@ int revisions_end(struct revisions *revisions, struct target *target);
 /* After a failure it opens the cluster again, or says that it stays closed. */
 void revisions_close(struct revisions *revisions, struct target *target);
 
+/* Gets a page of the cluster, also for an export. *ret_answer stays NULL if the cluster refuses. */
+int revisions_ask(struct target *target, const char *path, json_t **ret_answer);
+/* Lets the cluster remember a finished copy. *ret_obstacle: why it cannot, which is no failure; NULL: it can. */
+int revisions_note(struct target *target, const char *name, uint64_t revision,
+                   uint64_t other_revision, const char **ret_obstacle);
+
 /* tierkv import --abort. */
 int revisions_abort(struct cli *cli);
 

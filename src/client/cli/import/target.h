@@ -20,6 +20,8 @@ enum origin {
     ORIGIN_UNKNOWN, /* Another client, or the target does not tell */
 };
 
+enum presence { PRESENCE_NO, PRESENCE_YES, PRESENCE_UNKNOWN };
+
 struct target;
 
 struct target_type {
@@ -41,6 +43,9 @@ struct target_type {
                    struct tierkv_row *stored, size_t n);
     int (*origin_find)(struct target *target, const struct tierkv_row *row,
                        enum origin *ret_origin);
+    /* Whether the target had the key at an earlier revision. */
+    int (*presence_find)(struct target *target, const struct tierkv_row *row, uint64_t revision,
+                         enum presence *ret_presence);
     /* As target_put(), target_delete() and target_flush(). The row's lease exists. */
     int (*put)(struct target *target, const struct tierkv_row *row, uint64_t present);
     int (*delete)(struct target *target, const struct tierkv_row *row, uint64_t present);
@@ -63,6 +68,7 @@ struct target {
      * end(). Then keys come in any order, and leases are not renewed. */
     bool keeps_revisions;
     uint64_t scanned;     /* The revision of the last scan */
+    uint64_t ended;       /* Set by end() if the history begins anew: at this revision */
     struct span *written; /* In their order. Once it is full, later ones are not noted */
     size_t n_written;
     uint64_t n_set, n_deleted, n_equal;

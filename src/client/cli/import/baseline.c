@@ -1,0 +1,230 @@
+/* See baseline.h. The name of a copy is "etcd ID prefix LENGTH HASH", then " export" and " partial" if so. */
+#include "client/cli/import/baseline.h"
+
+#include "base/progress.h"
+#include "client/cli/import/origin.h"
+#include "client/cli/import/revisions.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NAME_BYTES 128
+
+static bool exports(const struct target *target)
+{
+    return target->cli->to_etcd != NULL;
+}
+
+/* Returns the length. */
+static size_t name_begin(const struct source *other, char ret_name[static NAME_BYTES])
+{
+    return (size_t)snprintf(ret_name, NAME_BYTES, "%s %016" PRIx64 " prefix ", other->type->name,
+                            other->id);
+}
+
+/* ---- The cluster's list ---- */
+
+static void baseline_add(struct baselines *baselines, const struct target *target,
+                         const json_t *copy)
+{
+    char start[NAME_BYTES], *rest;
+    const char *name = row_text(copy, "source");
+    const size_t n = name_begin(baselines->other, start);
+    if (strncmp(name, start, n) != 0) {
+        return;
+    }
+    struct baseline baseline = {
+        .source_revision = row_number(copy, exports(target) ? "revision" : "other_revision"),
+        .target_revision = row_number(copy, exports(target) ? "other_revision" : "revision"),
+        .time_ms = row_number(copy, "time_ms"),
+        .is_reverse = (strstr(name, " export") != NULL) != exports(target),
+        .is_partial = strstr(name, " partial") != NULL};
+    baseline.prefix_len = strtoull(name + n, &rest, 10);
+    baseline.prefix_hash = strtoull(rest, NULL, 16);
+    /* An etcd that was set up anew has its old id, but not its old revision. */
+    if (baselines->n < BASELINES_MAX &&
+        (!exports(target) || baseline.target_revision <= target->scanned)) {
+        baselines->list[baselines->n++] = baseline;
+    }
+}
+
+int baselines_read(struct baselines *baselines, struct target *target)
+{
+    if (baselines->are_read) {
+        return CLI_OK;
+    }
+    baselines->are_read = true;
+    json_t *status = NULL;
+    int code = revisions_ask(target, "/status", &status);
+    code = code == CLI_OK && status == NULL ? revisions_ask(target, "/whoami", &status) : code;
+    const uint64_t id = strtoull(row_text(status, "cluster_id"), NULL, 16);
+    const json_t *copies = json_object_get(status, "copies");
+    for (size_t i = 0; i < json_array_size(copies) && !target->cli->overwrite; i++) {
+        baseline_add(baselines, target, json_array_get(copies, i));
+    }
+    json_decref(status);
+    if (id == 0 || id != baselines->other->id) {
+        return code;
+    }
+    fprintf(stderr, "tierkv: %s names the cluster itself (id %016" PRIx64 "), not another store\n",
+            exports(target) ? "--to-etcd" : "--from-etcd", id);
+    return CLI_REFUSED;
+}
+
+int baselines_note(struct baselines *baselines, struct target *target)
+{
+    const struct source *source = target->source;
+    if (target->cli->dry_run || baselines->cannot_note) {
+        return CLI_OK;
+    }
+    const uint64_t written =
+        target->n_written > 0 ? target->written[target->n_written - 1].last : 0;
+    const uint64_t reached = target->ended != 0          ? target->ended
+                             : written > target->scanned ? written
+                                                         : target->scanned;
+    char name[NAME_BYTES];
+    const size_t n = name_begin(baselines->other, name);
+    snprintf(name + n, sizeof(name) - n, "%zu %016" PRIx64 "%s%s", source->prefix_len,
+             source_hash(source->prefix, source->prefix_len), exports(target) ? " export" : "",
+             target->n_skipped > 0 ? " partial" : "");
+    const char *obstacle = NULL;
+    const int code = revisions_note(target, name, exports(target) ? source->revision : reached,
+                                    exports(target) ? reached : source->revision, &obstacle);
+    baselines->cannot_note = obstacle != NULL;
+    if (obstacle != NULL) {
+        fprintf(stderr,
+                "tierkv: warning: the cluster cannot remember this copy: %s. A repetition may undo "
+                "what clients write in %s\n",
+                obstacle, target->type->name);
+    }
+    return code;
+}
+
+/* ---- One key ---- */
+
+/* NULL: it has none. */
+static const struct baseline *baseline_find(const struct baselines *baselines,
+                                            const struct tierkv_row *row)
+{
+    for (size_t i = 0; i < baselines->n; i++) {
+        const struct baseline *baseline = &baselines->list[i];
+        if (baseline->prefix_len <= row->key_len &&
+            source_hash(row->key, baseline->prefix_len) == baseline->prefix_hash) {
+            return baseline;
+        }
+    }
+    return NULL;
+}
+
+struct renewal {
+    enum side side;
+    uint64_t lease, since_ms;
+    bool is_abandoned; /* The lease lives, and nobody has renewed it since then */
+};
+
+/* A job of the crew. */
+static enum source_status renewal_read(struct hand *hand, void *context, size_t i)
+{
+    struct renewal *renewal = context;
+    json_t *root = NULL;
+    char body[48];
+    (void)i;
+    snprintf(body, sizeof(body), "{\"ID\":\"%" PRId64 "\"}", (int64_t)renewal->lease);
+    const enum source_status status =
+        hand_ask(hand, renewal->side, "kv/lease/timetolive", body, &root);
+    const uint64_t granted = row_number(root, "grantedTTL"), left = row_number(root, "TTL");
+    json_decref(root);
+    renewal->is_abandoned =
+        granted != 0 && (left > granted ||
+                         renewal->since_ms + (granted - left) * 1000 >= cli_now_ms(CLOCK_REALTIME));
+    return status;
+}
+
+/* The copy of a lease expires between two runs, and its keys with it. They may come back if the holder is still with
+ * the source, and renews the lease there. */
+static int absence_is_deliberate(struct target *target, const struct baseline *baseline,
+                                 const struct tierkv_row *there, bool *ret_is)
+{
+    struct renewal renewal = {target->leases.from, there->lease, baseline->time_ms, true};
+    enum source_status status = SOURCE_OK;
+    if (there->lease != 0) {
+        do {
+            status = crew_run(target->leases.crew, 1, renewal_read, &renewal);
+        } while (status == SOURCE_AGAIN && retry_wait(&target->lease_retry, target->source->error));
+        retry_reset(&target->lease_retry);
+    }
+    *ret_is = renewal.is_abandoned;
+    return source_report(target->source, status);
+}
+
+static int was_deleted(struct target *target, const struct baseline *baseline,
+                       const struct tierkv_row *there, bool *ret_was)
+{
+    enum presence presence =
+        there->created > baseline->source_revision ? PRESENCE_NO : PRESENCE_YES;
+    int code = CLI_OK;
+    if (presence == PRESENCE_YES &&
+        (baseline->is_partial || baseline->is_reverse)) { /* Was it ever there? */
+        code = target->type->presence_find(target, there, baseline->target_revision, &presence);
+    }
+    *ret_was = presence == PRESENCE_YES ||
+               (presence == PRESENCE_UNKNOWN && !baseline->is_reverse && !target->cli->skip);
+    return code == CLI_OK && *ret_was ? absence_is_deliberate(target, baseline, there, ret_was)
+                                      : code;
+}
+
+static int was_written(struct target *target, const struct baseline *baseline,
+                       const struct tierkv_row *there, const struct tierkv_row *here, bool *ret_was)
+{
+    if (here->revision <= baseline->target_revision) { /* Perhaps while that copy ran */
+        *ret_was = there != NULL && there->revision <= baseline->source_revision &&
+                   !baseline->is_partial && !baseline->is_reverse;
+        return CLI_OK;
+    }
+    enum origin origin = ORIGIN_UNKNOWN;
+    bool is_own = target_has_written(target, here->revision) ||
+                  (target->type->copies_expiry && here->expires_ms != 0);
+    int code = CLI_OK;
+    if (!is_own) { /* A run that did not finish may have written it */
+        code = exports(target) ? origin_in_history(target, here, baseline->source_revision, &is_own)
+                               : target->type->origin_find(target, here, &origin);
+    }
+    *ret_was = !is_own && origin != ORIGIN_OWN;
+    return code;
+}
+
+int baselines_judge(const struct baselines *baselines, struct target *target,
+                    const struct tierkv_row *there, const struct tierkv_row *here, bool is_equal)
+{
+    const struct tierkv_row *row = there != NULL ? there : here;
+    const struct baseline *baseline = row != NULL ? baseline_find(baselines, row) : NULL;
+    if (baseline == NULL || target->keeps_revisions || (there != NULL && there->holder != 0)) {
+        return CLI_OK;
+    }
+    bool is_conflict = false;
+    int code = CLI_OK;
+    if (here == NULL) {
+        code = was_deleted(target, baseline, row, &is_conflict);
+    } else if (!is_equal) {
+        code = was_written(target, baseline, there, here, &is_conflict);
+    } else if (row->lease != 0 && here->created > baseline->target_revision &&
+               row->created <= baseline->source_revision) {
+        code = was_written(target, baseline, there, here, &is_conflict); /* It has lined up anew */
+        code = code == CLI_OK && is_conflict
+                   ? absence_is_deliberate(target, baseline, row, &is_conflict)
+                   : code;
+    }
+    if (code != CLI_OK || !is_conflict) {
+        return code;
+    }
+    progress_clear();
+    fputs("tierkv: the key ", stderr);
+    cli_write_line(stderr, row->key, row->key_len, 200);
+    fprintf(stderr,
+            " was %s in %s since the last finished copy, and this one would undo that. If %s is "
+            "right, add --overwrite\n",
+            here == NULL ? "deleted" : "written", target->type->name, target->source->type->name);
+    return CLI_REFUSED;
+}
