@@ -126,11 +126,21 @@ static bool watchers_say(const char *part)
     return ask(TESTER(1), "GET /watchers?key=a/k&node=n2") == 200 && answered(textf("~%s", part));
 }
 
+/* A poll that has been answered goes on with its idle time. */
+static bool is_listed(const char *client, const char *api, const char *kind, long revision)
+{
+    char start[256];
+
+    snprintf(start, sizeof(start),
+             "{\"client\":\"%s\",\"user\":\"root\",\"from\":\"127.0.0.1\","
+             "\"api\":\"%s\",\"kind\":\"%s\",\"revision\":%ld",
+             client, api, kind, revision);
+    return watchers_say(textf("%s}", start)) || answered(textf("~%s,\"idle_ms\"", start));
+}
+
 static void watcher_await(const char *client, const char *api, const char *kind, long revision)
 {
-    WAIT_UNTIL(watchers_say(textf("{\"client\":\"%s\",\"user\":\"root\",\"from\":\"127.0.0.1\","
-                                  "\"api\":\"%s\",\"kind\":\"%s\",\"revision\":%ld}",
-                                  client, api, kind, revision)));
+    WAIT_UNTIL(is_listed(client, api, kind, revision));
 }
 
 static int watch_open(const char *path, const char *header)

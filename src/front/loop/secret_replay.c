@@ -72,7 +72,7 @@ static bool hidden_find(const struct subscriber *subscriber, const struct watch_
 static bool rest_copy(const struct watch_page *page, const bool *hidden,
                       struct watch_event **ret_events, size_t *ret_n)
 {
-    if (memchr(hidden, true, page->n) == NULL) {
+    if (memchr(hidden, 1, page->n) == NULL) {
         return true;
     }
     struct watch_event *events = malloc(page->n * sizeof(*events));

@@ -160,7 +160,8 @@ int target_put(struct target *target, const struct tierkv_row *row, uint64_t pre
         return target_refuse(target, row->key, row->key_len, text);
     }
     if (row->lease != 0) {
-        const int code = target_leases_take(target, &(uint64_t){row->lease}, 1);
+        uint64_t lease = row->lease;
+        const int code = target_leases_take(target, &lease, 1);
         if (code != CLI_OK || leases_find(&target->leases, row->lease) == LEASE_OVER) {
             return code; /* So is the key: the source tells of that later */
         }
