@@ -561,6 +561,20 @@ static void expect_conflicts(const char *verb, const char *option, const char *s
     expect_equal(false);
 }
 
+static void a_first_import_that_was_killed_protects_later_writes_too(void **state)
+{
+    (void)state;
+    if (!has_etcd) {
+        skip();
+    }
+    put(etcd.address, "mode", 0);
+    const pid_t pid = FOLLOW(IMPORT);
+    kill(pid, SIGKILL);
+    assert_int_equal(process_wait(pid, WAIT_MS_MAX), 128 + SIGKILL);
+    set(own, "mode", "newer");
+    expect_conflict("import", "--from-etcd", own, "mode was written");
+}
+
 static void a_repetition_undoes_nothing_that_clients_have_done(void **state)
 {
     (void)state;
@@ -685,6 +699,7 @@ int main(void)
         TEST(the_cluster_opens_although_etcd_has_stopped),
         TEST(a_cluster_in_use_rises_above_etcd),
         TEST(a_failed_import_leaves_the_cluster_open_and_can_be_repeated),
+        TEST(a_first_import_that_was_killed_protects_later_writes_too),
         TEST(a_repetition_undoes_nothing_that_clients_have_done),
         TEST(skipped_and_expired_keys_are_no_conflict),
         TEST(the_cluster_remembers_the_newest_copies),

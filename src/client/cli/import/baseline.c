@@ -223,7 +223,7 @@ int baselines_judge(const struct baselines *baselines, struct target *target,
     fputs("tierkv: the key ", stderr);
     cli_write_line(stderr, row->key, row->key_len, 200);
     fprintf(stderr,
-            " was %s in %s since the last finished copy, and this one would undo that. If %s is "
+            " was %s in %s since the last copy, and this one would undo that. If %s is "
             "right, add --overwrite\n",
             here == NULL ? "deleted" : "written", target->type->name, target->source->type->name);
     return CLI_REFUSED;

@@ -1,7 +1,7 @@
 /* Keeps a repeated copy from undoing what others have done in the target.
  *
- * The cluster remembers each finished copy: the other store, the prefix, and the revisions at which both had the same
- * keys. The newest one that covers a key is its baseline, in whichever direction it went. A key that has changed in the
+ * The cluster remembers each copy that has caught up: the other store, the prefix, and the revisions at which both had
+ * the same keys. The newest one that covers a key is its baseline, in whichever direction it went. A key that has changed in the
  * target since then, and not by a copy, is a conflict. A key without a baseline is none.
  *
  * Functions return an exit code, and report their failures. */

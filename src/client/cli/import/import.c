@@ -1,7 +1,7 @@
 /* Copies the keys of another store into the cluster, or those of the cluster into etcd.
  *
  * A comparison reads all keys of both sides in their order, and writes what differs. So an import can end
- * anywhere and begin again. After a finished one it undoes no writes of others: see baseline.h.
+ * anywhere and begin again. After one that has caught up, it undoes no writes of others: see baseline.h.
  * With --follow the changes after that state follow. If the source has lost some of them, or the target a lease, the
  * next comparison mends it.
  *
@@ -269,6 +269,16 @@ static int state_print(const struct copy *copy, uint64_t behind_ms, bool is_last
     return cli_print_finish();
 }
 
+/* A user who reads "caught up" may send clients to an open target, even if this process never reaches its end. */
+static int progress_note(struct copy *copy)
+{
+    if (!copy->caught_up || copy->target->keeps_revisions) {
+        return CLI_OK;
+    }
+    const int code = copy->backlog.n > 0 ? mend_backlog(copy) : CLI_OK;
+    return code == CLI_OK ? baselines_note(&copy->baselines, copy->target) : code;
+}
+
 /* Looks whether the target has what the source has, and tells it now and then. */
 static int progress_tell(struct copy *copy)
 {
@@ -284,6 +294,10 @@ static int progress_tell(struct copy *copy)
     if (!is_first && (!is_new || now_ms - copy->told_ms < TELL_MS ||
                       (copy->told_ms == 0 && now_ms - copy->current_ms < TELL_MS))) {
         return CLI_OK;
+    }
+    const int code = progress_note(copy);
+    if (code != CLI_OK) {
+        return code;
     }
     copy->told_ms = now_ms;
     copy->told_revision = source->revision;
