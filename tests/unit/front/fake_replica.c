@@ -304,6 +304,13 @@ bool replica_is_importing(const struct replica *replica)
     return false;
 }
 
+void replica_copies(struct replica *replica, replica_copy_visit visit, void *context)
+{
+    (void)replica;
+    (void)visit;
+    (void)context;
+}
+
 uint64_t replica_kept_revision(const struct replica *replica)
 {
     (void)replica;
