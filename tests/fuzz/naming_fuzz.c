@@ -55,9 +55,9 @@ static size_t matches_count(const struct naming_catalog *catalog, enum naming_su
     h2o_mem_init_pool(&pool);
     struct form form = {.pool = &pool};
     if (*opening != '\0') {
-        const h2o_iovec_t parts[] = {h2o_iovec_init(opening, strlen(opening)), text,
-                                     h2o_iovec_init(")", 1)};
-        text = h2o_concat_list(&pool, (h2o_iovec_t *)parts, 3);
+        h2o_iovec_t parts[] = {h2o_iovec_init(opening, strlen(opening)), text,
+                               h2o_iovec_init(")", 1)};
+        text = h2o_concat_list(&pool, parts, 3);
     }
     const struct naming_query query = {
         .subject = subject, .name = "n", .condition = filter_new(&form, text, shape, "dc1")};
