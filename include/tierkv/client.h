@@ -414,12 +414,9 @@ struct tierkv_backup_options {
 };
 int tierkv_backup(struct tierkv_client *client, const struct tierkv_backup_options *backup);
 /* The same, with more choices. A backup fails with TIERKV_UNAVAILABLE and the code "backup_damaged" if no member has a good
- * copy of a value. If `skips_damaged` is not 0, it leaves such values out.
- *
- * A new backup waits for earlier erasures, and may end with the code "backup_waits". Repeat it with the same `ticket`, so
- * that later erasures do not prolong the wait. Take a new random number for each backup; 0: one for this call alone. */
+ * copy of a value. If `skips_damaged` is not 0, it leaves such values out. */
 int tierkv_backup_with(struct tierkv_client *client, const struct tierkv_backup_options *backup,
-                       int skips_damaged, uint64_t ticket);
+                       int skips_damaged);
 /* GET /backup/history: the history up to the revision of a backup. `sink` gets one whole piece at a time;
  * `tierkv backup --history` adds them to the file. After a failure it may be called again; the new pieces then follow. */
 int tierkv_backup_history(struct tierkv_client *client, uint64_t revision,

@@ -23,6 +23,9 @@ struct tiers_checkpoint;
 /* Takes a snapshot of the durable state. Any thread. Only one thread at a time may use the
  * checkpoint. TIERS_BUSY: the engine is saving what is left of a damaged file; try again soon. */
 int tiers_checkpoint_open(struct tiers *tiers, struct tiers_checkpoint **ret_checkpoint);
+/* The same after a flush, and the stream has no piece of a value that an earlier tiers_purge is to remove. It waits for
+ * no purge. TIERS_PENDING: such a value may have trained a dictionary; try again after the next purge. */
+int tiers_checkpoint_open_purged(struct tiers *tiers, struct tiers_checkpoint **ret_checkpoint);
 void tiers_checkpoint_close(struct tiers_checkpoint *checkpoint);
 
 /* The position of the state in the snapshot. */

@@ -33,7 +33,7 @@ int tiers_purge(struct tiers *tiers, uint64_t serial, const void *from, size_t f
  * An engine that was installed from a checkpoint begins with the number that its source had at the snapshot.
  * The directories of the receiver's earlier engine are the program's to delete. */
 uint64_t tiers_purged(const struct tiers *tiers);
-/* The last serial that was asked for, or is done. Until it is done, a checkpoint may have its bytes. Any thread. */
+/* The last serial that was asked for, or is done. Until it is done, a checkpoint may have its bytes: see tiers_checkpoint_open_purged. Any thread. */
 uint64_t tiers_purge_last(struct tiers *tiers);
 /* Whether a purge waits for a disk that is full, suspended or failing. Any thread. */
 bool tiers_purge_is_stuck(struct tiers *tiers);

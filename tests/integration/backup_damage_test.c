@@ -259,7 +259,7 @@ static void *eraser_run(void *context)
     return NULL;
 }
 
-/* Each purge takes longer than a request waits. */
+/* Each purge takes longer than a request waits. The first request succeeds, so any client gets its backup. */
 static void a_backup_ends_beside_steady_erasures_and_lacks_earlier_ones(void **state)
 {
     static const char *const slow[] = {"--warm-bytes=1MiB", "--cold-segment-bytes=1MiB",
@@ -273,6 +273,9 @@ static void a_backup_ends_beside_steady_erasures_and_lacks_earlier_ones(void **s
     TIERKV(0, "", cluster, "del", "large/0");
     TIERKV(0, "", cluster, "erase", "large/0");
     assert_int_equal(pthread_create(&thread, NULL, eraser_run, &eraser), 0);
+    assert_int_equal(http_status((struct http_request){
+                         .method = "GET", .address = eraser.address, .path = "/backup"}),
+                     200);
     struct process_result result =
         process_run_list(100000, TIERKV_PATH, "-e", eraser.address, "backup", file, NULL);
     eraser.stops = true;

@@ -10,9 +10,15 @@ static int record_audit(void *context, const struct cold_item *record)
     const void *value = NULL;
     struct warm_item item;
     int error = audit->find(audit->context, record, &item);
+    if (error != 0 && error != TIERS_NOT_FOUND) {
+        return error;
+    }
     if (error || !item.cold || item.location.segment != place->segment ||
         item.location.offset != place->offset || item.location.bytes != place->bytes) {
-        return error == TIERS_NOT_FOUND ? 0 : error;
+        if (audit->dead != NULL) {
+            audit->dead(audit->context, place);
+        }
+        return 0;
     }
     error = cold_stream_value(&audit->stream, &value);
     if (error) {

@@ -12,6 +12,8 @@ struct checkpoint_audit {
     int (*find)(void *context, const struct cold_item *record, struct warm_item *ret_item);
     /* Learns of a live record that has passed its checksum, but does not fit its digest. */
     int (*misfit)(void *context, const struct cold_item *record, const struct warm_item *item);
+    /* Learns of a record that no item points to. May be NULL. */
+    void (*dead)(void *context, const struct cold_location *place);
     void *context;
     uint64_t
         live_bytes; /* Of the live records so far, misfits included. A missing one shows here */

@@ -1,6 +1,6 @@
 /* Writes the cold segments of a checkpoint, up to the sizes that the snapshot names.
  *
- * A frame leaves only when all records that reach into it are checked. After the first damage nothing leaves. The
+ * Dead records leave with zeros for their values. A frame leaves only when all records that reach into it are checked. After the first damage nothing leaves. The
  * other segments are still checked, so that the engine learns of all damage at once. */
 #include "base/array.h"
 #include "base/bytes.h"
@@ -53,6 +53,11 @@ static int misfit_note(void *context, const struct cold_item *record, const stru
 static unsigned char *window_at(const struct sending *sending, uint64_t offset)
 {
     return sending->window + PREFIX_BYTES + (offset - sending->first);
+}
+
+static void dead_blank(void *context, const struct cold_location *place)
+{
+    cold_record_blank(window_at(context, place->offset), place->bytes);
 }
 
 /* Drops the bytes before `from`, and reads and checks some more: at least those up to `to`. */
@@ -142,7 +147,8 @@ int checkpoint_segments_write(struct tiers_checkpoint *checkpoint)
 {
     struct sending sending = {
         .checkpoint = checkpoint,
-        .audit = {.find = item_find, .misfit = misfit_note, .context = &sending}};
+        .audit = {
+            .find = item_find, .misfit = misfit_note, .dead = dead_blank, .context = &sending}};
     struct warm_copy_row row;
     int error = warm_copy_table(checkpoint->copy, WARM_COPY_SEGMENTS);
     while (error == 0 && (error = checkpoint_index_result(

@@ -194,6 +194,16 @@ size_t cold_record_encode(struct cold_codec *codec, const struct cold_item *item
     return n_bytes;
 }
 
+void cold_record_blank(unsigned char *bytes, size_t n_bytes)
+{
+    const size_t value_at = COLD_RECORD_HEADER_BYTES + little_endian_get(bytes + 8, 2);
+    memset(bytes + value_at, 0, n_bytes - value_at);
+    bytes[5] = 0;
+    memcpy(bytes + 12, bytes + 16, 4);
+    little_endian_put(bytes + 20, 0, 4);
+    little_endian_put(bytes + CHECKSUM_OFFSET, record_checksum(bytes, n_bytes), 8);
+}
+
 static bool header_possible(const struct header *header)
 {
     if (header->magic != COLD_RECORD_MAGIC || header->format != COLD_RECORD_FORMAT ||

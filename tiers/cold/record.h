@@ -56,6 +56,9 @@ size_t cold_record_bytes_max(size_t key_len, size_t value_len);
 size_t cold_record_encode(struct cold_codec *codec, const struct cold_item *item,
                           const struct cold_dictionary *dictionary, unsigned char *bytes);
 
+/* Turns an intact record into one of the same size whose value is zeros. */
+void cold_record_blank(unsigned char *bytes, size_t n_bytes);
+
 /* The size of the record that begins with these COLD_RECORD_HEADER_BYTES bytes. It is possible,
  * but not verified: a multiple of COLD_RECORD_ALIGN, at most COLD_RECORD_BYTES_MAX. 0 or
  * TIERS_CORRUPT. */

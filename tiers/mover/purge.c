@@ -72,6 +72,27 @@ bool tiers_purge_is_stuck(struct tiers *tiers)
             atomic_load(&cold_health_of(tiers->cold)->suspended));
 }
 
+static void keys_copy(struct key_ranges *to, const struct key_ranges *from)
+{
+    if (from->is_all) {
+        key_ranges_add_all(to);
+    }
+    for (size_t i = 0; i < from->n; i++) {
+        const struct key_range *range = &from->items[i];
+        key_ranges_add(to, range->from.bytes, range->from.len, range->to.bytes, range->to.len);
+    }
+}
+
+void mover_purge_keys(struct mover *mover, struct key_ranges *ret_keys)
+{
+    struct key_ranges keys = {0};
+    thread_lock(&mover->thread);
+    keys_copy(&keys, &mover->purge.pass.keys);
+    keys_copy(&keys, &mover->purge.waiting.keys);
+    thread_unlock(&mover->thread);
+    key_ranges_take(ret_keys, &keys);
+}
+
 /* ---- The phases ---- */
 
 /* The flush of an older generation uses up mover_flush_soon. */
@@ -245,14 +266,15 @@ static bool pass_begin(struct mover *mover, uint64_t now_ms)
 {
     struct mover_purge *purge = &mover->purge;
     thread_lock(&mover->thread);
-    struct purge_requests taken = purge->waiting;
-    purge->waiting.keys = (struct key_ranges){0};
+    const struct purge_requests taken = purge->waiting;
+    if (taken.serial != purge->pass.serial) {
+        key_ranges_take(&purge->pass.keys, &purge->waiting.keys);
+    }
     thread_unlock(&mover->thread);
     if (taken.serial == atomic_load(&purge->done) ||
         (taken.serial == purge->pass.serial && now_ms < purge->retry_ms + purge->pause_ms)) {
         return false;
     }
-    key_ranges_take(&purge->pass.keys, &taken.keys);
     purge->pass.serial = taken.serial;
     purge->pass.index = taken.index;
     purge->phase = PURGE_FLUSH;
@@ -272,7 +294,9 @@ static void pass_end(struct mover *mover)
     if (purge->cold.has_kept) {
         return;
     }
+    thread_lock(&mover->thread);
     key_ranges_clear(&purge->pass.keys);
+    thread_unlock(&mover->thread);
     atomic_store(&purge->done, purge->pass.serial);
     engine_event(
         mover->tiers, TIERS_EVENT_INFO, "purge_done",

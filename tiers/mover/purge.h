@@ -46,8 +46,8 @@ struct mover_purge {
     _Atomic uint64_t done;         /* Any thread reads it */
     atomic_bool has_failed;        /* The last step, or the last pass. Any thread reads it */
     struct purge_requests waiting; /* The mover's mutex guards it */
+    struct purge_requests pass;    /* And changes to its keys */
 
-    struct purge_requests pass;
     enum purge_phase phase;
     uint64_t begun_ms;
     uint64_t retry_ms; /* No step before this time */
@@ -67,6 +67,9 @@ void mover_purge_open(struct mover *mover);
 void mover_purge_close(struct mover *mover);
 /* Does one step, if a pass is wanted or under way. True: there is more to do at once. */
 bool mover_purge_step(struct mover *mover);
+
+/* Any thread. Fills an empty set with the keys of all purges that are not done. */
+void mover_purge_keys(struct mover *mover, struct key_ranges *ret_keys);
 
 /* A phase returns 0 at its end, a failure, or one of these. */
 enum { PURGE_GOES_ON = 1, PURGE_RESTS };

@@ -143,3 +143,25 @@ int warm_origins_find(struct warm *warm, uint64_t checksum)
     }
     return warm_error(rc);
 }
+
+bool warm_origins_may_have(struct warm_read *read, uint64_t checksum, const struct key_ranges *keys)
+{
+    const struct warm_view *view = warm_read_view(read);
+    unsigned char bytes[ORIGINS_KEY_BYTES];
+    MDB_val key = origins_key(checksum, bytes), row;
+    return mdb_get(view->txn, view->warm->meta, &key, &row) != 0 || origins_may_have(&row, keys);
+}
+
+bool warm_dictionaries_may_have(struct warm_read *read, const struct key_ranges *keys)
+{
+    const struct warm_view *view = warm_read_view(read);
+    struct warm_dictionaries set = {0};
+    MDB_val key = warm_val(WARM_META_DICTIONARIES, strlen(WARM_META_DICTIONARIES)), row;
+    const int rc = mdb_get(view->txn, view->warm->meta, &key, &row);
+    bool may_have = rc != 0 ? rc != MDB_NOTFOUND : warm_dictionaries_load(&set, &row) != 0;
+    for (unsigned i = 0; i < set.n && !may_have; i++) {
+        may_have = warm_origins_may_have(read, set.checksums[i], keys);
+    }
+    warm_dictionaries_free(&set);
+    return may_have;
+}

@@ -25,6 +25,11 @@ int warm_origins_forget(struct warm *warm, const struct key_ranges *keys);
 /* 0: the dictionary has a row. TIERS_NOT_FOUND: it has none. */
 int warm_origins_find(struct warm *warm, uint64_t checksum);
 
+/* Any thread, in a snapshot. Whether the dictionary with this checksum, or any one of the index, may come from these keys. */
+bool warm_origins_may_have(struct warm_read *read, uint64_t checksum,
+                           const struct key_ranges *keys);
+bool warm_dictionaries_may_have(struct warm_read *read, const struct key_ranges *keys);
+
 /* Whether a row of "meta" is one of these. Any thread. */
 bool warm_purge_has_row(const void *key, size_t key_len);
 

@@ -16,7 +16,6 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <xxhash.h>
 
 /* ---- The query ---- */
 
@@ -57,19 +56,6 @@ static bool backup_query_read(h2o_req_t *req, struct loop *loop, struct backup_q
     }
     respond_error(req, loop, 400, "invalid_query", error_text, OUTCOME_NONE);
     return false;
-}
-
-static struct backup_request request_of(const h2o_req_t *req, const struct backup_query *query,
-                                        uint64_t cluster_id)
-{
-    const ssize_t at = h2o_find_header_by_str(&req->headers, H2O_STRLIT("tierkv-ticket"), -1);
-    const h2o_iovec_t given = at >= 0 ? req->headers.entries[at].value : h2o_iovec_init("", 0);
-    return (struct backup_request){.cluster_id = cluster_id,
-                                   .id = query->id,
-                                   .part = (uint32_t)query->part,
-                                   .skips_damaged = query->skips_damaged,
-                                   .ticket =
-                                       given.len > 0 ? XXH3_64bits(given.base, given.len) : 0};
 }
 
 /* ---- The answer ---- */
@@ -120,7 +106,6 @@ static void failure_send(const struct download *download, enum backup_piece kind
         const char *code;
     } answers[] = {[BACKUP_PIECE_FAILED] = {503, "backup_failed"},
                    [BACKUP_PIECE_WAITS] = {503, "backup_waits"},
-                   [BACKUP_PIECE_BLOCKED] = {500, "backup_blocked"},
                    [BACKUP_PIECE_REPAIRS] = {410, "backup_repairs"},
                    [BACKUP_PIECE_DAMAGED] = {500, "backup_damaged"},
                    [BACKUP_PIECE_IN_THE_WAY] = {507, "backup_given_up"}};
@@ -228,7 +213,10 @@ static void caught_up(struct runner *runner)
     struct replica_status status;
     struct backup_stream *stream;
     replica_status(options->replica, &status);
-    const struct backup_request request = request_of(req, &query, status.cluster_id);
+    const struct backup_request request = {.cluster_id = status.cluster_id,
+                                           .id = query.id,
+                                           .part = (uint32_t)query.part,
+                                           .skips_damaged = query.skips_damaged};
     const int error = backup_stream_open(options->backups, &request, &stream);
     if (error != 0) {
         respond_refusal(req, loop, error);
@@ -277,7 +265,10 @@ void backup_endpoint(h2o_req_t *req, struct loop *loop)
         query.level == URI_LEVEL_STALE || (query.level == URI_LEVEL_DEFAULT && status.leads);
     int error = BACKUPS_GONE;
     if (query.id != 0 || is_current) {
-        const struct backup_request request = request_of(req, &query, status.cluster_id);
+        const struct backup_request request = {.cluster_id = status.cluster_id,
+                                               .id = query.id,
+                                               .part = (uint32_t)query.part,
+                                               .skips_damaged = query.skips_damaged};
         error = backup_stream_open(options->backups, &request, &stream);
     }
     /* An interrupted backup goes on where it was begun, whoever leads by then. */

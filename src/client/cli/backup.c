@@ -21,7 +21,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <zstd.h>
@@ -40,9 +39,8 @@ struct backup {
     int fd;                /* Parts are written here */
     unsigned char *buffer; /* What has come of the next part, or of the head */
     size_t n;
-    bool has_head, ended, fresh; /* fresh: something came since the last try */
-    uint64_t waits_ms;           /* Since when; 0: it has not waited */
-    uint64_t ticket;
+    bool has_head, ended, fresh;        /* fresh: something came since the last try */
+    uint64_t waits_ms;                  /* Since when; 0: it has not waited */
     struct backup_check_beside *beside; /* Gets a copy of all bytes; NULL: nobody */
     struct backup_head head;
     uint32_t parts;
@@ -289,7 +287,7 @@ static int backup_fetch(struct backup *backup)
         backup->fresh = false;
         request.id = backup->has_head ? backup->head.id : 0;
         request.part = backup->parts;
-        int status = tierkv_backup_with(cli->client, &request, cli->skip_damaged, backup->ticket);
+        int status = tierkv_backup_with(cli->client, &request, cli->skip_damaged);
         if (backup->ended && backup->fault == NULL) {
             return appendix_write(backup);
         }
@@ -530,9 +528,6 @@ int cli_run_backup(struct cli *cli, char **arguments, int n)
     if (cli->level == TIERKV_LEVEL_CONSISTENT) {
         return cli_usage_error("backup takes the level default, which has all writes, or stale",
                                "");
-    }
-    if (getrandom(&backup.ticket, sizeof(backup.ticket), 0) < 0) {
-        backup.ticket = 0;
     }
     backup.buffer = malloc(BUFFER_BYTES);
     if (backup.buffer == NULL) {

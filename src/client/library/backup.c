@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/random.h>
 
 /* The server may have to read much before it goes on with an interrupted backup. */
 #define SILENCE_MS_MAX   600000
@@ -12,13 +11,13 @@
 
 int tierkv_backup(struct tierkv_client *client, const struct tierkv_backup_options *backup)
 {
-    return tierkv_backup_with(client, backup, 0, 0);
+    return tierkv_backup_with(client, backup, 0);
 }
 
 int tierkv_backup_with(struct tierkv_client *client, const struct tierkv_backup_options *backup,
-                       int skips_damaged, uint64_t ticket)
+                       int skips_damaged)
 {
-    char target[128], header[64];
+    char target[128];
     struct exchange_answer answer;
     bool stale = backup->level == TIERKV_LEVEL_STALE;
     int n = snprintf(target, sizeof(target), "/backup%s", stale ? "?level=stale" : "");
@@ -35,14 +34,9 @@ int tierkv_backup_with(struct tierkv_client *client, const struct tierkv_backup_
     } else if (skips_damaged) {
         snprintf(target + n, sizeof(target) - (size_t)n, "%cskip-damaged", stale ? '&' : '?');
     }
-    if (ticket == 0 && getrandom(&ticket, sizeof(ticket), 0) < 0) {
-        ticket = 0;
-    }
-    snprintf(header, sizeof(header), "Tierkv-Ticket: %" PRIu64, ticket);
     int status = call_run(client,
                           &(struct call){.method = "GET",
                                          .target = target,
-                                         .header = header,
                                          .anywhere = stale,
                                          .search = backup->id != 0,
                                          .sink = backup->sink,

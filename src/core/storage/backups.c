@@ -9,7 +9,6 @@
 
 #include "base/clock.h"
 #include "base/thread.h"
-#include "core/storage/backup_tickets.h"
 #include "runtime/events.h"
 #include "runtime/log.h"
 #include "state/backup/packer.h"
@@ -32,12 +31,8 @@
 /* After the last byte was sent: the client may miss some of them. */
 #define COMPLETE_KEEP_MS 10000
 #define LOOK_MS          100
-/* How long a request waits for erasures or repairs, and how often it looks. */
-#define WAIT_MS_MAX  3000
-#define WAIT_LOOK_MS 20
-/* How long the requests with one ticket wait for a purge that fails, and for a damaged segment. */
-#define STUCK_MS_MAX  20000
-#define REPAIR_MS_MAX 600000
+/* How long a request waits for erasures or repairs. */
+#define WAIT_MS_MAX 3000
 /* How many backups that have ended for good are remembered, and how long. */
 #define ENDINGS_MAX   8
 #define ENDING_MS_MAX 600000
@@ -74,9 +69,8 @@ struct snapshot {
     struct backup_stream *stream;        /* NULL: nobody fetches it */
     uint64_t began_ms, left_ms;          /* left_ms: when the last stream went */
     uint64_t erasure;                    /* The last one before its request */
-    uint64_t ticket;
-    uint64_t turns; /* Number of the present stream */
-    bool complete;  /* A stream got everything */
+    uint64_t turns;                      /* Number of the present stream */
+    bool complete;                       /* A stream got everything */
     bool closing, ended;
     struct thread thread;
     pthread_cond_t changed;
@@ -86,7 +80,6 @@ struct backups {
     struct backups_options options;
     pthread_mutex_t mutex;
     struct snapshot *snapshots;
-    struct backup_tickets tickets;
     struct ending {
         uint64_t id, ended_ms;
         struct failure failure;
@@ -257,9 +250,11 @@ static int snapshot_take(struct snapshot *snapshot)
     struct tiers_stats stats;
     struct tiers_position position;
     struct timespec now;
-    int error = tiers_flush(tiers);
+    const bool is_purged = tiers_purged(tiers) >= snapshot->erasure;
+    int error = is_purged ? tiers_flush(tiers) : 0;
     if (error == 0) {
-        error = tiers_checkpoint_open(tiers, &snapshot->checkpoint);
+        error = (is_purged ? tiers_checkpoint_open
+                           : tiers_checkpoint_open_purged)(tiers, &snapshot->checkpoint);
     }
     if (error != 0) {
         return error;
@@ -288,7 +283,7 @@ static void snapshot_end(struct snapshot *snapshot)
     pthread_cond_signal(&snapshot->changed);
 }
 
-/* The mutex is held. They keep compaction from saving a damaged segment. */
+/* The mutex is held. They keep compaction from saving a damaged segment, and a purge from ending. */
 static void idle_end(struct backups *backups)
 {
     for (struct snapshot *each = backups->snapshots; each != NULL; each = each->next) {
@@ -298,44 +293,38 @@ static void idle_end(struct backups *backups)
     }
 }
 
-/* The mutex is held. Tells the stream why it has no snapshot yet. */
-static void wait_end(struct snapshot *snapshot, bool is_purged)
+static const char *wait_reason(struct tiers *tiers, int error)
 {
-    struct backups *backups = snapshot->backups;
-    const bool is_stuck = !is_purged && tiers_purge_is_stuck(backups->options.tiers);
-    const uint64_t blocked_ms = backup_ticket_blocked_ms(&backups->tickets, snapshot->ticket,
-                                                         is_purged || is_stuck, clock_now_ms());
-    stream_fail(snapshot->stream,
-                blocked_ms >= (is_stuck ? STUCK_MS_MAX : REPAIR_MS_MAX) ? BACKUP_PIECE_BLOCKED
-                                                                        : BACKUP_PIECE_WAITS,
-                is_purged  ? "a damaged file of this node's cold tier has yet to be rewritten"
-                : is_stuck ? "erased versions cannot leave this node's files, since a disk fails "
-                             "or is full: see its log, or back up another member with --stale"
-                           : "erased versions have yet to leave this node's files");
+    return error == TIERS_BUSY ? "a damaged file of this node's cold tier has yet to be rewritten"
+           : tiers_purge_is_stuck(tiers)
+               ? "erased versions cannot leave this node's files, since a disk fails "
+                 "or is full: see its log, or back up another member with --stale"
+               : "erased versions have yet to leave this node's files";
 }
 
-/* The mutex is held, but not during the work. Takes the snapshot once the earlier erasures are done. TIERS_BUSY: that
- * takes longer, or the stream has gone. */
+/* The mutex is held, but not during the work. TIERS_BUSY: the snapshot takes longer, or the stream has gone. */
 static int snapshot_await(struct snapshot *snapshot)
 {
     struct backups *backups = snapshot->backups;
+    struct tiers *tiers = backups->options.tiers;
+    uint64_t purged = 0; /* At the last try */
+    int error = TIERS_BUSY;
     while (snapshot->stream != NULL && !snapshot->closing) {
-        const bool is_purged = tiers_purged(backups->options.tiers) >= snapshot->erasure;
         if (clock_now_ms() - snapshot->began_ms >= WAIT_MS_MAX) {
-            wait_end(snapshot, is_purged);
+            stream_fail(snapshot->stream, BACKUP_PIECE_WAITS, wait_reason(tiers, error));
             break;
         }
-        if (is_purged) {
+        if (error == TIERS_BUSY || purged != tiers_purged(tiers)) {
+            purged = tiers_purged(tiers);
             pthread_mutex_unlock(&backups->mutex);
-            const int error = snapshot_take(snapshot);
+            error = snapshot_take(snapshot);
             pthread_mutex_lock(&backups->mutex);
-            if (error != TIERS_BUSY) {
-                backup_ticket_end(&backups->tickets, snapshot->ticket);
+            if (error != TIERS_BUSY && error != TIERS_PENDING) {
                 return error;
             }
             idle_end(backups);
         }
-        const struct timespec deadline = clock_deadline(is_purged ? LOOK_MS : WAIT_LOOK_MS);
+        const struct timespec deadline = clock_deadline(LOOK_MS);
         pthread_cond_timedwait(&snapshot->changed, &backups->mutex, &deadline);
     }
     return TIERS_BUSY;
@@ -480,10 +469,7 @@ static int snapshot_begin(struct backups *backups, const struct backup_request *
     struct backup_head *head = &snapshot->head;
     snapshot->backups = backups;
     snapshot->began_ms = snapshot->left_ms = clock_now_ms();
-    snapshot->ticket = request->ticket;
-    snapshot->erasure =
-        backup_ticket_erasure(&backups->tickets, request->ticket,
-                              tiers_purge_last(backups->options.tiers), snapshot->began_ms);
+    snapshot->erasure = tiers_purge_last(backups->options.tiers);
     if (getrandom(&head->id, sizeof(head->id), 0) < 0) {
         head->id = clock_now_ns();
     }

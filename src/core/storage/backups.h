@@ -4,8 +4,8 @@
  * client takes it. It needs memory for a few parts. If the connection breaks, the snapshot stays for
  * a while, so that the client can go on where it was.
  *
- * A snapshot has the dead bytes of the engine's files. So it is taken only when earlier erasures have left them. After
- * a later erasure it stays only for the client that is fetching it.
+ * A snapshot has nothing of earlier erasures. It waits for their purge only if the erased values have trained a
+ * dictionary. After a later erasure it stays only for the client that is fetching it.
  *
  * The engine checks each value. After damage, or if writes need its room on the SSD, a backup ends for good. The request
  * that wants to go on with it learns why.
@@ -49,7 +49,6 @@ struct backup_request {
         id; /* 0: a new backup. Else it goes on with that one, from `part` on and without the head */
     uint32_t part;
     bool skips_damaged; /* For a new backup */
-    uint64_t ticket;    /* For a new backup: see backup_tickets.h. 0: none */
 };
 
 /* A stream that still fetches the same backup ends. BACKUPS_BUSY: too many are being fetched. BACKUPS_GONE: there is
@@ -65,7 +64,6 @@ enum backup_piece {
     /* The others are failures. */
     BACKUP_PIECE_FAILED,
     BACKUP_PIECE_WAITS,      /* For erasures or repairs, before the first piece: try again */
-    BACKUP_PIECE_BLOCKED,    /* The same, but waiting has not helped */
     BACKUP_PIECE_REPAIRS,    /* It has met damage: a new backup may succeed */
     BACKUP_PIECE_DAMAGED,    /* Values are lost, or the index is damaged */
     BACKUP_PIECE_IN_THE_WAY, /* Writes need the room on the SSD */

@@ -353,6 +353,31 @@ static void a_checkpoint_holds_a_purge_up_and_carries_its_serial(void **state)
     expect_gone(f);
 }
 
+/* The pieces in the stream of a checkpoint that needs no purge. */
+static size_t pieces_in_checkpoint(struct fixture *f)
+{
+    struct tiers_checkpoint *checkpoint = NULL;
+    struct tape tape = {0};
+    assert_int_equal(tiers_checkpoint_open_purged(f->tiers, &checkpoint), 0);
+    assert_int_equal(tiers_checkpoint_write(checkpoint, tape_write, &tape), 0);
+    tiers_checkpoint_close(checkpoint);
+    const size_t n = pieces_count(tape.bytes, tape.n);
+    free(tape.bytes);
+    return n;
+}
+
+static void a_checkpoint_has_no_dead_value_even_before_the_purge(void **state)
+{
+    struct fixture *f = *state;
+    store_prepare(f);
+    range_ask(f, 1, ERASED, ERASED_END);
+    assert_int_equal(pieces_in_checkpoint(f), 0);
+    assert_int_equal(tiers_purged(f->tiers), 0);
+    checkpoint_install(f);
+    expect_gone(f);
+    model_expect_all(f->model, f->tiers);
+}
+
 /* A copy of the files is what a kill would leave. */
 static void a_purge_is_repeated_after_a_kill_in_any_phase(void **state)
 {
@@ -571,6 +596,26 @@ static void dictionaries_go_only_if_the_keys_have_trained_them(void **state)
     texts_expect(f);
 }
 
+static void a_checkpoint_waits_only_for_a_purge_that_removes_a_dictionary(void **state)
+{
+    struct fixture *f = *state;
+    struct tiers_checkpoint *checkpoint = NULL;
+    texts_prepare(f);
+    assert_int_equal(tiers_purge(f->tiers, 1, "text/2999", 9, "text/2999", 10), 0);
+    assert_true(pieces_in_checkpoint(f) > 0);
+    assert_int_equal(tiers_purge(f->tiers, 2, "secret/", 7, "secret0", 7), 0);
+    int status;
+    for (unsigned i = 0;
+         (status = tiers_checkpoint_open_purged(f->tiers, &checkpoint)) == TIERS_PENDING; i++) {
+        assert_true(i < 10000);
+        f->clock_ms += 100;
+        mover_step(f->tiers->mover);
+    }
+    assert_int_equal(status, 0);
+    tiers_checkpoint_close(checkpoint);
+    assert_int_equal(pieces_in_checkpoint(f), 0);
+}
+
 static void a_new_dictionary_follows_and_the_scrubber_finds_no_damage(void **state)
 {
     struct fixture *f = *state;
@@ -628,6 +673,8 @@ int main(void)
         TEST(pages_of_a_failed_transaction_go_too),
         TEST(dictionaries_go_only_if_the_keys_have_trained_them),
         TEST(a_new_dictionary_follows_and_the_scrubber_finds_no_damage),
+        TEST(a_checkpoint_has_no_dead_value_even_before_the_purge),
+        TEST(a_checkpoint_waits_only_for_a_purge_that_removes_a_dictionary),
         TEST(samples_of_dead_values_train_no_dictionary),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,61 @@
+/* Opens a checkpoint without values that wait for a purge: see tiers_checkpoint_open_purged.
+ *
+ * A stream has no dead version, so only its dictionaries can have pieces of one. Their origins tell (warm/purge.h). */
+#include "base/file.h"
+#include "checkpoint/private.h"
+#include "cold/header.h"
+#include "mover/purge.h"
+#include "warm/purge.h"
+
+#include <unistd.h>
+
+/* The writing finds a segment that cannot be read, and then sends none. */
+static bool segment_may_have(struct tiers_checkpoint *checkpoint, uint64_t id,
+                             const struct key_ranges *keys)
+{
+    unsigned char block[COLD_BLOCK_BYTES];
+    struct cold_header header = {0};
+    int fd = -1;
+    const int error = cold_segment_open(checkpoint->tiers->cold, id, &fd);
+    if (error) {
+        return error != TIERS_STALE;
+    }
+    if (file_read(fd, block, sizeof(block), 0) == sizeof(block)) {
+        (void)cold_header_read(id, block, &header);
+    }
+    close(fd);
+    return header.dictionary_bytes > 0 && warm_origins_may_have(warm_copy_read(checkpoint->copy),
+                                                                header.dictionary_checksum, keys);
+}
+
+/* TIERS_PENDING: a dictionary may have pieces of the keys' values. */
+static int dictionaries_check(struct tiers_checkpoint *checkpoint, const struct key_ranges *keys)
+{
+    struct warm_copy_row row;
+    int error = warm_dictionaries_may_have(warm_copy_read(checkpoint->copy), keys)
+                    ? TIERS_PENDING
+                    : warm_copy_table(checkpoint->copy, WARM_COPY_SEGMENTS);
+    while (error == 0 && (error = warm_copy_next(checkpoint->copy, &row)) == 0) {
+        error = segment_may_have(checkpoint, row.segment.id, keys) ? TIERS_PENDING : 0;
+    }
+    return error == TIERS_NOT_FOUND ? 0 : checkpoint_index_result(checkpoint, error);
+}
+
+int tiers_checkpoint_open_purged(struct tiers *tiers, struct tiers_checkpoint **ret_checkpoint)
+{
+    struct tiers_checkpoint *checkpoint = NULL;
+    struct key_ranges keys = {0};
+    /* First, since a purge that ends after the snapshot forgets its keys. */
+    mover_purge_keys(tiers->mover, &keys);
+    int error = tiers_flush(tiers);
+    error = error ? error : tiers_checkpoint_open(tiers, &checkpoint);
+    if (error == 0 && (keys.is_all || keys.n > 0) &&
+        (error = dictionaries_check(checkpoint, &keys)) != 0) {
+        tiers_checkpoint_close(checkpoint);
+    }
+    key_ranges_clear(&keys);
+    if (error == 0) {
+        *ret_checkpoint = checkpoint;
+    }
+    return error;
+}
