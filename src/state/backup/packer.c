@@ -5,7 +5,8 @@
 #include <string.h>
 #include <zstd.h>
 
-#define LEVEL_ZSTD 3
+/* Most values are compressed already, and level 3 takes twice as long to find that out. */
+#define LEVEL_ZSTD 1
 
 int backup_packer_open(struct backup_packer *packer, uint64_t id, uint32_t number,
                        backup_packer_give give, void *context)
