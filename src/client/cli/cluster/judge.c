@@ -16,6 +16,7 @@
 #define CERTIFICATE_DAYS_MIN 14
 #define SKEW_MS_MAX          1000
 #define QUOTA_SHARE_MAX      0.8
+#define ERASURES_MANY        1024
 #define DAY_S                86400
 
 #define REPLACE "tierkv members replace NAME"
@@ -72,6 +73,9 @@
     X(REBUILDING, "rebuilding", true,                                                              \
       "Wait: it fetches the whole state from a member. Keep the others running, and check its "    \
       "disk.")                                                                                     \
+    X(ERASURES, "erasures_waiting", false,                                                         \
+      "Let a running backup or state transfer end, and check the node's disks and log. Beyond "    \
+      "2,048, new erasures get 429.")                                                              \
     X(INDEX, "index_over_budget", false,                                                           \
       "Set warm-bytes to twice the size of the index or more, and reload the node. Or delete "     \
       "keys.")                                                                                     \
@@ -372,6 +376,10 @@ static void disks_judge(struct judge *judge, const struct survey_node *node)
     } else if (row_number(tiers, "checksum_errors") > 0 || row_number(tiers, "scrub_damages") > 0) {
         /* A release before 0.5 repairs nothing. */
         note(judge, FINDING_DISK_CORRUPT, "it has found corrupt data since its start");
+    }
+    if (row_number(node->status, "erasures_pending") >= ERASURES_MANY) {
+        note(judge, FINDING_ERASURES, "%" PRIu64 " erasures have yet to leave its files",
+             row_number(node->status, "erasures_pending"));
     }
     if (row_number(tiers, "warm_index_over_budget") > 0) {
         note(judge, FINDING_INDEX,

@@ -63,6 +63,7 @@ static const struct story {
      .status = "{\"damage\":{\"values\":1,\"lost_values\":1,\"segments\":1}}"},
     {"b", "warning 1 b:history_damaged", .status = "{\"damage\":{\"history_files\":1}}"},
     {"b", "warning 0 b:rebuilding", .error = TIERKV_UNAVAILABLE, .reason = "rebuilding"},
+    {"b", "warning 1 b:erasures_waiting", .status = "{\"erasures_pending\":1024}"},
     {"b", "warning 1 b:index_over_budget", .status = "{\"tiers\":{\"warm_index_over_budget\":1}}"},
     {"abcd", "healthy 1", .status = "{\"quotas\":[{\"share\":0.79}]}"},
     {"abcd", "warning 1 :quota_refuses_writes", .status = "{\"quotas\":[{\"refusing\":true}]}"},
