@@ -17,7 +17,8 @@ struct history_change {
     uint64_t created, version; /* 0: not known */
     uint64_t flags, expires_ms;
     struct tiers_claims claims;
-    /* If it was asked: the version before. NULL: the key is new */
+    /* The version before. With `with_previous`, NULL means that the key is new. Otherwise it may be there or not, and if
+     * its `value` is NULL, only the rest and value_len are known */
     struct history_change *previous;
 };
 
@@ -38,6 +39,10 @@ struct history_changes {
     /* Asks only which keys were deleted, for a stretch whose changes are gone (ends.h). The answer ignores bytes_max, and
      * is in the order of the keys. Each has one change: its first delete after `after`, or revision 0 if that is not known */
     bool deletes_only;
+    /* Not 0: the answer may be by key (page.h), with so many keys at most. Needs `with_erased` */
+    size_t keys_max;
+    /* What such an answer should tell of the version before each change */
+    enum history_detail { HISTORY_EXISTENCE, HISTORY_METADATA, HISTORY_VALUES } detail;
     /* Not NULL: asks this instead, with bytes_max. From malloc; freed with the answer */
     struct history_revisions *back;
 
@@ -45,7 +50,11 @@ struct history_changes {
     size_t lacked_bytes;
     uint64_t upto;   /* These are all changes up to this revision. If it is `after`: see `oldest` */
     uint64_t oldest; /* The history has all changes from this revision on; 0: it was not asked */
-    struct history_change *changes; /* In the order in which they were made */
+    /* The answer is in the order of the keys. Each has one change: its first after `after`, with only `revision`,
+     * `deleted`, `existed` and perhaps `previous` */
+    bool is_by_key;
+    bool is_cut; /* Such an answer tells nothing of the keys behind its last one */
+    struct history_change *changes; /* Otherwise in the order in which they were made */
     size_t n;
 };
 
