@@ -10,6 +10,7 @@ struct fetch {
     struct kv_span span;
     const struct kv_view *view; /* The parts of the span to read. NULL: all of it */
     uint64_t at;                /* The revision; 0: the present one */
+    bool is_at_own;             /* The call itself has chosen `at`, a moment ago */
     bool values;
     bool is_past; /* The client has named `at`, and gets the values: see secret.h */
     bool relists; /* See kv_list.relists */
