@@ -173,8 +173,8 @@ static void replaced_tell(struct tiers *tiers, uint64_t hash, const struct tiers
         tiers->replaced.call(tiers->replaced.context, by, revision, is_held ? old : current->record,
                              revision <= durable.revision);
     }
-    if (is_held && tiers->former != NULL) {
-        tiers->former(tiers->former_context, old);
+    if ((is_held || current->record != NULL) && tiers->former != NULL) {
+        tiers->former(tiers->former_context, is_held ? old : current->record);
     }
     if (is_held) {
         tiers_record_release(old);
@@ -206,6 +206,7 @@ static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record 
         tiers->applying.state_hash += tiers_record_digest(record) - (old->exists ? old->digest : 0);
         sample_applied(tiers, hash, record);
         if (tiers->changed != NULL) {
+            tiers->replacing = old;
             tiers->changed(tiers->changed_context, record);
         }
         if (tiers->sized != NULL && record->space == TIERS_SPACE_USER) {
@@ -413,6 +414,18 @@ void tiers_apply_observe_former(struct tiers *tiers,
 {
     tiers->former = former;
     tiers->former_context = context;
+}
+
+void tiers_apply_want_formers(struct tiers *tiers, bool are_wanted)
+{
+    tiers->wants_formers = are_wanted;
+}
+
+bool tiers_apply_former(const struct tiers *tiers, struct tiers_former *ret_former)
+{
+    const struct engine_current *old = tiers->replacing;
+    *ret_former = (struct tiers_former){old->meta, old->claims, old->value_len};
+    return old->exists;
 }
 
 void tiers_apply_observe_replaced(struct tiers *tiers, uint64_t revision_max,

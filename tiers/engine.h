@@ -145,6 +145,8 @@ struct tiers {
     void (*former)(void *context,
                    const struct tiers_record *record); /* The same for former versions */
     void *former_context;
+    bool wants_formers;                     /* See tiers_apply_want_formers */
+    const struct engine_current *replacing; /* See tiers_apply_former */
     tiers_resized sized;
     void *sized_context;
     struct { /* See tiers_apply_observe_replaced */

@@ -352,7 +352,8 @@ bool tiers_preload_key(struct tiers_preload *preload, enum tiers_space space, co
     if (item == NULL) {
         return false;
     }
-    preload->replaced_max = preload->tiers->replaced.revision_max;
+    preload->replaced_max =
+        preload->tiers->wants_formers ? UINT64_MAX : preload->tiers->replaced.revision_max;
     item->hash = hash;
     item_index(preload, preload->n - 1);
     /* The hot tier may evict the key before the applier needs it. */

@@ -29,6 +29,19 @@ void tiers_apply_observe_former(struct tiers *tiers,
                                 void (*former)(void *context, const struct tiers_record *record),
                                 void *context);
 
+/* An applier function. While they are wanted, preloads bring short values of the warm tier into memory for `former`. */
+void tiers_apply_want_formers(struct tiers *tiers, bool are_wanted);
+
+struct tiers_former {
+    struct tiers_meta meta;
+    struct tiers_claims claims;
+    uint32_t value_len;
+};
+
+/* Only inside the `changed` of tiers_apply_observe: the version that the change has replaced, in whichever tier.
+ * False: the key was absent. */
+bool tiers_apply_former(const struct tiers *tiers, struct tiers_former *ret_former);
+
 /* As tiers_reader_peek, but finds the version that would survive a crash now. */
 int tiers_reader_peek_durable(struct tiers_reader *reader, enum tiers_space space, const void *key,
                               size_t key_len, struct tiers_read *read,
