@@ -279,7 +279,7 @@ bool shelf_is_erased(const struct command_op *facts, uint64_t revision)
            (version.entry.op.type != COMMAND_OP_DELETE && version.until <= revision);
 }
 
-static bool item_read(const struct archive_change *found, struct shelf_item *ret_item)
+bool shelf_item_read(const struct archive_change *found, struct shelf_item *ret_item)
 {
     struct command_view command = found->entry.command;
     struct command_op facts;
@@ -302,7 +302,7 @@ static int command_visit(void *context, const struct archive_change *found)
 {
     struct search *search = context;
     struct shelf_item item;
-    if (!item_read(found, &item)) {
+    if (!shelf_item_read(found, &item)) {
         return -EBADMSG;
     }
     if (item.version.revision >= search->before) {
@@ -336,7 +336,7 @@ static int walk_visit(void *context, const struct archive_change *found)
 {
     struct walk *walk = context;
     struct shelf_item item;
-    if (!item_read(found, &item)) {
+    if (!shelf_item_read(found, &item)) {
         return -EBADMSG;
     }
     item.bytes = SHELF_ITEM_BYTES + found->key_len +

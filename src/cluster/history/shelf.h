@@ -59,6 +59,8 @@ int shelf_remove_upto(struct shelf *shelf, uint64_t place);
 /* 0: it is empty. */
 uint64_t shelf_bytes(const struct shelf *shelf);
 
+/* Makes an item of what the shelf's archive has found. False: it is damaged. */
+bool shelf_item_read(const struct archive_change *found, struct shelf_item *ret_item);
 /* Visits the newest version of the key before that revision. *place says where the search begins: UINT64_MAX at
  * first. It moves to the version. Results as for archive_versions. */
 int shelf_find(struct shelf *shelf, const void *key, size_t key_len, uint64_t before,
