@@ -39,9 +39,19 @@ static int compare(const void *a, const void *b)
 int found_collect(struct found *found, const struct volume *volume, const struct history_span *span,
                   uint64_t after, uint64_t before)
 {
+    return found_collect_few(found, volume, span, after, before, SIZE_MAX);
+}
+
+int found_collect_few(struct found *found, const struct volume *volume,
+                      const struct history_span *span, uint64_t after, uint64_t before,
+                      size_t rows_max)
+{
     struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
     int error = tree_seek(&cursor, span->from, span->from_len, UINT64_MAX);
     while (error == 0 && span_ends_after(span, &cursor.row)) {
+        if (rows_max-- == 0) {
+            return -E2BIG;
+        }
         if (cursor.row.revision > after && cursor.row.revision < before) {
             error = found_add(found, &cursor.row);
         }
@@ -57,7 +67,7 @@ void found_sort(struct found *found)
         found->rows[i].row.key = key;
         key += found->rows[i].row.key_len;
     }
-    if (found->n > 0) {
+    if (found->n > 1) {
         qsort(found->rows, found->n, sizeof(*found->rows), compare);
     }
     size_t n = 0;
@@ -67,6 +77,11 @@ void found_sort(struct found *found)
         }
     }
     found->n = n;
+}
+
+void found_clear(struct found *found)
+{
+    found->n = found->keys_used = 0;
 }
 
 void found_free(struct found *found)

@@ -35,8 +35,13 @@ int found_add(struct found *found, const struct tree_row *row);
 /* Adds the rows of a finished volume that lie between the two revisions. Its file is open. */
 int found_collect(struct found *found, const struct volume *volume, const struct history_span *span,
                   uint64_t after, uint64_t before);
-/* By revision, then by key. Nothing can be added afterwards. */
+/* The same, but -E2BIG if the span has more rows than these, of whichever revisions. */
+int found_collect_few(struct found *found, const struct volume *volume,
+                      const struct history_span *span, uint64_t after, uint64_t before,
+                      size_t rows_max);
+/* By revision, then by key. Nothing can be added until it is cleared. */
 void found_sort(struct found *found);
+void found_clear(struct found *found);
 void found_free(struct found *found);
 
 #endif

@@ -101,52 +101,158 @@ uint64_t archive_revision_before(struct archive *archive, const void *key, size_
     return lookup.revision;
 }
 
-/* ---- A range ---- */
+/* ---- A range ----
+ *
+ * A caller takes the changes in portions, and nothing is kept between them. So each portion must find its beginning
+ * cheaply. A narrow range sorts its few rows of a volume's tree. A wide one reads the entries in their order. */
 
-static int rows_collect(const struct rows *rows, const struct history_span *span, uint64_t after,
-                        struct found *found)
+/* With more rows in a volume, a range is wide. */
+#define NARROW_ROWS_MAX 4096
+/* A wide range returns to the tree after so many bytes of entries without its keys, and so many for each change. */
+#define PASSED_BYTES_MAX        (1u << 20)
+#define PASSED_BYTES_PER_CHANGE (8u << 10)
+
+struct walk {
+    struct archive *archive;
+    struct volume *volume;
+    struct history_span span;
+    uint64_t after; /* It has visited all changes up to here */
+    archive_visit visit;
+    void *context;
+    struct found found;
+    uint64_t n_visited;
+};
+
+static int found_visit(struct walk *walk)
 {
     int error = 0;
-    for (size_t i = rows->n; i > 0 && error == 0; i--) {
-        struct tree_row row;
-        rows_get(rows, i - 1, &row);
-        if (row.revision <= after) {
-            break;
+    found_sort(&walk->found);
+    for (size_t i = 0; i < walk->found.n && error == 0; i++, walk->n_visited++) {
+        error = row_visit(walk->archive, walk->volume, &walk->found.rows[i].row, walk->visit,
+                          walk->context);
+    }
+    found_clear(&walk->found);
+    return error;
+}
+
+/* Revision by revision. */
+static int rows_visit(struct walk *walk, const struct rows *rows)
+{
+    int error = 0;
+    for (size_t first = rows_before(rows, walk->after + 1), end = first;
+         first < rows->n && error == 0; first = end) {
+        walk->after = rows->rows[first].revision;
+        while (end < rows->n && rows->rows[end].revision == walk->after) {
+            end++;
         }
-        if (span_has(span, &row)) {
-            error = found_add(found, &row);
+        for (size_t i = end; i > first && error == 0; i--) { /* The last change of a key counts */
+            struct tree_row row;
+            rows_get(rows, i - 1, &row);
+            error = span_has(&walk->span, &row) ? found_add(&walk->found, &row) : 0;
         }
+        error = error == 0 && walk->found.n > 0 ? found_visit(walk) : error;
     }
     return error;
+}
+
+/* -E2BIG: the range has more rows than these in the volume. None was visited. */
+static int tree_visit(struct walk *walk, size_t rows_max)
+{
+    const int error = found_collect_few(&walk->found, walk->volume, &walk->span, walk->after,
+                                        UINT64_MAX, rows_max);
+    if (error != 0) {
+        found_clear(&walk->found);
+    }
+    return error == 0 ? found_visit(walk) : volume_doubt(walk->volume, error);
+}
+
+static bool starts_find(struct volume *volume)
+{
+    struct tree_cursor cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number};
+    int error = tree_seek(&cursor, "", 0, UINT64_MAX);
+    for (; error == 0 && cursor.row.position < volume->entries_end; error = tree_next(&cursor)) {
+        struct volume_start *start =
+            &volume->starts[cursor.row.position * VOLUME_STARTS / volume->entries_end];
+        if (start->position == 0 || cursor.row.revision <= start->before) {
+            *start = (struct volume_start){cursor.row.position, cursor.row.revision - 1};
+        }
+    }
+    return volume->has_starts = error == -ENOENT;
+}
+
+static struct volume_start start_after(const struct volume *volume, uint64_t after)
+{
+    for (size_t i = VOLUME_STARTS; i > 0; i--) {
+        if (volume->starts[i - 1].position != 0 && volume->starts[i - 1].before <= after) {
+            return volume->starts[i - 1];
+        }
+    }
+    return (struct volume_start){VOLUME_FIRST, volume->tree.revision};
+}
+
+/* It ends early where the range has become rare, and at damage: only the tree knows whose changes that has hit. */
+static int entries_visit(struct walk *walk)
+{
+    struct entry_reader *reader = &walk->archive->reader;
+    struct volume *volume = walk->volume;
+    struct volume_start at = start_after(volume, walk->after);
+    struct rows rows = {0};
+    uint64_t passed_bytes = 0;
+    int error = 0;
+    walk->n_visited = 0;
+    while (error == 0 && at.position < volume->entries_end &&
+           passed_bytes <= PASSED_BYTES_MAX + walk->n_visited * PASSED_BYTES_PER_CHANGE &&
+           entry_load(reader, volume, at.position) == 0) {
+        const struct volume_start next = {reader->end, entry_revision(reader, at.before)};
+        const uint64_t n_visited = walk->n_visited;
+        if (next.before > walk->after) {
+            rows_clear(&rows);
+            if (writer_entry_rows(reader, at.before, &rows) != 0) {
+                break;
+            }
+            error = rows_visit(walk, &rows);
+            passed_bytes += walk->n_visited == n_visited ? next.position - at.position : 0;
+        }
+        at = next;
+    }
+    rows_free(&rows);
+    walk->after = at.position < volume->entries_end ? walk->after : volume->last_revision;
+    return error;
+}
+
+static int finished_visit(struct walk *walk)
+{
+    struct volume *volume = walk->volume;
+    int error = tree_visit(walk, NARROW_ROWS_MAX);
+    if (error != -E2BIG) {
+        return error;
+    }
+    error = volume->has_starts || starts_find(volume) ? entries_visit(walk) : 0;
+    return error == 0 && walk->after < volume->last_revision ? tree_visit(walk, SIZE_MAX) : error;
 }
 
 int archive_changes(struct archive *archive, const void *from, size_t from_len, const void *to,
                     size_t to_len, uint64_t after, archive_visit visit, void *context)
 {
-    const struct history_span span = {from, to, from_len, to_len};
+    struct walk walk = {.archive = archive,
+                        .span = {from, to, from_len, to_len},
+                        .visit = visit,
+                        .context = context};
     int error = 0;
     for (size_t i = 0; i <= archive->n_volumes && error == 0; i++) {
-        bool finished = i < archive->n_volumes;
-        struct volume *volume = finished ? &archive->volumes[i] : &archive->writer.volume;
-        struct found found = {0};
-        if (volume->last_revision <= after) {
+        walk.volume = archive_volume(archive, i);
+        walk.after = after;
+        if (walk.volume->last_revision <= after) {
             continue;
         }
-        if (finished) {
-            error = archive_volume_use(archive, i);
-            error = error == 0 ? found_collect(&found, volume, &span, after, UINT64_MAX) : error;
-            (void)volume_doubt(volume, error);
+        if (i == archive->n_volumes) {
+            error = rows_visit(&walk, &archive->writer.rows);
         } else {
-            error = rows_collect(&archive->writer.rows, &span, after, &found);
-        }
-        found_sort(&found);
-        for (size_t k = 0; k < found.n && error == 0; k++) {
-            error = row_visit(archive, volume, &found.rows[k].row, visit, context);
-        }
-        found_free(&found);
-        if (finished) {
+            error = volume_doubt(walk.volume, archive_volume_use(archive, i));
+            error = error == 0 ? finished_visit(&walk) : error;
             archive_volume_leave(archive, i);
         }
     }
+    found_free(&walk.found);
     return error > 0 ? 0 : error;
 }

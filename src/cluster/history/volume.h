@@ -22,6 +22,14 @@
 
 struct command_decompressor;
 
+#define VOLUME_STARTS 128
+
+/* An entry at which reading can begin. */
+struct volume_start {
+    uint64_t position; /* 0: there is none */
+    uint64_t before;   /* No earlier entry has a later change. Exact for an entry of puts alone */
+};
+
 struct volume {
     uint64_t number;
     int fd;                      /* -1: to be opened at need */
@@ -35,6 +43,10 @@ struct volume {
     const unsigned char *unsaved; /* The entries from here on are still in memory */
     uint64_t unsaved_offset;
     enum { VOLUME_CLEAN, VOLUME_SUSPECT, VOLUME_SWEEPING } sweep; /* See erasing.h */
+
+    /* One for each equal part of a finished volume's entries. search.c finds them at need. Not stored */
+    bool has_starts;
+    struct volume_start starts[VOLUME_STARTS];
 
     /* See healing.h. None of it is stored */
     enum { VOLUME_SOUND, VOLUME_DOUBTED, VOLUME_DAMAGED, VOLUME_LOST } health;

@@ -126,10 +126,9 @@ static void time_note(struct volume *volume, uint64_t time_ms)
 }
 
 /* Puts alone: each command takes a revision. */
-static int puts_follow(struct writer *writer, struct command_view *command, uint64_t position,
-                       size_t i)
+static int puts_follow(struct rows *rows, struct command_view *command, uint64_t revision,
+                       uint64_t position, size_t i)
 {
-    writer->place.revision++;
     struct command_op op = {0};
     int error = 0;
     for (size_t k = 0; k < command->n_ops && error == 0; k++) {
@@ -140,30 +139,46 @@ static int puts_follow(struct writer *writer, struct command_view *command, uint
         }
         struct tree_row row = {.key = op.key,
                                .key_len = op.key_len,
-                               .revision = writer->place.revision,
+                               .revision = revision,
                                .position = position,
                                .command = 2 * i};
-        error = rows_add(&writer->rows, &row);
+        error = rows_add(rows, &row);
     }
     return error;
 }
 
-static int outcome_follow(struct writer *writer, const void *bytes, size_t n, uint64_t position)
+static int outcome_follow(struct rows *rows, struct outcome_reader outcome, uint64_t position)
 {
-    struct outcome_reader outcome;
     struct outcome_change change;
-    int error = outcome_open(bytes, n, &outcome);
+    int error = 0;
     while (error == 0 && (error = outcome_next(&outcome, &change)) == 0) {
         struct tree_row row = {.key = change.key,
                                .key_len = change.key_len,
                                .revision = change.revision,
                                .position = position,
                                .command = 2 * (uint64_t)change.command + change.deleted};
-        error = rows_add(&writer->rows, &row);
+        error = rows_add(rows, &row);
     }
-    if (error == TIERS_NOT_FOUND) {
-        writer->place.revision = outcome.revision;
-        return 0;
+    return error == TIERS_NOT_FOUND ? 0 : error;
+}
+
+static int error_of(int error)
+{
+    return error == 0 ? 0 : error == TIERS_NO_MEMORY || error == -ENOMEM ? -ENOMEM : -EBADMSG;
+}
+
+int writer_entry_rows(const struct entry_reader *reader, uint64_t before, struct rows *rows)
+{
+    struct command_entry_view view = reader->entry;
+    if (outcome_is_needed(view)) {
+        return reader->is_puts ? -EBADMSG
+                               : error_of(outcome_follow(rows, reader->outcome, reader->position));
+    }
+    int error = 0;
+    for (size_t i = 0; error == 0 && i < view.count; i++) {
+        struct command_view command;
+        command_entry_view_next(&view, &command);
+        error = puts_follow(rows, &command, before + i + 1, reader->position, i);
     }
     return error;
 }
@@ -188,13 +203,17 @@ static int entry_follow(struct writer *writer, const struct log_entry *entry, co
         command_entry_view_next(&view, &command);
         time_note(&writer->volume, command.time_ms);
         if (!needed) {
-            error = puts_follow(writer, &command, position, i);
+            error = puts_follow(&writer->rows, &command, ++writer->place.revision, position, i);
         } else if (command.type == COMMAND_CLUSTER_INIT || command.type == COMMAND_CLUSTER_RESET) {
             cluster_follow(&writer->place, command);
         }
     }
-    error = error == 0 && needed ? outcome_follow(writer, outcome, outcome_bytes, position) : error;
-    return error == 0 ? 0 : error == TIERS_NO_MEMORY || error == -ENOMEM ? -ENOMEM : -EBADMSG;
+    struct outcome_reader changes;
+    if (error == 0 && needed && (error = outcome_open(outcome, outcome_bytes, &changes)) == 0 &&
+        (error = outcome_follow(&writer->rows, changes, position)) == 0) {
+        writer->place.revision = changes.revision;
+    }
+    return error_of(error);
 }
 
 /* In pieces: the buffer must not grow to the size of the largest entry. */

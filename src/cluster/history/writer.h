@@ -61,6 +61,8 @@ int writer_add_lost(struct writer *writer, const struct found *rows, uint64_t re
  * state before them, but for its index. */
 int writer_copy(struct writer *writer, const struct volume *volume, uint64_t position,
                 struct history_place place);
+/* Adds the rows that a writer has made for the reader's entry. `before` is the revision before the entry. */
+int writer_entry_rows(const struct entry_reader *reader, uint64_t before, struct rows *rows);
 /* Whether the volume should be finished. */
 bool writer_is_full(const struct writer *writer);
 /* Makes all entries durable. */

@@ -732,6 +732,114 @@ static void damage_is_found(void **unused)
     end();
 }
 
+/* ---- Wide ranges ---- */
+
+static void begin_with_large_volumes(void)
+{
+    begin();
+    eras_close(&past);
+    options.bytes_max = 1u << 30;
+    archive_begin_again();
+}
+
+static void large_volumes_answer_as_the_model(void **unused)
+{
+    (void)unused;
+    begin_with_large_volumes();
+    while (story.last < 1200) {
+        story_go_on(&story);
+        archive_feed();
+        if (story.last % 550 == 0) {
+            assert_int_equal(archive_finish(&past.archive), 0);
+        }
+    }
+    for (unsigned i = 0; i < 200 && (i < 40 || !past.archive.volumes[0].has_starts); i++) {
+        changes_check();
+    }
+    assert_true(past.archive.volumes[0].has_starts);
+    end();
+}
+
+static uint64_t bytes_read(void)
+{
+    char line[64];
+    FILE *file = fopen("/proc/thread-self/io", "re");
+    if (file == NULL) {
+        skip();
+    }
+    assert_non_null(fgets(line, sizeof(line), file));
+    fclose(file);
+    return strtoull(line + strlen("rchar:"), NULL, 10);
+}
+
+/* Entries of 100 puts, for the keys from `first` on. */
+static void puts_tell(unsigned n_entries, unsigned first, unsigned n_keys, size_t value_len)
+{
+    static char keys[100][40], values[100][1000];
+    struct command_op ops[100];
+    for (unsigned entry = 0; entry < n_entries; entry++) {
+        for (unsigned i = 0; i < 100; i++) {
+            random_fill(&story.random, values[i], value_len);
+            ops[i] = (struct command_op){.type = COMMAND_OP_PUT,
+                                         .key = keys[i],
+                                         .key_len = story_key(first + i % n_keys, keys[i]),
+                                         .value = values[i],
+                                         .value_len = value_len};
+        }
+        story_tell(&story, COMMAND_WRITE, ops, 100, 1);
+    }
+    archive_feed();
+}
+
+/* Looks for the changes of `check`. Returns the bytes that were read. */
+static uint64_t portion_bytes(const char *from, size_t from_len, const char *to, size_t to_len,
+                              uint64_t after)
+{
+    const uint64_t before = bytes_read();
+    check.seen = 0;
+    assert_int_equal(
+        archive_changes(&past.archive, from, from_len, to, to_len, after, change_seen, NULL), 0);
+    assert_int_equal(check.seen, check.n);
+    return bytes_read() - before;
+}
+
+static void a_portion_reads_only_a_small_part_of_its_volume(void **unused)
+{
+    (void)unused;
+    begin_with_large_volumes();
+    puts_tell(550, 0, STORY_KEYS, 1);
+    assert_int_equal(archive_finish(&past.archive), 0);
+    const struct tree *tree = &past.archive.volumes[0].tree;
+    check.n = check.enough = 100;
+    for (size_t first = 0; first < 50000; first += 4321) {
+        for (size_t i = 0; i < check.n; i++) {
+            check.changes[i] = &story.changes[first + i];
+        }
+        const uint64_t bytes = portion_bytes("", 0, NULL, 0, check.changes[0]->revision - 1);
+        assert_true(first == 0 || bytes < (tree->leaves_end - tree->leaves) * BLOCK_BYTES / 4);
+    }
+    end();
+}
+
+static void a_range_that_has_become_quiet_does_not_read_the_entries_of_others(void **unused)
+{
+    (void)unused;
+    char key[41] = "";
+    const size_t key_len = story_key(0, key);
+    begin_with_large_volumes();
+    puts_tell(50, 0, 1, 1);
+    const uint64_t after = past.archive.writer.place.revision;
+    puts_tell(50, 1, 1, 1000);
+    puts_tell(1, 0, 1, 1);
+    assert_int_equal(archive_finish(&past.archive), 0);
+    check.enough = SIZE_MAX;
+    for (check.n = 0; check.n < 100; check.n++) {
+        check.changes[check.n] = &story.changes[story.n_changes - 100 + check.n];
+    }
+    assert_in_range(portion_bytes(key, key_len, key, key_len + 1, after), 0, 2u << 20);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -750,6 +858,9 @@ int main(void)
         IN_FOLDER(it_has_room_when_writes_have),
         IN_FOLDER(it_gives_way_on_a_full_disk_only_as_far_as_it_is_told),
         IN_FOLDER(damage_is_found),
+        IN_FOLDER(large_volumes_answer_as_the_model),
+        IN_FOLDER(a_portion_reads_only_a_small_part_of_its_volume),
+        IN_FOLDER(a_range_that_has_become_quiet_does_not_read_the_entries_of_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
