@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "damage.h"
 #include "fetcher/fetcher.h"
+#include "keeping.h"
 #include "mover/mover.h"
 #include "mover/trouble.h"
 #include "profiler/profiler.h"
@@ -30,6 +31,8 @@
 #define ROW_KEYS_MAX 16384
 /* Adding a note to a record may copy it. */
 #define NOTED_VALUE_BYTES_MAX (16u << 10)
+/* See engine_short_record. */
+#define SHORT_VALUE_BYTES_MAX 4096
 /* See generation_is_old. */
 #define BUSY_KEYS 2048
 /* See engine_heat_is_worth_copying. */
@@ -88,13 +91,13 @@ static int current_from_warm(struct tiers *tiers, enum tiers_space space, const 
     if (error) {
         return error;
     }
-    struct warm_item item;
-    error = warm_get(tiers->apply_read, space, key, key_len, &item);
+    error = warm_get(tiers->apply_read, space, key, key_len, &tiers->apply_item);
     if (!tiers->apply_group) {
         warm_read_rest(tiers->apply_read);
     }
     if (error == 0) {
-        *ret_current = engine_current_of(&item);
+        *ret_current = engine_current_of(&tiers->apply_item);
+        ret_current->item = &tiers->apply_item;
         return 0;
     }
     *ret_current = (struct engine_current){.exists = false};
@@ -156,7 +159,23 @@ static void sample_applied(struct tiers *tiers, uint64_t hash, const struct tier
     engine_sample(tiers, hash, record->charge, kind);
 }
 
-/* A version that is not durable is in hot. */
+const struct tiers_record *engine_short_record(struct warm_read *read, const void *key,
+                                               size_t key_len, const struct warm_item *item)
+{
+    const void *value = NULL;
+    const struct tiers_record *record =
+        !item->cold && item->value_len <= SHORT_VALUE_BYTES_MAX &&
+                warm_value(read, item, &value) == 0
+            ? record_new(TIERS_SPACE_USER, key, key_len, value, item->value_len, &item->meta,
+                         &item->claims)
+            : NULL;
+    if (record != NULL && tiers_record_digest(record) != item->digest) {
+        tiers_record_release(record);
+        return NULL;
+    }
+    return record;
+}
+
 /* Tells the observers of tiers/replaced.h that `by` replaces the version of that revision. */
 static void replaced_tell(struct tiers *tiers, uint64_t hash, const struct tiers_record *by,
                           const struct engine_current *current)
@@ -167,16 +186,21 @@ static void replaced_tell(struct tiers *tiers, uint64_t hash, const struct tiers
     const bool is_held = (is_wanted || tiers->former != NULL) &&
                          hot_peek(tiers->hot, hash, TIERS_SPACE_USER, tiers_record_key(by),
                                   by->key_len, &old) != HOT_MISS;
+    if (!is_held && current->item != NULL && (is_wanted || tiers->wants_formers)) {
+        old = engine_short_record(tiers->apply_read, tiers_record_key(by), by->key_len, current->item);
+    }
+    const struct tiers_record *record = old != NULL ? old : current->record;
     if (is_wanted) {
         struct tiers_position durable;
         tiers_position_durable(tiers, &durable);
-        tiers->replaced.call(tiers->replaced.context, by, revision, is_held ? old : current->record,
-                             revision <= durable.revision);
+        tiers->kept->by = by;
+        tiers->kept->revision = revision;
+        tiers->replaced.call(tiers->replaced.context, by, revision, record, revision <= durable.revision);
     }
-    if ((is_held || current->record != NULL) && tiers->former != NULL) {
-        tiers->former(tiers->former_context, is_held ? old : current->record);
+    if (record != NULL && tiers->former != NULL) {
+        tiers->former(tiers->former_context, record);
     }
-    if (is_held) {
+    if (old != NULL) {
         tiers_record_release(old);
     }
 }
@@ -249,6 +273,13 @@ static bool generation_has_rows_enough(struct tiers *tiers)
     return usage.runs == 0;
 }
 
+static int generation_close(struct tiers *tiers)
+{
+    const int error = dirty_freeze(tiers->dirty, &tiers->applying);
+    tiers->frozen_revision = error ? tiers->frozen_revision : tiers->applying.revision;
+    return error;
+}
+
 /* The applier closes large or old generations itself. So a late mover finds generations of about
  * equal size. If closing fails, the next group tries again. */
 static bool generation_close_if_due(struct tiers *tiers)
@@ -263,7 +294,7 @@ static bool generation_close_if_due(struct tiers *tiers)
         !generation_is_old(tiers, tiers->written_ms)) {
         return false;
     }
-    return dirty_freeze(tiers->dirty, &tiers->applying) == 0;
+    return generation_close(tiers) == 0;
 }
 
 void tiers_apply_end(struct tiers *tiers)
@@ -530,7 +561,7 @@ int engine_freeze(struct tiers *tiers, bool force)
     if (tiers->apply_error != 0) {
         error = tiers->apply_error;
     } else if (due) {
-        error = dirty_freeze(tiers->dirty, &tiers->applying);
+        error = generation_close(tiers);
     }
     pthread_mutex_unlock(&tiers->apply_mutex);
     return error;

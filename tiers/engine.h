@@ -6,7 +6,8 @@
  *   1. apply_mutex      held by the applier during a group, and by the mover while it freezes one
  *   2. the mutex of the damaged values (damage.h)
  *   3. the mover's mutex
- *   4. position_mutex, registry_mutex, the profiler's mutex, and the locks inside hot, dirty
+ *   4. the mutex of the kept versions (keeping.h)
+ *   5. position_mutex, registry_mutex, the profiler's mutex, and the locks inside hot, dirty
  *      and warm
  *
  * The turn of the mover and its deputy (mover/deputy.h) comes before all of these. No other lock is
@@ -37,6 +38,7 @@ struct fetcher;
 struct fill;
 struct hints;
 struct keep_warm;
+struct kept;
 struct mover;
 struct profiler;
 struct reader_pool;
@@ -117,6 +119,7 @@ struct tiers {
     struct cold *cold;
     struct heat *heat;
     struct damage *damage;
+    struct kept *kept;
     struct mover *mover;
     struct fetcher *fetcher;
     struct fill *fill; /* The fetcher owns it */
@@ -132,7 +135,9 @@ struct tiers {
 
     pthread_mutex_t apply_mutex;
     struct tiers_position applying; /* Position of the open group; else the same as `applied` */
+    uint64_t frozen_revision;       /* Later changes are in the active generation */
     struct warm_read *apply_read;
+    struct warm_item apply_item;    /* The last one that it has found */
     struct tiers_preload *preloads; /* The open ones */
     size_t n_preloaded;             /* Keys and ranges in all of them */
     uint64_t written_ms; /* When the last group ended, if the active generation has keys */
@@ -280,6 +285,8 @@ struct engine_current {
     /* Only from a preload, which owns them; else NULL. They spare others a second read of the index */
     const struct warm_former *former;
     const struct tiers_record *record;
+    /* Only from the applier's own look-up, until its next one; else NULL */
+    const struct warm_item *item;
 };
 
 static inline struct engine_current engine_current_of(const struct warm_item *item)
@@ -290,6 +297,10 @@ static inline struct engine_current engine_current_of(const struct warm_item *it
                                    .meta = item->meta,
                                    .claims = item->claims};
 }
+
+/* For an observer of replaced versions: the record of an item with a short, sound inline value. Else NULL. */
+const struct tiers_record *engine_short_record(struct warm_read *read, const void *key,
+                                               size_t key_len, const struct warm_item *item);
 
 /* For the applier. False: the hot tier does not know the key. */
 bool engine_current_hot(struct tiers *tiers, uint64_t hash, enum tiers_space space, const void *key,

@@ -15,6 +15,7 @@
 #include "fetcher/hints.h"
 #include "fetcher/keep_warm.h"
 #include "heat/heat_file.h"
+#include "keeping.h"
 #include "mover/mover.h"
 #include "owner.h"
 #include "profiler/profiler.h"
@@ -298,7 +299,9 @@ static int memory_open(struct tiers *tiers, char *error_text, size_t error_text_
     struct hot_options hot_options = {.bytes = options->hot_bytes, .policy = policy_first(options)};
     tiers->heat = heat_new(0);
     tiers->damage = damage_new();
-    int error = tiers->heat != NULL && tiers->damage != NULL ? 0 : TIERS_NO_MEMORY;
+    tiers->kept = kept_new();
+    int error =
+        tiers->heat != NULL && tiers->damage != NULL && tiers->kept != NULL ? 0 : TIERS_NO_MEMORY;
     if (error == 0) {
         error = hot_open(&hot_options, &tiers->hot);
     }
@@ -350,6 +353,7 @@ static void engine_free(struct tiers *tiers)
     }
     heat_free(tiers->heat);
     damage_free(tiers->damage);
+    kept_free(tiers->kept);
     if (tiers->cold != NULL) {
         cold_close(tiers->cold);
     }
@@ -508,6 +512,7 @@ int engine_open(const struct tiers_options *options, bool mover_thread, struct t
         tiers->applied = tiers->durable;
         atomic_store(&tiers->revision, tiers->applied.revision);
         tiers->applying = tiers->durable;
+        tiers->frozen_revision = tiers->durable.revision;
         error = mover_thread ? mover_start(tiers->mover) : 0;
         if (error == 0 && mover_thread) {
             error = profiler_start(tiers->profiler);

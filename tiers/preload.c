@@ -31,8 +31,7 @@
 #define ITEMS_KEPT_MAX 1024
 /* While the index seems to be in memory, one announced key out of this many is checked. */
 #define SAMPLE_KEYS 64
-/* Of the records of replaced versions: each, and all. */
-#define RECORD_BYTES_MAX  4096
+/* Of the records of replaced versions. */
 #define RECORDS_BYTES_MAX (8u << 20)
 /* Keys go to at least this many threads, since each reads the pages of large values one by one. */
 #define JOBS_MIN 4
@@ -193,14 +192,13 @@ static const struct tiers_record *record_keep(struct tiers_preload *preload,
                                               struct warm_read *snapshot, const struct query *query,
                                               const struct warm_item *found)
 {
-    const void *value = NULL;
-    struct tiers_record *record = NULL;
-    if (query->space == TIERS_SPACE_USER && !found->cold && found->value_len <= RECORD_BYTES_MAX &&
-        found->meta.mod_revision <= preload->replaced_max &&
-        atomic_fetch_add(&preload->records_bytes, query->key_len + found->value_len) <
-            RECORDS_BYTES_MAX &&
-        warm_value(snapshot, found, &value) == 0) {
-        (void)reader_record_make(query, found, value, found->value_len, &record);
+    const struct tiers_record *record =
+        query->space == TIERS_SPACE_USER && found->meta.mod_revision <= preload->replaced_max &&
+                preload->records_bytes < RECORDS_BYTES_MAX
+            ? engine_short_record(snapshot, query->key, query->key_len, found)
+            : NULL;
+    if (record != NULL) {
+        preload->records_bytes += record->charge;
     }
     return record;
 }

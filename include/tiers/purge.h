@@ -27,6 +27,9 @@ extern "C" {
  * 0, TIERS_INVALID (serial 0, or NULL with a length), TIERS_STOPPED. */
 int tiers_purge(struct tiers *tiers, uint64_t serial, const void *from, size_t from_len,
                 const void *to, size_t to_len);
+/* The same for a request that was made at an earlier revision. Kept versions (tiers/kept.h) stay if a later one has replaced them. */
+int tiers_purge_at(struct tiers *tiers, uint64_t serial, uint64_t revision, const void *from,
+                   size_t from_len, const void *to, size_t to_len);
 
 /* The last serial whose purge, and all before it, is durably done; 0: none. Any thread, without a lock.
  *

@@ -1,8 +1,8 @@
 /* For a caller that keeps earlier versions of keys: gets it a version that the applier replaces or deletes,
  * without a read on the applier's thread.
  *
- * A version that is in memory is handed over at once. A durable one also stays in the warm or the cold tier
- * until its successor is flushed. So the caller holds that flush back (tiers_flush_limit), and reads the
+ * A version that is in memory, or short and on the SSD, is handed over at once. For any other the caller has two ways. It lets
+ * the engine keep the version (tiers/kept.h). Or it holds the successor's flush back (tiers_flush_limit), and reads the
  * version with tiers_reader_peek_durable on a thread of its own. */
 #ifndef TIERS_REPLACED_H
 #define TIERS_REPLACED_H
@@ -14,7 +14,7 @@ extern "C" {
 #endif
 
 /* `by` is the new version or the tombstone; `revision` that of the replaced version. `record` is that version
- * if it is in memory, else NULL. It is whenever it is not durable. Both records are borrowed. */
+ * if it is at hand, else NULL. It is whenever it is not durable. Both records are borrowed. */
 typedef void (*tiers_replaced)(void *context, const struct tiers_record *by, uint64_t revision,
                                const struct tiers_record *record, bool is_durable);
 

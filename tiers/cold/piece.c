@@ -64,12 +64,12 @@ static int record_find(struct cold_piece *piece, uint64_t *ret_end)
     return *ret_end <= piece->file_bytes ? 0 : TIERS_CORRUPT;
 }
 
-static int piece_load(struct cold_piece *piece)
+static int piece_load(struct cold_piece *piece, uint64_t wanted_end)
 {
     if (piece->offset >= piece->file_bytes) {
         return TIERS_NOT_FOUND;
     }
-    int status = blocks_read(piece, piece->offset + PIECE_BYTES);
+    int status = blocks_read(piece, wanted_end);
     if (status == 0 && piece->offset == 0) {
         struct cold_header header = {0};
         status = cold_header_read(piece->file->id, piece->bytes, &header);
@@ -83,6 +83,20 @@ static int piece_load(struct cold_piece *piece)
 int cold_piece_read(struct cold *cold, uint64_t segment, uint64_t offset,
                     struct cold_piece **ret_piece)
 {
+    return cold_piece_read_to(cold, segment, offset, offset + PIECE_BYTES, ret_piece);
+}
+
+bool cold_piece_seek(struct cold_piece *piece, const struct cold_location *place)
+{
+    const bool has = place->segment == piece->file->id && place->offset >= piece->begin &&
+                     place->offset + place->bytes <= piece->end;
+    piece->offset = has ? place->offset : piece->offset;
+    return has;
+}
+
+int cold_piece_read_to(struct cold *cold, uint64_t segment, uint64_t offset, uint64_t end,
+                       struct cold_piece **ret_piece)
+{
     struct cold_piece *piece = calloc(1, sizeof(*piece));
     if (piece == NULL) {
         return TIERS_NO_MEMORY;
@@ -93,7 +107,7 @@ int cold_piece_read(struct cold *cold, uint64_t segment, uint64_t offset,
     if (status == 0) {
         status = cold_files_acquire(&cold->files, segment, &piece->file, &piece->file_bytes);
     }
-    status = status ? status : piece_load(piece);
+    status = status ? status : piece_load(piece, end);
     if (status != 0) {
         cold_piece_close(piece);
         return status;

@@ -14,6 +14,11 @@ struct cold_piece;
  * TIERS_IO, TIERS_ACCESS, TIERS_NO_MEMORY. */
 int cold_piece_read(struct cold *cold, uint64_t segment, uint64_t offset,
                     struct cold_piece **ret_piece);
+/* The same up to `end`, where a record ends. */
+int cold_piece_read_to(struct cold *cold, uint64_t segment, uint64_t offset, uint64_t end,
+                       struct cold_piece **ret_piece);
+/* Makes that record the next one. False: the piece does not have it. */
+bool cold_piece_seek(struct cold_piece *piece, const struct cold_location *place);
 /* Close it soon: it keeps the space of a deleted segment. */
 void cold_piece_close(struct cold_piece *piece);
 

@@ -51,17 +51,13 @@ void compact_batch_close(struct compact_batch *batch)
 
 /* ---- Preparing ---- */
 
-/* 1: the item's key pointed to it when the batch began. 0: it is dead. A dead record of a sealed
+/* 1: the item's key, or its kept version, pointed to it when the batch began. 0: it is dead. A dead record of a sealed
  * segment never becomes live again. If a live one has died since, its pointer shows that when it is
  * to move. */
 static int item_live(const struct compact_batch *batch, const struct cold_item *item)
 {
-    struct warm_item now;
-    int error = warm_get(batch->read, item->space, item->key, item->key_len, &now);
-    if (error) {
-        return error == TIERS_NOT_FOUND ? 0 : error;
-    }
-    return now.cold && copies_same_place(&now.location, &item->location) ? 1 : 0;
+    const int error = copies_owner_find(batch->read, item);
+    return error == 0 ? 1 : error == TIERS_NOT_FOUND ? 0 : error;
 }
 
 static int item_append(struct compact_batch *batch, const struct cold_item *item)
@@ -183,7 +179,7 @@ void compact_batch_prepare(struct compact_batch *batch, struct cold_scan *scan, 
         batch->copies.error = batch_fill(batch, scan, verify, tail);
         warm_read_end(batch->read);
     }
-    /* A transaction takes its keys in order. None is there twice: a key has one live record. */
+    /* A transaction takes its keys in order. A key has one live record, and may have a kept one. */
     qsort(batch->moved, batch->n, sizeof(*batch->moved), moved_compare);
     /* The records found so far are saved, whatever has stopped the scan. */
     copies_sync(&batch->copies, batch->mover->tiers->cold, batch->n > 0);
@@ -191,11 +187,12 @@ void compact_batch_prepare(struct compact_batch *batch, struct cold_scan *scan, 
 
 /* ---- Pointing ---- */
 
-/* Moves one pointer, if it still leads to the old record. */
-static int moved_point(struct warm_write *write, const struct compact_moved *moved)
+/* Moves one pointer of that space, if it still leads to the old record. */
+static int moved_point(struct warm_write *write, enum tiers_space space,
+                       struct compact_moved *moved)
 {
     struct warm_item now;
-    int error = warm_write_get(write, moved->space, moved->key, moved->key_len, &now);
+    int error = warm_write_get(write, space, moved->key, moved->key_len, &now);
     if (error == TIERS_NOT_FOUND) {
         return 0;
     }
@@ -204,7 +201,8 @@ static int moved_point(struct warm_write *write, const struct compact_moved *mov
         return error;
     }
     now.location = moved->to;
-    return warm_put(write, moved->space, moved->key, moved->key_len, &now);
+    moved->is_pointed = true;
+    return warm_put(write, space, moved->key, moved->key_len, &now);
 }
 
 /* The transaction also has the rows of the segments that grew. */
@@ -220,7 +218,12 @@ int compact_batch_point(const struct compact_batch *batch)
         return error;
     }
     for (size_t i = 0; i < batch->n && error == 0; i++) {
-        error = moved_point(write, &batch->moved[i]);
+        error = moved_point(write, batch->moved[i].space, &batch->moved[i]);
+    }
+    /* Also if the key was replaced after the scan had found the record. */
+    for (size_t i = 0; i < batch->n && error == 0 && warm_kept_changed(write)->n_cold > 0; i++) {
+        error =
+            batch->moved[i].is_pointed ? 0 : moved_point(write, WARM_SPACE_KEPT, &batch->moved[i]);
     }
     return mover_copies_commit(mover, write, error);
 }

@@ -19,6 +19,7 @@ struct compact_moved {
     const unsigned char *key; /* In the batch's keys */
     uint16_t key_len;
     uint8_t space;
+    bool is_pointed;
     uint64_t mod_revision;
     struct cold_location from;
     struct cold_location to;

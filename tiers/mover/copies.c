@@ -159,3 +159,17 @@ void mover_index_failed(struct mover *mover, int error, const char *what)
     engine_event(tiers, TIERS_EVENT_WARNING, "warm_paused", "%s: %s; nothing is lost", what,
                  tiers_strerror(error));
 }
+
+int copies_owner_find(struct warm_read *read, const struct cold_item *record)
+{
+    const enum tiers_space spaces[] = {record->space, WARM_SPACE_KEPT};
+    for (size_t i = 0; i < 1u + warm_read_has_kept(read); i++) {
+        struct warm_item item;
+        const int error = warm_get(read, spaces[i], record->key, record->key_len, &item);
+        if (error == 0 ? item.cold && copies_same_place(&item.location, &record->location)
+                       : error != TIERS_NOT_FOUND) {
+            return error;
+        }
+    }
+    return TIERS_NOT_FOUND;
+}

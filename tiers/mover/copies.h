@@ -17,6 +17,7 @@
 #define MOVER_BATCH_BYTES_MAX (8u << 20)
 
 struct mover;
+struct warm_read;
 struct warm_write;
 
 static inline bool copies_same_place(const struct cold_location *a, const struct cold_location *b)
@@ -78,5 +79,8 @@ void mover_copies_forget(struct mover *mover, uint64_t segment);
 /* A warm transaction of background work has failed. Pauses demotion and compaction, or stops the
  * engine. */
 void mover_index_failed(struct mover *mover, int error, const char *what);
+
+/* 0: an item points to the record. TIERS_NOT_FOUND: it is dead. */
+int copies_owner_find(struct warm_read *read, const struct cold_item *record);
 
 #endif

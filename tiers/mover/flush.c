@@ -1,7 +1,7 @@
 /* Flushing: makes dirty generations durable in the warm tier. Mover thread.
  *
- * The happy path: take the oldest generation. In one transaction write its records in key order, and its
- * position. Commit, mark the records clean in the hot tier, release the generation.
+ * The happy path: take the oldest generation. In one transaction write its records in key order, the versions
+ * to keep, and its position. Commit, mark the records clean in the hot tier, release the generation.
  *
  * Failures: without space or memory the transaction is gone, and everything stays dirty. Appliers
  * must wait. The flush is repeated after a while. Any other failure (a failed fsync, a damaged index)
@@ -23,6 +23,7 @@
 struct flushed {
     uint64_t keys;
     uint64_t bytes; /* Of keys and values */
+    uint64_t kept_lost;
 };
 
 /* Records lie scattered in memory. Fetches the header and the key of one that is needed soon. */
@@ -85,6 +86,9 @@ static int generation_write(struct tiers *tiers, struct dirty_generation *genera
     }
     error = records_flush(write, generation, !residency_assumed(&tiers->residency), flushed);
     if (error == 0) {
+        error = mover_kept_flush(tiers, write, generation->position.index, &flushed->kept_lost);
+    }
+    if (error == 0) {
         error = warm_set_position(write, &generation->position);
     }
     if (error) {
@@ -125,6 +129,7 @@ static void generation_done(struct tiers *tiers, struct dirty_generation *genera
                             const struct flushed *flushed)
 {
     const struct tiers_position position = generation->position;
+    mover_kept_flushed(tiers, position.index, flushed->kept_lost);
     generation_clean(tiers, generation);
     dirty_done(tiers->dirty, generation);
     engine_count(&tiers->counters.flushes, 1);

@@ -161,12 +161,13 @@ bool mover_step(struct mover *mover)
     }
     mover_control_step(mover);
     const bool repairs = mover_repair_step(mover);
+    const bool removes = mover_kept_step(mover);
     const bool defragments = mover_defragment_step(mover);
     const bool purges = mover_purge_step(mover);
     /* Merges and the other work take turns, so that neither starves. */
     const bool merged = mover_merge_step(mover);
     return atomic_load(&tiers->stopped) == 0 &&
-           (values_step(mover) || merged || repairs || defragments || purges ||
+           (values_step(mover) || merged || repairs || removes || defragments || purges ||
             (flushed && mover_flush_due(mover)));
 }
 

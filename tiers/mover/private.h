@@ -15,6 +15,7 @@
 #include "mover/demote_batch.h"
 #include "mover/deputy.h"
 #include "mover/flush.h"
+#include "mover/kept.h"
 #include "mover/merge.h"
 #include "mover/mover.h"
 #include "mover/placer.h"
@@ -40,6 +41,7 @@ struct mover {
     struct mover_deputy deputy;
     struct mover_requests requests;
     struct mover_flushes flushes;
+    struct mover_kept kept;
     struct mover_merges merges;
     struct mover_demotion demotion;
     struct demote_hand hand;

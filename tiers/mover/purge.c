@@ -11,6 +11,7 @@
 
 #include "base/number.h"
 #include "damage.h"
+#include "keeping.h"
 #include "mover/private.h"
 #include "warm/holes.h"
 #include "warm/merge.h"
@@ -33,6 +34,12 @@
 int tiers_purge(struct tiers *tiers, uint64_t serial, const void *from, size_t from_len,
                 const void *to, size_t to_len)
 {
+    return tiers_purge_at(tiers, serial, tiers->applying.revision, from, from_len, to, to_len);
+}
+
+int tiers_purge_at(struct tiers *tiers, uint64_t serial, uint64_t revision, const void *from,
+                   size_t from_len, const void *to, size_t to_len)
+{
     struct mover *mover = tiers->mover;
     struct purge_requests *waiting = &mover->purge.waiting;
     if (serial == 0 || (from == NULL && from_len > 0) || (to == NULL && to_len > 0)) {
@@ -42,7 +49,9 @@ int tiers_purge(struct tiers *tiers, uint64_t serial, const void *from, size_t f
     if (serial > waiting->serial) {
         if (serial - waiting->serial > 1) {
             key_ranges_add_all(&waiting->keys);
+            kept_erase_all(tiers, revision);
         }
+        kept_erase(tiers, serial, revision, from, from_len, to, to_len);
         key_ranges_add(&waiting->keys, from, from_len, to, to_len);
         waiting->serial = serial;
         waiting->index = tiers->applying.index;
@@ -111,6 +120,11 @@ static int flush_step(struct mover *mover)
     return PURGE_RESTS;
 }
 
+static int kept_step(struct mover *mover)
+{
+    return mover_kept_erases(mover, mover->purge.pass.serial) ? PURGE_RESTS : 0;
+}
+
 /* Samples from now on are of versions that the purge leaves alone. */
 static int origins_step(struct mover *mover)
 {
@@ -135,24 +149,26 @@ static int sweep_step(struct mover *mover)
     return error ? error : PURGE_GOES_ON;
 }
 
-/* Begins the span of the next ranges. TIERS_NOT_FOUND: there are no more. */
+/* Begins the span of the next ranges, and last that of the kept space. TIERS_NOT_FOUND: there are no more. */
 static int span_next(struct mover *mover)
 {
     struct mover_purge *purge = &mover->purge;
     const struct key_ranges *keys = &purge->pass.keys;
     struct key_range range = {0};
     uint64_t behind = UINT64_MAX;
-    if (keys->is_all || warm_dictionaries_are_retiring(mover->tiers->warm)) {
-        if (purge->hand > 0) {
+    const bool is_all = keys->is_all || warm_dictionaries_are_retiring(mover->tiers->warm);
+    if (purge->hand >= (is_all ? 1 : keys->n)) {
+        if (purge->hand == UINT64_MAX || warm_kept_totals(mover->tiers->warm).until_max == 0) {
             return TIERS_NOT_FOUND;
         }
-    } else if (purge->hand < keys->n) {
-        behind = keys->n > MERGED_RANGES_MAX ? keys->n : purge->hand + 1;
-        range = (struct key_range){keys->items[purge->hand].from, keys->items[behind - 1].to};
+        purge->span = warm_span_new_kept();
     } else {
-        return TIERS_NOT_FOUND;
+        behind = is_all ? 1 : keys->n > MERGED_RANGES_MAX ? keys->n : purge->hand + 1;
+        if (!is_all) {
+            range = (struct key_range){keys->items[purge->hand].from, keys->items[behind - 1].to};
+        }
+        purge->span = warm_span_new(&range);
     }
-    purge->span = warm_span_new(&range);
     purge->hand = purge->span != NULL ? behind : purge->hand;
     return purge->span != NULL ? 0 : TIERS_NO_MEMORY;
 }
@@ -237,10 +253,10 @@ static int record_step(struct mover *mover)
 }
 
 static int (*const steps[PURGE_PHASES])(struct mover *mover) = {
-    [PURGE_FLUSH] = flush_step,   [PURGE_ORIGINS] = origins_step,  [PURGE_SWEEP] = sweep_step,
-    [PURGE_MERGE] = merge_step,   [PURGE_RETIRE] = retire_step,    [PURGE_SLACK] = slack_step,
-    [PURGE_HOLES] = holes_step,   [PURGE_SEAL] = mover_purge_seal, [PURGE_COLD] = mover_purge_cold,
-    [PURGE_RECORD] = record_step,
+    [PURGE_FLUSH] = flush_step,      [PURGE_KEPT] = kept_step,     [PURGE_ORIGINS] = origins_step,
+    [PURGE_SWEEP] = sweep_step,      [PURGE_MERGE] = merge_step,   [PURGE_RETIRE] = retire_step,
+    [PURGE_SLACK] = slack_step,      [PURGE_HOLES] = holes_step,   [PURGE_SEAL] = mover_purge_seal,
+    [PURGE_COLD] = mover_purge_cold, [PURGE_RECORD] = record_step,
 };
 
 /* ---- Passes ---- */

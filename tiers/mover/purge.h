@@ -14,6 +14,7 @@ struct mover;
 enum purge_phase {
     PURGE_IDLE,
     PURGE_FLUSH,   /* The warm tier knows which versions are dead */
+    PURGE_KEPT,    /* None of them is kept */
     PURGE_ORIGINS, /* Only dictionaries without pieces of the keys' values have origins */
     PURGE_SWEEP,   /* No current item needs a retiring dictionary */
     PURGE_MERGE,   /* No run has a dead version of the keys, or needs such a dictionary */

@@ -91,15 +91,12 @@ static int search_begin(struct mover *mover, enum verdict *ret_verdict)
 /* 0: a key points to the record. TIERS_NOT_FOUND: it is dead. The snapshot must not wait for the cold disk. */
 static int record_find(struct warm_read *read, const struct cold_item *item)
 {
-    struct warm_item now = {0};
     int error = warm_read_begin(read);
     if (error == 0) {
-        error = warm_get(read, item->space, item->key, item->key_len, &now);
+        error = copies_owner_find(read, item);
         warm_read_end(read);
     }
-    return error == 0 && !(now.cold && copies_same_place(&now.location, &item->location))
-               ? TIERS_NOT_FOUND
-               : error;
+    return error;
 }
 
 static int search_continue(struct mover *mover, enum verdict *ret_verdict)

@@ -5,7 +5,7 @@
  *
  * A damaged cold record may not tell its key. So compaction first saves the segment's intact records
  * (mover/trouble.h). The search then walks the index, and lists the keys that still point into that segment.
- * One walk serves all such segments.
+ * One walk serves all such segments. No member has a kept version as its value, so that becomes a marker at once.
  *
  * Failures: without space or memory the work rests, and good copies answer reads from memory. */
 #include "damage.h"
@@ -165,15 +165,18 @@ static int item_search(struct mover *mover, struct search *search, struct warm_i
     const enum trouble_search wanted =
         item->cold ? mover_trouble_searched(mover, item->location.segment) : TROUBLE_NOT_SEARCHED;
     const void *value = NULL;
-    int error = !item->cold && repair->checks_inline
+    const bool is_kept = repair->space == WARM_SPACE_KEPT;
+    int error = !item->cold && repair->checks_inline && !is_kept
                     ? warm_value_checked(search->read, repair->space, repair->key, repair->key_len,
                                          item, &value)
                     : 0;
-    if (error == TIERS_CORRUPT || wanted != TROUBLE_NOT_SEARCHED) {
+    if (!is_kept && (error == TIERS_CORRUPT || wanted != TROUBLE_NOT_SEARCHED)) {
         damage_note(mover->tiers, repair->space, repair->key, repair->key_len, item);
         error = 0;
     }
-    if (wanted != TROUBLE_CONDEMNED) {
+    if (is_kept ? wanted == TROUBLE_NOT_SEARCHED ||
+                      !mover_trouble_is_salvaged(mover, item->location.segment)
+                : wanted != TROUBLE_CONDEMNED) {
         return error;
     }
     warm_item_lose(item);
@@ -219,8 +222,8 @@ static bool search_step(struct mover *mover)
     }
     if (error) {
         repair_failed(mover, error, "damaged values could not be searched");
-    } else if (is_at_end && repair->space == TIERS_SPACE_USER) {
-        repair->space = TIERS_SPACE_SYSTEM;
+    } else if (is_at_end && repair->space != WARM_SPACE_KEPT) {
+        repair->space++;
     } else if (is_at_end) {
         repair->searches = false;
         mover_troubles_search_end(mover);

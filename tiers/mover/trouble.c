@@ -80,6 +80,11 @@ bool mover_trouble_is_noted(struct mover *mover, uint64_t segment)
     return trouble_get(mover, segment).segment != 0;
 }
 
+bool mover_trouble_is_salvaged(struct mover *mover, uint64_t segment)
+{
+    return trouble_get(mover, segment).tried == TROUBLE_SALVAGED;
+}
+
 void mover_trouble_forget(struct mover *mover, uint64_t segment)
 {
     struct mover_troubles *troubles = &mover->troubles;

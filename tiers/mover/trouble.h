@@ -44,6 +44,7 @@ struct mover_troubles {
 /* With TROUBLE_UNTRIED, any thread. */
 void mover_trouble_note(struct mover *mover, uint64_t segment, enum trouble_try tried);
 bool mover_trouble_is_noted(struct mover *mover, uint64_t segment); /* Any thread */
+bool mover_trouble_is_salvaged(struct mover *mover, uint64_t segment);
 void mover_trouble_forget(struct mover *mover, uint64_t segment);
 /* Whether it is too early to try the segment again. */
 bool mover_trouble_waits(struct mover *mover, uint64_t segment, uint64_t now_ms);

@@ -6,6 +6,7 @@
  */
 #include "warm/copy.h"
 
+#include "base/array.h"
 #include "base/file.h"
 #include "warm/item.h"
 #include "warm/private.h"
@@ -26,6 +27,13 @@ struct warm_copy {
     size_t key_len;
     struct tiers_position position;
     uint64_t format;
+    /* What kept versions add to the rows of segments, by id. A copy has none of them */
+    struct kept_share {
+        uint64_t id, bytes, records;
+    } * shares;
+    size_t n_shares, shares_capacity;
+    bool has_shares;
+    unsigned char segment_row[WARM_SEGMENT_ROW_BYTES];
 };
 
 static bool names_dictionaries(const MDB_val *key)
@@ -91,6 +99,7 @@ void warm_copy_close(struct warm_copy *copy)
 {
     mdb_cursor_close(copy->cursor);
     warm_read_close(copy->read);
+    free(copy->shares);
     free(copy);
 }
 
@@ -102,7 +111,72 @@ void warm_copy_position(const struct warm_copy *copy, struct tiers_position *ret
 enum warm_copy_needs warm_copy_needs(const struct warm_copy *copy)
 {
     _Static_assert(WARM_FORMAT + WARM_COPY_RUNS == WARM_FORMAT_RUNS, "a step for each format");
-    return (enum warm_copy_needs)(copy->format - WARM_FORMAT);
+    return (enum warm_copy_needs)(copy->format < WARM_FORMAT_RUNS ? copy->format - WARM_FORMAT
+                                                                  : WARM_COPY_RUNS);
+}
+
+/* The place of the first share whose id is not lower. */
+static size_t share_find(const struct warm_copy *copy, uint64_t id)
+{
+    size_t low = 0;
+    for (size_t high = copy->n_shares; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (copy->shares[middle].id < id) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static int share_add(struct warm_copy *copy, const struct cold_location *place)
+{
+    const size_t i = share_find(copy, place->segment);
+    if (i == copy->n_shares || copy->shares[i].id != place->segment) {
+        if (!array_reserve(&copy->shares, &copy->shares_capacity, copy->n_shares + 1)) {
+            return TIERS_NO_MEMORY;
+        }
+        memmove(&copy->shares[i + 1], &copy->shares[i],
+                (copy->n_shares++ - i) * sizeof(*copy->shares));
+        copy->shares[i] = (struct kept_share){.id = place->segment};
+    }
+    copy->shares[i].bytes += place->bytes;
+    copy->shares[i].records++;
+    return 0;
+}
+
+static int shares_count(struct warm_copy *copy)
+{
+    const void *key = NULL;
+    size_t key_len = 0;
+    struct warm_item item;
+    int error = 0;
+    copy->n_shares = 0;
+    while (error == 0 && (error = warm_next(copy->read, WARM_SPACE_KEPT, key, key_len, &key,
+                                            &key_len, &item)) == 0) {
+        error = item.cold ? share_add(copy, &item.location) : 0;
+    }
+    copy->has_shares = error == TIERS_NOT_FOUND;
+    return copy->has_shares ? 0 : error;
+}
+
+static int segment_take(struct warm_copy *copy, struct warm_copy_row *row)
+{
+    const MDB_val key = warm_val(row->key, row->key_len), data = warm_val(row->bytes, row->len);
+    struct warm_segment_row counts;
+    int error = copy->format < WARM_FORMAT_KEPT || copy->has_shares ? 0 : shares_count(copy);
+    if (error || (error = warm_segment_row_decode(&key, &data, &counts)) != 0) {
+        return error;
+    }
+    const size_t i = share_find(copy, warm_segment_id(&key));
+    if (i < copy->n_shares && copy->shares[i].id == warm_segment_id(&key)) {
+        counts.live_bytes -= copy->shares[i].bytes;
+        counts.live_records -= copy->shares[i].records;
+        warm_segment_row_encode(&counts, row->key, copy->segment_row);
+        row->bytes = copy->segment_row;
+    }
+    return warm_copy_row_decode(WARM_COPY_SEGMENTS, row, NULL);
 }
 
 int warm_copy_table(struct warm_copy *copy, enum warm_copy_table table)
@@ -142,7 +216,7 @@ int warm_copy_next(struct warm_copy *copy, struct warm_copy_row *ret_row)
     int rc;
     while ((rc = mdb_cursor_get(copy->cursor, &key, &data, MDB_NEXT)) == 0 &&
            copy->table == WARM_COPY_DICTIONARIES && !names_dictionaries(&key) &&
-           !(copy->format == WARM_FORMAT_RUNS && warm_purge_has_row(key.mv_data, key.mv_size))) {
+           !(copy->format >= WARM_FORMAT_RUNS && warm_purge_has_row(key.mv_data, key.mv_size))) {
         if (warm_long_is_row(&key)) {
             return TIERS_NOT_FOUND;
         }
@@ -153,7 +227,7 @@ int warm_copy_next(struct warm_copy *copy, struct warm_copy_row *ret_row)
     *ret_row = (struct warm_copy_row){
         .key = key.mv_data, .key_len = key.mv_size, .bytes = data.mv_data, .len = data.mv_size};
     if (copy->table == WARM_COPY_SEGMENTS) {
-        return warm_copy_row_decode(copy->table, ret_row, NULL);
+        return segment_take(copy, ret_row);
     }
     return !names_dictionaries(&key) || warm_dictionaries_intact(&data) ? 0 : TIERS_CORRUPT;
 }

@@ -60,7 +60,8 @@ int warm_find_entry(struct warm_view *view, struct warm_name *name, struct warm_
             error = run_find(view, name, ret_entry);
         }
     }
-    if (error != TIERS_NOT_FOUND || runs->totals.rows == 0) {
+    if (error != TIERS_NOT_FOUND || runs->totals.rows == 0 ||
+        warm_key_space(&key) == WARM_SPACE_KEPT) {
         return error;
     }
     const MDB_val plain = warm_key_plain(&key);

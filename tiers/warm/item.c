@@ -11,7 +11,7 @@
 #include <xxhash.h>
 
 /* Added up, they make the first byte. */
-enum { FORMAT_2 = 0x20, ITEM_COLD = 1, ITEM_CLAIMED = 2 };
+enum { FORMAT_2 = 0x20, ITEM_COLD = 1, ITEM_CLAIMED = 2, ITEM_KEPT = 0x40 };
 /* The first bytes of compressed items. Release 0.2 looks at the items before the row of the format.
  * It reports these two bytes as a format that it does not read, and any other as damage. */
 enum { FRAME = 0x10, FRAME_CLAIMED = 0x11 };
@@ -28,6 +28,7 @@ size_t warm_item_size(const struct warm_item *item)
                varint_size(meta->mod_revision - meta->create_revision) +
                varint_size(meta->version) + varint_size(meta->flags) +
                varint_size(meta->expires_ms);
+    n += item->until != 0 ? varint_size(item->until - meta->mod_revision) : 0;
     if (record_claimed(&item->claims)) {
         n += varint_size(item->claims.lease) + varint_size(item->claims.holder) +
              varint_size(item->claims.lock_index) + varint_size(item->claims.lock_token);
@@ -64,6 +65,7 @@ void warm_item_encode(const struct warm_item *item, const MDB_val *key, void *re
     out = varint_put(out, meta->version);
     out = varint_put(out, meta->flags);
     out = varint_put(out, meta->expires_ms);
+    out = item->until != 0 ? varint_put(out, item->until - meta->mod_revision) : out;
     if (claimed) {
         out = varint_put(out, item->claims.lease);
         out = varint_put(out, item->claims.holder);
@@ -81,6 +83,7 @@ void warm_item_encode(const struct warm_item *item, const MDB_val *key, void *re
     } else if (item->value_len > 0) {
         memcpy(out, item->value, item->value_len);
     }
+    header[0] |= item->until != 0 ? ITEM_KEPT : 0;
     little_endian_put(header + 1, item_checksum(key, header, (size_t)(out - header)), CHECK_BYTES);
 }
 
@@ -90,6 +93,7 @@ void warm_item_lose(struct warm_item *item)
     *item = (struct warm_item){.meta = item->meta,
                                .claims = item->claims,
                                .digest = item->digest,
+                               .until = item->until,
                                .value_len = item->value_len,
                                .frame = "",
                                .frame_len = 1};
@@ -129,11 +133,12 @@ int warm_item_decode(const MDB_val *key, const MDB_val *data, struct warm_item *
     if (n < PREFIX_BYTES + 8) {
         return TIERS_CORRUPT;
     }
-    bool compressed = in[0] == FRAME || in[0] == FRAME_CLAIMED;
-    if (!compressed && (in[0] & ~(ITEM_COLD | ITEM_CLAIMED)) != FORMAT_2) {
+    const unsigned kind = in[0] & ~ITEM_KEPT;
+    bool compressed = kind == FRAME || kind == FRAME_CLAIMED;
+    if (!compressed && (kind & ~(ITEM_COLD | ITEM_CLAIMED)) != FORMAT_2) {
         return TIERS_CORRUPT;
     }
-    bool claimed = compressed ? in[0] == FRAME_CLAIMED : (in[0] & ITEM_CLAIMED) != 0;
+    bool claimed = compressed ? kind == FRAME_CLAIMED : (in[0] & ITEM_CLAIMED) != 0;
     struct warm_item item = {.cold = !compressed && (in[0] & ITEM_COLD) != 0,
                              .stored = in,
                              .digest = little_endian_get(in + PREFIX_BYTES, 8)};
@@ -144,6 +149,7 @@ int warm_item_decode(const MDB_val *key, const MDB_val *data, struct warm_item *
     item.meta.version = bytes_get_varint_strict(&rest);
     item.meta.flags = bytes_get_varint_strict(&rest);
     item.meta.expires_ms = bytes_get_varint_strict(&rest);
+    item.until = kind != in[0] ? item.meta.mod_revision + bytes_get_varint_strict(&rest) : 0;
     bool complete = !claimed || claims_get(&rest, &item.claims);
     if (!complete || rest.failed || value_len > TIERS_VALUE_BYTES_MAX ||
         age > item.meta.mod_revision || item.meta.version == 0) {

@@ -3,10 +3,11 @@
  * An item (integers are little-endian; "varint" is unsigned LEB128, shortest form only):
  *
  *   u8      format and kind: 0x20 inline, 0x21 cold; 0x22 and 0x23: the same with claims;
- *           0x10 inline and compressed, 0x11 the same with claims
+ *           0x10 inline and compressed, 0x11 the same with claims; plus 0x40 for a kept version
  *   u32     check
  *   u64     digest
  *   varint  value_len, mod_revision, mod_revision - create_revision, version, flags, expires_ms
+ *   kept:   varint until - mod_revision
  *   claims: varint lease, holder, lock_index, lock_token; not all of them are 0
  *   inline: the value
  *   compressed: varint number of the dictionary or 0, then a zstd frame that is shorter than the value
@@ -29,7 +30,7 @@
 #include <lmdb.h>
 
 /* The largest size of an item without its inline value. */
-#define WARM_ITEM_OVERHEAD_BYTES_MAX (13 + 13 * 10)
+#define WARM_ITEM_OVERHEAD_BYTES_MAX (13 + 14 * 10)
 
 /* The size of the encoded item. Its metadata must be valid: create_revision not above mod_revision,
  * version at least 1, value_len at most TIERS_VALUE_BYTES_MAX. */

@@ -147,6 +147,16 @@ struct warm_span *warm_span_new(const struct key_range *range)
     return span;
 }
 
+struct warm_span *warm_span_new_kept(void)
+{
+    struct warm_span *span = malloc(sizeof(*span));
+    if (span != NULL) {
+        warm_name_set(&span->first, WARM_SPACE_KEPT, NULL, 0);
+        warm_name_set(&span->last, (enum tiers_space)(WARM_SPACE_KEPT + 1), NULL, 0);
+    }
+    return span;
+}
+
 int warm_span_step(struct warm *warm, struct warm_span *span, uint64_t bytes, bool *ret_is_done)
 {
     struct warm_name hand = span->first;

@@ -26,6 +26,8 @@ int warm_major_step(struct warm *warm, uint64_t bytes, bool *ret_is_last);
 /* A *span* is a range of user keys that a major merge has yet to pass. The caller frees it. NULL: out of memory. */
 struct key_range;
 struct warm_span *warm_span_new(const struct key_range *range);
+/* The same for all of the kept space. */
+struct warm_span *warm_span_new_kept(void);
 int warm_span_step(struct warm *warm, struct warm_span *span, uint64_t bytes, bool *ret_is_done);
 
 /* *Litter* is a range of deleted keys that a reader had to pass. Its step is a major one. */

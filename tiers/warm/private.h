@@ -16,13 +16,14 @@
 #define WARM_PATH_BYTES 4096
 
 /* The index has a higher format from its first item with claims on, from its first frame or
- * dictionary on, from its first long key on, and once it may have runs. Each format includes those below. An older program
+ * dictionary on, from its first long key on, once it may have runs, and from its first kept version on. Each format includes those below. An older program
  * refuses it, instead of taking the item for damage. */
 #define WARM_FORMAT           2
 #define WARM_FORMAT_CLAIMS    3
 #define WARM_FORMAT_FRAMES    4
 #define WARM_FORMAT_LONG_KEYS 5
 #define WARM_FORMAT_RUNS      6
+#define WARM_FORMAT_KEPT      7
 
 #define WARM_NOT_OPENED (-2)
 #define WARM_MOVES      (1u << 18)
@@ -65,7 +66,8 @@ struct warm {
     struct warm_runs *runs;
     struct warm_runs *runs_coming; /* Of a commit that is under way; else NULL */
     struct tiers_position position;
-    struct warm_usage usage;
+    struct warm_usage usage; /* Its cold keys include kept versions */
+    struct warm_kept kept;
     uint64_t next_segment;
     uint64_t format;
     struct {
@@ -95,6 +97,7 @@ struct warm_write {
     size_t n_changes;
     struct tiers_position position;
     struct warm_usage usage;
+    struct warm_kept kept;
     uint64_t next_segment;
     uint64_t format;
     struct warm_census census;
@@ -138,6 +141,13 @@ int warm_run_end(struct warm_write *write);
 /* Counts an entry of a run that begins (`sign` 1) or ends (-1) to be the newest of its key. */
 void warm_live_count(struct warm_write *write, const struct warm_entry *entry,
                      const struct warm_item *item, int sign);
+
+/* In kept.c. Counts an item of the kept space in the same way. */
+void warm_kept_count(struct warm_write *write, size_t key_len, const struct warm_item *item,
+                     int sign);
+/* The row of the totals. The first returns an error of LMDB. */
+int warm_kept_put(const struct warm_write *write);
+int warm_kept_load(struct warm *warm, MDB_txn *txn);
 
 /* Counts a live record: an item points to it now. If the segment has no row yet, one is made; the
  * caller may put it later in the transaction. */

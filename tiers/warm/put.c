@@ -131,8 +131,10 @@ static int item_count(struct warm_write *write, const MDB_val *key, const struct
     struct warm_totals *totals = &write->view.runs->totals;
     const MDB_val plain = warm_key_plain(key);
     const enum tiers_space space = warm_key_space(key);
-    totals->keys += (uint64_t)sign;
-    if (warm_key_is_long(plain.mv_size)) {
+    totals->keys += space != WARM_SPACE_KEPT ? (uint64_t)sign : 0;
+    if (space == WARM_SPACE_KEPT) {
+        warm_kept_count(write, plain.mv_size, item, sign);
+    } else if (warm_key_is_long(plain.mv_size)) {
         totals->long_keys += (uint64_t)sign;
     } else if (space == TIERS_SPACE_SYSTEM) {
         totals->system_keys += (uint64_t)sign;
@@ -235,6 +237,9 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
     }
     if (error || (item == NULL && !old.has_item)) {
         return error;
+    }
+    if (space == WARM_SPACE_KEPT && old.has_item && item != NULL && item->until != old.item.until) {
+        warm_kept_lose(write, old.item.until);
     }
     error = old.has_item ? item_count(write, &key, &old.item, -1) : 0;
     error = error || item == NULL ? error : item_count(write, &key, item, 1);

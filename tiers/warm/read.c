@@ -152,6 +152,11 @@ int warm_get(struct warm_read *read, enum tiers_space space, const void *key, si
     return error ? error : item_take(read, &entry, ret_item);
 }
 
+bool warm_read_has_kept(const struct warm_read *read)
+{
+    return read->view.runs->has_kept;
+}
+
 int warm_get_former(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,
                     struct warm_item *ret_item, struct warm_former *ret_former)
 {

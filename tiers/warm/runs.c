@@ -21,6 +21,7 @@ struct warm_runs *warm_runs_copy(const struct warm_runs *runs)
     atomic_init(&copy->references, 1);
     if (runs != NULL) {
         copy->transaction = runs->transaction;
+        copy->has_kept = runs->has_kept;
         copy->totals = runs->totals;
         copy->n = runs->n;
         memcpy(copy->runs, runs->runs, runs->n * sizeof(*runs->runs));

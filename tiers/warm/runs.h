@@ -43,6 +43,7 @@ struct warm_totals {
 struct warm_runs {
     atomic_uint references;
     size_t transaction; /* LMDB's id of it */
+    bool has_kept;      /* Not stored. See warm_read_has_kept */
     struct warm_totals totals;
     size_t n;
     struct warm_run runs[WARM_RUNS_MAX]; /* The oldest first */

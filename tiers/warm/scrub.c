@@ -278,7 +278,8 @@ static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_spac
         return warm_pages_damaged(&scrub->pages, number, "has an item that fails its check");
     }
     *sum += item.digest;
-    if (item.cold || scrub->wipes) {
+    if (item.cold || scrub->wipes ||
+        space == WARM_SPACE_KEPT) { /* Nobody could repair a kept one */
         return 0;
     }
     const void *value = NULL;

@@ -73,7 +73,9 @@ static int row_enter(struct warm_source *source, struct warm_view *view, bool be
     const MDB_val from = warm_name_key(&source->name);
     enum tiers_space space = warm_key_space(&from);
     MDB_val key = warm_key_plain(&from), item;
-    int rc = warm_table_seek(view, (enum warm_tree)space, behind, &key, &item);
+    int rc = space < WARM_SPACE_KEPT
+                 ? warm_table_seek(view, (enum warm_tree)space, behind, &key, &item)
+                 : MDB_NOTFOUND;
     if (rc == MDB_NOTFOUND && space == TIERS_SPACE_USER) {
         space = TIERS_SPACE_SYSTEM;
         key.mv_size = 0;

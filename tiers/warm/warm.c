@@ -389,7 +389,7 @@ int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format)
         return TIERS_CORRUPT;
     }
     uint64_t format = little_endian_get(row + 8, 8);
-    if (format < WARM_FORMAT || format > WARM_FORMAT_RUNS) {
+    if (format < WARM_FORMAT || format > WARM_FORMAT_KEPT) {
         return TIERS_VERSION;
     }
     *ret_format = format;
@@ -555,8 +555,8 @@ static int contents_load(struct warm *warm, const char *directory, char *error_t
         (error = made ? warm_error(warm_format_put(warm, txn, WARM_FORMAT)) : 0) == 0 &&
         (error = warm_format_get(warm, txn, &warm->format)) == 0 &&
         (error = runs_load(warm, txn)) == 0 && (error = meta_load(warm, txn)) == 0 &&
-        (error = cold_usage_load(warm, txn)) == 0 && (error = usage_load(warm, txn)) == 0 &&
-        (error = dictionaries_load(warm, txn)) != 0) {
+        (error = warm_kept_load(warm, txn)) == 0 && (error = cold_usage_load(warm, txn)) == 0 &&
+        (error = usage_load(warm, txn)) == 0 && (error = dictionaries_load(warm, txn)) != 0) {
         part = "the dictionaries of ";
     }
     if (error == 0) {
@@ -689,6 +689,7 @@ void warm_usage(struct warm *warm, struct warm_usage *ret_usage)
 {
     pthread_mutex_lock(&warm->mutex);
     *ret_usage = warm->usage;
+    ret_usage->cold_keys -= warm->kept.n_cold;
     pthread_mutex_unlock(&warm->mutex);
     ret_usage->file_bytes = file_bytes(warm);
 }
@@ -725,7 +726,7 @@ bool warm_runs_due(struct warm *warm)
 {
     pthread_mutex_lock(&warm->mutex);
     const bool is_due = warm->runs->n == 0 &&
-                        (warm->format == WARM_FORMAT_RUNS || atomic_load(&warm->may_have_runs));
+                        (warm->format >= WARM_FORMAT_RUNS || atomic_load(&warm->may_have_runs));
     pthread_mutex_unlock(&warm->mutex);
     return is_due;
 }

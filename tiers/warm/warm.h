@@ -22,6 +22,9 @@
 /* A pointer to the cold tier takes nearly as much as a shorter value. */
 #define WARM_MOVABLE_BYTES_MIN 16
 
+/* The third space, for kept versions (tiers/kept.h). Only runs have it. Digests are those of the user space. */
+#define WARM_SPACE_KEPT ((enum tiers_space)2)
+
 struct warm;
 struct warm_read;  /* A reusable read transaction; one thread at a time */
 struct warm_write; /* The write transaction */
@@ -32,6 +35,7 @@ struct warm_item {
     struct tiers_meta meta;
     struct tiers_claims claims; /* Zeros: none */
     uint64_t digest;
+    uint64_t until;     /* Of a kept version: the revision that has replaced it. Else 0 */
     const void *stored; /* Encoded, in the map. Valid as long as `value` */
     const void *value;  /* If inline and plain. Valid until the transaction ends or writes */
     const void *frame;  /* In its place, if inline and compressed: see warm_value */
@@ -74,6 +78,14 @@ struct warm_sums {
     uint64_t cold_value_bytes; /* Cold values, plain */
 };
 
+/* Of the kept space. */
+struct warm_kept {
+    uint64_t n, n_cold;
+    uint64_t bytes;                 /* Of their values or cold records */
+    uint64_t index_bytes;           /* Of their keys and items */
+    uint64_t until_max, lost_until; /* See tiers_kept_status */
+};
+
 struct warm_usage {
     uint64_t used_bytes; /* Without free pages */
     uint64_t file_bytes;
@@ -82,7 +94,7 @@ struct warm_usage {
     uint64_t long_keys;       /* Those of them above TIERS_KEY_BYTES_MAX */
     uint64_t system_keys;     /* Those of the others that are in the system space */
     uint64_t cold_keys;       /* Keys with a cold value */
-    uint64_t cold_live_bytes; /* Of the records that these keys point to */
+    uint64_t cold_live_bytes; /* Of the records that these keys and kept versions point to */
     uint64_t index_bytes; /* Of used_bytes: all but the garbage and the values that could be cold */
     uint64_t block_bytes; /* Of used_bytes: the blocks of all runs */
     uint64_t newer_bytes; /* Of block_bytes: the runs above the base, estimated */
@@ -116,6 +128,7 @@ bool warm_checked(const struct warm *warm);
 void warm_position(struct warm *warm, struct tiers_position *ret_position);
 /* As of the last commit. Any thread. */
 void warm_usage(struct warm *warm, struct warm_usage *ret_usage);
+struct warm_kept warm_kept_totals(struct warm *warm);
 /* Any thread. Allocated bytes of the file beyond its used pages. LMDB uses them before the file
  * grows. */
 uint64_t warm_free_bytes(struct warm *warm);
@@ -147,6 +160,8 @@ void warm_read_rest(struct warm_read *read);
  * the last one. */
 int warm_get(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,
              struct warm_item *ret_item);
+/* Call it between begin and end. False: the snapshot has no kept version in the cold tier. */
+bool warm_read_has_kept(const struct warm_read *read);
 /* As warm_get. Also sets *ret_former, if the result is 0 or TIERS_NOT_FOUND. */
 int warm_get_former(struct warm_read *read, enum tiers_space space, const void *key, size_t key_len,
                     struct warm_item *ret_item, struct warm_former *ret_former);
@@ -202,8 +217,8 @@ int warm_next(struct warm_read *read, enum tiers_space space, const void *after,
               const void **ret_key, size_t *ret_key_len, struct warm_item *ret_item);
 
 /* The write transaction. Mover only. After a failed call, abort it. Puts and deletes also update
- * the live bytes of segments. Their keys must ascend, user keys first: else TIERS_INVALID. warm_write_get
- * is for keys that the transaction has not changed. A value to put must not lie in the map. */
+ * the live bytes of segments. Their spaces and keys must ascend: else TIERS_INVALID. warm_write_get
+ * is for keys that the transaction has not changed. A value to put must not lie in the map, but for one of an open snapshot. */
 int warm_write_begin(struct warm *warm, struct warm_write **ret_write);
 int warm_write_get(struct warm_write *write, enum tiers_space space, const void *key,
                    size_t key_len, struct warm_item *ret_item);
@@ -219,6 +234,10 @@ int warm_flush_record(struct warm_write *write, const struct tiers_record *recor
 void warm_flush_fetch(struct warm_write *write, const struct tiers_record *record);
 /* Deleting an absent key is no error. */
 int warm_delete(struct warm_write *write, enum tiers_space space, const void *key, size_t key_len);
+/* With the changes of this transaction. */
+const struct warm_kept *warm_kept_changed(const struct warm_write *write);
+/* Notes that a kept version is given up which that revision has replaced. A put of a later one does so itself. */
+void warm_kept_lose(struct warm_write *write, uint64_t until);
 /* The segment, with the changes of this transaction. 0 or TIERS_NOT_FOUND. */
 int warm_segment_get(struct warm_write *write, uint64_t id, struct warm_segment *ret_segment);
 /* warm_segment_put: adds segment `id`, or changes its size. warm_segment_delete: removes it.

@@ -89,6 +89,7 @@ static int write_open(struct warm *warm, struct warm_write **ret_write)
     write->disk_short = disk_short(warm);
     write->position = warm->position;
     write->usage = warm->usage;
+    write->kept = warm->kept;
     write->next_segment = warm->next_segment;
     write->format = warm->format;
     write->census = warm->census;
@@ -126,7 +127,7 @@ int warm_transaction_begin(struct warm *warm, struct warm_write **ret_write)
     int error =
         warm->format < WARM_FORMAT_RUNS && atomic_load(&warm->may_have_runs) ? trees_add(warm) : 0;
     error = error ? error : write_open(warm, ret_write);
-    if (error == 0 && warm->format == WARM_FORMAT_RUNS && warm->runs->n == 0) {
+    if (error == 0 && warm->format >= WARM_FORMAT_RUNS && warm->runs->n == 0) {
         warm_runs_insert((*ret_write)->view.runs, 0, &(struct warm_run){0});
         (*ret_write)->run.id = 1;
         warm_appender_begin(&(*ret_write)->appender, &(*ret_write)->run);
@@ -178,7 +179,10 @@ static int meta_rows_put(struct warm_write *write)
     if (rc == 0 && write->format == WARM_FORMAT_LONG_KEYS) {
         rc = warm_long_count_put(warm, txn, write->view.runs->totals.long_keys);
     }
-    if (rc == 0 && write->format == WARM_FORMAT_RUNS) {
+    if (rc == 0 && memcmp(&write->kept, &warm->kept, sizeof(warm->kept)) != 0) {
+        rc = warm_kept_put(write);
+    }
+    if (rc == 0 && write->format >= WARM_FORMAT_RUNS) {
         warm_runs_tidy(write->view.runs);
         rc = warm_runs_put(write->view.runs, txn, warm->meta);
     }
@@ -199,6 +203,7 @@ int warm_write_commit(struct warm_write *write)
         return error;
     }
     /* A reader may see the commit before it has returned. */
+    runs->has_kept = write->kept.n_cold > 0;
     runs->transaction = mdb_txn_id(write->view.txn);
     pthread_mutex_lock(&warm->mutex);
     warm->runs_coming = runs;
@@ -212,6 +217,7 @@ int warm_write_commit(struct warm_write *write)
         warm->runs = runs;
         warm->position = write->position;
         warm->usage = write->usage;
+        warm->kept = write->kept;
         warm->next_segment = write->next_segment;
         warm->format = write->format;
     }

@@ -9,7 +9,7 @@
 
 #include <fcntl.h>
 
-static struct cold_location scenario_damage_at;
+static struct cold_location scenario_damage_at, scenario_kept_damage_at;
 
 /* Whether the scenario's own groups leave the key alone. */
 static inline bool scenario_scrub_spares(size_t number)
@@ -42,13 +42,14 @@ static inline bool scenario_is_cold(struct tiers *tiers, size_t number,
     return cold;
 }
 
-static inline void scenario_damage_flip(const struct scenario *scenario)
+static inline void scenario_damage_flip(const struct scenario *scenario,
+                                        const struct cold_location *place)
 {
     char name[COLD_NAME_BYTES];
     char path[TEMP_FOLDER_PATH_BYTES + 64];
     unsigned char byte;
-    off_t at = (off_t)(scenario_damage_at.offset + scenario_damage_at.bytes / 2);
-    cold_name_print(scenario_damage_at.segment, name);
+    off_t at = (off_t)(place->offset + place->bytes / 2);
+    cold_name_print(place->segment, name);
     snprintf(path, sizeof(path), "%s/cold/%s", scenario->base, name);
     int fd = open(path, O_RDWR | O_CLOEXEC);
     assert_true(fd >= 0);
@@ -77,15 +78,37 @@ static inline int scenario_damage(void **state)
     assert_false(cold_segment_active(scenario->f->tiers->cold, scenario_damage_at.segment));
     fixture_close(scenario->f);
     scenario_place(scenario, scenario->work);
-    scenario_damage_flip(scenario);
+    scenario_damage_flip(scenario, &scenario_damage_at);
+    return 0;
+}
+
+/* Also damages the version of a key that the scenario replaces and keeps. */
+static inline int scenario_damage_kept(void **state)
+{
+    struct scenario *scenario = *state;
+    scenario_place(scenario, scenario->base);
+    assert_int_equal(scenario_open(scenario), 0);
+    for (size_t i = 0; i < SCENARIO_KEYS && scenario->damaged_kept == SIZE_MAX; i++) {
+        if (scenario_keeps(i) && !scenario_scrub_spares(i) &&
+            scenario_is_cold(scenario->f->tiers, i, &scenario_kept_damage_at)) {
+            scenario->damaged_kept = i;
+        }
+    }
+    assert_true(scenario->damaged_kept != SIZE_MAX);
+    fixture_close(scenario->f);
+    scenario_damage(state);
+    scenario_damage_flip(scenario, &scenario_kept_damage_at);
     return 0;
 }
 
 static inline int scenario_repair(void **state)
 {
     struct scenario *scenario = *state;
-    scenario_damage_flip(scenario);
-    scenario->damaged = SIZE_MAX;
+    scenario_damage_flip(scenario, &scenario_damage_at);
+    if (scenario->damaged_kept != SIZE_MAX) {
+        scenario_damage_flip(scenario, &scenario_kept_damage_at);
+    }
+    scenario->damaged = scenario->damaged_kept = SIZE_MAX;
     return 0;
 }
 

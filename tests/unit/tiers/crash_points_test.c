@@ -1,7 +1,7 @@
 /* The process ends, or the power fails, at every single point of a flush, a demotion, a promotion,
  * a compaction, compression, a merge, the migration from rows, the punching of holes, a purge,
- * the scrubber's finding of damage and the making of a new state: what was durable
- * is there, nothing deleted comes back, and work goes on.
+ * filling, the scrubber's finding of damage and the making of a new state: what was durable
+ * is there, kept versions included, nothing deleted comes back, and work goes on.
  *
  * TIERKV_CRASH_SEEDS: how many different subsets of what was not synced a power cut may lose at
  * each point (1). If it is set, all points of a purge are tried, too.
@@ -215,8 +215,8 @@ int main(void)
         SCENARIO_IN_ROWS(no_crash_harms_the_migration),
         cmocka_unit_test_setup_teardown(the_scrubber_finds_the_damage_and_saves_the_rest,
                                         scenario_damage, scenario_repair),
-        cmocka_unit_test_setup_teardown(no_crash_harms_what_the_scrubber_saves, scenario_damage,
-                                        scenario_repair),
+        cmocka_unit_test_setup_teardown(no_crash_harms_what_the_scrubber_saves,
+                                        scenario_damage_kept, scenario_repair),
     };
     return cmocka_run_group_tests(tests, scenario_set_up, scenario_tear_down);
 }

@@ -5,6 +5,8 @@
  * all tiers, applies the groups that follow and does its kind of background work, all on one thread
  * and by a clock of its own, so that each run makes the same operations in the same order.
  *
+ * Where the index has only runs, each third key keeps the version of the prepared state when that is replaced.
+ *
  * Nothing here asserts through cmocka: it runs in child processes, which answer by exit status and
  * the text of the report.
  */
@@ -17,8 +19,10 @@
 #include "lib/folder_copy.h"
 #include "lib/random.h"
 
+#include "fetcher/fill.h"
 #include "mover/compact.h"
 #include "mover/private.h"
+#include "tiers/kept.h"
 #include "tiers/purge.h"
 #include "uring/uring.h"
 #include "warm/merge.h"
@@ -39,12 +43,12 @@
 #define SCENARIO_STEPS_MAX 500
 
 enum scenario_kind {
-    SCENARIO_OPENING,     /* A new state */
-    SCENARIO_FLUSH,       /* Puts, overwrites and deletes of keys in all tiers */
-    SCENARIO_DEMOTION,    /* New values beyond the warm tier's budget */
-    SCENARIO_PROMOTION,   /* Cold values that are read often */
-    SCENARIO_COMPACTION,  /* Overwrites until segments are mostly dead */
-    SCENARIO_SCRUB,       /* A damaged record is found, and the rest of its segment saved */
+    SCENARIO_OPENING,   /* A new state */
+    SCENARIO_FLUSH,     /* Puts, overwrites and deletes of keys in all tiers */
+    SCENARIO_DEMOTION,  /* New values beyond the warm tier's budget */
+    SCENARIO_PROMOTION, /* Cold values that are read often. At the end, filling empties a segment */
+    SCENARIO_COMPACTION, /* Overwrites until segments are mostly dead. Some kept versions are released */
+    SCENARIO_SCRUB,      /* A damaged record is found, and the rest of its segment saved */
     SCENARIO_COMPRESSION, /* Text: the first frames, a dictionary, the sweep, demotion */
     SCENARIO_PURGE,       /* The same, and then a purge of all keys */
     SCENARIO_MINOR,       /* New runs are merged in short steps, and more come meanwhile */
@@ -69,8 +73,11 @@ struct scenario {
     enum scenario_layout layout; /* Of `base` */
     struct crash_report *report;
     struct model *model; /* Of a run */
+    struct model *prepared;
+    enum scenario_kind kind;
     bool failures;       /* Expected: errors are answers, not defects */
     size_t damaged;      /* The number of the key whose record on disk is; SIZE_MAX: none */
+    size_t damaged_kept; /* The same for a key that the scenario replaces */
     uint64_t n_points;   /* Of an undisturbed run, and what they are */
     uint8_t kinds[CRASH_POINTS_MAX + 1];
 };
@@ -214,7 +221,9 @@ static inline void scenario_key_check(struct scenario *scenario, struct tiers_re
     if (error != 0 && scenario->failures && error != TIERS_NOT_FOUND) {
         return;
     }
-    if (number == scenario->damaged && error == TIERS_CORRUPT) {
+    if ((number == scenario->damaged || (number == scenario->damaged_kept &&
+                                         at->meta.mod_revision <= scenario->prepared->revision)) &&
+        error == TIERS_CORRUPT) {
         return;
     }
     if (number == scenario->damaged) {
@@ -243,6 +252,66 @@ static inline void scenario_key_check(struct scenario *scenario, struct tiers_re
     tiers_record_release(record);
 }
 
+static inline bool scenario_keeps(size_t number)
+{
+    return number % 3 == 0;
+}
+
+/* A purge that a crash has cut off may have removed it. */
+static inline bool scenario_may_lack(const struct scenario *scenario, size_t number)
+{
+    return (scenario->kind == SCENARIO_COMPACTION && number % 2 == 0) ||
+           (scenario->kind == SCENARIO_PURGE &&
+            scenario->model->index == scenario_end(SCENARIO_PURGE));
+}
+
+struct scenario_kept {
+    struct scenario *scenario;
+    size_t number;
+};
+
+static inline void scenario_kept_take(void *context, size_t i, int status,
+                                      const struct tiers_record *record)
+{
+    const struct scenario_kept *kept = context;
+    struct scenario *scenario = kept->scenario;
+    if (status == 0
+            ? kept->number == scenario->damaged_kept ||
+                  memcmp(tiers_record_meta(record), &scenario->prepared->keys[kept->number].meta,
+                         sizeof(struct tiers_meta)) != 0 ||
+                  !model_value_check(kept->number, record, scenario->model->value)
+            : !scenario->failures &&
+                  (kept->number != scenario->damaged_kept || status != TIERS_CORRUPT)) {
+        scenario_defect(scenario, "the kept version of key %zu is wrong: %s", kept->number,
+                        tiers_strerror(status));
+    }
+}
+
+/* Each version is kept from its replacement on, unless it was released, purged, or given up with a word. */
+static inline void scenario_kept_check(struct scenario *scenario, size_t number)
+{
+    struct tiers *tiers = scenario->f->tiers;
+    const struct model_key *before = &scenario->prepared->keys[number],
+                           *now = &scenario->model->keys[number];
+    const bool is_replaced =
+        before->exists && (!now->exists || now->meta.mod_revision != before->meta.mod_revision);
+    const bool is_purged = tiers_purge_last(tiers) > 0;
+    struct tiers_kept_status status;
+    struct tiers_kept kept;
+    char key[MODEL_KEY_BYTES];
+    const int error = tiers_kept_find(tiers, key, scenario_key(number, key), UINT64_MAX, &kept);
+    tiers_kept_status(tiers, &status);
+    if (error == 0 && is_replaced && !is_purged) {
+        (void)tiers_kept_read(tiers, &kept, 1, scenario_kept_take,
+                              &(struct scenario_kept){scenario, number});
+    } else if (error == 0 ||
+               (is_replaced && !is_purged && !scenario_may_lack(scenario, number) &&
+                !(scenario->failures && error != TIERS_NOT_FOUND) && status.lost_until == 0)) {
+        scenario_defect(scenario, "the earlier version of key %zu: %s", number,
+                        error ? tiers_strerror(error) : "kept");
+    }
+}
+
 /* All keys, and the position. */
 static inline void scenario_check(struct scenario *scenario)
 {
@@ -260,6 +329,12 @@ static inline void scenario_check(struct scenario *scenario)
         scenario_key_check(scenario, reader, i);
     }
     tiers_reader_close(reader);
+    for (size_t i = 0; i < SCENARIO_KEYS && scenario->layout == SCENARIO_RUNS; i++) {
+        if (scenario_keeps(i) && scenario->kind != SCENARIO_OPENING &&
+            scenario->kind != SCENARIO_PREPARE) {
+            scenario_kept_check(scenario, i);
+        }
+    }
     tiers_position_applied(tiers, &position);
     if (position.index != scenario->model->index ||
         position.revision != scenario->model->revision ||
@@ -342,6 +417,18 @@ static inline uint64_t scenario_clock(void *context)
     return scenario->f->clock_ms;
 }
 
+static inline void scenario_on_replaced(void *context, const struct tiers_record *by,
+                                        uint64_t revision, const struct tiers_record *record,
+                                        bool is_durable)
+{
+    struct scenario *scenario = context;
+    for (size_t i = 0; i < SCENARIO_KEYS; i++) {
+        if (scenario_keeps(i) && scenario->prepared->keys[i].meta.mod_revision == revision) {
+            (void)tiers_keep(scenario->f->tiers);
+        }
+    }
+}
+
 static inline int scenario_open(struct scenario *scenario)
 {
     struct fixture *f = scenario->f;
@@ -354,7 +441,11 @@ static inline int scenario_open(struct scenario *scenario)
     f->options.warm_map_bytes = SCENARIO_MAP_BYTES;
     f->options.cold_segment_bytes = 64u << 10;
     f->options.scrub_interval_ms = scenario->damaged != SIZE_MAX ? 3600000 : 0;
-    return engine_open(&f->options, false, &f->tiers, f->text, sizeof(f->text));
+    const int error = engine_open(&f->options, false, &f->tiers, f->text, sizeof(f->text));
+    if (error == 0 && scenario->layout == SCENARIO_RUNS) {
+        tiers_keep_begin(f->tiers);
+    }
+    return error;
 }
 
 /* Whether a run goes on: an error is a defect unless failures are expected. */
@@ -416,6 +507,45 @@ static inline bool scenario_has_text(enum scenario_kind kind)
     return kind == SCENARIO_COMPRESSION || kind == SCENARIO_PURGE;
 }
 
+static inline bool scenario_kept_release(void *context, const struct tiers_kept *kept)
+{
+    struct scenario *scenario = context;
+    for (size_t i = 0; i < SCENARIO_KEYS; i += 2) {
+        if (scenario->prepared->keys[i].meta.mod_revision == kept->revision) {
+            tiers_kept_release(scenario->f->tiers, kept);
+        }
+    }
+    return false;
+}
+
+static inline bool scenario_segment_note(void *context, const struct tiers_kept *kept)
+{
+    *(uint64_t *)context = kept->segment;
+    return kept->segment != 0;
+}
+
+/* Brings the live values of a segment that has a kept version to the warm tier. */
+static inline void scenario_fill(struct scenario *scenario)
+{
+    struct tiers *tiers = scenario->f->tiers;
+    struct warm_read *read = NULL;
+    uint64_t segment = 0;
+    if (tiers_kept_each(tiers, NULL, 0, scenario_segment_note, &segment) != 0 ||
+        warm_read_open(tiers->warm, &read) != 0) {
+        return;
+    }
+    tiers_room_fill(tiers, false);
+    fill_evacuate(tiers->fill, segment);
+    for (int i = 0; i < SCENARIO_STEPS_MAX && fill_is_due(tiers->fill); i++) {
+        fill_step(tiers->fill, read);
+        (void)fill_promote(tiers->fill, tiers->mover);
+    }
+    warm_read_close(read);
+    mover_compact_soon(tiers->mover);
+    for (int i = 0; i < SCENARIO_STEPS_MAX && mover_compact_step(tiers->mover); i++) {
+    }
+}
+
 static inline void scenario_purge(struct scenario *scenario)
 {
     (void)scenario_went_well(scenario, tiers_purge(scenario->f->tiers, 1, NULL, 0, NULL, 0),
@@ -465,6 +595,10 @@ static inline bool scenario_run(struct scenario *scenario, enum scenario_kind ki
     struct fixture *f = scenario->f;
     bool steps = kind == SCENARIO_DEMOTION || kind == SCENARIO_COMPACTION ||
                  kind == SCENARIO_SCRUB || scenario_has_text(kind) || kind == SCENARIO_PREPARE;
+    if (kind != SCENARIO_OPENING && kind != SCENARIO_PREPARE) {
+        tiers_apply_observe_replaced(f->tiers, scenario->prepared->revision, scenario_on_replaced,
+                                     scenario);
+    }
     if (kind == SCENARIO_PROMOTION) {
         scenario_promote(scenario);
     }
@@ -482,6 +616,9 @@ static inline bool scenario_run(struct scenario *scenario, enum scenario_kind ki
         if (scenario_has_text(kind) && scenario->model->index == SCENARIO_BASE + 4) {
             scenario_dictionary_add(scenario);
         }
+        if (kind == SCENARIO_COMPACTION) {
+            (void)tiers_kept_each(f->tiers, NULL, 0, scenario_kept_release, scenario);
+        }
         if (steps) {
             scenario_work(scenario);
         } else if (kind >= SCENARIO_MINOR) {
@@ -490,6 +627,8 @@ static inline bool scenario_run(struct scenario *scenario, enum scenario_kind ki
     }
     if (kind == SCENARIO_PURGE) {
         scenario_purge(scenario);
+    } else if (kind == SCENARIO_PROMOTION) {
+        scenario_fill(scenario);
     }
     return true;
 }
@@ -502,9 +641,8 @@ static inline void scenario_model_set(struct scenario *scenario, enum scenario_k
     if (scenario->model != NULL) {
         model_free(scenario->model);
     }
-    struct model *base = scenario_model_at(kind, SCENARIO_BASE);
-    model_text_revision = scenario_has_text(kind) ? base->revision : UINT64_MAX;
-    model_free(base);
+    scenario->kind = kind;
+    model_text_revision = scenario_has_text(kind) ? scenario->prepared->revision : UINT64_MAX;
     scenario->model = scenario_model_at(kind, index);
 }
 
@@ -694,11 +832,12 @@ static inline struct scenario *scenario_new(void)
         abort();
     }
     struct fixture *f = scenario->f = fixture_new();
-    scenario->damaged = SIZE_MAX;
+    scenario->damaged = scenario->damaged_kept = SIZE_MAX;
     f->options.long_keys = true;
     snprintf(scenario->work, sizeof(scenario->work), "%s/work", f->folder);
     snprintf(scenario->graves, sizeof(scenario->graves), "%s/graves", f->folder);
     scenario->report = crash_report_new();
+    scenario->prepared = scenario_model_at(SCENARIO_PREPARE, SCENARIO_BASE);
     return scenario;
 }
 
@@ -714,6 +853,7 @@ static inline void scenario_free(struct scenario *scenario)
     if (scenario->model != NULL) {
         model_free(scenario->model);
     }
+    model_free(scenario->prepared);
     crash_report_free(scenario->report);
     fixture_free(scenario->f);
     free(scenario);

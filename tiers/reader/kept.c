@@ -1,0 +1,230 @@
+/* Finds and reads kept versions: see include/tiers/kept.h. Runs on the caller's thread and blocks.
+ *
+ * A flush moves a version from the user space to the kept space, so one snapshot has it in either. No snapshot stays open
+ * while the cold disk is read: if compaction has moved the record meanwhile, it is looked up again. */
+#include "cold/piece.h"
+#include "engine.h"
+#include "keeping.h"
+#include "mover/mover.h"
+
+/* A hard disk passes this much in the time of a seek. */
+#define READ_BYTES_MAX (1u << 20)
+
+static struct tiers_kept kept_of(const void *key, size_t key_len, const struct warm_item *item)
+{
+    return (struct tiers_kept){.key = key,
+                               .key_len = key_len,
+                               .revision = item->meta.mod_revision,
+                               .until = item->until,
+                               .segment = item->cold ? item->location.segment : 0,
+                               .offset = item->cold ? item->location.offset : 0,
+                               .bytes = item->cold ? item->location.bytes : warm_stored_len(item)};
+}
+
+int tiers_kept_compare(const struct tiers_kept *a, const struct tiers_kept *b)
+{
+    return a->segment != b->segment ? (a->segment > b->segment ? 1 : -1)
+                                    : (a->offset > b->offset) - (a->offset < b->offset);
+}
+
+static int item_find(struct warm_read *read, const void *key, size_t key_len, uint64_t revision,
+                     struct warm_item *ret_item)
+{
+    int error = warm_get(read, WARM_SPACE_KEPT, key, key_len, ret_item);
+    if (error == TIERS_NOT_FOUND || (error == 0 && ret_item->meta.mod_revision != revision)) {
+        error = warm_get(read, TIERS_SPACE_USER, key, key_len, ret_item);
+    }
+    return error == 0 && ret_item->meta.mod_revision != revision ? TIERS_NOT_FOUND : error;
+}
+
+int tiers_kept_find(struct tiers *tiers, const void *key, size_t key_len, uint64_t before,
+                    struct tiers_kept *ret_kept)
+{
+    struct warm_read *read = NULL;
+    struct warm_item item = {0};
+    uint64_t revision = 0, until = 0;
+    const bool is_pending = kept_pending_find(tiers->kept, key, key_len, before, &revision, &until);
+    if (!atomic_load(&tiers->kept->has_begun) ||
+        !engine_key_valid(tiers, TIERS_SPACE_USER, key, key_len) ||
+        (!is_pending && warm_kept_totals(tiers->warm).n == 0)) {
+        return TIERS_NOT_FOUND;
+    }
+    int error = warm_read_open(tiers->warm, &read);
+    if (error) {
+        return error;
+    }
+    if ((error = warm_read_begin(read)) == 0) {
+        error = is_pending ? item_find(read, key, key_len, revision, &item)
+                           : warm_get(read, WARM_SPACE_KEPT, key, key_len, &item);
+    }
+    warm_read_close(read);
+    item.until = is_pending ? until : item.until;
+    if (error == 0 && (item.meta.mod_revision >= before ||
+                       kept_is_erased(tiers->kept, key, key_len, item.until))) {
+        return TIERS_NOT_FOUND;
+    }
+    if (error == 0) {
+        *ret_kept = kept_of(key, key_len, &item);
+    }
+    return error;
+}
+
+int tiers_kept_each(struct tiers *tiers, const void *after, size_t after_len,
+                    bool (*visit)(void *context, const struct tiers_kept *kept), void *context)
+{
+    struct warm_read *read = NULL;
+    int error =
+        atomic_load(&tiers->kept->has_begun) ? warm_read_open(tiers->warm, &read) : TIERS_BUSY;
+    if (error) {
+        return error;
+    }
+    error = warm_read_begin(read);
+    for (bool is_enough = false; error == 0 && !is_enough;) {
+        struct warm_item item;
+        error = warm_next(read, WARM_SPACE_KEPT, after, after_len, &after, &after_len, &item);
+        if (error == 0 && !kept_is_erased(tiers->kept, after, after_len, item.until)) {
+            const struct tiers_kept kept = kept_of(after, after_len, &item);
+            is_enough = visit(context, &kept);
+        }
+    }
+    warm_read_close(read);
+    return error;
+}
+
+/* ---- Values ---- */
+
+struct reading {
+    struct tiers *tiers;
+    struct warm_read *read;
+    struct cold_piece *piece; /* NULL: the cold disk was not read */
+    bool has_sought;
+};
+
+static int record_make(const struct tiers_kept *version, const struct warm_item *item,
+                       const void *value, const struct tiers_record **ret_record)
+{
+    const struct tiers_record *record =
+        record_new(TIERS_SPACE_USER, version->key, version->key_len, value, item->value_len,
+                   &item->meta, &item->claims);
+    if (record != NULL && tiers_record_digest(record) != item->digest) {
+        tiers_record_release(record);
+        return TIERS_CORRUPT;
+    }
+    *ret_record = record;
+    return record != NULL ? 0 : TIERS_NO_MEMORY;
+}
+
+/* With 0 and an inline item, also sets *ret_record. */
+static int item_take(struct reading *reading, const struct tiers_kept *version,
+                     struct warm_item *ret_item, const struct tiers_record **ret_record)
+{
+    const void *value = NULL;
+    /* First, since the mover forgets an erasure once it has removed its versions. */
+    if (kept_is_erased(reading->tiers->kept, version->key, version->key_len, version->until)) {
+        return TIERS_NOT_FOUND;
+    }
+    int error = warm_read_refresh(reading->read);
+    error = error ? error
+                  : item_find(reading->read, version->key, version->key_len, version->revision,
+                              ret_item);
+    if (error || ret_item->cold) {
+        return error;
+    }
+    warm_value_prefetch(ret_item);
+    error = warm_value(reading->read, ret_item, &value);
+    return error ? error : record_make(version, ret_item, value, ret_record);
+}
+
+/* Reads the record at that place, and those of the versions that lie soon behind it. */
+static int piece_open(struct reading *reading, const struct cold_location *place,
+                      const struct tiers_kept *versions, size_t n)
+{
+    uint64_t end = place->offset + place->bytes;
+    for (size_t i = 1;
+         i < n && versions[i].segment == place->segment && versions[i].offset >= end &&
+         versions[i].offset + versions[i].bytes - place->offset <= READ_BYTES_MAX;
+         i++) {
+        end = versions[i].offset + versions[i].bytes;
+    }
+    if (reading->piece != NULL) {
+        cold_piece_close(reading->piece);
+        reading->piece = NULL;
+    }
+    reading->has_sought = true;
+    warm_read_rest(reading->read);
+    return cold_piece_read_to(reading->tiers->cold, place->segment, place->offset, end,
+                              &reading->piece);
+}
+
+static int cold_take(struct reading *reading, const struct tiers_kept *version,
+                     const struct warm_item *item, const struct tiers_record **ret_record)
+{
+    struct cold_item record;
+    const int error = cold_piece_next(reading->piece, &record);
+    return error ? error
+           : record.value_len != item->value_len
+               ? TIERS_CORRUPT
+               : record_make(version, item, record.value, ret_record);
+}
+
+/* Reads the first version. TIERS_PENDING: that would take a second seek. */
+static int version_read(struct reading *reading, const struct tiers_kept *versions, size_t n,
+                        const struct tiers_record **ret_record)
+{
+    struct cold_location failed = {0};
+    for (;;) {
+        struct warm_item item;
+        int error = item_take(reading, versions, &item, ret_record);
+        if (error || !item.cold) {
+            return error;
+        }
+        const struct cold_location *place = &item.location;
+        if (place->segment == failed.segment && place->offset == failed.offset) {
+            mover_report_damage(reading->tiers->mover, place);
+            return TIERS_CORRUPT;
+        }
+        if (reading->piece == NULL || !cold_piece_seek(reading->piece, place)) {
+            if (reading->has_sought && failed.segment == 0) {
+                return TIERS_PENDING;
+            }
+            error = piece_open(reading, place, versions, n);
+        }
+        error = error ? error : cold_take(reading, versions, &item, ret_record);
+        if (error != TIERS_CORRUPT && error != TIERS_STALE && error != TIERS_NOT_FOUND) {
+            return error;
+        }
+        failed = *place;
+    }
+}
+
+size_t tiers_kept_read(struct tiers *tiers, const struct tiers_kept *versions, size_t n,
+                       void (*take)(void *context, size_t i, int status,
+                                    const struct tiers_record *record),
+                       void *context)
+{
+    struct reading reading = {.tiers = tiers};
+    const int error = warm_read_open(tiers->warm, &reading.read);
+    size_t i = 0;
+    for (uint64_t bytes = 0; i < n && bytes < READ_BYTES_MAX; i++) {
+        const struct tiers_record *record = NULL;
+        const int status = error ? error : version_read(&reading, versions + i, n - i, &record);
+        if (status == TIERS_PENDING) {
+            break;
+        }
+        if (error == 0) {
+            warm_read_rest(reading.read); /* The caller may wait for a disk */
+        }
+        take(context, i, status, record);
+        if (record != NULL) {
+            bytes += reading.has_sought ? 0 : record->charge;
+            tiers_record_release(record);
+        }
+    }
+    if (reading.piece != NULL) {
+        cold_piece_close(reading.piece);
+    }
+    if (error == 0) {
+        warm_read_close(reading.read);
+    }
+    return i;
+}

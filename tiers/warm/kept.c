@@ -1,0 +1,64 @@
+/* The totals of the kept space, and their row "kept" in the tree "meta": the numbers of struct warm_kept (warm/row.h). */
+#include "base/number.h"
+#include "warm/item.h"
+#include "warm/private.h"
+
+#define META_KEPT "kept"
+#define NUMBERS   (sizeof(struct warm_kept) / sizeof(uint64_t))
+
+struct warm_kept warm_kept_totals(struct warm *warm)
+{
+    pthread_mutex_lock(&warm->mutex);
+    const struct warm_kept totals = warm->kept;
+    pthread_mutex_unlock(&warm->mutex);
+    return totals;
+}
+
+const struct warm_kept *warm_kept_changed(const struct warm_write *write)
+{
+    return &write->kept;
+}
+
+void warm_kept_lose(struct warm_write *write, uint64_t until)
+{
+    if (until > write->kept.lost_until && write->view.runs->n > 0) {
+        write->kept.lost_until = until;
+        write->format = WARM_FORMAT_KEPT;
+    }
+}
+
+void warm_kept_count(struct warm_write *write, size_t key_len, const struct warm_item *item,
+                     int sign)
+{
+    struct warm_kept *kept = &write->kept;
+    kept->n += (uint64_t)sign;
+    kept->n_cold += item->cold ? (uint64_t)sign : 0;
+    kept->bytes += (uint64_t)sign * (item->cold ? item->location.bytes : warm_stored_len(item));
+    kept->index_bytes += (uint64_t)sign * (key_len + warm_item_size(item));
+    kept->until_max = number_most(kept->until_max, item->until);
+    write->format = WARM_FORMAT_KEPT;
+}
+
+int warm_kept_put(const struct warm_write *write)
+{
+    uint64_t numbers[NUMBERS];
+    unsigned char bytes[sizeof(numbers) + sizeof(uint64_t)];
+    MDB_val key = warm_val(META_KEPT, strlen(META_KEPT)), row = warm_val(bytes, sizeof(bytes));
+    memcpy(numbers, &write->kept, sizeof(numbers));
+    warm_numbers_encode(&key, numbers, NUMBERS, bytes);
+    return mdb_put(write->view.txn, write->view.warm->meta, &key, &row, 0);
+}
+
+int warm_kept_load(struct warm *warm, MDB_txn *txn)
+{
+    uint64_t numbers[NUMBERS] = {0};
+    MDB_val key = warm_val(META_KEPT, strlen(META_KEPT)), row;
+    int error = 0;
+    if (warm->format >= WARM_FORMAT_KEPT) {
+        error = warm_error(mdb_get(txn, warm->meta, &key, &row));
+        error = error ? error : warm_numbers_decode(&key, &row, numbers, NUMBERS);
+    }
+    memcpy(&warm->kept, numbers, sizeof(numbers));
+    warm->runs->has_kept = warm->kept.n_cold > 0;
+    return error == TIERS_NOT_FOUND ? TIERS_CORRUPT : error;
+}
