@@ -8,6 +8,7 @@
 #include "lib/random.h"
 
 #include <fcntl.h>
+#include <inttypes.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
@@ -144,6 +145,47 @@ static void a_lone_node_whose_cold_disk_hangs_takes_writes_and_stops_when_told(v
     nodes_stop();
 }
 
+static void earlier_values_expect(unsigned n, uint64_t revision)
+{
+    for (unsigned i = 0; i < n; i++) {
+        eventually(NODE(cluster, 0), "GET /key/old/%u?raw&revision=%" PRIu64, 200, "", i, revision);
+        assert_int_equal(answer.body_len, VALUE_BYTES);
+    }
+}
+
+/* The values are cold, and older than the history. The engine flushes their successors during the hang. */
+static void a_hanging_cold_disk_loses_no_replaced_version(void **state)
+{
+    enum { KEYS = 30 };
+    const char *address;
+    nodes_start(1, true);
+    cluster_node_kill(cluster, 0);
+    cluster_node_flag(cluster, 0, "--history-bytes=8MiB");
+    cluster_node_run(cluster, 0);
+    address = cluster_address(cluster, 0);
+    values_put("old/", KEYS);
+    values_put("filler/", 100);
+    WAIT_UNTIL(http_metric(address, "tierkv_history_oldest_revision") > KEYS + 1 &&
+               http_metric(address, "tierkv_tiers_cold_keys") > 110);
+    expect(NODE(cluster, 0), "PUT /key/mark x", 200, "");
+    const uint64_t revision = answered_number("revision");
+    disk_freeze(cold);
+    eventually(NODE(cluster, 0), "GET /readyz", 503, "~the cold disk hangs");
+    for (unsigned i = 0; i < KEYS; i++) {
+        expect(NODE(cluster, 0), "PUT /key/old/%u wrong", 200, "", i);
+    }
+    WAIT_UNTIL(http_metric(address, "tierkv_tiers_dirty_bytes") == 0);
+    assert_true(http_metric(address, "tierkv_history_kept_versions") > 0);
+    disk_thaw();
+    cluster_node_wait_ready(cluster, 0);
+    earlier_values_expect(KEYS, revision);
+    WAIT_UNTIL(http_metric(address, "tierkv_history_kept_versions") == 0);
+    cluster_node_kill(cluster, 0);
+    cluster_node_run(cluster, 0);
+    earlier_values_expect(KEYS, revision);
+    nodes_stop();
+}
+
 static void a_lone_node_whose_cold_disk_fails_names_it_in_every_api(void **state)
 {
     const uint32_t how = SHUT_DOWN_NOW;
@@ -191,6 +233,7 @@ int main(void)
                                   teardown),
         cmocka_unit_test_teardown(
             a_lone_node_whose_cold_disk_hangs_takes_writes_and_stops_when_told, teardown),
+        cmocka_unit_test_teardown(a_hanging_cold_disk_loses_no_replaced_version, teardown),
         cmocka_unit_test_teardown(a_lone_node_whose_cold_disk_fails_names_it_in_every_api,
                                   teardown),
         cmocka_unit_test_teardown(a_node_is_not_ready_while_its_cold_directory_is_gone, teardown),

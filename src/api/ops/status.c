@@ -10,6 +10,7 @@
 #include "runtime/log.h"
 #include "runtime/metrics_system.h"
 #include "security/tls/tls.h"
+#include "tiers/kept.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -197,6 +198,12 @@ static void render_tiers(struct text *text, struct tiers *tiers)
     metrics_render_one(text, name, #kind, help, (double)stats.field);
     TIERS_STATS(X)
 #undef X
+    struct tiers_kept_status kept;
+    tiers_kept_status(tiers, &kept);
+    metrics_render_one(
+        text, "tierkv_history_kept_versions", "gauge",
+        "Replaced versions that wait in the tiers until the history has fetched them",
+        (double)kept.n);
 }
 
 static void render_obstacles(struct text *text, const struct replica_status *status)

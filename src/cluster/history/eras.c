@@ -117,10 +117,12 @@ static int volumes_finish(struct past *past)
 int eras_skip(struct past *past, const struct history_place *place)
 {
     const struct archive_options options = past->archive.options;
+    struct tiers *tiers = past->tiers;
     int error = volumes_finish(past);
     if (error == 0 && (past->archive.n_volumes > 0 || past_kept_bytes(past) > 0)) {
         eras_close(past);
         error = all_open(past, &options, true);
+        past->tiers = tiers;
     }
     return error == 0 ? past_restart(past, place) : error;
 }

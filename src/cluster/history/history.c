@@ -11,6 +11,7 @@
 #include "cluster/history/eras.h"
 #include "cluster/history/erasing.h"
 #include "cluster/history/healing.h"
+#include "cluster/history/kept.h"
 #include "cluster/history/notes.h"
 #include "cluster/history/outcome_queue.h"
 #include "cluster/history/replaced.h"
@@ -105,6 +106,7 @@ struct history {
 
     /* Only for the thread */
     struct past past;
+    struct kept_fetch fetch;
     struct erasing erasing;
     uint64_t erase_at_ms, erase_warn_at_ms;
     struct scrub scrub;
@@ -117,14 +119,13 @@ struct history {
     uint64_t source; /* See history_export */
     struct log_reader *reader;
     struct tiers_reader *values; /* Of the engine; NULL: nothing was read lately */
-    uint64_t progress_trimmed;   /* `progress` at the last trim */
-    uint64_t bytes_trimmed;      /* What that has left */
+    uint64_t bytes_trimmed;      /* What the last trim has left */
     uint64_t key_waits;          /* For the SSD, in this trim */
     struct news news;            /* The one being read */
     bool lost;                   /* Outcomes are missing: the history has a gap */
     bool is_wrong;               /* It contradicts the state: nothing of it may stay */
-    uint64_t n_lost,
-        lacks_told; /* Replaced versions that the log has yet to name; past.lacks when it did */
+    uint64_t lacks_told;  /* past.lacks when the log last named lost versions */
+    uint64_t engine_lost; /* Of tiers_kept_status.n_lost, so many are counted */
     uint64_t unsynced,
         unsynced_ms;         /* First entry with an outcome that is not durable here; 0: none */
     uint64_t unsynced_bytes; /* Of the entries from there on */
@@ -169,6 +170,7 @@ static bool key_find(void *context, const void *key, size_t key_len, struct tier
 static void files_close(struct history *history)
 {
     values_close(history);
+    kept_fetch_close(&history->fetch);
     erasing_close(&history->erasing);
     atomic_store(&history->holes_number, 0);
     history->aside_at = 0;
@@ -219,11 +221,24 @@ static int damage_survey(struct history *history)
     return error;
 }
 
+/* Takes over what the engine has given up of the versions that it keeps. */
+static int engine_follow(struct history *history)
+{
+    struct past *past = &history->past;
+    struct tiers_kept_status kept;
+    tiers_kept_status(history->options.tiers, &kept);
+    past->engine_bytes = kept.bytes;
+    past->n_lost += kept.lost_until > archive_begin(&past->archive) ? kept.n_lost - history->engine_lost : 0;
+    history->engine_lost = kept.n_lost;
+    return past_lack(past, kept.lost_until);
+}
+
 /* Notes the result of a change. After a failure the archive is opened again later. It then has what
  * was stored, and goes on if the log still has the rest. */
 static void settle(struct history *history, int error)
 {
     error = error == 0 ? damage_survey(history) : error;
+    error = error == 0 ? engine_follow(history) : error;
     if (error == 0) {
         atomic_store(&history->durable, history->past.archive.writer.synced);
         atomic_store(&history->bytes, eras_bytes(&history->past));
@@ -251,6 +266,9 @@ static void settle(struct history *history, int error)
     history->trouble_ms = history->trouble == 0 ? now : history->trouble_ms;
     const bool lasts = now - history->trouble_ms >= PATIENCE_MS;
     history->trouble = error;
+    if (error == -ENOSPC) {
+        tiers_keep_limit(history->options.tiers, 0);
+    }
     history->unsynced = 0;
     /* Only a flush frees the room of deleted keys. */
     atomic_store(&history->gives_up, lasts || (error == -ENOSPC && history->shares_disk));
@@ -321,16 +339,29 @@ static bool shares_disk(const struct history *history)
 /* A trim follows each piece, and comes again later. So each loss is told, but not in a line of its own. */
 static void losses_tell(struct history *history)
 {
-    if ((history->n_lost > 0 || history->past.lacks > history->lacks_told) &&
+    if ((history->past.n_lost > 0 || history->past.lacks > history->lacks_told) &&
         clock_now_ms() >= history->warn_at_ms) {
-        log_warning("the history lacks replaced versions: they were too many, or the cold disk is "
-                    "too slow or fails",
-                    LOG_U64("versions", history->n_lost),
+        log_warning("the history lacks replaced versions: they were too many, or a disk is "
+                    "full or fails",
+                    LOG_U64("versions", history->past.n_lost),
                     LOG_U64("oldest", past_oldest(&history->past)));
         history->warn_at_ms = clock_now_ms() + RETRY_MS;
         history->lacks_told = history->past.lacks;
-        history->n_lost = 0;
+        history->past.n_lost = 0;
     }
+}
+
+/* A state that arrives from another node lacks the versions that the engine has kept. So a stop notes them. */
+static int kept_note(struct history *history, bool stops)
+{
+    const char *directory = history->options.directory;
+    struct tiers_kept_status kept;
+    uint64_t noted = 0;
+    tiers_kept_status(history->options.tiers, &kept);
+    int error = note_read(directory, NOTE_KEPT, past_end(&history->past), &noted);
+    error = error == 0 && kept.n == 0 ? past_lack(&history->past, noted) : error;
+    const uint64_t until = stops && kept.n > 0 ? kept.until_max : 0;
+    return error == 0 && until != noted ? note_write(directory, NOTE_KEPT, until) : error;
 }
 
 static void shortage_note(struct history *history)
@@ -355,10 +386,7 @@ static int trim(struct history *history)
         history->agreed = history->raised;
         history->raised = 0;
     }
-    if (history->progress_trimmed == history_progress(history)) {
-        values_close(history);
-    }
-    history->progress_trimmed = history_progress(history);
+    values_close(history);
     history->key_waits = 0;
     history->trim_at_ms = clock_now_ms() + TRIM_MS;
     history->past.archive.reusable_bytes =
@@ -370,6 +398,8 @@ static int trim(struct history *history)
     if (room.is_short) {
         shortage_note(history);
     }
+    /* Deletes must free space. */
+    tiers_keep_limit(history->options.tiers, number_least(history->options.bytes_max, room.bytes / 2));
     /* The outcomes that it has taken would not outlast a failure. */
     int error =
         history->unsynced != 0 && room.bytes == 0 ? archive_sync(&history->past.archive) : 0;
@@ -415,6 +445,8 @@ static void files_open(struct history *history)
     uint64_t wanted = 0;
     history->news = (struct news){0}; /* Told while the archive was closed */
     int error = eras_open(&history->past, &archive_options);
+    history->past.tiers = options->tiers;
+    error = error == 0 ? kept_note(history, false) : error;
     error = error == 0 ? history_import_drop(&history->import, options->directory) : error;
     error = error == 0 ? erasing_open(&history->erasing, &history->past) : error;
     error = error == 0 ? note_read(options->directory, NOTE_WANTED, 0, &wanted) : error;
@@ -502,18 +534,15 @@ static int entry_add(struct history *history, uint64_t index, const struct log_e
 static int replaced_keep(struct history *history, size_t n_entries)
 {
     struct replaced_list list = {0};
-    uint64_t n_lost = 0;
     thread_lock(&history->thread);
     replaced_move(&history->replaced, &list, history->past.archive.writer.place.index + n_entries);
     thread_unlock(&history->thread);
-    const int error = replaced_save(&list, history->options.tiers, &history->values, &history->past,
-                                    clock_wall_ms(), &history->progress, &n_lost);
+    const int error = replaced_save(&list, &history->past, clock_wall_ms(), &history->progress);
     if (error != 0) {
         thread_lock(&history->thread);
         replaced_move_back(&history->replaced, &list);
         thread_unlock(&history->thread);
     }
-    history->n_lost += error == 0 ? n_lost : 0;
     replaced_clear(&list);
     return error;
 }
@@ -528,9 +557,6 @@ static int entries_add(struct history *history, const struct log_entry *entries,
     }
     struct past *past = &history->past;
     error = error == 0 ? past_lack(past, past->archive.guessed) : error;
-    if (error == 0 && past->overflow > past->archive.writer.volume.tree.revision) {
-        error = archive_finish(&past->archive); /* Later changes do not go with this volume */
-    }
     bool differs = error == 0 && place->index == news->applied && place->revision != news->revision;
     if (differs) {
         log_error("the history has another revision than the store: it begins anew",
@@ -608,10 +634,12 @@ static int piece_import(struct history *history, const struct history_copy *copy
     return error != 0 ? error : history->trouble;
 }
 
-/* An erasure of all keys is this node's own. */
+/* An erasure of all keys is this node's own. A copy takes only what the files have. */
 static int piece_export(struct history *history, struct history_copy *copy)
 {
-    return history->erasing.waiting.all_serial != 0
+    const uint64_t upto = number_least(copy->upto, past_end(&history->past));
+    return history->erasing.waiting.all_serial != 0 ||
+                   (copy->cursor[0] != HISTORY_CURSOR_PATCHES && !kept_fetch_hurry(&history->fetch, &history->past, upto))
                ? -EAGAIN
                : history_export(&history->past, history->source, copy);
 }
@@ -816,9 +844,10 @@ static bool work(struct history *history)
     const bool scrubs = !closed && clock_now_ms() >= scrub_at_ms(history);
     const bool erases = !closed && erasing_is_due(&history->erasing, &history->past) &&
                         clock_now_ms() >= history->erase_at_ms;
+    const bool fetches = !closed && clock_now_ms() >= history->fetch.due_ms;
     const uint64_t copy_ended = closed ? 0 : history->copy_ended;
     history->copy_ended -= copy_ended;
-    if (query == NULL && !piece && !sync && !late && !erases && copy_ended == 0 && !scrubs &&
+    if (query == NULL && !piece && !sync && !late && !erases && copy_ended == 0 && !scrubs && !fetches &&
         !aside_is_due(history)) {
         return false;
     }
@@ -837,6 +866,9 @@ static bool work(struct history *history)
     }
     if (erases && history->trouble == 0) {
         erase_step(history);
+    }
+    if (fetches && history->trouble == 0) {
+        settle(history, kept_fetch_step(&history->fetch, &history->past));
     }
     if (copy_ended != 0 && history->trouble == 0) {
         copy_end(history, copy_ended);
@@ -868,7 +900,7 @@ static uint64_t ask(struct history *history)
         if (erasing_is_due(&history->erasing, &history->past) && history->erase_at_ms < wake) {
             wake = history->erase_at_ms;
         }
-        wake = number_least(wake, scrub_at_ms(history));
+        wake = number_least(number_least(wake, history->fetch.due_ms), scrub_at_ms(history));
         wake = history->erasing.is_held ? number_least(wake, history->expects_until_ms) : wake;
         bool hurried = atomic_exchange(&history->hurries, hurries);
         bool asked = atomic_exchange(&history->asks, history->lost ? HISTORY_LOST : index + 1) != 0;
@@ -904,7 +936,8 @@ static void run(void *context)
     }
     thread_unlock(&history->thread);
     if (history->trouble == 0) { /* Otherwise the next start reads it again */
-        settle(history, archive_sync(&history->past.archive));
+        const int error = archive_sync(&history->past.archive);
+        settle(history, error == 0 ? kept_note(history, true) : error);
     }
     if (history->trouble == 0) {
         files_close(history);
@@ -1028,7 +1061,7 @@ bool history_replaced(struct history *history, uint64_t index, const struct tier
                       uint64_t revision, const struct tiers_record *record, bool is_durable)
 {
     thread_lock(&history->thread);
-    (void)replaced_add(&history->replaced, index, by, revision, record, is_durable);
+    (void)replaced_add(&history->replaced, history->options.tiers, index, by, revision, record, is_durable);
     const bool is_crowded = history->replaced.bytes > REPLACED_BYTES_MANY;
     thread_unlock(&history->thread);
     return is_crowded;

@@ -73,7 +73,7 @@ uint64_t history_horizon(struct history *history, uint64_t index);
  * True: so many of them wait that those of another entry might be lost. */
 bool history_replaced(struct history *history, uint64_t index, const struct tiers_record *by,
                       uint64_t revision, const struct tiers_record *record, bool is_durable);
-/* Grows while the history gets such versions from the engine. */
+/* Grows while the history reads such versions from the engine, and the flush has to wait for that. */
 uint64_t history_progress(const struct history *history);
 /* The outcome of an entry (command/outcome.h), once it is applied and before history_tell names it.
  * NULL: there was no memory for it. If it is needed, the history then has a gap. */

@@ -1,16 +1,17 @@
 /* Finds the versions of one key: see past_versions in past.h.
  *
- * The present archive has the newest ones. The others lie on its shelves and in the eras, and are merged by revision.
+ * The present archive has the newest ones. The others lie on its shelves, in the eras and in the engine, and are merged by revision.
  * Of several copies of a version, one may know its author, and another that it has lasted longer. */
-#include "cluster/history/past.h"
+#include "cluster/history/kept.h"
 
 #include <assert.h>
 
-#define SOURCES_MAX ((PAST_ERAS_MAX + 1) * (2 + QUIET_SHELVES))
+#define SOURCES_MAX ((PAST_ERAS_MAX + 1) * (2 + QUIET_SHELVES) + 1)
 
 struct source {
-    struct archive *archive; /* Of an era. NULL: it is a shelf */
+    struct archive *archive; /* Of an era. One of these three is set */
     struct shelf *shelf;
+    struct past *engine; /* The present past, for the versions that the engine keeps */
     uint64_t place; /* See shelf_find */
     /* Of its newest version that is yet to come. Revision 0: there is none */
     uint64_t revision, until;
@@ -81,6 +82,9 @@ static int source_note(void *context, const struct archive_change *version)
 static int source_find(struct source *source, const struct lookup *lookup, archive_visit visit,
                        void *context)
 {
+    if (source->engine != NULL) {
+        return kept_find(source->engine, lookup->key, lookup->key_len, lookup->before, visit != source_note, visit, context);
+    }
     return source->archive != NULL ? archive_versions(source->archive, lookup->key, lookup->key_len,
                                                       lookup->before, visit, context)
                                    : shelf_find(source->shelf, lookup->key, lookup->key_len,
@@ -101,6 +105,7 @@ static size_t sources_list(struct past *present, struct source ret_sources[SOURC
             ret_sources[n++] = (struct source){.archive = &past->archive, .revision = UINT64_MAX};
         }
     }
+    ret_sources[n++] = (struct source){.engine = present, .revision = UINT64_MAX};
     return n;
 }
 
@@ -177,6 +182,7 @@ uint64_t past_erased_before(struct past *past, const void *key, size_t key_len)
         }
         unchanged = begin < unchanged ? begin : unchanged;
     }
+    (void)kept_find(past, key, key_len, before, false, lasting_note, &before);
     for (; past != NULL && before > revision; past = past->older) {
         (void)shelf_find(&past->replaced, key, key_len, before, &(uint64_t){UINT64_MAX},
                          lasting_note, &before);

@@ -2,10 +2,20 @@
 #include "cluster/history/past.h"
 
 #include "base/clock.h"
+#include "base/number.h"
 #include "cluster/history/ends.h"
 #include "cluster/history/notes.h"
 
 #include <errno.h>
+
+/* Replaced versions may take all of the limit, but those of a busy prefix leave this part of it. */
+#define RESERVE_SHARE 8
+/* A prefix is busy if it has lately offered more than this part of the limit to the shelf of quiet keys. */
+#define BUSY_SHARE 64
+/* They never push this part of the limit out of the archive. */
+#define ARCHIVE_SHARE 4
+/* And they push out no version that was replaced within this time. */
+#define RECENT_MS 600000
 
 static int lacks_write(struct past *past, uint64_t revision)
 {
@@ -58,7 +68,7 @@ int past_restart(struct past *past, const struct history_place *place)
     error = error == 0 ? quiet_expire(&past->origins, UINT64_MAX) : error;
     error = error == 0 ? ends_remove(past) : error;
     error = error == 0 && past->lacks > place->revision ? lacks_write(past, 0) : error;
-    past->overflow = 0;
+    past->lacking = past->aged = past->aging = 0;
     return error == 0 ? archive_restart(&past->archive, place) : error;
 }
 
@@ -137,14 +147,57 @@ int past_lack(struct past *past, uint64_t revision)
     return revision > past_complete(past) ? lacks_write(past, revision) : 0;
 }
 
+void past_lose(struct past *past, uint64_t revision, uint64_t n)
+{
+    past->lacking = number_most(past->lacking, revision);
+    past->n_lost += n;
+}
+
+static bool is_full(const struct past *past, const void *key, size_t key_len)
+{
+    const uint64_t bytes = shelf_bytes(&past->replaced), bytes_max = past->archive.options.bytes_max;
+    return bytes > bytes_max ||
+           (bytes > bytes_max - bytes_max / RESERVE_SHARE &&
+            prefixes_quiet_level(&past->quiet.prefixes, key, key_len, bytes_max / BUSY_SHARE) == PREFIX_LEVELS);
+}
+
+/* The last stamp of the oldest volume of replaced versions, if that may make room. Else 0. */
+static uint64_t aged_stamp(const struct past *past)
+{
+    const struct archive *shelf = &past->replaced.archive;
+    return shelf->n_volumes > 0 && shelf->volumes[0].last_ms <= past->aged ? shelf->volumes[0].last_ms : 0;
+}
+
+bool past_has_room(const struct past *past, const void *key, size_t key_len)
+{
+    return !is_full(past, key, key_len) || aged_stamp(past) != 0;
+}
+
 int past_keep_replaced(struct past *past, const struct archive_change *version)
 {
-    return shelf_add(&past->replaced, version, version->until, 0);
+    int error = 0;
+    while (error == 0 && is_full(past, version->key, version->key_len)) {
+        const uint64_t stamp = aged_stamp(past);
+        if (stamp == 0) {
+            past_lose(past, version->until, 1);
+            return 0;
+        }
+        error = past_lack(past, stamp);
+        error = error == 0 ? shelf_expire(&past->replaced, stamp) : error;
+    }
+    return error == 0 ? shelf_add(&past->replaced, version, version->until, 0) : error;
+}
+
+int past_settle(struct past *past)
+{
+    const int error = shelf_settle(&past->replaced);
+    return error == 0 ? shelf_settle(past->quiet.kept) : error;
 }
 
 int past_sync(struct past *past)
 {
-    const int error = shelf_sync(&past->replaced, false);
+    int error = past_lack(past, past->lacking);
+    error = error == 0 ? shelf_sync(&past->replaced, false) : error;
     return error == 0 ? shelf_sync(past->quiet.kept, false) : error;
 }
 
@@ -175,7 +228,7 @@ static int oldest_retire(struct past *past, size_t n, uint64_t now_ms, uint64_t 
 {
     const struct volume *last = &past->archive.volumes[n - 1];
     struct volume rest;
-    const bool cuts = last->last_ms >= oldest_ms && last->tree.revision >= past->overflow &&
+    const bool cuts = last->last_ms >= oldest_ms &&
                       archive_cut_prepare(&past->archive, n - 1, lasting_bytes(past), &rest);
     const uint64_t begin = cuts ? rest.tree.revision : last->last_revision;
     bool is_damaged = false;
@@ -227,12 +280,9 @@ static int space_make(struct past *past)
 /* How many of the archive's finished volumes are to go. */
 static size_t surplus(const struct past *past, uint64_t oldest_ms)
 {
-    const struct archive *archive = &past->archive;
-    size_t n = archive_surplus(archive, oldest_ms, past->other_bytes + shelves_bytes(past));
-    while (n < archive->n_volumes && archive->volumes[n].tree.revision < past->overflow) {
-        n++;
-    }
-    return n;
+    const uint64_t bytes_max = past->archive.options.bytes_max;
+    const uint64_t shelves = number_least(shelves_bytes(past) + past->engine_bytes, bytes_max - bytes_max / ARCHIVE_SHARE);
+    return archive_surplus(&past->archive, oldest_ms, past->other_bytes + shelves);
 }
 
 /* How many of them go together, so that a version that one of them replaces is not copied. */
@@ -246,22 +296,17 @@ static size_t batch(const struct past *past, uint64_t oldest_ms, uint64_t horizo
     return n > 1 ? n : 1;
 }
 
-/* Whether the volume that is being written is to go, too. Replaced versions go only with their changes. The newest
- * changes may be undone while those alone fit. */
-static bool is_crowded(const struct past *past)
-{
-    const struct archive *archive = &past->archive;
-    return archive->writer.rows.n > 0 &&
-           (archive->writer.volume.tree.revision < past->overflow ||
-            (archive->n_volumes == 0 && shelf_bytes(&past->replaced) > archive->options.bytes_max));
-}
-
 int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *ret_wanted)
 {
     struct archive *archive = &past->archive;
     const struct archive_options *options = &archive->options;
     const uint64_t oldest_ms = now_ms > options->age_ms_max ? now_ms - options->age_ms_max : 0;
     *ret_wanted = 0;
+    if (now_ms >= past->aging_ms + RECENT_MS) {
+        past->aged = past->aging;
+        past->aging = past_end(past);
+        past->aging_ms = now_ms;
+    }
     int error = quiet_expire(&past->quiet, oldest_ms);
     const struct archive_room room = archive_room(archive);
     if (error == 0 && room.is_short && past_bytes(past) > past->least_bytes) {
@@ -269,7 +314,7 @@ int past_trim(struct past *past, uint64_t now_ms, uint64_t horizon, uint64_t *re
     }
     error = error == 0 && room.is_short && room.bytes == 0 ? -ENOSPC : error;
     error = error == 0 ? sift(past, now_ms, false) : error;
-    if (error == 0 && (is_crowded(past) || archive_is_aged(archive, now_ms))) {
+    if (error == 0 && archive_is_aged(archive, now_ms)) {
         error = archive_finish(archive);
     }
     for (size_t n; error == 0 && (n = surplus(past, oldest_ms)) > 0;) {

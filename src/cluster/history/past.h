@@ -6,7 +6,7 @@
  *   origins-N  time and origin, without the value, of the versions that only the engine had when their volume went
  *
  * A version gets there when its volume goes and it has a successor (retire.c). If the successor comes later, it comes
- * from the engine (replaced.c). It knows until when it was current. So if one is missing, no other is taken for it.
+ * from the engine (replaced.c, kept.c). It knows until when it was current. So if one is missing, no other is taken for it.
  *
  * One thread uses a past. The functions return 0 or a negative errno number, unless marked otherwise. After a failure
  * only past_close may follow, but past_versions may fail without harm. */
@@ -25,14 +25,19 @@ struct past {
     struct shelf replaced;
     struct quiet quiet, origins;
     uint64_t ends_bytes; /* See ends.h */
-    /* What this revision replaced had no room. So past_trim removes all up to it */
-    uint64_t overflow;
-    uint64_t lacks; /* See past_lack */
+    uint64_t lacks;      /* See past_lack */
+    uint64_t lacking, n_lost; /* See past_lose. The owner may reset the number */
+    /* Versions that were replaced up to `aged` make room for new ones. It follows `aging` some minutes later */
+    uint64_t aged, aging, aging_ms;
     uint64_t lost;  /* The last volume.lost of all pasts. The owner sets it */
     uint64_t
         copied_until_ms;  /* Its shelves are being copied, so their versions stay where they are */
     bool is_marked;       /* See erasing.h */
     uint64_t least_bytes; /* PAST_LEAST_BYTES, unless the owner raises it */
+
+    /* The owner sets these in the present past */
+    struct tiers *tiers;   /* It may keep replaced versions; NULL: it does not */
+    uint64_t engine_bytes; /* Of those */
 
     /* eras.c sets these */
     struct past *older; /* The era that ends before this one does; NULL: there is none */
@@ -78,9 +83,16 @@ uint64_t past_oldest_ms(const struct past *past);
 /* Durably notes that a version may be lost which this revision has replaced. The changes up to there stay. */
 int past_lack(struct past *past, uint64_t revision);
 
-/* Keeps a version that a change of the archive replaces, or is about to. */
+/* The same for so many versions, at the next past_sync. */
+void past_lose(struct past *past, uint64_t revision, uint64_t n);
+
+/* Whether there is room for a replaced version of the key. A busy prefix has less than the others. */
+bool past_has_room(const struct past *past, const void *key, size_t key_len);
+/* Keeps a version that a change of the archive replaces, or is about to. Without room it is lost. */
 int past_keep_replaced(struct past *past, const struct archive_change *version);
-/* Makes what was kept durable, and lets past_versions find it. */
+/* Lets past_versions and erasures find what was kept. */
+int past_settle(struct past *past);
+/* The same, and makes it durable. */
 int past_sync(struct past *past);
 
 /* Removes the oldest volume without keeping any of its versions. Any later change may have replaced one. */

@@ -1,27 +1,17 @@
-/* See replaced.h. Many reads are under way at once, so that the cold disk gets them in its order. */
+/* See replaced.h. */
 #include "cluster/history/replaced.h"
 
-#include "cluster/history/past.h"
-#include "tiers/replaced.h"
-
 #include <errno.h>
-#include <poll.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define READS_MAX      64
 #define PREFETCH_BYTES 448
-/* A list also holds this much of durable versions, which saves reading them. A history that lags needs that most. */
+/* A list also holds this much of durable versions, which spares the engine keeping them. */
 #define HELD_BYTES_MAX (12u << 20)
-/* For TIERS_BUSY: other readers may have the memory for cold values. */
-#define BUSY_MS        10
-#define BUSY_TRIES_MAX 1000
 
 struct replaced {
-    struct tiers_read read; /* First, so that a pointer to it also points to the version */
-    struct replaced *next, *next_busy;
-    unsigned tries;
+    struct replaced *next;
     uint64_t index, revision, until;
     const struct tiers_record *record; /* NULL only if it is durable */
     bool is_durable;
@@ -62,16 +52,17 @@ static void lost_add(struct replaced_list *list, uint64_t n, uint64_t revision, 
     list->lost.n += n;
 }
 
-bool replaced_add(struct replaced_list *list, uint64_t index, const struct tiers_record *by,
+bool replaced_add(struct replaced_list *list, struct tiers *tiers, uint64_t index, const struct tiers_record *by,
                   uint64_t revision, const struct tiers_record *record, bool is_durable)
 {
     if (is_durable && record != NULL && list->held_bytes + record->charge > HELD_BYTES_MAX) {
         record = NULL;
     }
-    struct replaced *version =
-        list->bytes + bytes_of(by->key_len, record, is_durable) <= REPLACED_BYTES_MAX
-            ? malloc(sizeof(*version) + by->key_len)
-            : NULL;
+    const bool fits = list->bytes + bytes_of(by->key_len, record, is_durable) <= REPLACED_BYTES_MAX;
+    if ((record == NULL || !fits) && tiers != NULL && tiers_keep(tiers)) {
+        return true;
+    }
+    struct replaced *version = fits ? malloc(sizeof(*version) + by->key_len) : NULL;
     if (version == NULL) {
         lost_add(list, 1, revision, tiers_record_meta(by)->mod_revision);
         return false;
@@ -125,121 +116,54 @@ void replaced_clear(struct replaced_list *list)
 
 /* ---- Saving ---- */
 
+struct archive_change replaced_change(const struct tiers_kept *version, const struct tiers_record *record)
+{
+    struct archive_change change = {.key = version->key,
+                                    .key_len = version->key_len,
+                                    .revision = version->revision,
+                                    .until = version->until,
+                                    .entry.op = {.type = COMMAND_OP_PUT, .expires_ms = COMMAND_ERASED},
+                                    .is_lost = record == NULL};
+    if (record != NULL) {
+        const struct tiers_meta *meta = tiers_record_meta(record);
+        change.entry.op.value = tiers_record_value(record);
+        change.entry.op.value_len = record->value_len;
+        change.entry.op.flags = change.entry.put.flags = meta->flags;
+        change.entry.op.expires_ms = meta->expires_ms;
+        change.entry.put.created = meta->create_revision;
+        change.entry.put.version = meta->version;
+        if (record->has_claims) {
+            change.entry.put.claims = *tiers_record_claims(record);
+        }
+    }
+    return change;
+}
+
+int replaced_keep_quiet(struct past *past, const struct archive_change *version, uint64_t now_ms)
+{
+    const struct quiet_sequel sequel = {.last = version->until, .n = 1};
+    return version->is_lost ? 0 : quiet_keep(&past->quiet, version, &sequel, now_ms);
+}
+
 struct saving {
     struct past *past;
-    struct tiers_reader *reader;
-    uint64_t now_ms, bytes;
-    size_t n_pending;
-    struct replaced *busy; /* To be read again */
-    _Atomic uint64_t *n_read;
-    uint64_t *n_lost;
-    uint64_t lacks; /* See past_lack */
+    uint64_t now_ms;
+    struct tiers_kept version;
     int error;
 };
 
-static void loss_note(struct saving *saving, uint64_t n, uint64_t until)
-{
-    *saving->n_lost += n;
-    saving->lacks = until > saving->lacks ? until : saving->lacks;
-}
-
 /* The engine has another version if it could not wait for the history. */
-static void record_keep(struct saving *saving, const struct replaced *replaced,
-                        const struct tiers_record *record)
+static void version_save(void *context, size_t i, int status, const struct tiers_record *record)
 {
-    const struct tiers_meta *meta = record != NULL ? tiers_record_meta(record) : NULL;
-    atomic_fetch_add(saving->n_read, 1);
-    if (meta == NULL || meta->mod_revision != replaced->revision || saving->error != 0) {
-        loss_note(saving, 1, replaced->until);
+    struct saving *saving = context;
+    (void)i;
+    if (status != 0 && status != TIERS_CORRUPT) {
+        past_lose(saving->past, saving->version.until, 1);
         return;
     }
-    struct archive_change version = {
-        .key = replaced->key,
-        .key_len = replaced->key_len,
-        .revision = replaced->revision,
-        .until = replaced->until,
-        .entry = {.op = {.type = COMMAND_OP_PUT,
-                         .value = tiers_record_value(record),
-                         .value_len = record->value_len,
-                         .flags = meta->flags,
-                         .expires_ms = meta->expires_ms},
-                  .put = {.created = meta->create_revision, .version = meta->version}}};
-    if (record->has_claims) {
-        version.entry.put.claims = *tiers_record_claims(record);
-    }
-    saving->error = past_keep_replaced(saving->past, &version);
-    if (saving->error == 0) {
-        const struct quiet_sequel sequel = {.last = replaced->until, .n = 1};
-        saving->error = quiet_keep(&saving->past->quiet, &version, &sequel, saving->now_ms);
-    }
-}
-
-/* The value is damaged. A version without one says so, and all other versions can still be trusted. */
-static void blank_keep(struct saving *saving, const struct replaced *replaced)
-{
-    const struct archive_change version = {
-        .key = replaced->key,
-        .key_len = replaced->key_len,
-        .revision = replaced->revision,
-        .until = replaced->until,
-        .entry.op = {.type = COMMAND_OP_PUT, .expires_ms = COMMAND_ERASED},
-        .is_lost = true};
-    atomic_fetch_add(saving->n_read, 1);
-    saving->error = past_keep_replaced(saving->past, &version);
-}
-
-static void read_end(struct saving *saving, struct replaced *version, int status,
-                     const struct tiers_record *record)
-{
-    if (status == TIERS_BUSY && ++version->tries < BUSY_TRIES_MAX) {
-        version->next_busy = saving->busy;
-        saving->busy = version;
-        return;
-    }
-    if (status == TIERS_CORRUPT && saving->error == 0) {
-        blank_keep(saving, version);
-        return;
-    }
-    record_keep(saving, version, status == 0 ? record : NULL);
-    if (status == 0) {
-        tiers_record_release(record);
-    }
-}
-
-static void read_done(struct tiers_read *read, int status, const struct tiers_record *record)
-{
-    struct saving *saving = read->owner;
-    saving->n_pending--;
-    read_end(saving, (struct replaced *)read, status, record);
-}
-
-static void read_begin(struct saving *saving, struct replaced *version)
-{
-    const struct tiers_record *record = NULL;
-    version->read = (struct tiers_read){.done = read_done, .owner = saving};
-    const int status = tiers_reader_peek_durable(saving->reader, TIERS_SPACE_USER, version->key,
-                                                 version->key_len, &version->read, &record);
-    if (status == TIERS_PENDING) {
-        saving->n_pending++;
-    } else {
-        read_end(saving, version, status, record);
-    }
-}
-
-/* Waits until no read is refused, and at most so many are under way. */
-static void reads_settle(struct saving *saving, size_t n_max)
-{
-    while (saving->busy != NULL || saving->n_pending > n_max) {
-        struct pollfd ready = {.fd = tiers_reader_fd(saving->reader), .events = POLLIN};
-        (void)poll(&ready, 1, BUSY_MS);
-        tiers_reader_complete(saving->reader);
-        struct replaced *version = saving->busy;
-        saving->busy = NULL;
-        for (struct replaced *next; version != NULL; version = next) {
-            next = version->next_busy;
-            read_begin(saving, version);
-        }
-    }
+    const struct archive_change version = replaced_change(&saving->version, record);
+    const int error = past_keep_replaced(saving->past, &version);
+    saving->error = error == 0 ? replaced_keep_quiet(saving->past, &version, saving->now_ms) : error;
 }
 
 /* Another thread has made the list, and the records are old: neither is in this processor's cache. */
@@ -254,44 +178,34 @@ static void next_prefetch(const struct replaced *next)
     }
 }
 
-int replaced_save(const struct replaced_list *list, struct tiers *tiers,
-                  struct tiers_reader **reader, struct past *past, uint64_t now_ms,
-                  _Atomic uint64_t *n_read, uint64_t *n_lost)
+int replaced_save(const struct replaced_list *list, struct past *past, uint64_t now_ms, _Atomic uint64_t *n_read)
 {
     const struct archive *archive = &past->archive;
-    const struct shelf *shelf = &past->replaced;
-    /* More would only push out the changes that they belong to, or take the room that a delete is to make. */
-    const uint64_t room = list->first != NULL ? archive_room(archive).bytes / 2 : 0;
+    /* More would take the room that a delete is to make. */
     const uint64_t bytes_max =
-        shelf_bytes(shelf) +
-        (room < archive->options.bytes_max ? room : archive->options.bytes_max);
-    struct saving saving = {
-        .past = past, .reader = *reader, .now_ms = now_ms, .n_read = n_read, .n_lost = n_lost};
-    for (struct replaced *version = list->first; version != NULL && saving.error == 0;
+        list->first != NULL ? shelf_bytes(&past->replaced) + archive_room(archive).bytes / 2 : 0;
+    struct saving saving = {.past = past, .now_ms = now_ms};
+    for (const struct replaced *version = list->first; version != NULL && saving.error == 0;
          version = version->next) {
         next_prefetch(version->next);
-        if (version->index <= archive->writer.place.index ||
-            version->revision > archive_begin(archive)) {
+        if (version->index <= archive->writer.place.index || version->revision > archive_begin(archive)) {
             continue;
         }
-        if (shelf_bytes(shelf) > bytes_max) {
-            past->overflow = room < archive->options.bytes_max ? past->overflow : version->until;
-            loss_note(&saving, 1, version->until);
+        saving.version = (struct tiers_kept){.key = version->key, .key_len = version->key_len,
+                                             .revision = version->revision, .until = version->until};
+        if (shelf_bytes(&past->replaced) > bytes_max ||
+            (version->record == NULL && !past_has_room(past, version->key, version->key_len))) {
+            past_lose(past, version->until, 1);
         } else if (version->record != NULL) {
-            record_keep(&saving, version, version->record);
-        } else if (saving.reader != NULL || tiers_reader_open(tiers, &saving.reader) == 0) {
-            read_begin(&saving, version);
-            reads_settle(&saving, READS_MAX - 1);
+            version_save(&saving, 0, 0, version->record);
         } else {
-            saving.error = -ENOMEM;
+            (void)tiers_kept_read(past->tiers, &saving.version, 1, version_save, &saving);
+            atomic_fetch_add(n_read, 1);
         }
     }
-    reads_settle(&saving, 0);
-    *reader = saving.reader;
     if (list->lost.n > 0 && list->lost.revision_min <= archive_begin(archive) &&
         list->lost.until_max > archive->writer.place.revision) {
-        loss_note(&saving, list->lost.n, list->lost.until_max);
+        past_lose(past, list->lost.until_max, list->lost.n);
     }
-    const int error = saving.error == 0 ? past_lack(past, saving.lacks) : saving.error;
-    return error == 0 ? past_sync(past) : error;
+    return saving.error == 0 ? past_sync(past) : saving.error;
 }

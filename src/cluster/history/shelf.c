@@ -180,6 +180,11 @@ static bool has_begun(const struct shelf *shelf)
     return shelf->is_open && shelf->archive.writer.rows.n > 0;
 }
 
+int shelf_settle(struct shelf *shelf)
+{
+    return entry_end(shelf);
+}
+
 int shelf_sync(struct shelf *shelf, bool finish)
 {
     const struct writer *writer = &shelf->archive.writer;

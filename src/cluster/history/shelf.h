@@ -40,12 +40,14 @@ struct shelf {
 int shelf_open(struct shelf *shelf, const struct archive_options *options, const char *name);
 void shelf_close(struct shelf *shelf);
 
-/* Versions of a key are added in their order. They are found, and durable, after shelf_sync. Erased ones are left out. */
+/* Versions of a key are added in their order. Erased ones are left out. */
 int shelf_add(struct shelf *shelf, const struct archive_change *version, uint64_t stamp,
               unsigned rank);
 /* Whether an erasure at that revision takes a version, by the first put of its command. */
 bool shelf_is_erased(const struct command_op *facts, uint64_t revision);
-/* With `finish`, later versions get another volume. */
+/* Lets them be found. */
+int shelf_settle(struct shelf *shelf);
+/* Also makes them durable. With `finish`, later versions get another volume. */
 int shelf_sync(struct shelf *shelf, bool finish);
 
 /* Makes an empty shelf the successor of another one. shelf_follows says so while that gets more versions, and after a start. */

@@ -36,7 +36,7 @@ void eraser_add(void *context, const struct state_erasure *erasure)
                            erasure->to, erasure->to_len);
     }
     /* It fails only if the engine has stopped. The erasure then stays pending until the next start. */
-    (void)tiers_purge(replica->tiers, erasure->serial, erasure->from, erasure->from_len,
+    (void)tiers_purge_at(replica->tiers, erasure->serial, erasure->revision, erasure->from, erasure->from_len,
                       erasure->to, erasure->to_len);
 }
 

@@ -5,6 +5,7 @@
 #include "cluster/replica/history_left.h"
 #include "cluster/replica/replica_private.h"
 #include "runtime/log.h"
+#include "tiers/kept.h"
 #include "tiers/replaced.h"
 
 #include <string.h>
@@ -31,6 +32,7 @@ int history_feed_open(struct replica *replica)
         return 0;
     }
     if (options->history_bytes == 0) {
+        tiers_keep_limit(replica->tiers, 0);
         return history_left_open(options->history_directory, &replica->history_feed.left);
     }
     struct disk_room room;
@@ -163,7 +165,7 @@ static void large_note(struct replica *replica, raft_index index)
     feed->large_ms = replica_now_ms(replica);
 }
 
-/* The engine has the replaced version until it flushes this entry. After a wait in vain, entries wait again only
+/* The history needs the replaced version before the engine flushes this entry. After a wait in vain, entries wait again only
  * once the history has got that far: a slow disk must not hold up each of them. */
 static void replaced(void *context, const struct tiers_record *by, uint64_t revision,
                      const struct tiers_record *record, bool is_durable)
@@ -178,10 +180,19 @@ static void replaced(void *context, const struct tiers_record *by, uint64_t revi
     }
 }
 
+/* Only on the running loop: by then the engine has got the waiting erasures again. */
+static void keeping_begin(struct replica *replica)
+{
+    if (state_cluster_version(replica->state) >= COMMAND_VERSION_OF_REPAIR) {
+        tiers_keep_begin(replica->tiers);
+    }
+}
+
 void history_feed_begin(struct replica *replica, raft_index index)
 {
     struct history_feed *feed = &replica->history_feed;
     if (feed->history != NULL) {
+        keeping_begin(replica);
         feed->applying = index;
         const uint64_t horizon = history_horizon(feed->history, index);
         tiers_apply_observe_replaced(replica->tiers,
@@ -248,6 +259,7 @@ void history_feed_turn(struct replica *replica)
 {
     struct history *history = replica->history_feed.history;
     uint64_t index = history != NULL ? history_asks(history) : 0;
+    keeping_begin(replica);
     if (history != NULL && replica->history_feed.limit != UINT64_MAX) {
         flush_limit(replica);
     }

@@ -6,6 +6,8 @@
 #include "cluster/history/history.h"
 #include "cluster/history/replaced.h"
 #include "tiers/replaced.h"
+
+#include <sys/random.h>
 #include "unit/cluster/history/story.h"
 
 #include <errno.h>
@@ -368,7 +370,7 @@ static void replaced_note(void *context, const struct tiers_record *by, uint64_t
 {
     const bool is_evicted = is_durable && revision % 2 == 0;
     assert_true(
-        replaced_add(context, story.last, by, revision, is_evicted ? NULL : record, is_durable));
+        replaced_add(context, NULL, story.last, by, revision, is_evicted ? NULL : record, is_durable));
 }
 
 /* Adds an entry as the history's thread does. The engine flushes it only afterwards. */
@@ -376,18 +378,13 @@ static void entry_add_with_replaced(void)
 {
     struct replaced_list list = {0};
     _Atomic uint64_t n_read = 0;
-    uint64_t n_lost = 0;
     tiers_flush_limit(story.tiers, story.last + 1);
     tiers_apply_observe_replaced(story.tiers, archive_begin(&past.archive), replaced_note, &list);
     story_go_on(&story);
     tiers_apply_observe_replaced(story.tiers, 0, NULL, NULL);
-    struct tiers_reader *reader = NULL;
-    assert_int_equal(
-        replaced_save(&list, story.tiers, &reader, &past, STORY_TIME_MS, &n_read, &n_lost), 0);
-    if (reader != NULL) {
-        tiers_reader_close(reader);
-    }
-    assert_int_equal(n_lost, 0);
+    past.tiers = story.tiers;
+    assert_int_equal(replaced_save(&list, &past, STORY_TIME_MS, &n_read), 0);
+    assert_int_equal(past.n_lost, 0);
     replaced_clear(&list);
     archive_feed();
     tiers_flush_limit(story.tiers, UINT64_MAX);
@@ -526,24 +523,21 @@ static void a_gap_costs_only_its_changes_and_hides_none_of_them(void **unused)
 static void oldest_passes_a_lost_version_for_good(void **unused)
 {
     struct replaced_list list = {0};
-    struct tiers_reader *reader = NULL;
     _Atomic uint64_t n_read = 0;
-    uint64_t n_lost = 0;
     (void)unused;
     begin();
     entries_skip(100);
     const uint64_t begun = archive_begin(&past.archive);
     const struct tiers_record *by =
         tiers_record_make("x", 1, "", 0, &(struct tiers_meta){.mod_revision = begun + 5}, NULL);
-    assert_true(replaced_add(&list, story.last + 1, by, 1, NULL, true));
-    assert_int_equal(
-        replaced_save(&list, story.tiers, &reader, &past, STORY_TIME_MS, &n_read, &n_lost), 0);
-    assert_int_equal(n_lost, 1);
+    assert_true(replaced_add(&list, NULL, story.last + 1, by, 1, NULL, true));
+    past.tiers = story.tiers;
+    assert_int_equal(replaced_save(&list, &past, STORY_TIME_MS, &n_read), 0);
+    assert_int_equal(past.n_lost, 1);
     eras_close(&past);
     archive_begin_again();
     assert_int_equal(past_oldest(&past), begun + 6);
     assert_int_equal(archive_begin(&past.archive), begun);
-    tiers_reader_close(reader);
     tiers_record_release(by);
     replaced_clear(&list);
     end();
@@ -588,22 +582,49 @@ static void what_is_too_old_goes(void **unused)
     end();
 }
 
-static void it_begins_after_a_revision_whose_replaced_versions_had_no_room(void **unused)
+/* Offers a version of 1,000 random bytes that the last change has replaced. False: it was lost. */
+static bool version_offer(const char *key, uint64_t now_ms)
 {
+    unsigned char value[1000];
+    const uint64_t n_lost = past.n_lost;
+    assert_int_equal(getrandom(value, sizeof(value), 0), sizeof(value));
+    const struct tiers_record *record =
+        tiers_record_make(key, strlen(key), value, sizeof(value), &(struct tiers_meta){1, 1, 1, 0, 0}, NULL);
+    const struct archive_change version = replaced_change(
+        &(struct tiers_kept){.key = key, .key_len = strlen(key), .revision = 1, .until = past_end(&past)}, record);
+    assert_int_equal(past_keep_replaced(&past, &version), 0);
+    assert_int_equal(replaced_keep_quiet(&past, &version, now_ms), 0);
+    tiers_record_release(record);
+    return past.n_lost == n_lost;
+}
+
+static void a_flood_of_replaced_versions_costs_only_its_own(void **unused)
+{
+    char key[32];
     (void)unused;
     begin();
-    past.archive.options.bytes_max = UINT64_MAX;
-    while (past.archive.n_volumes < 3 || past.archive.writer.rows.n == 0) {
+    while (archive_bytes(&past.archive) < options.bytes_max / 8) {
         story_go_on(&story);
         archive_feed();
     }
-    const uint64_t second_end = past.archive.volumes[1].last_revision;
-    past.overflow = past.archive.volumes[0].last_revision + 1;
     trim(STORY_TIME_MS);
-    assert_int_equal(archive_begin(&past.archive), second_end);
-    past.overflow = past.archive.writer.place.revision;
+    for (unsigned i = 0; i < 3 * options.bytes_max / 1000; i++) {
+        snprintf(key, sizeof(key), "flood/%u", i);
+        (void)version_offer(key, STORY_TIME_MS);
+    }
+    assert_false(version_offer("flood/last", STORY_TIME_MS));
+    assert_true(version_offer("other/key", STORY_TIME_MS));
+    assert_int_equal(past_sync(&past), 0);
     trim(STORY_TIME_MS);
-    assert_int_equal(archive_begin(&past.archive), past.overflow);
+    assert_int_equal(archive_begin(&past.archive), 0);
+    assert_int_equal(past_oldest(&past), past_end(&past) + 1);
+    assert_in_range(past_bytes(&past), 0, options.bytes_max / 4 * 5);
+    changes_check();
+
+    /* Later the flood makes room for the next mistake. */
+    trim(STORY_TIME_MS + 660000);
+    assert_true(version_offer("flood/later", STORY_TIME_MS + 660000));
+    assert_int_equal(past_sync(&past), 0);
     end();
 }
 
@@ -853,7 +874,7 @@ int main(void)
         IN_FOLDER(a_gap_costs_only_its_changes_and_hides_none_of_them),
         IN_FOLDER(oldest_passes_a_lost_version_for_good),
         IN_FOLDER(what_is_too_old_goes),
-        IN_FOLDER(it_begins_after_a_revision_whose_replaced_versions_had_no_room),
+        IN_FOLDER(a_flood_of_replaced_versions_costs_only_its_own),
         IN_FOLDER(it_tells_whether_a_key_existed_although_a_command_has_changed_it_twice),
         IN_FOLDER(it_has_room_when_writes_have),
         IN_FOLDER(it_gives_way_on_a_full_disk_only_as_far_as_it_is_told),

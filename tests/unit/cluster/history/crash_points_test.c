@@ -146,11 +146,9 @@ static int replaced_keep(uint64_t revision, uint64_t before)
 {
     const struct tiers_record *by = record_of(revision), *record = record_of(before);
     struct replaced_list list = {0};
-    struct tiers_reader *reader = NULL;
     _Atomic uint64_t n_read = 0;
-    uint64_t n_lost = 0;
-    const int error = replaced_add(&list, revision, by, before, record, false)
-                          ? replaced_save(&list, NULL, &reader, &past, NOW_MS, &n_read, &n_lost)
+    const int error = replaced_add(&list, NULL, revision, by, before, record, false)
+                          ? replaced_save(&list, &past, NOW_MS, &n_read)
                           : -1;
     replaced_clear(&list);
     tiers_record_release(by);
@@ -189,6 +187,17 @@ static int oldest_cut(void)
     return error;
 }
 
+/* As if other pasts had taken all room. */
+static int all_trim(void)
+{
+    uint64_t wanted;
+    int error = past.archive.writer.rows.n > 0 ? archive_finish(&past.archive) : 0;
+    past.other_bytes = past.archive.options.bytes_max;
+    error = error == 0 ? past_trim(&past, NOW_MS, UINT64_MAX, &wanted) : error;
+    past.other_bytes = 0;
+    return error;
+}
+
 static int step_take(char step)
 {
     const struct history_place place = past.archive.writer.place;
@@ -201,9 +210,9 @@ static int step_take(char step)
     case '|':
         return past.archive.writer.rows.n > 0 ? archive_finish(&past.archive) : 0;
     case '~':
-    case '<':
-        past.overflow = step == '<' ? present() : 0;
         return past_trim(&past, NOW_MS, UINT64_MAX, &wanted);
+    case '<':
+        return all_trim();
     case '/':
         return oldest_cut();
     case '_':

@@ -1,0 +1,362 @@
+/* See kept.h. kept_find.c answers questions. */
+#include "cluster/history/kept.h"
+
+#include "base/array.h"
+#include "base/clock.h"
+#include "base/number.h"
+#include "cluster/history/replaced.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define STEP_MS 20
+/* Between the beginnings of two rounds, and after one that has found nothing. */
+#define ROUND_MS_MIN 1000
+/* A round reads for this long, or for so many times as long as it has listed. Meanwhile other versions expire. */
+#define ROUND_MS_MAX      5000
+#define READS_PER_LISTING 20
+/* What a round chooses takes up to twice this much memory. */
+#define CHOSEN_BYTES_MAX (3u << 20)
+#define RELEASING_MAX    32768
+#define RELEASE_WAIT_MS  20
+#define HURRY_MS         20000
+/* The rest after a read, in its own durations, while clients have read from the cold disk within so long. */
+#define REST_FACTOR_BUSY 9
+#define CLIENTS_MS       2000
+/* A quiet prefix has at most this part of the history's limit waiting. */
+#define QUIET_SHARE 64
+
+enum fate {
+    FATE_LATER,    /* The archive has yet to get the change that has replaced it */
+    FATE_NEEDLESS, /* The archive has it, or no shelf would take it */
+    FATE_REPLACED,
+    FATE_EXPIRED, /* That change has gone. Only the shelf of quiet keys may take it */
+};
+
+struct choice {
+    struct tiers_kept version; /* It owns the key */
+    unsigned rank;             /* The lowest comes first */
+};
+
+struct kept_round {
+    struct kept_fetch *fetch;
+    struct past *past;
+    uint64_t began_ms, step_end_ms, end_ms; /* end_ms 0: it is listing */
+    uint64_t listing_ms;
+    uint64_t fetched; /* For fetch->fetched, as far as it has listed */
+    bool is_crowded;  /* More waits than the shelf of quiet keys has room for */
+    size_t n_released;
+    struct prefixes prefixes;
+    unsigned char hand[TIERS_LONG_KEY_BYTES_MAX]; /* The last key that it has listed */
+    size_t hand_len;
+
+    struct choice *choices;
+    size_t n, capacity, bytes;
+    bool is_cut;       /* Some did not fit. They come after `cut` */
+    struct choice cut; /* Without its key */
+
+    struct tiers_kept *versions; /* Those of the choices, in their order. `until` 0: it stays in the engine */
+    size_t n_read;
+    uint64_t bytes_max; /* Of all files, for the room on their disk */
+    int error;
+};
+
+void kept_fetch_close(struct kept_fetch *fetch)
+{
+    struct kept_round *round = fetch->round;
+    if (round != NULL) {
+        for (size_t i = 0; i < round->n; i++) {
+            free((void *)(uintptr_t)round->choices[i].version.key);
+        }
+        free(round->choices);
+        free(round->versions);
+        free(round);
+        fetch->round = NULL;
+    }
+}
+
+/* The past whose archive has the change that has replaced it. NULL: none has. */
+static struct past *past_of(struct past *past, const struct tiers_kept *version)
+{
+    while (past != NULL &&
+           (version->until <= archive_begin(&past->archive) || version->until > past_end(past))) {
+        past = past->older;
+    }
+    return past;
+}
+
+static enum fate fate_of(struct past *present, const struct tiers_kept *version)
+{
+    const struct past *past = past_of(present, version);
+    return version->until > past_end(present)                   ? FATE_LATER
+           : past == NULL                                       ? FATE_EXPIRED
+           : version->revision > archive_begin(&past->archive) ? FATE_NEEDLESS
+                                                                : FATE_REPLACED;
+}
+
+/* ---- Listing ---- */
+
+static int choices_compare(const void *a, const void *b)
+{
+    const struct choice *x = a, *y = b;
+    return x->rank != y->rank ? (x->rank > y->rank ? 1 : -1) : tiers_kept_compare(&x->version, &y->version);
+}
+
+static size_t choice_bytes(const struct choice *choice)
+{
+    return sizeof(*choice) + choice->version.key_len;
+}
+
+/* Sorts them, and keeps the first ones. */
+static void choices_cut(struct kept_round *round)
+{
+    if (round->n > 1) {
+        qsort(round->choices, round->n, sizeof(*round->choices), choices_compare);
+    }
+    while (round->bytes > CHOSEN_BYTES_MAX) {
+        round->cut = round->choices[--round->n];
+        round->is_cut = true;
+        round->bytes -= choice_bytes(&round->cut);
+        free((void *)(uintptr_t)round->cut.version.key);
+    }
+}
+
+/* Within each class, the head goes on to the end of the disk before it returns. */
+static void choice_offer(struct kept_round *round, const struct tiers_kept *version, bool is_first)
+{
+    const unsigned class = version->segment == 0 ? 0 : is_first ? 1 : 2;
+    struct choice choice = {*version, 2 * class + (tiers_kept_compare(version, &round->fetch->head) < 0)};
+    void *key = !round->is_cut || choices_compare(&choice, &round->cut) < 0 ? malloc(version->key_len) : NULL;
+    if (key == NULL || !array_reserve(&round->choices, &round->capacity, round->n + 1)) {
+        free(key);
+        return;
+    }
+    choice.version.key = memcpy(key, version->key, version->key_len);
+    round->choices[round->n++] = choice;
+    round->bytes += choice_bytes(&choice);
+    if (round->bytes > 2 * CHOSEN_BYTES_MAX) {
+        choices_cut(round);
+    }
+}
+
+static bool version_list(void *context, const struct tiers_kept *version)
+{
+    struct kept_round *round = context;
+    struct kept_fetch *fetch = round->fetch;
+    struct past *past = past_of(round->past, version);
+    enum fate fate = fate_of(round->past, version);
+    const bool is_quiet = prefixes_quiet_level(&fetch->prefixes, version->key, version->key_len,
+                                               round->past->archive.options.bytes_max / QUIET_SHARE) < PREFIX_LEVELS;
+    prefixes_add(&round->prefixes, version->key, version->key_len, version->bytes, 0, 0);
+    if (fate == FATE_REPLACED && !past_has_room(past, version->key, version->key_len)) {
+        past_lose(past, version->until, 1);
+        fate = FATE_EXPIRED;
+    }
+    if (fate == FATE_NEEDLESS || (fate == FATE_EXPIRED && round->is_crowded && !is_quiet)) {
+        tiers_kept_release(round->past->tiers, version);
+        round->n_released++;
+    } else {
+        round->fetched = number_least(round->fetched, version->until - 1);
+        if (fate != FATE_LATER) {
+            choice_offer(round, version, is_quiet || version->until <= fetch->hurry_upto);
+        }
+    }
+    round->hand_len = version->key_len;
+    memcpy(round->hand, version->key, version->key_len);
+    return round->n_released >= RELEASING_MAX || clock_now_ms() >= round->step_end_ms;
+}
+
+static int pasts_sync(struct past *past)
+{
+    int error = 0;
+    for (; past != NULL && error == 0; past = past->older) {
+        error = past_sync(past);
+    }
+    return error;
+}
+
+static int listing_end(struct kept_round *round)
+{
+    choices_cut(round);
+    if (!array_resize(&round->versions, round->n + 1)) {
+        return -ENOMEM;
+    }
+    for (size_t i = 0; i < round->n; i++) {
+        round->versions[i] = round->choices[i].version;
+    }
+    round->fetch->prefixes = round->prefixes;
+    round->fetch->fetched = number_most(round->fetch->fetched, round->fetched);
+    round->end_ms = clock_now_ms() + number_most(ROUND_MS_MAX, READS_PER_LISTING * round->listing_ms);
+    round->bytes_max = past_bytes(round->past) + archive_room(&round->past->archive).bytes / 2;
+    return 0;
+}
+
+static int listing_step(struct kept_round *round, uint64_t now_ms)
+{
+    struct tiers_kept_status status;
+    tiers_kept_status(round->past->tiers, &status);
+    if (status.n_releasing >= RELEASING_MAX) {
+        round->fetch->due_ms = now_ms + RELEASE_WAIT_MS;
+        return 0;
+    }
+    round->n_released = status.n_releasing;
+    const int listed = tiers_kept_each(round->past->tiers, round->hand, round->hand_len, version_list, round);
+    round->listing_ms += clock_now_ms() - now_ms;
+    const int error = pasts_sync(round->past); /* For their losses */
+    if (error != 0) {
+        return error;
+    }
+    if (listed != 0 && listed != TIERS_NOT_FOUND) {
+        round->fetch->due_ms = now_ms + ROUND_MS_MIN;
+        kept_fetch_close(round->fetch);
+        return 0;
+    }
+    return listed == TIERS_NOT_FOUND ? listing_end(round) : 0;
+}
+
+/* ---- Reading ---- */
+
+static int revision_note(void *context, const struct archive_change *version)
+{
+    *(uint64_t *)context = number_most(*(uint64_t *)context, version->revision);
+    return 1;
+}
+
+/* A shelf needs the versions of a key in their order. Later ones may be there once its successor has left the archive. */
+static bool is_in_order(struct past *past, const struct tiers_kept *version)
+{
+    struct shelf *shelves[QUIET_SHELVES] = {past->quiet.kept, past->quiet.next};
+    uint64_t newest = 0;
+    int error = 0;
+    for (size_t i = 0; i < QUIET_SHELVES && error == 0 && version->until <= archive_begin(&past->archive); i++) {
+        error = shelf_find(shelves[i], version->key, version->key_len, UINT64_MAX, &(uint64_t){UINT64_MAX},
+                           revision_note, &newest);
+    }
+    return error == 0 && newest < version->revision;
+}
+
+static void version_take(void *context, size_t i, int status, const struct tiers_record *record)
+{
+    struct kept_round *round = context;
+    struct tiers_kept *kept = &round->versions[round->n_read + i];
+    const enum fate fate = fate_of(round->past, kept);
+    if (round->error != 0 || fate == FATE_LATER || (status != 0 && status != TIERS_CORRUPT)) {
+        kept->until = 0;
+    } else if (fate != FATE_NEEDLESS) {
+        const struct archive_change version = replaced_change(kept, record);
+        round->error = fate == FATE_REPLACED ? past_keep_replaced(past_of(round->past, kept), &version) : 0;
+        if (round->error == 0 && is_in_order(round->past, kept)) {
+            round->error = replaced_keep_quiet(round->past, &version, clock_wall_ms());
+        }
+    }
+}
+
+static uint64_t rest_factor(struct kept_fetch *fetch, struct tiers *tiers, uint64_t now_ms)
+{
+    struct tiers_stats stats;
+    tiers_stats(tiers, &stats);
+    if (stats.hits_cold != fetch->cold_reads) {
+        fetch->cold_reads = stats.hits_cold;
+        fetch->cold_read_ms = now_ms;
+    }
+    return now_ms < fetch->cold_read_ms + CLIENTS_MS && fetch->hurry_upto == 0 ? REST_FACTOR_BUSY : 1;
+}
+
+static int round_end(struct kept_round *round)
+{
+    const int error = pasts_sync(round->past);
+    size_t n_released = 0;
+    for (size_t i = 0; i < round->n_read && error == 0; i++) {
+        if (round->versions[i].until != 0) {
+            tiers_kept_release(round->past->tiers, &round->versions[i]);
+            n_released++;
+        }
+    }
+    const bool goes_on = n_released > 0 && (round->is_cut || round->fetch->hurry_upto != 0);
+    round->fetch->due_ms = number_most(round->fetch->due_ms, goes_on ? 0 : round->began_ms + ROUND_MS_MIN);
+    kept_fetch_close(round->fetch);
+    return error;
+}
+
+/* Reads from a cache take next to no time, so a step goes on until one has taken some. */
+static int reading_step(struct kept_round *round, uint64_t now_ms)
+{
+    struct kept_fetch *fetch = round->fetch;
+    struct tiers *tiers = round->past->tiers;
+    if (round->n_read == round->n || now_ms >= round->end_ms || past_bytes(round->past) > round->bytes_max) {
+        return round_end(round);
+    }
+    do {
+        round->n_read += tiers_kept_read(tiers, round->versions + round->n_read, round->n - round->n_read,
+                                         version_take, round);
+    } while (round->n_read < round->n && round->error == 0 && clock_now_ms() < now_ms + STEP_MS / 4);
+    const struct tiers_kept *last = &round->versions[round->n_read - 1];
+    const uint64_t end_ms = clock_now_ms();
+    if (last->segment != 0) {
+        fetch->head = (struct tiers_kept){.segment = last->segment, .offset = last->offset};
+        fetch->due_ms = end_ms + (end_ms - now_ms) * rest_factor(fetch, tiers, end_ms);
+    }
+    int error = round->error;
+    for (struct past *past = round->past; past != NULL && error == 0; past = past->older) {
+        error = past_settle(past);
+    }
+    return error;
+}
+
+/* ---- Rounds ---- */
+
+static uint64_t durable_revision(struct past *past)
+{
+    struct tiers_position durable;
+    tiers_position_durable(past->tiers, &durable);
+    return durable.revision;
+}
+
+/* Released versions would be listed again. */
+static int round_begin(struct kept_fetch *fetch, struct past *past, uint64_t now_ms)
+{
+    const uint64_t durable = durable_revision(past);
+    struct tiers_kept_status status;
+    tiers_kept_status(past->tiers, &status);
+    fetch->hurry_upto = now_ms < fetch->hurry_until_ms && fetch->fetched < fetch->hurry_upto ? fetch->hurry_upto : 0;
+    if (status.n == 0 || status.n_releasing > 0) {
+        fetch->due_ms = now_ms + (status.n == 0 ? ROUND_MS_MIN : RELEASE_WAIT_MS);
+        return 0;
+    }
+    if ((fetch->round = calloc(1, sizeof(*fetch->round))) == NULL) {
+        return -ENOMEM;
+    }
+    fetch->round->fetch = fetch;
+    fetch->round->past = past;
+    fetch->round->began_ms = now_ms;
+    fetch->round->fetched = durable;
+    fetch->round->is_crowded = status.bytes > past->archive.options.bytes_max / ARCHIVE_PARTS;
+    return 0;
+}
+
+int kept_fetch_step(struct kept_fetch *fetch, struct past *past)
+{
+    const uint64_t now_ms = clock_now_ms();
+    if (fetch->round == NULL) {
+        return round_begin(fetch, past, now_ms);
+    }
+    fetch->round->step_end_ms = now_ms + STEP_MS;
+    return fetch->round->end_ms == 0 ? listing_step(fetch->round, now_ms) : reading_step(fetch->round, now_ms);
+}
+
+bool kept_fetch_hurry(struct kept_fetch *fetch, struct past *past, uint64_t revision)
+{
+    struct tiers_kept_status status;
+    tiers_kept_status(past->tiers, &status);
+    if (status.n == 0 || fetch->fetched >= revision) {
+        return true;
+    }
+    if (durable_revision(past) < revision) {
+        tiers_flush_soon(past->tiers);
+    }
+    fetch->hurry_upto = number_most(fetch->hurry_upto, revision);
+    fetch->hurry_until_ms = clock_now_ms() + HURRY_MS;
+    fetch->due_ms = fetch->round == NULL ? 0 : fetch->due_ms;
+    return false;
+}

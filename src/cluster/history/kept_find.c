@@ -1,0 +1,110 @@
+/* Answers questions from the versions that the engine still keeps: see kept.h. */
+#include "cluster/history/kept.h"
+
+#include "base/array.h"
+#include "cluster/history/replaced.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+struct finding {
+    struct tiers_kept *versions;
+    const size_t *places; /* Of their keys among the wanted ones; NULL: there is one */
+    size_t first;         /* Of the present read */
+    int (*visit)(void *context, size_t i, const struct archive_change *version);
+    void *context;
+    int result;
+};
+
+static int error_of(int status)
+{
+    return status == 0 || status == TIERS_NOT_FOUND ? 0 : status == TIERS_NO_MEMORY ? -ENOMEM : -EIO;
+}
+
+static void version_take(void *context, size_t i, int status, const struct tiers_record *record)
+{
+    struct finding *finding = context;
+    const size_t at = finding->first + i;
+    const bool is_told = status == 0 || (status == TIERS_CORRUPT && finding->places == NULL);
+    if (finding->result == 0 && is_told) {
+        const struct archive_change version = replaced_change(&finding->versions[at], record);
+        finding->result =
+            finding->visit(finding->context, finding->places != NULL ? finding->places[at] : 0, &version);
+    } else if (finding->result == 0 && status != TIERS_CORRUPT) {
+        finding->result = error_of(status);
+    }
+}
+
+static int versions_read(struct tiers *tiers, struct finding *finding, size_t n)
+{
+    while (finding->first < n && finding->result == 0) {
+        finding->first += tiers_kept_read(tiers, finding->versions + finding->first,
+                                          n - finding->first, version_take, finding);
+    }
+    return finding->result < 0 ? finding->result : 0;
+}
+
+struct visitor {
+    archive_visit visit;
+    void *context;
+};
+
+static int one_visit(void *context, size_t i, const struct archive_change *version)
+{
+    const struct visitor *visitor = context;
+    (void)i;
+    return visitor->visit(visitor->context, version);
+}
+
+int kept_find(struct past *past, const void *key, size_t key_len, uint64_t before, bool reads,
+              archive_visit visit, void *context)
+{
+    struct tiers_kept kept;
+    const int status = past->tiers != NULL ? tiers_kept_find(past->tiers, key, key_len, before, &kept)
+                                           : TIERS_NOT_FOUND;
+    if (status != 0) {
+        return error_of(status);
+    }
+    if (!reads) {
+        const int result = visit(context, &(struct archive_change){.revision = kept.revision, .until = kept.until,
+                                                                   .entry.op.type = COMMAND_OP_PUT});
+        return result < 0 ? result : 0;
+    }
+    struct visitor visitor = {visit, context};
+    return versions_read(past->tiers, &(struct finding){.versions = &kept, .visit = one_visit, .context = &visitor}, 1);
+}
+
+static int places_compare(const void *a, const void *b, void *versions)
+{
+    const struct tiers_kept *all = versions;
+    return tiers_kept_compare(&all[*(const size_t *)a], &all[*(const size_t *)b]);
+}
+
+int kept_find_many(struct past *past, struct kept_wanted *wanted, size_t n, uint64_t before,
+                   int (*visit)(void *context, size_t i, const struct archive_change *version),
+                   void *context)
+{
+    struct tiers_kept *found = NULL;
+    size_t *places = NULL, n_found = 0;
+    if (past->tiers == NULL || n == 0) {
+        return 0;
+    }
+    /* The second half gets them in the order of the disk. */
+    int error = array_resize(&found, 2 * n) && array_resize(&places, n) ? 0 : -ENOMEM;
+    for (size_t i = 0; i < n && error == 0; i++) {
+        const int status = tiers_kept_find(past->tiers, wanted[i].key, wanted[i].key_len, before, &found[i]);
+        places[n_found] = i;
+        n_found += status == 0;
+        error = error_of(status);
+    }
+    if (error == 0) {
+        qsort_r(places, n_found, sizeof(*places), places_compare, found);
+        for (size_t i = 0; i < n_found; i++) {
+            found[n + i] = found[places[i]];
+        }
+        error = versions_read(past->tiers, &(struct finding){found + n, places, 0, visit, context, 0}, n_found);
+    }
+    free(found);
+    free(places);
+    return error;
+}
