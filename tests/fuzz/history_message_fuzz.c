@@ -26,6 +26,11 @@ static struct replica_operation *decode(const uint8_t *data, size_t size)
     unsigned char *again = history_answer_encode(operation, &n);
     assert(again != NULL && n == answer_bytes && memcmp(again, answer, n) == 0);
     free(again);
+    const struct history_changes *changes =
+        operation->type == REPLICA_CHANGES ? operation->changes : NULL;
+    if (changes != NULL && changes->is_cut) { /* The asker goes on behind its last key */
+        assert(changes->is_by_key && changes->n > 0 && changes->n <= changes->keys_max);
+    }
     return operation;
 }
 

@@ -3,7 +3,7 @@
 #include "base/key.h"
 #include "cluster/history/ends.h"
 #include "cluster/history/history.h"
-#include "cluster/history/past.h"
+#include "cluster/history/page.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -132,7 +132,7 @@ static int previous_take(void *context, const struct archive_change *found)
     return 1;
 }
 
-static void previous_drop(struct history_change *change)
+void history_previous_drop(struct history_change *change)
 {
     if (change->previous != NULL) {
         free((void *)(uintptr_t)change->previous->key);
@@ -141,13 +141,13 @@ static void previous_drop(struct history_change *change)
     }
 }
 
-static void changes_cut(struct history_changes *changes, size_t n)
+void history_changes_cut(struct history_changes *changes, size_t n)
 {
     assert(n <= changes->n);
     while (changes->n > n) {
         struct history_change *change = &changes->changes[--changes->n];
         free((void *)(uintptr_t)change->key);
-        previous_drop(change);
+        history_previous_drop(change);
     }
 }
 
@@ -165,7 +165,7 @@ static void changes_end_before(struct history_changes *changes, uint64_t revisio
     }
     changes->upto = n > 0 ? changes->changes[n - 1].revision : changes->after;
     changes->oldest = n > 0 ? changes->oldest : oldest;
-    changes_cut(changes, n);
+    history_changes_cut(changes, n);
 }
 
 /* A change that may have a version before it. */
@@ -214,7 +214,7 @@ static int wanted_find(struct past *past, struct history_changes *changes,
         }
         *bytes += change->previous != NULL ? bytes_of(change->previous) : 0;
         if (!may_hold(changes, held_bytes + *bytes)) {
-            previous_drop(change);
+            history_previous_drop(change);
         }
     }
     return 0;
@@ -272,23 +272,32 @@ static uint64_t resumed_at(const struct past *past, uint64_t revision)
     return past != NULL ? past->resumes + 1 : 0;
 }
 
-static int pasts_search(struct search *search, struct past *past)
+/* Lists the pasts that have the changes, from the first one to the present. 0: they do not reach it. */
+static size_t stretches_list(struct past *present, struct past *past, uint64_t after,
+                             struct page_stretch ret_stretches[PAST_ERAS_MAX + 1])
 {
-    const struct history_changes *changes = search->changes;
-    uint64_t after = changes->after, unused;
-    for (;;) {
-        const int error = archive_changes(&past->archive, changes->from, changes->from_len,
-                                          changes->to, changes->to_len, after, change_add, search);
-        if (error != 0 || search->is_over || past == search->past) {
-            return error;
+    uint64_t unused;
+    for (size_t n = 0; n <= PAST_ERAS_MAX && past != NULL;) {
+        ret_stretches[n++] = (struct page_stretch){past, after};
+        if (past == present) {
+            return n;
         }
         after = past_reach(past);
-        struct past *next = past_after(search->past, after, &unused);
-        if (next == NULL || next == past) {
-            return -EBADMSG;
-        }
-        past = next;
+        past = past_after(present, after, &unused);
     }
+    return 0;
+}
+
+static int pasts_search(struct search *search, const struct page_stretch *stretches, size_t n)
+{
+    const struct history_changes *changes = search->changes;
+    int error = 0;
+    for (size_t i = 0; i < n && error == 0 && !search->is_over; i++) {
+        error =
+            archive_changes(&stretches[i].past->archive, changes->from, changes->from_len,
+                            changes->to, changes->to_len, stretches[i].after, change_add, search);
+    }
+    return error;
 }
 
 int history_changes_find(struct past *past, struct history_changes *changes, uint64_t revision)
@@ -306,8 +315,16 @@ int history_changes_find(struct past *past, struct history_changes *changes, uin
         changes->oldest = resumed > past_oldest(past) ? resumed : past_oldest(past);
         return 0;
     }
+    struct page_stretch stretches[PAST_ERAS_MAX + 1];
+    const size_t n = stretches_list(past, first, changes->after, stretches);
+    if (n == 0) {
+        return -EBADMSG;
+    }
     changes->upto = revision;
-    int error = pasts_search(&search, first);
+    if (changes->keys_max > 0) {
+        return page_find(stretches, n, changes, revision);
+    }
+    int error = pasts_search(&search, stretches, n);
     if (volume_is_damage(error) && changes->n > 0) { /* It lies in a later entry */
         changes->upto = search.last;
         error = 0;
@@ -331,7 +348,7 @@ int history_changes_find(struct past *past, struct history_changes *changes, uin
 
 void history_changes_free(struct history_changes *changes)
 {
-    changes_cut(changes, 0);
+    history_changes_cut(changes, 0);
     free(changes->changes);
     changes->changes = NULL;
     if (changes->back != NULL) {

@@ -34,9 +34,10 @@ struct history_changes {
     /* Erased versions are told, without their values. Otherwise the answer ends before them. If they come first,
      * `oldest` lies after the last erasure */
     bool with_erased;
-    bool is_for_watcher;   /* Its position may be a revision of another store: see state_import */
+    bool is_for_watcher; /* Its position may be a revision of another store: see state_import */
     /* It serves a read of the present: memory may answer, however far the history reaches (replica/recent.h) */
     bool is_of_present;
+    bool spares_disk;      /* Only memory may answer. If it cannot, `upto` is `after` */
     size_t held_bytes_max; /* Of the whole answer. 0: no limit */
     /* Asks only which keys were deleted, for a stretch whose changes are gone (ends.h). The answer ignores bytes_max, and
      * is in the order of the keys. Each has one change: its first delete after `after`, or revision 0 if that is not known */

@@ -13,7 +13,7 @@
 
 void rows_clear(struct rows *rows)
 {
-    rows->n = rows->keys_used = 0;
+    rows->n = rows->keys_used = rows->n_sorted = rows->n_seen = 0;
 }
 
 void rows_free(struct rows *rows)
@@ -21,6 +21,7 @@ void rows_free(struct rows *rows)
     free(rows->rows);
     free(rows->hashes);
     free(rows->keys);
+    free(rows->order);
 }
 
 int rows_add(struct rows *rows, const struct tree_row *row)
@@ -220,4 +221,46 @@ uint32_t *rows_order(const struct rows *rows, size_t *ret_n, size_t *ret_n_keys)
     }
     free(sorted);
     return order;
+}
+
+size_t rows_seek(const struct rows *rows, const uint32_t *order, size_t n, const void *key,
+                 size_t key_len, uint64_t revision)
+{
+    size_t low = 0;
+    while (low < n) {
+        const size_t middle = low + (n - low) / 2;
+        struct tree_row row;
+        rows_get(rows, order[middle], &row);
+        if (tree_compare(&row, key, key_len, revision) < 0) {
+            low = middle + 1;
+        } else {
+            n = middle;
+        }
+    }
+    return low;
+}
+
+const uint32_t *rows_sorted(struct rows *rows, size_t *ret_n)
+{
+    struct rows added = *rows;
+    size_t n_added, n_keys, n_older = rows->n_sorted;
+    added.rows = rows->n_seen > 0 ? rows->rows + rows->n_seen : rows->rows;
+    added.n -= rows->n_seen;
+    uint32_t *order = rows_order(&added, &n_added, &n_keys);
+    if (order == NULL || !array_resize(&rows->order, n_older + n_added + 1)) {
+        free(order);
+        return NULL;
+    }
+    for (size_t i = n_added; i > 0; i--) {
+        struct tree_row row;
+        rows_get(&added, order[i - 1], &row);
+        const size_t at = rows_seek(rows, rows->order, n_older, row.key, row.key_len, row.revision);
+        memmove(rows->order + at + i, rows->order + at, (n_older - at) * sizeof(*order));
+        rows->order[at + i - 1] = (uint32_t)rows->n_seen + order[i - 1];
+        n_older = at;
+    }
+    free(order);
+    rows->n_seen = rows->n;
+    *ret_n = rows->n_sorted += n_added;
+    return rows->order;
 }

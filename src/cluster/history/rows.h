@@ -17,7 +17,9 @@ struct rows {
     size_t n, capacity, hashes_capacity;
     unsigned char *keys;
     size_t keys_used, keys_capacity;
-    size_t common; /* So many first bytes all keys share */
+    size_t common;   /* So many first bytes all keys share */
+    uint32_t *order; /* See rows_sorted: it has n_sorted numbers, of the first n_seen rows */
+    size_t n_sorted, n_seen;
 };
 
 void rows_clear(struct rows *rows);
@@ -35,5 +37,10 @@ void rows_get(const struct rows *rows, size_t i, struct tree_row *ret_row);
 /* The numbers of the rows in the order of the tree, from malloc. A command that changes a key twice
  * has one there. *ret_n_keys: the number of keys. NULL: out of memory. */
 uint32_t *rows_order(const struct rows *rows, size_t *ret_n, size_t *ret_n_keys);
+/* The same order, but the rows keep it, and sort only what was added since. Valid until they change. */
+const uint32_t *rows_sorted(struct rows *rows, size_t *ret_n);
+/* How many of n rows in that order come before the place: see tree_compare. */
+size_t rows_seek(const struct rows *rows, const uint32_t *order, size_t n, const void *key,
+                 size_t key_len, uint64_t revision);
 
 #endif

@@ -216,3 +216,12 @@ int tree_seek(struct tree_cursor *cursor, const void *key, size_t key_len, uint6
     }
     return error;
 }
+
+int tree_advance(struct tree_cursor *cursor, const void *key, size_t key_len, uint64_t revision)
+{
+    int error = cursor->used > 0 ? 0 : -ENOENT;
+    while (error == 0 && tree_compare(&cursor->row, key, key_len, revision) < 0) {
+        error = row_next(cursor);
+    }
+    return error == -ENOENT ? tree_seek(cursor, key, key_len, revision) : error;
+}

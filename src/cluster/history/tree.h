@@ -55,5 +55,8 @@ struct tree_cursor {
  * caller has set tree, fd and volume. 0. -ENOENT: there is none. Or another negative errno number. */
 int tree_seek(struct tree_cursor *cursor, const void *key, size_t key_len, uint64_t revision);
 int tree_next(struct tree_cursor *cursor);
+/* As tree_seek, but never moves back, and reads nothing while the place lies in the present block. The cursor begins as
+ * zeros but for those three. The key is not the cursor's own. */
+int tree_advance(struct tree_cursor *cursor, const void *key, size_t key_len, uint64_t revision);
 
 #endif

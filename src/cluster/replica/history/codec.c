@@ -17,7 +17,8 @@
 #define SPAN_BYTES_MIN 2
 #define ITEM_BYTES_MIN 8
 
-enum kind { KIND_VERSIONS, KIND_CHANGES, KIND_REVISIONS, KIND_COPY };
+/* KIND_PAGE needs cluster version 4. */
+enum kind { KIND_VERSIONS, KIND_CHANGES, KIND_REVISIONS, KIND_COPY, KIND_PAGE };
 
 struct coder {
     bool reads;
@@ -161,6 +162,14 @@ static void changes_question(struct coder *coder, struct history_changes *asked,
     }
 }
 
+static void page_question(struct coder *coder, struct history_changes *asked)
+{
+    asked->keys_max = size(coder, asked->keys_max, ASKED_N_MAX);
+    asked->detail = (enum history_detail)size(coder, asked->detail, HISTORY_VALUES);
+    require(coder, asked->keys_max > 0 && asked->with_erased && !asked->with_previous &&
+                       !asked->deletes_only);
+}
+
 /* The spans point into a copy of the rest of the message, which lies behind them. */
 static struct history_revisions *spans_make(struct coder *coder, size_t n_spans)
 {
@@ -220,6 +229,7 @@ static enum kind kind_of(const struct replica_operation *operation)
     return operation->type == REPLICA_HISTORY        ? KIND_VERSIONS
            : operation->type == REPLICA_HISTORY_COPY ? KIND_COPY
            : operation->changes->back != NULL        ? KIND_REVISIONS
+           : operation->changes->keys_max > 0        ? KIND_PAGE
                                                      : KIND_CHANGES;
 }
 
@@ -238,6 +248,8 @@ static void question(struct coder *coder, enum kind kind, struct replica_operati
     }
     if (kind == KIND_REVISIONS) {
         revisions_question(coder, operation->changes);
+    } else if (kind == KIND_PAGE) {
+        page_question(coder, operation->changes);
     }
 }
 
@@ -257,7 +269,7 @@ struct replica_operation *history_question_decode(const void *bytes, size_t n,
     struct coder coder = {.reads = true, .reader = bytes_reader_of(bytes, n)};
     struct history_moment moment = {0};
     require(&coder, number(&coder, 0) == FORMAT_VERSION);
-    const enum kind kind = (enum kind)size(&coder, 0, KIND_COPY);
+    const enum kind kind = (enum kind)size(&coder, 0, KIND_PAGE);
     struct replica_operation *operation =
         !is_sound(&coder)       ? NULL
         : kind == KIND_VERSIONS ? replica_history_new("k", 1, 0, 1, 0)
@@ -335,13 +347,19 @@ static void versions_answer(struct coder *coder, struct replica_history *asked, 
     }
 }
 
-static void change(struct coder *coder, struct history_change *found)
+static void change(struct coder *coder, struct history_change *found, bool with_value)
 {
     const void *key = string(coder, found->key, &found->key_len, TIERS_LONG_KEY_BYTES_MAX);
-    const void *value = string(coder, found->value, &found->value_len, UINT32_MAX);
+    const void *value = "";
+    if (with_value) {
+        value = string(coder, found->value, &found->value_len, UINT32_MAX);
+    } else {
+        found->value_len = size(coder, found->value_len, UINT32_MAX);
+    }
     if (coder->reads) {
-        const char *both = found->key = joined(coder, key, found->key_len, value, found->value_len);
-        found->value = both != NULL ? both + found->key_len : NULL;
+        const char *both = found->key =
+            joined(coder, key, found->key_len, value, with_value ? found->value_len : 0);
+        found->value = both != NULL && with_value ? both + found->key_len : NULL;
     }
     flag(coder, &found->deleted);
     flag(coder, &found->existed);
@@ -355,7 +373,7 @@ static void change(struct coder *coder, struct history_change *found)
     require(coder, found->key_len > 0);
 }
 
-static void previous(struct coder *coder, struct history_change *found)
+static void previous(struct coder *coder, struct history_change *found, bool with_value)
 {
     bool has_one = found->previous != NULL;
     flag(coder, &has_one);
@@ -364,7 +382,7 @@ static void previous(struct coder *coder, struct history_change *found)
         require(coder, found->previous != NULL);
     }
     if (found->previous != NULL) {
-        change(coder, found->previous);
+        change(coder, found->previous, with_value);
     }
 }
 
@@ -394,6 +412,11 @@ static bool was_asked(const struct history_changes *changes, const struct histor
 
 static void changes_answer(struct coder *coder, struct history_changes *changes, uint64_t revision)
 {
+    if (changes->keys_max > 0) {
+        flag(coder, &changes->is_by_key);
+        flag(coder, &changes->is_cut);
+    }
+    const bool is_by_key = changes->is_by_key;
     const bool is_ordered = changes->back == NULL && !changes->deletes_only;
     uint64_t least = changes->after + 1;
     changes->lacked_bytes = size(coder, changes->lacked_bytes, SIZE_MAX / 4);
@@ -403,19 +426,23 @@ static void changes_answer(struct coder *coder, struct history_changes *changes,
             changes->upto <= revision &&
                 (changes->lacked_bytes == 0 || (changes->held_bytes_max != 0 &&
                                                 changes->lacked_bytes > changes->held_bytes_max)));
-    changes->changes =
-        items(coder, changes->changes, &changes->n, SIZE_MAX, sizeof(*changes->changes));
+    changes->changes = items(coder, changes->changes, &changes->n,
+                             is_by_key ? changes->keys_max : SIZE_MAX, sizeof(*changes->changes));
+    require(coder, !changes->is_cut || (is_by_key && changes->n > 0));
     for (size_t i = 0; i < changes->n && is_sound(coder); i++) {
         struct history_change *found = &changes->changes[i];
-        change(coder, found);
-        if (changes->with_previous) {
-            previous(coder, found);
+        change(coder, found, true);
+        if (changes->with_previous || is_by_key) {
+            previous(coder, found, !is_by_key || changes->detail == HISTORY_VALUES);
         }
         if (coder->reads && is_sound(coder)) {
             require(coder, was_asked(changes, found) && found->revision <= revision);
             require(coder,
                     !is_ordered || (found->revision >= least && found->revision <= changes->upto));
-            least = found->revision;
+            require(coder, !is_by_key || i == 0 ||
+                               key_compare(found[-1].key, found[-1].key_len, found->key,
+                                           found->key_len) < 0);
+            least = is_by_key ? least : found->revision;
         }
     }
 }

@@ -146,8 +146,13 @@ static bool inquiry_advance(struct replica *replica, struct history_inquiry *inq
         return false;
     }
     if (asking->question == NULL) {
-        asking->question = history_question_encode(inquiry->lookup.operation, inquiry->moment,
-                                                   &asking->question_bytes);
+        struct replica_operation *operation = inquiry->lookup.operation;
+        if (operation->type == REPLICA_CHANGES &&
+            state_cluster_version(replica->state) < COMMAND_VERSION_OF_REPAIR) {
+            operation->changes->keys_max = 0;
+        }
+        asking->question =
+            history_question_encode(operation, inquiry->moment, &asking->question_bytes);
     }
     if (asking->question == NULL) {
         inquiry_end(replica, inquiry, REPLICA_NO_MEMORY);

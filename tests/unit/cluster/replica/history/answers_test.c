@@ -147,6 +147,51 @@ static void an_answer_to_another_question_is_refused(void **state)
     assert_null(carried(versions(1, 1, "50 10")));
 }
 
+/* Each letter is a deleted key, whose version had three bytes. */
+static struct replica_operation *page(const char *keys, enum history_detail detail)
+{
+    struct replica_operation *operation = changes(1, NULL, 0);
+    struct history_changes *found = operation->changes;
+    found->keys_max = 2;
+    found->detail = detail;
+    found->with_erased = found->is_by_key = found->is_cut = true;
+    found->upto = moment.revision;
+    found->changes = calloc(strlen(keys) + 1, sizeof(*found->changes));
+    for (const char *key = keys; *key != '\0'; key++) {
+        struct history_change *change = &found->changes[found->n++];
+        *change = (struct history_change){.key = strndup(key, 1),
+                                          .key_len = 1,
+                                          .deleted = true,
+                                          .existed = true,
+                                          .revision = 50 - found->n,
+                                          .previous = malloc(sizeof(*change))};
+        *change->previous =
+            (struct history_change){.key = strndup(key, 1),
+                                    .key_len = 1,
+                                    .value = detail == HISTORY_VALUES ? "old" : NULL,
+                                    .value_len = 3,
+                                    .revision = 5};
+    }
+    return operation;
+}
+
+static void an_answer_by_key_is_in_order_and_has_values_only_if_they_are_wanted(void **state)
+{
+    for (enum history_detail detail = HISTORY_METADATA; detail <= HISTORY_VALUES; detail++) {
+        struct replica_operation *operation = carried(page("ab", detail));
+        assert_non_null(operation);
+        const struct history_changes *found = operation->changes;
+        assert_true(found->is_by_key && found->is_cut && history_answer_is_complete(operation));
+        assert_int_equal(found->changes[1].previous->value_len, 3);
+        assert_int_equal(found->changes[1].previous->value != NULL, detail == HISTORY_VALUES);
+        replica_operation_free(operation);
+    }
+    assert_null(carried(page("ba", HISTORY_VALUES)));
+    assert_null(carried(page("aa", HISTORY_VALUES)));
+    assert_null(carried(page("bc", HISTORY_VALUES)));
+    assert_null(carried(page("", HISTORY_VALUES)));
+}
+
 /* ---- Revisions ---- */
 
 static struct replica_operation *revisions(uint64_t oldest, uint64_t revision)
@@ -183,6 +228,7 @@ int main(void)
         cmocka_unit_test(a_version_keeps_the_author_that_one_member_knows),
         cmocka_unit_test(only_a_member_that_reaches_far_enough_is_asked_for_changes),
         cmocka_unit_test(an_answer_to_another_question_is_refused),
+        cmocka_unit_test(an_answer_by_key_is_in_order_and_has_values_only_if_they_are_wanted),
         cmocka_unit_test(a_list_of_revisions_goes_on_with_what_lies_before_the_own_gap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

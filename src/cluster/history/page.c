@@ -1,0 +1,435 @@
+/* See page.h.
+ *
+ * The directories of the later volumes give the first keys that have changed. Those of the earlier volumes, and then of
+ * the shelves `replaced`, say where their versions lie. A directory is read forward, once for all keys. Entries are read
+ * in the order of their positions, and so are unpacked once.
+ *
+ * A key counts as absent only if its first change says that it was new, or if its version is a delete. */
+#include "cluster/history/page.h"
+
+#include "base/key.h"
+#include "base/number.h"
+#include "cluster/history/history.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+struct place {
+    struct archive *archive; /* NULL: there is none */
+    size_t volume;
+    struct tree_row row;
+};
+
+struct page {
+    struct past *present;
+    struct history_changes *changes;
+    uint64_t revision;
+    size_t keys_max;
+    /* By key. They own the keys, until the answer takes them. Then they go with its changes */
+    struct place *firsts, *spare;
+    size_t n;
+    struct reading *readings; /* What is to be read next */
+    size_t n_readings, n_unplaced;
+    size_t value_bytes;
+};
+
+static int key_order(const struct tree_row *row, const void *key, size_t key_len)
+{
+    return key_compare(row->key, row->key_len, key, key_len);
+}
+
+/* ---- The directory of a volume ---- */
+
+/* Moves forward only. The functions return what tree_seek does. */
+struct walk {
+    struct place place;
+    struct tree_cursor cursor;
+    const uint32_t *order; /* Of the volume that is being written; else NULL */
+    size_t n, at;
+};
+
+static int walk_arrive(struct walk *walk, int error)
+{
+    if (walk->order == NULL) {
+        walk->place.row = walk->cursor.row;
+    } else if (walk->at < walk->n) {
+        rows_get(&walk->place.archive->writer.rows, walk->order[walk->at], &walk->place.row);
+    } else {
+        return -ENOENT;
+    }
+    return error;
+}
+
+static int walk_next(struct walk *walk)
+{
+    walk->at++;
+    return walk_arrive(walk, walk->order == NULL ? tree_next(&walk->cursor) : 0);
+}
+
+static int walk_seek(struct walk *walk, const void *key, size_t key_len, uint64_t revision)
+{
+    if (walk->order == NULL) {
+        return walk_arrive(walk, tree_advance(&walk->cursor, key, key_len, revision));
+    }
+    walk->at += rows_seek(&walk->place.archive->writer.rows, walk->order + walk->at,
+                          walk->n - walk->at, key, key_len, revision);
+    return walk_arrive(walk, 0);
+}
+
+/* `visit` returns 0, -ENOENT at the end of the directory, or another negative errno number. */
+static int volume_walk(struct page *page, struct archive *archive, size_t i, uint64_t revision,
+                       int (*visit)(struct page *page, struct walk *walk, uint64_t revision))
+{
+    struct volume *volume = archive_volume(archive, i);
+    int error = archive_volume_use(archive, i);
+    struct walk walk = {
+        .place = {.archive = archive, .volume = i},
+        .cursor = {.tree = &volume->tree, .fd = volume->fd, .volume = volume->number}};
+    if (error == 0 && i == archive->n_volumes) {
+        walk.order = rows_sorted(&archive->writer.rows, &walk.n);
+        error = walk.order != NULL ? 0 : -ENOMEM;
+    }
+    error = error == 0 ? visit(page, &walk, revision) : error;
+    archive_volume_leave(archive, i);
+    return error == -ENOENT ? 0 : volume_doubt(volume, error);
+}
+
+/* ---- The keys that have changed ---- */
+
+static void key_free(const struct place *place)
+{
+    free((void *)(uintptr_t)place->row.key);
+}
+
+/* Moves on to a key with a change after that revision: one before `end`, unless that is NULL. */
+static int change_seek(const struct page *page, struct walk *walk, uint64_t after,
+                       const struct tree_row *end)
+{
+    const struct tree_row *row = &walk->place.row;
+    unsigned char key[TREE_KEY_BYTES_MAX];
+    int error = 0;
+    while (error == 0 && (end == NULL || key_order(row, end->key, end->key_len) < 0)) {
+        if (row->revision > page->revision) {
+            error = walk_next(walk);
+        } else if (row->revision <= after) {
+            error = walk_seek(walk, memcpy(key, row->key, row->key_len), row->key_len, 0);
+        } else {
+            return 0;
+        }
+    }
+    return error != 0 ? error : -ENOENT;
+}
+
+/* Passes the changes of the present key after that revision, and notes the first one with a copy of the key. */
+static int first_take(struct walk *walk, uint64_t after, struct place *ret_first)
+{
+    const struct tree_row *row = &walk->place.row;
+    const size_t key_len = row->key_len;
+    unsigned char *key = malloc(key_len);
+    int error = 0;
+    if (key == NULL) {
+        *ret_first = (struct place){0};
+        return -ENOMEM;
+    }
+    memcpy(key, row->key, key_len);
+    while (error == 0 && row->revision > after && key_order(row, key, key_len) == 0) {
+        *ret_first = walk->place;
+        error = walk_next(walk);
+    }
+    ret_first->row.key = key;
+    return error;
+}
+
+/* Merges the keys of a volume with those of the earlier ones, and keeps as many as the answer takes. */
+static int firsts_merge(struct page *page, struct walk *walk, uint64_t after)
+{
+    struct history_changes *changes = page->changes;
+    struct place *known = page->firsts, *merged = page->spare;
+    const struct tree_row to = {.key = changes->to, .key_len = changes->to_len};
+    const struct tree_row *end = changes->is_cut       ? &known[page->n - 1].row
+                                 : changes->to_len > 0 ? &to
+                                                       : NULL;
+    size_t n = 0, i = 0, bytes = 0;
+    int error = walk_seek(walk, changes->from, changes->from_len, UINT64_MAX);
+    for (;;) {
+        error = error == 0 ? change_seek(page, walk, after, end) : error;
+        if (error != 0 && i == page->n) {
+            break;
+        }
+        if (n == page->keys_max || (n > 0 && bytes >= changes->bytes_max)) {
+            changes->is_cut = true;
+            break;
+        }
+        const int order = error != 0 ? 1
+                          : i == page->n
+                              ? -1
+                              : key_order(&walk->place.row, known[i].row.key, known[i].row.key_len);
+        if (order < 0) {
+            error = first_take(walk, after, &merged[n]);
+        } else {
+            merged[n] = known[i++];
+        }
+        if (order == 0) {
+            error = walk_seek(walk, merged[n].row.key, merged[n].row.key_len, 0);
+        }
+        bytes += merged[n++].row.key_len;
+    }
+    while (i < page->n) {
+        key_free(&known[i++]);
+    }
+    page->firsts = merged;
+    page->spare = known;
+    page->n = n;
+    return error;
+}
+
+static int firsts_collect(struct page *page, const struct page_stretch *stretch)
+{
+    struct archive *archive = &stretch->past->archive;
+    int error = 0;
+    for (size_t i = 0; i <= archive->n_volumes && error == 0; i++) {
+        if (archive_volume(archive, i)->last_revision > stretch->after) {
+            error = volume_walk(page, archive, i, stretch->after, firsts_merge);
+        }
+    }
+    return error;
+}
+
+static int answer_begin(struct page *page)
+{
+    struct history_changes *changes = page->changes;
+    changes->changes = malloc((page->n + 1) * sizeof(*changes->changes));
+    if (changes->changes == NULL) {
+        return -ENOMEM;
+    }
+    for (; changes->n < page->n; changes->n++) {
+        const struct tree_row *row = &page->firsts[changes->n].row;
+        changes->changes[changes->n] = (struct history_change){.key = row->key,
+                                                               .key_len = row->key_len,
+                                                               .value = row->key + row->key_len,
+                                                               .deleted = row->command % 2 != 0,
+                                                               .existed = true,
+                                                               .revision = row->revision};
+    }
+    return 0;
+}
+
+/* ---- Entries ---- */
+
+struct reading {
+    struct place place;
+    size_t change; /* Its number in the answer */
+};
+
+static int readings_compare(const void *a, const void *b)
+{
+    const struct place *x = a, *y = b;
+    if (x->archive != y->archive) {
+        return (uintptr_t)x->archive < (uintptr_t)y->archive ? -1 : 1;
+    }
+    return (x->row.revision > y->row.revision) - (x->row.revision < y->row.revision);
+}
+
+typedef int (*reading_take)(void *page, size_t change, const struct archive_change *found);
+
+/* Damage ends it only if the entries are needed. */
+static int readings_do(struct page *page, reading_take take, bool are_needed)
+{
+    const struct reading *end = page->readings + page->n_readings;
+    int error = 0;
+    qsort(page->readings, page->n_readings, sizeof(*page->readings), readings_compare);
+    for (const struct reading *at = page->readings; at < end && error == 0; at++) {
+        const struct place *place = &at->place;
+        struct archive *archive = place->archive;
+        struct volume *volume = archive_volume(archive, place->volume);
+        if (at->change < page->changes->n) {
+            struct archive_change found = {.key = place->row.key,
+                                           .key_len = place->row.key_len,
+                                           .revision = place->row.revision,
+                                           .until = UINT64_MAX};
+            error = archive_volume_use(archive, place->volume);
+            error = error == 0 ? entry_change(&archive->reader, volume, &place->row, &found.entry)
+                               : error;
+            error = volume_doubt(volume, error == 0 ? take(page, at->change, &found) : error);
+            error = volume_is_damage(error) && !are_needed ? 0 : error;
+        }
+        if (error != 0 || at + 1 == end || at[1].place.archive != archive ||
+            at[1].place.volume != place->volume) {
+            archive_volume_leave(archive, place->volume);
+        }
+    }
+    page->n_readings = 0;
+    return error;
+}
+
+static bool lacks_version(const struct history_change *change)
+{
+    return change->existed && change->previous == NULL;
+}
+
+static int first_note(void *context, size_t i, const struct archive_change *found)
+{
+    const struct page *page = context;
+    page->changes->changes[i].existed = !found->entry.is_new;
+    return 0;
+}
+
+/* Asks the first changes, either the deletes or the puts, whether their keys were new. */
+static int firsts_read(struct page *page, bool deletes)
+{
+    for (size_t i = 0; i < page->changes->n; i++) {
+        const struct history_change *change = &page->changes->changes[i];
+        if (change->deleted == deletes && lacks_version(change)) {
+            page->readings[page->n_readings++] = (struct reading){page->firsts[i], i};
+        }
+    }
+    return readings_do(page, first_note, true);
+}
+
+/* ---- The versions ---- */
+
+/* Their sizes are not known before, and they come in any order. Giving up a quarter at a time wastes few of them. */
+static void values_bound(struct page *page)
+{
+    struct history_changes *changes = page->changes;
+    while (page->value_bytes > changes->bytes_max && changes->n > 1) {
+        const size_t n = changes->n * 3 / 4;
+        for (size_t i = n; i < changes->n; i++) {
+            const struct history_change *previous = changes->changes[i].previous;
+            page->value_bytes -= previous != NULL ? previous->value_len : 0;
+        }
+        history_changes_cut(changes, n);
+        changes->is_cut = true;
+    }
+}
+
+static int version_take(void *context, size_t i, const struct archive_change *found)
+{
+    struct page *page = context;
+    struct history_changes *changes = page->changes;
+    if (found->revision > changes->after || found->until <= changes->after) {
+        return 0;
+    }
+    if (found->entry.op.type == COMMAND_OP_DELETE) {
+        changes->changes[i].existed = false;
+        return 0;
+    }
+    struct archive_change version = *found;
+    struct history_change *previous = malloc(sizeof(*previous));
+    version.entry.op.value_len = changes->detail == HISTORY_VALUES ? found->entry.op.value_len : 0;
+    if (previous == NULL || history_change_copy(&version, previous) != 0) {
+        free(previous);
+        return -ENOMEM;
+    }
+    changes->changes[i].previous = previous;
+    if (past_is_erased(page->present, &version)) { /* It may read another entry */
+        history_previous_drop(&changes->changes[i]);
+    } else if (changes->detail == HISTORY_VALUES) {
+        page->value_bytes += previous->value_len;
+        values_bound(page);
+    } else {
+        previous->value = NULL;
+        previous->value_len = found->entry.op.value_len;
+    }
+    return 0;
+}
+
+static int shelved_take(void *page, size_t i, const struct archive_change *found)
+{
+    struct shelf_item item;
+    return shelf_item_read(found, &item) ? version_take(page, i, &item.version) : -EBADMSG;
+}
+
+/* Places the readings that this volume has a row for, up to that revision. */
+static int readings_place(struct page *page, struct walk *walk, uint64_t revision)
+{
+    int error = 0;
+    for (size_t i = 0; i < page->n_readings && error == 0; i++) {
+        struct place *place = &page->readings[i].place;
+        const unsigned char *key = place->row.key;
+        if (place->archive != NULL) {
+            continue;
+        }
+        error = walk_seek(walk, key, place->row.key_len, revision);
+        if (error == 0 && key_order(&walk->place.row, key, place->row.key_len) == 0) {
+            *place = walk->place;
+            place->row.key = key;
+            page->n_unplaced--;
+        }
+    }
+    return error;
+}
+
+/* Reads the newest row up to that revision of each key that lacks its version. */
+static int versions_read(struct page *page, struct archive *archive, uint64_t revision,
+                         reading_take take)
+{
+    size_t n = 0;
+    int error = 0;
+    for (size_t i = 0; i < page->changes->n; i++) {
+        if (lacks_version(&page->changes->changes[i])) {
+            page->readings[page->n_readings++] = (struct reading){{.row = page->firsts[i].row}, i};
+        }
+    }
+    page->n_unplaced = page->n_readings;
+    for (size_t i = archive->n_volumes + 1; i > 0 && page->n_unplaced > 0 && error == 0; i--) {
+        if (archive_volume(archive, i - 1)->tree.revision < revision) {
+            error = volume_walk(page, archive, i - 1, revision, readings_place);
+        }
+    }
+    for (size_t i = 0; i < page->n_readings; i++) {
+        if (page->readings[i].place.archive != NULL) {
+            page->readings[n++] = page->readings[i];
+        }
+    }
+    page->n_readings = n;
+    return error == 0 || volume_is_damage(error) ? readings_do(page, take, false) : error;
+}
+
+static int versions_find(struct page *page, const struct page_stretch *stretches, size_t n)
+{
+    int error = versions_read(page, &stretches->past->archive, stretches->after, version_take);
+    for (size_t i = 0; i < n && error == 0; i++) {
+        struct shelf *shelf = &stretches[i].past->replaced;
+        error = shelf->is_open ? versions_read(page, &shelf->archive, UINT64_MAX, shelved_take) : 0;
+    }
+    return error;
+}
+
+/* Nearly each deleted key has a version. But the search for a new key would pass all volumes. */
+static int answer_complete(struct page *page, const struct page_stretch *stretches, size_t n)
+{
+    page->readings = malloc((page->n + 1) * sizeof(*page->readings));
+    int error = page->readings != NULL ? firsts_read(page, false) : -ENOMEM;
+    if (error == 0 && page->changes->detail != HISTORY_EXISTENCE) {
+        error = versions_find(page, stretches, n);
+    }
+    return error == 0 ? firsts_read(page, true) : error;
+}
+
+int page_find(const struct page_stretch *stretches, size_t n, struct history_changes *changes,
+              uint64_t revision)
+{
+    const size_t keys_max = number_least(changes->keys_max, PAGE_KEYS_MAX);
+    struct page page = {.present = stretches[n - 1].past,
+                        .changes = changes,
+                        .revision = revision,
+                        .keys_max = keys_max,
+                        .firsts = malloc(keys_max * sizeof(*page.firsts)),
+                        .spare = malloc(keys_max * sizeof(*page.spare))};
+    int error = page.firsts != NULL && page.spare != NULL ? 0 : -ENOMEM;
+    changes->is_by_key = true;
+    for (size_t i = 0; i < n && error == 0; i++) {
+        error = firsts_collect(&page, &stretches[i]);
+    }
+    error = error == 0 ? answer_begin(&page) : error;
+    for (size_t i = changes->n; i < page.n; i++) {
+        key_free(&page.firsts[i]);
+    }
+    error = error == 0 ? answer_complete(&page, stretches, n) : error;
+    free(page.firsts);
+    free(page.spare);
+    free(page.readings);
+    return error;
+}

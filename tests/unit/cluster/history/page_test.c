@@ -1,0 +1,254 @@
+/* The changes by key: beside a model, and what they cost. */
+#include "lib/test.h"
+
+#include "base/key.h"
+#include "cluster/history/history.h"
+#include "unit/cluster/history/keeper.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static struct story story;
+static struct keeper keeper;
+static struct history_changes answer;
+static struct {
+    char text[40];
+    unsigned number;
+} keys[STORY_KEYS]; /* In their order */
+/* What the pages have met. */
+static struct {
+    size_t cuts, shelved, erased, absent, of_eras;
+} seen;
+
+static int texts_compare(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+static int all_open(void **state)
+{
+    const int result = temp_folder_set_up(state);
+    story_open(&story, false, false);
+    for (unsigned i = 0; i < STORY_KEYS; i++) {
+        story_key(keys[i].number = i, keys[i].text);
+    }
+    qsort(keys, STORY_KEYS, sizeof(*keys), texts_compare);
+    memset(&seen, 0, sizeof(seen));
+    return result;
+}
+
+static int all_close(void **state)
+{
+    history_changes_free(&answer);
+    keeper_close(&keeper);
+    story_close(&story);
+    return temp_folder_tear_down(state);
+}
+
+static void ask(const char *from, const char *to, uint64_t after, uint64_t upto, size_t keys_max,
+                size_t bytes_max, enum history_detail detail)
+{
+    history_changes_free(&answer);
+    answer = (struct history_changes){.from_len = strlen(from),
+                                      .to_len = strlen(to),
+                                      .after = after,
+                                      .bytes_max = bytes_max,
+                                      .with_erased = true,
+                                      .keys_max = keys_max,
+                                      .detail = detail};
+    memcpy(answer.from, from, answer.from_len);
+    memcpy(answer.to, to, answer.to_len);
+    assert_int_equal(history_changes_find(&keeper.past, &answer, upto), 0);
+    assert_true(answer.is_by_key && answer.upto == upto && answer.n <= keys_max);
+}
+
+/* ---- The model ---- */
+
+/* The last change of a key up to that revision. SIZE_MAX: there is none. */
+static size_t change_at(unsigned key, uint64_t revision)
+{
+    size_t i = story.n_changes - 1;
+    while (i != SIZE_MAX && (story.changes[i].key != key || story.changes[i].revision > revision)) {
+        i--;
+    }
+    return i;
+}
+
+static uint64_t revision_after(unsigned key, uint64_t revision)
+{
+    for (size_t i = 0; i < story.n_changes; i++) {
+        if (story.changes[i].key == key && story.changes[i].revision > revision) {
+            return story.changes[i].revision;
+        }
+    }
+    return UINT64_MAX;
+}
+
+static void change_check(const struct history_change *change, unsigned key)
+{
+    const size_t then = change_at(key, answer.after);
+    const struct history_change *previous = change->previous;
+    const bool existed = then != SIZE_MAX && !story.changes[then].record->tombstone;
+    assert_int_equal(change->existed, existed);
+    seen.absent += !existed;
+    if (!existed || answer.detail == HISTORY_EXISTENCE || keeper_has_erased(&keeper, then)) {
+        seen.erased += existed && answer.detail != HISTORY_EXISTENCE;
+        assert_null(previous);
+        return;
+    }
+    const struct tiers_record *record = story.changes[then].record;
+    assert_non_null(previous);
+    assert_int_equal(previous->revision, story.changes[then].revision);
+    assert_int_equal(previous->value_len, record->value_len);
+    if (answer.detail == HISTORY_VALUES) {
+        assert_memory_equal(previous->value, tiers_record_value(record), record->value_len);
+    } else {
+        assert_null(previous->value);
+    }
+    seen.shelved += previous->revision <= archive_begin(&keeper.past.archive);
+}
+
+static void page_check(void)
+{
+    struct random *random = &story.random;
+    const uint64_t begin = past_oldest(&keeper.past) - 1, end = past_end(&keeper.past);
+    if (begin >= end) {
+        return;
+    }
+    const uint64_t after = begin + random_below(random, end - begin);
+    const uint64_t upto = end - random_below(random, end - after) / 2;
+    const size_t first = random_below(random, STORY_KEYS);
+    const size_t last = first + 1 + random_below(random, STORY_KEYS - first);
+    ask(keys[first].text, last < STORY_KEYS ? keys[last].text : "", after, upto,
+        1 + random_below(random, STORY_KEYS), 1 + random_below(random, 3000),
+        (enum history_detail)random_below(random, 3));
+    size_t n = 0, value_bytes = 0;
+    for (size_t i = first; i < last; i++) {
+        const uint64_t revision = revision_after(keys[i].number, after);
+        if (revision > upto) {
+            continue;
+        }
+        if (n == answer.n) {
+            assert_true(answer.is_cut && n > 0);
+            seen.cuts++;
+            return;
+        }
+        const struct history_change *change = &answer.changes[n++];
+        assert_int_equal(
+            key_compare(change->key, change->key_len, keys[i].text, strlen(keys[i].text)), 0);
+        assert_int_equal(change->revision, revision);
+        change_check(change, keys[i].number);
+        value_bytes += change->previous != NULL && change->previous->value != NULL
+                           ? change->previous->value_len
+                           : 0;
+        assert_true(n == 1 || value_bytes <= answer.bytes_max);
+    }
+    assert_true(n == answer.n && !answer.is_cut);
+    seen.of_eras += after < archive_begin(&keeper.past.archive);
+}
+
+static void go_on(unsigned n_entries)
+{
+    for (unsigned i = 0; i < n_entries; i++) {
+        story_go_on(&story);
+        keeper_follow(&keeper);
+        for (unsigned k = 0; k < 4; k++) {
+            page_check();
+        }
+    }
+}
+
+static void pages_are_those_of_the_model(void **state)
+{
+    const struct history_span erased = {"app1", "app2", 4, 4};
+    keeper_open(&keeper, &story, "history", 384u << 10);
+    for (unsigned i = 0; i < 20 && (i < 3 || seen.shelved < 20); i++) {
+        go_on(100);
+    }
+    keeper_reopen(&keeper);
+    erasures_add(&keeper.erasing.waiting, 1, past_end(&keeper.past), story.last, &erased);
+    for (unsigned i = 0; i < STORY_KEYS; i++) {
+        keeper.erased[keys[i].number] = keys[i].text[3] == '1' ? past_end(&keeper.past) : 0;
+    }
+    go_on(20);
+    for (unsigned n = 0; erasing_is_due(&keeper.erasing, &keeper.past); n++) {
+        assert_true(n < 100000);
+        assert_int_equal(erasing_step(&keeper.erasing, &keeper.past, 0), 0);
+    }
+    go_on(20);
+    assert_true(seen.cuts > 0 && seen.shelved > 0 && seen.erased > 0 && seen.absent > 0);
+}
+
+static void pages_pass_through_eras_that_touch(void **state)
+{
+    keeper_open(&keeper, &story, "history", 64u << 20);
+    for (unsigned i = 0; i < 3; i++) {
+        go_on(30);
+        keeper_skip(&keeper);
+    }
+    go_on(30);
+    assert_true(seen.of_eras > 0);
+}
+
+/* ---- The work ---- */
+
+#define ENTRIES    4
+#define ENTRY_KEYS 500
+
+/* Neighbouring keys lie in different entries. */
+static void a_page_reads_each_entry_once_and_no_other(void **state)
+{
+    static char texts[ENTRY_KEYS][40];
+    static struct command_op ops[ENTRY_KEYS];
+    const struct entry_reader *reader = &keeper.past.archive.reader;
+    keeper_open(&keeper, &story, "history", 64u << 20);
+    story_go_on(&story); /* Raises the cluster's version */
+    for (unsigned entry = 0; entry < ENTRIES; entry++) {
+        for (unsigned i = 0; i < ENTRY_KEYS; i++) {
+            const int n = snprintf(texts[i], 40, "many/%05u/0", i * ENTRIES + entry);
+            ops[i] = (struct command_op){.type = COMMAND_OP_PUT,
+                                         .key = texts[i],
+                                         .key_len = (size_t)n,
+                                         .value = "v",
+                                         .value_len = 1};
+        }
+        story_tell(&story, COMMAND_WRITE, ops, 1, ENTRY_KEYS);
+        keeper_follow(&keeper);
+        assert_int_equal(entry == 1 ? archive_finish(&keeper.past.archive) : 0, 0);
+    }
+    const uint64_t good = past_end(&keeper.past);
+    ops[0] = (struct command_op){.type = COMMAND_OP_DELETE_RANGE,
+                                 .key = "many/",
+                                 .key_len = 5,
+                                 .value = "many0",
+                                 .value_len = 5};
+    story_tell(&story, COMMAND_TXN, ops, 1, 1);
+    keeper_follow(&keeper);
+    const struct {
+        size_t n;
+        enum history_detail detail;
+        uint64_t n_loads;
+    } cases[] = {
+        {2, HISTORY_VALUES, 2}, {1000, HISTORY_VALUES, ENTRIES}, {1000, HISTORY_EXISTENCE, 1}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        const uint64_t n_loads = reader->n_loads;
+        ask("many/00100", "", good, good + 1, cases[i].n, 1u << 20, cases[i].detail);
+        assert_int_equal(answer.n, cases[i].n);
+        assert_true(answer.is_cut);
+        assert_int_equal(answer.changes[answer.n - 1].previous != NULL,
+                         cases[i].detail == HISTORY_VALUES);
+        assert_in_range(reader->n_loads - n_loads, 1, cases[i].n_loads);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(pages_are_those_of_the_model, all_open, all_close),
+        cmocka_unit_test_setup_teardown(pages_pass_through_eras_that_touch, all_open, all_close),
+        cmocka_unit_test_setup_teardown(a_page_reads_each_entry_once_and_no_other, all_open,
+                                        all_close),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
