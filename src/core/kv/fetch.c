@@ -3,7 +3,10 @@
  * The engine gives pages, each as of the revision of its moment. The rows read so far are rebased forward to
  * each new page. If the client has named a revision, each page is rebased back to it instead. So it is with a
  * separator, since a row then stands for keys that were skipped. Once there are enough rows, further pages
- * are only counted, and their numbers are rebased back.
+ * are only counted: at a named revision by their rows, else by rebasing their numbers.
+ *
+ * A page on its way back ends earlier if its span has had many changes. With a separator the engine gives only the first key
+ * of each folder. That proves the folder unless the key is too new. The page then ends there, and the next one skips nothing.
  *
  * A search goes through the whole span, and keeps only the best rows so far. Its pages are rebased back, since a
  * dropped row cannot return. Only its first pages have values. The winners among the others get theirs at the end.
@@ -68,6 +71,8 @@ static bool wants_values(const struct fetch *fetch)
                              fetch->n_pages <= (size_t)search->limit / PAGE_LOOKUPS);
 }
 
+static enum kv_step rows_counted(struct kv_call *call);
+
 /* Between the revision of the answer and that of the last page. */
 static enum kv_step span_rebase(struct kv_call *call, enum rebase_way way,
                                 const struct kv_span *span, kv_resume *then)
@@ -87,12 +92,26 @@ static enum kv_step span_rebase(struct kv_call *call, enum rebase_way way,
         .keep = fetch->separator.n > 0 || fetch->keep < fetch->rows.n ? SIZE_MAX
                                                                       : fetch->keep - fetch->rows.n,
         .counts = fetch->counts,
+        .keys_enough = fetch->separator.n > 0 ? FOLDED_KEYS_MAX : call->range.keys_max,
+        .bytes_enough = call->range.bytes_max,
         .then = then};
-    if (fetch->counts_rows) {
+    if (then == rows_counted) {
         call->rebase.keep = 0;
         call->rebase.values = false;
     }
     return rebase_begin(call);
+}
+
+/* Gives back to the rest what the rebase has cut off the page. */
+static void rest_resume(struct kv_call *call)
+{
+    struct fetch *fetch = &call->fetch;
+
+    if (call->rebase.is_cut) {
+        fetch->rest.from = call->rebase.span.to;
+        fetch->rest.empty = false;
+        fetch->is_page_cut = true;
+    }
 }
 
 /* ---- Pages ---- */
@@ -115,7 +134,27 @@ static enum kv_step page_ask(struct kv_call *call, size_t keys_max, size_t bytes
     return kv_go(call, taken, KV_STEP_READ);
 }
 
-/* Cuts the span of the page off the rest, and notes its revision. Returns KV_STEP_AGAIN unless it fails. */
+/* The separator that makes a key part of a folder. NULL: it has none. */
+static const char *separator_find(const struct fetch *fetch, struct kv_bytes key)
+{
+    return fetch->separator.n == 0 ? NULL
+                                   : memmem(key.at + fetch->prefix_len, key.n - fetch->prefix_len,
+                                            fetch->separator.at, fetch->separator.n);
+}
+
+/* Ends a page of first keys behind one that is too new to prove its folder. */
+static void names_cut(struct fetch *fetch, const struct tiers_range *range)
+{
+    for (size_t i = 0; i < fetch->n_read; i++) {
+        const struct kv_row row = row_of_page(&range->rows[i]);
+        if (row.create_revision > fetch->revision && separator_find(fetch, row.key) != NULL) {
+            fetch->n_read = i + 1;
+            fetch->is_page_cut = true;
+        }
+    }
+}
+
+/* Cuts the span of the page off the rest, and notes its revision and its rows. Returns KV_STEP_AGAIN unless it fails. */
 static enum kv_step page_pass(struct kv_call *call, struct kv_span *ret_page)
 {
     struct fetch *fetch = &call->fetch;
@@ -128,9 +167,14 @@ static enum kv_step page_pass(struct kv_call *call, struct kv_span *ret_page)
     fetch->revision = fetch->n_pages == 1 && fetch->at == 0 ? fetch->present : fetch->revision;
     fetch->is_inexact |= fetch->ignores_changes && fetch->revision != fetch->present;
     *ret_page = fetch->rest;
-    fetch->rest.empty = !range->more;
-    if (range->more) {
-        const struct tiers_row *last = &range->rows[range->n - 1];
+    fetch->n_read = range->n;
+    fetch->is_page_cut = false;
+    if (range->options.separator.len > 0 && !fetch->ignores_changes) {
+        names_cut(fetch, range);
+    }
+    fetch->rest.empty = !range->more && !fetch->is_page_cut;
+    if (!fetch->rest.empty) {
+        const struct tiers_row *last = &range->rows[fetch->n_read - 1];
         if (!span_behind(&call->work, (struct kv_bytes){last->key, last->key_len}, &ret_page->to)) {
             return kv_fail_memory(call);
         }
@@ -184,16 +228,8 @@ static enum kv_step count_rebased(struct kv_call *call)
 {
     struct fetch *fetch = &call->fetch;
 
-    if (!call->rebase.is_lost) {
-        count_add(fetch, (int64_t)fetch->n_counted - call->rebase.grown);
-    } else if (fetch->at == 0) {
-        count_add(fetch, (int64_t)fetch->n_counted);
-        fetch->is_inexact = true;
-    } else {
-        fetch->counts_rows = true;
-        fetch->rest.from = call->rebase.span.from;
-        fetch->rest.empty = false;
-    }
+    count_add(fetch, (int64_t)fetch->n_read - (call->rebase.is_lost ? 0 : call->rebase.grown));
+    fetch->is_inexact |= call->rebase.is_lost;
     return count_continue(call);
 }
 
@@ -204,6 +240,7 @@ static enum kv_step rows_counted(struct kv_call *call)
     if (call->rebase.is_lost) {
         return fetch_end(call, true);
     }
+    rest_resume(call);
     count_add(fetch, (int64_t)fetch->page.n);
     fetch->page = (struct kv_rows){0};
     arena_clear(&call->scratch);
@@ -213,7 +250,7 @@ static enum kv_step rows_counted(struct kv_call *call)
 /* Copies the rows that were read to fetch->page. False: there is no room. */
 static bool page_keep(struct kv_call *call)
 {
-    for (size_t i = 0; i < call->range.n; i++) {
+    for (size_t i = 0; i < call->fetch.n_read; i++) {
         struct kv_row row = row_of_page(&call->range.rows[i]);
         if (!row_keep(&call->scratch, &row) ||
             !kv_rows_add(&call->scratch, &call->fetch.page, row)) {
@@ -231,11 +268,10 @@ static enum kv_step count_taken(struct kv_call *call)
     if (step != KV_STEP_AGAIN) {
         return step;
     }
-    if (call->fetch.counts_rows) {
+    if (call->fetch.at != 0 && call->fetch.at != call->fetch.present) {
         return page_keep(call) ? span_rebase(call, REBASE_BACK, &page, rows_counted)
                                : kv_fail_memory(call);
     }
-    call->fetch.n_counted = call->range.n;
     return span_rebase(call, REBASE_COUNT, &page, count_rebased);
 }
 
@@ -283,23 +319,11 @@ static enum kv_step rows_end(struct kv_call *call)
 
 static enum kv_step page_taken(struct kv_call *call);
 
-/* Such a page cannot be rebased: its one key of a folder could be too new. It is then read again in full. */
-static enum kv_step names_taken(struct kv_call *call)
-{
-    const struct fetch *fetch = &call->fetch;
-
-    if (call->status != 0 || (fetch->at == 0 && fetch->n_pages == 1) ||
-        call->range.position.revision == fetch->revision) {
-        return page_taken(call);
-    }
-    return page_ask(call, FOLDED_KEYS_MAX, call->range.bytes_max, fetch->values, page_taken);
-}
-
 /* Lets the engine seek past each folder. */
 static enum kv_step names_ask(struct kv_call *call, size_t names_max, size_t bytes_max)
 {
     const struct fetch *fetch = &call->fetch;
-    const enum kv_step step = page_ask(call, names_max, bytes_max, fetch->values, names_taken);
+    const enum kv_step step = page_ask(call, names_max, bytes_max, fetch->values, page_taken);
 
     call->range.options.separator = (struct tiers_key){fetch->separator.at, fetch->separator.n};
     call->range.options.prefix_len = fetch->prefix_len;
@@ -323,8 +347,10 @@ static enum kv_step rows_continue(struct kv_call *call)
     size_t n = call->losses > 0 ? PAGE_KEYS_MAX : PAGE_KEYS;
     const size_t bytes = call->losses > 0 ? PAGE_BYTES_MAX : PAGE_BYTES;
     if (fetch->separator.n > 0 && fetch->separator.n <= TIERS_LONG_KEY_BYTES_MAX &&
-        fetch->keep > 0 &&
-        ((fetch->at == 0 && fetch->n_pages == 0) || fetch->revision == kv_applied(call))) {
+        fetch->keep > 0 && !fetch->is_page_cut) {
+        if ((fetch->at != 0 || fetch->n_pages > 0) && fetch->revision != kv_applied(call)) {
+            n = FOLDED_KEYS_MAX; /* It may be cut */
+        }
         return names_ask(call, number_least(n, fetch->keep - fetch->rows.n),
                          number_least(bytes, enough - fetch->bytes));
     }
@@ -343,11 +369,7 @@ static bool row_add(struct kv_call *call, struct kv_row row)
 {
     struct fetch *fetch = &call->fetch;
     struct kv_rows *rows = &fetch->rows;
-    const char *separator =
-        fetch->separator.n == 0
-            ? NULL
-            : memmem(row.key.at + fetch->prefix_len, row.key.n - fetch->prefix_len,
-                     fetch->separator.at, fetch->separator.n);
+    const char *separator = separator_find(fetch, row.key);
 
     if (separator != NULL) {
         row = (struct kv_row){
@@ -401,6 +423,7 @@ static enum kv_step best_move(struct kv_call *call)
             fetch->rest = fetch->span;
             fetch->asked_at = fetch->at;
             fetch->at = fetch->revision;
+            fetch->is_at_own |= fetch->asked_at == 0;
             fetch->peeks = true;
             return span_make(&call->scratch, row->key, (struct kv_bytes){0}, &fetch->span)
                        ? fetch_key(call, best_found)
@@ -422,6 +445,7 @@ static enum kv_step best_found(struct kv_call *call)
 
     fetch->span = fetch->rest;
     fetch->at = fetch->asked_at;
+    fetch->is_at_own &= fetch->at != 0;
     if (record == NULL) {
         return fetch_end(call, true);
     }
@@ -486,6 +510,7 @@ static enum kv_step page_rebased(struct kv_call *call)
     if (call->rebase.is_lost) {
         return fetch_end(call, true);
     }
+    rest_resume(call);
     if (keeps_best(fetch)) {
         return search_continue(call);
     }
@@ -518,7 +543,7 @@ static enum kv_step page_taken(struct kv_call *call)
         return page_keep(call) ? span_rebase(call, REBASE_BACK, &page, page_rebased)
                                : kv_fail_memory(call);
     }
-    for (size_t i = 0; i < call->range.n; i++) {
+    for (size_t i = 0; i < fetch->n_read; i++) {
         if (!row_add(call, row_of_page(&call->range.rows[i]))) {
             return kv_fail_memory(call);
         }

@@ -50,8 +50,8 @@ struct fetch {
     size_t best_bytes;   /* Of that arena, after the others were last dropped */
     uint64_t asked_at;   /* `at`, while the value of one of them is read */
     size_t n_pages;
-    size_t n_counted; /* Keys of the page whose count is rebased */
-    bool counts_rows; /* The changes are gone, so a page is counted by its rows */
+    size_t n_read;    /* Rows of call->range that count */
+    bool is_page_cut; /* The last page was used only in part */
     bool subtracts; /* `count` began with a cached one, and `rest` lies between that and the span */
 };
 

@@ -2,8 +2,8 @@
  *
  * Forward, the last change of each key is its row. That needs only the newest part of the history.
  *
- * Back, the first change of each key tells whether it existed before. If so, the history is asked for that
- * version, which may be older than the history.
+ * Back, the first change of each key tells whether it existed before. The history is asked for these changes by key, and
+ * adds the versions that they have replaced. Where an answer lacks one, it is asked for that key alone.
  *
  * Where the changes are gone, the history may still know all deletes. A key that was not deleted existed if it was made
  * early enough. One that was deleted needs its version, or else the version before its first delete must be of a key
@@ -23,9 +23,9 @@
 /* The key may have existed. The row's `version` is a revision before which it was not deleted, or 0. */
 #define ROW_DOUBTED (UINT64_MAX - 1)
 
-static bool is_judged(const struct kv_row *row)
+static bool is_judged(const struct rebase *rebase, const struct kv_row *row)
 {
-    return row->mod_revision == ROW_WANTED || row->mod_revision >= ROW_DOUBTED;
+    return row->mod_revision <= rebase->after || row->mod_revision >= ROW_DOUBTED;
 }
 
 static enum kv_step rebase_end(struct kv_call *call, bool is_lost)
@@ -161,13 +161,38 @@ static int changes_compare(const void *left, const void *right)
     return order != 0 ? order : (a->revision > b->revision) - (a->revision < b->revision);
 }
 
-/* Takes the changes of one key. Only the first rows are in order. False: there is no room. */
-static bool key_rebase(const struct rebase *rebase, size_t n_sorted,
-                       const struct history_change *first, const struct history_change *last)
+static struct kv_row row_of_change(const struct history_change *change)
 {
+    return (struct kv_row){.value = {change->value != NULL ? change->value : "", change->value_len},
+                           .create_revision = change->created,
+                           .mod_revision = change->deleted ? ROW_ABSENT : change->revision,
+                           .version = change->version,
+                           .flags = change->flags,
+                           .expires_ms = change->expires_ms,
+                           .claims = change->claims};
+}
+
+/* Whether a change has brought the version that is wanted. A secret is judged only if its row is kept: see version_taken. */
+static bool has_version(struct kv_call *call, const struct history_change *change)
+{
+    const struct history_change *previous = change->previous;
+
+    return previous != NULL && previous->revision <= call->rebase.after &&
+           (!call->rebase.values || (previous->value != NULL &&
+                                     !(call->fetch.is_past && secret_hides(call, key_of(change)))));
+}
+
+/* Takes the changes of one key. Only the first rows are in order. False: there is no room. */
+static bool key_rebase(struct kv_call *call, size_t n_sorted, const struct history_change *first,
+                       const struct history_change *last)
+{
+    const struct rebase *rebase = &call->rebase;
     struct kv_rows *rows = rebase->rows;
     struct kv_row *row = kv_rows_find(rows->rows, n_sorted, key_of(first));
 
+    if (first->revision > rebase->upto && !call->reply->changes->deletes_only) {
+        return true;
+    }
     if (rebase->view != NULL && !view_contains(rebase->view, key_of(first))) {
         return true;
     }
@@ -181,27 +206,25 @@ static bool key_rebase(const struct rebase *rebase, size_t n_sorted,
         row = &rows->rows[rows->n - 1];
     }
     if (rebase->way == REBASE_FORWARD) {
-        return row_set(rebase, row,
-                       (struct kv_row){.value = {last->value, last->value_len},
-                                       .create_revision = last->created,
-                                       .mod_revision = last->deleted ? ROW_ABSENT : last->revision,
-                                       .version = last->version,
-                                       .flags = last->flags,
-                                       .expires_ms = last->expires_ms,
-                                       .claims = last->claims});
+        return row_set(rebase, row, row_of_change(last));
     }
-    if (!is_judged(row)) {
-        row->mod_revision = !first->existed       ? ROW_ABSENT
-                            : rebase->is_abridged ? ROW_DOUBTED
-                                                  : ROW_WANTED;
-        row->version = first->revision;
+    if (is_judged(rebase, row)) {
+        return true;
     }
+    if (first->existed && rebase->keep > 0 && has_version(call, first)) {
+        return row_set(rebase, row, row_of_change(first->previous));
+    }
+    row->mod_revision = !first->existed       ? ROW_ABSENT
+                        : rebase->is_abridged ? ROW_DOUBTED
+                                              : ROW_WANTED;
+    row->version = first->revision;
     return true;
 }
 
 /* Sorts the changes. False: there is no room. */
-static bool rows_rebase(const struct rebase *rebase, struct history_change *changes, size_t n)
+static bool rows_rebase(struct kv_call *call, struct history_change *changes, size_t n)
 {
+    const struct rebase *rebase = &call->rebase;
     const size_t n_sorted = rebase->rows->n;
 
     qsort(changes, n, sizeof(*changes), changes_compare);
@@ -210,7 +233,7 @@ static bool rows_rebase(const struct rebase *rebase, struct history_change *chan
             bytes_compare(key_of(&changes[last]), key_of(&changes[last + 1])) == 0) {
             continue;
         }
-        if (!key_rebase(rebase, n_sorted, &changes[first], &changes[last])) {
+        if (!key_rebase(call, n_sorted, &changes[first], &changes[last])) {
             return false;
         }
         first = last + 1;
@@ -226,8 +249,7 @@ static void unseen_judge(const struct rebase *rebase)
 {
     for (size_t i = 0; i < rebase->rows->n; i++) {
         struct kv_row *row = &rebase->rows->rows[i];
-        if (!is_judged(row) && row->mod_revision > rebase->after &&
-            span_contains(&rebase->span, row->key)) {
+        if (!is_judged(rebase, row) && span_contains(&rebase->span, row->key)) {
             row->mod_revision = row->create_revision > rebase->after ? ROW_ABSENT : ROW_WANTED;
         }
     }
@@ -237,15 +259,49 @@ static enum kv_step changes_taken(struct kv_call *call);
 
 static enum kv_step changes_ask(struct kv_call *call, uint64_t after, bool deletes_only)
 {
-    const struct kv_span *span = &call->rebase.span;
-    struct replica_operation *operation = replica_changes_new(
-        span->from.at, span->from.n, span->to.at, span->to.n, after, CHANGES_BYTES_MAX);
+    const struct rebase *rebase = &call->rebase;
+    const struct kv_span *span = &rebase->span;
+    const bool is_by_key = rebase->way == REBASE_BACK && !deletes_only;
+    struct replica_operation *operation =
+        replica_changes_new(span->from.at, span->from.n, span->to.at, span->to.n, after,
+                            is_by_key ? rebase->bytes_enough : CHANGES_BYTES_MAX);
 
     if (operation != NULL) {
-        operation->changes->with_erased = call->rebase.way != REBASE_FORWARD;
+        operation->changes->with_erased = rebase->way != REBASE_FORWARD;
+        operation->changes->keys_max = is_by_key ? rebase->keys_enough : 0;
+        operation->changes->detail = !is_by_key || rebase->keep == 0 ? HISTORY_EXISTENCE
+                                     : rebase->values                ? HISTORY_VALUES
+                                                                     : HISTORY_METADATA;
         operation->changes->deletes_only = deletes_only;
+        /* A list of the present begins again once before it waits for the cold disk. */
+        operation->changes->spares_disk = call->fetch.at == 0 && call->losses == 0 &&
+                                          rebase->way != REBASE_COUNT && call->listing != NULL;
+        operation->changes->is_of_present =
+            rebase->way == REBASE_FORWARD || call->fetch.at == 0 || call->fetch.is_at_own;
     }
     return kv_submit(call, operation, changes_taken);
+}
+
+/* A read of the present rather begins again than wait for the history: memory now keeps such values. */
+static bool misses_value(const struct kv_call *call, const struct history_change *change)
+{
+    return call->rebase.way == REBASE_BACK && call->rebase.values && call->fetch.at == 0 &&
+           call->losses == 0 && change->previous != NULL && change->previous->value == NULL;
+}
+
+/* False: there is no room. */
+static bool span_cut(struct kv_call *call, struct kv_bytes last)
+{
+    struct rebase *rebase = &call->rebase;
+
+    if (!span_behind(&call->work, last, &rebase->span.to)) {
+        return false;
+    }
+    rebase->is_cut = rebase->span.to.n > 0;
+    if (rebase->is_cut) {
+        rebase->rows->n = kv_rows_before(rebase->rows->rows, rebase->rows->n, rebase->span.to);
+    }
+    return true;
 }
 
 static enum kv_step changes_taken(struct kv_call *call)
@@ -264,15 +320,22 @@ static enum kv_step changes_taken(struct kv_call *call)
                    : rebase_end(call, true);
     }
     rebase->is_abridged = rebase->is_abridged || found->deletes_only;
-    for (; n < found->n && (found->deletes_only || found->changes[n].revision <= rebase->upto);
+    if (found->is_cut && !span_cut(call, key_of(&found->changes[found->n - 1]))) {
+        return kv_fail_memory(call);
+    }
+    for (; n < found->n &&
+           (found->deletes_only || found->is_by_key || found->changes[n].revision <= rebase->upto);
          n++) {
         const struct history_change *change = &found->changes[n];
         if (!change->deleted && change->version == 0 && rebase->way != REBASE_BACK) {
             return rebase_end(call, true);
         }
+        if (misses_value(call, change)) {
+            return rebase_end(call, true);
+        }
         rebase->grown += (int)!change->deleted - (int)change->existed;
     }
-    if (n > 0 && rebase->way != REBASE_COUNT && !rows_rebase(rebase, found->changes, n)) {
+    if (n > 0 && rebase->way != REBASE_COUNT && !rows_rebase(call, found->changes, n)) {
         return kv_fail_memory(call);
     }
     if (found->upto < rebase->upto) {

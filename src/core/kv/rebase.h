@@ -27,11 +27,14 @@ struct rebase {
     bool values;
     size_t keep; /* On the way back, rows beyond this number get only their keys */
     bool counts; /* Otherwise some of those keys may not have existed */
+    /* On the way back, so many changed keys and bytes of their values are enough. The span may then be cut */
+    size_t keys_enough, bytes_enough;
     kv_resume *then;
 
     /* Answer */
     bool
         is_lost; /* The history cannot tell; call->oldest and call->cause say why. The rows are of no use */
+    bool is_cut;   /* The span ends earlier, and so do the rows. Its `to` lies in call->work */
     int64_t grown; /* Of REBASE_COUNT: keys created, less keys deleted */
 
     /* For rebase.c */
