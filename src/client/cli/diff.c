@@ -1,4 +1,5 @@
 /* tierkv diff: what differs between the keys and a file, or an earlier revision. */
+#include "base/progress.h"
 #include "client/cli/files/input.h"
 #include "client/cli/files/notes.h"
 #include "client/cli/options.h"
@@ -18,6 +19,7 @@ static int difference_print(void *context, const struct tierkv_row *before,
 {
     struct diff *diff = context;
     diff->differs = true;
+    progress_clear();
     input_difference_print(diff->cli, before, after);
     return CLI_OK;
 }

@@ -2,6 +2,9 @@
 #include "client/cli/past.h"
 
 #include "base/array.h"
+#include "base/key.h"
+#include "base/number.h"
+#include "base/progress.h"
 #include "client/cli/rows.h"
 #include "client/cli/rules/rulebook.h"
 
@@ -11,14 +14,27 @@
 
 /* Changes of the past come at once; nobody waits for more. */
 #define QUIET_MS 1
+/* Fewer keys are read one by one. */
+#define LISTED_MIN 8
+/* Pages grow from the first size to the last one. */
+#define PAGE_KEYS_MIN 64
+#define PAGE_KEYS_MAX 10000
+/* A request for one key costs about as much as so many rows of a page, and a row as much as so many bytes. */
+#define REQUEST_ROWS 32
+#define ROW_BYTES    1024
 
 struct past {
+    struct cli *cli;
     const struct past_range *range;
+    past_difference differs;
+    void *context;
     uint64_t seen, upto;     /* It has the changes up to `seen` */
     struct tierkv_row *rows; /* Copies */
     size_t n, capacity;
-    bool failed;  /* Out of memory */
-    bool is_gone; /* The cluster no longer has the changes */
+    size_t n_reported;
+    bool avoids_lists; /* One was not answered */
+    bool failed;       /* Out of memory */
+    bool is_gone;      /* The cluster no longer has the changes */
 };
 
 /* The last change of a key comes first. */
@@ -87,8 +103,9 @@ static int changes_take(void *context, const struct tierkv_row *rows, size_t n, 
 }
 
 /* One poll at a time: a watch would try for ever. An exit code. */
-static int changes_read(struct cli *cli, struct past *past)
+static int changes_read(struct past *past)
 {
+    struct cli *cli = past->cli;
     struct tierkv_watch_options options = {.key = past->range->prefix,
                                            .key_len = strlen(past->range->prefix),
                                            .is_prefix = 1,
@@ -96,6 +113,8 @@ static int changes_read(struct cli *cli, struct past *past)
     uint64_t moved_ms = cli_now_ms(CLOCK_MONOTONIC);
     while (past->seen < past->upto) {
         options.after = past->seen;
+        progress_show(past->seen - past->range->revision, past->upto - past->range->revision,
+                      "reading changes: revision %" PRIu64 " of %" PRIu64, past->seen, past->upto);
         int status = tierkv_watch(cli->client, &options, changes_take, past);
         if (status == TIERKV_GONE) {
             past->is_gone = true;
@@ -106,6 +125,7 @@ static int changes_read(struct cli *cli, struct past *past)
         }
         moved_ms = past->seen > options.after ? cli_now_ms(CLOCK_MONOTONIC) : moved_ms;
         if (cli_now_ms(CLOCK_MONOTONIC) - moved_ms >= cli->timeout_ms) {
+            progress_clear();
             fprintf(stderr,
                     "tierkv: the node tells no changes after revision %" PRIu64
                     " within the timeout: try another one\n",
@@ -126,23 +146,26 @@ static void list_open(struct cli *cli, const char *prefix, uint64_t revision, bo
 }
 
 /* Without the changes, the cluster may still list the keys of that revision. An exit code. */
-static int lists_compare(struct cli *cli, const struct past_range *range, uint64_t upto,
-                         past_difference differs, void *context)
+static int lists_compare(const struct past *past)
 {
+    const struct past_range *range = past->range;
     const struct tierkv_row *before = NULL, *after = NULL;
     struct rows then, now;
-    list_open(cli, range->prefix, range->revision, false, &then);
-    list_open(cli, range->prefix, upto, range->keys_only, &now);
+    list_open(past->cli, range->prefix, range->revision, false, &then);
+    list_open(past->cli, range->prefix, past->upto, range->keys_only, &now);
     int code = rows_next(&then, &before);
     code = code == CLI_OK ? rows_next(&now, &after) : code;
-    while (code == CLI_OK && (before != NULL || after != NULL)) {
+    for (size_t n = 0; code == CLI_OK && (before != NULL || after != NULL); n++) {
+        progress_show(0, 0, "comparing: key %zu", n);
         const int order = before == NULL ? 1 : after == NULL ? -1 : row_compare(before, after);
         if (order < 0) {
-            const struct tierkv_row gone = {
-                .key = before->key, .key_len = before->key_len, .revision = upto, .deleted = 1};
-            code = differs(context, before, &gone);
+            const struct tierkv_row gone = {.key = before->key,
+                                            .key_len = before->key_len,
+                                            .revision = past->upto,
+                                            .deleted = 1};
+            code = past->differs(past->context, before, &gone);
         } else if (after->revision > range->revision) {
-            code = differs(context, order == 0 ? before : NULL, after);
+            code = past->differs(past->context, order == 0 ? before : NULL, after);
         }
         code = code == CLI_OK && order <= 0 ? rows_next(&then, &before) : code;
         code = code == CLI_OK && order >= 0 ? rows_next(&now, &after) : code;
@@ -167,24 +190,112 @@ static int secret_fail(const struct cli *cli, const struct tierkv_row *row, int 
     return code;
 }
 
-/* Reads what the key was at the revision, and reports it. */
-static int key_report(struct cli *cli, const struct tierkv_row *after,
-                      const struct past_range *range, past_difference differs, void *context)
+/* Reports the next changed key, which was `before` at the revision. */
+static int key_report(struct past *past, const struct tierkv_row *before)
 {
+    const struct tierkv_row *after = &past->rows[past->n_reported++];
+    progress_show(past->n_reported, past->n, "reading: key %zu of %zu", past->n_reported, past->n);
+    return before != NULL || !after->deleted ? past->differs(past->context, before, after) : CLI_OK;
+}
+
+static int key_read(struct past *past)
+{
+    struct cli *cli = past->cli;
+    const struct tierkv_row *after = &past->rows[past->n_reported];
     struct tierkv_row *before = NULL;
     const int status = tierkv_get_row(cli->client, after->key, after->key_len, cli->level,
-                                      range->revision, &before);
+                                      past->range->revision, &before);
     if (status != 0 && is_withheld(cli)) {
         char mask[] = RULEBOOK_MASK;
         const struct tierkv_row masked = {
             .key = after->key, .key_len = after->key_len, .value = mask, .value_len = strlen(mask)};
-        return range->masks ? differs(context, &masked, after) : secret_fail(cli, after, status);
+        return past->range->masks ? key_report(past, &masked) : secret_fail(cli, after, status);
     }
     if (status != 0 && status != TIERKV_NOT_FOUND) {
         return cli_report(cli, status);
     }
-    const int code = before != NULL || !after->deleted ? differs(context, before, after) : CLI_OK;
+    const int code = key_report(past, before);
     tierkv_row_free(before);
+    return code;
+}
+
+/* Reports the changed keys before `end` that the page has or passes. *ret_waste: what its other rows have cost. */
+static int page_report(struct past *past, const struct tierkv_rows *page, size_t end,
+                       size_t *ret_waste)
+{
+    int code = CLI_OK;
+    *ret_waste = 0;
+    for (size_t i = 0;
+         code == CLI_OK && past->n_reported < end && (i < page->n || page->next == NULL);) {
+        const int order =
+            i < page->n ? row_compare(&page->rows[i], &past->rows[past->n_reported]) : 1;
+        if (order < 0) {
+            *ret_waste += 1 + page->rows[i].value_len / ROW_BYTES;
+        } else {
+            code = key_report(past, order == 0 ? &page->rows[i] : NULL);
+        }
+        i += order <= 0;
+    }
+    return code;
+}
+
+/* Lists the prefix that the keys before `end` share, while that is cheaper than asking for each. A failure only ends
+ * the list: it may be the fault of another key. */
+static int keys_list(struct past *past, size_t end, size_t prefix_len)
+{
+    struct tierkv_list_options options = {.prefix = past->rows[past->n_reported].key,
+                                          .prefix_len = prefix_len,
+                                          .level = past->cli->level,
+                                          .limit = PAGE_KEYS_MIN,
+                                          .revision = past->range->revision,
+                                          .peek = 1};
+    struct tierkv_rows *last = NULL;
+    int code = CLI_OK;
+    for (bool pays = true; pays && code == CLI_OK && past->n_reported < end;) {
+        struct tierkv_rows *page = NULL;
+        const size_t first = past->n_reported;
+        size_t waste;
+        const int status = tierkv_list(past->cli->client, &options, &page);
+        if (status != 0) {
+            past->avoids_lists = status == TIERKV_UNAVAILABLE;
+            break;
+        }
+        code = page_report(past, page, end, &waste);
+        pays = (past->n_reported - first) * REQUEST_ROWS >= waste;
+        options.next = page->next;
+        options.limit = (unsigned)number_least(waste > 0 ? (size_t)4 * options.limit
+                                                         : end - past->n_reported + PAGE_KEYS_MIN,
+                                               PAGE_KEYS_MAX);
+        tierkv_rows_free(last);
+        last = page;
+    }
+    tierkv_rows_free(last);
+    return code;
+}
+
+/* Reports the keys before `end`. Those that the list leaves are divided by their next byte. */
+static int keys_report(struct past *past, size_t end)
+{
+    const struct tierkv_row *first = &past->rows[past->n_reported], *last = &past->rows[end - 1];
+    int code = CLI_OK;
+    if (end - past->n_reported < LISTED_MIN || past->avoids_lists) {
+        while (code == CLI_OK && past->n_reported < end) {
+            code = key_read(past);
+        }
+        return code;
+    }
+    const size_t shared =
+        key_shared(first->key, last->key, number_least(first->key_len, last->key_len));
+    code = keys_list(past, end, shared);
+    while (code == CLI_OK && past->n_reported < end) {
+        first = &past->rows[past->n_reported];
+        size_t part = past->n_reported + 1;
+        while (part < end && first->key_len > shared &&
+               past->rows[part].key[shared] == first->key[shared]) {
+            part++;
+        }
+        code = keys_report(past, part);
+    }
     return code;
 }
 
@@ -206,19 +317,24 @@ static int revision_now(struct cli *cli, const struct past_range *range, uint64_
 int past_compare(struct cli *cli, const struct past_range *range, past_difference differs,
                  void *context)
 {
-    struct past past = {.range = range, .seen = range->revision, .upto = range->upto};
+    struct past past = {.cli = cli,
+                        .range = range,
+                        .differs = differs,
+                        .context = context,
+                        .seen = range->revision,
+                        .upto = range->upto};
     int status = past.upto != 0 ? 0 : revision_now(cli, range, &past.upto);
     if (status == 0 && past.upto < range->revision) {
         fprintf(stderr, "tierkv: the cluster has not reached that revision: it is at %" PRIu64 "\n",
                 past.upto);
         return CLI_REFUSED;
     }
-    int code = status == 0 ? changes_read(cli, &past) : cli_report(cli, status);
+    int code = status == 0 ? changes_read(&past) : cli_report(cli, status);
     past_unite(&past);
-    code = past.is_gone ? lists_compare(cli, range, past.upto, differs, context) : code;
-    for (size_t i = 0; i < past.n && code == CLI_OK && !past.is_gone; i++) {
-        code = key_report(cli, &past.rows[i], range, differs, context);
+    if (code == CLI_OK && (past.is_gone || past.n > 0)) {
+        code = past.is_gone ? lists_compare(&past) : keys_report(&past, past.n);
     }
+    progress_clear();
     for (size_t i = 0; i < past.n; i++) {
         free(past.rows[i].key);
     }

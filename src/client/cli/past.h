@@ -1,5 +1,5 @@
-/* What has changed since a revision: from the changes that the cluster still knows, and the history of each
- * key. If the changes are gone: from the lists of both revisions. */
+/* What has changed since a revision: from the changes that the cluster still knows, and what these keys were then.
+ * That is read in pages, unless the changed keys lie far apart. If the changes are gone: from the lists of both revisions. */
 #ifndef TIERKV_CLIENT_CLI_PAST_H
 #define TIERKV_CLIENT_CLI_PAST_H
 

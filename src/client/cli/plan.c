@@ -41,6 +41,7 @@ int plan_add(struct plan *plan, struct tierkv_operation operation, uint64_t pres
 void plan_change_print(struct cli *cli, const struct tierkv_row *stored,
                        const struct tierkv_row *wanted, const struct tierkv_operation *operation)
 {
+    progress_clear();
     if (stored == NULL || wanted == NULL || !row_equal(stored, wanted, false) ||
         operation->flags != stored->flags) {
         input_difference_print(cli, stored, wanted);

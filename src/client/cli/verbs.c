@@ -1,4 +1,5 @@
 /* What each verb does: one call of libtierkv and one way of printing its result. */
+#include "base/progress.h"
 #include "client/cli/cluster/replace.h"
 #include "client/cli/identity.h"
 #include "client/cli/key.h"
@@ -17,6 +18,7 @@ int cli_report(const struct cli *cli, int error)
     const char *code = cli->client != NULL ? cli->client->code : "";
     char what[64];
 
+    progress_clear();
     snprintf(what, sizeof(what), "%s", tierkv_strerror(error));
     /* Such as no_such_lease: not only keys can be absent. */
     if (error == TIERKV_NOT_FOUND && strncmp(code, "no_such_", 8) == 0) {
