@@ -50,6 +50,14 @@ file(GLOB tiers_load_sources CONFIGURE_DEPENDS compare/tiers_load/*.c)
 add_executable(tiers_load ${tiers_load_sources} compare/documents.c)
 target_link_libraries(tiers_load PRIVATE benchlib)
 
+# The model of a hard disk.
+add_executable(hard_disk disk/hard_disk.c)
+target_include_directories(hard_disk PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
+if(TIERKV_TESTS)
+  target_compile_definitions(chaoslib PRIVATE HARD_DISK_PATH="$<TARGET_FILE:hard_disk>")
+  add_dependencies(chaos hard_disk)
+endif()
+
 # Debian's library comes without a file for pkg-config. If it is missing, the target does not build
 # the program but removes an old one, so that bench/server can name the target anyway.
 if(TIERKV_ZOOKEEPER)
@@ -128,10 +136,11 @@ add_test(NAME bench/report COMMAND ${PROJECT_SOURCE_DIR}/tests/system/bench/repo
 set_tests_properties(bench/report PROPERTIES LABELS bench TIMEOUT 1800)
 
 # The parts of bench/server that have most peers, small.
-foreach(part random folder steady growth reads cost)
+foreach(part random folder steady growth reads cost hard-disk past)
   add_test(NAME bench/server_${part}
            COMMAND ${PROJECT_SOURCE_DIR}/tests/system/bench/server_smoke ${PROJECT_BINARY_DIR} ${part})
-  set_tests_properties(bench/server_${part} PROPERTIES LABELS bench TIMEOUT 1800 PROCESSORS 4)
+  set_tests_properties(bench/server_${part} PROPERTIES LABELS bench TIMEOUT 1800 PROCESSORS 4
+                                                       SKIP_RETURN_CODE 77)
 endforeach()
 
 # Each part of bench/tiers, small: whether it tells its figures, not which.

@@ -402,13 +402,15 @@ verdict() {
     [[ $result == ok ]] || missed=$((missed + 1))
 }
 
+ratio_of() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.2f", (b > 0 ? a / b : 0) }'; }
+
 # beside NAME OURS BASELINE: a row whose ratio is told and not judged
-beside() { row "$1" "$2" "$3" "$(awk -v a="$2" -v b="$3" 'BEGIN { printf "%.2f", (b > 0 ? a / b : 0) }')" "" ""; }
+beside() { row "$1" "$2" "$3" "$(ratio_of "$2" "$3")" "" ""; }
 
 # compare NAME OURS BASELINE TARGET [at-most]: one row; OURS / BASELINE against the target
 compare() {
     local ratio
-    ratio=$(awk -v a="$2" -v b="$3" 'BEGIN { printf "%.2f", (b > 0 ? a / b : 0) }')
+    ratio=$(ratio_of "$2" "$3")
     verdict "$ratio" "$4" "${5:-}"
     row "$1" "$2" "$3" "$ratio" "${5:+<= }$4" "$result"
 }

@@ -1,0 +1,105 @@
+"""What the loads of this folder share: options, a node in its control group, and rows for hard_disk.sh."""
+import argparse
+import base64
+import hashlib
+import http.client
+import signal
+import subprocess
+import sys
+import time
+from pathlib import Path
+from typing import Any
+
+from harness import Stage, ask, wait
+
+PATIENCE_S = 900
+
+
+def options_parser() -> argparse.ArgumentParser:
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
+    sys.setswitchinterval(0.0002)  # A thread that measures must not wait for one that writes
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--programs", type=lambda path: Path(path).resolve())
+    for name in ("--keys", "--value-bytes", "--seconds"):
+        parser.add_argument(name, type=int)
+    parser.add_argument("--flags", type=str.split)
+    parser.add_argument("--group", action="append", default=[])
+    parser.add_argument("measures", nargs="+")
+    return parser
+
+
+def row(name: str, ours: float, baseline: float | None = None, target: str = "") -> None:
+    """A target that ends with x is for the ratio."""
+    texts = ["" if n is None else f"{n:.0f}" if n >= 100 or n == int(n) else f"{n:.2f}"
+             for n in (ours, baseline)]
+    print(name, *texts, target, sep="|", flush=True)
+
+
+def note(text: str) -> None:
+    print(text, flush=True)
+
+
+def value_of(seed: str, length: int) -> str:
+    """Random text, which the seed repeats."""
+    return base64.b64encode(hashlib.shake_128(seed.encode()).digest(length)).decode()[:length]
+
+
+class Server:
+    """One tierkvd, with the folders NAME/data and NAME/cold. Number 1 is a second one beside number 0."""
+
+    def __init__(self, stage: Stage, options: argparse.Namespace, number: int = 0) -> None:
+        self.stage, self.options, self.name = stage, options, f"node{number}"
+        self.folder = stage.folder / self.name
+        self.address, self.raft_address = stage.free_address(), stage.free_address()
+        self.groups = options.group[number:number + 1]
+
+    def launch(self, *flags: str) -> None:
+        enter = "".join(f"echo $$ >'{group}/cgroup.procs'; " for group in self.groups)
+        self.stage.start(self.name, "sh", "-ec", enter + 'exec tierkvd "$@"', "sh", f"--node-id={self.name}",
+                         f"--data-dir={self.folder}/data", f"--cold-dir={self.folder}/cold/node",
+                         f"--http-listen={self.address}", f"--raft-listen={self.raft_address}",
+                         "--request-timeout=60s", *flags, *self.options.flags)
+
+    def start(self, *flags: str) -> float:
+        """Returns the seconds until it is ready."""
+        began = time.monotonic()
+        self.launch(*flags)
+        self.stage.wait(f"{self.name} is ready", lambda: ask(self.address, "GET", "/readyz"), PATIENCE_S)
+        return time.monotonic() - began
+
+    def stop(self) -> None:
+        process = self.stage.processes.pop(self.name)
+        process.terminate()
+        process.wait()
+
+    def kill(self) -> None:
+        if self.name in self.stage.processes:
+            self.stage.kill(self.name)
+
+    def connect(self) -> http.client.HTTPConnection:
+        return http.client.HTTPConnection(self.address, timeout=PATIENCE_S)
+
+    def ask(self, method: str, path: str, body: Any = None) -> Any:
+        return ask(self.address, method, path, body)
+
+    def metric(self, name: str) -> float:
+        lines = self.ask("GET", "/metrics").decode().splitlines()
+        return next(float(line.split()[1]) for line in lines if line.startswith(f"tierkv_{name} "))
+
+    def await_flush(self) -> None:
+        wait(lambda: self.metric("tiers_dirty_bytes") == 0, lambda: "the node flushes", PATIENCE_S)
+
+    def command(self, limit_s: float, *arguments: str) -> float:
+        """Runs tierkv, and returns its seconds. A command that is cut off counts with the limit."""
+        began = time.monotonic()
+        try:
+            done = subprocess.run(["tierkv", "-e", self.address, "--timeout", f"{PATIENCE_S}s", *arguments],
+                                  cwd=self.stage.folder, env=self.stage.environment, timeout=limit_s,
+                                  stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+        except subprocess.TimeoutExpired:
+            note(f"{arguments[0]} was CUT OFF after {limit_s:.0f} s")
+            return limit_s
+        if done.returncode != 0:
+            note(f"{arguments[0]} FAILED, and counts as {limit_s:.0f} s: {done.stderr.splitlines()[-1:]}")
+            return limit_s
+        return time.monotonic() - began

@@ -1,0 +1,305 @@
+"""The loads of `bench/server --only hard-disk`. Each gets a fresh copy of one store, and prints its rows.
+
+It needs a mount namespace of its own. docs/internals/benchmarks.md has the method.
+"""
+import itertools
+import math
+import threading
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from dataclasses import dataclass, field
+from http.client import HTTPConnection
+from typing import Any
+
+from bench import PATIENCE_S, Server, note, options_parser, row, value_of
+from harness import Refused, Stage, exchange, send, wait
+from store import LEASE, TEAMS, Store, Usage, evict, usage_of
+
+WRITERS = 4
+PROBE_PAUSE_S = 0.04
+SAMPLE_KEYS = 200
+
+
+def percentile_ms(seconds: list[float], share: float) -> float:
+    return sorted(seconds)[math.ceil(share * len(seconds)) - 1] * 1000
+
+
+def timed(connection: HTTPConnection, method: str, path: str, body: Any = None) -> float:
+    """The seconds until a request has succeeded. It is repeated while the node is overloaded."""
+    began = time.monotonic()
+    while True:
+        try:
+            exchange(connection, method, path, body, {})
+            return time.monotonic() - began
+        except Refused as refusal:
+            if refusal.status not in (429, 503, 504) or time.monotonic() > began + PATIENCE_S:
+                raise
+            time.sleep(0.01)
+
+
+@dataclass
+class Probes:
+    """The seconds of each cold GET, and of each write of one hot key, and the disk before and after them."""
+    before: Usage
+    after: Usage
+    gets: list[float] = field(default_factory=list)
+    puts: list[float] = field(default_factory=list)
+
+    @property
+    def seconds(self) -> float:
+        return self.after.at_s - self.before.at_s
+
+
+@dataclass
+class Writes:
+    keys: list[str]
+    per_second: float
+    pause_ms: float
+
+
+class Loads:
+    def __init__(self, store: Store) -> None:
+        self.store, self.node, self.options = store, store.node, store.node.options
+        self.seconds: int = self.options.seconds
+        self.limit_s = 30 + 3 * self.seconds
+        # Readers have teams of their own, so that nobody writes or deletes their keys.
+        self.read_keys = [key for key in store.old if key < "team04"]
+        self.write_keys = [key for key in store.old if key >= "team04"]
+        self.quiet_gets: list[float] = []
+
+    # ---- Clients ----
+
+    @contextmanager
+    def probes(self) -> Iterator[Probes]:
+        def repeat(times: list[float], method: str, paths: Iterator[str], body: bytes | None) -> None:
+            with closing(self.node.connect()) as connection:
+                while not times or not ends.wait(PROBE_PAUSE_S):
+                    times.append(timed(connection, method, next(paths), body))
+
+        ends, probes = threading.Event(), Probes(usage_of(self.node), usage_of(self.node))
+        paths = (f"/key/{key}?raw" for key in itertools.cycle(self.read_keys))
+        with ThreadPoolExecutor() as pool:
+            clients = [pool.submit(repeat, probes.gets, "GET", paths, None),
+                       pool.submit(repeat, probes.puts, "PUT", itertools.repeat("/key/probe"), b"1")]
+            try:
+                yield probes
+                probes.after = usage_of(self.node)
+            finally:
+                ends.set()
+            for client in clients:
+                client.result()
+
+    def write(self, keys: list[str], rate: float, seconds: float, deletes: bool = False) -> Writes:
+        """Changes each key once, until keys or time run out. A writer that is late does not rest."""
+        def writer() -> None:
+            with closing(self.node.connect()) as connection:
+                while (at := next(starts)) < min(len(keys), rate * seconds) and time.monotonic() < end:
+                    time.sleep(max(0, began + (at + size) / rate - time.monotonic()))
+                    batch = keys[at:at + size]
+                    steps = [{"delete": key} if deletes else self.store.put_of(key, "new") for key in batch]
+                    times.append(timed(connection, "POST", "/txn", {"then": steps}))
+                    done.extend(batch)
+
+        size = math.ceil(min(100, rate / 40))
+        starts, began = itertools.count(0, size), time.monotonic()
+        end = began + seconds
+        times: list[float] = []
+        done: list[str] = []
+        with ThreadPoolExecutor() as pool:
+            for client in [pool.submit(writer) for _ in range(WRITERS)]:
+                client.result()
+        return Writes(done, len(done) / (time.monotonic() - began), max(times) * 1000)
+
+    def lost(self, keys: list[str]) -> int:
+        """How many of a sample do not have their first value at the revision of the filled store."""
+        self.node.await_flush()  # Until then the tiers have the old values
+        with closing(self.node.connect()) as connection:
+            return sum(send(connection, "GET", f"/key/{key}?raw&revision={self.store.revision}", None, {})[2]
+                       != value_of(key, self.store.value_bytes).encode()
+                       for key in keys[::math.ceil(len(keys) / SAMPLE_KEYS)])
+
+    # ---- Rows ----
+
+    def quiet(self) -> None:
+        with self.store.copy(True):
+            hits = self.node.metric("tiers_hits_cold_total")
+            with self.probes() as probes:
+                time.sleep(self.seconds / 2)
+            hits = self.node.metric("tiers_hits_cold_total") - hits
+        self.quiet_gets = probes.gets
+        row("quiet cold GET, median, ms", percentile_ms(probes.gets, 0.5))
+        row("    p99, ms", percentile_ms(probes.gets, 0.99))
+        row("    share from the cold tier", hits / len(probes.gets))
+
+    def probe_rows(self, probes: Probes, target: str = "") -> None:
+        before, after = probes.before, probes.after
+        for name, share, goal in (("median", 0.5, target), ("p99", 0.99, "")):
+            row(f"    cold GET, {name}, ms, beside quiet", percentile_ms(probes.gets, share),
+                percentile_ms(self.quiet_gets, share), goal)
+        row("    longest PUT of a hot key, ms", max(probes.puts) * 1000)
+        note(f"the disk was busy {(after.busy_ns - before.busy_ns) / 1e7 / probes.seconds:.0f} % of "
+             f"{probes.seconds:.1f} s: {after.seeks - before.seeks} seeks with {len(probes.gets)} GETs, "
+             f"{(after.read_bytes - before.read_bytes) >> 20} MiB read, "
+             f"{(after.written_bytes - before.written_bytes) >> 20} MiB written")
+
+    # ---- Changes of cold keys ----
+
+    def changes(self, name: str, deletes: bool) -> None:
+        def on(is_hard: bool) -> tuple[Writes, int, Probes]:
+            with self.store.copy(is_hard):
+                with self.probes() as probes:
+                    writes = self.write(self.write_keys, rate, 2 * self.seconds, deletes)
+                return writes, self.lost(writes.keys), probes
+
+        rate = self.options.rate
+        (writes, lost, probes), (ssd_writes, ssd_lost, _) = on(True), on(False)
+        row(f"{name} of {rate} cold keys a second, /s, beside SSD", writes.per_second, ssd_writes.per_second,
+            f"{0.95 * rate:.0f}")
+        row("    longest pause, ms", writes.pause_ms, ssd_writes.pause_ms, "<=500")
+        row(f"    versions lost, of {SAMPLE_KEYS} at most", lost, ssd_lost, "<=0")
+        self.probe_rows(probes, "<=50")
+
+    def overwrites(self) -> None:
+        self.changes("overwrites", False)
+
+    def deletes(self) -> None:
+        self.changes("deletes", True)
+
+    def most(self) -> None:
+        """First as many as fit into the history, so that it has no reason to lose a version."""
+        def on(is_hard: bool) -> tuple[Writes, int]:
+            with self.store.copy(is_hard):
+                lost = self.lost(self.write(self.write_keys[:fitting], math.inf, self.seconds / 2).keys)
+                return self.write(self.write_keys[fitting:], math.inf, 2 * self.seconds), lost
+
+        fitting = self.store.keys // 16
+        (writes, lost), (ssd_writes, ssd_lost) = on(True), on(False)
+        row("most overwrites of cold keys, /s, beside SSD", writes.per_second, ssd_writes.per_second, "0.7x")
+        row("    longest pause, ms", writes.pause_ms, ssd_writes.pause_ms)
+        row(f"    versions lost, of {SAMPLE_KEYS} at most", lost, ssd_lost, "<=0")
+
+    def expiry(self) -> None:
+        def on(is_hard: bool) -> tuple[float, int, Probes]:
+            with self.store.copy(is_hard):
+                left = self.node.metric("tiers_warm_keys") - leased / 2  # One flush takes them all
+                with self.probes() as probes:
+                    self.node.ask("DELETE", f"/lease/{LEASE}")
+                    wait(lambda: self.node.metric("tiers_warm_keys") <= left,
+                         lambda: "the keys of the lease leave the index", PATIENCE_S)
+                    seconds = time.monotonic() - probes.before.at_s
+                    time.sleep(max(0, self.seconds / 2 - seconds))
+                return seconds, self.lost(self.store.leased), probes
+
+        leased = self.store.keys // 100
+        (seconds, lost, probes), (ssd_seconds, ssd_lost, _) = on(True), on(False)
+        row(f"expiry of {leased} cold keys, until flushed, s, beside SSD", seconds, ssd_seconds)
+        row(f"    versions lost, of {SAMPLE_KEYS} at most", lost, ssd_lost, "<=0")
+        self.probe_rows(probes)
+
+    # ---- Background work ----
+
+    def background(self, name: str, moved: Callable[[], float], is_done: Callable[[], bool] = bool) -> None:
+        """Measures from the first byte that the work moves, for `seconds` or until it is done."""
+        before = moved()
+        wait(lambda: is_done() or moved() > before, lambda: f"{name} begins", PATIENCE_S)
+        with self.probes() as probes:
+            while not is_done() and time.monotonic() < probes.before.at_s + self.seconds:
+                time.sleep(0.1)
+        row(f"{name}, MiB/s", (moved() - before) / 2**20 / max(probes.seconds, 0.1))
+        self.probe_rows(probes)
+
+    def counter(self, name: str) -> Callable[[], float]:
+        return lambda: self.node.metric(name)
+
+    def demotion(self) -> None:
+        rate = 5 * self.options.rate
+        with self.store.copy(True), ThreadPoolExecutor() as pool:
+            keys = [f"new/key{i:09}" for i in range(rate * (self.seconds + 2))]
+            writes = pool.submit(self.write, keys, rate, self.seconds + 2)
+            self.background(f"demotion under {rate} new keys a second",
+                            self.counter("tiers_demoted_bytes_total"), writes.done)
+            row("    new keys, /s", writes.result().per_second, rate)
+
+    def compaction(self) -> None:
+        """It has no history, whose work on the deleted values would hide that of compaction."""
+        with self.store.copy(True, "--history-bytes=0"):
+            for team in range(TEAMS * 2 // 5, TEAMS):
+                self.node.ask("DELETE", f"/key?prefix=team{team:02}/")
+            whole = self.node.metric("tiers_cold_bytes")
+            self.background("compaction", self.counter("tiers_compacted_bytes_total"),
+                            lambda: self.node.metric("tiers_cold_bytes") < whole / 2)
+
+    def purge(self) -> None:
+        with self.store.copy(True):
+            key = self.write(self.write_keys[:1], math.inf, self.seconds).keys[0]
+            self.node.ask("DELETE", f"/history/{key}")
+            self.background("purge, read from the disk", lambda: usage_of(self.node).read_bytes,
+                            lambda: self.node.metric("erasures_pending") == 0)
+
+    def scrubber(self) -> None:
+        with self.store.copy(True, "--scrub-interval=1s"):
+            self.background("scrubber", self.counter("tiers_scrubbed_bytes_total"))
+
+    def filling(self) -> None:
+        with self.store.copy(True, f"--warm-bytes={4 * self.store.bytes}"):
+            self.background("filling", self.counter("tiers_promoted_warm_bytes_total"),
+                            lambda: self.node.metric("tiers_cold_keys") == 0)
+
+    # ---- Reading much ----
+
+    def job(self, name: str, work: Callable[[bool], float]) -> None:
+        def on(is_hard: bool) -> tuple[float, Probes]:
+            with self.store.copy(is_hard), self.probes() as probes:
+                return work(is_hard), probes
+
+        (seconds, probes), (ssd_seconds, _) = on(True), on(False)
+        row(f"{name}, s, beside SSD", seconds, ssd_seconds)
+        self.probe_rows(probes)
+
+    def backup(self) -> None:
+        path = str(self.node.folder / "backup")
+        self.job("backup", lambda _: self.node.command(self.limit_s, "backup", path))
+
+    def export(self) -> None:
+        self.job(f"export of a folder of {self.store.keys // TEAMS**2} keys",
+                 lambda _: self.node.command(self.limit_s, "export", "team10/app10/", "--format", "json"))
+
+    def transfer(self) -> None:
+        """The second node has a disk of the same kind."""
+        def work(is_hard: bool) -> float:
+            with self.store.disk(second, is_hard):
+                return second.start(*self.store.flags, f"--join={self.node.address}", "--observer")
+
+        second = Server(self.node.stage, self.options, 1)
+        self.job("state transfer, until ready", work)
+
+    def start(self) -> None:
+        def on(is_hard: bool) -> tuple[float, int, float]:
+            with self.store.copy(is_hard) as seconds:
+                seeks = usage_of(self.node).seeks
+                self.write(self.write_keys, self.options.rate, self.seconds / 3)
+                self.node.kill()
+                evict(self.node.folder / "data")
+                evict(self.node.folder / "cold")
+                return seconds, seeks, self.node.start(*self.store.flags)
+
+        hard, ssd = on(True), on(False)
+        row("start, s, beside SSD", hard[0], ssd[0])
+        row("    seeks", hard[1])
+        row("    after kill -9 under overwrites, s", hard[2], ssd[2])
+
+
+def main() -> None:
+    parser = options_parser()
+    parser.add_argument("--disk")
+    parser.add_argument("--rate", type=int)
+    options = parser.parse_args()
+    with Stage("hard-disk", options.programs) as stage:
+        loads = Loads(Store(Server(stage, options)))
+        for name in ("quiet", *options.measures):
+            getattr(loads, name)()
+
+
+main()
