@@ -5,6 +5,8 @@
  */
 #include "warm/codec.h"
 
+#include "base/entropy.h"
+
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,10 +14,6 @@
 
 #define SAVED_SHARE     8
 #define BUFFER_KEPT_MAX (64u << 10)
-
-/* This many random bytes have 57 different values on average, Base64 has 41, JSON about 30. */
-#define PROBED_BYTES        64
-#define PROBED_DISTINCT_MIN 50
 
 /* A dictionary cannot gain much on a shorter frame. */
 #define SAMPLED_FRAME_MIN  64
@@ -49,20 +47,6 @@ void warm_encoder_free(struct warm_encoder *encoder)
     free(encoder->frame.bytes);
 }
 
-/* Recognizes encrypted and compressed data by a few bytes from all over the value. That costs a
- * fiftieth of a try. It needs no memory of other values, so that a mix of both kinds works. */
-static bool looks_random(const unsigned char *value, size_t value_len)
-{
-    bool seen[256] = {false};
-    unsigned distinct = 0;
-    size_t step = (value_len / PROBED_BYTES - 1) | 1; /* Odd: binary fields have even sizes */
-    for (size_t i = 0; i < PROBED_BYTES; i++) {
-        distinct += !seen[value[i * step]];
-        seen[value[i * step]] = true;
-    }
-    return distinct >= PROBED_DISTINCT_MIN;
-}
-
 static void sample_add(struct warm_encoder *encoder, const struct warm_dictionaries *set,
                        const MDB_val *key, const void *value, size_t value_len)
 {
@@ -89,7 +73,7 @@ bool warm_encode(struct warm_encoder *encoder, const struct warm_dictionaries *s
 {
     const unsigned newest = set->are_retiring ? 0 : set->n;
     size_t value_len = item->value_len;
-    if (value_len < WARM_COMPRESSED_VALUE_MIN || looks_random(value, value_len)) {
+    if (value_len < WARM_COMPRESSED_VALUE_MIN || entropy_is_high(value, value_len)) {
         return false;
     }
     if (value_len < WARM_COMPRESSED_ALONE_MIN && newest == 0) {

@@ -52,8 +52,9 @@ static void lost_add(struct replaced_list *list, uint64_t n, uint64_t revision, 
     list->lost.n += n;
 }
 
-bool replaced_add(struct replaced_list *list, struct tiers *tiers, uint64_t index, const struct tiers_record *by,
-                  uint64_t revision, const struct tiers_record *record, bool is_durable)
+bool replaced_add(struct replaced_list *list, struct tiers *tiers, uint64_t index,
+                  const struct tiers_record *by, uint64_t revision,
+                  const struct tiers_record *record, bool is_durable)
 {
     if (is_durable && record != NULL && list->held_bytes + record->charge > HELD_BYTES_MAX) {
         record = NULL;
@@ -106,6 +107,10 @@ void replaced_clear(struct replaced_list *list)
 {
     for (struct replaced *version = list->first, *next; version != NULL; version = next) {
         next = version->next;
+        if (next != NULL) { /* They have left this processor's cache */
+            __builtin_prefetch(next->next);
+            __builtin_prefetch(next->record, 1);
+        }
         if (version->record != NULL) {
             tiers_record_release(version->record);
         }
@@ -116,14 +121,16 @@ void replaced_clear(struct replaced_list *list)
 
 /* ---- Saving ---- */
 
-struct archive_change replaced_change(const struct tiers_kept *version, const struct tiers_record *record)
+struct archive_change replaced_change(const struct tiers_kept *version,
+                                      const struct tiers_record *record)
 {
-    struct archive_change change = {.key = version->key,
-                                    .key_len = version->key_len,
-                                    .revision = version->revision,
-                                    .until = version->until,
-                                    .entry.op = {.type = COMMAND_OP_PUT, .expires_ms = COMMAND_ERASED},
-                                    .is_lost = record == NULL};
+    struct archive_change change = {
+        .key = version->key,
+        .key_len = version->key_len,
+        .revision = version->revision,
+        .until = version->until,
+        .entry.op = {.type = COMMAND_OP_PUT, .expires_ms = COMMAND_ERASED},
+        .is_lost = record == NULL};
     if (record != NULL) {
         const struct tiers_meta *meta = tiers_record_meta(record);
         change.entry.op.value = tiers_record_value(record);
@@ -163,7 +170,8 @@ static void version_save(void *context, size_t i, int status, const struct tiers
     }
     const struct archive_change version = replaced_change(&saving->version, record);
     const int error = past_keep_replaced(saving->past, &version);
-    saving->error = error == 0 ? replaced_keep_quiet(saving->past, &version, saving->now_ms) : error;
+    saving->error =
+        error == 0 ? replaced_keep_quiet(saving->past, &version, saving->now_ms) : error;
 }
 
 /* Another thread has made the list, and the records are old: neither is in this processor's cache. */
@@ -178,7 +186,8 @@ static void next_prefetch(const struct replaced *next)
     }
 }
 
-int replaced_save(const struct replaced_list *list, struct past *past, uint64_t now_ms, _Atomic uint64_t *n_read)
+int replaced_save(const struct replaced_list *list, struct past *past, uint64_t now_ms,
+                  _Atomic uint64_t *n_read)
 {
     const struct archive *archive = &past->archive;
     /* More would take the room that a delete is to make. */
@@ -188,11 +197,14 @@ int replaced_save(const struct replaced_list *list, struct past *past, uint64_t 
     for (const struct replaced *version = list->first; version != NULL && saving.error == 0;
          version = version->next) {
         next_prefetch(version->next);
-        if (version->index <= archive->writer.place.index || version->revision > archive_begin(archive)) {
+        if (version->index <= archive->writer.place.index ||
+            version->revision > archive_begin(archive)) {
             continue;
         }
-        saving.version = (struct tiers_kept){.key = version->key, .key_len = version->key_len,
-                                             .revision = version->revision, .until = version->until};
+        saving.version = (struct tiers_kept){.key = version->key,
+                                             .key_len = version->key_len,
+                                             .revision = version->revision,
+                                             .until = version->until};
         if (shelf_bytes(&past->replaced) > bytes_max ||
             (version->record == NULL && !past_has_room(past, version->key, version->key_len))) {
             past_lose(past, version->until, 1);

@@ -3,6 +3,7 @@
 
 #include "base/array.h"
 #include "base/bytes.h"
+#include "base/entropy.h"
 #include "state/command/compression.h"
 
 #include <errno.h>
@@ -120,9 +121,10 @@ static int entry_end(struct shelf *shelf)
         command_compressor_resume(shelf->compressor);
     }
     const size_t bytes =
-        shelf->compressor != NULL
+        shelf->compressor != NULL && shelf->random_bytes < entry.bytes / 8 * 5
             ? command_entry_compress(shelf->compressor, entry.payload, entry.bytes, &compressed)
             : 0;
+    shelf->random_bytes = 0;
     if (bytes > 0) {
         entry.payload = compressed;
         entry.bytes = bytes;
@@ -171,6 +173,7 @@ int shelf_add(struct shelf *shelf, const struct archive_change *version, uint64_
     command_encode(COMMAND_WRITE, ops, 2, stamp, command);
     command_entry_add(&shelf->writer, command, bytes);
     free(command);
+    shelf->random_bytes += entropy_is_high(op->value, op->value_len) ? op->value_len : 0;
     return 0;
 }
 

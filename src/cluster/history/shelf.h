@@ -33,6 +33,7 @@ struct shelf {
     struct command_compressor *compressor;
     unsigned char *entry; /* Versions that the archive does not have yet */
     size_t capacity;
+    size_t random_bytes;                /* Of their values, those that will not compress */
     struct command_entry_writer writer; /* `next` NULL: there are none */
 };
 
