@@ -186,6 +186,7 @@ struct tiers {
     struct tiers_reader *readers;
     struct engine_counters retired;  /* Sums of closed readers */
     struct engine_counters counters; /* The mover's */
+    _Atomic uint64_t cold_get_ms; /* When a client last read one key from the cold disk; 0: never */
     /* The fetcher's reads for hints. They are no hits, but placement counts them */
     _Atomic uint64_t hinted_reads, hinted_cold_reads;
 };

@@ -133,6 +133,10 @@ static void cold_done(void *owner, int status, const struct cold_item *item)
 static int cold_submit(struct operation *operation)
 {
     operation->stage = STAGE_COLD;
+    struct tiers *tiers = operation->reader->tiers;
+    if (!operation->reader->quiet && !operation->reader->unlisted) {
+        atomic_store_explicit(&tiers->cold_get_ms, engine_now_ms(tiers), memory_order_relaxed);
+    }
     return cold_reader_submit(operation->reader->cold_reader, &operation->item.location,
                               operation->query.space, operation->key, operation->query.key_len,
                               operation->item.meta.mod_revision, cold_done, operation);

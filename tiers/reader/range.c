@@ -23,8 +23,11 @@
 #define KEYS_MAX 10000
 /* Pages in progress per reader: this many that may wait for the cold disk, and as many others. */
 #define RANGES_MAX 16
-/* Disk reads of all pages that are under way together. The read of a single key may wait for them. */
-#define RUNS_MAX 32
+/* Disk reads of all pages that are under way together. The read of a single key waits for them, so they are few for a
+ * while after one. */
+#define RUNS_MAX     32
+#define RUNS_MAX_FEW 2
+#define FEW_RUNS_MS  2000
 /* Limit for the cold records of all pages that are under way together. A single one may exceed
  * it. */
 #define COLD_BYTES_MAX (16u << 20)
@@ -183,8 +186,12 @@ static bool run_submit(struct range_read *read, size_t end)
 static void cold_submit(struct range_read *read)
 {
     const struct reader_ranges *ranges = &read->reader->ranges;
+    const struct tiers *tiers = read->reader->tiers;
+    const uint64_t get_ms = atomic_load_explicit(&tiers->cold_get_ms, memory_order_relaxed);
+    const size_t runs_max =
+        get_ms != 0 && engine_now_ms(tiers) < get_ms + FEW_RUNS_MS ? RUNS_MAX_FEW : RUNS_MAX;
     while (read->status == 0 && read->n_submitted < read->page.n_cold &&
-           ranges->n_cold <= READER_RANGE_DEPTH / 2 && ranges->n_runs < RUNS_MAX &&
+           ranges->n_cold <= READER_RANGE_DEPTH / 2 && ranges->n_runs < runs_max &&
            ranges->cold_bytes < COLD_BYTES_MAX &&
            run_submit(read, run_end(&read->page, read->n_submitted))) {
     }
