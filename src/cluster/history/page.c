@@ -2,7 +2,7 @@
  *
  * The directories of the later volumes give the first keys that have changed. Those of the earlier volumes, and then of
  * the shelves `replaced`, say where their versions lie. A directory is read forward, once for all keys. Entries are read
- * in the order of their positions, and so are unpacked once.
+ * in the order of their positions, and so are unpacked once. The engine may still keep the rest (kept.h).
  *
  * A key counts as absent only if its first change says that it was new, or if its version is a delete. */
 #include "cluster/history/page.h"
@@ -10,6 +10,7 @@
 #include "base/key.h"
 #include "base/number.h"
 #include "cluster/history/history.h"
+#include "cluster/history/kept.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -231,6 +232,21 @@ static int readings_compare(const void *a, const void *b)
     return (x->row.revision > y->row.revision) - (x->row.revision < y->row.revision);
 }
 
+/* Their sizes are not known before, and they come in any order. Giving up a quarter at a time wastes few of them. */
+static void values_bound(struct page *page)
+{
+    struct history_changes *changes = page->changes;
+    while (page->value_bytes > changes->bytes_max && changes->n > 1) {
+        const size_t n = changes->n * 3 / 4;
+        for (size_t i = n; i < changes->n; i++) {
+            const struct history_change *previous = changes->changes[i].previous;
+            page->value_bytes -= previous != NULL ? previous->value_len : 0;
+        }
+        history_changes_cut(changes, n);
+        changes->is_cut = true;
+    }
+}
+
 typedef int (*reading_take)(void *page, size_t change, const struct archive_change *found);
 
 /* Damage ends it only if the entries are needed. */
@@ -253,6 +269,7 @@ static int readings_do(struct page *page, reading_take take, bool are_needed)
                                : error;
             error = volume_doubt(volume, error == 0 ? take(page, at->change, &found) : error);
             error = volume_is_damage(error) && !are_needed ? 0 : error;
+            values_bound(page);
         }
         if (error != 0 || at + 1 == end || at[1].place.archive != archive ||
             at[1].place.volume != place->volume) {
@@ -289,21 +306,6 @@ static int firsts_read(struct page *page, bool deletes)
 
 /* ---- The versions ---- */
 
-/* Their sizes are not known before, and they come in any order. Giving up a quarter at a time wastes few of them. */
-static void values_bound(struct page *page)
-{
-    struct history_changes *changes = page->changes;
-    while (page->value_bytes > changes->bytes_max && changes->n > 1) {
-        const size_t n = changes->n * 3 / 4;
-        for (size_t i = n; i < changes->n; i++) {
-            const struct history_change *previous = changes->changes[i].previous;
-            page->value_bytes -= previous != NULL ? previous->value_len : 0;
-        }
-        history_changes_cut(changes, n);
-        changes->is_cut = true;
-    }
-}
-
 static int version_take(void *context, size_t i, const struct archive_change *found)
 {
     struct page *page = context;
@@ -327,7 +329,6 @@ static int version_take(void *context, size_t i, const struct archive_change *fo
         history_previous_drop(&changes->changes[i]);
     } else if (changes->detail == HISTORY_VALUES) {
         page->value_bytes += previous->value_len;
-        values_bound(page);
     } else {
         previous->value = NULL;
         previous->value_len = found->entry.op.value_len;
@@ -387,6 +388,36 @@ static int versions_read(struct page *page, struct archive *archive, uint64_t re
     return error == 0 || volume_is_damage(error) ? readings_do(page, take, false) : error;
 }
 
+/* 1: the answer has to be cut first. */
+static int kept_take(void *context, size_t i, const struct archive_change *found)
+{
+    struct page *page = context;
+    const int error = version_take(page, page->readings[i].change, found);
+    return error != 0 ? error : page->value_bytes > page->changes->bytes_max;
+}
+
+static int kept_read(struct page *page)
+{
+    const struct history_changes *changes = page->changes;
+    struct kept_wanted *wanted = malloc((changes->n + 1) * sizeof(*wanted));
+    int error = wanted != NULL ? 0 : -ENOMEM;
+    for (size_t end = SIZE_MAX; error == 0 && changes->n < end;) {
+        size_t n = 0;
+        end = changes->n;
+        for (size_t i = 0; i < end; i++) {
+            if (lacks_version(&changes->changes[i])) {
+                page->readings[n].change = i;
+                wanted[n++] =
+                    (struct kept_wanted){changes->changes[i].key, changes->changes[i].key_len};
+            }
+        }
+        error = kept_find_many(page->present, wanted, n, changes->after + 1, kept_take, page);
+        values_bound(page);
+    }
+    free(wanted);
+    return volume_is_damage(error) ? 0 : error;
+}
+
 static int versions_find(struct page *page, const struct page_stretch *stretches, size_t n)
 {
     int error = versions_read(page, &stretches->past->archive, stretches->after, version_take);
@@ -394,7 +425,7 @@ static int versions_find(struct page *page, const struct page_stretch *stretches
         struct shelf *shelf = &stretches[i].past->replaced;
         error = shelf->is_open ? versions_read(page, &shelf->archive, UINT64_MAX, shelved_take) : 0;
     }
-    return error;
+    return error == 0 ? kept_read(page) : error;
 }
 
 /* Nearly each deleted key has a version. But the search for a new key would pass all volumes. */

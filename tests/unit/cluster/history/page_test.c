@@ -3,6 +3,8 @@
 
 #include "base/key.h"
 #include "cluster/history/history.h"
+#include "tiers/kept.h"
+#include "tiers/replaced.h"
 #include "unit/cluster/history/keeper.h"
 
 #include <stdio.h>
@@ -242,12 +244,65 @@ static void a_page_reads_each_entry_once_and_no_other(void **state)
     }
 }
 
+/* ---- Versions that the engine keeps ---- */
+
+static void version_keep(void *context, const struct tiers_record *by, uint64_t revision,
+                         const struct tiers_record *record, bool is_durable)
+{
+    assert_true(tiers_keep(story.tiers));
+}
+
+static void all_put(char letter)
+{
+    static char value[1000];
+    struct command_op ops[STORY_KEYS];
+    memset(value, letter, sizeof(value));
+    for (size_t i = 0; i < STORY_KEYS; i++) {
+        ops[i] = (struct command_op){.type = COMMAND_OP_PUT,
+                                     .key = keys[i].text,
+                                     .key_len = strlen(keys[i].text),
+                                     .value = value,
+                                     .value_len = sizeof(value)};
+    }
+    story_tell(&story, COMMAND_WRITE, ops, 1, STORY_KEYS);
+    assert_int_equal(tiers_flush(story.tiers), 0);
+}
+
+static void a_page_has_the_versions_that_the_engine_keeps(void **state)
+{
+    struct archive *archive = &keeper.past.archive;
+    keeper_open(&keeper, &story, "history", 64u << 20);
+    story_go_on(&story);
+    all_put('a');
+    keeper_skip(&keeper);
+    const uint64_t good = past_end(&keeper.past);
+    keeper.past.tiers = story.tiers;
+    tiers_keep_begin(story.tiers);
+    tiers_keep_limit(story.tiers, 1u << 20);
+    tiers_apply_observe_replaced(story.tiers, good, version_keep, NULL);
+    all_put('b');
+    const struct log_entry *outcome = &story.outcomes[story.last];
+    assert_int_equal(archive_add(archive, story.last, &story.entries[story.last], outcome->payload,
+                                 outcome->bytes),
+                     0);
+    for (size_t n = 10; n <= STORY_KEYS; n += 10) {
+        ask("", "", good, good + 1, STORY_KEYS, n * 1000, HISTORY_VALUES);
+        assert_in_range(answer.n, n / 2, n);
+        assert_int_equal(answer.is_cut, n < STORY_KEYS);
+        for (size_t i = 0; i < answer.n; i++) {
+            change_check(&answer.changes[i], keys[i].number);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(pages_are_those_of_the_model, all_open, all_close),
         cmocka_unit_test_setup_teardown(pages_pass_through_eras_that_touch, all_open, all_close),
         cmocka_unit_test_setup_teardown(a_page_reads_each_entry_once_and_no_other, all_open,
+                                        all_close),
+        cmocka_unit_test_setup_teardown(a_page_has_the_versions_that_the_engine_keeps, all_open,
                                         all_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
