@@ -3,7 +3,7 @@
  *   memory = the program itself
  *          + an eighth for the kernel, the page cache, and what the allocator cannot return
  *          + more page cache for the index
- *          + hot tier + buffers + waiting writes + cached log + loops
+ *          + hot tier + buffers + waiting writes + cached log + recent changes + loops
  *
  * Beyond a certain size, more room for buffers, waiting writes and the log brings no gain, and a
  * longer log delays the start after a crash. The hot tier gets six sevenths of the rest. So about a quarter of a large memory is left for the index.
@@ -24,6 +24,8 @@
 #define LOG_FACTOR 2
 /* Down to this size, the log gives way to a hot tier of fixed size. */
 #define LOG_PRESSED_BYTES (8 * MIB)
+/* The latest changes get as much as the log, up to this. Beside a hot tier of fixed size they count as the program's. */
+#define RECENT_BYTES_MAX (8 * MIB)
 
 struct share {
     uint64_t permille; /* Of the rest after the program and the eighth */
@@ -58,6 +60,11 @@ uint64_t memory_budget_default(uint64_t container_bytes, uint64_t machine_bytes,
     return hot_fixed ? machine_bytes : machine_bytes / 4;
 }
 
+uint64_t memory_budget_recent(uint64_t log_cache_bytes)
+{
+    return number_least(log_cache_bytes, RECENT_BYTES_MAX);
+}
+
 uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max, uint64_t loops,
                              struct memory_budget *budget)
 {
@@ -78,6 +85,7 @@ uint64_t memory_budget_share(uint64_t memory_bytes, uint64_t write_bytes_max, ui
     }
     part_fill(&budget->log_cache, &log_cache, left);
     others += LOG_FACTOR * budget->log_cache.bytes;
+    others += budget->hot.fixed ? 0 : memory_budget_recent(budget->log_cache.bytes);
     const uint64_t rest = without(left, others);
     part_fill(&budget->hot, &hot_share, rest - rest / INDEX_DIVISOR);
     return (PROGRAM_BYTES + others + budget->hot.bytes) / 7 * 8;

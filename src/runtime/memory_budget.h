@@ -23,6 +23,9 @@ struct memory_budget {
  * that the default is a quarter. If the user has set the largest part, it is all of it. */
 uint64_t memory_budget_default(uint64_t container_bytes, uint64_t machine_bytes, bool hot_fixed);
 
+/* For the latest changes, which the replica keeps for reads of the present. */
+uint64_t memory_budget_recent(uint64_t log_cache_bytes);
+
 /* Fills in the parts that are not fixed. `write_bytes_max` is the largest write, which must fit.
  * The hot tier pays for the `loops` that serve clients, so that no limit of requests depends on their number.
  * Returns the memory that all parts need. It exceeds `memory_bytes` if they do not fit. */

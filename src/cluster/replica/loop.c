@@ -12,10 +12,12 @@
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/forward/forward.h"
+#include "cluster/replica/recent.h"
 #include "runtime/access_trace/trace.h"
 #include "runtime/log.h"
 #include "security/audit.h"
 #include "state/command/codec.h"
+#include "tiers/replaced.h"
 
 #include <string.h>
 
@@ -23,6 +25,8 @@
 #define APPLY_TURN_MS 10
 /* Entries that are preloaded together. Each is decompressed for that. */
 #define PRELOAD_BYTES (1u << 20)
+/* After a read has needed replaced values, the engine brings them into memory for so long. */
+#define FORMERS_MS 60000
 
 uint64_t replica_now_ms(const struct replica *replica)
 {
@@ -80,8 +84,8 @@ static bool is_watched(const struct replica *replica)
     return atomic_load_explicit(&replica->loop.watched, memory_order_relaxed);
 }
 
-/* Whether somebody wants to know which keys change. A watcher may come while an entry is applied, and without a
- * history nothing else could tell it of that entry. */
+/* Whether somebody wants to know which keys change. A watcher may come while a large entry is applied, and without
+ * a history nothing else could tell it of that entry. */
 static bool is_observed(const struct replica *replica)
 {
     return is_watched(replica) || replica->locks.n > 0 || replica->history_feed.history == NULL;
@@ -115,12 +119,19 @@ static void carried_out(void *context, uint64_t index, uint32_t number,
     audit_change(replica->options.audit, &change, *command);
 }
 
-static void key_changed(void *context, const struct tiers_record *record, uint64_t time_ms)
+static void key_changed(void *context, const struct tiers_record *record, uint64_t time_ms,
+                        bool is_unordered)
 {
-    const struct replica_loop *loop = &((struct replica *)context)->loop;
-    if (!loop->replays) {
-        access_lane_change(loop->trace, record, time_ms);
+    const struct replica *replica = context;
+    recent_changes_add(replica->recent, record, is_unordered);
+    if (replica->loop.trace != NULL && !replica->loop.replays) {
+        access_lane_change(replica->loop.trace, record, time_ms);
     }
+}
+
+static void key_replaced(void *context, const struct tiers_record *former)
+{
+    recent_changes_replace(((struct replica *)context)->recent, former);
 }
 
 static void outcome_due(void *context, uint64_t index)
@@ -141,7 +152,8 @@ void replica_loop_hooks_set(struct replica *replica)
         .compacted = compacted,
         .erased = eraser_add,
         .carried_out = replica->options.audit != NULL ? carried_out : NULL,
-        .key_changed = loop->trace != NULL ? key_changed : NULL,
+        .key_changed = key_changed,
+        .key_replaced = key_replaced,
         .context = replica};
     state_hooks_set(replica->state, &hooks);
 }
@@ -155,7 +167,6 @@ bool replica_loop_trace(struct replica *replica)
     loop->replayed_index = raft_last_index(&replica->driver.raft);
     loop->replayed_term = replica->driver.disk_term;
     loop->trace = access_lane_open(replica->options.trace);
-    replica_loop_hooks_set(replica);
     return loop->trace != NULL;
 }
 
@@ -205,6 +216,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
 {
     struct replica *replica = context;
     struct state_effects effects = {0};
+    const uint64_t erasure = replica->eraser.last;
     if (is_observed(replica) != replica->loop.observed) {
         replica_loop_hooks_set(replica);
     }
@@ -223,6 +235,11 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
         return rv;
     }
     replica->loop.has_applied = true;
+    if (effects.changes_lost || effects.import_changed) {
+        recent_changes_forget(replica->recent, effects.revision);
+    } else if (replica->eraser.last != erasure) {
+        recent_changes_erase(replica->recent);
+    }
     quotas_follow(replica);
     if (type == RAFT_COMMAND) {
         const size_t bytes = command_entry_bytes(payload->base, payload->len);
@@ -471,6 +488,41 @@ void replica_loop_read(struct replica *replica, struct replica_operation *operat
     }
 }
 
+/* Reading a replaced value costs each overwrite of a warm key. So the engine does it only on demand. */
+static void formers_want(struct replica *replica, const struct history_changes *asked)
+{
+    struct replica_loop *loop = &replica->loop;
+    if (asked != NULL && asked->is_of_present && asked->detail == HISTORY_VALUES) {
+        loop->formers_until_ms = replica_now_ms(replica) + FORMERS_MS;
+    }
+    loop->watches_formers =
+        is_watched(replica) && (loop->watches_formers || (asked != NULL && asked->with_previous));
+    tiers_apply_want_formers(replica->tiers, loop->watches_formers ||
+                                                 replica_now_ms(replica) < loop->formers_until_ms);
+}
+
+/* Memory answers first. Of the past it tells no more than the history may; without one, only to watchers. */
+static void changes_take(struct replica *replica, struct replica_operation *operation)
+{
+    struct history_changes *changes = operation->changes;
+    const uint64_t oldest = replica->status.published.history_oldest;
+    const bool may_tell = changes->is_of_present ||
+                          (oldest != 0 ? changes->after + 1 >= oldest : changes->is_for_watcher);
+    struct tiers_position applied;
+    tiers_position_applied(replica->tiers, &applied);
+    formers_want(replica, changes);
+    if (may_tell && changes->after < applied.revision &&
+        changes->after >= state_import(replica->state)->floor &&
+        recent_changes_find(replica->recent, changes, applied.revision)) {
+        queue_return(replica, operation, 0);
+    } else if (changes->spares_disk && changes->after < applied.revision) {
+        changes->upto = changes->after;
+        queue_return(replica, operation, 0);
+    } else {
+        history_feed_take(replica, operation);
+    }
+}
+
 void replica_loop_take(struct replica *replica, struct replica_operation *operation)
 {
     if (replica_loop_ended(&replica->loop) != 0) {
@@ -495,8 +547,10 @@ void replica_loop_take(struct replica *replica, struct replica_operation *operat
     case REPLICA_READ_INDEX:
         replica_loop_read(replica, operation, (struct driver_witness){0});
         break;
-    case REPLICA_HISTORY:
     case REPLICA_CHANGES:
+        changes_take(replica, operation);
+        break;
+    case REPLICA_HISTORY:
     case REPLICA_HISTORY_COPY:
         history_feed_take(replica, operation);
         break;
@@ -643,6 +697,7 @@ static void on_housekeeping(uv_timer_t *timer)
     transfer_fetch_poll(replica);
     truncate_log_if_long(replica);
     eraser_turn(replica);
+    formers_want(replica, NULL);
     status_publish(replica);
 }
 

@@ -26,9 +26,12 @@ struct replica_loop {
     bool yields;      /* The turn's time for applying is over, and entries are left */
     bool met_damage;  /* A sound entry could not be applied, since the state is damaged */
     _Atomic bool stopping;
-    _Atomic bool stopped;      /* The node has failed and accepts nothing */
-    _Atomic bool watched;      /* See replica_watch */
-    bool observed;             /* What the state machine was last told of that */
+    _Atomic bool stopped; /* The node has failed and accepts nothing */
+    _Atomic bool watched; /* See replica_watch */
+    bool observed;        /* What the state machine was last told of that */
+    bool
+        watches_formers; /* A watcher has asked for replaced values, and there were watchers ever since */
+    uint64_t formers_until_ms; /* So long other reads may need them */
     uint64_t revision;         /* The store's after the last command */
     struct access_lane *trace; /* NULL: changes are not traced */
     /* The log reached this far at the start. Such entries are not traced */

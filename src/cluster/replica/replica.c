@@ -7,9 +7,11 @@
 
 #include "base/file.h"
 #include "cluster/raft/takeover/takeover.h"
+#include "cluster/replica/recent.h"
 #include "cluster/replica/transfer/manifest.h"
 #include "runtime/access_trace/trace.h"
 #include "runtime/log.h"
+#include "runtime/memory_budget.h"
 #include "security/tls/tls.h"
 
 #include <assert.h>
@@ -59,6 +61,7 @@ static void replica_free(struct replica *replica)
     if (replica->state != NULL) {
         state_close(replica->state);
     }
+    recent_changes_free(replica->recent);
     quotas_close(replica);
     queue_close(&replica->queue);
     propose_close(replica);
@@ -96,7 +99,9 @@ static struct replica *replica_new(const struct replica_options *options)
     forward_client_open(replica);
     forward_server_open(replica);
     replica->repair = repair_new(replica);
-    if (quotas_open(replica) != 0 || replica->repair == NULL ||
+    replica->recent =
+        recent_changes_new(options->tiers, memory_budget_recent(options->log_cache_bytes));
+    if (quotas_open(replica) != 0 || replica->repair == NULL || replica->recent == NULL ||
         options_copy(&replica->options, options) != 0 || queue_open(&replica->queue) != 0 ||
         propose_open(replica) != 0 || mail_open(&replica->mail) != 0 ||
         history_sharing_open(&replica->sharing) != 0) {

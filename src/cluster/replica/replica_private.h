@@ -82,6 +82,7 @@ struct replica {
     struct leader_lease leader_lease; /* How long leadership holds */
     struct backend backend;           /* The log's files */
     struct truncation truncation;     /* Keeps the log short */
+    struct recent_changes *recent;    /* Answers before the history */
     struct history_feed history_feed; /* Feeds the history */
     struct history_sharing sharing;   /* The histories of the other members */
     struct repair *repair;            /* Damaged values, here and on other members */

@@ -1,7 +1,8 @@
 /* One key, now or at an earlier revision: see fetch.h.
  *
  * Most keys have not changed since, so that the engine has the version. Otherwise the history has it, if it
- * covers the revision or the key is quiet.
+ * covers the revision or the key is quiet. A read of the present first asks for the key's next change, which is
+ * usually in memory together with the version before it.
  *
  * Of a key whose value is lost, a page still tells all the rest. That is the answer, with an empty value and
  * `is_unreadable`, if the caller `avoids_value`. A named revision goes to the history, which has its own copy. */
@@ -30,6 +31,36 @@ static enum kv_step history_failed(struct kv_call *call)
     return rebase_lacks_history(call) ? key_end(call, true) : kv_fail(call, KV_REPLICA);
 }
 
+static enum kv_step record_make(struct kv_call *call, struct kv_bytes value,
+                                const struct tiers_meta *meta, const struct tiers_claims *claims)
+{
+    const struct kv_bytes key = call->fetch.span.from;
+
+    if (!secret_permit(call, key, value.n)) {
+        return KV_STEP_DONE;
+    }
+    if (account_reserve(&call->account, value.n)) {
+        call->record = tiers_record_make(key.at, key.n, value.at, value.n, meta, claims);
+    }
+    return call->record != NULL ? key_end(call, false) : kv_fail_memory(call);
+}
+
+/* For the key's first change after the revision. */
+static enum kv_step next_ask(struct kv_call *call, kv_resume *taken)
+{
+    const struct fetch *fetch = &call->fetch;
+    const struct kv_span *span = &fetch->span;
+    struct replica_operation *operation =
+        replica_changes_new(span->from.at, span->from.n, span->to.at, span->to.n, fetch->at, 1);
+
+    if (operation != NULL) {
+        operation->changes->with_erased = true;
+        operation->changes->is_of_present = fetch->is_at_own;
+        operation->changes->detail = fetch->is_at_own ? HISTORY_VALUES : HISTORY_EXISTENCE;
+    }
+    return kv_submit(call, operation, taken);
+}
+
 /* The history has no version up to the revision. The key was absent if the history begins with the store, if
  * the next change made the key, or if nothing has changed since. */
 static enum kv_step next_taken(struct kv_call *call)
@@ -45,8 +76,6 @@ static enum kv_step next_taken(struct kv_call *call)
 
 static enum kv_step version_taken(struct kv_call *call)
 {
-    const struct kv_span *span = &call->fetch.span;
-
     if (call->record != NULL) { /* Only this version will do, whose value the engine has lost */
         const uint64_t wanted = tiers_record_meta(call->record)->mod_revision;
         record_drop(call);
@@ -62,29 +91,53 @@ static enum kv_step version_taken(struct kv_call *call)
     const struct history_version *version = found->versions;
     if (found->n == 0) {
         call->oldest = found->oldest;
-        struct replica_operation *operation = replica_changes_new(
-            span->from.at, span->from.n, span->to.at, span->to.n, call->fetch.at, 1);
-        if (operation != NULL) {
-            operation->changes->with_erased = true;
-        }
-        return kv_submit(call, operation, next_taken);
+        return next_ask(call, next_taken);
     }
     if (version->deleted) {
         return key_end(call, false);
-    }
-    if (!secret_permit(call, span->from, version->value_len)) {
-        return KV_STEP_DONE;
     }
     const struct tiers_meta meta = {.create_revision = version->created,
                                     .mod_revision = version->revision,
                                     .version = version->version,
                                     .flags = version->flags,
                                     .expires_ms = version->expires_ms};
-    if (account_reserve(&call->account, version->value_len)) {
-        call->record = tiers_record_make(span->from.at, span->from.n, version->value,
-                                         version->value_len, &meta, &version->claims);
+    return record_make(call, (struct kv_bytes){version->value, version->value_len}, &meta,
+                       &version->claims);
+}
+
+static enum kv_step version_ask(struct kv_call *call)
+{
+    return kv_submit(call, replica_history_new(call->key.at, call->key.n, call->fetch.at + 1, 1, 1),
+                     version_taken);
+}
+
+static enum kv_step recent_taken(struct kv_call *call)
+{
+    const struct history_changes *next = call->status == 0 ? call->reply->changes : NULL;
+
+    if (next == NULL || next->upto <= next->after) {
+        return version_ask(call);
     }
-    return call->record != NULL ? key_end(call, false) : kv_fail_memory(call);
+    if (next->n == 0 || !next->changes[0].existed) {
+        return key_end(call, false);
+    }
+    const struct history_change *version = next->changes[0].previous;
+    if (version == NULL) {
+        return version_ask(call);
+    }
+    if (version->value == NULL) {
+        /* A search can begin again. From now on the engine keeps such values in memory. */
+        return call->fetch.search != NULL && call->fetch.asked_at == 0 && call->losses == 0
+                   ? key_end(call, true)
+                   : version_ask(call);
+    }
+    const struct tiers_meta meta = {.create_revision = version->created,
+                                    .mod_revision = version->revision,
+                                    .version = version->version,
+                                    .flags = version->flags,
+                                    .expires_ms = version->expires_ms};
+    return record_make(call, (struct kv_bytes){version->value, version->value_len}, &meta,
+                       &version->claims);
 }
 
 /* A look-up sees an entry while it is being applied. A key that is newer than `present` tells so by its own
@@ -105,8 +158,8 @@ static enum kv_step present_judge(struct kv_call *call)
     } else if (!fetch->is_unreadable || fetch->avoids_value) {
         return key_end(call, false);
     }
-    return kv_submit(call, replica_history_new(call->key.at, call->key.n, fetch->at + 1, 1, 1),
-                     version_taken);
+    return fetch->is_at_own && call->record == NULL ? next_ask(call, recent_taken)
+                                                    : version_ask(call);
 }
 
 static enum kv_step row_taken(struct kv_call *call)

@@ -5,8 +5,8 @@
  * lease's maker and keys.
  *
  * A user who binds key after key to one lease would have all earlier ones checked each time. So each thread
- * remembers a few large leases with the revision up to which they are permitted. The history then tells which
- * keys have come since. */
+ * remembers a few large leases with the revision up to which they are permitted. The replica's memory then tells
+ * which keys have come since. */
 #include "core/kv/lease.h"
 
 #include <stdlib.h>
@@ -105,6 +105,17 @@ static enum kv_step changes_taken(struct kv_call *call)
     return keys_permitted(call);
 }
 
+static enum kv_step changes_ask(struct kv_call *call, uint64_t after)
+{
+    struct replica_operation *operation =
+        replica_changes_new(NULL, 0, NULL, 0, after, CHANGES_BYTES_MAX);
+
+    if (operation != NULL) {
+        operation->changes->is_of_present = operation->changes->spares_disk = true;
+    }
+    return kv_submit(call, operation, changes_taken);
+}
+
 static enum kv_step key_permit(struct kv_call *call, const struct tiers_row *row)
 {
     struct leasing *leasing = call->leasing;
@@ -117,11 +128,8 @@ static enum kv_step key_permit(struct kv_call *call, const struct tiers_row *row
     if (++leasing->n_keys != KEYS_FEW + 1 || leasing->reads_all || !memo_fits(call, memo)) {
         return KV_STEP_AGAIN;
     }
-    return memo->revision >= call->revision
-               ? kv_go(call, use_end, KV_STEP_AGAIN)
-               : kv_submit(call,
-                           replica_changes_new(NULL, 0, NULL, 0, memo->revision, CHANGES_BYTES_MAX),
-                           changes_taken);
+    return memo->revision >= call->revision ? kv_go(call, use_end, KV_STEP_AGAIN)
+                                            : changes_ask(call, memo->revision);
 }
 
 static enum kv_step keys_read(struct kv_call *call)

@@ -6,7 +6,7 @@
  *
  * The first command also guards the keys that the answer shows. Of many clients that read and write the same
  * keys, only one would then succeed in each round. So later commands guard the decision alone. After the commit,
- * the history tells what others have changed between the reads and the command.
+ * the replica tells what others have changed between the reads and the command: from memory, or from the history.
  *
  * A decision that writes nothing needs no command. It is read after a read index, and all reads are rebased to
  * the revision of the latest. Without a history, a command of guards shows that they belong together.
@@ -184,6 +184,7 @@ static enum kv_step read_fetch(struct kv_call *call, uint64_t at, kv_resume *the
     call->fetch = (struct fetch){.span = read->span,
                                  .view = read->skips_hidden ? &read->view : NULL,
                                  .at = at,
+                                 .is_at_own = at != read->at && !txn->is_replay,
                                  .values = read->values,
                                  .is_past = read->at != 0 && read->values,
                                  .keep = read->keep,

@@ -160,6 +160,29 @@ uint64_t watcher_kept(const struct watcher *watcher)
     return watcher->type == &watcher_type ? ((const struct subscriber *)watcher)->kept : 0;
 }
 
+static void announced(struct watching *watching, struct question *question,
+                      const struct replica_operation *operation)
+{
+    (void)watching;
+    (void)question;
+    (void)operation;
+}
+
+/* A question for replaced values makes the engine keep them in memory. So the first page needs no history either. */
+static void previous_announce(struct watching *watching)
+{
+    static struct question question = {announced};
+    struct replica_operation *operation = replica_changes_new(NULL, 0, NULL, 0, UINT64_MAX, 0);
+
+    if (operation == NULL) {
+        return;
+    }
+    operation->changes->with_previous = true;
+    if (watching_ask(watching, operation, &question) != 0) {
+        replica_operation_free(operation);
+    }
+}
+
 bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
                     const struct subscriber_type *type, const struct range_keys *keys,
                     uint64_t after)
@@ -168,6 +191,9 @@ bool subscriber_add(struct subscriber *subscriber, struct loop *loop,
     subscriber->loop = loop;
     subscriber->allowed_version = 0;
     watching_subscribe(loop->watching); /* First: the feed must have what follows the position */
+    if (subscriber->wants_previous) {
+        previous_announce(loop->watching);
+    }
     subscriber->began = subscriber_applied(loop);
     return watcher_add(loop->watching->hub, &subscriber->watcher, &watcher_type, keys,
                        after == UINT64_MAX ? subscriber->began : after);

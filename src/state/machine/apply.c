@@ -735,7 +735,8 @@ static int apply_commands(struct state *state, struct command_entry_view view,
             prefetch_commands(state, view, i);
         }
         command_entry_view_next(&view, &command);
-        effects_command(&state->effects, i, store_time(&state->store, command.time_ms));
+        effects_command(&state->effects, i, command.type,
+                        store_time(&state->store, command.time_ms));
         const struct command_view whole = command;
         struct state_result result;
         error = apply_command(state, &command, &result);
@@ -746,7 +747,7 @@ static int apply_commands(struct state *state, struct command_entry_view view,
         }
         assert(error != 0 || result.status != STATE_POSTPONED ||
                !state->store.taken); /* It comes again */
-        effects_order(&state->effects, command.type);
+        effects_order(&state->effects);
         if (error == 0 && results != NULL && i < n_results) {
             results[i] = result;
         } else {

@@ -38,14 +38,21 @@ static void changed(void *context, const struct tiers_record *record)
         change_keep(effects, record);
     }
     if (effects->wanted.key_changed != NULL) {
-        effects->wanted.key_changed(effects->wanted.context, record, effects->time_ms);
+        effects->wanted.key_changed(effects->wanted.context, record, effects->time_ms,
+                                    effects->is_unordered);
     }
 }
 
 static void former_keep(void *context, const struct tiers_record *record)
 {
     struct effects *effects = context;
-    if (!effects->is_muted && effects->n_formers < EFFECTS_FORMERS_MAX &&
+    if (effects->is_muted) {
+        return;
+    }
+    if (effects->wanted.key_replaced != NULL) {
+        effects->wanted.key_replaced(effects->wanted.context, record);
+    }
+    if (effects->wanted.formers && effects->n_formers < EFFECTS_FORMERS_MAX &&
         effects->formers_bytes + record->charge <= FORMERS_BYTES_MAX) {
         tiers_record_retain(record);
         effects->formers[effects->n_formers++] = record;
@@ -65,11 +72,16 @@ static void changes_release(struct effects *effects)
     effects->changes_lost = false;
 }
 
+static bool observes_formers(const struct state_hooks *wanted)
+{
+    return wanted->formers || wanted->key_replaced != NULL;
+}
+
 void effects_want(struct effects *effects, struct tiers *tiers, const struct state_hooks *wanted)
 {
     effects->tiers = tiers;
     effects->wanted = *wanted;
-    tiers_apply_observe_former(tiers, wanted->formers ? former_keep : NULL, effects);
+    tiers_apply_observe_former(tiers, observes_formers(wanted) ? former_keep : NULL, effects);
 }
 
 void effects_free(struct effects *effects)
@@ -77,7 +89,7 @@ void effects_free(struct effects *effects)
     if (effects->observes) {
         tiers_apply_observe(effects->tiers, NULL, NULL);
     }
-    if (effects->wanted.formers) {
+    if (observes_formers(&effects->wanted)) {
         tiers_apply_observe_former(effects->tiers, NULL, NULL);
     }
     changes_release(effects);
@@ -116,12 +128,11 @@ static int records_compare(const void *a, const void *b)
     return key_compare(tiers_record_key(x), x->key_len, tiers_record_key(y), y->key_len);
 }
 
-/* No operation names the keys that end with a lease, so they come in their own order. */
-void effects_order(struct effects *effects, enum command_type type)
+void effects_order(struct effects *effects)
 {
     assert(effects->n_before <= effects->n_changes);
     size_t n = effects->n_changes - effects->n_before;
-    if (n > 1 && (type == COMMAND_LEASE_END || type == COMMAND_NAMING)) {
+    if (n > 1 && effects->is_unordered) {
         qsort(effects->changes + effects->n_before, n, sizeof(*effects->changes), records_compare);
     }
 }

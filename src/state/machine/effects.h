@@ -13,11 +13,12 @@ struct effects {
     struct tiers *tiers;
     bool observes; /* The engine reports changes */
     struct state_hooks wanted;
-    bool with_expiry; /* See outcome_add */
-    bool needed;      /* The history needs the outcome of the present entry */
-    bool is_muted;    /* The present command's changes belong to an import */
-    uint32_t command; /* The present one */
-    uint64_t time_ms; /* Of that command */
+    bool with_expiry;  /* See outcome_add */
+    bool needed;       /* The history needs the outcome of the present entry */
+    bool is_muted;     /* The present command's changes belong to an import */
+    uint32_t command;  /* The present one */
+    uint64_t time_ms;  /* Of that command */
+    bool is_unordered; /* See state_hooks.key_changed */
     struct outcome outcome;
     const struct tiers_record **changes;
     size_t n_changes, capacity;
@@ -32,14 +33,16 @@ void effects_free(struct effects *effects);
 
 void effects_begin(struct effects *effects, struct command_entry_view entry);
 /* The next changes are those of this command, from 0. */
-static inline void effects_command(struct effects *effects, size_t command, uint64_t time_ms)
+static inline void effects_command(struct effects *effects, size_t command, enum command_type type,
+                                   uint64_t time_ms)
 {
+    effects->is_unordered = type == COMMAND_LEASE_END || type == COMMAND_NAMING;
     effects->time_ms = time_ms;
     effects->command = (uint32_t)command;
     effects->n_before = effects->n_changes;
 }
-/* After a command of that type: its changes get the order in which the history tells them. */
-void effects_order(struct effects *effects, enum command_type type);
+/* After a command: its changes get the order in which the history tells them. */
+void effects_order(struct effects *effects);
 void effects_end(struct effects *effects, uint64_t revision, struct state_effects *ret_effects);
 /* Frees what effects_end() has lent out. */
 void effects_release(struct effects *effects);

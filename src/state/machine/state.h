@@ -127,8 +127,12 @@ struct state_hooks {
     /* A command was carried out: the `number`-th of the entry. `revision` is the store's after it */
     void (*carried_out)(void *context, uint64_t index, uint32_t number,
                         const struct command_view *command, uint64_t revision);
-    /* A user's key was put or deleted just now, at that time of the cluster's clock. The record is borrowed */
-    void (*key_changed)(void *context, const struct tiers_record *record, uint64_t time_ms);
+    /* A user's key was put or deleted just now, at that time of the cluster's clock. The record is borrowed.
+     * `is_unordered`: no operation names the keys of this revision, so they are told in their own order */
+    void (*key_changed)(void *context, const struct tiers_record *record, uint64_t time_ms,
+                        bool is_unordered);
+    /* Just before that, if the version that it replaces is in memory */
+    void (*key_replaced)(void *context, const struct tiers_record *former);
     /* With `outcomes`: this entry is about to be applied, and will have `outcome_needed` */
     void (*outcome_due)(void *context, uint64_t index);
     bool outcomes; /* See state_effects */

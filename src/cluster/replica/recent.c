@@ -1,0 +1,428 @@
+/* See recent.h. Changes are numbered from 0. Each has a note, and the newest ones also have their versions. Both lie in
+ * rings, as do the keys of the notes. */
+#include "cluster/replica/recent.h"
+
+#include "base/array.h"
+#include "base/key.h"
+#include "cluster/history/changes.h"
+#include "tiers/replaced.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* From this size on, the records of a change count as large. */
+#define LARGE_BYTES (16u << 10)
+/* A watcher's answer ends after so many notes. Many watchers may ask, and writes must get their turns. */
+#define WATCHER_NOTES_MAX 4096
+
+struct note {
+    uint64_t revision;
+    uint32_t key_at;
+    uint16_t key_len;
+    bool is_unordered;
+};
+
+struct versions {
+    const struct tiers_record *record; /* NULL: dropped, and so is the rest */
+    const struct tiers_record *former; /* NULL: it was not in memory */
+    struct tiers_former before;        /* If the key has existed */
+    bool existed, is_large;
+};
+
+/* The records of one size. */
+struct share {
+    uint64_t first; /* No earlier change has any */
+    size_t bytes;
+};
+
+struct recent_changes {
+    struct tiers *tiers;
+    uint64_t begin;      /* It has the notes of all changes after this revision */
+    uint64_t first, end; /* Numbers of the notes */
+    struct note *notes;
+    struct versions *versions;
+    unsigned char *keys;
+    size_t notes_max, versions_max, keys_bytes, keys_end, share_bytes_max;
+    struct share shares[2];            /* By is_large */
+    const struct tiers_record *former; /* Of the next change */
+};
+
+static struct note *note_at(const struct recent_changes *recent, uint64_t number)
+{
+    return &recent->notes[number % recent->notes_max];
+}
+
+static struct versions *versions_at(const struct recent_changes *recent, uint64_t number)
+{
+    return &recent->versions[number % recent->versions_max];
+}
+
+/* ---- Keeping ---- */
+
+struct recent_changes *recent_changes_new(struct tiers *tiers, size_t bytes_max)
+{
+    struct recent_changes *recent = malloc(sizeof(*recent));
+    struct tiers_position applied;
+    if (recent == NULL) {
+        return NULL;
+    }
+    tiers_position_applied(tiers, &applied);
+    *recent = (struct recent_changes){.tiers = tiers,
+                                      .begin = applied.revision,
+                                      .notes_max = bytes_max / 8 / sizeof(struct note) + 1,
+                                      .versions_max = bytes_max / 8 / sizeof(struct versions) + 1,
+                                      .keys_bytes = bytes_max / 4 + TIERS_LONG_KEY_BYTES_MAX,
+                                      .share_bytes_max = bytes_max / 4};
+    recent->notes = malloc(recent->notes_max * sizeof(struct note));
+    recent->versions = calloc(recent->versions_max, sizeof(struct versions));
+    recent->keys = malloc(recent->keys_bytes);
+    if (recent->notes == NULL || recent->versions == NULL || recent->keys == NULL) {
+        recent_changes_free(recent);
+        return NULL;
+    }
+    return recent;
+}
+
+void recent_changes_free(struct recent_changes *recent)
+{
+    if (recent != NULL) {
+        recent_changes_erase(recent);
+        recent_changes_replace(recent, NULL);
+        free(recent->notes);
+        free(recent->versions);
+        free(recent->keys);
+        free(recent);
+    }
+}
+
+static size_t versions_bytes(const struct versions *versions)
+{
+    return (size_t)versions->record->charge +
+           (versions->former != NULL ? versions->former->charge : 0);
+}
+
+static void versions_drop(struct recent_changes *recent, struct versions *versions)
+{
+    recent->shares[versions->is_large].bytes -= versions_bytes(versions);
+    tiers_record_release(versions->record);
+    if (versions->former != NULL) {
+        tiers_record_release(versions->former);
+    }
+    versions->record = NULL;
+}
+
+static void share_trim(struct recent_changes *recent, bool is_large, size_t bytes_max)
+{
+    struct share *share = &recent->shares[is_large];
+    if (recent->end - share->first > recent->versions_max) {
+        share->first = recent->end - recent->versions_max;
+    }
+    while (share->bytes > bytes_max) {
+        assert(share->first < recent->end);
+        struct versions *versions = versions_at(recent, share->first++);
+        if (versions->record != NULL && versions->is_large == is_large) {
+            versions_drop(recent, versions);
+        }
+    }
+}
+
+void recent_changes_erase(struct recent_changes *recent)
+{
+    share_trim(recent, false, 0);
+    share_trim(recent, true, 0);
+}
+
+void recent_changes_forget(struct recent_changes *recent, uint64_t revision)
+{
+    recent_changes_erase(recent);
+    recent->first = recent->end;
+    recent->begin = revision;
+}
+
+void recent_changes_replace(struct recent_changes *recent, const struct tiers_record *former)
+{
+    if (recent->former != NULL) {
+        tiers_record_release(recent->former);
+    }
+    if (former != NULL) {
+        tiers_record_retain(former);
+    }
+    recent->former = former;
+}
+
+/* Drops the oldest notes until there is room for one more. Returns the place of its key, which is in one piece. */
+static size_t room_make(struct recent_changes *recent, size_t key_len)
+{
+    const bool wraps = recent->keys_end + key_len > recent->keys_bytes;
+    const size_t at = wraps ? 0 : recent->keys_end;
+    for (; recent->first < recent->end; recent->first++) {
+        const struct note *oldest = note_at(recent, recent->first);
+        const bool is_ahead = oldest->key_at >= recent->keys_end;
+        const bool is_in_way = wraps ? is_ahead || oldest->key_at < key_len
+                                     : is_ahead && oldest->key_at < at + key_len;
+        if (!is_in_way && recent->end - recent->first < recent->notes_max) {
+            break;
+        }
+        recent->begin = oldest->revision;
+    }
+    recent->keys_end = at + key_len;
+    return at;
+}
+
+void recent_changes_add(struct recent_changes *recent, const struct tiers_record *record,
+                        bool is_unordered)
+{
+    const size_t key_at = room_make(recent, record->key_len);
+    struct versions *versions = versions_at(recent, recent->end);
+    memcpy(recent->keys + key_at, tiers_record_key(record), record->key_len);
+    *note_at(recent, recent->end++) = (struct note){
+        tiers_record_meta(record)->mod_revision, (uint32_t)key_at, record->key_len, is_unordered};
+
+    if (versions->record != NULL) {
+        versions_drop(recent, versions);
+    }
+    tiers_record_retain(record);
+    versions->record = record;
+    versions->former = recent->former;
+    recent->former = NULL;
+    versions->existed = tiers_apply_former(recent->tiers, &versions->before);
+    const size_t bytes = versions_bytes(versions);
+    versions->is_large = bytes >= LARGE_BYTES;
+    if ((recent->shares[versions->is_large].bytes += bytes) > recent->share_bytes_max) {
+        share_trim(recent, versions->is_large, recent->share_bytes_max);
+    }
+}
+
+/* ---- Answering ---- */
+
+/* What one revision has done to a key: its first change, and its last. */
+struct told {
+    const struct versions *first, *last;
+    size_t number; /* Its place in the revision */
+};
+
+struct search {
+    const struct recent_changes *recent;
+    struct history_changes *changes;
+    size_t capacity, bytes;
+    struct told *told; /* Of one revision */
+    size_t n_told, told_capacity;
+};
+
+static int keys_compare(const struct told *a, const struct told *b)
+{
+    const struct tiers_record *x = a->last->record, *y = b->last->record;
+    return key_compare(tiers_record_key(x), x->key_len, tiers_record_key(y), y->key_len);
+}
+
+static int numbers_compare(const struct told *a, const struct told *b)
+{
+    return (a->number > b->number) - (a->number < b->number);
+}
+
+static int by_key(const void *a, const void *b)
+{
+    const int order = keys_compare(a, b);
+    return order != 0 ? order : numbers_compare(a, b);
+}
+
+static int by_number(const void *a, const void *b)
+{
+    return numbers_compare(a, b);
+}
+
+/* Leaves one for each key. */
+static void told_order(struct search *search, bool is_unordered)
+{
+    struct told *told = search->told;
+    size_t n = 1;
+    qsort(told, search->n_told, sizeof(*told), by_key);
+    for (size_t i = 1; i < search->n_told; i++) {
+        if (keys_compare(&told[n - 1], &told[i]) == 0) {
+            told[i].first = told[--n].first;
+        }
+        told[n++] = told[i];
+    }
+    search->n_told = n;
+    if (!is_unordered) {
+        qsort(told, n, sizeof(*told), by_number);
+    }
+}
+
+/* Takes the revision that begins at *number, and moves behind it. False: versions are gone, or memory is short. */
+static bool told_collect(struct search *search, uint64_t *number)
+{
+    const struct recent_changes *recent = search->recent;
+    const struct history_changes *changes = search->changes;
+    const struct note *first = note_at(recent, *number), *note;
+    search->n_told = 0;
+    for (; *number < recent->end && (note = note_at(recent, *number))->revision == first->revision;
+         ++*number) {
+        const unsigned char *key = recent->keys + note->key_at;
+        if (key_compare(key, note->key_len, changes->from, changes->from_len) < 0 ||
+            (changes->to_len > 0 &&
+             key_compare(key, note->key_len, changes->to, changes->to_len) >= 0)) {
+            continue;
+        }
+        const struct versions *versions = versions_at(recent, *number);
+        if (recent->end - *number > recent->versions_max || versions->record == NULL ||
+            !array_reserve(&search->told, &search->told_capacity, search->n_told + 1)) {
+            return false;
+        }
+        search->told[search->n_told] = (struct told){versions, versions, search->n_told};
+        search->n_told++;
+    }
+    if (search->n_told > 1) {
+        told_order(search, first->is_unordered);
+    }
+    return true;
+}
+
+static bool tells_previous(const struct history_changes *changes, const struct told *told)
+{
+    return told->first->existed && (changes->with_previous || changes->detail != HISTORY_EXISTENCE);
+}
+
+/* The record whose value the version before gets. NULL: it gets none. */
+static const struct tiers_record *former_of(const struct history_changes *changes,
+                                            const struct told *told)
+{
+    return changes->with_previous || changes->detail == HISTORY_VALUES ? told->first->former : NULL;
+}
+
+/* Of the revision in the answer. SIZE_MAX: it lacks a value that is needed. */
+static size_t told_bytes(const struct search *search)
+{
+    size_t bytes = 0;
+    for (const struct told *told = search->told; told < search->told + search->n_told; told++) {
+        const struct tiers_record *record = told->last->record;
+        const struct tiers_record *former = former_of(search->changes, told);
+        const size_t least = sizeof(struct history_change) + record->key_len;
+        bytes += least + record->value_len;
+        if (tells_previous(search->changes, told)) {
+            if (former == NULL && search->changes->with_previous) {
+                return SIZE_MAX;
+            }
+            bytes += least + (former != NULL ? former->value_len : 0);
+        }
+    }
+    return bytes;
+}
+
+/* A version of the key of `named`. `valued` may be NULL. Its key is NULL if memory is short. */
+static struct history_change change_make(const struct tiers_record *named,
+                                         const struct tiers_record *valued,
+                                         const struct tiers_former *version)
+{
+    unsigned char *memory = malloc(named->key_len + (valued != NULL ? valued->value_len : 0));
+    if (memory != NULL) {
+        memcpy(memory, tiers_record_key(named), named->key_len);
+    }
+    const void *value =
+        memory != NULL && valued != NULL
+            ? memcpy(memory + named->key_len, tiers_record_value(valued), valued->value_len)
+            : NULL;
+    return (struct history_change){.key = memory,
+                                   .key_len = named->key_len,
+                                   .value = value,
+                                   .value_len = version->value_len,
+                                   .revision = version->meta.mod_revision,
+                                   .created = version->meta.create_revision,
+                                   .version = version->meta.version,
+                                   .flags = version->meta.flags,
+                                   .expires_ms = version->meta.expires_ms,
+                                   .claims = version->claims};
+}
+
+/* False: out of memory. */
+static bool told_add(struct search *search, const struct told *told)
+{
+    struct history_changes *changes = search->changes;
+    const struct tiers_record *record = told->last->record;
+    if (!array_reserve(&changes->changes, &search->capacity, changes->n + 1)) {
+        return false;
+    }
+    struct history_change *change = &changes->changes[changes->n++];
+    struct tiers_former version = {.meta = *tiers_record_meta(record),
+                                   .value_len = record->value_len};
+    if (record->has_claims) {
+        version.claims = *tiers_record_claims(record);
+    }
+    *change = change_make(record, record, &version);
+    change->deleted = record->tombstone;
+    change->existed = told->first->existed;
+    change->number = (size_t)(told - search->told);
+    if (change->key == NULL || !tells_previous(changes, told)) {
+        return change->key != NULL;
+    }
+    if ((change->previous = malloc(sizeof(*change->previous))) == NULL) {
+        return false;
+    }
+    *change->previous = change_make(record, former_of(changes, told), &told->first->before);
+    return change->previous->key != NULL;
+}
+
+/* The number of the first change after that revision. */
+static uint64_t number_after(const struct recent_changes *recent, uint64_t revision)
+{
+    uint64_t low = recent->first;
+    for (uint64_t high = recent->end; low < high;) {
+        const uint64_t middle = low + (high - low) / 2;
+        if (note_at(recent, middle)->revision <= revision) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+/* Takes whole revisions while it can. False: it lacks the first one of the range, or memory is short. */
+static bool search_run(struct search *search, uint64_t applied)
+{
+    const struct recent_changes *recent = search->recent;
+    struct history_changes *changes = search->changes;
+    const uint64_t first = number_after(recent, changes->after);
+    for (uint64_t number = first; number < recent->end;) {
+        const uint64_t revision = note_at(recent, number)->revision;
+        if ((changes->n > 0 && search->bytes >= changes->bytes_max) ||
+            (changes->is_for_watcher && number - first >= WATCHER_NOTES_MAX)) {
+            return true;
+        }
+        const size_t bytes = told_collect(search, &number) ? told_bytes(search) : SIZE_MAX;
+        if (bytes == SIZE_MAX) {
+            return changes->n > 0;
+        }
+        search->bytes += bytes;
+        if (changes->held_bytes_max != 0 && search->bytes > changes->held_bytes_max) {
+            changes->lacked_bytes = changes->n == 0 ? bytes : 0;
+            changes->upto = changes->n == 0 ? revision : changes->upto;
+            return true;
+        }
+        for (size_t i = 0; i < search->n_told; i++) {
+            if (!told_add(search, &search->told[i])) {
+                return false;
+            }
+        }
+        changes->upto = revision;
+    }
+    changes->upto = applied;
+    return true;
+}
+
+bool recent_changes_find(const struct recent_changes *recent, struct history_changes *changes,
+                         uint64_t applied)
+{
+    struct search search = {.recent = recent, .changes = changes};
+    if (changes->after < recent->begin || changes->deletes_only || changes->back != NULL) {
+        return false;
+    }
+    changes->upto = changes->after;
+    const bool has_answer = search_run(&search, applied);
+    free(search.told);
+    if (!has_answer) {
+        history_changes_free(changes);
+    }
+    return has_answer;
+}
