@@ -15,6 +15,8 @@ function(tierkv_tests_mark_slow)
     if(place GREATER_EQUAL 0)
       math(EXPR cost "10000 - ${place}")
       set_property(TEST ${test} PROPERTY COST ${cost})
+    elseif(NOT labels MATCHES unit) # They take longer than most unit tests
+      set_property(TEST ${test} PROPERTY COST 1000)
     endif()
     if(place GREATER_EQUAL 0 OR labels MATCHES "bench|browser|clients|install")
       set_property(TEST ${test} APPEND PROPERTY LABELS slow)

@@ -62,6 +62,12 @@ target_link_options(simulation_of_drivers INTERFACE LINKER:--wrap=state_cluster_
 add_library(server_fixture OBJECT unit/front/fake_replica.c unit/front/raw_client.c)
 target_link_libraries(server_fixture PUBLIC testlib ${libs_front})
 
+# What the tests of one module share.
+add_library(client_stub OBJECT unit/client/library/stub.c)
+target_link_libraries(client_stub PUBLIC testlib ${libs_client})
+add_library(history_stories OBJECT unit/cluster/history/story.c unit/cluster/history/keeper.c)
+target_link_libraries(history_stories PUBLIC testlib ${libs_cluster})
+
 set(environment "")
 if(TIERKV_SANITIZE MATCHES thread)
   # ThreadSanitizer leaves too little address space for a map of the default size. What it is to overlook is the
@@ -114,15 +120,14 @@ foreach(source ${unit_sources})
   add_executable(${program} ${source})
   file(STRINGS ${source} stubs REGEX "include \"unit/client/library/(stub|story)")
   if(stubs)
-    target_sources(${program} PRIVATE unit/client/library/stub.c)
-    target_link_libraries(${program} PRIVATE PkgConfig::TIERKV_H2O)
+    target_link_libraries(${program} PRIVATE client_stub)
   endif()
   if(folder MATCHES "^client/cli" AND NOT folder MATCHES "/formats$") # The command line is no library
     string(REGEX REPLACE "_test$" ".c" tested ${name})
     target_sources(${program} PRIVATE ${PROJECT_SOURCE_DIR}/src/${folder}/${tested})
   endif()
   if(folder STREQUAL "cluster/history")
-    target_sources(${program} PRIVATE unit/cluster/history/story.c unit/cluster/history/keeper.c)
+    target_link_libraries(${program} PRIVATE history_stories)
   endif()
   if(layer MATCHES "^(api|front)$" AND NOT folder STREQUAL "front/dns")
     target_link_libraries(${program} PRIVATE server_fixture)
