@@ -1,16 +1,19 @@
-/* See process.h. Uses fork, exec and wait. */
+/* See process.h. Uses vfork, exec and wait. */
 #include "lib/process.h"
 
-#include "lib/http.h"
+#include "base/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -25,8 +28,8 @@ static void check(int good, const char *what)
     exit(2);
 }
 
-/* Runs in the child. Between fork and exec only some calls are safe. */
-static void become(const char *const arguments[], int in, int out, int error)
+/* Runs in the child. Between vfork and exec only some calls are safe. */
+static _Noreturn void become(const char *const arguments[], int in, int out, int error)
 {
     char *copies[ARGUMENTS_MAX + 1] = {NULL};
     for (size_t i = 0; i < ARGUMENTS_MAX && arguments[i] != NULL; i++) {
@@ -42,20 +45,38 @@ static void become(const char *const arguments[], int in, int out, int error)
     _exit(127);
 }
 
+/* A fork would copy the page tables, which are large under AddressSanitizer. */
+static pid_t spawn(const char *const arguments[], int in, int out, int error)
+{
+    fflush(stdout);
+    const pid_t pid = vfork();
+    if (pid == 0) {
+        become(arguments, in, out, error);
+    }
+    check(pid > 0, "vfork");
+    return pid;
+}
+
 pid_t process_start(const char *const arguments[], const char *output_path)
 {
     int in = open("/dev/null", O_RDONLY | O_CLOEXEC);
     int out = open(output_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     check(in >= 0 && out >= 0, output_path);
-    fflush(stdout);
-    pid_t pid = fork();
-    check(pid >= 0, "fork");
-    if (pid == 0) {
-        become(arguments, in, out, out);
-    }
+    pid_t pid = spawn(arguments, in, out, out);
     close(in);
     close(out);
     return pid;
+}
+
+/* Returns when the process has ended, or earlier. */
+static void end_await(pid_t pid, uint64_t timeout_ms)
+{
+    struct pollfd end = {.fd = (int)syscall(SYS_pidfd_open, pid, 0), .events = POLLIN};
+
+    poll(&end, 1, (int)MIN(timeout_ms, end.fd >= 0 ? 1000 : 2));
+    if (end.fd >= 0) {
+        close(end.fd);
+    }
 }
 
 int process_wait(pid_t pid, uint64_t timeout_ms)
@@ -68,10 +89,11 @@ int process_wait(pid_t pid, uint64_t timeout_ms)
         if (ended == pid) {
             return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
         }
-        if (clock_now_ms() >= deadline) {
+        const uint64_t now = clock_now_ms();
+        if (now >= deadline) {
             return -1;
         }
-        test_sleep_ms(2);
+        end_await(pid, deadline - now);
     }
 }
 
@@ -106,12 +128,7 @@ void process_run(const char *const arguments[], const void *input, size_t input_
     int in = scratch(input, input_len), out = scratch(NULL, 0), error = scratch(NULL, 0);
     size_t errors_len;
 
-    fflush(stdout);
-    pid_t pid = fork();
-    check(pid >= 0, "fork");
-    if (pid == 0) {
-        become(arguments, in, out, error);
-    }
+    pid_t pid = spawn(arguments, in, out, error);
     ret_result->status = process_wait(pid, timeout_ms);
     if (ret_result->status == -1) {
         kill(pid, SIGKILL);

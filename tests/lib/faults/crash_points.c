@@ -46,6 +46,17 @@ void crash_report_free(struct crash_report *report)
     munmap(report, sizeof(*report));
 }
 
+pid_t crash_fork(void)
+{
+#ifdef __SANITIZE_ADDRESS__
+    /* It holds back what the runs before have freed, and each child would copy the page tables of that. */
+    extern void __sanitizer_purge_allocator(void);
+    __sanitizer_purge_allocator();
+#endif
+    fflush(NULL);
+    return fork();
+}
+
 void crash_points_arm(const char *root, const char *graves, const struct crash_plan *plan,
                       struct crash_report *report)
 {

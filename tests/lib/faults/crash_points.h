@@ -54,6 +54,9 @@ struct crash_report {
 struct crash_report *crash_report_new(void);
 void crash_report_free(struct crash_report *report);
 
+/* fork(), for those who fork at each point. Flushes the streams first. */
+pid_t crash_fork(void);
+
 /* Call this in the child. From now on it counts the points below `root` and carries out the plan.
  * `root` is an absolute path without links. For `graves` see disk_model.h. All arguments are
  * borrowed. */

@@ -58,8 +58,7 @@ static bool holds(const struct crash_story *story, const struct crash_plan *plan
     if (story->reset != NULL) {
         story->reset(story->context);
     }
-    fflush(NULL);
-    pid_t child = fork();
+    pid_t child = crash_fork();
     if (child == 0) {
         crash_points_arm(story->root, story->graves, plan, report);
         bool good = story->run(story->context);
@@ -75,7 +74,7 @@ static bool holds(const struct crash_story *story, const struct crash_plan *plan
     if (wait_for(child) != CRASH_EXIT_STATUS) {
         return false;
     }
-    child = fork();
+    child = crash_fork();
     if (child == 0) {
         _exit(story->proves(story->context, plan->fate == CRASH_NEVER) ? 0 : 1);
     }

@@ -47,7 +47,7 @@ struct name {
 static const char *graves;
 static struct file files[FILES_MAX];
 static size_t n_files;
-static struct name *names;
+static struct name names[NAMES_MAX];
 static size_t n_names;
 static unsigned n_graves;
 
@@ -63,10 +63,6 @@ void disk_model_start(const char *graves_path)
     n_files = 0;
     n_names = 0;
     n_graves = 0;
-    names = malloc(NAMES_MAX * sizeof(*names));
-    if (names == NULL) {
-        broken("remember", "names");
-    }
 }
 
 /* ---- Content ---- */
@@ -427,8 +423,6 @@ static void lose(uint64_t *state)
         free(files[i].durable);
         free(files[i].dirty);
     }
-    free(names);
-    names = NULL;
 }
 
 void disk_model_lose_all(void)

@@ -301,8 +301,7 @@ static int run_under(struct exchange *exchange, const struct crash_plan *plan,
 {
     memset(report, 0, sizeof(*report));
     reset(exchange);
-    fflush(NULL);
-    pid_t child = fork();
+    pid_t child = crash_fork();
     if (child == 0) {
         crash_points_arm(exchange->root, exchange->graves, plan, report);
         exchange->error[0] = '\0';
@@ -317,8 +316,7 @@ static int run_under(struct exchange *exchange, const struct crash_plan *plan,
 /* Afterwards, on a disk that works. */
 static int look(struct exchange *exchange, bool complete)
 {
-    fflush(NULL);
-    pid_t child = fork();
+    pid_t child = crash_fork();
     if (child == 0) {
         _exit(proves(exchange, complete) ? 0 : 1);
     }

@@ -66,8 +66,7 @@ static _Noreturn void child(struct scenario *scenario, enum scenario_kind kind)
 
 static int outcome(struct scenario *scenario, enum scenario_kind kind)
 {
-    fflush(NULL);
-    pid_t pid = fork();
+    pid_t pid = crash_fork();
     if (pid == 0) {
         child(scenario, kind);
     }

@@ -86,7 +86,7 @@ static void child(struct scenario *scenario, enum scenario_kind kind)
 static void point_try(struct scenario *scenario, enum scenario_kind kind)
 {
     scenario_reset(scenario, kind);
-    pid_t pid = fork();
+    pid_t pid = crash_fork();
     if (pid == 0) {
         child(scenario, kind);
     }
