@@ -97,8 +97,8 @@ static void the_file_of_a_later_backup_lacks_an_erased_cold_value(void **state)
                    "PUT /key/%u", 200, "", i);
     }
     unsigned key = 0;
-    WAIT_UNTIL(says(NODE(cluster, 0), "GET /key?prefix=%u&details&values=false&limit=1", 200,
-                    "~'tier':'cold'", key = (key + 1) % KEYS));
+    REPEAT_UNTIL(says(NODE(cluster, 0), "GET /key?prefix=%u&details&values=false&limit=1", 200,
+                      "~'tier':'cold'", key = (key + 1) % KEYS));
     TIERKV(0, "revision", cluster, "backup", file);
     assert_true(file_has(values[key] + 50000));
     TIERKV(0, "", cluster, "del", text_of(key));

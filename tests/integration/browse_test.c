@@ -149,9 +149,9 @@ static void details_follow_the_key_without_a_new_revision(void **state)
 
     get(200, "/key?prefix=app/motd&details");
     const size_t heat = number("keys.0.heat");
-    WAIT_UNTIL(get(200, "/key/app/motd") != NULL &&
-               get(200, "/key?prefix=app/motd&details") != NULL && number("keys.0.heat") > heat &&
-               strcmp(text("keys.0.tier"), "hot") == 0);
+    REPEAT_UNTIL(get(200, "/key/app/motd") != NULL &&
+                 get(200, "/key?prefix=app/motd&details") != NULL && number("keys.0.heat") > heat &&
+                 strcmp(text("keys.0.tier"), "hot") == 0);
     printed_expect("        5  ", "list", "--long", "app/m");
 }
 
@@ -252,7 +252,7 @@ static int refused_among(size_t n)
 
 static void a_third_scan_at_a_time_is_refused(void **state)
 {
-    WAIT_UNTIL(refused_among(3) == 1);
+    REPEAT_UNTIL(refused_among(3) == 1);
     assert_int_equal(refused_among(2), 0);
 }
 
@@ -306,8 +306,8 @@ static void the_command_line_shows_tiers_top_and_notes(void **state)
            "PUT /key/noted 1", 200, "");
     printed_expect("ticket 42  1\n", "history", "noted", NULL);
     printed_expect("4.0 MiB", "tiers", NULL, NULL);
-    WAIT_UNTIL(get(200, "/key/app/motd") != NULL && get(200, "/tiers/top?by=key") != NULL &&
-               strcmp(text("top.0.key"), "app/motd") == 0);
+    REPEAT_UNTIL(get(200, "/key/app/motd") != NULL && get(200, "/tiers/top?by=key") != NULL &&
+                 strcmp(text("top.0.key"), "app/motd") == 0);
     printed_expect("  app/motd\n", "top", "--keys", NULL);
 }
 

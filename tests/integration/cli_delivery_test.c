@@ -193,7 +193,7 @@ static void readers_see_whole_revisions_under_steady_writes_and_kills(void **sta
         const pid_t pid = start(life == 0 ? "sync m m --settle 300ms" : "sync m m");
         for (int switches = 0; switches < 2; switches++) {
             const unsigned before = round;
-            WAIT_UNTIL((round_put(++round), round_read() > before));
+            REPEAT_UNTIL((round_put(++round), round_read() > before));
         }
         stop(pid, SIGKILL, 128 + SIGKILL);
         assert_int_not_equal(round_read(), 0);

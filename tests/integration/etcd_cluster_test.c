@@ -206,11 +206,11 @@ static void a_state_transfer_ends_streams_so_that_clients_try_again(void **state
         put(leader, value, sizeof(value));
     }
     const uint64_t missed = cluster_status_number(cluster, leader, "applied_index") - 24;
-    WAIT_UNTIL((put(leader, "more", 4),
-                cluster_status_number(cluster, leader, "raft.first_log_index") > missed));
+    REPEAT_UNTIL((put(leader, "more", 4),
+                  cluster_status_number(cluster, leader, "raft.first_log_index") > missed));
     cluster_node_signal(cluster, behind, SIGCONT);
     assert_int_equal(grpc_client_wait(stream.call).code, 14);
-    WAIT_UNTIL(!grpc_client_run(client, 10));
+    REPEAT_UNTIL(!grpc_client_run(client, 10));
     assert_true(grpc_client_is_sent_away(client));
     grpc_client_close(client);
     cluster_wait_logged(cluster, behind, "state received", 1);

@@ -367,7 +367,7 @@ static void a_quiet_watch_hears_of_progress_and_of_the_stop(void **state)
     assert_int_equal(stream.revision, revision);
     watch_stream_cancel(&stream, 1);
     const char *next = "";
-    WAIT_UNTIL(strcmp(next = watch_stream_next(&stream), "1:") != 0);
+    REPEAT_UNTIL(strcmp(next = watch_stream_next(&stream), "1:") != 0);
     assert_string_equal(next, "1: canceled");
     cluster_stop(cluster);
     expect_frame(stream.fd, FRAME_TEXT, "etcdserver: server stopped");

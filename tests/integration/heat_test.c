@@ -86,7 +86,7 @@ static void followers_have_the_keys_in_use_even_one_that_was_down(void **state)
     for (unsigned round = 0; round < 3; round++) {
         (void)part_read(cluster, leader, USED_PART);
     }
-    WAIT_UNTIL(read_until_both_have(cluster, leader, up));
+    REPEAT_UNTIL(read_until_both_have(cluster, leader, up));
     cluster_node_run(cluster, down);
     WAIT_UNTIL(has_fetched(cluster, down));
     assert_true(http_metric(cluster_address(cluster, down), "tierkv_tiers_hints_received_total") >

@@ -132,11 +132,11 @@ static void late_heartbeats_make_no_state_younger(void **state)
 {
     observer_start();
     tap_allow(tap, 0);
-    WAIT_UNTIL(silence_ms() > 400);
+    REPEAT_UNTIL(silence_ms() > 400);
     const uint64_t silent_ms = silence_ms();
     expect(TO(0), "PUT /v1/kv/color blue", 200, "");
     const uint64_t written_ms = clock_now_ms();
-    WAIT_UNTIL(clock_now_ms() - written_ms > 300);
+    REPEAT_UNTIL(clock_now_ms() - written_ms > 300);
     for (int i = 0; i < 100 && silence_ms() > silent_ms; i++) { /* Up to the first heartbeat */
         tap_allow(tap, 16);
         test_sleep_ms(10);

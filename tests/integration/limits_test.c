@@ -138,7 +138,7 @@ static void writes_are_refused_before_the_disk_is_full_and_taken_again_when_it_i
     compare_acknowledged();
     expect(NODE(cluster, 0), "GET /livez", 200, "");
     assert_int_equal(unlink(ballast), 0);
-    WAIT_UNTIL(put_next() == 200);
+    REPEAT_UNTIL(put_next() == 200);
     compare_acknowledged();
     cluster_node_kill(cluster, 0);
     cluster_node_run(cluster, 0);

@@ -165,8 +165,8 @@ static void a_shared_list_counts_for_each_key(void **state)
 
 static void the_cost_of_another_split_is_predicted(void **state)
 {
-    WAIT_UNTIL(ask(AT(address), "GET /key?prefix=folder/") == 200 &&
-               ask(AT(address), "GET /tiers/cost") == 200);
+    REPEAT_UNTIL(ask(AT(address), "GET /key?prefix=folder/") == 200 &&
+                 ask(AT(address), "GET /tiers/cost") == 200);
     assert_null(at(get("/tiers/cost"), "asked"));
     get("/tiers/cost?policy=lru");
     assert_true(number(page, "asked.cost") == number(page, "now.cost"));
@@ -203,7 +203,7 @@ static void the_series_shows_a_member_that_falls_behind(void **state)
     double after_ms = 0;
 
     cluster_node_stop(cluster, 1);
-    WAIT_UNTIL(a_step_shows_the_load(&after_ms));
+    REPEAT_UNTIL(a_step_shows_the_load(&after_ms));
 }
 
 static void events_tell_of_members_and_backups(void **state)

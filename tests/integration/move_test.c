@@ -610,7 +610,7 @@ static int end_under_writer(const char *prefix, const char *option)
         assert_int_equal(pthread_create(&threads[i], NULL, writer_run, &is_over), 0);
     }
     const uint64_t first = put(etcd.address, "w/busy", 0);
-    WAIT_UNTIL(put(etcd.address, "w/busy", 0) > first + 100);
+    REPEAT_UNTIL(put(etcd.address, "w/busy", 0) > first + 100);
     kill(pid, SIGTERM);
     const int status = process_wait(pid, WAIT_MS_MAX);
     is_over = true;

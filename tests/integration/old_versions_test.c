@@ -274,7 +274,7 @@ static void keys_that_become_busy_leave_the_room_to_quiet_ones(void **state)
     for (size_t i = 0; i < 20; i++) {
         revision = put(cluster, "quiet/", 0, value_of(i, 2 * VALUE_BYTES));
     }
-    WAIT_UNTIL(put(cluster, "busy/", 0, "") > 0 && ask(NODE(cluster, 0), "GET %s", path) == 410);
+    REPEAT_UNTIL(put(cluster, "busy/", 0, "") > 0 && ask(NODE(cluster, 0), "GET %s", path) == 410);
     history_flood(cluster, 1);
     expect_at(cluster, "quiet/", 0, revision - 9, value_of(10, 2 * VALUE_BYTES));
     cluster_stop(cluster);

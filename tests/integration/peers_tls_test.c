@@ -118,9 +118,9 @@ static void state_transfer_force(struct story *story, size_t node, const char *m
     }
     const uint64_t missed = cluster_status_number(cluster, leader, "applied_index") + 2;
     for (size_t i = 0; i < NODES; i++) {
-        WAIT_UNTIL(i == node ||
-                   (put(story, leader, value),
-                    cluster_status_number(cluster, i, "raft.first_log_index") > missed));
+        REPEAT_UNTIL(i == node ||
+                     (put(story, leader, value),
+                      cluster_status_number(cluster, i, "raft.first_log_index") > missed));
     }
     flag_add(cluster, node, "tls-peers", mode);
     load_resume(story->load);

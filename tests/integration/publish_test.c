@@ -221,7 +221,7 @@ static void versions_before_the_history_keep_their_note_and_are_read_without_an_
     const uint64_t first = number_after("'revision':");
     OK("PUT", "/key/old", "2", NULL);
     const uint64_t second = number_after("'revision':");
-    WAIT_UNTIL(flood_passes(&random, second));
+    REPEAT_UNTIL(flood_passes(&random, second));
     OK("PUT", "/key/other", "1", NULL);
     const uint64_t recent = number_after("'revision':"), before = accesses();
     GET("/history/old");

@@ -72,7 +72,7 @@ static struct random blocks;
 
 static void index_damage(struct cluster *cluster, size_t node)
 {
-    WAIT_UNTIL(damage_index(damage_node_of(cluster, node), DAMAGE_FLIP, &blocks) > 0);
+    REPEAT_UNTIL(damage_index(damage_node_of(cluster, node), DAMAGE_FLIP, &blocks) > 0);
 }
 
 static void all_stop(struct cluster *cluster)
@@ -483,7 +483,7 @@ static void a_rebuild_carries_a_last_copy_over(void **state)
     rare_put(cluster, "rare");
     rare_lose(cluster, 2);
     struct random random = random_new();
-    WAIT_UNTIL(index_damage_beside(cluster, 2, "rare", &random));
+    REPEAT_UNTIL(index_damage_beside(cluster, 2, "rare", &random));
     cluster_node_start(cluster, 2);
     cluster_wait_logged(cluster, 2, REBUILT, 1);
     assert_int_equal(cluster_logged(cluster, 2, "values that its sender has lost"), 1);

@@ -326,7 +326,7 @@ static void place_damage(const struct wave *wave, const size_t order[NODES_N])
 
 static void places_damage(const struct wave *wave, const size_t order[NODES_N], size_t until)
 {
-    WAIT_UNTIL((place_damage(wave, order), n_places >= until));
+    REPEAT_UNTIL((place_damage(wave, order), n_places >= until));
 }
 
 /* ---- Healing ---- */
@@ -345,22 +345,22 @@ static uint64_t metric_of(size_t node, const char *name)
 
 static void expect_healed(void)
 {
-    const uint64_t until_ms = clock_now_ms() + WAIT_MS_MAX;
+    struct wait wait = wait_begin();
     struct healing healings[NODES_N] = {0};
 
-    for (size_t n_done = 0; n_done < NODES_N; test_sleep_ms(50)) {
+    for (size_t n_done = 0; n_done < NODES_N; wait_pause(&wait, 50)) {
         n_done = 0;
         for (size_t node = 0; node < NODES_N; node++) {
             if (healing_is_done(&healings[node], metrics_of(node))) {
                 n_done++;
-            } else if (clock_now_ms() > until_ms) {
+            } else if (clock_now_ms() > wait.end_ms) {
                 fail_msg("n%zu does not heal: see %s", node, healings[node].awaited);
             }
         }
     }
     for (; segments.n > 0; free(segments.paths[--segments.n])) {
         while (access(segments.paths[segments.n - 1], F_OK) == 0) {
-            if (clock_now_ms() > until_ms) {
+            if (clock_now_ms() > wait.end_ms) {
                 fail_msg("%s is damaged, and stays", segments.paths[segments.n - 1]);
             }
             test_sleep_ms(50);

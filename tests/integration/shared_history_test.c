@@ -59,9 +59,9 @@ static void logs_push_out(void)
         cluster_status_number(cluster, cluster_wait_leader(cluster), "applied_index");
     random_text(2, value, sizeof(value));
     for (size_t i = 0; i < NODES; i++) {
-        WAIT_UNTIL(!cluster_node_running(cluster, i) ||
-                   (put("ballast", value), histories_await(),
-                    cluster_status_number(cluster, i, "raft.first_log_index") > index + 40));
+        REPEAT_UNTIL(!cluster_node_running(cluster, i) ||
+                     (put("ballast", value), histories_await(),
+                      cluster_status_number(cluster, i, "raft.first_log_index") > index + 40));
     }
 }
 

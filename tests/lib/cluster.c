@@ -8,6 +8,7 @@
 #include "lib/process.h"
 #include "lib/temp_folder.h"
 #include "lib/test.h"
+#include "lib/wait.h"
 #include "lib/whole_file.h"
 
 #include <inttypes.h>
@@ -19,7 +20,6 @@
 #include <unistd.h>
 
 #define FLAGS_MAX     48
-#define WAIT_MS_MAX   120000
 #define LOG_TAIL_MAX  4000
 #define CLUSTERS_MAX  4
 #define ADDRESS_BYTES 32
@@ -301,13 +301,13 @@ static void expect_running(struct cluster *cluster, size_t index)
 
 void cluster_node_wait_ready(struct cluster *cluster, size_t index)
 {
-    uint64_t deadline = clock_now_ms() + WAIT_MS_MAX;
+    struct wait wait = wait_begin();
     while (http_get_status(cluster->nodes[index].http, "/readyz") != 200) {
         expect_running(cluster, index);
-        if (clock_now_ms() > deadline) {
+        if (clock_now_ms() > wait.end_ms) {
             give_up("node %zu did not become ready", index);
         }
-        test_sleep_ms(10);
+        wait_pause(&wait, 10);
     }
 }
 
@@ -421,12 +421,12 @@ size_t cluster_logged(const struct cluster *cluster, size_t index, const char *t
 void cluster_wait_logged(const struct cluster *cluster, size_t index, const char *text,
                          size_t times)
 {
-    uint64_t deadline = clock_now_ms() + WAIT_MS_MAX;
+    struct wait wait = wait_begin();
     while (cluster_logged(cluster, index, text) < times) {
-        if (clock_now_ms() >= deadline) {
+        if (clock_now_ms() >= wait.end_ms) {
             fail_msg("node %zu does not log: %s", index, text);
         }
-        test_sleep_ms(10);
+        wait_pause(&wait, 10);
     }
 }
 
@@ -459,10 +459,10 @@ static json_t *at_path(json_t *root, const char *path)
 
 uint64_t cluster_status_number(const struct cluster *cluster, size_t index, const char *path)
 {
-    uint64_t deadline = clock_now_ms() + WAIT_MS_MAX;
+    struct wait wait = wait_begin();
     json_t *root = cluster_status(cluster, index);
-    while (root == NULL && clock_now_ms() < deadline) {
-        test_sleep_ms(20);
+    while (root == NULL && clock_now_ms() < wait.end_ms) {
+        wait_pause(&wait, 20);
         root = cluster_status(cluster, index);
     }
     json_t *value = at_path(root, path);
@@ -476,8 +476,8 @@ uint64_t cluster_status_number(const struct cluster *cluster, size_t index, cons
 
 size_t cluster_wait_leader(struct cluster *cluster)
 {
-    uint64_t deadline = clock_now_ms() + WAIT_MS_MAX;
-    while (clock_now_ms() < deadline) {
+    struct wait wait = wait_begin();
+    while (clock_now_ms() < wait.end_ms) {
         for (size_t i = 0; i < cluster->n_nodes; i++) {
             if (cluster->nodes[i].pid == 0) {
                 continue;
@@ -490,7 +490,7 @@ size_t cluster_wait_leader(struct cluster *cluster)
                 return i;
             }
         }
-        test_sleep_ms(20);
+        wait_pause(&wait, 20);
     }
     give_up("no node became leader");
     return 0;
@@ -524,13 +524,13 @@ static bool compare_states(struct cluster *cluster, bool *ret_equal)
 
 void cluster_expect_agreement(struct cluster *cluster)
 {
-    uint64_t deadline = clock_now_ms() + WAIT_MS_MAX;
+    struct wait wait = wait_begin();
     bool equal = false;
     while (!compare_states(cluster, &equal)) {
-        if (clock_now_ms() > deadline) {
+        if (clock_now_ms() > wait.end_ms) {
             give_up("the nodes did not come to one applied index");
         }
-        test_sleep_ms(20);
+        wait_pause(&wait, 20);
     }
     if (!equal) {
         give_up("the nodes are at one applied index with different states");

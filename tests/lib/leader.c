@@ -10,7 +10,7 @@
 
 size_t leader_wait_successor(struct cluster *cluster, size_t old, size_t n_nodes)
 {
-    uint64_t deadline = clock_now_ms() + WAIT_MS_MAX;
+    struct wait wait = wait_begin();
 
     for (size_t node = 0;; node = (node + 1) % n_nodes) {
         json_t *status = node != old ? cluster_status(cluster, node) : NULL;
@@ -20,8 +20,8 @@ size_t leader_wait_successor(struct cluster *cluster, size_t old, size_t n_nodes
         if (leads) {
             return node;
         }
-        assert_true(clock_now_ms() < deadline);
-        test_sleep_ms(5);
+        assert_true(clock_now_ms() < wait.end_ms);
+        wait_pause(&wait, 5);
     }
 }
 

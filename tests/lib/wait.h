@@ -10,12 +10,29 @@
 /* Nobody waits for so long where all is well. */
 #define WAIT_MS_MAX 120000
 
-/* Waits until the condition holds, or fails the test. */
-#define WAIT_UNTIL(condition)                                                                      \
-    for (uint64_t wait_end_ms = clock_now_ms() + WAIT_MS_MAX; !(condition); usleep(5000)) {        \
-        if (clock_now_ms() >= wait_end_ms) {                                                       \
-            fail_msg("does not come true: %s", #condition);                                        \
+struct wait {
+    uint64_t end_ms;
+    uint64_t busy_us; /* The thread's processor time after the last pause; 0 before the first */
+};
+
+static inline struct wait wait_begin(void)
+{
+    return (struct wait){.end_ms = clock_now_ms() + WAIT_MS_MAX};
+}
+
+/* Sleeps between two looks. If looking costs processor time, the pause grows with the wait, up to 100 ms. */
+void wait_pause(struct wait *wait, uint64_t least_ms);
+
+#define WAIT_WITH(pause, condition, text)                                                          \
+    for (struct wait this_wait = wait_begin(); !(condition); pause) {                              \
+        if (clock_now_ms() >= this_wait.end_ms) {                                                  \
+            fail_msg("does not come true: %s", text);                                              \
         }                                                                                          \
     }
+
+/* Waits until the condition holds, or fails the test. */
+#define WAIT_UNTIL(condition) WAIT_WITH(wait_pause(&this_wait, 5), condition, #condition)
+/* The same with short pauses only: for a condition that does the work itself, step by step. */
+#define REPEAT_UNTIL(condition) WAIT_WITH(usleep(5000), condition, #condition)
 
 #endif

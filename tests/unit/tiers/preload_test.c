@@ -56,7 +56,7 @@ static void a_key_that_was_written_since_is_not_taken_from_the_preload(void **st
     struct fixture *f = *state;
     struct tiers_position position;
     struct tiers_preload *preload = keys_announce(f);
-    WAIT_UNTIL(tiers_preload_run(preload));
+    REPEAT_UNTIL(tiers_preload_run(preload));
 
     for (size_t round = 0; round < 3; round++) {
         for (size_t i = 0; i < KEYS; i++) {
@@ -116,7 +116,7 @@ static void a_flush_takes_the_old_items_from_the_preload_unless_they_have_moved(
             char key[32];
             assert_true(tiers_preload_key(preload, TIERS_SPACE_USER, key, model_key_text(i, key)));
         }
-        WAIT_UNTIL(tiers_preload_run(preload));
+        REPEAT_UNTIL(tiers_preload_run(preload));
         if (round == 1) {
             f->options.warm_bytes = 1u << 20;
             assert_int_equal(tiers_resize(f->tiers, &f->options, NULL, 0), 0);
@@ -151,7 +151,7 @@ static void an_index_beyond_memory_is_read_once_for_a_write(void **state)
     fixture_reopen(f, false);
     tiers_apply_observe_replaced(f->tiers, UINT64_MAX, replaced_count, &n_replaced);
     struct tiers_preload *preload = keys_announce(f);
-    WAIT_UNTIL(tiers_preload_run(preload));
+    REPEAT_UNTIL(tiers_preload_run(preload));
     keys_change(f, 10);
     tiers_preload_close(preload);
     assert_int_equal(n_replaced, KEYS / 2);

@@ -292,7 +292,7 @@ static void a_purge_leaves_no_byte_in_segments_that_were_used_again(void **unuse
         log_trim(log, index, index);
     }
     assert_true(files_with(&folder, 1, n) > 1);
-    WAIT_UNTIL(purge_step(log, 7));
+    REPEAT_UNTIL(purge_step(log, 7));
     append_one(&folder, log, n + 1);
     wait_done(&folder, log, n + 1);
     log_close(log);

@@ -32,7 +32,7 @@ static void hints_begin_once_no_member_runs_release_0_2(void **state)
     put_settled(fixture, "used", "1");
     wait_for_agreement(fixture);
     const uint64_t until_ms = clock_now_ms() + 2000; /* Hints would have come several times */
-    WAIT_UNTIL(read_and_count(fixture) > 0 || clock_now_ms() >= until_ms);
+    REPEAT_UNTIL(read_and_count(fixture) > 0 || clock_now_ms() >= until_ms);
     assert_int_equal(read_and_count(fixture), 0);
 
     node_stop(old);
@@ -40,7 +40,7 @@ static void hints_begin_once_no_member_runs_release_0_2(void **state)
     node_start(old, false);
     WAIT_UNTIL(join(wait_for_leader(fixture), old) == 0);
     wait_for_agreement(fixture);
-    WAIT_UNTIL(read_and_count(fixture) >= VOTERS - 1);
+    REPEAT_UNTIL(read_and_count(fixture) >= VOTERS - 1);
 }
 
 int main(void)

@@ -78,7 +78,7 @@ static void a_leader_slows_writes_before_its_log_is_full(void **state)
     fill(leader);
     assert_int_equal(burst_entries(leader), BURST);
     flushes_hold(leader, false);
-    WAIT_UNTIL(burst_entries(leader) == 1);
+    REPEAT_UNTIL(burst_entries(leader) == 1);
 }
 
 static void a_slow_follower_slows_writes_only_if_the_majority_needs_it(void **state)
@@ -96,15 +96,15 @@ static void a_slow_follower_slows_writes_only_if_the_majority_needs_it(void **st
     flushes_hold(slow, true);
     fill(leader);
     wait_for_agreement(fixture);
-    WAIT_UNTIL(burst_entries(leader) == 1);
+    REPEAT_UNTIL(burst_entries(leader) == 1);
 
     node_stop(quick);
     /* The leader counts on the other follower for a moment. Small writes leave the slow one its room. */
     const uint64_t until_ms = clock_now_ms() + 600;
-    WAIT_UNTIL(put(leader, "small", "1") == 0 && clock_now_ms() > until_ms);
-    WAIT_UNTIL(burst_entries(leader) == BURST);
+    REPEAT_UNTIL(put(leader, "small", "1") == 0 && clock_now_ms() > until_ms);
+    REPEAT_UNTIL(burst_entries(leader) == BURST);
     flushes_hold(slow, false);
-    WAIT_UNTIL(burst_entries(leader) == 1);
+    REPEAT_UNTIL(burst_entries(leader) == 1);
 }
 
 int main(void)

@@ -117,7 +117,7 @@ static void a_message_waits_for_room_and_other_calls_go_on(void **state)
         size_t n;
         budget_fill(f);
         grpc_client_send(call, large, LARGE_BYTES, true);
-        WAIT_UNTIL(grpc_client_run(client, 1) && budget_wanted(f->server->budget) != 0);
+        REPEAT_UNTIL(grpc_client_run(client, 1) && budget_wanted(f->server->budget) != 0);
         struct grpc_result small = grpc_client_unary(client, "/test.Test/Echo", "a", 1);
         assert_int_equal(small.n, 1);
         free(small.bytes);

@@ -72,7 +72,7 @@ static void apply_without_waiting(struct node *node, enum command_type type, siz
 
     const long before = faults();
     (void)state_preload_entry(node->state, ++node->index, entry, entry_bytes);
-    WAIT_UNTIL(state_preload_run(node->state));
+    REPEAT_UNTIL(state_preload_run(node->state));
     assert_int_equal(
         state_apply_entry(node->state, node->index, entry, entry_bytes, &result, 1, &effects), 0);
     assert_in_range(faults() - before, 0, FAULTS_MAX);
@@ -189,7 +189,7 @@ static void the_leader_finds_the_keys_that_have_ended(void **state)
     uint64_t until_ms = ENDS_MS;
     unsigned n = 0;
     const long before = faults();
-    WAIT_UNTIL(state_expiring_preload(node->state, &until_ms, KEYS));
+    REPEAT_UNTIL(state_expiring_preload(node->state, &until_ms, KEYS));
     assert_int_equal(state_expiring(node->state, until_ms, KEYS, expiring_count, &n), 0);
     assert_in_range(faults() - before, 0, FAULTS_MAX);
     assert_int_equal(n, KEYS);
@@ -201,7 +201,7 @@ static void the_leader_finds_the_keys_of_a_lease(void **state)
     struct node *node = node_evicted();
     unsigned n = 0;
     const long before = faults();
-    WAIT_UNTIL(state_leases_preload(node->state, LEASE, KEYS));
+    REPEAT_UNTIL(state_leases_preload(node->state, LEASE, KEYS));
     assert_int_equal(state_lease_keys(node->state, LEASE, count_key, &n), 0);
     assert_in_range(faults() - before, 0, FAULTS_MAX);
     assert_int_equal(n, KEYS);

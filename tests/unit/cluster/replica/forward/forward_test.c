@@ -145,11 +145,11 @@ static void a_node_has_ids_of_its_own_kind_and_the_leader_lets_ids_age(void **st
     nodes_know_all(fixture);
     struct node *leader = three_nodes(fixture), *follower = a_follower(fixture, leader);
 
-    WAIT_UNTIL(write_leaves_row(follower, NULL, STORE_ROW_FORWARDED));
+    REPEAT_UNTIL(write_leaves_row(follower, NULL, STORE_ROW_FORWARDED));
     assert_true(write_leaves_row(follower, id, STORE_ROW_REQUESTS));
     const uint64_t version = version_of(follower, KEY);
     /* A repetition saves no result, so its row is there for the time. */
-    WAIT_UNTIL(write_leaves_row(follower, id, STORE_ROW_REQUESTS));
+    REPEAT_UNTIL(write_leaves_row(follower, id, STORE_ROW_REQUESTS));
     assert_int_equal(version_of(follower, KEY), version);
 }
 
