@@ -124,6 +124,32 @@ static void a_transaction_finds_the_oldest_item_too(void **state)
     }
 }
 
+/* Folder "0" is too new, and so is the first key of folder "5". */
+static void folders_of_a_revision_are_listed_by_their_first_keys(void **state)
+{
+    enum { FOLDERS = 9, FOLDER_KEYS = 300 };
+    char key[16];
+    uint64_t revision = 0;
+
+    for (unsigned i = 0; i < FOLDERS * FOLDER_KEYS; i++) {
+        snprintf(key, sizeof(key), "q/%u/%03u", 1 + i / FOLDER_KEYS, i % FOLDER_KEYS);
+        revision = change(put(key, "v"));
+    }
+    change(put("q/0/new", "v"));
+    change(put("q/5/", "v"));
+    call_as(NULL);
+    rig.page_keys_max = 20;
+    const struct kv_range range = {
+        .key = BYTES("q/"), .is_prefix = true, .revision = (int64_t)revision};
+    kv_range(call, &range, &(struct kv_list){.bytes_max = ANSWER_MAX, .separator = BYTES("/")});
+    assert_int_equal(play(), KV_OK);
+    assert_int_equal(call->page.rows.n, FOLDERS);
+    for (size_t i = 0; i < FOLDERS; i++) {
+        assert_int_equal(call->page.rows.rows[i].key.at[2], '1' + i);
+    }
+    assert_in_range(rig.rows_read, FOLDERS, 4 * rig.page_keys_max);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -131,6 +157,7 @@ int main(void)
         ON_RIG(an_answer_that_does_not_fit_is_refused_and_not_cut),
         ON_RIG(the_answer_is_of_one_revision_while_others_write),
         ON_RIG(a_transaction_finds_the_oldest_item_too),
+        ON_RIG(folders_of_a_revision_are_listed_by_their_first_keys),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
