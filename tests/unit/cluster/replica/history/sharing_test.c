@@ -53,9 +53,12 @@ WRAPPED(bool, forward_batch_send, struct forward_batch *batch, struct driver *dr
     return true;
 }
 
+static unsigned cluster_version;
+static size_t keys_max_asked; /* Of the last lookup */
+
 WRAPPED(unsigned, state_cluster_version, const struct state *state)
 {
-    return COMMAND_CLUSTER_VERSION;
+    return cluster_version;
 }
 
 WRAPPED(void, tiers_position_applied, const struct member *member,
@@ -74,6 +77,7 @@ WRAPPED(void, history_submit, struct member *member, struct history_query *query
 {
     struct history_changes *changes = query->changes;
     member->n_lookups++;
+    keys_max_asked = changes->keys_max;
     changes->oldest = member->oldest;
     changes->upto = changes->after + 1 < member->oldest ? changes->after : query->before;
     if (changes->upto > changes->after) {
@@ -96,6 +100,7 @@ static int setup(void **state)
 {
     world = calloc(1, sizeof(*world));
     world->reply = inbox_new();
+    cluster_version = COMMAND_CLUSTER_VERSION;
     for (size_t i = 0; i < 2; i++) {
         struct member *member = &world->members[i];
         struct replica *replica = &member->replica;
@@ -182,6 +187,8 @@ static void clients_ask(size_t n, uint64_t after)
     for (size_t i = 0; i < n; i++) {
         struct replica_operation *operation = replica_changes_new("", 0, "", 0, after, 1);
         operation->reply = world->reply;
+        operation->changes->with_erased = true;
+        operation->changes->keys_max = 5;
         history_query_take(&world->members[ASKER].replica, operation,
                            (struct history_moment){100, 100});
     }
@@ -211,6 +218,17 @@ static void a_large_answer_comes_in_parts_although_some_are_lost(void **state)
     time_pass(30000);
     assert_int_equal(world->n_found, 1);
     assert_in_range(world->largest_bytes, 1, VALUE_BYTES / 8);
+}
+
+static void a_member_is_asked_by_key_only_if_all_know_that_question(void **state)
+{
+    for (unsigned is_known = 0; is_known < 2; is_known++) {
+        cluster_version = COMMAND_VERSION_OF_REPAIR - 1 + is_known;
+        clients_ask(1, 19);
+        time_pass(5000);
+        assert_int_equal(world->n_found, 1 + is_known);
+        assert_int_equal(keys_max_asked, is_known ? 5 : 0);
+    }
 }
 
 /* It might not know of an erasure. */
@@ -261,6 +279,7 @@ int main(void)
         TEST(a_member_answers_once_it_has_applied_what_the_asker_has),
         TEST(a_slow_member_gets_few_questions_and_its_versions_do_not_count_as_gone),
         TEST(a_dead_member_is_waited_for_once),
+        TEST(a_member_is_asked_by_key_only_if_all_know_that_question),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
