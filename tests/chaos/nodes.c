@@ -52,9 +52,11 @@ static struct client admin;
 static uint64_t election_ms;
 static size_t n_crashes;
 static size_t logged_bytes[NODES_N]; /* Before the last start */
+static pid_t last_pids[NODES_N];
 static bool is_history_excused[NODES_N];
-static bool are_signals_excused[NODES_N];
-static char damaged_names[NODES_N][64];
+static size_t judged_bytes[NODES_N]; /* Of its log, for gaps in the history */
+static size_t excused_node;
+static struct excuse excuse;
 static bool has_tls, hangs;
 
 static __attribute__((format(printf, 2, 3))) void flag_add(size_t node, const char *format, ...)
@@ -171,6 +173,26 @@ static char *last_words(size_t node)
     return line;
 }
 
+/* Of all assertions, only LMDB's own may fail on a damaged page. */
+static bool signal_is_excused(pid_t pid, int signal, const char *words)
+{
+    return pid == excuse.crashing_pid && pid != 0 &&
+           (signal == SIGSEGV || signal == SIGBUS ||
+            (signal == SIGABRT && strstr(words, " failed in mdb_") != NULL));
+}
+
+static bool refusal_is_excused(size_t node, const char *words)
+{
+    const size_t length = strlen(excuse.refused_path);
+
+    for (const char *at = words; node == excused_node && length > 0 && *at != '\0'; at++) {
+        if (strncmp(at, excuse.refused_path, length) == 0 && strchr(" \":,", at[length]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* `wanted`: the status that the test has asked for; -1: none. Returns whether the end was in order. */
 static bool end_judge(size_t node, int status, int wanted)
 {
@@ -178,11 +200,10 @@ static bool end_judge(size_t node, int status, int wanted)
         disk_has_failed(disk_of(node, DISK_DATA)) || disk_has_failed(disk_of(node, DISK_COLD));
     char *words = last_words(node), kind[120];
     const bool is_error = strncmp(words, "level=error", strlen("level=error")) == 0;
-    const bool names_damage =
-        damaged_names[node][0] != '\0' && strstr(words, damaged_names[node]) != NULL;
+    const bool names_damage = refusal_is_excused(node, words);
     const bool is_right =
         (status == wanted && (is_error || words[0] == '\0')) ||
-        (status > 128 && are_signals_excused[node]) ||
+        signal_is_excused(last_pids[node], status - 128, words) ||
         (status == EXIT_FAILURE && is_error &&
          (has_failed_disk || names_damage || strstr(words, "The node keeps the rest") != NULL));
 
@@ -206,7 +227,8 @@ static void supervise(void)
         int status;
         if (cluster_node_running(cluster, node) && cluster_node_ended(cluster, node, &status) &&
             !end_judge(node, status, -1) && !disk_has_failed(disk_of(node, DISK_DATA)) &&
-            !disk_has_failed(disk_of(node, DISK_COLD)) && damaged_names[node][0] == '\0') {
+            !disk_has_failed(disk_of(node, DISK_COLD)) &&
+            (node != excused_node || excuse.refused_path[0] == '\0')) {
             node_start(node);
         }
     }
@@ -220,6 +242,7 @@ void node_start(size_t node)
         free(log);
         report_note("n%zu starts", node);
         cluster_node_start(cluster, node);
+        last_pids[node] = cluster_node_pid(cluster, node);
     }
 }
 
@@ -267,32 +290,36 @@ void node_stop(size_t node)
     stop_await(node);
 }
 
-/* Judges the node's log so far. */
-void node_excuse_history(size_t node)
+/* Goes through the new lines of the node's log. */
+static void history_judge(size_t node, bool may_have_gap)
 {
-    if (is_history_excused[node]) {
-        return;
-    }
     char *log = cluster_log(cluster, node);
-    const char *loss = strstr(log, "event=\"history begins\"");
+    const char *loss = strstr(log + judged_bytes[node], "event=\"history begins\"");
     const char *transfer = strstr(log, "event=\"state is being fetched\"");
-    if (loss != NULL && (transfer == NULL || loss < transfer)) {
+
+    if (!is_history_excused[node] && !may_have_gap && loss != NULL &&
+        (transfer == NULL || loss < transfer)) {
         report_finding("a node loses its history", "n%zu logs %.*s", node, (int)strcspn(loss, "\n"),
                        loss);
     }
-    report_count(SECTION_JUDGED, "histories that had to last", 1);
-    is_history_excused[node] = true;
+    judged_bytes[node] = strlen(log);
     free(log);
 }
 
-void node_excuse_signals(size_t node, bool are_excused)
+void node_excuse_history(size_t node)
 {
-    are_signals_excused[node] = are_excused;
+    if (!is_history_excused[node]) {
+        history_judge(node, false);
+        report_count(SECTION_JUDGED, "histories that had to last", 1);
+        is_history_excused[node] = true;
+    }
 }
 
-void node_excuse_refusal(size_t node, const char *name)
+void node_excuse(size_t node, const struct excuse *next)
 {
-    snprintf(damaged_names[node], sizeof(damaged_names[node]), "%s", name != NULL ? name : "");
+    history_judge(node, node == excused_node && excuse.allows_gap);
+    excused_node = node;
+    excuse = *next;
 }
 
 void nodes_close(void)

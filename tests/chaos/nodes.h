@@ -9,7 +9,17 @@
 #include "base/clock.h"
 #include "chaos/client.h"
 
+#include <limits.h>
+
 #define VOTERS_N 3 /* The first nodes */
+
+/* What damage to its files allows a node. */
+struct excuse {
+    pid_t crashing_pid; /* LMDB has no checksums: this process may crash on a damaged page */
+    bool allows_gap;    /* In its history */
+    char refused_path
+        [PATH_MAX]; /* It may end with status 1 and an error that names this file, and stays down */
+};
 
 /* Chooses the settings and makes the disks. Returns false without loop devices. */
 bool nodes_open(struct random *random, const char *folder, bool is_secure);
@@ -45,10 +55,8 @@ void node_leave(size_t node);
 void node_return(size_t node);
 /* From now on the node may lose its history. Otherwise only a state transfer is a reason for that. */
 void node_excuse_history(size_t node);
-/* LMDB has no checksums: damage to its pages may end a running node by a signal. */
-void node_excuse_signals(size_t node, bool are_excused);
-/* The node may end with status 1 and an error that contains this name, and then stays down. NULL: not any more. */
-void node_excuse_refusal(size_t node, const char *name);
+/* Holds until the next call, which must be for the same node and end it by an empty excuse. */
+void node_excuse(size_t node, const struct excuse *excuse);
 /* Restarts on each host the node that `nodes` names for it, unless it runs there. Waits until all know the new
  * addresses. Until all nodes are back on their own hosts, the number of a node means its host everywhere. */
 void nodes_move(const size_t nodes[NODES_N]);

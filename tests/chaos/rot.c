@@ -22,16 +22,12 @@ void rot_damage(size_t node, enum damage_kind kind, struct random *random)
 {
     char data[TEMP_FOLDER_PATH_BYTES + 64], cold[TEMP_FOLDER_PATH_BYTES + 64], name[64];
     const struct damage_node files = {data, cold, node_pid(node)};
+    struct excuse excuse = {0};
+    size_t n_hits = 0;
 
     snprintf(data, sizeof(data), "%s/node", disk_folder(disk_of(node, DISK_DATA)));
     snprintf(cold, sizeof(cold), "%s/node", disk_folder(disk_of(node, DISK_COLD)));
     snprintf(name, sizeof(name), "damaged places: %s", damage_kind_name(kind));
-    if (kind == DAMAGE_HISTORY || kind == DAMAGE_LOG) {
-        node_excuse_history(node);
-    }
-    if (kind == DAMAGE_WARM) {
-        node_excuse_signals(node, files.pid != 0);
-    }
     for (uint64_t n = must_heal(kind) ? 1 + random_below(random, PLACES_MAX) : 1; n > 0; n--) {
         const enum damage_way way = random_below(random, 2) == 0 ? DAMAGE_FLIP : DAMAGE_ZERO;
         const char *verb = way == DAMAGE_FLIP ? "flipped" : "zeroed";
@@ -39,15 +35,21 @@ void rot_damage(size_t node, enum damage_kind kind, struct random *random)
         if (kind == DAMAGE_WARM && random_below(random, PLACES_MAX) == 0) {
             const size_t hits = damage_index(files, way, random);
             report_note("%s: %zu index block of n%zu", verb, hits, node);
-            report_count(SECTION_JUDGED, name, hits);
+            n_hits += hits;
         } else if (damage_anywhere(files, kind, way, random, &spot) > 0) {
             report_note("%s: byte %zu of %s", verb, spot.offset, spot.path);
-            report_count(SECTION_JUDGED, name, 1);
+            n_hits++;
             if (!must_heal(kind)) {
-                node_excuse_refusal(node, strrchr(spot.path, '/') + (kind != DAMAGE_IDENTITY));
+                /* Of two owner files that disagree, a node cannot tell which is the damaged one. */
+                snprintf(excuse.refused_path, sizeof(excuse.refused_path), "%s",
+                         kind == DAMAGE_OWNERS ? strrchr(spot.path, '/') + 1 : spot.path);
             }
         }
     }
+    report_count(SECTION_JUDGED, name, n_hits);
+    excuse.crashing_pid = n_hits > 0 && kind == DAMAGE_WARM ? files.pid : 0;
+    excuse.allows_gap = n_hits > 0 && (kind == DAMAGE_HISTORY || kind == DAMAGE_LOG);
+    node_excuse(node, &excuse);
 }
 
 static bool has_healed(size_t node, struct healing *healing)
@@ -64,7 +66,7 @@ void rot_expect_healed(size_t node, enum damage_kind kind)
     if (must_heal(kind)) {
         NODES_UNTIL(has_healed(node, &healing), "n%zu heals its %s: see %s", node,
                     damage_kind_name(kind), healing.awaited != NULL ? healing.awaited : "/readyz");
-        node_excuse_signals(node, false);
+        node_excuse(node, &(struct excuse){0});
     } else {
         const uint64_t index = node_metric(nodes_leader(), "tierkv_raft_commit_index");
         node_start(node);
@@ -72,7 +74,7 @@ void rot_expect_healed(size_t node, enum damage_kind kind)
             node_pid(node) == 0 ||
                 (node_is_ready(node) && node_metric(node, "tierkv_raft_applied_index") >= index),
             "n%zu works or ends with damage in its %s", node, damage_kind_name(kind));
-        node_excuse_refusal(node, NULL);
+        node_excuse(node, &(struct excuse){0});
         if (node_pid(node) == 0) {
             report_count(SECTION_JUDGED, "refusals to start with a damaged file", 1);
             node_replace(node);
