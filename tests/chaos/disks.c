@@ -4,6 +4,7 @@
 #include "chaos/nodes.h"
 #include "lib/hosts.h"
 #include "lib/http.h"
+#include "lib/process.h"
 #include "lib/random.h"
 #include "lib/temp_folder.h"
 #include "lib/wait.h"
@@ -26,19 +27,22 @@
 #define IOCTL_SHUTDOWN       _IOR('X', 125, uint32_t)
 #define SHUTDOWN_NO_LOGFLUSH 2
 
-#define DISK_BYTES  (512u << 20) /* Takes memory only for what is written */
-#define SLOW_MS_MIN 30
-#define SLOW_MS_MAX 300
-#define PATH_BYTES  (TEMP_FOLDER_PATH_BYTES + 32)
+#define DISK_BYTES   (512u << 20) /* Takes memory only for what is written */
+#define SLOW_MS_MIN  30
+#define SLOW_MS_MAX  300
+#define MOUNT_MS_MAX 60000
+#define PATH_BYTES   (TEMP_FOLDER_PATH_BYTES + 32)
 
 struct disk {
     char folder[PATH_BYTES], image[PATH_BYTES], filler[PATH_BYTES];
-    bool has_failed;
+    bool is_hard, has_failed;
     uint64_t n_replaced;
 };
 
 static struct disk disks[NODES_N * DISK_KINDS_N];
 #define DISKS_N (sizeof(disks) / sizeof(disks[0]))
+
+static bool are_cold_disks_hard;
 
 static struct {
     pthread_t thread;
@@ -92,6 +96,32 @@ static void guard_start(void)
     _exit(0);
 }
 
+static bool mount_again(const struct disk *disk)
+{
+    struct process_result result;
+
+    if (!disk->is_hard) {
+        return hosts_mount_again(disk->folder, disk->image);
+    }
+    process_run((const char *const[]){HARD_DISK_PATH, disk->image, disk->folder, NULL}, NULL, 0,
+                MOUNT_MS_MAX, &result);
+    const bool is_mounted = result.status == 0;
+    fputs(result.errors, stderr);
+    process_result_free(&result);
+    return is_mounted;
+}
+
+static bool mount_new(const struct disk *disk)
+{
+    return hosts_mount_small(disk->folder, disk->image, DISK_BYTES) &&
+           (!disk->is_hard || (umount(disk->folder) == 0 && mount_again(disk)));
+}
+
+void disks_use_hard_disks(void)
+{
+    are_cold_disks_hard = true;
+}
+
 bool disks_open(const char *folder)
 {
     char base[TEMP_FOLDER_PATH_BYTES + 8];
@@ -109,7 +139,8 @@ bool disks_open(const char *folder)
         snprintf(disk->image, PATH_BYTES, "%s/n%u-%s.image", base, node, kind);
         snprintf(disk->filler, PATH_BYTES, "%s/n%u-%s/filler", base, node, kind);
         assert_int_equal(mkdir(disk->folder, 0700), 0);
-        if (!hosts_mount_small(disk->folder, disk->image, DISK_BYTES)) {
+        disk->is_hard = are_cold_disks_hard && i % DISK_KINDS_N == DISK_COLD;
+        if (!mount_new(disk)) {
             return false;
         }
     }
@@ -221,7 +252,7 @@ static void unmount(struct disk *disk)
 void disk_remount(struct disk *disk)
 {
     unmount(disk);
-    assert_true(hosts_mount_again(disk->folder, disk->image));
+    assert_true(mount_again(disk));
 }
 
 void disk_replace(struct disk *disk)
@@ -229,5 +260,5 @@ void disk_replace(struct disk *disk)
     unmount(disk);
     assert_int_equal(unlink(disk->image), 0);
     disk->n_replaced++;
-    assert_true(hosts_mount_small(disk->folder, disk->image, DISK_BYTES));
+    assert_true(mount_new(disk));
 }

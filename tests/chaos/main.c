@@ -3,6 +3,7 @@
  * Each round is a process with namespaces and a folder of its own. So nothing of a round is left
  * when it ends, however it ends, but the folder of a failed one. */
 #include "base/clock.h"
+#include "chaos/disks.h"
 #include "chaos/disturbances.h"
 #include "chaos/report.h"
 #include "chaos/round.h"
@@ -25,7 +26,7 @@
 #define ROUND_S_MAX  1200 /* Against a test that hangs itself */
 #define SEEDS_N      1000000000000
 
-static const char *server, *only;
+static const char *server, *only, *cold_disk;
 
 /* Even and odd seeds take turns, and with them rounds with and without TLS. */
 static uint64_t seed_next(uint64_t seed)
@@ -80,6 +81,9 @@ static bool round_report(uint64_t seed, bool is_first)
         if (server != NULL) {
             printf("--server %s ", server);
         }
+        if (cold_disk != NULL) {
+            printf("--cold-disk %s ", cold_disk);
+        }
         if (only != NULL) {
             printf("--only '%s' ", only);
         }
@@ -108,6 +112,9 @@ int main(int argc, char **argv)
             server = argv[2];
         } else if (strcmp(argv[1], "--only") == 0) {
             only = argv[2];
+        } else if (strcmp(argv[1], "--cold-disk") == 0 && strcmp(argv[2], "hard") == 0) {
+            cold_disk = argv[2];
+            disks_use_hard_disks();
         } else {
             break;
         }
@@ -117,7 +124,8 @@ int main(int argc, char **argv)
         (server != NULL && access(server, X_OK) != 0) ||
         (only != NULL && !disturbances_choose(only))) {
         fprintf(stderr,
-                "usage: tests/chaos/run [--server PROGRAM] [--only PATTERN] [MINUTES] [SEED]\n");
+                "usage: tests/chaos/run [--server PROGRAM] [--only PATTERN] [--cold-disk hard] "
+                "[MINUTES] [SEED]\n");
         return EXIT_USAGE;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);
@@ -134,7 +142,8 @@ int main(int argc, char **argv)
          n < rounds_min || (clock_now_ms() - began_ms + ROUND_MS / 2) / 60000 < minutes; n++) {
         if (!round_report(seed, n == 0)) {
             printf(
-                "chaos: skipped: it needs root, network namespaces, nftables and loop devices\n");
+                "chaos: skipped: it needs root, network namespaces, nftables and loop devices%s\n",
+                cold_disk != NULL ? ", and FUSE" : "");
             return EXIT_SKIPPED;
         }
         seed = seed_next(seed);
