@@ -139,9 +139,10 @@ set_tests_properties(bench/report PROPERTIES LABELS bench TIMEOUT 1800)
 foreach(part random folder steady growth reads cost hard-disk past)
   add_test(NAME bench/server_${part}
            COMMAND ${PROJECT_SOURCE_DIR}/tests/system/bench/server_smoke ${PROJECT_BINARY_DIR} ${part})
-  set_tests_properties(bench/server_${part} PROPERTIES LABELS bench TIMEOUT 1800 PROCESSORS 4
-                                                       SKIP_RETURN_CODE 77)
+  set_tests_properties(bench/server_${part} PROPERTIES LABELS bench TIMEOUT 1800 PROCESSORS 4)
 endforeach()
+# It waits most of the time.
+set_tests_properties(bench/server_hard-disk PROPERTIES PROCESSORS 1 SKIP_RETURN_CODE 77)
 
 # Each part of bench/tiers, small: whether it tells its figures, not which.
 foreach(part hot range warm cold stream space memory curve simulate)

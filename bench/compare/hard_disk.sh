@@ -41,18 +41,22 @@ rows_read() {
 
 # loads_run PART COMMAND…: runs a program of bench/disk/ for our build and for --beside, and reports its rows
 loads_run() {
-    local tree judges=yes groups=() name
+    local tree judges=yes groups=() name lines
     for name in first second; do
         if ((memory_mib)); then memory_group "$name" && groups+=(--group "$result"); fi
     done
     for tree in "$build" ${other:+"$other"}; do
         [[ -n $judges ]] || note "$1, the other tierkvd: $("$tree/src/tierkvd" --version) of $tree"
-        rows_read "$1" "$judges" < <(
-            PYTHONPATH=tests/lib PYTHONDONTWRITEBYTECODE=1 TMPDIR=$work exec setpriv --pdeathsig TERM "${@:2}" \
+        exec {lines}< <(
+            PYTHONPATH=tests/lib PYTHONDONTWRITEBYTECODE=1 TMPDIR=$work exec "${@:2}" \
                 --programs "$tree/src" --keys "$keys" --value-bytes "$value_bytes" --seconds "$seconds" \
                 --flags="${flags[*]} ${given_flags[*]}" "${groups[@]}" "${chosen[@]}"
         )
-        wait $! || fail "$1 failed with the programs of $tree"
+        pids["loads"]=$!
+        rows_read "$1" "$judges" <&"$lines"
+        wait "${pids["loads"]}" || fail "$1 failed with the programs of $tree"
+        unset 'pids[loads]'
+        exec {lines}<&-
         judges=""
     done
 }

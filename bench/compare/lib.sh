@@ -53,10 +53,12 @@ lib_open() {
 
 cleanup() {
     trap - EXIT INT TERM
-    local name
+    local name deadline=$((SECONDS + 30))
     for name in "${!pids[@]}"; do kill -KILL "${pids[$name]}" 2>/dev/null || true; done
     await_end 10 "${!pids[@]}" || true
-    for name in "${disk_groups[@]}"; do rmdir "$name" || true; done
+    for name in "${disk_groups[@]}"; do # The servers of a killed load end a little after it
+        until rmdir "$name" 2>/dev/null || ((SECONDS > deadline)); do sleep 0.02; done
+    done
     if [[ -n $logs_to ]]; then
         mkdir -p "$logs_to"
         cp "$work"/*.log "$logs_to"/ 2>/dev/null || true

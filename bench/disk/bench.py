@@ -3,7 +3,6 @@ import argparse
 import base64
 import hashlib
 import http.client
-import signal
 import subprocess
 import sys
 import time
@@ -16,7 +15,6 @@ PATIENCE_S = 900
 
 
 def options_parser() -> argparse.ArgumentParser:
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     sys.setswitchinterval(0.0002)  # A thread that measures must not wait for one that writes
     parser = argparse.ArgumentParser()
     parser.add_argument("--programs", type=lambda path: Path(path).resolve())
@@ -55,7 +53,8 @@ class Server:
 
     def launch(self, *flags: str) -> None:
         enter = "".join(f"echo $$ >'{group}/cgroup.procs'; " for group in self.groups)
-        self.stage.start(self.name, "sh", "-ec", enter + 'exec tierkvd "$@"', "sh", f"--node-id={self.name}",
+        self.stage.start(self.name, "sh", "-ec", enter + 'exec setpriv --pdeathsig KILL tierkvd "$@"', "sh",
+                         f"--node-id={self.name}",
                          f"--data-dir={self.folder}/data", f"--cold-dir={self.folder}/cold/node",
                          f"--http-listen={self.address}", f"--raft-listen={self.raft_address}",
                          "--request-timeout=60s", *flags, *self.options.flags)

@@ -15,11 +15,9 @@ from typing import Any
 
 from bench import PATIENCE_S, Server, note, options_parser, row, value_of
 from harness import Refused, Stage, exchange, send, wait
-from store import LEASE, TEAMS, Store, Usage, evict, usage_of
+from store import LEASE, TEAMS, WRITERS, Store, Usage, evict, usage_of
 
-WRITERS = 4
 PROBE_PAUSE_S = 0.04
-SAMPLE_KEYS = 200
 
 
 def percentile_ms(seconds: list[float], share: float) -> float:
@@ -64,9 +62,12 @@ class Loads:
         self.store, self.node, self.options = store, store.node, store.node.options
         self.seconds: int = self.options.seconds
         self.limit_s = 30 + 3 * self.seconds
+        self.sample_keys = 20 * self.seconds
         # Readers have teams of their own, so that nobody writes or deletes their keys.
         self.read_keys = [key for key in store.old if key < "team04"]
         self.write_keys = [key for key in store.old if key >= "team04"]
+        # The history has room for the old and new values of these, and so no reason to lose one.
+        self.fitting_keys = self.write_keys[:store.keys // 16]
         self.quiet_gets: list[float] = []
 
     # ---- Clients ----
@@ -118,7 +119,7 @@ class Loads:
         with closing(self.node.connect()) as connection:
             return sum(send(connection, "GET", f"/key/{key}?raw&revision={self.store.revision}", None, {})[2]
                        != value_of(key, self.store.value_bytes).encode()
-                       for key in keys[::math.ceil(len(keys) / SAMPLE_KEYS)])
+                       for key in keys[::math.ceil(len(keys) / self.sample_keys)])
 
     # ---- Rows ----
 
@@ -150,7 +151,7 @@ class Loads:
         def on(is_hard: bool) -> tuple[Writes, int, Probes]:
             with self.store.copy(is_hard):
                 with self.probes() as probes:
-                    writes = self.write(self.write_keys, rate, 2 * self.seconds, deletes)
+                    writes = self.write(self.fitting_keys, rate, 2 * self.seconds, deletes)
                 return writes, self.lost(writes.keys), probes
 
         rate = self.options.rate
@@ -158,7 +159,7 @@ class Loads:
         row(f"{name} of {rate} cold keys a second, /s, beside SSD", writes.per_second, ssd_writes.per_second,
             f"{0.95 * rate:.0f}")
         row("    longest pause, ms", writes.pause_ms, ssd_writes.pause_ms, "<=500")
-        row(f"    versions lost, of {SAMPLE_KEYS} at most", lost, ssd_lost, "<=0")
+        row(f"    versions lost, of {self.sample_keys} at most", lost, ssd_lost, "<=0")
         self.probe_rows(probes, "<=50")
 
     def overwrites(self) -> None:
@@ -168,17 +169,16 @@ class Loads:
         self.changes("deletes", True)
 
     def most(self) -> None:
-        """First as many as fit into the history, so that it has no reason to lose a version."""
         def on(is_hard: bool) -> tuple[Writes, int]:
             with self.store.copy(is_hard):
-                lost = self.lost(self.write(self.write_keys[:fitting], math.inf, self.seconds / 2).keys)
-                return self.write(self.write_keys[fitting:], math.inf, 2 * self.seconds), lost
+                lost = self.lost(self.write(self.fitting_keys, math.inf, self.seconds / 2).keys)
+                others = self.write_keys[len(self.fitting_keys):]
+                return self.write(others, math.inf, 2 * self.seconds), lost
 
-        fitting = self.store.keys // 16
         (writes, lost), (ssd_writes, ssd_lost) = on(True), on(False)
         row("most overwrites of cold keys, /s, beside SSD", writes.per_second, ssd_writes.per_second, "0.7x")
         row("    longest pause, ms", writes.pause_ms, ssd_writes.pause_ms)
-        row(f"    versions lost, of {SAMPLE_KEYS} at most", lost, ssd_lost, "<=0")
+        row(f"    versions lost, of {self.sample_keys} at most", lost, ssd_lost, "<=0")
 
     def expiry(self) -> None:
         def on(is_hard: bool) -> tuple[float, int, Probes]:
@@ -195,7 +195,7 @@ class Loads:
         leased = self.store.keys // 100
         (seconds, lost, probes), (ssd_seconds, ssd_lost, _) = on(True), on(False)
         row(f"expiry of {leased} cold keys, until flushed, s, beside SSD", seconds, ssd_seconds)
-        row(f"    versions lost, of {SAMPLE_KEYS} at most", lost, ssd_lost, "<=0")
+        row(f"    versions lost, of {self.sample_keys} at most", lost, ssd_lost, "<=0")
         self.probe_rows(probes)
 
     # ---- Background work ----

@@ -21,9 +21,10 @@ def rollback(node: Server) -> None:
     node.ask("DELETE", "/key?prefix=app/")
     node.await_flush()
     rollback_s = node.command(limit_s, "rollback", "--prefix", "app/", str(revision))
-    present = json.loads(node.stage.run("tierkv", "-e", node.address, "export", "--format", "json"))
+    text = node.stage.run("tierkv", "-e", node.address, "--timeout=1m", "export", "app/", "--format=json")
+    present = json.loads(text)
     row(f"rollback of {keys} deleted keys, s, beside their import", rollback_s, import_s, "<=3x")
-    missing = sum(present.get(f"app/{key}") != value for key, value in values.items())
+    missing = sum(present.get(key) != value for key, value in values.items())
     row("    keys that are not back", missing, None, "<=0")
 
 

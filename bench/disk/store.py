@@ -6,14 +6,16 @@ import struct
 import subprocess
 import time
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
 from bench import PATIENCE_S, Server, note, value_of
-from harness import exchange, wait
+from harness import wait
 
 TEAMS = 20
+WRITERS = 4
 BATCH_KEYS = 100
 LEASE = "1000"
 
@@ -70,18 +72,19 @@ class Store:
         put = {"put": key, "value": value_of(version + key, self.value_bytes)}
         return {**put, "lease": LEASE} if key.startswith("leased/") else put
 
+    def batch_write(self, keys: list[str]) -> int:
+        return int(self.node.ask("POST", "/txn", {"then": [self.put_of(key) for key in keys]})["revision"])
+
     def fill(self) -> None:
-        node, written = self.node, []
+        node = self.node
         order = [key_of(number) for number in random.Random(1).sample(range(self.keys), self.keys)]
         (node.folder / "cold").mkdir(parents=True)
         node.start(*self.flags)
         node.ask("POST", "/lease", {"ttl": "24h", "lease": LEASE})
-        with closing(node.connect()) as connection:
-            for at in range(0, self.keys, BATCH_KEYS):
-                batch = order[at:at + BATCH_KEYS]
-                body = {"then": [self.put_of(key) for key in batch]}
-                self.revision = exchange(connection, "POST", "/txn", body, {})["revision"]
-                written.append((self.revision, batch))
+        batches = [order[at:at + BATCH_KEYS] for at in range(0, self.keys, BATCH_KEYS)]
+        with ThreadPoolExecutor(WRITERS) as pool:
+            written = list(zip(pool.map(self.batch_write, batches), batches))
+        self.revision = max(revision for revision, _ in written)
         node.await_flush()
         wait(self.has_settled, lambda: "demotion ends, and the history drops changes", PATIENCE_S)
         oldest, cold = node.metric("history_oldest_revision"), node.metric("tiers_cold_keys")
