@@ -108,9 +108,9 @@ add_subdirectory(src)
 add_subdirectory(tiers)
 if(TIERKV_PROGRAMS)
   set_property(TARGET tierkvd tierkv APPEND PROPERTY LINK_OPTIONS LINKER:-z,relro,-z,now)
-  # Tests start it thousands of times. As two shared libraries, the sanitizers set up and search all their data twice.
+  # Tests start them thousands of times. As two shared libraries, the sanitizers set up and search all their data twice.
   if(TIERKV_SANITIZE STREQUAL "address,undefined" AND CMAKE_C_COMPILER_ID STREQUAL GNU)
-    set_property(TARGET tierkv APPEND PROPERTY LINK_OPTIONS -static-libasan -static-libubsan)
+    set_property(TARGET tierkvd tierkv APPEND PROPERTY LINK_OPTIONS -static-libasan -static-libubsan)
   endif()
 endif()
 if(TIERKV_INSTALL)
