@@ -345,7 +345,7 @@ static uint64_t metric_of(size_t node, const char *name)
 
 static void expect_healed(void)
 {
-    struct wait wait = wait_begin();
+    struct wait wait = wait_new();
     struct healing healings[NODES_N] = {0};
 
     for (size_t n_done = 0; n_done < NODES_N; wait_pause(&wait, 50)) {

@@ -301,7 +301,7 @@ static void expect_running(struct cluster *cluster, size_t index)
 
 void cluster_node_wait_ready(struct cluster *cluster, size_t index)
 {
-    struct wait wait = wait_begin();
+    struct wait wait = wait_new();
     while (http_get_status(cluster->nodes[index].http, "/readyz") != 200) {
         expect_running(cluster, index);
         if (clock_now_ms() > wait.end_ms) {
@@ -421,7 +421,7 @@ size_t cluster_logged(const struct cluster *cluster, size_t index, const char *t
 void cluster_wait_logged(const struct cluster *cluster, size_t index, const char *text,
                          size_t times)
 {
-    struct wait wait = wait_begin();
+    struct wait wait = wait_new();
     while (cluster_logged(cluster, index, text) < times) {
         if (clock_now_ms() >= wait.end_ms) {
             fail_msg("node %zu does not log: %s", index, text);
@@ -459,7 +459,7 @@ static json_t *at_path(json_t *root, const char *path)
 
 uint64_t cluster_status_number(const struct cluster *cluster, size_t index, const char *path)
 {
-    struct wait wait = wait_begin();
+    struct wait wait = wait_new();
     json_t *root = cluster_status(cluster, index);
     while (root == NULL && clock_now_ms() < wait.end_ms) {
         wait_pause(&wait, 20);
@@ -476,7 +476,7 @@ uint64_t cluster_status_number(const struct cluster *cluster, size_t index, cons
 
 size_t cluster_wait_leader(struct cluster *cluster)
 {
-    struct wait wait = wait_begin();
+    struct wait wait = wait_new();
     while (clock_now_ms() < wait.end_ms) {
         for (size_t i = 0; i < cluster->n_nodes; i++) {
             if (cluster->nodes[i].pid == 0) {
@@ -524,7 +524,7 @@ static bool compare_states(struct cluster *cluster, bool *ret_equal)
 
 void cluster_expect_agreement(struct cluster *cluster)
 {
-    struct wait wait = wait_begin();
+    struct wait wait = wait_new();
     bool equal = false;
     while (!compare_states(cluster, &equal)) {
         if (clock_now_ms() > wait.end_ms) {

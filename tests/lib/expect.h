@@ -38,7 +38,7 @@ __attribute__((format(printf, 2, 3))) long ask(struct http_request node, const c
 #define says(...)   expect_by(__FILE__, __LINE__, UINT64_MAX, __VA_ARGS__)
 #define expect(...) ((void)expect_by(__FILE__, __LINE__, 0, __VA_ARGS__))
 #define eventually(...)                                                                            \
-    for (struct wait asking = wait_begin();                                                        \
+    for (struct wait asking = wait_new();                                                          \
          !expect_by(__FILE__, __LINE__, asking.end_ms, __VA_ARGS__);)                              \
     wait_pause(&asking, 5)
 __attribute__((format(printf, 5, 8))) bool expect_by(const char *file, int line, uint64_t end_ms,

@@ -10,7 +10,7 @@
 
 size_t leader_wait_successor(struct cluster *cluster, size_t old, size_t n_nodes)
 {
-    struct wait wait = wait_begin();
+    struct wait wait = wait_new();
 
     for (size_t node = 0;; node = (node + 1) % n_nodes) {
         json_t *status = node != old ? cluster_status(cluster, node) : NULL;

@@ -15,7 +15,7 @@ struct wait {
     uint64_t busy_us; /* The thread's processor time after the last pause; 0 before the first */
 };
 
-static inline struct wait wait_begin(void)
+static inline struct wait wait_new(void)
 {
     return (struct wait){.end_ms = clock_now_ms() + WAIT_MS_MAX};
 }
@@ -24,7 +24,7 @@ static inline struct wait wait_begin(void)
 void wait_pause(struct wait *wait, uint64_t least_ms);
 
 #define WAIT_WITH(pause, condition, text)                                                          \
-    for (struct wait this_wait = wait_begin(); !(condition); pause) {                              \
+    for (struct wait this_wait = wait_new(); !(condition); pause) {                                \
         if (clock_now_ms() >= this_wait.end_ms) {                                                  \
             fail_msg("does not come true: %s", text);                                              \
         }                                                                                          \
