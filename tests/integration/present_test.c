@@ -63,6 +63,8 @@ static void history_hang(void)
 {
     static char value[300000];
     struct random random = random_new();
+    /* Transactions count on a history only once it is open. */
+    WAIT_UNTIL(ask(SOON, "GET /status") == 200 && answered_number("history.oldest") != 0);
     disk_freeze(cold);
     for (unsigned i = 0; i < 5; i++) {
         random_fill(&random, value, sizeof(value));
@@ -156,9 +158,18 @@ static void lists_of_several_pages_answer(void **state)
     }
 }
 
+/* It comes first: no earlier read has made the engine keep the warm values that it replaces. */
 static void transactions_answer(void **state)
 {
     writers_start();
+    WAIT_UNTIL(n_written > 2 * WRITERS);
+    for (unsigned i = 0; i < ROUNDS; i++) {
+        etcd_expect("kv/txn",
+                    textf("{'success':[{'request_range':{" FOLDER ",'limit':20}},"
+                          "{'request_put':{'key':<k/001%u>,'value':<z>}}]}",
+                          i),
+                    "{'responses':[{'response_range':{'count':'6000'}},{}]}");
+    }
     for (unsigned i = 0; i < ROUNDS; i++) {
         etcd_expect("kv/put", "{'key':<k/0000>,'value':<x>,'prev_kv':true}", "{'prev_kv':{}}");
         etcd_expect("kv/txn",
@@ -206,9 +217,9 @@ static void blocking_queries_and_watches_answer(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(transactions_answer, writers_stop),
         cmocka_unit_test_teardown(blocking_queries_and_watches_answer, writers_stop),
         cmocka_unit_test_teardown(lists_of_several_pages_answer, writers_stop),
-        cmocka_unit_test_teardown(transactions_answer, writers_stop),
     };
     return cmocka_run_group_tests(tests, node_start, node_stop);
 }

@@ -503,6 +503,26 @@ static enum kv_step command_send(struct kv_call *call)
     return kv_submit(call, operation, command_replied);
 }
 
+/* A part of a range is read again after the commit, as it was before. So the engine should keep the values that the
+ * command replaces in memory. A question for such values makes it do so. */
+static enum kv_step command_prepare(struct kv_call *call)
+{
+    for (size_t i = 0; i < call->txn.n_reads; i++) {
+        const struct kv_read *read = call->txn.reads[i];
+        if (read->at == 0 && read->is_shown && read->values && read->rows.n < read->count &&
+            is_rebased_later(call, read)) {
+            struct replica_operation *operation =
+                replica_changes_new(NULL, 0, NULL, 0, UINT64_MAX, 0);
+            if (operation != NULL) {
+                operation->changes->is_of_present = true;
+                operation->changes->detail = HISTORY_VALUES;
+            }
+            return kv_submit(call, operation, command_send);
+        }
+    }
+    return command_send(call);
+}
+
 /* ---- An attempt ---- */
 
 static enum kv_step attempt_fresh(struct kv_call *call)
@@ -572,7 +592,7 @@ static enum kv_step decide(struct kv_call *call)
         return reads_continue(call);
     }
     assert(!txn->is_undecided);
-    return txn->writes || is_once(call) ? command_send(call) : reads_answer(call);
+    return txn->writes || is_once(call) ? command_prepare(call) : reads_answer(call);
 }
 
 static enum kv_step attempt_begin(struct kv_call *call)
