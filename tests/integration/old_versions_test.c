@@ -126,6 +126,7 @@ static void a_revision_that_lacks_versions_counts_as_compacted(void **state)
     struct cluster *cluster = cluster_start(1, flags);
     const uint64_t before = too_much_put(cluster);
     expect(NODE(cluster, 0), "DELETE /key?prefix=gone/", 200, "");
+    WAIT_UNTIL(oldest_of(cluster) == before + 2); /* Until then the engine has them all */
     expect(NODE(cluster, 0),
            "POST /v3/watch "
            "{'create_request':{'key':'Zw==','range_end':'aA==','prev_kv':true,'start_revision':"
@@ -133,7 +134,6 @@ static void a_revision_that_lacks_versions_counts_as_compacted(void **state)
            200, "", before + 1);
     assert_false(answered("~DELETE"));
     assert_int_equal(number_after("\"compact_revision\":\""), before + 2);
-    WAIT_UNTIL(oldest_of(cluster) == before + 2);
     cluster_stop(cluster);
 }
 

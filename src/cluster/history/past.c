@@ -9,7 +9,7 @@
 #include <errno.h>
 
 /* Replaced versions may take all of the limit, but those of a busy prefix leave this part of it. */
-#define RESERVE_SHARE 8
+#define RESERVE_SHARE 16
 /* A prefix is busy if it has lately offered more than this part of the limit to the shelf of quiet keys. */
 #define BUSY_SHARE 64
 /* They never push this part of the limit out of the archive. */
@@ -155,17 +155,20 @@ void past_lose(struct past *past, uint64_t revision, uint64_t n)
 
 static bool is_full(const struct past *past, const void *key, size_t key_len)
 {
-    const uint64_t bytes = shelf_bytes(&past->replaced), bytes_max = past->archive.options.bytes_max;
-    return bytes > bytes_max ||
-           (bytes > bytes_max - bytes_max / RESERVE_SHARE &&
-            prefixes_quiet_level(&past->quiet.prefixes, key, key_len, bytes_max / BUSY_SHARE) == PREFIX_LEVELS);
+    const uint64_t bytes = shelf_bytes(&past->replaced),
+                   bytes_max = past->archive.options.bytes_max;
+    return bytes > bytes_max || (bytes > bytes_max - bytes_max / RESERVE_SHARE &&
+                                 prefixes_quiet_level(&past->quiet.prefixes, key, key_len,
+                                                      bytes_max / BUSY_SHARE) == PREFIX_LEVELS);
 }
 
 /* The last stamp of the oldest volume of replaced versions, if that may make room. Else 0. */
 static uint64_t aged_stamp(const struct past *past)
 {
     const struct archive *shelf = &past->replaced.archive;
-    return shelf->n_volumes > 0 && shelf->volumes[0].last_ms <= past->aged ? shelf->volumes[0].last_ms : 0;
+    return shelf->n_volumes > 0 && shelf->volumes[0].last_ms <= past->aged
+               ? shelf->volumes[0].last_ms
+               : 0;
 }
 
 bool past_has_room(const struct past *past, const void *key, size_t key_len)
@@ -281,7 +284,8 @@ static int space_make(struct past *past)
 static size_t surplus(const struct past *past, uint64_t oldest_ms)
 {
     const uint64_t bytes_max = past->archive.options.bytes_max;
-    const uint64_t shelves = number_least(shelves_bytes(past) + past->engine_bytes, bytes_max - bytes_max / ARCHIVE_SHARE);
+    const uint64_t shelves = number_least(shelves_bytes(past) + past->engine_bytes,
+                                          bytes_max - bytes_max / ARCHIVE_SHARE);
     return archive_surplus(&past->archive, oldest_ms, past->other_bytes + shelves);
 }
 
