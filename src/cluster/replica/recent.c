@@ -4,6 +4,7 @@
 
 #include "base/array.h"
 #include "base/key.h"
+#include "base/prefetch.h"
 #include "cluster/history/changes.h"
 #include "tiers/replaced.h"
 
@@ -15,6 +16,8 @@
 #define LARGE_BYTES (16u << 10)
 /* A watcher's answer ends after so many notes. Many watchers may ask, and writes must get their turns. */
 #define WATCHER_NOTES_MAX 4096
+/* Old records have left the processor's cache. */
+#define DROP_AHEAD 8
 
 struct note {
     uint64_t revision;
@@ -121,6 +124,9 @@ static void share_trim(struct recent_changes *recent, bool is_large, size_t byte
     while (share->bytes > bytes_max) {
         assert(share->first < recent->end);
         struct versions *versions = versions_at(recent, share->first++);
+        const struct versions *soon = versions_at(recent, share->first + DROP_AHEAD);
+        prefetch_line(soon->record);
+        prefetch_line(soon->former);
         if (versions->record != NULL && versions->is_large == is_large) {
             versions_drop(recent, versions);
         }
