@@ -214,12 +214,33 @@ static void blocking_queries_and_watches_answer(void **state)
     close(stream.fd);
 }
 
+/* It comes last: the history has the only record of what happened before the flood. */
+static void a_blocking_query_answers_after_a_flood_of_other_keys(void **state)
+{
+    static char body[100 * 480];
+    if (!is_mounted) {
+        skip();
+    }
+    const uint64_t index = gateway_revision(cluster_address(cluster, 0));
+    expect(SOON, "PUT /key/b/a 1", 200, "");
+    for (unsigned round = 0; round < 60; round++) {
+        char *end = body;
+        for (unsigned i = 0; i < 100; i++) {
+            end += sprintf(end, "%c\"flood/%0450u\":\"\"", i == 0 ? '{' : ',', i);
+        }
+        sprintf(end, "}");
+        expect(NODE(cluster, 0, .body = body), "POST /key", 200, "");
+    }
+    expect(SOON, "GET /v1/kv/b/?recurse&index=%" PRIu64, 200, "[{'Key':'b/a'}]", index);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(transactions_answer, writers_stop),
         cmocka_unit_test_teardown(blocking_queries_and_watches_answer, writers_stop),
         cmocka_unit_test_teardown(lists_of_several_pages_answer, writers_stop),
+        cmocka_unit_test(a_blocking_query_answers_after_a_flood_of_other_keys),
     };
     return cmocka_run_group_tests(tests, node_start, node_stop);
 }

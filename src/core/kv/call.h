@@ -31,7 +31,7 @@ struct kv_host {
 enum kv_watch_end {
     KV_WATCH_CHANGED,   /* `after` is the revision of the change */
     KV_WATCH_RIGHTS,    /* The grants have changed. No key has, up to `after` */
-    KV_WATCH_UNKNOWN,   /* The history cannot tell whether a key has changed */
+    KV_WATCH_UNKNOWN,   /* The history cannot tell in time whether a key has changed */
     KV_WATCH_AHEAD,     /* This node still lacks the revision */
     KV_WATCH_TIME_OVER, /* Or the client has gone */
     KV_WATCH_STOPPING,  /* The server stops */

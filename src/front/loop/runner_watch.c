@@ -8,11 +8,15 @@
 
 #include <stdlib.h>
 
+/* The present must not wait for the cold disk: after this time the call goes on without the history's answer. */
+#define HISTORY_WAIT_MS 2000
+
 struct runner_watch {
     struct subscriber subscriber; /* First */
     struct waiting_client client;
     struct runner *runner;
-    uint64_t ahead_ms; /* See subscriber_is_ahead() */
+    uint64_t ahead_ms;   /* See subscriber_is_ahead() */
+    uint64_t reading_ms; /* Since when it has waited for the history. 0: it does not */
     bool is_woken;
 };
 
@@ -94,6 +98,9 @@ static void look(struct waiting_client *client, uint64_t now_ms)
     struct runner_watch *watch = H2O_STRUCT_FROM_MEMBER(struct runner_watch, client, client);
     struct request *request = watch->runner->request;
 
+    watch->reading_ms = watch->subscriber.watcher.reading == NULL ? 0
+                        : watch->reading_ms == 0                  ? now_ms
+                                                                  : watch->reading_ms;
     if (subscriber_check(&watch->subscriber) != 0) {
         fail(watch, KV_UNKNOWN_CALLER, 0);
     } else if (rights_have_changed(watch)) {
@@ -101,6 +108,8 @@ static void look(struct waiting_client *client, uint64_t now_ms)
     } else if (request->vanished == NULL && request_is_abandoned(request)) {
         metrics_add(METRIC_REQUESTS_VANISHED, 1);
         wake(watch, KV_WATCH_TIME_OVER, 0);
+    } else if (watch->reading_ms != 0 && now_ms - watch->reading_ms >= HISTORY_WAIT_MS) {
+        wake(watch, KV_WATCH_UNKNOWN, 0);
     } else if (subscriber_is_ahead(&watch->subscriber, now_ms, &watch->ahead_ms)) {
         wake(watch, KV_WATCH_AHEAD, 0);
     } else if (watch->ahead_ms == 0 &&
