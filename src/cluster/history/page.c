@@ -7,6 +7,7 @@
  * A key counts as absent only if its first change says that it was new, or if its version is a delete. */
 #include "cluster/history/page.h"
 
+#include "base/clock.h"
 #include "base/key.h"
 #include "base/number.h"
 #include "cluster/history/history.h"
@@ -25,7 +26,7 @@ struct place {
 struct page {
     struct past *present;
     struct history_changes *changes;
-    uint64_t revision;
+    uint64_t revision, began_ms;
     size_t keys_max;
     /* By key. They own the keys, until the answer takes them. Then they go with its changes */
     struct place *firsts, *spare;
@@ -232,12 +233,20 @@ static int readings_compare(const void *a, const void *b)
     return (x->row.revision > y->row.revision) - (x->row.revision < y->row.revision);
 }
 
-/* Their sizes are not known before, and they come in any order. Giving up a quarter at a time wastes few of them. */
-static void values_bound(struct page *page)
+static bool is_late(const struct page *page)
+{
+    return page->changes->n > PAGE_KEYS_SLOW &&
+           clock_now_ms() >= page->began_ms + page->present->page_ms;
+}
+
+/* The sizes of values are not known before, and they come in any order. Giving up a quarter at a time wastes few of them. */
+static void answer_bound(struct page *page)
 {
     struct history_changes *changes = page->changes;
-    while (page->value_bytes > changes->bytes_max && changes->n > 1) {
-        const size_t n = changes->n * 3 / 4;
+    for (bool late;
+         (late = is_late(page)) || (page->value_bytes > changes->bytes_max && changes->n > 1);) {
+        const size_t n = late ? PAGE_KEYS_SLOW : changes->n * 3 / 4;
+        page->present->page_keys = late ? n : page->present->page_keys;
         for (size_t i = n; i < changes->n; i++) {
             const struct history_change *previous = changes->changes[i].previous;
             page->value_bytes -= previous != NULL ? previous->value_len : 0;
@@ -269,7 +278,7 @@ static int readings_do(struct page *page, reading_take take, bool are_needed)
                                : error;
             error = volume_doubt(volume, error == 0 ? take(page, at->change, &found) : error);
             error = volume_is_damage(error) && !are_needed ? 0 : error;
-            values_bound(page);
+            answer_bound(page);
         }
         if (error != 0 || at + 1 == end || at[1].place.archive != archive ||
             at[1].place.volume != place->volume) {
@@ -393,7 +402,7 @@ static int kept_take(void *context, size_t i, const struct archive_change *found
 {
     struct page *page = context;
     const int error = version_take(page, page->readings[i].change, found);
-    return error != 0 ? error : page->value_bytes > page->changes->bytes_max;
+    return error != 0 ? error : page->value_bytes > page->changes->bytes_max || is_late(page);
 }
 
 static int kept_read(struct page *page)
@@ -412,7 +421,7 @@ static int kept_read(struct page *page)
             }
         }
         error = kept_find_many(page->present, wanted, n, changes->after + 1, kept_take, page);
-        values_bound(page);
+        answer_bound(page);
     }
     free(wanted);
     return volume_is_damage(error) ? 0 : error;
@@ -442,8 +451,11 @@ static int answer_complete(struct page *page, const struct page_stretch *stretch
 int page_find(const struct page_stretch *stretches, size_t n, struct history_changes *changes,
               uint64_t revision)
 {
-    const size_t keys_max = number_least(changes->keys_max, PAGE_KEYS_MAX);
-    struct page page = {.present = stretches[n - 1].past,
+    struct past *present = stretches[n - 1].past;
+    const size_t keys_max = number_least(
+        changes->keys_max, present->page_keys != 0 ? present->page_keys : PAGE_KEYS_MAX);
+    struct page page = {.present = present,
+                        .began_ms = clock_now_ms(),
                         .changes = changes,
                         .revision = revision,
                         .keys_max = keys_max,
@@ -459,6 +471,9 @@ int page_find(const struct page_stretch *stretches, size_t n, struct history_cha
         key_free(&page.firsts[i]);
     }
     error = error == 0 ? answer_complete(&page, stretches, n) : error;
+    if (changes->n == present->page_keys && clock_now_ms() < page.began_ms + present->page_ms / 2) {
+        present->page_keys = number_least(2 * present->page_keys, PAGE_KEYS_MAX);
+    }
     free(page.firsts);
     free(page.spare);
     free(page.readings);

@@ -8,6 +8,8 @@
 #include "cluster/history/past.h"
 
 #define PAGE_KEYS_MAX 10000
+/* On a hard disk each key may cost a seek. So a slow page is cut to this size, and pages grow again while they are quick. */
+#define PAGE_KEYS_SLOW 48
 
 /* Changes of one past after a revision. */
 struct page_stretch {

@@ -34,7 +34,7 @@ static int notes_read(struct past *past)
 
 int past_open(struct past *past, const struct archive_options *options)
 {
-    *past = (struct past){.least_bytes = PAST_LEAST_BYTES};
+    *past = (struct past){.least_bytes = PAST_LEAST_BYTES, .page_ms = PAST_PAGE_MS};
     int error = archive_open(&past->archive, options);
     error = error == 0 ? notes_read(past) : error;
     error = error == 0 ? shelf_open(&past->replaced, options, "replaced") : error;

@@ -19,21 +19,25 @@
 #define PAST_ERAS_MAX 8
 /* The history keeps this much on a disk that is short of space, so that it works whenever writes do. */
 #define PAST_LEAST_BYTES (4u << 20)
+/* Writes may wait for the history's thread, and so do other questions. */
+#define PAST_PAGE_MS 1000
 
 struct past {
     struct archive archive;
     struct shelf replaced;
     struct quiet quiet, origins;
-    uint64_t ends_bytes; /* See ends.h */
-    uint64_t lacks;      /* See past_lack */
+    uint64_t ends_bytes;      /* See ends.h */
+    uint64_t lacks;           /* See past_lack */
     uint64_t lacking, n_lost; /* See past_lose. The owner may reset the number */
     /* Versions that were replaced up to `aged` make room for new ones. It follows `aging` some minutes later */
     uint64_t aged, aging, aging_ms;
-    uint64_t lost;  /* The last volume.lost of all pasts. The owner sets it */
+    uint64_t lost; /* The last volume.lost of all pasts. The owner sets it */
     uint64_t
         copied_until_ms;  /* Its shelves are being copied, so their versions stay where they are */
     bool is_marked;       /* See erasing.h */
     uint64_t least_bytes; /* PAST_LEAST_BYTES, unless the owner raises it */
+    uint64_t page_ms;     /* PAST_PAGE_MS: a page that has taken this long is cut short */
+    size_t page_keys;     /* What pages may take since then. 0: no limit */
 
     /* The owner sets these in the present past */
     struct tiers *tiers;   /* It may keep replaced versions; NULL: it does not */

@@ -3,6 +3,7 @@
 
 #include "base/key.h"
 #include "cluster/history/history.h"
+#include "cluster/history/page.h"
 #include "tiers/kept.h"
 #include "tiers/replaced.h"
 #include "unit/cluster/history/keeper.h"
@@ -14,6 +15,7 @@
 static struct story story;
 static struct keeper keeper;
 static struct history_changes answer;
+static bool is_disk_slow;
 static struct {
     char text[40];
     unsigned number;
@@ -51,6 +53,7 @@ static int all_close(void **state)
 static void ask(const char *from, const char *to, uint64_t after, uint64_t upto, size_t keys_max,
                 size_t bytes_max, enum history_detail detail)
 {
+    keeper.past.page_ms = is_disk_slow ? 0 : UINT32_MAX;
     history_changes_free(&answer);
     answer = (struct history_changes){.from_len = strlen(from),
                                       .to_len = strlen(to),
@@ -289,6 +292,16 @@ static void a_page_has_the_versions_that_the_engine_keeps(void **state)
         ask("", "", good, good + 1, STORY_KEYS, n * 1000, HISTORY_VALUES);
         assert_in_range(answer.n, n / 2, n);
         assert_int_equal(answer.is_cut, n < STORY_KEYS);
+        for (size_t i = 0; i < answer.n; i++) {
+            change_check(&answer.changes[i], keys[i].number);
+        }
+    }
+    /* A slow page is cut, and so is the next one. A quick one lets them grow. */
+    for (size_t page = 0; page < 3; page++) {
+        is_disk_slow = page == 0;
+        ask("", "", good, good + 1, STORY_KEYS, 1u << 20, HISTORY_VALUES);
+        assert_int_equal(answer.n, page < 2 ? PAGE_KEYS_SLOW : STORY_KEYS);
+        assert_int_equal(answer.is_cut, page < 2);
         for (size_t i = 0; i < answer.n; i++) {
             change_check(&answer.changes[i], keys[i].number);
         }
