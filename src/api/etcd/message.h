@@ -85,8 +85,9 @@
     X(ETCD_TIMEOUT, 14, "etcdserver: request timed out")                                           \
     X(ETCD_COLD_DISK, 14, "etcdserver: the cold disk of this member does not work")                \
     X(ETCD_DAMAGED, 14,                                                                            \
-      "etcdserver: the stored value is damaged on this member, and no good copy was found: "       \
-      "write or delete the key. tierkv health tells more")                                         \
+      "etcdserver: the stored value is damaged on this member, and no good copy was found so "     \
+      "far. "                                                                                      \
+      "If tierkv health names the key for every member, write or delete the key")                  \
     X(ETCD_INDEX_DAMAGED, 14,                                                                      \
       "etcdserver: the index of this member is damaged: ask another member, or restore a backup "  \
       "if there is none")                                                                          \

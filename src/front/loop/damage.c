@@ -19,8 +19,9 @@ const char *damage_cause_text(enum damage_cause cause)
 {
     static const char *const texts[] = {
         [DAMAGE_CAUSE_LOST] =
-            "the stored value is damaged on this node, and no good copy was found: start any "
-            "member that is down, or write or delete the key. tierkv health names such keys",
+            "the stored value is damaged on this node, and no good copy was found so far: a "
+            "member that is down or has a slow disk may have one. If tierkv health names the key "
+            "for every member, write or delete the key",
         [DAMAGE_CAUSE_LOST_ALONE] =
             "the stored value is damaged, and no good copy was found: write or delete the key, or "
             "roll it back. tierkv health names such keys",

@@ -59,8 +59,9 @@
     X(REPAIRING, "disk_corrupt", false,                                                            \
       "Wait for the repair, and check the disk. Replace it if damage keeps coming.")               \
     X(LOST, "disk_corrupt", false,                                                                 \
-      "Start any member that is down: it may have a good copy. Otherwise write these keys again, " \
-      "or delete them. Check the disk.")                                                           \
+      "The node keeps asking the others. Start any member that is down, and wait for one whose "   \
+      "disk is slow. "                                                                             \
+      "Write or delete a key only if every member names it. Check the disk.")                      \
     X(LOST_ALONE, "disk_corrupt", false,                                                           \
       "Write these keys again, delete them, or run: tierkv rollback KEY REVISION. Check the "      \
       "disk.")                                                                                     \
