@@ -18,7 +18,8 @@ def rollback(node: Server) -> None:
     path = node.stage.write("keys.json", values)
     import_s = node.command(limit_s, "import", path, "--into", "app/", "--in-steps")
     revision = node.ask("PUT", "/key/mark", b"")["revision"]
-    node.ask("DELETE", "/key?prefix=app/")
+    for prefix in sorted({key[:-4] for key in values}):  # One request may not delete them all
+        node.ask("DELETE", f"/key?prefix=app/{prefix}")
     node.await_flush()
     rollback_s = node.command(limit_s, "rollback", "--prefix", "app/", str(revision))
     text = node.stage.run("tierkv", "-e", node.address, "--timeout=1m", "export", "app/", "--format=json")
