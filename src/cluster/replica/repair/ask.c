@@ -12,6 +12,7 @@
  * A member that is ahead has overwritten the key. This node will do so too, and then needs no copy.
  *
  * Waits are counted in ticks, so that a pause of this process blames no member. */
+#include "base/number.h"
 #include "cluster/replica/repair/private.h"
 #include "cluster/replica/replica_private.h"
 
@@ -121,17 +122,35 @@ static void attempt_move_on(struct repair *repair, struct repair_attempt *attemp
     attempt->state = best > 0 ? ATTEMPT_DUE : left != 0 ? ATTEMPT_ASKED : ATTEMPT_OWN;
 }
 
+/* The size of the attempt's next part. 0: it has to wait. First parts share the window, so that no small value waits
+ * for large ones. Further parts go to the oldest attempts: on a narrow link, equal shares would all end last. */
+static uint32_t part_bytes(const struct repair *repair, const struct repair_attempt *attempt)
+{
+    const struct repair_asking *asking = &repair->asking;
+    const size_t window = window_bytes(&asking->window, replica_now_ms(repair->replica));
+    const size_t further = number_least(window / 2, REPAIR_PART_BYTES_MAX);
+    if (attempt->question.offset == 0) {
+        return (uint32_t)number_least(number_most(window / asking->n, PART_BYTES_MIN),
+                                      REPAIR_PART_BYTES_MAX);
+    }
+    size_t taken = further;
+    for (const struct repair_attempt *older = asking->attempts; older != attempt;
+         older = older->next) {
+        taken += older->question.offset > 0 ? further : 0;
+    }
+    return taken <= window ? (uint32_t)further : 0;
+}
+
 static void question_send(struct repair *repair, struct repair_attempt *attempt)
 {
     struct repair_asking *asking = &repair->asking;
     struct repair_member *member = &asking->members[attempt->member];
     struct repair_question *question = &attempt->question;
     const uint64_t now_ms = replica_now_ms(repair->replica);
-    const size_t share = window_bytes(&asking->window, now_ms) / asking->n;
     const uint32_t left = question->value.value_len - question->offset;
-    question->part_bytes_max = share < PART_BYTES_MIN          ? PART_BYTES_MIN
-                               : share > REPAIR_PART_BYTES_MAX ? REPAIR_PART_BYTES_MAX
-                                                               : (uint32_t)share;
+    if ((question->part_bytes_max = part_bytes(repair, attempt)) == 0) {
+        return;
+    }
     unsigned char *frame =
         repair_frame_add(repair, FORWARD_VALUE_WANTED, member->id, repair->replica->run,
                          attempt->number, repair_question_bytes(question));
