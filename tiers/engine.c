@@ -187,7 +187,8 @@ static void replaced_tell(struct tiers *tiers, uint64_t hash, const struct tiers
                          hot_peek(tiers->hot, hash, TIERS_SPACE_USER, tiers_record_key(by),
                                   by->key_len, &old) != HOT_MISS;
     if (!is_held && current->item != NULL && (is_wanted || tiers->wants_formers)) {
-        old = engine_short_record(tiers->apply_read, tiers_record_key(by), by->key_len, current->item);
+        old = engine_short_record(tiers->apply_read, tiers_record_key(by), by->key_len,
+                                  current->item);
     }
     const struct tiers_record *record = old != NULL ? old : current->record;
     if (is_wanted) {
@@ -195,7 +196,8 @@ static void replaced_tell(struct tiers *tiers, uint64_t hash, const struct tiers
         tiers_position_durable(tiers, &durable);
         tiers->kept->by = by;
         tiers->kept->revision = revision;
-        tiers->replaced.call(tiers->replaced.context, by, revision, record, revision <= durable.revision);
+        tiers->replaced.call(tiers->replaced.context, by, revision, record,
+                             revision <= durable.revision);
     }
     if (record != NULL && tiers->former != NULL) {
         tiers->former(tiers->former_context, record);

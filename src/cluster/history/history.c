@@ -124,8 +124,8 @@ struct history {
     struct news news;            /* The one being read */
     bool lost;                   /* Outcomes are missing: the history has a gap */
     bool is_wrong;               /* It contradicts the state: nothing of it may stay */
-    uint64_t lacks_told;  /* past.lacks when the log last named lost versions */
-    uint64_t engine_lost; /* Of tiers_kept_status.n_lost, so many are counted */
+    uint64_t lacks_told;         /* past.lacks when the log last named lost versions */
+    uint64_t engine_lost;        /* Of tiers_kept_status.n_lost, so many are counted */
     uint64_t unsynced,
         unsynced_ms;         /* First entry with an outcome that is not durable here; 0: none */
     uint64_t unsynced_bytes; /* Of the entries from there on */
@@ -228,7 +228,8 @@ static int engine_follow(struct history *history)
     struct tiers_kept_status kept;
     tiers_kept_status(history->options.tiers, &kept);
     past->engine_bytes = kept.bytes;
-    past->n_lost += kept.lost_until > archive_begin(&past->archive) ? kept.n_lost - history->engine_lost : 0;
+    past->n_lost +=
+        kept.lost_until > archive_begin(&past->archive) ? kept.n_lost - history->engine_lost : 0;
     history->engine_lost = kept.n_lost;
     return past_lack(past, kept.lost_until);
 }
@@ -399,7 +400,8 @@ static int trim(struct history *history)
         shortage_note(history);
     }
     /* Deletes must free space. */
-    tiers_keep_limit(history->options.tiers, number_least(history->options.bytes_max, room.bytes / 2));
+    tiers_keep_limit(history->options.tiers,
+                     number_least(history->options.bytes_max, room.bytes / 2));
     /* The outcomes that it has taken would not outlast a failure. */
     int error =
         history->unsynced != 0 && room.bytes == 0 ? archive_sync(&history->past.archive) : 0;
@@ -639,7 +641,8 @@ static int piece_export(struct history *history, struct history_copy *copy)
 {
     const uint64_t upto = number_least(copy->upto, past_end(&history->past));
     return history->erasing.waiting.all_serial != 0 ||
-                   (copy->cursor[0] != HISTORY_CURSOR_PATCHES && !kept_fetch_hurry(&history->fetch, &history->past, upto))
+                   (copy->cursor[0] != HISTORY_CURSOR_PATCHES &&
+                    !kept_fetch_hurry(&history->fetch, &history->past, upto))
                ? -EAGAIN
                : history_export(&history->past, history->source, copy);
 }
@@ -847,8 +850,8 @@ static bool work(struct history *history)
     const bool fetches = !closed && clock_now_ms() >= history->fetch.due_ms;
     const uint64_t copy_ended = closed ? 0 : history->copy_ended;
     history->copy_ended -= copy_ended;
-    if (query == NULL && !piece && !sync && !late && !erases && copy_ended == 0 && !scrubs && !fetches &&
-        !aside_is_due(history)) {
+    if (query == NULL && !piece && !sync && !late && !erases && copy_ended == 0 && !scrubs &&
+        !fetches && !aside_is_due(history)) {
         return false;
     }
     thread_unlock(&history->thread);
@@ -1061,7 +1064,8 @@ bool history_replaced(struct history *history, uint64_t index, const struct tier
                       uint64_t revision, const struct tiers_record *record, bool is_durable)
 {
     thread_lock(&history->thread);
-    (void)replaced_add(&history->replaced, history->options.tiers, index, by, revision, record, is_durable);
+    (void)replaced_add(&history->replaced, history->options.tiers, index, by, revision, record,
+                       is_durable);
     const bool is_crowded = history->replaced.bytes > REPLACED_BYTES_MANY;
     thread_unlock(&history->thread);
     return is_crowded;

@@ -56,7 +56,8 @@ struct kept_round {
     bool is_cut;       /* Some did not fit. They come after `cut` */
     struct choice cut; /* Without its key */
 
-    struct tiers_kept *versions; /* Those of the choices, in their order. `until` 0: it stays in the engine */
+    struct tiers_kept
+        *versions; /* Those of the choices, in their order. `until` 0: it stays in the engine */
     size_t n_read;
     uint64_t bytes_max; /* Of all files, for the room on their disk */
     int error;
@@ -89,10 +90,10 @@ static struct past *past_of(struct past *past, const struct tiers_kept *version)
 static enum fate fate_of(struct past *present, const struct tiers_kept *version)
 {
     const struct past *past = past_of(present, version);
-    return version->until > past_end(present)                   ? FATE_LATER
-           : past == NULL                                       ? FATE_EXPIRED
+    return version->until > past_end(present)                  ? FATE_LATER
+           : past == NULL                                      ? FATE_EXPIRED
            : version->revision > archive_begin(&past->archive) ? FATE_NEEDLESS
-                                                                : FATE_REPLACED;
+                                                               : FATE_REPLACED;
 }
 
 /* ---- Listing ---- */
@@ -100,7 +101,8 @@ static enum fate fate_of(struct past *present, const struct tiers_kept *version)
 static int choices_compare(const void *a, const void *b)
 {
     const struct choice *x = a, *y = b;
-    return x->rank != y->rank ? (x->rank > y->rank ? 1 : -1) : tiers_kept_compare(&x->version, &y->version);
+    return x->rank != y->rank ? (x->rank > y->rank ? 1 : -1)
+                              : tiers_kept_compare(&x->version, &y->version);
 }
 
 static size_t choice_bytes(const struct choice *choice)
@@ -126,8 +128,11 @@ static void choices_cut(struct kept_round *round)
 static void choice_offer(struct kept_round *round, const struct tiers_kept *version, bool is_first)
 {
     const unsigned class = version->segment == 0 ? 0 : is_first ? 1 : 2;
-    struct choice choice = {*version, 2 * class + (tiers_kept_compare(version, &round->fetch->head) < 0)};
-    void *key = !round->is_cut || choices_compare(&choice, &round->cut) < 0 ? malloc(version->key_len) : NULL;
+    struct choice choice = {*version,
+                            2 * class + (tiers_kept_compare(version, &round->fetch->head) < 0)};
+    void *key = !round->is_cut || choices_compare(&choice, &round->cut) < 0
+                    ? malloc(version->key_len)
+                    : NULL;
     if (key == NULL || !array_reserve(&round->choices, &round->capacity, round->n + 1)) {
         free(key);
         return;
@@ -146,8 +151,9 @@ static bool version_list(void *context, const struct tiers_kept *version)
     struct kept_fetch *fetch = round->fetch;
     struct past *past = past_of(round->past, version);
     enum fate fate = fate_of(round->past, version);
-    const bool is_quiet = prefixes_quiet_level(&fetch->prefixes, version->key, version->key_len,
-                                               round->past->archive.options.bytes_max / QUIET_SHARE) < PREFIX_LEVELS;
+    const bool is_quiet =
+        prefixes_quiet_level(&fetch->prefixes, version->key, version->key_len,
+                             round->past->archive.options.bytes_max / QUIET_SHARE) < PREFIX_LEVELS;
     prefixes_add(&round->prefixes, version->key, version->key_len, version->bytes, 0, 0);
     if (fate == FATE_REPLACED && !past_has_room(past, version->key, version->key_len)) {
         past_lose(past, version->until, 1);
@@ -187,7 +193,8 @@ static int listing_end(struct kept_round *round)
     }
     round->fetch->prefixes = round->prefixes;
     round->fetch->fetched = number_most(round->fetch->fetched, round->fetched);
-    round->end_ms = clock_now_ms() + number_most(ROUND_MS_MAX, READS_PER_LISTING * round->listing_ms);
+    round->end_ms =
+        clock_now_ms() + number_most(ROUND_MS_MAX, READS_PER_LISTING * round->listing_ms);
     round->bytes_max = past_bytes(round->past) + archive_room(&round->past->archive).bytes / 2;
     return 0;
 }
@@ -201,7 +208,8 @@ static int listing_step(struct kept_round *round, uint64_t now_ms)
         return 0;
     }
     round->n_released = status.n_releasing;
-    const int listed = tiers_kept_each(round->past->tiers, round->hand, round->hand_len, version_list, round);
+    const int listed =
+        tiers_kept_each(round->past->tiers, round->hand, round->hand_len, version_list, round);
     round->listing_ms += clock_now_ms() - now_ms;
     const int error = pasts_sync(round->past); /* For their losses */
     if (error != 0) {
@@ -229,9 +237,10 @@ static bool is_in_order(struct past *past, const struct tiers_kept *version)
     struct shelf *shelves[QUIET_SHELVES] = {past->quiet.kept, past->quiet.next};
     uint64_t newest = 0;
     int error = 0;
-    for (size_t i = 0; i < QUIET_SHELVES && error == 0 && version->until <= archive_begin(&past->archive); i++) {
-        error = shelf_find(shelves[i], version->key, version->key_len, UINT64_MAX, &(uint64_t){UINT64_MAX},
-                           revision_note, &newest);
+    for (size_t i = 0;
+         i < QUIET_SHELVES && error == 0 && version->until <= archive_begin(&past->archive); i++) {
+        error = shelf_find(shelves[i], version->key, version->key_len, UINT64_MAX,
+                           &(uint64_t){UINT64_MAX}, revision_note, &newest);
     }
     return error == 0 && newest < version->revision;
 }
@@ -245,7 +254,8 @@ static void version_take(void *context, size_t i, int status, const struct tiers
         kept->until = 0;
     } else if (fate != FATE_NEEDLESS) {
         const struct archive_change version = replaced_change(kept, record);
-        round->error = fate == FATE_REPLACED ? past_keep_replaced(past_of(round->past, kept), &version) : 0;
+        round->error =
+            fate == FATE_REPLACED ? past_keep_replaced(past_of(round->past, kept), &version) : 0;
         if (round->error == 0 && is_in_order(round->past, kept)) {
             round->error = replaced_keep_quiet(round->past, &version, clock_wall_ms());
         }
@@ -260,7 +270,8 @@ static uint64_t rest_factor(struct kept_fetch *fetch, struct tiers *tiers, uint6
         fetch->cold_reads = stats.hits_cold;
         fetch->cold_read_ms = now_ms;
     }
-    return now_ms < fetch->cold_read_ms + CLIENTS_MS && fetch->hurry_upto == 0 ? REST_FACTOR_BUSY : 1;
+    return now_ms < fetch->cold_read_ms + CLIENTS_MS && fetch->hurry_upto == 0 ? REST_FACTOR_BUSY
+                                                                               : 1;
 }
 
 static int round_end(struct kept_round *round)
@@ -274,7 +285,8 @@ static int round_end(struct kept_round *round)
         }
     }
     const bool goes_on = n_released > 0 && (round->is_cut || round->fetch->hurry_upto != 0);
-    round->fetch->due_ms = number_most(round->fetch->due_ms, goes_on ? 0 : round->began_ms + ROUND_MS_MIN);
+    round->fetch->due_ms =
+        number_most(round->fetch->due_ms, goes_on ? 0 : round->began_ms + ROUND_MS_MIN);
     kept_fetch_close(round->fetch);
     return error;
 }
@@ -284,13 +296,15 @@ static int reading_step(struct kept_round *round, uint64_t now_ms)
 {
     struct kept_fetch *fetch = round->fetch;
     struct tiers *tiers = round->past->tiers;
-    if (round->n_read == round->n || now_ms >= round->end_ms || past_bytes(round->past) > round->bytes_max) {
+    if (round->n_read == round->n || now_ms >= round->end_ms ||
+        past_bytes(round->past) > round->bytes_max) {
         return round_end(round);
     }
     do {
-        round->n_read += tiers_kept_read(tiers, round->versions + round->n_read, round->n - round->n_read,
-                                         version_take, round);
-    } while (round->n_read < round->n && round->error == 0 && clock_now_ms() < now_ms + STEP_MS / 4);
+        round->n_read += tiers_kept_read(tiers, round->versions + round->n_read,
+                                         round->n - round->n_read, version_take, round);
+    } while (round->n_read < round->n && round->error == 0 &&
+             clock_now_ms() < now_ms + STEP_MS / 4);
     const struct tiers_kept *last = &round->versions[round->n_read - 1];
     const uint64_t end_ms = clock_now_ms();
     if (last->segment != 0) {
@@ -319,7 +333,9 @@ static int round_begin(struct kept_fetch *fetch, struct past *past, uint64_t now
     const uint64_t durable = durable_revision(past);
     struct tiers_kept_status status;
     tiers_kept_status(past->tiers, &status);
-    fetch->hurry_upto = now_ms < fetch->hurry_until_ms && fetch->fetched < fetch->hurry_upto ? fetch->hurry_upto : 0;
+    fetch->hurry_upto = now_ms < fetch->hurry_until_ms && fetch->fetched < fetch->hurry_upto
+                            ? fetch->hurry_upto
+                            : 0;
     if (status.n == 0 || status.n_releasing > 0) {
         fetch->due_ms = now_ms + (status.n == 0 ? ROUND_MS_MIN : RELEASE_WAIT_MS);
         return 0;
@@ -342,7 +358,8 @@ int kept_fetch_step(struct kept_fetch *fetch, struct past *past)
         return round_begin(fetch, past, now_ms);
     }
     fetch->round->step_end_ms = now_ms + STEP_MS;
-    return fetch->round->end_ms == 0 ? listing_step(fetch->round, now_ms) : reading_step(fetch->round, now_ms);
+    return fetch->round->end_ms == 0 ? listing_step(fetch->round, now_ms)
+                                     : reading_step(fetch->round, now_ms);
 }
 
 bool kept_fetch_hurry(struct kept_fetch *fetch, struct past *past, uint64_t revision)

@@ -18,7 +18,9 @@ struct finding {
 
 static int error_of(int status)
 {
-    return status == 0 || status == TIERS_NOT_FOUND ? 0 : status == TIERS_NO_MEMORY ? -ENOMEM : -EIO;
+    return status == 0 || status == TIERS_NOT_FOUND ? 0
+           : status == TIERS_NO_MEMORY              ? -ENOMEM
+                                                    : -EIO;
 }
 
 static void version_take(void *context, size_t i, int status, const struct tiers_record *record)
@@ -28,8 +30,8 @@ static void version_take(void *context, size_t i, int status, const struct tiers
     const bool is_told = status == 0 || (status == TIERS_CORRUPT && finding->places == NULL);
     if (finding->result == 0 && is_told) {
         const struct archive_change version = replaced_change(&finding->versions[at], record);
-        finding->result =
-            finding->visit(finding->context, finding->places != NULL ? finding->places[at] : 0, &version);
+        finding->result = finding->visit(
+            finding->context, finding->places != NULL ? finding->places[at] : 0, &version);
     } else if (finding->result == 0 && status != TIERS_CORRUPT) {
         finding->result = error_of(status);
     }
@@ -60,18 +62,23 @@ int kept_find(struct past *past, const void *key, size_t key_len, uint64_t befor
               archive_visit visit, void *context)
 {
     struct tiers_kept kept;
-    const int status = past->tiers != NULL ? tiers_kept_find(past->tiers, key, key_len, before, &kept)
-                                           : TIERS_NOT_FOUND;
+    const int status = past->tiers != NULL
+                           ? tiers_kept_find(past->tiers, key, key_len, before, &kept)
+                           : TIERS_NOT_FOUND;
     if (status != 0) {
         return error_of(status);
     }
     if (!reads) {
-        const int result = visit(context, &(struct archive_change){.revision = kept.revision, .until = kept.until,
-                                                                   .entry.op.type = COMMAND_OP_PUT});
+        const int result =
+            visit(context, &(struct archive_change){.revision = kept.revision,
+                                                    .until = kept.until,
+                                                    .entry.op.type = COMMAND_OP_PUT});
         return result < 0 ? result : 0;
     }
     struct visitor visitor = {visit, context};
-    return versions_read(past->tiers, &(struct finding){.versions = &kept, .visit = one_visit, .context = &visitor}, 1);
+    return versions_read(
+        past->tiers, &(struct finding){.versions = &kept, .visit = one_visit, .context = &visitor},
+        1);
 }
 
 static int places_compare(const void *a, const void *b, void *versions)
@@ -92,7 +99,8 @@ int kept_find_many(struct past *past, struct kept_wanted *wanted, size_t n, uint
     /* The second half gets them in the order of the disk. */
     int error = array_resize(&found, 2 * n) && array_resize(&places, n) ? 0 : -ENOMEM;
     for (size_t i = 0; i < n && error == 0; i++) {
-        const int status = tiers_kept_find(past->tiers, wanted[i].key, wanted[i].key_len, before, &found[i]);
+        const int status =
+            tiers_kept_find(past->tiers, wanted[i].key, wanted[i].key_len, before, &found[i]);
         places[n_found] = i;
         n_found += status == 0;
         error = error_of(status);
@@ -102,7 +110,8 @@ int kept_find_many(struct past *past, struct kept_wanted *wanted, size_t n, uint
         for (size_t i = 0; i < n_found; i++) {
             found[n + i] = found[places[i]];
         }
-        error = versions_read(past->tiers, &(struct finding){found + n, places, 0, visit, context, 0}, n_found);
+        error = versions_read(past->tiers,
+                              &(struct finding){found + n, places, 0, visit, context, 0}, n_found);
     }
     free(found);
     free(places);

@@ -12,7 +12,7 @@ struct source {
     struct archive *archive; /* Of an era. One of these three is set */
     struct shelf *shelf;
     struct past *engine; /* The present past, for the versions that the engine keeps */
-    uint64_t place; /* See shelf_find */
+    uint64_t place;      /* See shelf_find */
     /* Of its newest version that is yet to come. Revision 0: there is none */
     uint64_t revision, until;
     int worth; /* Among its copies */
@@ -83,7 +83,8 @@ static int source_find(struct source *source, const struct lookup *lookup, archi
                        void *context)
 {
     if (source->engine != NULL) {
-        return kept_find(source->engine, lookup->key, lookup->key_len, lookup->before, visit != source_note, visit, context);
+        return kept_find(source->engine, lookup->key, lookup->key_len, lookup->before,
+                         visit != source_note, visit, context);
     }
     return source->archive != NULL ? archive_versions(source->archive, lookup->key, lookup->key_len,
                                                       lookup->before, visit, context)

@@ -10,9 +10,11 @@
 #define NOTE_RESUMES "resumes" /* See struct past */
 #define NOTE_WANTED  "wanted"  /* See struct history_status */
 #define NOTE_ERASED  "erased"  /* See erasing.h */
-#define NOTE_KEPT    "kept"    /* At a stop: the engine keeps versions that were replaced up to this revision */
+#define NOTE_KEPT                                                                                  \
+    "kept" /* At a stop: the engine keeps versions that were replaced up to this revision */
 /* For base/named_files.h. */
-#define NOTE_NAMES "(" NOTE_LACKS "|" NOTE_RESUMES "|" NOTE_WANTED "|" NOTE_ERASED "|" NOTE_KEPT ")(\\.new)?"
+#define NOTE_NAMES                                                                                 \
+    "(" NOTE_LACKS "|" NOTE_RESUMES "|" NOTE_WANTED "|" NOTE_ERASED "|" NOTE_KEPT ")(\\.new)?"
 
 /* An absent note is 0, and a damaged one is `damaged`. */
 int note_read(const char *directory, const char *name, uint64_t damaged, uint64_t *ret_number);

@@ -36,8 +36,8 @@ void eraser_add(void *context, const struct state_erasure *erasure)
                            erasure->to, erasure->to_len);
     }
     /* It fails only if the engine has stopped. The erasure then stays pending until the next start. */
-    (void)tiers_purge_at(replica->tiers, erasure->serial, erasure->revision, erasure->from, erasure->from_len,
-                      erasure->to, erasure->to_len);
+    (void)tiers_purge_at(replica->tiers, erasure->serial, erasure->revision, erasure->from,
+                         erasure->from_len, erasure->to, erasure->to_len);
 }
 
 static uint64_t least(uint64_t a, uint64_t b)

@@ -7,8 +7,8 @@
 #include "cluster/history/replaced.h"
 #include "tiers/replaced.h"
 
-#include <sys/random.h>
 #include "unit/cluster/history/story.h"
+#include <sys/random.h>
 
 #include <errno.h>
 #include <fcntl.h>
@@ -369,8 +369,8 @@ static void replaced_note(void *context, const struct tiers_record *by, uint64_t
                           const struct tiers_record *record, bool is_durable)
 {
     const bool is_evicted = is_durable && revision % 2 == 0;
-    assert_true(
-        replaced_add(context, NULL, story.last, by, revision, is_evicted ? NULL : record, is_durable));
+    assert_true(replaced_add(context, NULL, story.last, by, revision, is_evicted ? NULL : record,
+                             is_durable));
 }
 
 /* Adds an entry as the history's thread does. The engine flushes it only afterwards. */
@@ -588,10 +588,12 @@ static bool version_offer(const char *key, uint64_t now_ms)
     unsigned char value[1000];
     const uint64_t n_lost = past.n_lost;
     assert_int_equal(getrandom(value, sizeof(value), 0), sizeof(value));
-    const struct tiers_record *record =
-        tiers_record_make(key, strlen(key), value, sizeof(value), &(struct tiers_meta){1, 1, 1, 0, 0}, NULL);
+    const struct tiers_record *record = tiers_record_make(
+        key, strlen(key), value, sizeof(value), &(struct tiers_meta){1, 1, 1, 0, 0}, NULL);
     const struct archive_change version = replaced_change(
-        &(struct tiers_kept){.key = key, .key_len = strlen(key), .revision = 1, .until = past_end(&past)}, record);
+        &(struct tiers_kept){
+            .key = key, .key_len = strlen(key), .revision = 1, .until = past_end(&past)},
+        record);
     assert_int_equal(past_keep_replaced(&past, &version), 0);
     assert_int_equal(replaced_keep_quiet(&past, &version, now_ms), 0);
     tiers_record_release(record);
