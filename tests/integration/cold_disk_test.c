@@ -136,6 +136,7 @@ static void a_lone_node_whose_cold_disk_hangs_takes_writes_and_stops_when_told(v
     eventually(NODE(cluster, 0), "GET /history/a0?level=stale", 503, "~the cold disk hangs");
     WAIT_UNTIL(etcd_names_the_disk("/v3/watch",
                                    "{\"create_request\":{\"key\":\"YTA=\",\"start_revision\":1}}"));
+    expect(NODE(cluster, 0), "GET /v1/kv/a1?keys&index=1", 200, "~a19");
     cluster_node_signal(cluster, 0, SIGTERM);
     cluster_wait_logged(cluster, 0, "part=stop", 1);
     disk_thaw(); /* The kernel keeps a process until its last thread has come back */

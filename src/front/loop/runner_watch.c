@@ -86,7 +86,8 @@ static void failed(struct subscriber *subscriber, int reason, uint64_t oldest)
     struct runner_watch *watch = (struct runner_watch *)subscriber;
 
     (void)oldest;
-    if (reason == HUB_COMPACTED) {
+    if (reason == HUB_COMPACTED || reason == REPLICA_COLD_DISK ||
+        reason == REPLICA_HISTORY_FAILED) {
         wake(watch, KV_WATCH_UNKNOWN, 0);
     } else {
         fail(watch, reason == SUBSCRIBER_UNKNOWN ? KV_UNKNOWN_CALLER : KV_REPLICA, reason);
