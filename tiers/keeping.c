@@ -52,7 +52,7 @@ void tiers_keep_limit(struct tiers *tiers, uint64_t bytes_max)
 }
 
 /* Under the mutex, so that a version counts at least once while its flush ends. */
-void tiers_kept_status(struct tiers *tiers, struct tiers_kept_status *ret_status)
+void tiers_kept_count(struct tiers *tiers, struct tiers_kept_status *ret_status)
 {
     struct kept *kept = tiers->kept;
     pthread_mutex_lock(&kept->mutex);
@@ -184,7 +184,7 @@ void kept_erase(struct tiers *tiers, uint64_t serial, uint64_t revision, const v
 {
     struct kept *kept = tiers->kept;
     struct tiers_kept_status status;
-    tiers_kept_status(tiers, &status);
+    tiers_kept_count(tiers, &status);
     if (status.n == 0) {
         return;
     }

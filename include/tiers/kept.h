@@ -36,7 +36,7 @@ struct tiers_kept_status {
     uint64_t n_lost;      /* Since the opening */
     uint64_t n_releasing; /* Released, but still listed */
 };
-void tiers_kept_status(struct tiers *tiers, struct tiers_kept_status *ret_status);
+void tiers_kept_count(struct tiers *tiers, struct tiers_kept_status *ret_status);
 
 struct tiers_kept {
     const void *key;

@@ -199,7 +199,7 @@ static void render_tiers(struct text *text, struct tiers *tiers)
     TIERS_STATS(X)
 #undef X
     struct tiers_kept_status kept;
-    tiers_kept_status(tiers, &kept);
+    tiers_kept_count(tiers, &kept);
     metrics_render_one(
         text, "tierkv_history_kept_versions", "gauge",
         "Replaced versions that wait in the tiers until the history has fetched them",

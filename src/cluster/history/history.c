@@ -226,7 +226,7 @@ static int engine_follow(struct history *history)
 {
     struct past *past = &history->past;
     struct tiers_kept_status kept;
-    tiers_kept_status(history->options.tiers, &kept);
+    tiers_kept_count(history->options.tiers, &kept);
     past->engine_bytes = kept.bytes;
     past->n_lost +=
         kept.lost_until > archive_begin(&past->archive) ? kept.n_lost - history->engine_lost : 0;
@@ -358,7 +358,7 @@ static int kept_note(struct history *history, bool stops)
     const char *directory = history->options.directory;
     struct tiers_kept_status kept;
     uint64_t noted = 0;
-    tiers_kept_status(history->options.tiers, &kept);
+    tiers_kept_count(history->options.tiers, &kept);
     int error = note_read(directory, NOTE_KEPT, past_end(&history->past), &noted);
     error = error == 0 && kept.n == 0 ? past_lack(&history->past, noted) : error;
     const uint64_t until = stops && kept.n > 0 ? kept.until_max : 0;

@@ -202,7 +202,7 @@ static int listing_end(struct kept_round *round)
 static int listing_step(struct kept_round *round, uint64_t now_ms)
 {
     struct tiers_kept_status status;
-    tiers_kept_status(round->past->tiers, &status);
+    tiers_kept_count(round->past->tiers, &status);
     if (status.n_releasing >= RELEASING_MAX) {
         round->fetch->due_ms = now_ms + RELEASE_WAIT_MS;
         return 0;
@@ -332,7 +332,7 @@ static int round_begin(struct kept_fetch *fetch, struct past *past, uint64_t now
 {
     const uint64_t durable = durable_revision(past);
     struct tiers_kept_status status;
-    tiers_kept_status(past->tiers, &status);
+    tiers_kept_count(past->tiers, &status);
     fetch->hurry_upto = now_ms < fetch->hurry_until_ms && fetch->fetched < fetch->hurry_upto
                             ? fetch->hurry_upto
                             : 0;
@@ -365,7 +365,7 @@ int kept_fetch_step(struct kept_fetch *fetch, struct past *past)
 bool kept_fetch_hurry(struct kept_fetch *fetch, struct past *past, uint64_t revision)
 {
     struct tiers_kept_status status;
-    tiers_kept_status(past->tiers, &status);
+    tiers_kept_count(past->tiers, &status);
     if (status.n == 0 || fetch->fetched >= revision) {
         return true;
     }

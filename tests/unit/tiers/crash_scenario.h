@@ -300,7 +300,7 @@ static inline void scenario_kept_check(struct scenario *scenario, size_t number)
     struct tiers_kept kept;
     char key[MODEL_KEY_BYTES];
     const int error = tiers_kept_find(tiers, key, scenario_key(number, key), UINT64_MAX, &kept);
-    tiers_kept_status(tiers, &status);
+    tiers_kept_count(tiers, &status);
     if (error == 0 && is_replaced && !is_purged) {
         (void)tiers_kept_read(tiers, &kept, 1, scenario_kept_take,
                               &(struct scenario_kept){scenario, number});

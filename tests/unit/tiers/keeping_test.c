@@ -72,7 +72,7 @@ static void keys_replace(struct fixture *f, size_t from, size_t to, size_t step)
 static struct tiers_kept_status status_of(struct fixture *f)
 {
     struct tiers_kept_status status;
-    tiers_kept_status(f->tiers, &status);
+    tiers_kept_count(f->tiers, &status);
     return status;
 }
 
