@@ -6,7 +6,7 @@
  *
  * Kept versions are no part of the state: state hash, key counts, scans and checkpoints leave them out. A key has at most
  * one. The engine gives a version up if a later one of its key is kept, beyond the limit, and when the SSD is nearly
- * full. tiers_kept_status tells of that. A purge removes those that it covers.
+ * full. tiers_kept_count tells of that. A purge removes those that it covers.
  *
  * Any thread may call these functions, unless a comment says otherwise. */
 #ifndef TIERS_KEPT_H
