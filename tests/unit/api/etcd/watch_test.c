@@ -142,8 +142,10 @@ static void progress_falls_due_while_watches_wait_for_earlier_values(void **stat
     struct fixture *f = start_held(state, 1000);
     struct client *client = client_open(f, 65535, ONE ONE ONE ONE ONE);
 
-    answer_next(f); /* Where the feed begins */
+    /* Where the feed begins; and each watch announces that it wants earlier values. */
+    fake_replica_release(f->replica);
     WAIT_UNTIL(heard(client, "\"created\"") == 5);
+    fake_replica_hold(f->replica);
     deletes_feed(f, 1);
     answer_next(f);
     fake_replica_wait_held(f->replica, 1);

@@ -121,14 +121,16 @@ static void damage_anywhere_in_a_dead_record_is_harmless(void **state)
     struct warm_item item;
     char key[32];
     const size_t number = rot_key(rot, 5, true, &item);
-    const size_t before = COLD_RECORD_HEADER_BYTES + model_key_text(number, key);
+    const size_t key_len = model_key_text(number, key);
     model_delete_group(rot->from->tiers, rot->model, number);
     assert_int_equal(tiers_flush(rot->from->tiers), 0);
     assert_int_equal(rot_write(rot, false), 0);
     tape_forge(rot, 0);
     rot->model->keys[number].meta = item.meta;
-    const size_t at =
-        (size_t)(rot_find(rot, number, rot->tape.bytes, rot->tape.n) - rot->tape.bytes) - before;
+    assert_null(rot_find(rot, number, rot->tape.bytes, rot->tape.n)); /* Its value has not left */
+    const unsigned char *found = memmem(rot->tape.bytes, rot->tape.n, key, key_len);
+    assert_non_null(found);
+    const size_t at = (size_t)(found - rot->tape.bytes) - COLD_RECORD_HEADER_BYTES;
     for (size_t i = 0; i < 2; i++) {
         rot->tape.bytes[at + 13] ^= 0x40;
         rot->tape.bytes[at + 17] ^= 0x40;
