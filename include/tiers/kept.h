@@ -68,7 +68,7 @@ size_t tiers_kept_read(struct tiers *tiers, const struct tiers_kept *versions, s
 int tiers_kept_compare(const struct tiers_kept *a, const struct tiers_kept *b);
 
 /* The mover removes it soon. Never waits. Without memory the version stays. */
-void tiers_kept_release(struct tiers *tiers, const struct tiers_kept *kept);
+void tiers_kept_release(struct tiers *tiers, const struct tiers_kept *version);
 
 #ifdef __cplusplus
 }

@@ -56,7 +56,7 @@ void node_return(size_t node);
 /* From now on the node may lose its history. Otherwise only a state transfer is a reason for that. */
 void node_excuse_history(size_t node);
 /* Holds until the next call, which must be for the same node and end it by an empty excuse. */
-void node_excuse(size_t node, const struct excuse *excuse);
+void node_excuse(size_t node, const struct excuse *next);
 /* Restarts on each host the node that `nodes` names for it, unless it runs there. Waits until all know the new
  * addresses. Until all nodes are back on their own hosts, the number of a node means its host everywhere. */
 void nodes_move(const size_t nodes[NODES_N]);

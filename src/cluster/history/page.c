@@ -135,10 +135,10 @@ static int first_take(struct walk *walk, uint64_t after, struct place *ret_first
         return -ENOMEM;
     }
     memcpy(key, row->key, key_len);
-    while (error == 0 && row->revision > after && key_order(row, key, key_len) == 0) {
+    do {
         *ret_first = walk->place;
         error = walk_next(walk);
-    }
+    } while (error == 0 && row->revision > after && key_order(row, key, key_len) == 0);
     ret_first->row.key = key;
     return error;
 }
@@ -205,7 +205,7 @@ static int answer_begin(struct page *page)
     if (changes->changes == NULL) {
         return -ENOMEM;
     }
-    for (; changes->n < page->n; changes->n++) {
+    for (changes->n = 0; changes->n < page->n; changes->n++) {
         const struct tree_row *row = &page->firsts[changes->n].row;
         changes->changes[changes->n] = (struct history_change){.key = row->key,
                                                                .key_len = row->key_len,
@@ -463,6 +463,7 @@ int page_find(const struct page_stretch *stretches, size_t n, struct history_cha
                         .spare = malloc(keys_max * sizeof(*page.spare))};
     int error = page.firsts != NULL && page.spare != NULL ? 0 : -ENOMEM;
     changes->is_by_key = true;
+    changes->is_cut = false;
     for (size_t i = 0; i < n && error == 0; i++) {
         error = firsts_collect(&page, &stretches[i]);
     }
