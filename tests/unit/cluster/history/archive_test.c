@@ -620,7 +620,8 @@ static void a_flood_of_replaced_versions_costs_only_its_own(void **unused)
     trim(STORY_TIME_MS);
     assert_int_equal(archive_begin(&past.archive), 0);
     assert_int_equal(past_oldest(&past), past_end(&past) + 1);
-    assert_in_range(past_bytes(&past), 0, options.bytes_max / 4 * 5);
+    /* The replaced versions, and an eighth for quiet keys */
+    assert_in_range(past_bytes(&past) - archive_bytes(&past.archive), 0, options.bytes_max / 8 * 9);
     changes_check();
 
     /* Later the flood makes room for the next mistake. */
