@@ -330,8 +330,7 @@ static inline void scenario_check(struct scenario *scenario)
     }
     tiers_reader_close(reader);
     for (size_t i = 0; i < SCENARIO_KEYS && scenario->layout == SCENARIO_RUNS; i++) {
-        if (scenario_keeps(i) && scenario->kind != SCENARIO_OPENING &&
-            scenario->kind != SCENARIO_PREPARE) {
+        if (scenario_keeps(i) && scenario->model->index > SCENARIO_BASE) {
             scenario_kept_check(scenario, i);
         }
     }

@@ -13,9 +13,10 @@
 #include <fcntl.h>
 #include <signal.h>
 
-#define PAGE_BYTES     4096
-#define STATUS_UNHURT  10
-#define STATUS_REFUSED 11
+#define PAGE_BYTES          4096
+#define META_TRANSACTION_AT 144
+#define STATUS_UNHURT       10
+#define STATUS_REFUSED      11
 
 static uint64_t seed;
 
@@ -153,7 +154,12 @@ static void any_byte_of_the_meta_pages_may_flip(void **state)
         refused += flip_try(*state, "warm/data.mdb", at, random_mix(&random) % 8);
         refused += flip_try(*state, "warm/data.mdb", PAGE_BYTES + at, random_mix(&random) % 8);
     }
-    print_message("304 flips, %llu refused at opening\n", (unsigned long long)refused);
+    /* Few flips bring back the commit before the last one, so none is left to chance. */
+    for (unsigned bit = 0; bit < 8; bit++) {
+        refused += flip_try(*state, "warm/data.mdb", META_TRANSACTION_AT, bit);
+        refused += flip_try(*state, "warm/data.mdb", PAGE_BYTES + META_TRANSACTION_AT, bit);
+    }
+    print_message("320 flips, %llu refused at opening\n", (unsigned long long)refused);
     assert_true(refused > 80);
 }
 
