@@ -63,7 +63,7 @@ struct kept_round {
     int error;
 };
 
-void kept_fetch_close(struct kept_fetch *fetch)
+static void round_free(struct kept_fetch *fetch)
 {
     struct kept_round *round = fetch->round;
     if (round != NULL) {
@@ -75,6 +75,12 @@ void kept_fetch_close(struct kept_fetch *fetch)
         free(round);
         fetch->round = NULL;
     }
+}
+
+void kept_fetch_close(struct kept_fetch *fetch)
+{
+    round_free(fetch);
+    fetch->has_listed = false;
 }
 
 /* The past whose archive has the change that has replaced it. NULL: none has. */
@@ -145,6 +151,21 @@ static void choice_offer(struct kept_round *round, const struct tiers_kept *vers
     }
 }
 
+static int revision_note(void *context, const struct archive_change *version)
+{
+    *(uint64_t *)context = number_most(*(uint64_t *)context, version->revision);
+    return 1;
+}
+
+/* A stop may come between the copy of a version and its release. A second copy would take the room of other versions. */
+static bool is_shelved(struct past *past, const struct tiers_kept *version)
+{
+    uint64_t found = 0;
+    return shelf_find(&past->replaced, version->key, version->key_len, version->revision + 1,
+                      &(uint64_t){UINT64_MAX}, revision_note, &found) == 0 &&
+           found == version->revision;
+}
+
 static bool version_list(void *context, const struct tiers_kept *version)
 {
     struct kept_round *round = context;
@@ -155,6 +176,9 @@ static bool version_list(void *context, const struct tiers_kept *version)
         prefixes_quiet_level(&fetch->prefixes, version->key, version->key_len,
                              round->past->archive.options.bytes_max / QUIET_SHARE) < PREFIX_LEVELS;
     prefixes_add(&round->prefixes, version->key, version->key_len, version->bytes, 0, 0);
+    if (fate == FATE_REPLACED && !fetch->has_listed && is_shelved(past, version)) {
+        fate = FATE_NEEDLESS;
+    }
     if (fate == FATE_REPLACED && !past_has_room(past, version->key, version->key_len)) {
         past_lose(past, version->until, 1);
         fate = FATE_EXPIRED;
@@ -192,6 +216,7 @@ static int listing_end(struct kept_round *round)
         round->versions[i] = round->choices[i].version;
     }
     round->fetch->prefixes = round->prefixes;
+    round->fetch->has_listed = true;
     round->fetch->fetched = number_most(round->fetch->fetched, round->fetched);
     round->end_ms =
         clock_now_ms() + number_most(ROUND_MS_MAX, READS_PER_LISTING * round->listing_ms);
@@ -217,19 +242,13 @@ static int listing_step(struct kept_round *round, uint64_t now_ms)
     }
     if (listed != 0 && listed != TIERS_NOT_FOUND) {
         round->fetch->due_ms = now_ms + ROUND_MS_MIN;
-        kept_fetch_close(round->fetch);
+        round_free(round->fetch);
         return 0;
     }
     return listed == TIERS_NOT_FOUND ? listing_end(round) : 0;
 }
 
 /* ---- Reading ---- */
-
-static int revision_note(void *context, const struct archive_change *version)
-{
-    *(uint64_t *)context = number_most(*(uint64_t *)context, version->revision);
-    return 1;
-}
 
 /* A shelf needs the versions of a key in their order. Later ones may be there once its successor has left the archive. */
 static bool is_in_order(struct past *past, const struct tiers_kept *version)
@@ -287,7 +306,7 @@ static int round_end(struct kept_round *round)
     const bool goes_on = n_released > 0 && (round->is_cut || round->fetch->hurry_upto != 0);
     round->fetch->due_ms =
         number_most(round->fetch->due_ms, goes_on ? 0 : round->began_ms + ROUND_MS_MIN);
-    kept_fetch_close(round->fetch);
+    round_free(round->fetch);
     return error;
 }
 

@@ -19,7 +19,8 @@ struct kept_fetch {
     uint64_t cold_reads, cold_read_ms; /* Of clients, and when that number last grew */
     struct tiers_kept head;            /* The place of the last read */
     struct prefixes prefixes;          /* The bytes that waited at the last round */
-    struct kept_round *round;          /* NULL: none is under way */
+    bool has_listed;          /* A round has seen all versions since the shelves were opened */
+    struct kept_round *round; /* NULL: none is under way */
 };
 
 /* Forgets the round. Its versions stay in the engine. */

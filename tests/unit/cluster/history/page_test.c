@@ -3,6 +3,7 @@
 
 #include "base/key.h"
 #include "cluster/history/history.h"
+#include "cluster/history/kept.h"
 #include "cluster/history/page.h"
 #include "tiers/kept.h"
 #include "tiers/replaced.h"
@@ -271,7 +272,8 @@ static void all_put(char letter)
     assert_int_equal(tiers_flush(story.tiers), 0);
 }
 
-static void a_page_has_the_versions_that_the_engine_keeps(void **state)
+/* Replaces all keys. Returns the revision before that. */
+static uint64_t all_keep(void)
 {
     struct archive *archive = &keeper.past.archive;
     keeper_open(&keeper, &story, "history", 64u << 20);
@@ -288,6 +290,12 @@ static void a_page_has_the_versions_that_the_engine_keeps(void **state)
     assert_int_equal(archive_add(archive, story.last, &story.entries[story.last], outcome->payload,
                                  outcome->bytes),
                      0);
+    return good;
+}
+
+static void a_page_has_the_versions_that_the_engine_keeps(void **state)
+{
+    const uint64_t good = all_keep();
     for (size_t n = 10; n <= STORY_KEYS; n += 10) {
         ask("", "", good, good + 1, STORY_KEYS, n * 1000, HISTORY_VALUES);
         assert_in_range(answer.n, n / 2, n);
@@ -308,6 +316,30 @@ static void a_page_has_the_versions_that_the_engine_keeps(void **state)
     }
 }
 
+static bool all_are_released(void)
+{
+    struct tiers_kept_status status;
+    tiers_kept_count(story.tiers, &status);
+    return status.n == status.n_releasing;
+}
+
+static void a_version_is_shelved_once_although_a_stop_prevents_its_release(void **state)
+{
+    const struct history_place *shelved = &keeper.past.replaced.archive.writer.place;
+    struct kept_fetch fetch = {0};
+    (void)all_keep();
+    for (size_t i = 0; i < 1000 && shelved->revision == 0; i++) {
+        assert_int_equal(kept_fetch_step(&fetch, &keeper.past), 0);
+    }
+    assert_false(all_are_released());
+    kept_fetch_close(&fetch);
+    for (size_t i = 0; i < 1000 && !all_are_released(); i++) {
+        assert_int_equal(kept_fetch_step(&fetch, &keeper.past), 0);
+    }
+    kept_fetch_close(&fetch);
+    assert_int_equal(shelved->revision, STORY_KEYS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -317,6 +349,8 @@ int main(void)
                                         all_close),
         cmocka_unit_test_setup_teardown(a_page_has_the_versions_that_the_engine_keeps, all_open,
                                         all_close),
+        cmocka_unit_test_setup_teardown(
+            a_version_is_shelved_once_although_a_stop_prevents_its_release, all_open, all_close),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
