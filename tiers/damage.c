@@ -4,17 +4,22 @@
  *    ▲              │
  *    └─fail: lost───┴──fail, and the key has a newer version──▶ REPLACED ──that is flushed──▶ removed
  *
- * The digest names a value. The list is short or empty, so it is searched from its start. */
+ * A postponed attempt goes the way of a failed one. The digest names a value. The list is short or empty, so it is searched from its start. */
 #include "damage.h"
 
+#include "base/number.h"
 #include "engine.h"
 #include "mover/mover.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define PAUSE_MS_MIN 1000
-#define PAUSE_MS_MAX 60000
+#define PAUSE_MS_MIN         1000
+#define PAUSE_MS_MAX         60000
+#define WAITING_PAUSE_MS_MAX 4000
+/* Attempts for values that wait are slow. With this many under way, they leave the room to other values. */
+#define WAITING_TAKEN_MAX 32
 /* No attempt begins while good copies of this size wait for the mover. */
 #define SUPPLIED_BYTES_MAX (16u << 20)
 
@@ -22,7 +27,8 @@ struct damaged {
     enum { DAMAGED_DUE, DAMAGED_TAKEN, DAMAGED_SUPPLIED, DAMAGED_REPLACED } state;
     bool is_awaited;
     bool is_told;      /* Its loss has been reported */
-    uint64_t pause_ms; /* After the last attempt. Above 0: it is lost */
+    uint64_t pause_ms; /* After the last attempt. Above 0: it is lost, or waits */
+    char *awaited;     /* Whom it waits for; else NULL */
     uint64_t due_ms;
     const struct tiers_record *copy; /* If supplied */
     enum tiers_space space;
@@ -38,7 +44,7 @@ struct damage {
     bool was_attended;
     struct damaged *list[TIERS_DAMAGED_MAX];
     _Atomic size_t n; /* May be read without the mutex, to skip an empty list */
-    size_t n_lost, n_replaced;
+    size_t n_failing, n_waiting, n_replaced; /* Failing: lost or waiting */
     uint64_t supplied_bytes;
     uint64_t n_found, n_repaired;
     bool has_missed;
@@ -59,6 +65,7 @@ static void damaged_free(struct damaged *damaged)
     if (damaged->copy != NULL) {
         tiers_record_release(damaged->copy);
     }
+    free(damaged->awaited);
     free(damaged);
 }
 
@@ -102,9 +109,17 @@ static void damaged_copy(const struct damaged *damaged, struct tiers_damaged *to
     memcpy(to->key, damaged->key, damaged->key_len);
 }
 
+static bool is_lost(const struct damaged *damaged)
+{
+    return damaged->pause_ms != 0 && damaged->awaited == NULL;
+}
+
 static void pause_set(struct tiers *tiers, struct damaged *damaged, uint64_t pause_ms)
 {
-    tiers->damage->n_lost += (size_t)(pause_ms != 0) - (size_t)(damaged->pause_ms != 0);
+    tiers->damage->n_waiting -= damaged->awaited != NULL;
+    free(damaged->awaited);
+    damaged->awaited = NULL;
+    tiers->damage->n_failing += (size_t)(pause_ms != 0) - (size_t)(damaged->pause_ms != 0);
     damaged->pause_ms = pause_ms;
     damaged->due_ms = engine_now_ms(tiers) + pause_ms;
     if (damaged->is_awaited) {
@@ -200,11 +215,22 @@ int damage_meet(struct tiers *tiers, enum tiers_space space, const void *key, si
     struct damage *damage = tiers->damage;
     pthread_mutex_lock(&damage->mutex);
     struct damaged *damaged = damaged_add(tiers, space, key, key_len, item);
-    const int status = damaged != NULL              ? damaged_await(damaged, ret_record)
-                       : damage->n_lost < damage->n ? TIERS_BUSY
-                                                    : TIERS_CORRUPT;
+    const int status = damaged != NULL                 ? damaged_await(damaged, ret_record)
+                       : damage->n_failing < damage->n ? TIERS_BUSY
+                                                       : TIERS_CORRUPT;
     pthread_mutex_unlock(&damage->mutex);
     return status;
+}
+
+bool damage_is_lost(struct damage *damage, uint64_t digest)
+{
+    pthread_mutex_lock(&damage->mutex);
+    const struct damaged *damaged = damaged_find(damage, digest);
+    const bool result = damaged != NULL
+                            ? is_lost(damaged)
+                            : damage->n_failing - damage->n_waiting == TIERS_DAMAGED_MAX;
+    pthread_mutex_unlock(&damage->mutex);
+    return result;
 }
 
 int damage_await(struct tiers *tiers, uint64_t digest, const struct tiers_record **ret_record)
@@ -231,7 +257,7 @@ size_t damage_pending(struct damage *damage)
         return 0;
     }
     pthread_mutex_lock(&damage->mutex);
-    const size_t n = damage->n - damage->n_lost - damage->n_replaced;
+    const size_t n = damage->n - damage->n_failing - damage->n_replaced;
     pthread_mutex_unlock(&damage->mutex);
     return n;
 }
@@ -240,7 +266,7 @@ void damage_stats(struct damage *damage, struct tiers_stats *stats)
 {
     pthread_mutex_lock(&damage->mutex);
     stats->damaged_values = damage->n - damage->n_replaced;
-    stats->lost_values = damage->n_lost;
+    stats->lost_values = damage->n_failing - damage->n_waiting;
     stats->damages_found = damage->n_found;
     stats->repaired_values = damage->n_repaired;
     pthread_mutex_unlock(&damage->mutex);
@@ -273,9 +299,15 @@ int tiers_repair_take(struct tiers *tiers, struct tiers_damaged *ret_damaged)
     struct damaged *chosen = NULL;
     pthread_mutex_lock(&damage->mutex);
     const size_t n = damage->supplied_bytes < SUPPLIED_BYTES_MAX ? damage->n : 0;
+    size_t n_waiting_taken = 0;
+    for (size_t i = 0; i < n && damage->n_waiting > WAITING_TAKEN_MAX; i++) {
+        n_waiting_taken +=
+            damage->list[i]->state == DAMAGED_TAKEN && damage->list[i]->awaited != NULL;
+    }
     for (size_t i = 0; i < n && (chosen == NULL || !chosen->is_awaited); i++) {
         struct damaged *each = damage->list[i];
         if (each->state == DAMAGED_DUE && each->due_ms <= now_ms &&
+            (each->awaited == NULL || n_waiting_taken < WAITING_TAKEN_MAX) &&
             (chosen == NULL || each->is_awaited || each->due_ms < chosen->due_ms)) {
             chosen = each;
         }
@@ -319,29 +351,77 @@ int tiers_repair_put(struct tiers *tiers, const struct tiers_damaged *damaged, c
     return error;
 }
 
-void tiers_repair_fail(struct tiers *tiers, const struct tiers_damaged *damaged)
+/* `awaited` NULL: it fails. */
+static void attempt_end(struct tiers *tiers, const struct tiers_damaged *damaged,
+                        const char *awaited)
 {
     pthread_mutex_lock(&tiers->damage->mutex);
     struct damaged *listed = damaged_find(tiers->damage, damaged->digest);
     if (listed != NULL && listed->state == DAMAGED_TAKEN) {
+        const bool waits = awaited != NULL && !is_lost(listed);
         attempt_fail(tiers, listed);
+        if (waits && listed->state == DAMAGED_DUE) {
+            /* Without memory it stays as before its first attempt. */
+            char *copy = strdup(awaited);
+            pause_set(tiers, listed,
+                      copy != NULL ? number_least(listed->pause_ms, WAITING_PAUSE_MS_MAX) : 0);
+            listed->awaited = copy;
+            tiers->damage->n_waiting += copy != NULL;
+        }
     }
     pthread_mutex_unlock(&tiers->damage->mutex);
     mover_wake(tiers->mover);
 }
 
-size_t tiers_repair_lost(struct tiers *tiers, struct tiers_damaged *ret_lost, size_t n_max)
+void tiers_repair_fail(struct tiers *tiers, const struct tiers_damaged *damaged)
+{
+    attempt_end(tiers, damaged, NULL);
+}
+
+void tiers_repair_postpone(struct tiers *tiers, const struct tiers_damaged *damaged,
+                           const char *awaited)
+{
+    attempt_end(tiers, damaged, awaited);
+}
+
+size_t tiers_repair_waiting(const struct tiers *tiers, char ret_awaited[TIERS_AWAITED_BYTES])
 {
     struct damage *damage = tiers->damage;
+    const char *awaited = NULL;
+    pthread_mutex_lock(&damage->mutex);
+    const size_t n = damage->n_waiting;
+    for (size_t i = 0; n > 0 && awaited == NULL; i++) {
+        awaited = damage->list[i]->awaited;
+    }
+    if (ret_awaited != NULL) {
+        snprintf(ret_awaited, TIERS_AWAITED_BYTES, "%s", awaited != NULL ? awaited : "");
+    }
+    pthread_mutex_unlock(&damage->mutex);
+    return n;
+}
+
+static size_t failing_copy(struct damage *damage, bool only_lost, struct tiers_damaged *ret_damaged,
+                           size_t n_max)
+{
     size_t n = 0;
     pthread_mutex_lock(&damage->mutex);
     for (size_t i = 0; i < damage->n && n < n_max; i++) {
-        if (damage->list[i]->pause_ms != 0) {
-            damaged_copy(damage->list[i], &ret_lost[n++]);
+        if (only_lost ? is_lost(damage->list[i]) : damage->list[i]->pause_ms != 0) {
+            damaged_copy(damage->list[i], &ret_damaged[n++]);
         }
     }
     pthread_mutex_unlock(&damage->mutex);
     return n;
+}
+
+size_t tiers_repair_lost(struct tiers *tiers, struct tiers_damaged *ret_lost, size_t n_max)
+{
+    return failing_copy(tiers->damage, true, ret_lost, n_max);
+}
+
+size_t damage_failing(struct damage *damage, struct tiers_damaged *ret_damaged, size_t n_max)
+{
+    return failing_copy(damage, false, ret_damaged, n_max);
 }
 
 bool tiers_index_is_damaged(const struct tiers *tiers)
@@ -406,7 +486,7 @@ size_t damage_losses_take(struct damage *damage, struct tiers_damaged *ret_first
     pthread_mutex_lock(&damage->mutex);
     for (size_t i = 0; i < damage->n; i++) {
         struct damaged *damaged = damage->list[i];
-        if (damaged->pause_ms != 0 && !damaged->is_told) {
+        if (is_lost(damaged) && !damaged->is_told) {
             damaged->is_told = true;
             if (n++ == 0) {
                 damaged_copy(damaged, ret_first);

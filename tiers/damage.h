@@ -25,8 +25,12 @@ int damage_meet(struct tiers *tiers, enum tiers_space space, const void *key, si
  *   0               *ret_record is a good copy; the caller releases it. `ret_record` may be NULL
  *   TIERS_PENDING   readers that await repairs are woken when its attempt ends
  *   TIERS_STALE     it was rewritten or replaced: look the key up again
- *   TIERS_CORRUPT   it is lost */
+ *   TIERS_CORRUPT   it is lost, or waits */
 int damage_await(struct tiers *tiers, uint64_t digest, const struct tiers_record **ret_record);
+/* After TIERS_CORRUPT. False: a good copy may yet come. */
+bool damage_is_lost(struct damage *damage, uint64_t digest);
+/* As tiers_repair_lost, but with the values that wait. */
+size_t damage_failing(struct damage *damage, struct tiers_damaged *ret_damaged, size_t n_max);
 
 /* See tiers_index_is_damaged. */
 void damage_index_note(struct tiers *tiers);

@@ -33,7 +33,9 @@ void tiers_checkpoint_position(const struct tiers_checkpoint *checkpoint,
                                struct tiers_position *ret_position);
 
 /* From now on a lost value (tiers/repair.h) travels as a *marker*: its key, metadata and digest without its
- * bytes. Reads of that key fail at the receiver as they do here. Call it before the first writing. */
+ * bytes. Reads of that key fail at the receiver as they do here. Call it before the first writing.
+ *
+ * tiers_checkpoint_write treats a value that waits as a lost one, since its receiver can still repair it. */
 void tiers_checkpoint_allow_lost(struct tiers_checkpoint *checkpoint);
 
 /* Learns of one value that the state lacks. Returns 0, or a negative code that ends the work. */
@@ -61,7 +63,9 @@ int tiers_checkpoint_write(struct tiers_checkpoint *checkpoint, tiers_checkpoint
                            void *context);
 
 /* Writes the same state so that an interrupted copy can go on: without the first `skip` bytes, and
- * without the heat of the keys. So a checkpoint gives the same bytes each time, or fails with TIERS_BUSY. */
+ * without the heat of the keys. So a checkpoint gives the same bytes each time, or fails with TIERS_BUSY.
+ *
+ * It is meant for backups. So a value that waits (tiers/repair.h) is TIERS_BUSY, and never a marker. */
 int tiers_checkpoint_write_again(struct tiers_checkpoint *checkpoint, uint64_t skip,
                                  tiers_checkpoint_sink sink, void *context);
 

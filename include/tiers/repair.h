@@ -8,6 +8,9 @@
  * After an attempt that fails, the value is *lost*: reads of its key fail at once. It is offered again after a
  * second, then after twice as long, up to a minute. It leaves the list when its key is overwritten or deleted.
  *
+ * After an attempt that is postponed, the value *waits*: a holder of a copy has not answered. Its reads fail in the
+ * same way, but it does not count as lost, and is offered again within a few seconds.
+ *
  * With tiers_options.repairs, a cold segment that is missing or short counts as damage of its values. tiers_open
  * still refuses a cold directory that has none of its segments.
  *
@@ -22,7 +25,8 @@
 extern "C" {
 #endif
 
-#define TIERS_DAMAGED_MAX 4096
+#define TIERS_DAMAGED_MAX   4096
+#define TIERS_AWAITED_BYTES 128
 
 /* One version of one key. A copy is good if its record has this digest. */
 struct tiers_damaged {
@@ -41,7 +45,7 @@ struct tiers_damaged {
  * once. An earlier `found` does not run after the call. */
 void tiers_repair_attend(struct tiers *tiers, void (*found)(void *context), void *context);
 
-/* Begins an attempt, first for the values that a reader waits for. The caller must end it with one of the next two
+/* Begins an attempt, first for the values that a reader waits for. The caller must end it with one of the next three
  * functions. TIERS_NOT_FOUND: none is due. Lost values become due without a call of `found`, so ask about ten
  * times a second, too.
  *
@@ -52,7 +56,12 @@ int tiers_repair_take(struct tiers *tiers, struct tiers_damaged *ret_damaged);
 int tiers_repair_put(struct tiers *tiers, const struct tiers_damaged *damaged, const void *value,
                      size_t value_len);
 void tiers_repair_fail(struct tiers *tiers, const struct tiers_damaged *damaged);
+/* `awaited` names those who have not answered, and is copied. A lost value stays lost. */
+void tiers_repair_postpone(struct tiers *tiers, const struct tiers_damaged *damaged,
+                           const char *awaited);
 
+/* The number of values that wait. `ret_awaited`, unless NULL, gets whom the first one waits for, or "". */
+size_t tiers_repair_waiting(const struct tiers *tiers, char ret_awaited[TIERS_AWAITED_BYTES]);
 /* Copies the first lost values, at most `n_max`, and returns their number. tiers_stats counts all of them. */
 size_t tiers_repair_lost(struct tiers *tiers, struct tiers_damaged *ret_lost, size_t n_max);
 
@@ -61,7 +70,7 @@ size_t tiers_repair_lost(struct tiers *tiers, struct tiers_damaged *ret_lost, si
 bool tiers_index_is_damaged(const struct tiers *tiers);
 
 /* On the reader's thread. From now on its reads and pages that meet a damaged value wait for the attempt, as they
- * would for the cold disk. They get TIERS_CORRUPT only if the value is lost. tiers_reader_get_wait and
+ * would for the cold disk. They get TIERS_CORRUPT only if the value is lost or waits. tiers_reader_get_wait and
  * tiers_reader_peek_durable never wait. Do not call it for the reader that looks for good copies. */
 void tiers_reader_await_repairs(struct tiers_reader *reader);
 

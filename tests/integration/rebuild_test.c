@@ -390,7 +390,7 @@ static void rare_lose(struct cluster *cluster, size_t n)
     cluster_node_start(cluster, 1);
     for (size_t node = 0; node < 2; node++) {
         cluster_node_wait_ready(cluster, node);
-        WAIT_UNTIL(cluster_status_number(cluster, node, "tiers.lost_values") == 1);
+        WAIT_UNTIL(cluster_status_number(cluster, node, "damage.waiting_values") == 1);
     }
 }
 
@@ -416,7 +416,7 @@ static void a_value_that_all_have_lost_stops_no_transfer(void **state)
     cluster_node_start(cluster, 2);
     cluster_wait_logged(cluster, 2, "state received", 1);
     keys_expect(cluster, 2);
-    expect(NODE(cluster, 2), "GET /key/rare?level=stale", 500, "");
+    eventually(NODE(cluster, 2), "GET /key/rare?level=stale", 500, "");
     finish(state);
 }
 
@@ -489,7 +489,7 @@ static void a_rebuild_carries_a_last_copy_over(void **state)
     assert_int_equal(cluster_logged(cluster, 2, "values that its sender has lost"), 1);
     for (size_t node = 0; node < 3; node++) {
         keys_expect(cluster, node);
-        WAIT_UNTIL(cluster_status_number(cluster, node, "tiers.lost_values") == 0);
+        WAIT_UNTIL(cluster_status_number(cluster, node, "damage.values") == 0);
         eventually(NODE(cluster, node), "GET /key/rare?raw&level=stale", 200, "");
         assert_string_equal(answer.body, rare_value());
     }
@@ -505,7 +505,7 @@ static void a_value_that_all_have_lost_stops_no_rebuild(void **state)
     cluster_node_start(cluster, 2);
     cluster_wait_logged(cluster, 2, REBUILT, 1);
     keys_expect(cluster, 2);
-    expect(NODE(cluster, 2), "GET /key/rare?level=stale", 500, "");
+    eventually(NODE(cluster, 2), "GET /key/rare?level=stale", 500, "");
     finish(state);
 }
 

@@ -294,9 +294,9 @@ static void a_node_that_lags_calls_no_overwritten_value_lost(void **state)
         ask(NODE(cluster, 1, .timeout_ms = 300), "GET /key/%s?level=stale", overwritten.key), 0);
     WAIT_UNTIL(number(1, "tiers.damages_found") >= 2);
     /* This attempt begins later, and waits as long for the silent leader. */
-    expect(NODE(cluster, 1), "GET /key/%s?level=stale", 500, "~no good copy", only_on_leader.key);
+    expect(NODE(cluster, 1), "GET /key/%s?level=stale", 503, "~try again", only_on_leader.key);
     eventually(NODE(cluster, 1), "GET /status", 200,
-               textf("{'damage':{'values':2,'lost_keys':[{'key':'%s'}]}}", only_on_leader.key));
+               "{'damage':{'values':2,'waiting_values':1,'lost_values':0}}");
 
     cluster_node_run(cluster, 0);
     eventually(NODE(cluster, 1), "GET /status", 200, "{'damage':{'values':0,'lost_values':0}}");
@@ -317,7 +317,7 @@ static void on_a_single_node_only_those_keys_fail(void **state)
         damage(0, &lost[i]);
         for (enum way way = 0; way < WAYS; way++) {
             if (read_by(way, 0, &lost[i]) < 500 || !answered("~write or delete the key") ||
-                answered("~member that is down")) {
+                answered("~another member")) {
                 fail_msg("way %d, %s: %ld %s", way, lost[i].key, answer.status, answer.body);
             }
         }
@@ -410,6 +410,39 @@ static void a_lost_value_stops_nothing_that_does_not_need_it(void **state)
     cluster_stop(cluster);
 }
 
+/* Node 0 is the only voter, and node 1 has the only good copies. */
+static void a_value_is_lost_only_when_no_member_is_left_to_answer(void **state)
+{
+    cluster = cluster_new(2, flags);
+    cluster_node_flag(cluster, 1, "--observer=true");
+    cluster_restart(cluster);
+    keys_write(2);
+    const struct http_request node = NODE(cluster, 0);
+    const struct victim late = victim_choose(2, DAMAGE_WARM), lost = victim_choose(2, DAMAGE_WARM);
+    const char *waits = "1 damaged value waits for an answer from n1";
+
+    damage(0, &late);
+    cluster_node_signal(cluster, 1, SIGSTOP);
+    eventually(node, "GET /backup?skip-damaged", 503, textf("~%s", waits));
+    expect(node, "GET /key/%s", 503, "~try again", late.key);
+    expect(node, "POST /v3/kv/range {'key':'%s'}", 503, "~try again", late.key_base64);
+    cluster_node_signal(cluster, 1, SIGCONT);
+    eventually(node, "GET /key/%s", 200, "", late.key);
+    assert_int_equal(cluster_logged(cluster, 0, "values_lost"), 0);
+
+    cluster_node_stop(cluster, 1);
+    damage(0, &lost);
+    eventually(node, "GET /key/%s", 503, "~try again", lost.key);
+    struct process_result result =
+        process_run_list(WAIT_MS_MAX, TIERKV_PATH, "-e", node.address, "health", NULL);
+    assert_non_null(strstr(result.output, waits));
+    process_result_free(&result);
+    eventually(node, "DELETE /members/n1", 200, "");
+    eventually(node, "GET /key/%s", 500, "~no good copy", lost.key);
+    assert_true(tierkv_says(3, "--skip-damaged backs up", node.address, "backup", "-"));
+    cluster_stop(cluster);
+}
+
 /* Two clusters of one node stand for members that cannot reach each other. */
 static void the_command_line_asks_the_other_endpoints(void **state)
 {
@@ -434,6 +467,8 @@ int main(void)
                                   cluster_teardown),
         cmocka_unit_test_teardown(a_large_value_comes_in_parts, cluster_teardown),
         cmocka_unit_test_teardown(a_node_that_lags_calls_no_overwritten_value_lost,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(a_value_is_lost_only_when_no_member_is_left_to_answer,
                                   cluster_teardown),
         cmocka_unit_test_teardown(on_a_single_node_only_those_keys_fail, cluster_teardown),
         cmocka_unit_test_teardown(a_lost_value_stops_nothing_that_does_not_need_it,

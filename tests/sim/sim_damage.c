@@ -6,6 +6,7 @@
 #include "reader/private.h"
 #include "sim/sim_members.h"
 #include "state/command/command.h"
+#include "tiers/damage.h"
 #include "tiers/repair.h"
 
 #include <assert.h>
@@ -47,10 +48,10 @@ int peek_at_once(struct tiers_reader *reader, enum tiers_space space, const void
                  size_t key_len, struct tiers_read *read,
                  const struct tiers_record **ret_record) __asm__("__wrap_tiers_reader_peek");
 
-static bool is_lost(struct tiers *tiers, const void *key, size_t key_len)
+static bool is_failing(struct tiers *tiers, const void *key, size_t key_len)
 {
     static struct tiers_damaged lost[SIM_KEYS_MAX];
-    const size_t n = tiers_repair_lost(tiers, lost, SIM_KEYS_MAX);
+    const size_t n = damage_failing(tiers->damage, lost, SIM_KEYS_MAX);
 
     for (size_t i = 0; i < n; i++) {
         if (lost[i].key_len == key_len && memcmp(lost[i].key, key, key_len) == 0) {
@@ -67,8 +68,8 @@ int peek_at_once(struct tiers_reader *reader, enum tiers_space space, const void
     reader->quiet = true;
     const int error = tiers_reader_get_wait(reader, space, key, key_len, ret_record);
     reader->quiet = false;
-    const bool waits =
-        error == TIERS_CORRUPT && reader->awaits_repairs && !is_lost(reader->tiers, key, key_len);
+    const bool waits = error == TIERS_CORRUPT && reader->awaits_repairs &&
+                       !is_failing(reader->tiers, key, key_len);
     return waits ? TIERS_BUSY : error;
 }
 

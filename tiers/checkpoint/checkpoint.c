@@ -256,11 +256,13 @@ static int bytes_pass(void *context, const void *bytes, size_t n)
 }
 
 static int stream_write(struct tiers_checkpoint *checkpoint, uint64_t skip,
-                        tiers_checkpoint_sink sink, void *context, bool with_heat)
+                        tiers_checkpoint_sink sink, void *context, bool is_repeatable)
 {
+    const bool with_heat = !is_repeatable && engine_heat_is_worth_copying(checkpoint->tiers);
     unsigned char end[8];
     checkpoint->sink = sink;
     checkpoint->context = context;
+    checkpoint->is_repeatable = is_repeatable;
     checkpoint->skip = skip;
     checkpoint->writer = (struct checkpoint_writer){.sink = bytes_pass, .context = checkpoint};
     checkpoint->n = checkpoint->mending.next_patch = 0;
@@ -282,12 +284,11 @@ static int stream_write(struct tiers_checkpoint *checkpoint, uint64_t skip,
 int tiers_checkpoint_write(struct tiers_checkpoint *checkpoint, tiers_checkpoint_sink sink,
                            void *context)
 {
-    return stream_write(checkpoint, 0, sink, context,
-                        engine_heat_is_worth_copying(checkpoint->tiers));
+    return stream_write(checkpoint, 0, sink, context, false);
 }
 
 int tiers_checkpoint_write_again(struct tiers_checkpoint *checkpoint, uint64_t skip,
                                  tiers_checkpoint_sink sink, void *context)
 {
-    return stream_write(checkpoint, skip, sink, context, false);
+    return stream_write(checkpoint, skip, sink, context, true);
 }

@@ -39,14 +39,17 @@ static bool numbers_have(const uint64_t *numbers, size_t n, uint64_t number)
 }
 
 /* The caller frees *ret_lost, also after a failure. */
-static int lost_list(struct tiers *tiers, struct tiers_damaged **ret_lost, size_t *ret_n)
+static int lost_list(struct tiers *tiers, bool with_waiting, struct tiers_damaged **ret_lost,
+                     size_t *ret_n)
 {
     struct tiers_stats stats;
     damage_stats(tiers->damage, &stats);
-    if (!array_resize(ret_lost, stats.lost_values + 1)) {
+    const size_t n = stats.lost_values + (with_waiting ? tiers_repair_waiting(tiers, NULL) : 0);
+    if (!array_resize(ret_lost, n + 1)) {
         return TIERS_NO_MEMORY;
     }
-    *ret_n = tiers_repair_lost(tiers, *ret_lost, stats.lost_values);
+    *ret_n = with_waiting ? damage_failing(tiers->damage, *ret_lost, n)
+                          : tiers_repair_lost(tiers, *ret_lost, n);
     return 0;
 }
 
@@ -55,7 +58,7 @@ static int digests_load(struct tiers *tiers, struct checkpoint_mending *mending)
 {
     struct tiers_damaged *lost = NULL;
     size_t n = 0;
-    int error = lost_list(tiers, &lost, &n);
+    int error = lost_list(tiers, true, &lost, &n);
     error = error || array_resize(&mending->digests, n + 1) ? error : TIERS_NO_MEMORY;
     if (error == 0) {
         for (size_t i = 0; i < n; i++) {
@@ -73,7 +76,7 @@ int checkpoint_losses_refuse(struct tiers_checkpoint *checkpoint)
     struct tiers_damaged *lost = NULL;
     size_t n = 0;
     bool has_lost = false;
-    int error = lost_list(checkpoint->tiers, &lost, &n);
+    int error = lost_list(checkpoint->tiers, false, &lost, &n);
     for (size_t i = 0; i < n && error == 0; i++) {
         struct warm_item item;
         if (warm_get(warm_copy_read(checkpoint->copy), lost[i].space, lost[i].key, lost[i].key_len,
@@ -177,7 +180,12 @@ static int copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space space,
         return TIERS_BUSY;
     }
     *ret_record = error == 0 ? record : NULL;
-    return error == TIERS_NOT_FOUND ? TIERS_BUSY : error == TIERS_IO ? TIERS_CORRUPT : error;
+    if (error != TIERS_IO && error != TIERS_CORRUPT) {
+        return error == TIERS_NOT_FOUND ? TIERS_BUSY : error;
+    }
+    return checkpoint->is_repeatable && !damage_is_lost(checkpoint->tiers->damage, row->item.digest)
+               ? TIERS_BUSY
+               : TIERS_CORRUPT;
 }
 
 /* ---- Rows ---- */

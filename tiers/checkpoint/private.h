@@ -11,7 +11,7 @@
 struct checkpoint_mending {
     uint64_t segments[MOVER_TROUBLES_MAX]; /* Damaged, and left out. Sorted */
     size_t n_segments;
-    uint64_t *digests; /* Of the values that were lost at opening. Sorted */
+    uint64_t *digests; /* Of the values that were lost or waiting at opening. Sorted */
     size_t n_digests;
     struct checkpoint_patch *patches; /* Of earlier writings, by row */
     size_t n_patches, patches_capacity, next_patch;
@@ -36,7 +36,8 @@ struct tiers_checkpoint {
     /* The present writing. */
     tiers_checkpoint_sink sink;
     void *context;
-    uint64_t skip; /* Bytes that the sink is not to get */
+    bool is_repeatable; /* By tiers_checkpoint_write_again */
+    uint64_t skip;      /* Bytes that the sink is not to get */
     struct checkpoint_writer writer;
     unsigned char *payload; /* Of the frame that is being filled */
     size_t n;

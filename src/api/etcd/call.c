@@ -91,7 +91,9 @@ static enum etcd_error error_of_tiers(const struct kv_call *call)
     case TIERS_ACCESS:
         return ETCD_COLD_DISK;
     case TIERS_CORRUPT:
-        return tiers_index_is_damaged(call->tiers) ? ETCD_INDEX_DAMAGED : ETCD_DAMAGED;
+        return tiers_index_is_damaged(call->tiers)           ? ETCD_INDEX_DAMAGED
+               : tiers_repair_waiting(call->tiers, NULL) > 0 ? ETCD_REPAIR_WAITS
+                                                             : ETCD_DAMAGED;
     default:
         return ETCD_UNAVAILABLE;
     }

@@ -88,6 +88,9 @@
       "etcdserver: the stored value is damaged on this member, and no good copy was found so "     \
       "far. "                                                                                      \
       "If tierkv health names the key for every member, write or delete the key")                  \
+    X(ETCD_REPAIR_WAITS, 14,                                                                       \
+      "etcdserver: the stored value is damaged, and its repair waits for a member that does not "  \
+      "answer: try again")                                                                         \
     X(ETCD_INDEX_DAMAGED, 14,                                                                      \
       "etcdserver: the index of this member is damaged: ask another member, or restore a backup "  \
       "if there is none")                                                                          \

@@ -48,10 +48,14 @@ json_t *damage_json(const struct report *report, const struct replica_status *st
                     const struct tiers_stats *stats)
 {
     json_t *object = json_object();
+    char awaited[TIERS_AWAITED_BYTES];
+    const size_t n_waiting = tiers_repair_waiting(report->loop->server->options.tiers, awaited);
 
     json_object_set_new(object, "values", json_integer(stats->damaged_values));
     json_object_set_new(object, "lost_values", json_integer(stats->lost_values));
     json_object_set_new(object, "lost_keys", lost_keys_json(report, stats->lost_values > 0));
+    json_object_set_new(object, "waiting_values", json_integer(n_waiting));
+    json_object_set_new(object, "waiting_for", json_string(awaited));
     json_object_set_new(object, "segments", json_integer(stats->damaged_segments));
     json_object_set_new(object, "index",
                         json_boolean(tiers_index_is_damaged(report->loop->server->options.tiers)));

@@ -306,7 +306,7 @@ static int backup_fetch(struct backup *backup)
 static const char *loss_cause(const struct backup *backup)
 {
     return code_is(backup, "backup_repairs")
-               ? "the backup has met damage, which the node now repairs"
+               ? tierkv_client_error_text(backup->cli->client)
                : "the server no longer has the snapshot of the interrupted backup";
 }
 

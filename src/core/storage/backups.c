@@ -211,12 +211,28 @@ static int state_write(struct turn *turn, uint32_t part)
     return error;
 }
 
+/* False: no value waits for a member. */
+static bool waiting_tell(struct tiers *tiers, char text[TEXT_BYTES])
+{
+    char awaited[TIERS_AWAITED_BYTES];
+    const size_t n = tiers_repair_waiting(tiers, awaited);
+    if (n > 0) {
+        snprintf(text, TEXT_BYTES,
+                 "the repair of %zu damaged value%s waits for an answer from %s; "
+                 "remove a member that is gone for good",
+                 n, n > 1 ? "s" : "", awaited);
+    }
+    return n > 0;
+}
+
 static struct failure failure_of(const struct turn *turn, int error)
 {
     struct failure failure = {.kind = BACKUP_PIECE_FAILED};
     if (error == TIERS_BUSY) {
-        return (struct failure){BACKUP_PIECE_REPAIRS,
-                                "the backup has met damage, which the node now repairs"};
+        failure = (struct failure){BACKUP_PIECE_REPAIRS,
+                                   "the backup has met damage, which the node now repairs"};
+        (void)waiting_tell(turn->snapshot->backups->options.tiers, failure.text);
+        return failure;
     }
     if (error == TIERS_NO_SPACE) {
         return (struct failure){BACKUP_PIECE_IN_THE_WAY,
@@ -251,7 +267,9 @@ static int snapshot_take(struct snapshot *snapshot)
     struct tiers_position position;
     struct timespec now;
     const bool is_purged = tiers_purged(tiers) >= snapshot->erasure;
-    int error = is_purged ? tiers_flush(tiers) : 0;
+    int error = tiers_repair_waiting(tiers, NULL) > 0 ? TIERS_BUSY
+                : is_purged                           ? tiers_flush(tiers)
+                                                      : 0;
     if (error == 0) {
         error = (is_purged ? tiers_checkpoint_open
                            : tiers_checkpoint_open_purged)(tiers, &snapshot->checkpoint);
@@ -311,7 +329,13 @@ static int snapshot_await(struct snapshot *snapshot)
     int error = TIERS_BUSY;
     while (snapshot->stream != NULL && !snapshot->closing) {
         if (clock_now_ms() - snapshot->began_ms >= WAIT_MS_MAX) {
-            stream_fail(snapshot->stream, BACKUP_PIECE_WAITS, wait_reason(tiers, error));
+            /* A member may never answer, so the client is not asked for patience. */
+            char text[TEXT_BYTES];
+            if (waiting_tell(tiers, text)) {
+                stream_fail(snapshot->stream, BACKUP_PIECE_FAILED, text);
+            } else {
+                stream_fail(snapshot->stream, BACKUP_PIECE_WAITS, wait_reason(tiers, error));
+            }
             break;
         }
         if (error == TIERS_BUSY || purged != tiers_purged(tiers)) {

@@ -10,7 +10,9 @@ enum damage_cause damage_cause(const struct tiers *tiers, const struct replica *
 
     replica_status(replica, &status);
     if (!tiers_index_is_damaged(tiers)) {
-        return status.n_members > 1 ? DAMAGE_CAUSE_LOST : DAMAGE_CAUSE_LOST_ALONE;
+        return tiers_repair_waiting(tiers, NULL) > 0 ? DAMAGE_CAUSE_WAITS
+               : status.n_members > 1                ? DAMAGE_CAUSE_LOST
+                                                     : DAMAGE_CAUSE_LOST_ALONE;
     }
     return status.n_members > 1 ? DAMAGE_CAUSE_REBUILDS : DAMAGE_CAUSE_INDEX;
 }
@@ -18,9 +20,12 @@ enum damage_cause damage_cause(const struct tiers *tiers, const struct replica *
 const char *damage_cause_text(enum damage_cause cause)
 {
     static const char *const texts[] = {
+        [DAMAGE_CAUSE_WAITS] =
+            "the stored value is damaged on this node, and repairs wait for a member that does not "
+            "answer: try again. tierkv health names that member, and any keys that are lost",
         [DAMAGE_CAUSE_LOST] =
-            "the stored value is damaged on this node, and no good copy was found so far: a "
-            "member that is down or has a slow disk may have one. If tierkv health names the key "
+            "the stored value is damaged on this node, and no good copy was found on another "
+            "member. If tierkv health names the key "
             "for every member, write or delete the key",
         [DAMAGE_CAUSE_LOST_ALONE] =
             "the stored value is damaged, and no good copy was found: write or delete the key, or "

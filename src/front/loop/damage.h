@@ -6,6 +6,7 @@ struct replica;
 struct tiers;
 
 enum damage_cause {
+    DAMAGE_CAUSE_WAITS,
     DAMAGE_CAUSE_LOST,
     DAMAGE_CAUSE_LOST_ALONE,
     DAMAGE_CAUSE_INDEX,

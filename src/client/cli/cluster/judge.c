@@ -58,9 +58,11 @@
     X(DISK_CORRUPT, "disk_corrupt", false, "Replace the disk, " REFILL)                            \
     X(REPAIRING, "disk_corrupt", false,                                                            \
       "Wait for the repair, and check the disk. Replace it if damage keeps coming.")               \
+    X(REPAIR_WAITS, "disk_corrupt", false,                                                         \
+      "That member may have the only good copy: start it, or check its disks. If it is gone for "  \
+      "good, remove or replace it: the values then count as lost.")                                \
     X(LOST, "disk_corrupt", false,                                                                 \
-      "The node keeps asking the others. Start any member that is down, and wait for one whose "   \
-      "disk is slow. "                                                                             \
+      "The node keeps asking the others. "                                                         \
       "Write or delete a key only if every member names it. Check the disk.")                      \
     X(LOST_ALONE, "disk_corrupt", false,                                                           \
       "Write these keys again, delete them, or run: tierkv rollback KEY REVISION. Check the "      \
@@ -331,6 +333,7 @@ static void damage_judge(struct judge *judge, const json_t *damage)
 {
     const uint64_t n_values = row_number(damage, "values"),
                    n_lost = row_number(damage, "lost_values"),
+                   n_waiting = row_number(damage, "waiting_values"),
                    n_segments = row_number(damage, "segments"),
                    n_files = row_number(damage, "history_files");
     if (json_is_true(json_object_get(damage, "index"))) {
@@ -339,7 +342,11 @@ static void damage_judge(struct judge *judge, const json_t *damage)
     if (n_lost > 0) {
         lost_judge(judge, n_lost, json_object_get(damage, "lost_keys"));
     }
-    if (n_values > n_lost) {
+    if (n_waiting > 0) {
+        note(judge, FINDING_REPAIR_WAITS,
+             "the repair of %" PRIu64 " damaged value%s waits for an answer from %s", n_waiting,
+             plural(n_waiting), row_text(damage, "waiting_for"));
+    } else if (n_values > n_lost) {
         note(judge, FINDING_REPAIRING, "it is repairing %" PRIu64 " damaged value%s",
              n_values - n_lost, plural(n_values - n_lost));
     } else if (n_segments > 0 && n_lost == 0) { /* A lost value keeps its segment */

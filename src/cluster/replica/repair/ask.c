@@ -6,8 +6,10 @@
  *
  *   DUE ──question──▶ ASKED ──the last part──▶ repaired
  *    ▲                  │ │
- *    └─a part, or the───┘ └─nobody is left──▶ OWN ──▶ repaired, or lost
+ *    └─a part, or the───┘ └─nobody is left──▶ OWN ──▶ repaired, lost, or postponed
  *      next member                             └──a member is ahead──▶ parked until this node has caught up
+ *
+ * A value is lost only if all members have refused. Else the attempt is postponed, which frees its place.
  *
  * A member that is ahead has overwritten the key. This node will do so too, and then needs no copy.
  *
@@ -16,6 +18,7 @@
 #include "cluster/replica/repair/private.h"
 #include "cluster/replica/replica_private.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -272,6 +275,27 @@ static void attempt_tick(struct repair *repair, struct repair_attempt *attempt)
     }
 }
 
+static void attempt_give_up(struct repair *repair, const struct repair_attempt *attempt)
+{
+    const struct replica_status *status = &repair->replica->status.published;
+    const uint64_t left = repair->asking.others & ~attempt->refused;
+    char names[TIERS_AWAITED_BYTES] = "";
+    if (left == 0) {
+        tiers_repair_fail(repair->replica->tiers, &attempt->question.value);
+        return;
+    }
+    for (unsigned i = 0; i < status->n_members && i < REPAIR_MEMBERS_MAX; i++) {
+        const size_t at = strlen(names);
+        if ((left & bit(i)) != 0 && status->members[i].raft_id == repair->asking.members[i].id &&
+            at + strlen(status->members[i].name) + 2 < sizeof(names)) {
+            snprintf(names + at, sizeof(names) - at, "%s%s", at > 0 ? ", " : "",
+                     status->members[i].name);
+        }
+    }
+    tiers_repair_postpone(repair->replica->tiers, &attempt->question.value,
+                          names[0] != '\0' ? names : "a member");
+}
+
 /* True: the attempt is no longer under way. It is over, or is to be parked. */
 static bool attempt_run(struct repair *repair, struct repair_attempt *attempt)
 {
@@ -292,7 +316,7 @@ static bool attempt_run(struct repair *repair, struct repair_attempt *attempt)
         attempt->state = ATTEMPT_OVER;
     } else if (attempt->lookup.verdict == REPAIR_OTHER ||
                attempt->ahead_index <= repair->replica->driver.applied) {
-        tiers_repair_fail(tiers, value);
+        attempt_give_up(repair, attempt);
         attempt->state = ATTEMPT_OVER;
     }
     return true;
@@ -356,7 +380,7 @@ static bool attempt_begin(struct repair *repair, struct repair_attempt **link)
     }
     struct repair_attempt *attempt = malloc(sizeof(*attempt));
     if (attempt == NULL) {
-        tiers_repair_fail(repair->replica->tiers, &value);
+        tiers_repair_postpone(repair->replica->tiers, &value, "free memory");
         return false;
     }
     *attempt = (struct repair_attempt){.number = ++asking->number,
