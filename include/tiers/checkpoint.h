@@ -65,7 +65,8 @@ int tiers_checkpoint_write(struct tiers_checkpoint *checkpoint, tiers_checkpoint
 /* Writes the same state so that an interrupted copy can go on: without the first `skip` bytes, and
  * without the heat of the keys. So a checkpoint gives the same bytes each time, or fails with TIERS_BUSY.
  *
- * It is meant for backups. So a value that waits (tiers/repair.h) is TIERS_BUSY, and never a marker. */
+ * It is meant for backups. So a value that waits (tiers/repair.h) is TIERS_BUSY, and never a marker. At damage
+ * in a cold segment it waits for the repair and goes on if it can; later writings then fail with TIERS_BUSY. */
 int tiers_checkpoint_write_again(struct tiers_checkpoint *checkpoint, uint64_t skip,
                                  tiers_checkpoint_sink sink, void *context);
 

@@ -86,10 +86,17 @@ static void a_backup_that_meets_damage_has_the_repaired_value(void **state)
     cold_fill(cluster, 2);
     cluster_expect_agreement(cluster);
     cold_damage(cluster, 2);
-    command_expect(0, "has met damage",
-                   (const char *const[]){TIERKV_PATH, "-t", "60s", "-e",
-                                         cluster_address(cluster, 2), "backup", "--stale", file,
-                                         NULL});
+    /* One request, as with curl. */
+    struct http_answer answer;
+    http_run(&(struct http_request){.address = cluster_address(cluster, 2),
+                                    .path = "/backup?level=stale"},
+             &answer);
+    assert_int_equal(answer.status, 200);
+    FILE *out = fopen(file, "we");
+    assert_int_equal(fwrite(answer.body, 1, answer.body_len, out), answer.body_len);
+    assert_int_equal(fclose(out), 0);
+    http_free(&answer);
+    assert_true(cluster_status_number(cluster, 2, "tiers.damages_found") > 0);
     TIERKV(0, "complete", cluster, "backup", "--check", file);
     cluster_stop(cluster);
     cluster = cluster_restore(1);

@@ -274,7 +274,7 @@ static int stream_write(struct tiers_checkpoint *checkpoint, uint64_t skip,
     error = error ? error : tables_write(checkpoint);
     error = error ? error : checkpoint_segments_write(checkpoint);
     error = error || !with_heat ? error : heat_write(checkpoint);
-    checkpoint->is_spoiled = error == TIERS_BUSY;
+    checkpoint->is_spoiled |= error == TIERS_BUSY;
     little_endian_put(end, checkpoint->rows, 8);
     return error ? error
                  : checkpoint_frame_write(&checkpoint->writer, CHECKPOINT_FRAME_END, end,

@@ -37,7 +37,7 @@ struct ledger {
     size_t runs_capacity, n_runs;
 };
 
-struct ledger *ledger_new(const char *folder, size_t memory_bytes)
+struct ledger *checkpoint_ledger_new(const char *folder, size_t memory_bytes)
 {
     struct ledger *ledger = malloc(sizeof(*ledger));
     if (ledger != NULL) {
@@ -46,7 +46,7 @@ struct ledger *ledger_new(const char *folder, size_t memory_bytes)
     return ledger;
 }
 
-void ledger_free(struct ledger *ledger)
+void checkpoint_ledger_free(struct ledger *ledger)
 {
     for (size_t i = 0; i < ledger->n_runs; i++) {
         free(ledger->runs[i].buffer);
@@ -130,8 +130,8 @@ static int run_write(struct ledger *ledger)
     return error;
 }
 
-int ledger_add(struct ledger *ledger, const struct ledger_entry *head, const void *key,
-               const void *row)
+int checkpoint_ledger_add(struct ledger *ledger, const struct ledger_entry *head, const void *key,
+                          const void *row)
 {
     const size_t bytes = entry_bytes(head);
     const int error = ledger->used >= ledger->memory_bytes ? run_write(ledger) : 0;
@@ -202,7 +202,7 @@ static void heap_sink(struct ledger *ledger, size_t i)
     }
 }
 
-int ledger_sort(struct ledger *ledger)
+int checkpoint_ledger_sort(struct ledger *ledger)
 {
     if (ledger->fd < 0) {
         memory_sort(ledger);
@@ -217,7 +217,7 @@ int ledger_sort(struct ledger *ledger)
     return error;
 }
 
-const struct ledger_entry *ledger_first(const struct ledger *ledger)
+const struct ledger_entry *checkpoint_ledger_first(const struct ledger *ledger)
 {
     return ledger->n_runs > 0 ? run_first(&ledger->runs[0])
            : ledger->n_dropped < ledger->n_places
@@ -225,7 +225,7 @@ const struct ledger_entry *ledger_first(const struct ledger *ledger)
                : NULL;
 }
 
-int ledger_drop(struct ledger *ledger)
+int checkpoint_ledger_drop(struct ledger *ledger)
 {
     if (ledger->n_runs == 0) {
         ledger->n_dropped++;

@@ -18,15 +18,15 @@ struct ledger;
 
 /* `folder` is borrowed. Beside `memory_bytes`, reading takes 16 KiB for each `memory_bytes` in the file. NULL: out of
  * memory. */
-struct ledger *ledger_new(const char *folder, size_t memory_bytes);
-void ledger_free(struct ledger *ledger);
+struct ledger *checkpoint_ledger_new(const char *folder, size_t memory_bytes);
+void checkpoint_ledger_free(struct ledger *ledger);
 
-int ledger_add(struct ledger *ledger, const struct ledger_entry *head, const void *key,
-               const void *row);
+int checkpoint_ledger_add(struct ledger *ledger, const struct ledger_entry *head, const void *key,
+                          const void *row);
 /* Ends the adding. */
-int ledger_sort(struct ledger *ledger);
-/* The lowest entry that is left, valid until the next ledger_drop. NULL: none. */
-const struct ledger_entry *ledger_first(const struct ledger *ledger);
-int ledger_drop(struct ledger *ledger);
+int checkpoint_ledger_sort(struct ledger *ledger);
+/* The lowest entry that is left, valid until the next checkpoint_ledger_drop. NULL: none. */
+const struct ledger_entry *checkpoint_ledger_first(const struct ledger *ledger);
+int checkpoint_ledger_drop(struct ledger *ledger);
 
 #endif

@@ -161,9 +161,8 @@ static int present_read(struct tiers_checkpoint *checkpoint, enum tiers_space sp
     return TIERS_BUSY;
 }
 
-/* TIERS_CORRUPT: the value is lost. TIERS_BUSY: the key has another version by now, or the repair takes long. */
-static int copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space space,
-                    const struct warm_copy_row *row, const struct tiers_record **ret_record)
+int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space space,
+                        const struct warm_copy_row *row, const struct tiers_record **ret_record)
 {
     struct checkpoint_mending *mending = &checkpoint->mending;
     const struct tiers_record *record = NULL;
@@ -229,8 +228,9 @@ static int row_patch(struct tiers_checkpoint *checkpoint, enum tiers_space space
 {
     struct checkpoint_mending *mending = &checkpoint->mending;
     const struct tiers_record *copy = NULL;
-    int error = earlier != NULL && earlier->is_marker ? TIERS_CORRUPT
-                                                      : copy_get(checkpoint, space, row, &copy);
+    int error = earlier != NULL && earlier->is_marker
+                    ? TIERS_CORRUPT
+                    : checkpoint_copy_get(checkpoint, space, row, &copy);
     if (error == TIERS_CORRUPT && earlier != NULL && !earlier->is_marker) {
         return TIERS_BUSY;
     }

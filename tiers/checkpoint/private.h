@@ -30,7 +30,8 @@ struct tiers_checkpoint {
     bool allows_lost;
     tiers_checkpoint_report lost;
     void *lost_context;
-    bool is_spoiled; /* A writing has ended with TIERS_BUSY */
+    bool is_spoiled;          /* A writing has ended with TIERS_BUSY, or has remade a segment */
+    uint64_t segment_reached; /* The last one that any writing has begun */
     struct checkpoint_mending mending;
 
     /* The present writing. */
@@ -56,6 +57,10 @@ int checkpoint_losses_refuse(struct tiers_checkpoint *checkpoint);
 bool checkpoint_leaves_out(const struct tiers_checkpoint *checkpoint, uint64_t segment);
 /* Whether the stream has another row in place of this cold item. */
 bool checkpoint_replaces(const struct tiers_checkpoint *checkpoint, const struct warm_item *item);
+/* Has the row's value repaired, and waits for that. TIERS_CORRUPT: it is lost. TIERS_BUSY: the key has another version by
+ * now, or the repair takes long. */
+int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space space,
+                        const struct warm_copy_row *row, const struct tiers_record **ret_record);
 /* Checks the next row, which is an item. If its value is damaged, changes the row to a good copy or a marker, valid until the
  * next call. TIERS_BUSY: there is neither. */
 int checkpoint_row_mend(struct tiers_checkpoint *checkpoint, enum tiers_space space,

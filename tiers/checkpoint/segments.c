@@ -1,13 +1,17 @@
 /* Writes the cold segments of a checkpoint, up to the sizes that the snapshot names.
  *
- * Dead records leave with zeros for their values. A frame leaves only when all records that reach into it are checked. After the first damage nothing leaves. The
- * other segments are still checked, so that the engine learns of all damage at once. */
+ * Dead records leave with zeros for their values. A frame leaves only when all records that reach into it are checked.
+ *
+ * At damage, a backup goes on with a remade segment (remake.h), because its client may be unable to begin again. No
+ * later writing could repeat those bytes. In all other cases nothing leaves after the first damage. The other segments
+ * are still checked, so that the engine learns of all damage at once. */
 #include "base/array.h"
 #include "base/bytes.h"
 #include "base/file.h"
 #include "base/number.h"
 #include "checkpoint/audit.h"
 #include "checkpoint/private.h"
+#include "checkpoint/remake.h"
 #include "damage.h"
 #include "mover/mover.h"
 
@@ -25,7 +29,9 @@ struct sending {
     bool has_damage; /* In any segment so far */
     struct warm_segment segment;
     int fd;
-    bool is_damaged;
+    bool is_damaged, has_misfit;
+    bool may_remake;
+    struct checkpoint_remake remake;
     /* The bytes of the file from `first` to `end`, behind room for a prefix */
     unsigned char *window;
     size_t capacity;
@@ -45,7 +51,7 @@ static int misfit_note(void *context, const struct cold_item *record, const stru
     struct sending *sending = context;
     if (!checkpoint_replaces(sending->checkpoint, item)) {
         damage_note(sending->checkpoint->tiers, record->space, record->key, record->key_len, item);
-        sending->has_damage = true;
+        sending->has_misfit = true;
     }
     return 0;
 }
@@ -60,13 +66,28 @@ static void dead_blank(void *context, const struct cold_location *place)
     cold_record_blank(window_at(context, place->offset), place->bytes);
 }
 
+static void damage_report(const struct sending *sending)
+{
+    const struct cold_stream *stream = &sending->audit.stream;
+    const struct cold_location place = {.segment = sending->segment.id,
+                                        .offset = stream->is_damaged ? stream->damage_offset
+                                                                     : stream->offset};
+    mover_report_damage(sending->checkpoint->tiers->mover, &place);
+}
+
 /* Drops the bytes before `from`, and reads and checks some more: at least those up to `to`. */
 static int window_advance(struct sending *sending, uint64_t from, uint64_t to)
 {
     struct cold_stream *stream = &sending->audit.stream;
     const uint64_t wanted = to > sending->end ? to + AHEAD_BYTES : sending->end + PIECE_BYTES;
-    const uint64_t end = number_least(wanted, sending->segment.bytes);
-    const size_t n = end - sending->end;
+    const bool is_remade = sending->remake.places != NULL;
+    size_t n = number_least(wanted, sending->segment.bytes) - sending->end;
+    int error = is_remade ? checkpoint_remake_next(&sending->remake, stream, &n) : 0;
+    if (error) {
+        sending->is_damaged = error == TIERS_BUSY;
+        return sending->is_damaged ? 0 : error;
+    }
+    const uint64_t end = sending->end + n;
     if (!array_reserve(&sending->window, &sending->capacity, PREFIX_BYTES + (end - from))) {
         return TIERS_NO_MEMORY;
     }
@@ -74,24 +95,50 @@ static int window_advance(struct sending *sending, uint64_t from, uint64_t to)
         memmove(sending->window + PREFIX_BYTES, window_at(sending, from), sending->end - from);
         sending->first = from;
     }
-    if (file_read(sending->fd, window_at(sending, sending->end), n, sending->end) != (ssize_t)n) {
+    if (is_remade) {
+        memcpy(window_at(sending, sending->end), sending->remake.bytes, n);
+    } else if (file_read(sending->fd, window_at(sending, sending->end), n, sending->end) !=
+               (ssize_t)n) {
         sending->is_damaged = true;
         return 0;
     }
     sending->end = end;
     const bool is_end = end == sending->segment.bytes;
-    const int error =
+    error =
         cold_stream_take(stream, window_at(sending, stream->offset), end - stream->offset, is_end);
-    sending->is_damaged =
-        stream->is_damaged || (is_end && sending->audit.live_bytes != sending->segment.live_bytes);
+    sending->is_damaged = stream->is_damaged || (is_remade && stream->offset != end) ||
+                          (is_end && sending->audit.live_bytes != sending->segment.live_bytes);
     return error;
+}
+
+/* Turns the audit back to a place that has not left, and before which all was sound. */
+static int remake_begin(struct sending *sending, uint64_t offset, uint64_t live_bytes)
+{
+    if (sending->is_damaged) {
+        damage_report(sending);
+    }
+    if (offset == 0) {
+        checkpoint_audit_begin(&sending->audit, sending->segment.id);
+    }
+    sending->audit.stream.offset = sending->end = offset;
+    sending->audit.live_bytes = live_bytes;
+    sending->audit.stream.is_damaged = sending->is_damaged = sending->has_misfit =
+        sending->may_remake = false;
+    sending->checkpoint->is_spoiled = true;
+    return checkpoint_remake_begin(&sending->remake, offset);
 }
 
 static int piece_write(struct sending *sending, uint64_t from, uint64_t to)
 {
     int error = 0;
     while (error == 0 && !sending->is_damaged && sending->audit.stream.offset < to) {
+        const uint64_t offset = sending->audit.stream.offset,
+                       live_bytes = sending->audit.live_bytes;
         error = window_advance(sending, from, to);
+        if (error == 0 && sending->may_remake && (sending->is_damaged || sending->has_misfit)) {
+            error = remake_begin(sending, offset, live_bytes);
+        }
+        sending->has_damage |= sending->has_misfit;
     }
     if (error || sending->is_damaged || sending->has_damage) {
         return error == 0 && tiers_checkpoint_is_in_the_way(sending->checkpoint) ? TIERS_NO_SPACE
@@ -119,28 +166,32 @@ static bool is_skipped(struct tiers_checkpoint *checkpoint, const struct warm_se
 
 static int segment_write(struct sending *sending)
 {
-    struct tiers *tiers = sending->checkpoint->tiers;
+    struct tiers_checkpoint *checkpoint = sending->checkpoint;
     const struct warm_segment *segment = &sending->segment;
-    int error = cold_segment_open(tiers->cold, segment->id, &sending->fd);
+    sending->fd = -1; /* If the file is gone, its first read fails */
+    int error = cold_segment_open(checkpoint->tiers->cold, segment->id, &sending->fd);
+    error = error == TIERS_STALE ? 0 : error;
     checkpoint_audit_begin(&sending->audit, segment->id);
     sending->audit.live_bytes = sending->first = sending->end = 0;
-    sending->is_damaged = error == TIERS_STALE;
-    if (error == 0) {
-        for (uint64_t from = 0; from < segment->bytes && error == 0 && !sending->is_damaged;
-             from += PIECE_BYTES) {
-            error = piece_write(sending, from, number_least(from + PIECE_BYTES, segment->bytes));
-        }
+    sending->is_damaged = false;
+    sending->may_remake = checkpoint->is_repeatable && !sending->has_damage &&
+                          segment->id > checkpoint->segment_reached;
+    sending->remake = (struct checkpoint_remake){
+        .checkpoint = checkpoint, .segment = *segment, .fd = sending->fd};
+    checkpoint->segment_reached = number_most(checkpoint->segment_reached, segment->id);
+    for (uint64_t from = 0; from < segment->bytes && error == 0 && !sending->is_damaged;
+         from += PIECE_BYTES) {
+        error = piece_write(sending, from, number_least(from + PIECE_BYTES, segment->bytes));
+    }
+    checkpoint_remake_end(&sending->remake);
+    if (sending->fd >= 0) {
         close(sending->fd);
     }
     if (sending->is_damaged) {
-        const struct cold_stream *stream = &sending->audit.stream;
-        const struct cold_location place = {.segment = segment->id,
-                                            .offset = stream->is_damaged ? stream->damage_offset
-                                                                         : stream->offset};
-        mover_report_damage(tiers->mover, &place);
+        damage_report(sending);
         sending->has_damage = true;
     }
-    return error == TIERS_STALE ? 0 : error;
+    return error;
 }
 
 int checkpoint_segments_write(struct tiers_checkpoint *checkpoint)

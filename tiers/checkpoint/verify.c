@@ -40,7 +40,8 @@ static int row_keep(struct checkpoint_receiver *receiver, enum warm_copy_table t
                                       .row_len = (uint32_t)row->len,
                                       .key_len = (uint16_t)row->key_len,
                                       .space = (uint16_t)table};
-    return ledger_result(receiver, ledger_add(verifying->ledger, &head, row->key, row->bytes));
+    return ledger_result(receiver,
+                         checkpoint_ledger_add(verifying->ledger, &head, row->key, row->bytes));
 }
 
 static int row_of(const struct ledger_entry *entry, struct warm_copy_row *ret_row)
@@ -59,10 +60,10 @@ static int rows_settle(struct checkpoint_receiver *receiver, uint64_t segment, u
     const struct ledger_entry *entry;
     int error = 0;
     if (verifying->has_found && receiver->audit.live_bytes > verifying->live_bytes) {
-        error = ledger_result(receiver, ledger_drop(verifying->ledger));
+        error = ledger_result(receiver, checkpoint_ledger_drop(verifying->ledger));
     }
     verifying->has_found = false;
-    while (error == 0 && (entry = ledger_first(verifying->ledger)) != NULL &&
+    while (error == 0 && (entry = checkpoint_ledger_first(verifying->ledger)) != NULL &&
            (entry->segment < segment || (entry->segment == segment && entry->offset < offset))) {
         const enum tiers_space space = (enum tiers_space)entry->space;
         struct warm_copy_row row;
@@ -71,7 +72,7 @@ static int rows_settle(struct checkpoint_receiver *receiver, uint64_t segment, u
                         ? checkpoint_damage_note(receiver, space, row.key, row.key_len, &row.item)
                         : checkpoint_inline_check(receiver, space, &row);
         }
-        error = error ? error : ledger_result(receiver, ledger_drop(verifying->ledger));
+        error = error ? error : ledger_result(receiver, checkpoint_ledger_drop(verifying->ledger));
     }
     return error;
 }
@@ -79,7 +80,7 @@ static int rows_settle(struct checkpoint_receiver *receiver, uint64_t segment, u
 static int rows_end(struct checkpoint_receiver *receiver)
 {
     const struct verifying *verifying = receiver->context;
-    const int error = ledger_result(receiver, ledger_sort(verifying->ledger));
+    const int error = ledger_result(receiver, checkpoint_ledger_sort(verifying->ledger));
     return error ? error : rows_settle(receiver, 1, 0);
 }
 
@@ -89,7 +90,7 @@ static int item_find(void *context, const struct cold_item *record, struct warm_
     struct verifying *verifying = receiver->context;
     struct warm_copy_row row;
     int error = rows_settle(receiver, record->location.segment, record->location.offset);
-    const struct ledger_entry *entry = error ? NULL : ledger_first(verifying->ledger);
+    const struct ledger_entry *entry = error ? NULL : checkpoint_ledger_first(verifying->ledger);
     if (entry == NULL || entry->segment != record->location.segment ||
         entry->offset != record->location.offset) {
         return error ? error : TIERS_NOT_FOUND;
@@ -115,7 +116,8 @@ int tiers_checkpoint_verify(tiers_checkpoint_source source, void *source_context
 {
     static const struct checkpoint_keeper keeper = {
         .row = row_keep, .rows_end = rows_end, .find = item_find, .records_end = records_end};
-    struct verifying verifying = {.ledger = ledger_new(temporary_dir, LEDGER_MEMORY_BYTES),
+    struct verifying verifying = {.ledger =
+                                      checkpoint_ledger_new(temporary_dir, LEDGER_MEMORY_BYTES),
                                   .folder = temporary_dir};
     struct checkpoint_receiver receiver = {.keeper = &keeper,
                                            .context = &verifying,
@@ -127,7 +129,7 @@ int tiers_checkpoint_verify(tiers_checkpoint_source source, void *source_context
         return checkpoint_fail(&receiver, TIERS_NO_MEMORY, "out of memory");
     }
     const int error = checkpoint_receive(&receiver);
-    ledger_free(verifying.ledger);
+    checkpoint_ledger_free(verifying.ledger);
     if (error == 0) {
         *ret_position = receiver.position;
     }

@@ -126,13 +126,14 @@ static size_t store_value(struct cold_codec *codec, const struct cold_item *item
         memcpy(to, frame->bytes, frame->n_bytes);
         return frame->n_bytes;
     }
-    if (dictionary != NULL && dictionary->id != codec->dictionary) {
+    if (codec != NULL && dictionary != NULL && dictionary->id != codec->dictionary) {
         codec->dictionary = dictionary->id;
         codec->misses = 0;
         codec->skipped = 0;
         codec->skipped_bytes = 0;
     }
-    bool suited = item->value_len >= (dictionary != NULL ? DICTIONARY_MIN : COMPRESS_MIN);
+    bool suited =
+        codec != NULL && item->value_len >= (dictionary != NULL ? DICTIONARY_MIN : COMPRESS_MIN);
     if (suited && (codec->skipped > 0 || codec->skipped_bytes > 0)) {
         codec->skipped -= codec->skipped > 0;
         codec->skipped_bytes -=

@@ -52,7 +52,8 @@ size_t cold_record_bytes_max(size_t key_len, size_t value_len);
  *
  * Compresses the value if that saves about an eighth; a short value with `dictionary` (NULL: none).
  * Copies the item's frame instead, if that was made in the same way.
- * If many values in a row do not compress, it tries only some of the next ones. */
+ * If many values in a row do not compress, it tries only some of the next ones.
+ * With `codec` NULL, it compresses nothing itself. */
 size_t cold_record_encode(struct cold_codec *codec, const struct cold_item *item,
                           const struct cold_dictionary *dictionary, unsigned char *bytes);
 

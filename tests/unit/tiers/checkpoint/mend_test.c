@@ -3,9 +3,12 @@
 
 #include "lib/whole_file.h"
 #include "tiers/cold/header.h"
+#include "tiers/damage.h"
 #include "tiers/room.h"
 
 #include <fcntl.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -72,8 +75,10 @@ static size_t copies_supply(struct rot *rot)
     size_t n = 0;
     for (; tiers_repair_take(rot->from->tiers, &damaged) == 0; n++) {
         damaged.key[damaged.key_len] = '\0';
-        const void *value = rot_value(rot, strtoul((const char *)damaged.key + 4, NULL, 10));
-        assert_int_equal(tiers_repair_put(rot->from->tiers, &damaged, value, VALUE_BYTES), 0);
+        model_value_fill(strtoul((const char *)damaged.key + 4, NULL, 10), damaged.revision,
+                         rot->model->value, damaged.value_len);
+        assert_int_equal(
+            tiers_repair_put(rot->from->tiers, &damaged, rot->model->value, damaged.value_len), 0);
     }
     return n;
 }
@@ -166,6 +171,95 @@ static void a_writing_never_differs_from_an_earlier_one(void **state)
     free(again.bytes);
 }
 
+static atomic_bool supplies;
+
+static void *supplier_run(void *rot)
+{
+    while (supplies) {
+        copies_supply(rot);
+        usleep(500);
+    }
+    return NULL;
+}
+
+/* Its segments have dead records, and damage in values, headers of records, and whole blocks. */
+static void a_backup_goes_on_with_repaired_cold_values(void **state)
+{
+    struct rot *rot = *state;
+    struct tiers_checkpoint *checkpoint = NULL;
+    struct tiers_position position;
+    char path[sizeof(rot->from->cold_dir) + 32], name[COLD_NAME_BYTES];
+    pthread_t supplier;
+    fixture_fill(rot->from, rot->model, 20, 5, VALUE_BYTES);
+    assert_int_equal(tiers_flush(rot->from->tiers), 0);
+    for (size_t i = 0; i < 4; i++) {
+        static const unsigned char zeros[2 * COLD_BLOCK_BYTES];
+        struct warm_item item;
+        rot_key(rot, 40 * i, true, &item);
+        cold_name_print(item.location.segment, name);
+        snprintf(path, sizeof(path), "%s/%s", rot->from->cold_dir, name);
+        const int fd = open(path, O_WRONLY | O_CLOEXEC);
+        const off_t at = (off_t)item.location.offset + (i % 2 ? 1 : 100);
+        assert_true(pwrite(fd, zeros, i == 2 ? sizeof(zeros) : 16, at) > 0);
+        close(fd);
+    }
+    tiers_repair_attend(rot->from->tiers, found_ignore, NULL);
+    supplies = true;
+    assert_int_equal(pthread_create(&supplier, NULL, supplier_run, rot), 0);
+    assert_int_equal(tiers_checkpoint_open(rot->from->tiers, &checkpoint), 0);
+    const int error = tiers_checkpoint_write_again(checkpoint, 0, tape_write, &rot->tape);
+    supplies = false;
+    assert_int_equal(pthread_join(supplier, NULL), 0);
+    assert_int_equal(error, 0);
+    assert_true(fixture_stats(rot->from).damages_found >= 4);
+    assert_int_equal(tiers_checkpoint_write_again(checkpoint, 0, tape_write, &rot->tape),
+                     TIERS_BUSY);
+    tiers_checkpoint_close(checkpoint);
+    assert_int_equal(tiers_checkpoint_verify(tape_read, &rot->tape, rot->from->warm_dir,
+                                             &(struct tiers_checkpoint_findings){0}, &position,
+                                             NULL, 0),
+                     0);
+    assert_int_equal(rot_install(rot, lost_refuse), 0);
+    rot_expect_copy(rot, KEYS);
+}
+
+static void a_backup_goes_on_with_compressed_ones_too(void **state)
+{
+    struct rot *rot = *state;
+    model_text_revision = rot->model->revision;
+    for (size_t i = 0; i < KEYS; i += 80) { /* Only the short ones are for a dictionary */
+        fixture_fill(rot->from, rot->model, i, i + 40, VALUE_BYTES);
+        fixture_fill(rot->from, rot->model, i + 40, i + 80, 16 * VALUE_BYTES);
+    }
+    fixture_settle(rot->from);
+    fixture_reopen(rot->from, false);
+    a_backup_goes_on_with_repaired_cold_values(state);
+    model_text_revision = UINT64_MAX;
+}
+
+static void a_value_that_waits_is_a_marker_in_no_backup(void **state)
+{
+    struct rot *rot = *state;
+    struct tiers *tiers = rot->from->tiers;
+    struct tiers_checkpoint *checkpoint = NULL;
+    struct tiers_damaged damaged;
+    const size_t number = value_damage(rot, 0, false, false);
+    struct warm_item item;
+    char key[32];
+    rot_key(rot, number, false, &item);
+    tiers_repair_attend(tiers, found_ignore, NULL);
+    damage_note(tiers, TIERS_SPACE_USER, key, model_key_text(number, key), &item);
+    assert_int_equal(tiers_repair_take(tiers, &damaged), 0);
+    tiers_repair_postpone(tiers, &damaged, "n2");
+    assert_int_equal(tiers_checkpoint_open(tiers, &checkpoint), 0);
+    tiers_checkpoint_allow_lost(checkpoint);
+    assert_int_equal(tiers_checkpoint_write_again(checkpoint, 0, tape_write, &rot->tape),
+                     TIERS_BUSY);
+    tiers_checkpoint_close(checkpoint);
+    assert_int_equal(rot_write(rot, true), 0);
+    rot_expect_named(rot, number);
+}
+
 static void it_gives_way_only_to_writes_that_need_the_room(void **state)
 {
     struct rot *rot = *state;
@@ -193,6 +287,9 @@ int main(void)
         ROT_TEST(a_right_checksum_does_not_hide_a_wrong_digest),
         ROT_TEST(one_retry_is_enough_for_several_damaged_segments),
         ROT_TEST(a_writing_never_differs_from_an_earlier_one),
+        ROT_TEST(a_backup_goes_on_with_repaired_cold_values),
+        ROT_TEST(a_backup_goes_on_with_compressed_ones_too),
+        ROT_TEST(a_value_that_waits_is_a_marker_in_no_backup),
         ROT_TEST(it_gives_way_only_to_writes_that_need_the_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,194 @@
+/* See checkpoint/remake.h. */
+#include "checkpoint/remake.h"
+
+#include "base/array.h"
+#include "base/file.h"
+#include "cold/header.h"
+#include "record/record.h"
+#include "warm/codec.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <zstd.h>
+
+#define FILLER_BYTES_MIN (COLD_RECORD_HEADER_BYTES + COLD_RECORD_ALIGN)
+#define FILLER_BYTES     COLD_BLOCK_BYTES
+
+static int places_list(struct checkpoint_remake *remake, enum tiers_space space, uint64_t offset)
+{
+    struct warm_read *read = warm_copy_read(remake->checkpoint->copy);
+    const void *key = NULL;
+    size_t key_len = 0;
+    struct warm_item item;
+    int error = 0;
+    while (error == 0 &&
+           (error = warm_next(read, space, key, key_len, &key, &key_len, &item)) == 0) {
+        if (item.cold && item.location.segment == remake->segment.id &&
+            item.location.offset >= offset) {
+            const struct ledger_entry head = {.offset = item.location.offset,
+                                              .key_len = (uint16_t)key_len,
+                                              .space = (uint16_t)space};
+            error = checkpoint_ledger_add(remake->places, &head, key, "");
+        }
+    }
+    return error == TIERS_NOT_FOUND ? 0 : checkpoint_index_result(remake->checkpoint, error);
+}
+
+int checkpoint_remake_begin(struct checkpoint_remake *remake, uint64_t offset)
+{
+    remake->places = checkpoint_ledger_new(NULL, SIZE_MAX);
+    remake->codec = cold_codec_new();
+    int error = remake->places != NULL && remake->codec != NULL
+                    ? places_list(remake, TIERS_SPACE_USER, offset)
+                    : TIERS_NO_MEMORY;
+    error = error ? error : places_list(remake, TIERS_SPACE_SYSTEM, offset);
+    return error ? error : checkpoint_ledger_sort(remake->places);
+}
+
+void checkpoint_remake_end(struct checkpoint_remake *remake)
+{
+    if (remake->places != NULL) {
+        checkpoint_ledger_free(remake->places);
+    }
+    cold_codec_free(remake->codec);
+    free(remake->bytes);
+}
+
+static bool bytes_read(struct checkpoint_remake *remake, uint64_t offset, size_t n)
+{
+    return array_reserve(&remake->bytes, &remake->capacity, n) &&
+           file_read(remake->fd, remake->bytes, n, offset) == (ssize_t)n;
+}
+
+/* Without its header the segment has no dictionary. */
+static size_t header_make(struct checkpoint_remake *remake)
+{
+    struct cold_header header;
+    if (bytes_read(remake, 0, COLD_BLOCK_BYTES) &&
+        cold_header_read(remake->segment.id, remake->bytes, &header) == 0) {
+        const size_t n = COLD_BLOCK_BYTES + cold_align_up(header.dictionary_bytes);
+        if (bytes_read(remake, 0, n)) {
+            return n;
+        }
+    }
+    cold_header_write(remake->segment.id, &(struct cold_header){0}, remake->bytes);
+    return COLD_BLOCK_BYTES;
+}
+
+/* A gap that is too short for a record was padding. */
+static size_t filler_make(struct checkpoint_remake *remake, uint64_t gap_bytes)
+{
+    static const unsigned char zeros[FILLER_BYTES + FILLER_BYTES_MIN];
+    const size_t n = gap_bytes < sizeof(zeros) ? gap_bytes : FILLER_BYTES;
+    if (n < FILLER_BYTES_MIN) {
+        memset(remake->bytes, 0, n);
+        return n;
+    }
+    const struct cold_item filler = {
+        .key = zeros, .key_len = 1, .value = zeros, .value_len = n - COLD_RECORD_HEADER_BYTES - 1};
+    return cold_record_encode(NULL, &filler, NULL, remake->bytes);
+}
+
+static bool record_copy(struct checkpoint_remake *remake, const struct cold_stream *stream,
+                        enum tiers_space space, const struct warm_copy_row *row)
+{
+    const struct warm_item *item = &row->item;
+    struct cold_item record;
+    return bytes_read(remake, item->location.offset, item->location.bytes) &&
+           cold_record_decode(remake->codec, remake->bytes, item->location.bytes,
+                              stream->dictionary, &record) == 0 &&
+           (checkpoint_replaces(remake->checkpoint, item) ||
+            record_digest(space, row->key, row->key_len, record.value, record.value_len,
+                          &item->meta, &item->claims) == item->digest);
+}
+
+/* The record with a frame as the warm tier makes it, which a demotion copies. 0: there is none. */
+static size_t warm_frame_encode(struct cold_item record, const struct cold_dictionary *dictionary,
+                                unsigned char *to)
+{
+    dictionary = record.value_len <= COLD_DICTIONARY_VALUE_MAX ? dictionary : NULL;
+    ZSTD_CCtx *context = ZSTD_createCCtx();
+    ZSTD_CDict *compressor =
+        dictionary != NULL
+            ? ZSTD_createCDict(dictionary->bytes, dictionary->n_bytes, WARM_COMPRESSION_LEVEL)
+            : NULL;
+    const size_t room = record.value_len - 1;
+    void *frame = malloc(record.value_len);
+    size_t n = 0;
+    if (context != NULL && frame != NULL) {
+        n = compressor != NULL ? ZSTD_compress_usingCDict(context, frame, room, record.value,
+                                                          record.value_len, compressor)
+                               : ZSTD_compressCCtx(context, frame, room, record.value,
+                                                   record.value_len, WARM_COMPRESSION_LEVEL);
+        record.frame = (struct cold_frame){
+            .bytes = frame, .n_bytes = n, .dictionary = compressor != NULL ? dictionary->id : 0};
+        n = ZSTD_isError(n) ? 0 : cold_record_encode(NULL, &record, dictionary, to);
+    }
+    free(frame);
+    ZSTD_freeCDict(compressor);
+    ZSTD_freeCCtx(context);
+    return n;
+}
+
+/* Compression is repeatable, so one of the three ways to store a value gives the record's size. */
+static bool record_fit(const struct cold_item *record, const struct cold_dictionary *dictionary,
+                       unsigned char *to, size_t n)
+{
+    if (n == cold_record_bytes_max(record->key_len, record->value_len)) {
+        return cold_record_encode(NULL, record, NULL, to) == n;
+    }
+    struct cold_codec *codec = cold_codec_new(); /* One that has seen other values may not try */
+    const bool fits = cold_record_encode(codec, record, dictionary, to) == n;
+    cold_codec_free(codec);
+    return fits || warm_frame_encode(*record, dictionary, to) == n;
+}
+
+static int record_make(struct checkpoint_remake *remake, const struct cold_stream *stream,
+                       enum tiers_space space, const struct warm_copy_row *row)
+{
+    const struct warm_item *item = &row->item;
+    const size_t plain_bytes = cold_record_bytes_max(row->key_len, item->value_len);
+    const struct tiers_record *copy = NULL;
+    const int error = array_reserve(&remake->bytes, &remake->capacity, plain_bytes)
+                          ? checkpoint_copy_get(remake->checkpoint, space, row, &copy)
+                          : TIERS_NO_MEMORY;
+    if (error) {
+        return error == TIERS_CORRUPT ? TIERS_BUSY : error;
+    }
+    const struct cold_item record = {.space = space,
+                                     .key = row->key,
+                                     .key_len = row->key_len,
+                                     .meta = item->meta,
+                                     .value = tiers_record_value(copy),
+                                     .value_len = item->value_len};
+    const bool fits = record_fit(&record, stream->dictionary, remake->bytes, item->location.bytes);
+    tiers_record_release(copy);
+    return fits ? 0 : TIERS_BUSY;
+}
+
+int checkpoint_remake_next(struct checkpoint_remake *remake, const struct cold_stream *stream,
+                           size_t *ret_n)
+{
+    const struct ledger_entry *place = checkpoint_ledger_first(remake->places);
+    const uint64_t offset = place != NULL ? place->offset : remake->segment.bytes;
+    if (!array_reserve(&remake->bytes, &remake->capacity, FILLER_BYTES + FILLER_BYTES_MIN)) {
+        return TIERS_NO_MEMORY;
+    }
+    if (stream->offset == 0 || stream->offset < offset) {
+        *ret_n = stream->offset == 0 ? header_make(remake)
+                                     : filler_make(remake, offset - stream->offset);
+        return 0;
+    }
+    if (place == NULL || stream->offset > offset) {
+        return TIERS_BUSY;
+    }
+    const enum tiers_space space = (enum tiers_space)place->space;
+    struct warm_copy_row row = {.key = place->bytes, .key_len = place->key_len};
+    int error =
+        warm_get(warm_copy_read(remake->checkpoint->copy), space, row.key, row.key_len, &row.item);
+    if (error == 0 && !record_copy(remake, stream, space, &row)) {
+        error = record_make(remake, stream, space, &row);
+    }
+    *ret_n = row.item.location.bytes;
+    return error ? error : checkpoint_ledger_drop(remake->places);
+}
