@@ -102,6 +102,7 @@ static struct damaged *damaged_find(const struct damage *damage, uint64_t digest
 static void damaged_copy(const struct damaged *damaged, struct tiers_damaged *to)
 {
     to->space = damaged->space;
+    to->is_retry = damaged->pause_ms != 0;
     to->value_len = damaged->item.value_len;
     to->revision = damaged->item.meta.mod_revision;
     to->digest = damaged->item.digest;

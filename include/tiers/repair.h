@@ -31,6 +31,7 @@ extern "C" {
 /* One version of one key. A copy is good if its record has this digest. */
 struct tiers_damaged {
     enum tiers_space space;
+    bool is_retry; /* From tiers_repair_take: an attempt has failed, so no reader waits */
     uint32_t value_len;
     uint64_t revision;
     uint64_t digest;

@@ -31,6 +31,8 @@
 #define SILENT_TICKS_MIN 20
 /* All are given up after five times as long without a part. */
 #define STALLED_SILENCES 5
+/* Sooner at the start of a first attempt, so that its reader learns the cause before its request times out. */
+#define STALLED_SILENCES_FIRST 2
 /* The silence of a member that was not asked for so long proves nothing any more. */
 #define SILENCE_VALID_MS 5000
 
@@ -263,9 +265,12 @@ static void attempt_tick(struct repair *repair, struct repair_attempt *attempt)
     if (++attempt->ticks < SLOW_TICKS) {
         return;
     }
+    const unsigned silences = attempt->question.value.is_retry || attempt->question.offset > 0
+                                  ? STALLED_SILENCES
+                                  : STALLED_SILENCES_FIRST;
     const bool has_asked_all = (left & ~attempt->asked) == 0;
     if (has_asked_all && (all_are_silent(repair, left) ||
-                          attempt->stalled_ticks >= STALLED_SILENCES * silent_ticks(repair))) {
+                          attempt->stalled_ticks >= silences * silent_ticks(repair))) {
         attempt->state = ATTEMPT_OWN;
     } else if (attempt->ticks >= SLOW_TICKS * (1 + attempt->round)) {
         asking->members[attempt->member].answered_ms = 0;
