@@ -33,6 +33,7 @@
 #include "node/protection.h"
 #include "node/rejoin.h"
 #include "node/restore.h"
+#include "node/salvage.h"
 #include "node/tracing.h"
 #include "runtime/access_trace/trace.h"
 #include "runtime/crash.h"
@@ -158,7 +159,7 @@ static const char *with_advice(const char *reason)
     snprintf(
         text, sizeof(text),
         "%s. This node cannot get a new state from another member, and leaves its files unchanged. "
-        "If it is the only member, restore a backup",
+        "If it is the only member, restore a backup, or start it with --salvage=preview",
         reason);
     return text;
 }
@@ -413,6 +414,26 @@ static int fail_damaged(struct node *node, const char *what, const char *reason)
     return STATE_DAMAGED;
 }
 
+/* A member of a cluster must keep the state of the others. A preview ends the start. */
+static int index_salvage(struct node *node)
+{
+    char error_text[ERROR_TEXT_BYTES] = "";
+    const char *warm_path = node->datadir.warm_path;
+    const bool is_preview = strcmp(node->config.salvage, "preview") == 0;
+    if (strcmp(node->config.salvage, "off") == 0) {
+        return 0;
+    }
+    if (may_rebuild(node)) {
+        log_warning("salvage is ignored: this node heals from other members");
+        return 0;
+    }
+    if (!storage_lacks_index(warm_path, error_text, sizeof(error_text)) &&
+        salvage_run(warm_path, is_preview, error_text, sizeof(error_text)) != 0) {
+        return fail_start("index not salvaged: restore a backup", error_text);
+    }
+    return is_preview ? fail_start("node not started", "salvage=preview changes nothing") : 0;
+}
+
 static int tiers_open_by_settings(struct node *node)
 {
     const struct storage_place place = {.warm_path = node->datadir.warm_path,
@@ -429,6 +450,9 @@ static int tiers_open_by_settings(struct node *node)
         return STATE_DAMAGED;
     }
     node->damage.is_kept = false;
+    if (index_salvage(node) != 0) {
+        return -1;
+    }
     const int result =
         storage_open(&node->storage, &node->config, &place, error_text, sizeof(error_text));
     if (result != 0) {

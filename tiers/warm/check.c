@@ -24,6 +24,7 @@ struct walk {
     unsigned char *used;   /* One bit for each page */
     unsigned char *levels; /* One page per level, and one for overflow pages */
     bool whole;            /* False: without the users' items and the free pages */
+    bool is_lenient;       /* It does not look at the overflow pages of rows */
 };
 
 /* The current tree, and the counts so far. */
@@ -148,6 +149,12 @@ static int elsewhere_check(struct walk *walk, struct tour *tour, uint64_t number
     uint64_t needed = (PAGE_HEADER_BYTES - 1 + (uint64_t)node->data_len) / page_bytes + 1;
     unsigned char *page = walk->levels + (size_t)WARM_PAGES_DEPTH_MAX * page_bytes;
     int error = page_use(walk, first, needed);
+    if (walk->is_lenient && tour->content == CONTENT_ROWS) {
+        tour->counted.overflow_pages = tour->expected.overflow_pages;
+        return error != 0 || first + needed <= walk->pages.file_pages
+                   ? error
+                   : warm_pages_damaged(&walk->pages, first, "lies beyond the end of the file");
+    }
     if (error == 0) {
         error = warm_page_read(&walk->pages, first, PAGE_OVERFLOW, page);
     }
@@ -341,13 +348,14 @@ static int file_walk(struct walk *walk, uint64_t bytes_max)
     return trees_walk(walk);
 }
 
-int warm_check(const char *path, uint64_t bytes_max, bool *ret_is_whole, char *error_text,
-               size_t error_text_size)
+int warm_check(const char *path, uint64_t bytes_max, bool is_lenient, bool *ret_is_whole,
+               char *error_text, size_t error_text_size)
 {
     struct walk walk = {.pages = {.fd = file_open(AT_FDCWD, path, O_RDONLY, 0),
                                   .name = path,
                                   .error_text = error_text,
-                                  .error_text_size = error_text_size}};
+                                  .error_text_size = error_text_size},
+                        .is_lenient = is_lenient};
     if (walk.pages.fd == -1) {
         *ret_is_whole = false; /* LMDB will create the file, or report why it cannot open it */
         return 0;

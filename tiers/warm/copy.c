@@ -336,19 +336,30 @@ static int meta_fill(struct warm_fill *fill, const struct warm_copy_row *row)
     return warm_dictionaries_load(&warm->dictionaries, &data);
 }
 
-int warm_fill_row(struct warm_fill *fill, enum warm_copy_table table,
-                  const struct warm_copy_row *row)
+int warm_fill_write(struct warm_fill *fill, size_t bytes, struct warm_write **ret_write)
 {
     int error = fill->bytes >= TRANSACTION_BYTES_MAX ? fill_commit(fill) : 0;
     if (error || (error = fill_begin(fill)) != 0) {
         return error;
     }
-    fill->bytes += row->key_len + row->len;
+    fill->bytes += bytes;
+    *ret_write = fill->write;
+    return 0;
+}
+
+int warm_fill_row(struct warm_fill *fill, enum warm_copy_table table,
+                  const struct warm_copy_row *row)
+{
+    struct warm_write *write = NULL;
+    int error = warm_fill_write(fill, row->key_len + row->len, &write);
+    if (error) {
+        return error;
+    }
     if (table >= WARM_COPY_SEGMENTS) {
         return table == WARM_COPY_SEGMENTS ? segment_fill(fill, &row->segment)
                                            : meta_fill(fill, row);
     }
-    error = warm_put(fill->write, (enum tiers_space)table, row->key, row->key_len, &row->item);
+    error = warm_put(write, (enum tiers_space)table, row->key, row->key_len, &row->item);
     return error == TIERS_INVALID ? TIERS_CORRUPT : error;
 }
 

@@ -58,6 +58,8 @@ struct warm_fill;
 /* Creates the index in `directory`, which must exist and be empty. */
 int warm_fill_open(const char *directory, enum warm_copy_needs needs, struct warm_fill **ret_fill,
                    char *error_text, size_t error_text_size);
+/* The transaction for a change of about so many bytes, valid until the next call. */
+int warm_fill_write(struct warm_fill *fill, size_t bytes, struct warm_write **ret_write);
 /* Adds a decoded row. Keys and segments must come in their order. TIERS_CORRUPT: they do not. */
 int warm_fill_row(struct warm_fill *fill, enum warm_copy_table table,
                   const struct warm_copy_row *row);

@@ -106,6 +106,10 @@ struct warm_write {
     bool disk_short; /* At the beginning. By the time of a failure, space may be free again */
 };
 
+/* As warm_open, only for reading. It checks the structure of the whole file, but no block and no item. */
+int warm_open_damaged(const char *directory, struct warm **ret_warm, char *error_text,
+                      size_t error_text_size);
+
 /* Translates an error of LMDB: 0, an MDB_ code or an errno value. */
 int warm_error(int lmdb_error);
 

@@ -310,7 +310,7 @@ static int environment_open(struct warm *warm, const char *directory, uint64_t m
     return file_pad(warm, directory, error_text, error_text_size);
 }
 
-static int file_check(struct warm *warm, const char *directory, uint64_t bytes_max,
+static int file_check(struct warm *warm, const char *directory, uint64_t bytes_max, bool is_lenient,
                       char *error_text, size_t error_text_size)
 {
     char path[WARM_PATH_BYTES];
@@ -318,9 +318,10 @@ static int file_check(struct warm *warm, const char *directory, uint64_t bytes_m
         return 0; /* environment_make reports it */
     }
     warm->is_checked = access(path, F_OK) != 0 && errno == ENOENT;
-    return warm->is_checked ? 0
-                            : warm_check(path, bytes_max != 0 ? bytes_max : CHECK_BYTES_MAX_DEFAULT,
-                                         &warm->is_checked, error_text, error_text_size);
+    return warm->is_checked
+               ? 0
+               : warm_check(path, bytes_max != 0 ? bytes_max : CHECK_BYTES_MAX_DEFAULT, is_lenient,
+                            &warm->is_checked, error_text, error_text_size);
 }
 
 /* Opens the trees. The very first transaction creates all of them. If one is missing later, its
@@ -609,8 +610,9 @@ static int items_load(struct warm *warm, const char *directory, char *error_text
     return error;
 }
 
-int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
-              struct warm **ret_warm, char *error_text, size_t error_text_size)
+static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
+                      bool is_damaged, struct warm **ret_warm, char *error_text,
+                      size_t error_text_size)
 {
     struct warm *warm = calloc(1, sizeof(*warm));
     if (warm == NULL || (warm->runs = warm_runs_copy(NULL)) == NULL) {
@@ -627,7 +629,8 @@ int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_ma
         error = reader_table_allocate(directory, error_text, error_text_size);
     }
     if (error == 0) {
-        error = file_check(warm, directory, check_bytes_max, error_text, error_text_size);
+        error =
+            file_check(warm, directory, check_bytes_max, is_damaged, error_text, error_text_size);
     }
     if (error == 0) {
         error = environment_open(warm, directory, map_bytes, error_text, error_text_size);
@@ -635,7 +638,7 @@ int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_ma
     if (error == 0) {
         error = contents_load(warm, directory, error_text, error_text_size);
     }
-    if (error == 0) {
+    if (error == 0 && !is_damaged) {
         error = items_load(warm, directory, error_text, error_text_size);
     }
     if (error == 0) {
@@ -647,6 +650,19 @@ int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_ma
     }
     *ret_warm = warm;
     return 0;
+}
+
+int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
+              struct warm **ret_warm, char *error_text, size_t error_text_size)
+{
+    return index_open(directory, map_bytes, check_bytes_max, false, ret_warm, error_text,
+                      error_text_size);
+}
+
+int warm_open_damaged(const char *directory, struct warm **ret_warm, char *error_text,
+                      size_t error_text_size)
+{
+    return index_open(directory, 0, UINT64_MAX, true, ret_warm, error_text, error_text_size);
 }
 
 bool warm_adds_up(const struct warm *warm)

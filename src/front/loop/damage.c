@@ -30,8 +30,9 @@ const char *damage_cause_text(enum damage_cause cause)
         [DAMAGE_CAUSE_LOST_ALONE] =
             "the stored value is damaged, and no good copy was found: write or delete the key, or "
             "roll it back. tierkv health names such keys",
-        [DAMAGE_CAUSE_INDEX] = "the index of this node is damaged, and there is no other member to "
-                               "heal it from: restore a backup",
+        [DAMAGE_CAUSE_INDEX] =
+            "the index of this node is damaged, and there is no other member to "
+            "heal it from: restore a backup, or restart it with --salvage=preview",
         [DAMAGE_CAUSE_REBUILDS] = "the index of this node is damaged, and the node is about to "
                                   "fetch the whole state: ask another member"};
 

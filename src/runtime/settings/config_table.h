@@ -175,6 +175,10 @@
     X(flag, restore_damaged, "false", 0, 0, CLUSTER, MORE,                                         \
       "Restore a backup even if some of its values are damaged. Reads of their keys then fail.",   \
       "Use it only if no good backup is left. tierkv backup --check names the keys.")              \
+    X(choice, salvage, "off", 0, 0, CLUSTER, MORE,                                                 \
+      "{off,preview,on} Whether a single node gives up the damaged parts of its index at the "     \
+      "start.",                                                                                    \
+      "Use preview first: it names the losses and ends. Remove the setting afterwards.")           \
     X(ms, backup_keep, "5m", 0, 86400000, CLUSTER, MORE,                                           \
       "Time for which the snapshot of an interrupted backup is kept, so that it can go on.",       \
       "Raise it if connections to the machine that stores the backups fail for longer.")           \

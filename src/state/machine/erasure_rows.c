@@ -66,6 +66,12 @@ static size_t row_encode(const struct command_op *op, uint64_t revision, unsigne
     return (size_t)(end - ret_value);
 }
 
+size_t erasure_row_of_all(uint64_t revision, unsigned char *ret_value)
+{
+    const struct command_op all = {.type = COMMAND_OP_DELETE_RANGE, .key = "", .value = ""};
+    return row_encode(&all, revision, ret_value);
+}
+
 int erasure_rows_add(struct store *store, uint64_t serial, unsigned cluster_version,
                      struct command_view command, const struct state_hooks *hooks)
 {

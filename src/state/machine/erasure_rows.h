@@ -14,6 +14,8 @@
 
 /* Visits the kept ones, the oldest first. */
 int erasure_rows_each(struct store *store, state_erasure_visit visit, void *context);
+/* The value of a row that covers all keys. Returns its size. */
+size_t erasure_row_of_all(uint64_t revision, unsigned char *ret_value);
 /* COMMAND_ERASE: notes the erasure with that serial, and then tells the hook. */
 int erasure_rows_add(struct store *store, uint64_t serial, unsigned cluster_version,
                      struct command_view command, const struct state_hooks *hooks);

@@ -1,0 +1,71 @@
+/* See salvage.h. */
+#include "node/salvage.h"
+
+#include "runtime/log.h"
+#include "state/machine/salvage.h"
+
+#include <stdio.h>
+
+/* Further keys of users are only counted. `tierkv health` names them later. */
+#define KEYS_LOGGED_MAX 100
+#define TEXT_BYTES      (3 * TIERS_LONG_KEY_BYTES_MAX + 1)
+
+struct losses {
+    uint64_t keys, ranges, records;
+};
+
+/* As in a URL. */
+static const char *text_of(struct tiers_key key, size_t skipped, char text[static TEXT_BYTES])
+{
+    const unsigned char *bytes = key.bytes;
+    char *at = text;
+    *at = '\0';
+    for (size_t i = skipped; i < key.len; i++) {
+        at +=
+            snprintf(at, 4, bytes[i] > ' ' && bytes[i] <= '~' && bytes[i] != '%' ? "%c" : "%%%02X",
+                     bytes[i]);
+    }
+    return text;
+}
+
+static void on_loss(void *context, const struct tiers_loss *loss)
+{
+    struct losses *losses = context;
+    char key[TEXT_BYTES], before[TEXT_BYTES];
+    const bool is_user = loss->space == TIERS_SPACE_USER;
+    const enum log_level level = loss->is_vital ? LOG_LEVEL_ERROR : LOG_LEVEL_WARNING;
+    if (loss->is_range) {
+        losses->ranges++;
+        log_at(level, is_user ? "keys in a range are lost" : "records in a range are lost",
+               LOG_TEXT("after", text_of(loss->key, 0, key)),
+               LOG_TEXT("before", text_of(loss->before, 0, before)));
+    } else if (!is_user) {
+        size_t skipped;
+        const char *kind = salvage_row_kind(loss->key.bytes, loss->key.len, &skipped);
+        losses->records++;
+        log_at(level, "a record is lost", LOG_TEXT("kind", kind),
+               LOG_TEXT("name", text_of(loss->key, skipped, key)));
+    } else if (++losses->keys <= KEYS_LOGGED_MAX) {
+        log_warning("the value of a key is lost", LOG_TEXT("key", text_of(loss->key, 0, key)));
+    }
+}
+
+int salvage_run(const char *warm_path, bool is_preview, char *error_text, size_t error_text_size)
+{
+    struct losses losses = {0};
+    const struct tiers_salvage salvage = {.warm_dir = warm_path,
+                                          .is_preview = is_preview,
+                                          .role = salvage_role,
+                                          .stand_in = salvage_stand_in,
+                                          .on_loss = on_loss,
+                                          .context = &losses};
+    const int error = tiers_salvage(&salvage, error_text, error_text_size);
+    if (error == TIERS_NOT_FOUND) {
+        log_info("nothing to salvage: the index is sound");
+    } else if (error == 0) {
+        log_warning(is_preview ? "the index can be salvaged with these losses" : "index salvaged",
+                    LOG_U64("keys", losses.keys), LOG_U64("ranges", losses.ranges),
+                    LOG_U64("records", losses.records));
+    }
+    return error == 0 || error == TIERS_NOT_FOUND ? 0 : -1;
+}

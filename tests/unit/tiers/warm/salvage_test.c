@@ -1,0 +1,314 @@
+/* A salvage gives up what damage hides, never brings an older version back, and keeps all the rest. */
+#include "lib/test.h"
+
+#include "fixture.h"
+#include "lib/random.h"
+#include "tiers/record/record.h"
+#include "tiers/salvage.h"
+#include "tiers/warm/item.h"
+#include "tiers/warm/merge.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define KEYS        2000
+#define VALUE_BYTES 100
+#define SEGMENT     7
+#define PAGE_BYTES  4096
+
+static struct {
+    uint64_t revision, state_hash;
+    uint64_t revisions[KEYS]; /* 0: deleted */
+    uint64_t digests[KEYS];
+    size_t n_keys_lost, n_ranges, n_records;
+    char after[16], before[16];
+} story;
+
+static const char *key_of(size_t number)
+{
+    static char key[16];
+    snprintf(key, sizeof(key), "k%04zu", number);
+    return key;
+}
+
+static bool is_cold(size_t number)
+{
+    return number % 10 == 9;
+}
+
+static uint64_t item_put(struct warm_write *write, enum tiers_space space, const char *key,
+                         const void *value, size_t value_len, bool cold)
+{
+    const uint64_t revision = ++story.revision;
+    struct warm_item item = {
+        .cold = cold,
+        .meta = {.create_revision = revision, .mod_revision = revision, .version = 1},
+        .value = value,
+        .value_len = (uint32_t)value_len,
+        .location = {.segment = SEGMENT, .offset = revision * 200, .bytes = 200}};
+    item.digest =
+        record_digest(space, key, strlen(key), value, value_len, &item.meta, &item.claims);
+    item.until = space == WARM_SPACE_KEPT ? revision + 1 : 0;
+    assert_int_equal(warm_put(write, space, key, strlen(key), &item), 0);
+    story.state_hash += space != WARM_SPACE_KEPT ? item.digest : 0;
+    return item.digest;
+}
+
+static void commit(struct warm_write *write)
+{
+    const struct tiers_position position = {
+        .index = story.revision, .revision = story.revision, .state_hash = story.state_hash};
+    assert_int_equal(warm_segment_put(write, SEGMENT, 1u << 30), 0);
+    assert_int_equal(warm_set_position(write, &position), 0);
+    assert_int_equal(warm_write_commit(write), 0);
+}
+
+/* One run. With `deletes`, every 14th key goes. */
+static void keys_write(struct fixture *f, size_t step, bool deletes)
+{
+    struct warm_write *write = begin(f);
+    for (size_t i = 0; i < KEYS; i += step) {
+        unsigned char value[VALUE_BYTES];
+        story.state_hash -= story.digests[i];
+        story.digests[i] = story.revisions[i] = 0;
+        if (deletes && i % 14 == 0) {
+            assert_int_equal(warm_delete(write, TIERS_SPACE_USER, key_of(i), 5), 0);
+            continue;
+        }
+        random_mix_fill(story.revision + 1, value, sizeof(value));
+        story.digests[i] =
+            item_put(write, TIERS_SPACE_USER, key_of(i), value, sizeof(value), is_cold(i));
+        story.revisions[i] = story.revision;
+    }
+    commit(write);
+}
+
+static int story_set_up(void **state)
+{
+    bool is_last = false;
+    memset(&story, 0, sizeof(story));
+    struct fixture *f = *state = fixture_make(true);
+    keys_write(f, 1, false);
+    struct warm_write *write = begin(f);
+    item_put(write, TIERS_SPACE_SYSTEM, "Refers1", "k1001", 5, false);
+    item_put(write, TIERS_SPACE_SYSTEM, "Refers2", "k1990", 5, false);
+    item_put(write, TIERS_SPACE_SYSTEM, "Spare", "a spare value", 13, false);
+    item_put(write, TIERS_SPACE_SYSTEM, "Token", "a replaced value", 16, false);
+    item_put(write, TIERS_SPACE_SYSTEM, "vital", "a vital value", 13, false);
+    item_put(write, WARM_SPACE_KEPT, "kept", "a kept value", 12, false);
+    commit(write);
+    while (!is_last) {
+        assert_int_equal(warm_major_step(f->warm, WARM_MERGE_BYTES, &is_last), 0);
+    }
+    return 0;
+}
+
+/* ---- Damage ---- */
+
+enum harm { FLIP_VALUE, FLIP_ITEM, FLIP_DIRECTORY, ZERO_SECTOR };
+
+static void harm(struct fixture *f, const void *value, size_t value_len, enum harm how)
+{
+    static unsigned char page[PAGE_BYTES];
+    char path[TEMP_FOLDER_PATH_BYTES + 16];
+    size_t hits = 0;
+    snprintf(path, sizeof(path), "%s/data.mdb", f->folder);
+    const int fd = open(path, O_RDWR | O_CLOEXEC);
+    for (off_t at = 0; pread(fd, page, PAGE_BYTES, at) == PAGE_BYTES; at += PAGE_BYTES) {
+        unsigned char *found = memmem(page, PAGE_BYTES, value, value_len);
+        if (found != NULL) {
+            *(how == FLIP_VALUE ? found : how == FLIP_ITEM ? found - 1 : page + 32) ^= 1;
+            memset(page, 0, how == ZERO_SECTOR ? 512 : 0);
+            assert_int_equal(pwrite(fd, page, PAGE_BYTES, at), PAGE_BYTES);
+            hits++;
+        }
+    }
+    assert_true(hits > 0);
+    close(fd);
+}
+
+static void revision_harm(struct fixture *f, uint64_t revision, enum harm how)
+{
+    unsigned char value[VALUE_BYTES];
+    random_mix_fill(revision, value, sizeof(value));
+    harm(f, value, sizeof(value), how);
+}
+
+/* ---- Salvage ---- */
+
+static enum tiers_salvage_role role_of(const void *key, size_t key_len)
+{
+    const char first = key_len > 0 ? *(const char *)key : 'v';
+    return first == 'R'   ? TIERS_SALVAGE_REFERS
+           : first == 'S' ? TIERS_SALVAGE_SPARE
+           : first == 'T' ? TIERS_SALVAGE_REPLACED
+                          : TIERS_SALVAGE_VITAL;
+}
+
+static size_t stand_in(const void *key, size_t key_len, uint64_t revision,
+                       unsigned char ret_value[TIERS_STAND_IN_BYTES_MAX])
+{
+    (void)revision;
+    memcpy(ret_value, key, key_len);
+    return key_len;
+}
+
+static void on_loss(void *context, const struct tiers_loss *loss)
+{
+    (void)context;
+    if (loss->space == TIERS_SPACE_SYSTEM) {
+        story.n_records++;
+    } else if (!loss->is_range) {
+        story.n_keys_lost++;
+    } else {
+        story.n_ranges++;
+        snprintf(story.after, 16, "%.*s", (int)loss->key.len, (const char *)loss->key.bytes);
+        snprintf(story.before, 16, "%.*s", (int)loss->before.len, (const char *)loss->before.bytes);
+    }
+}
+
+static int salvage(struct fixture *f, bool is_preview)
+{
+    const struct tiers_salvage options = {f->folder, is_preview, role_of, stand_in, on_loss, NULL};
+    if (f->warm != NULL) {
+        warm_close(f->warm);
+        f->warm = NULL;
+    }
+    story.n_keys_lost = story.n_ranges = story.n_records = 0;
+    return tiers_salvage(&options, f->text, sizeof(f->text));
+}
+
+static int get(struct fixture *f, enum tiers_space space, const char *key,
+               struct warm_item *ret_item)
+{
+    struct warm_read *read = NULL;
+    const void *value = NULL;
+    assert_int_equal(warm_read_open(f->warm, &read), 0);
+    assert_int_equal(warm_read_begin(read), 0);
+    int error = warm_get(read, space, key, strlen(key), ret_item);
+    if (error == 0 && !ret_item->cold && space != WARM_SPACE_KEPT) {
+        error = warm_value_checked(read, space, key, strlen(key), ret_item, &value);
+    }
+    warm_read_close(read);
+    return error;
+}
+
+/* Returns the number of keys that are gone. */
+static size_t rest_expect(struct fixture *f)
+{
+    size_t n_gone = 0, n_lost = 0, n_cold = 0;
+    struct warm_item item;
+    struct warm_usage usage;
+    reopen(f);
+    assert_true(warm_adds_up(f->warm));
+    for (size_t i = 0; i < KEYS; i++) {
+        const int error = get(f, TIERS_SPACE_USER, key_of(i), &item);
+        const bool is_in_range = story.n_ranges > 0 && strcmp(key_of(i), story.after) > 0 &&
+                                 strcmp(key_of(i), story.before) < 0;
+        if (error == 0) {
+            assert_int_equal(item.meta.mod_revision, story.revisions[i]);
+            n_cold += item.cold;
+        } else if (error == TIERS_CORRUPT) {
+            assert_true(warm_item_is_lost(&item) && (is_in_range || story.n_ranges == 0));
+            n_lost++;
+        } else if (story.revisions[i] != 0) {
+            assert_true(is_in_range);
+            n_gone++;
+        }
+    }
+    assert_int_equal(n_lost, story.n_keys_lost);
+    warm_usage(f->warm, &usage);
+    assert_int_equal(usage.cold_live_bytes, 200 * n_cold);
+    assert_int_equal(get(f, WARM_SPACE_KEPT, "kept", &item), 0);
+    assert_int_equal(get(f, TIERS_SPACE_SYSTEM, "Refers2", &item), 0);
+    return n_gone;
+}
+
+static void a_damaged_item_loses_only_its_key(void **state)
+{
+    struct fixture *f = *state;
+    struct warm_item item;
+    assert_int_equal(salvage(f, false), TIERS_NOT_FOUND);
+    revision_harm(f, story.revisions[1001], FLIP_ITEM);
+    assert_int_equal(salvage(f, true), 0);
+    assert_int_equal(salvage(f, false), 0);
+    assert_int_equal(story.n_keys_lost, 1);
+    assert_int_equal(rest_expect(f), 0);
+    assert_int_equal(get(f, TIERS_SPACE_SYSTEM, "Refers1", &item), TIERS_NOT_FOUND);
+    assert_int_equal(salvage(f, false), TIERS_NOT_FOUND);
+}
+
+static void a_zeroed_sector_in_the_base_loses_a_narrow_range(void **state)
+{
+    struct fixture *f = *state;
+    keys_write(f, 7, true);
+    revision_harm(f, story.revisions[1002], ZERO_SECTOR);
+    assert_int_equal(salvage(f, false), 0);
+    assert_int_equal(story.n_ranges, 1);
+    assert_in_range(rest_expect(f), 1, 50);
+}
+
+static void a_damaged_newer_run_brings_no_older_version_back(void **state)
+{
+    struct fixture *f = *state;
+    keys_write(f, 7, true);
+    revision_harm(f, story.revisions[1001], FLIP_DIRECTORY);
+    assert_int_equal(salvage(f, false), 0);
+    assert_true(story.n_keys_lost > 0);
+    assert_int_equal(rest_expect(f), 0);
+}
+
+static void a_block_of_garbage_loses_nothing(void **state)
+{
+    struct fixture *f = *state;
+    keys_write(f, 1, false);
+    const uint64_t revision = story.revisions[1000];
+    keys_write(f, 1, false);
+    revision_harm(f, revision, FLIP_DIRECTORY);
+    assert_int_equal(salvage(f, false), 0);
+    assert_int_equal(story.n_keys_lost + story.n_ranges, 0);
+    assert_int_equal(rest_expect(f), 0);
+}
+
+static void system_values_go_by_their_roles(void **state)
+{
+    struct fixture *f = *state;
+    struct warm_item item;
+    harm(f, "a spare value", 13, FLIP_VALUE);
+    harm(f, "a replaced value", 16, FLIP_VALUE);
+    assert_int_equal(salvage(f, false), 0);
+    assert_int_equal(story.n_records, 2);
+    assert_int_equal(rest_expect(f), 0);
+    assert_int_equal(get(f, TIERS_SPACE_SYSTEM, "Spare", &item), TIERS_NOT_FOUND);
+    assert_int_equal(get(f, TIERS_SPACE_SYSTEM, "Token", &item), 0);
+    assert_int_equal(item.value_len, strlen("Token"));
+
+    harm(f, "a vital value", 13, FLIP_VALUE);
+    assert_int_equal(salvage(f, false), TIERS_CORRUPT);
+    assert_non_null(strstr(f->text, "a record that the state needs"));
+}
+
+static void a_range_that_may_have_vital_keys_is_refused(void **state)
+{
+    struct fixture *f = *state;
+    keys_write(f, 7, true);
+    revision_harm(f, story.revisions[1981], FLIP_DIRECTORY);
+    assert_int_equal(salvage(f, false), TIERS_CORRUPT);
+    assert_true(story.n_records > 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, story_set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_damaged_item_loses_only_its_key),
+        TEST(a_zeroed_sector_in_the_base_loses_a_narrow_range),
+        TEST(a_damaged_newer_run_brings_no_older_version_back),
+        TEST(a_block_of_garbage_loses_nothing),
+        TEST(system_values_go_by_their_roles),
+        TEST(a_range_that_may_have_vital_keys_is_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
