@@ -459,6 +459,10 @@ static int tiers_open_by_settings(struct node *node)
         return result == STORAGE_DAMAGED ? fail_damaged(node, "tiers not opened", error_text)
                                          : fail_start("tiers not opened", error_text);
     }
+    if (tiers_index_is_damaged(node->storage.tiers) && may_rebuild(node)) {
+        return fail_damaged(node, "tiers not opened",
+                            "a block or an item of data.mdb fails its check");
+    }
     if (datadir_adopt(&node->datadir, error_text, sizeof(error_text)) != 0) {
         log_warning("directories not marked as this node's", LOG_TEXT("reason", error_text));
     }

@@ -7,6 +7,7 @@
  * A postponed attempt goes the way of a failed one. The digest names a value. The list is short or empty, so it is searched from its start. */
 #include "damage.h"
 
+#include "base/key.h"
 #include "base/number.h"
 #include "engine.h"
 #include "mover/mover.h"
@@ -252,6 +253,17 @@ void damage_index_note(struct tiers *tiers)
     pthread_mutex_unlock(&damage->mutex);
 }
 
+bool damage_endure(struct tiers *tiers, int error)
+{
+    struct warm_usage usage;
+    if (error != TIERS_CORRUPT || !tiers->options.repairs) {
+        return false;
+    }
+    warm_usage(tiers->warm, &usage);
+    damage_index_note(tiers);
+    return usage.rows == 0; /* The key of a damaged row may be wrong, and hide the right one */
+}
+
 size_t damage_pending(struct damage *damage)
 {
     if (damage->n == 0) {
@@ -428,6 +440,27 @@ size_t damage_failing(struct damage *damage, struct tiers_damaged *ret_damaged, 
 bool tiers_index_is_damaged(const struct tiers *tiers)
 {
     return atomic_load(&tiers->damage->in_index);
+}
+
+bool tiers_index_hides(struct tiers *tiers, const void *from, size_t from_len, const void *to,
+                       size_t to_len, size_t keys_max)
+{
+    struct warm_read *read = NULL;
+    struct warm_item item;
+    if (from_len > TIERS_LONG_KEY_BYTES_MAX || warm_read_open(tiers->warm, &read) != 0) {
+        return false;
+    }
+    int error = warm_read_begin(read);
+    error = error == 0 && from_len > 0 ? warm_get(read, TIERS_SPACE_USER, from, from_len, &item)
+                                       : error;
+    error = error == TIERS_NOT_FOUND ? 0 : error;
+    for (size_t n = 0;
+         n < keys_max && error == 0 && (to_len == 0 || key_compare(from, from_len, to, to_len) < 0);
+         n++) {
+        error = warm_next(read, TIERS_SPACE_USER, from, from_len, &from, &from_len, &item);
+    }
+    warm_read_close(read);
+    return error == TIERS_CORRUPT;
 }
 
 /* ---- The mover ---- */

@@ -34,6 +34,8 @@ size_t damage_failing(struct damage *damage, struct tiers_damaged *ret_damaged, 
 
 /* See tiers_index_is_damaged. */
 void damage_index_note(struct tiers *tiers);
+/* Whether the mover goes on after this error of the index. If so, the damage is noted. */
+bool damage_endure(struct tiers *tiers, int error);
 
 size_t damage_pending(struct damage *damage);
 void damage_stats(struct damage *damage, struct tiers_stats *stats);

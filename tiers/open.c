@@ -447,6 +447,10 @@ static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_s
         error = warm_open(options->warm_dir, options->warm_map_bytes, options->warm_check_bytes_max,
                           &tiers->warm, error_text, error_text_size);
     }
+    const bool is_endured = error == TIERS_CORRUPT && options->repairs &&
+                            warm_open_endured(options->warm_dir, options->warm_map_bytes,
+                                              options->warm_check_bytes_max, &tiers->warm) == 0;
+    error = is_endured ? 0 : error;
     if (error == 0) {
         error = index_accept(tiers, error_text, error_text_size);
     }
@@ -463,6 +467,11 @@ static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_s
     }
     if (error == 0) {
         error = memory_open(tiers, error_text, error_text_size);
+    }
+    if (error == 0 && is_endured) {
+        engine_event(tiers, TIERS_EVENT_ERROR, "warm_index_damaged",
+                     "%s/data.mdb has a block or an item that fails its check", options->warm_dir);
+        damage_index_note(tiers);
     }
     if (error == 0 && heat_file_load(options->warm_dir, tiers->heat)) {
         engine_event(tiers, TIERS_EVENT_INFO, "heat_taken",

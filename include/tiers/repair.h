@@ -15,7 +15,7 @@
  * still refuses a cold directory that has none of its segments.
  *
  * The list lies in memory, and has up to TIERS_DAMAGED_MAX values. The engine finds further ones again once
- * there is room. Any thread may call these functions, unless a comment says otherwise. None waits for a disk. */
+ * there is room. Any thread may call these functions, and none waits for a disk, unless a comment says otherwise. */
 #ifndef TIERS_REPAIR_H
 #define TIERS_REPAIR_H
 
@@ -66,9 +66,16 @@ size_t tiers_repair_waiting(const struct tiers *tiers, char ret_awaited[TIERS_AW
 /* Copies the first lost values, at most `n_max`, and returns their number. tiers_stats counts all of them. */
 size_t tiers_repair_lost(struct tiers *tiers, struct tiers_damaged *ret_lost, size_t n_max);
 
-/* Whether a read has met damage in the index itself. The engine cannot tell which keys that concerns, and only
- * a new state mends it. Other keys can be read until the mover meets the damage, and stops the engine. */
+/* Whether the index itself is damaged. Only a new state mends that, or tiers/salvage.h.
+ *
+ * With tiers_options.repairs the engine *endures* blocks and items that fail their checks. It opens, serves the other
+ * keys, flushes, demotes, and merges newer runs. Purges wait. A change of a key that the damage hides still fails
+ * its group or its flush. Other damage stops the engine when the mover meets it. */
 bool tiers_index_is_damaged(const struct tiers *tiers);
+/* Whether damage in the index hides the user key `from`, or one of the next `keys_max` keys before `to`. An empty `to`
+ * is no bound. It waits for the SSD, so ask only if the index is damaged. */
+bool tiers_index_hides(struct tiers *tiers, const void *from, size_t from_len, const void *to,
+                       size_t to_len, size_t keys_max);
 
 /* On the reader's thread. From now on its reads and pages that meet a damaged value wait for the attempt, as they
  * would for the cold disk. They get TIERS_CORRUPT only if the value is lost or waits. tiers_reader_get_wait and

@@ -11,6 +11,7 @@
 
 #include "base/key.h"
 #include "cold/header.h"
+#include "damage.h"
 #include "mover/private.h"
 
 #include <stdio.h>
@@ -57,7 +58,11 @@ void compact_batch_close(struct compact_batch *batch)
 static int item_live(const struct compact_batch *batch, const struct cold_item *item)
 {
     const int error = copies_owner_find(batch->read, item);
-    return error == 0 ? 1 : error == TIERS_NOT_FOUND ? 0 : error;
+    /* The segment is sound, and stays as long as the index cannot tell. */
+    return error == 0                                  ? 1
+           : error == TIERS_NOT_FOUND                  ? 0
+           : damage_endure(batch->mover->tiers, error) ? TIERS_BUSY
+                                                       : error;
 }
 
 static int item_append(struct compact_batch *batch, const struct cold_item *item)

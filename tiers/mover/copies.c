@@ -7,6 +7,7 @@
  * Failures: after a full disk the batch is abandoned, to which nothing points yet, and the work
  * pauses. A failed sync stops the engine, unless the disk is watched (tiers/cold_disk.h).
  */
+#include "damage.h"
 #include "mover/private.h"
 
 #include <string.h>
@@ -151,7 +152,8 @@ bool mover_copies_pointed(struct mover *mover, int error, const char *what)
 void mover_index_failed(struct mover *mover, int error, const char *what)
 {
     struct tiers *tiers = mover->tiers;
-    if (error != TIERS_NO_SPACE && error != TIERS_NO_MEMORY && error != TIERS_BUSY) {
+    if (error != TIERS_NO_SPACE && error != TIERS_NO_MEMORY && error != TIERS_BUSY &&
+        !damage_endure(tiers, error)) {
         engine_fail(tiers, error, what);
         return;
     }

@@ -122,9 +122,10 @@ static int candidates_take(struct demote_batch *batch)
         struct demote_candidate *candidate = &batch->candidates[batch->n];
         const struct demote_candidate *before = batch->n > 0 ? candidate - 1 : NULL;
         const void *after = hand->key_len > 0 ? hand->key : NULL;
-        error = warm_next(batch->read, TIERS_SPACE_USER, before != NULL ? before->key : after,
-                          before != NULL ? before->key_len : hand->key_len, &candidate->key,
-                          &candidate->key_len, &candidate->item);
+        error =
+            warm_next_readable(batch->read, TIERS_SPACE_USER, before != NULL ? before->key : after,
+                               before != NULL ? before->key_len : hand->key_len, &candidate->key,
+                               &candidate->key_len, &candidate->item);
         if (error) {
             break;
         }

@@ -4,11 +4,12 @@
  * share. With a fifth of garbage, each overwritten byte makes it write two. Less garbage costs more writes.
  * So the limit is low only while few writes come, or while the budget has no room.
  *
- * Failures: without space or memory the merges rest, and go on with smaller steps. Any other failure stops the
- * engine.
+ * Failures: without space or memory the merges rest, and go on with smaller steps. If the engine endures damage, it
+ * goes on with minor merges of newer runs. Any other failure stops the engine.
  */
 #include "warm/merge.h"
 #include "base/number.h"
+#include "damage.h"
 #include "mover/private.h"
 #include "warm/holes.h"
 
@@ -66,7 +67,7 @@ uint64_t mover_garbage_tolerated(const struct warm_usage *usage)
 static bool garbage_is_in_the_way(const struct mover *mover, const struct warm_usage *usage)
 {
     const uint64_t spare = most((usage->map_bytes - usage->used_bytes) / 2, GARBAGE_BYTES_MIN);
-    return atomic_load(&mover->tiers->no_space) &&
+    return atomic_load(&mover->tiers->no_space) && !mover->merges.has_met_damage &&
            usage->garbage_bytes > number_least(mover_garbage_tolerated(usage), spare);
 }
 
@@ -118,6 +119,12 @@ static bool step_end(struct mover *mover, int error)
         merges->retry_ms = 0;
         return true;
     }
+    if (damage_endure(mover->tiers, error)) {
+        engine_event(mover->tiers, TIERS_EVENT_ERROR, "warm_merge_damaged",
+                     "a merge has met damage in the index: only newer runs are merged from now on");
+        merges->has_met_damage = true;
+        return false;
+    }
     /* Without this, no commit might ever come. */
     if (error == TIERS_NO_SPACE && !warm_is_pinned(mover->tiers->warm)) {
         const int releasing = warm_pages_release(mover->tiers->warm);
@@ -137,6 +144,19 @@ static bool step_end(struct mover *mover, int error)
     merges->halvings = (unsigned)number_least(merges->halvings + 2, HALVINGS_MAX);
     merges->retry_ms = engine_now_ms(mover->tiers) + RETRY_MS;
     return false;
+}
+
+static bool minor_end(struct mover *mover, int error)
+{
+    if (error == TIERS_CORRUPT && !warm_runs_freeze(mover->tiers->warm)) {
+        engine_fail(mover->tiers, error, "the runs of the warm tier could not be merged");
+    }
+    return step_end(mover, error);
+}
+
+static bool majors_wait(struct mover *mover)
+{
+    return mover->merges.has_met_damage || warm_is_pinned(mover->tiers->warm);
 }
 
 static bool major_step(struct mover *mover, const struct warm_usage *usage)
@@ -167,19 +187,19 @@ static bool runs_step(struct mover *mover, const struct warm_usage *usage, bool 
     struct warm *warm = mover->tiers->warm;
     const size_t runs_max = calm ? RUNS_CALM : RUNS_BUSY;
     if (warm_filters_due(warm)) {
-        return step_end(mover, warm_filters_step(warm, WARM_MERGE_BYTES));
+        return minor_end(mover, warm_filters_step(warm, WARM_MERGE_BYTES));
     }
     const bool is_major_due = mover->merges.is_migrating || mover->merges.rounds_asked > 0 ||
                               warm_runs_due(warm) || major_is_due(mover, usage, calm, 8);
     const bool is_minor_due = warm_minor_due(warm, runs_max);
     const bool is_litter_due = warm_litter_due(warm);
-    if ((is_litter_due || is_major_due) && !warm_is_pinned(warm) &&
+    if ((is_litter_due || is_major_due) && !majors_wait(mover) &&
         !(is_minor_due && usage->runs > RUNS_BUSY + 1 && mover->merges.steps++ % 2 == 0)) {
         return is_litter_due ? step_end(mover, warm_litter_step(warm, step_bytes(mover, usage)))
                              : major_step(mover, usage);
     }
     return is_minor_due &&
-           step_end(mover, warm_minor_step(warm, runs_max, step_bytes(mover, usage)));
+           minor_end(mover, warm_minor_step(warm, runs_max, step_bytes(mover, usage)));
 }
 
 static bool holes_are_due(struct mover *mover, const struct warm_usage *usage, bool calm)
@@ -242,8 +262,8 @@ void mover_merge_catch_up(struct mover *mover, uint64_t flush_bytes)
         struct warm_usage usage;
         warm_usage(warm, &usage);
         if (usage.runs > RUNS_BEHIND && warm_minor_due(warm, 0)) {
-            (void)step_end(mover, warm_minor_step(warm, 0, step_bytes(mover, &usage)));
-        } else if (major_is_due(mover, &usage, false, 10) && !warm_is_pinned(warm)) {
+            (void)minor_end(mover, warm_minor_step(warm, 0, step_bytes(mover, &usage)));
+        } else if (major_is_due(mover, &usage, false, 10) && !majors_wait(mover)) {
             (void)major_step(mover, &usage);
         } else {
             return;
@@ -256,7 +276,7 @@ bool mover_merge_span(struct mover *mover, struct warm_span *span, bool *ret_is_
     struct warm *warm = mover->tiers->warm;
     struct warm_usage usage;
     warm_usage(warm, &usage);
-    return engine_now_ms(mover->tiers) >= mover->merges.retry_ms && !warm_is_pinned(warm) &&
+    return engine_now_ms(mover->tiers) >= mover->merges.retry_ms && !majors_wait(mover) &&
            step_end(mover, warm_span_step(warm, span, step_bytes(mover, &usage), ret_is_done));
 }
 
@@ -271,5 +291,7 @@ void mover_merge_all(struct mover *mover)
 
 int mover_merge_all_status(const struct mover *mover)
 {
-    return mover->merges.are_holes_asked ? TIERS_PENDING : mover->merges.asked_error;
+    return mover->merges.has_met_damage    ? TIERS_CORRUPT
+           : mover->merges.are_holes_asked ? TIERS_PENDING
+                                           : mover->merges.asked_error;
 }

@@ -15,7 +15,8 @@ struct mover_merges {
     unsigned halvings;      /* Of a step, since the disk has refused larger ones */
     uint64_t busy_until_ms; /* Flushes move it ahead */
     uint64_t flushed_seen;
-    unsigned steps; /* So that minor and major merges take turns */
+    unsigned steps;      /* So that minor and major merges take turns */
+    bool has_met_damage; /* No major merge runs any more */
     bool is_migrating;
     bool is_punching;
     uint64_t holes_hand;

@@ -343,6 +343,9 @@ bool mover_purge_step(struct mover *mover)
 {
     struct mover_purge *purge = &mover->purge;
     const uint64_t now_ms = engine_now_ms(mover->tiers);
+    if (tiers_index_is_damaged(mover->tiers)) { /* A damaged block may have erased values */
+        return false;
+    }
     if (now_ms < purge->retry_ms || atomic_load(&mover->tiers->stopped) != 0 ||
         (purge->phase == PURGE_IDLE && !pass_begin(mover, now_ms))) {
         return false;

@@ -194,8 +194,8 @@ static int items_search(struct mover *mover, struct search *search)
                            damage_pending(mover->tiers->damage) < DAMAGE_PENDING_MANY;) {
         const void *key = NULL;
         struct warm_item item;
-        error = warm_next(search->read, repair->space, repair->key, repair->key_len, &key,
-                          &repair->key_len, &item);
+        error = warm_next_readable(search->read, repair->space, repair->key, repair->key_len, &key,
+                                   &repair->key_len, &item);
         if (error == 0) {
             memcpy(repair->key, key, repair->key_len);
             bytes += repair->key_len + warm_item_size(&item);

@@ -4,7 +4,7 @@
  * too large for a check at opening, or if the program repairs values: that check reads no values.
  *
  * Failures: damage in the structure may hide keys, and writes may spread it. So the engine stops,
- * and names the page. A damaged value is listed for repair. The pass pauses while many wait for that.
+ * and names the page. It may endure a damaged block or item. A damaged value is listed for repair. The pass pauses while many wait for that.
  */
 #include "damage.h"
 #include "mover/private.h"
@@ -45,6 +45,12 @@ static void pages_tell(struct mover *mover, const struct warm_scrub_piece *pages
                      "the stored dictionaries of the warm tier fail their check; they are written "
                      "again from memory");
     }
+    if (pages->index_damaged) {
+        engine_count(&tiers->counters.checksum_errors, 1);
+        engine_event(tiers, TIERS_EVENT_ERROR, "warm_index_damaged", "%s",
+                     warm_scrub_error_text(mover->scrub_warm.pass));
+        damage_index_note(tiers);
+    }
     const uint64_t n_live = pages->values_damaged - pages->values_hidden;
     if (n_live > 0) {
         engine_count(&tiers->counters.checksum_errors, n_live);
@@ -65,6 +71,11 @@ bool mover_scrub_warm_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
     struct mover_scrub_warm *scrub = &mover->scrub_warm;
+    /* Only the scrubber can tell whether damage that others have met can be endured. */
+    if (!scrub->has_hurried && tiers->options.repairs && tiers_index_is_damaged(tiers)) {
+        scrub->has_hurried = true;
+        scrub->pass_ms = engine_now_ms(tiers);
+    }
     if (engine_now_ms(tiers) < scrub->pass_ms ||
         damage_pending(tiers->damage) >= DAMAGE_PENDING_MANY) {
         return false;
@@ -79,6 +90,9 @@ bool mover_scrub_warm_step(struct mover *mover)
     }
     struct warm_scrub_piece pages;
     warm_scrub_observe(scrub->pass, value_found, tiers);
+    if (tiers->options.repairs) {
+        warm_scrub_endure(scrub->pass);
+    }
     error = warm_scrub_step(scrub->pass, STEP_BYTES, &pages);
     pages_tell(mover, &pages);
     if (error == TIERS_NOT_FOUND) {

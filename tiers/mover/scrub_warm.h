@@ -11,6 +11,7 @@ struct warm_scrub;
 struct mover_scrub_warm {
     struct warm_scrub *pass; /* NULL: none is active */
     uint64_t pass_ms;        /* Start of the current or next one */
+    bool has_hurried;
 };
 
 void mover_scrub_warm_open(struct mover *mover);

@@ -115,6 +115,31 @@ int warm_block_next(struct warm_block *block, struct warm_name *name, struct war
     return 0;
 }
 
+bool warm_block_is_misnamed(const MDB_val *data)
+{
+    const unsigned char *in = data->mv_data;
+    const size_t n =
+        data->mv_size > HEADER_BYTES ? little_endian_get(in + DIRECTORY_BYTES_AT, 2) : 0;
+    if (n == 0 || n > data->mv_size - HEADER_BYTES) {
+        return false;
+    }
+    struct warm_block block = {.at = in + HEADER_BYTES,
+                               .directory_end = in + HEADER_BYTES + n,
+                               .item = in + HEADER_BYTES + n,
+                               .end = in + data->mv_size};
+    struct warm_name name = {0};
+    struct warm_entry entry;
+    while (!warm_block_is_at_end(&block)) {
+        if (warm_block_next(&block, &name, &entry) != 0) {
+            return false;
+        }
+    }
+    const MDB_val right = warm_val(name.bytes, name.len);
+    while (warm_block_open(&right, data, &block) != 0 && ++name.bytes[0] != 0) {
+    }
+    return warm_block_open(&right, data, &block) == 0;
+}
+
 /* It puts no key together. The entry before is below the key, and has `matched` bytes of it. An entry that
  * shares more with that one is below the key, too; one that shares less is above it. */
 int warm_block_find(struct warm_block *block, const MDB_val *key, struct warm_entry *ret_entry)

@@ -94,6 +94,9 @@ struct warm_block {
 /* Checks the directory, and goes to the first entry. 0 or TIERS_CORRUPT. */
 int warm_block_open(const MDB_val *name, const MDB_val *data, struct warm_block *ret_block);
 
+/* For a block that fails its check: whether it would pass under another name. Look-ups may then miss it. */
+bool warm_block_is_misnamed(const MDB_val *data);
+
 static inline bool warm_block_is_at_end(const struct warm_block *block)
 {
     return block->at == block->directory_end;

@@ -18,6 +18,8 @@
 #define WEIGHT_MIN (64u << 10)
 /* With this many runs any group will do. */
 #define RUNS_CROWDED 32
+/* More would leave no room for a group. */
+#define FROZEN_MAX (RUNS_CROWDED - GROUP_MIN)
 
 static int range_step(struct warm_write *write, struct warm_range *range)
 {
@@ -31,11 +33,23 @@ static int range_step(struct warm_write *write, struct warm_range *range)
 
 /* ---- Minor merges ---- */
 
-/* The place behind the newest run that is being merged, or behind the base. */
-static size_t merged_end(const struct warm_runs *runs)
+bool warm_runs_freeze(struct warm *warm)
+{
+    warm->n_frozen = warm->runs->n;
+    return warm->n_frozen <= FROZEN_MAX;
+}
+
+/* The place of the oldest run that a minor merge may take. */
+static size_t free_first(const struct warm *warm)
+{
+    return number_most(warm->n_frozen, 1);
+}
+
+/* The place behind the newest run that is being merged, or behind those that stay. */
+static size_t merged_end(const struct warm *warm, const struct warm_runs *runs)
 {
     size_t end = runs->n;
-    while (end > 1 && runs->runs[end - 1].into == 0) {
+    while (end > free_first(warm) && runs->runs[end - 1].into == 0) {
         end--;
     }
     return end;
@@ -43,9 +57,9 @@ static size_t merged_end(const struct warm_runs *runs)
 
 /* The place of the oldest run of a new merge; 0: none is due. Runs that come during a long merge get
  * their own, which goes first. */
-static size_t group_find(const struct warm_runs *runs, size_t runs_max)
+static size_t group_find(const struct warm *warm, const struct warm_runs *runs, size_t runs_max)
 {
-    const size_t least = merged_end(runs);
+    const size_t least = merged_end(warm, runs);
     uint64_t newer = 0;
     size_t first = 0;
     if (runs->n <= runs_max || runs->n == WARM_RUNS_MAX) {
@@ -65,7 +79,8 @@ static size_t group_find(const struct warm_runs *runs, size_t runs_max)
 
 bool warm_minor_due(const struct warm *warm, size_t runs_max)
 {
-    return merged_end(warm->runs) > 1 || group_find(warm->runs, runs_max) != 0;
+    return merged_end(warm, warm->runs) > free_first(warm) ||
+           group_find(warm, warm->runs, runs_max) != 0;
 }
 
 /* Puts an empty run before the group. Its filter must be large enough for all of their keys. */
@@ -92,11 +107,11 @@ int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes)
         return error;
     }
     struct warm_runs *runs = write->view.runs;
-    const size_t first = group_find(runs, runs_max);
+    const size_t first = group_find(warm, runs, runs_max);
     error = first != 0 ? group_begin(runs, first) : 0;
     struct warm_name hand;
-    struct warm_range range = {.end = merged_end(runs), .bytes = bytes, .hand = &hand};
-    if (error || range.end <= 1) {
+    struct warm_range range = {.end = merged_end(warm, runs), .bytes = bytes, .hand = &hand};
+    if (error || range.end <= free_first(warm)) {
         warm_write_abort(write);
         return error;
     }
@@ -218,7 +233,7 @@ static size_t unfiltered_find(const struct warm_runs *runs)
 
 bool warm_filters_due(const struct warm *warm)
 {
-    return unfiltered_find(warm->runs) != 0;
+    return unfiltered_find(warm->runs) >= free_first(warm);
 }
 
 /* Adds the keys behind the hand, which has the id of the run. TIERS_NOT_FOUND: they were its last. */

@@ -43,6 +43,7 @@ struct warm {
     _Atomic int direct_fd;    /* For leaves.c; WARM_NOT_OPENED at first */
     bool is_checked;          /* See warm_checked */
     bool adds_up;             /* See warm_adds_up */
+    bool has_damaged_pages;   /* Only the lenient check has accepted the file */
     struct warm_scrub *scrub; /* The mover's; NULL: none */
     uint64_t page_bytes;
     uint64_t map_bytes;
@@ -58,6 +59,7 @@ struct warm {
     struct warm_census census;
     /* By the hash of a key: the low bits of the last transaction that has changed it, flushes aside. See put.c */
     uint32_t *moves;
+    size_t n_frozen;              /* See warm_runs_freeze */
     struct warm_name major_hand;  /* The next key of the major merge */
     struct warm_name filter_hand; /* The last key of a filter that is being filled */
     /* The mutex guards the following fields, which only the writer changes, the litter aside. They describe

@@ -286,6 +286,22 @@ int warm_next(struct warm_read *read, enum tiers_space space, const void *after,
     return 0;
 }
 
+int warm_next_readable(struct warm_read *read, enum tiers_space space, const void *after,
+                       size_t after_len, const void **ret_key, size_t *ret_key_len,
+                       struct warm_item *ret_item)
+{
+    struct warm_walk *walk = &read->walk;
+    int error = warm_next(read, space, after, after_len, ret_key, ret_key_len, ret_item);
+    /* With a present key, only its item has failed. */
+    while (error == TIERS_CORRUPT && (walk->present != 0 || warm_walk_pass_damage(walk))) {
+        error = walk->name.bytes[1] != space
+                    ? TIERS_NOT_FOUND
+                    : warm_next(read, space, walk->name.bytes + 2, walk->name.len - 2, ret_key,
+                                ret_key_len, ret_item);
+    }
+    return error;
+}
+
 /* Reads up to `n_max` rows into the array. */
 static int segments_collect(struct warm *warm, MDB_txn *txn, struct warm_segment *segments,
                             size_t n_max, size_t *ret_n)

@@ -416,6 +416,7 @@ static int index_salvage(struct salvage *salvage, char *error_text, size_t error
 {
     salvage->view = warm_read_view(warm_copy_read(salvage->copy));
     warm_copy_position(salvage->copy, &salvage->position);
+    salvage->is_damaged = salvage->view->warm->has_damaged_pages;
     const int error = losses_report(salvage);
     return error                          ? error
            : salvage->lacks_vital         ? TIERS_CORRUPT

@@ -51,7 +51,8 @@ struct warm_scrub {
     struct warm_scrub_piece piece;
     warm_scrub_damaged damaged; /* May be NULL */
     void *context;
-    unsigned char run; /* Of the block that is being checked */
+    bool endures, has_endured; /* The second: in this pass, so that it has no sum */
+    unsigned char run;         /* Of the block that is being checked */
 
     unsigned tree;                           /* The current tree */
     unsigned char hand[TIERS_KEY_BYTES_MAX]; /* The hand: the last key that was checked */
@@ -253,6 +254,21 @@ void warm_scrub_observe(struct warm_scrub *scrub, warm_scrub_damaged damaged, vo
     scrub->context = context;
 }
 
+void warm_scrub_endure(struct warm_scrub *scrub)
+{
+    scrub->endures = true;
+}
+
+/* For a block or an item that fails its check, after its sentence. Everyone who needs it notices that. */
+static int damage_pass(struct warm_scrub *scrub, int error)
+{
+    if (!scrub->endures || scrub->tree < VALUES || error != TIERS_CORRUPT) {
+        return error;
+    }
+    scrub->has_endured = scrub->piece.index_damaged = true;
+    return 0;
+}
+
 /* Whether a newer run hides the item that is being checked, as it does after a repair. */
 static bool is_garbage(const struct warm_scrub *scrub, enum tiers_space space, const MDB_val *key)
 {
@@ -275,7 +291,8 @@ static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_spac
 {
     struct warm_item item;
     if (warm_item_decode(key, data, &item) != 0) {
-        return warm_pages_damaged(&scrub->pages, number, "has an item that fails its check");
+        return damage_pass(
+            scrub, warm_pages_damaged(&scrub->pages, number, "has an item that fails its check"));
     }
     *sum += item.digest;
     if (item.cold || scrub->wipes ||
@@ -331,7 +348,8 @@ static int scrubbed_block_check(struct warm_scrub *scrub, uint64_t number, const
         error = is_intact ? entry_check(scrub, number, &entry) : 0;
     }
     if (!is_intact) {
-        return warm_pages_damaged(&scrub->pages, number, "has a block that fails its check");
+        error = warm_pages_damaged(&scrub->pages, number, "has a block that fails its check");
+        return warm_block_is_misnamed(data) ? error : damage_pass(scrub, error);
     }
     *sum += block.check;
     return error;
@@ -431,6 +449,13 @@ static int elsewhere_read(struct warm_scrub *scrub, uint64_t number, const struc
     int error = value_reserve(scrub, n * page_bytes);
     if (error == 0) {
         error = warm_page_read(pages, first, PAGE_OVERFLOW, scrub->value);
+    }
+    /* A zeroed sector takes the header with the block. Nobody deletes a block that fails its check. */
+    if (error == TIERS_CORRUPT && scrub->endures && scrub->tree == BLOCKS && n == 1 &&
+        !warm_long_is_row(&node->key)) {
+        struct warm_block block;
+        *ret_data = warm_val(scrub->value + PAGE_HEADER_BYTES, node->data_len);
+        return warm_block_open(&node->key, ret_data, &block) != 0 ? 0 : error;
     }
     if (error) {
         return error;
@@ -632,7 +657,7 @@ static int scrub_pass_end(struct warm_scrub *scrub)
     uint64_t sum = scrub->sum;
     scrub->tree = 0;
     scrub->sum = 0;
-    if (scrub->wipes || sum == scrub->warm->runs->totals.sum) {
+    if (scrub->wipes || scrub->has_endured || sum == scrub->warm->runs->totals.sum) {
         return TIERS_NOT_FOUND;
     }
     snprintf(scrub->error_text, sizeof(scrub->error_text),

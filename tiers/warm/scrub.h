@@ -33,6 +33,7 @@ struct warm_scrub_piece {
     uint64_t values_damaged;   /* Inline values that do not fit their digest. */
     uint64_t values_hidden;    /* Those of them that a newer run replaces. They do no harm */
     uint64_t damaged_revision; /* Revision of the first of the others */
+    bool index_damaged;        /* See warm_scrub_endure */
     bool dictionaries_damaged;
 };
 
@@ -47,6 +48,8 @@ typedef void (*warm_scrub_damaged)(void *context, enum tiers_space space, const 
                                    size_t key_len, const struct warm_item *item);
 void warm_scrub_observe(struct warm_scrub *scrub, warm_scrub_damaged damaged, void *context);
 void warm_scrub_close(struct warm_scrub *scrub); /* NULL is ignored */
+/* From now on blocks and their items that fail a check are no error. warm_scrub_error_text names the last one. */
+void warm_scrub_endure(struct warm_scrub *scrub);
 
 /* Checks about `bytes` more. 0: there is more. TIERS_NOT_FOUND: the pass is complete, and the next
  * call begins another. TIERS_CORRUPT, TIERS_IO: see warm_scrub_error_text; the scrubber cannot

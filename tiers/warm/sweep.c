@@ -155,8 +155,8 @@ static int pass_continue(struct warm_write *write)
         const void *key = NULL;
         size_t key_len = 0;
         struct warm_item item;
-        error = warm_next(sweep.read, TIERS_SPACE_USER, census->hand, census->hand_len, &key,
-                          &key_len, &item);
+        error = warm_next_readable(sweep.read, TIERS_SPACE_USER, census->hand, census->hand_len,
+                                   &key, &key_len, &item);
         const MDB_val found = warm_val(key, key_len);
         error = error ? error : item_sweep(&sweep, &found, &item);
     }

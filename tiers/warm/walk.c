@@ -34,6 +34,7 @@ static int sources_seek(struct warm_walk *walk, struct warm_view *view)
                warm_val_compare(&source->entry.key, &after) <= 0) {
             error = warm_source_next(source, view);
         }
+        walk->failed = error ? source : NULL;
     }
     return error;
 }
@@ -42,9 +43,27 @@ static int sources_pass(struct warm_walk *walk, struct warm_view *view, uint64_t
 {
     int error = 0;
     for (; passed != 0 && error == 0; passed &= passed - 1) {
-        error = warm_source_next(&walk->sources[__builtin_ctzll(passed)], view);
+        struct warm_source *source = &walk->sources[__builtin_ctzll(passed)];
+        error = warm_source_next(source, view);
+        if (error) {
+            walk->failed = source;
+        }
     }
     return error;
+}
+
+bool warm_walk_pass_damage(struct warm_walk *walk)
+{
+    const MDB_val after = warm_name_key(&walk->name);
+    if (walk->failed == NULL || walk->failed->name.bytes[0] == WARM_SOURCE_ROWS) {
+        return false;
+    }
+    const MDB_val last = warm_key_plain(&walk->failed->block_name);
+    if (last.mv_size >= WARM_NAME_BYTES_MAX || warm_val_compare(&last, &after) <= 0) {
+        return false;
+    }
+    warm_name_key_set(&walk->name, &last);
+    return true;
 }
 
 int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_space space,
@@ -54,6 +73,7 @@ int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_sp
     const uint64_t present = walk->present;
     int error;
     walk->present = 0;
+    walk->failed = NULL;
     if (present != 0 && name->bytes[1] == space && name->len == 2 + after->mv_size &&
         (after->mv_data == name->bytes + 2 ||
          memcmp(after->mv_data, name->bytes + 2, after->mv_size) == 0)) {

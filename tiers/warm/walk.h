@@ -11,6 +11,7 @@ struct warm_walk {
     size_t n, n_max;
     uint64_t present;      /* The sources that are at `name`, a bit for each. 0: it must seek */
     struct warm_name name; /* The last key that it has returned */
+    const struct warm_source *failed; /* In the last call; NULL: none */
 };
 
 void warm_walk_free(struct warm_walk *walk);
@@ -19,5 +20,7 @@ void warm_walk_free(struct warm_walk *walk);
  * Fast if `after` is the last key. */
 int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_space space,
                    const MDB_val *after, struct warm_entry *ret_entry);
+/* After TIERS_CORRUPT: `name` becomes the last key of the damaged block. False: no block was the cause. */
+bool warm_walk_pass_damage(struct warm_walk *walk);
 
 #endif

@@ -610,8 +610,10 @@ static int items_load(struct warm *warm, const char *directory, char *error_text
     return error;
 }
 
+enum opening { OPEN_SOUND, OPEN_ENDURED, OPEN_UNREAD };
+
 static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
-                      bool is_damaged, struct warm **ret_warm, char *error_text,
+                      enum opening opening, struct warm **ret_warm, char *error_text,
                       size_t error_text_size)
 {
     struct warm *warm = calloc(1, sizeof(*warm));
@@ -629,8 +631,11 @@ static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_
         error = reader_table_allocate(directory, error_text, error_text_size);
     }
     if (error == 0) {
-        error =
-            file_check(warm, directory, check_bytes_max, is_damaged, error_text, error_text_size);
+        error = file_check(warm, directory, check_bytes_max, false, error_text, error_text_size);
+    }
+    if (error == TIERS_CORRUPT && opening != OPEN_SOUND) {
+        warm->has_damaged_pages = true;
+        error = file_check(warm, directory, check_bytes_max, true, error_text, error_text_size);
     }
     if (error == 0) {
         error = environment_open(warm, directory, map_bytes, error_text, error_text_size);
@@ -638,8 +643,13 @@ static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_
     if (error == 0) {
         error = contents_load(warm, directory, error_text, error_text_size);
     }
-    if (error == 0 && !is_damaged) {
+    if (error == 0 && opening != OPEN_UNREAD) {
         error = items_load(warm, directory, error_text, error_text_size);
+        /* A merge leaves a block that fails its check, but would free a sound one by its damaged header. */
+        if (opening == OPEN_ENDURED && (error == 0 || error == TIERS_CORRUPT)) {
+            warm->adds_up = true;
+            error = error != 0 && warm->runs->totals.rows == 0 ? 0 : TIERS_CORRUPT;
+        }
     }
     if (error == 0) {
         error = names_sync(directory, error_text, error_text_size);
@@ -655,14 +665,22 @@ static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_
 int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
               struct warm **ret_warm, char *error_text, size_t error_text_size)
 {
-    return index_open(directory, map_bytes, check_bytes_max, false, ret_warm, error_text,
+    return index_open(directory, map_bytes, check_bytes_max, OPEN_SOUND, ret_warm, error_text,
                       error_text_size);
 }
 
 int warm_open_damaged(const char *directory, struct warm **ret_warm, char *error_text,
                       size_t error_text_size)
 {
-    return index_open(directory, 0, UINT64_MAX, true, ret_warm, error_text, error_text_size);
+    return index_open(directory, 0, UINT64_MAX, OPEN_UNREAD, ret_warm, error_text, error_text_size);
+}
+
+int warm_open_endured(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
+                      struct warm **ret_warm)
+{
+    char ignored[1];
+    return index_open(directory, map_bytes, check_bytes_max, OPEN_ENDURED, ret_warm, ignored,
+                      sizeof(ignored));
 }
 
 bool warm_adds_up(const struct warm *warm)

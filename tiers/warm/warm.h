@@ -117,6 +117,9 @@ struct warm_segment {
  * another process, or another `struct warm` of this process, has it open. */
 int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
               struct warm **ret_warm, char *error_text, size_t error_text_size);
+/* After TIERS_CORRUPT from warm_open. It succeeds if blocks or items fail their checks, and the trees are sound. */
+int warm_open_endured(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
+                      struct warm **ret_warm);
 void warm_close(struct warm *warm);
 /* Whether the digests of all items added up to the state hash at opening. If not, keys are lost.
  * True if the file was too large to check. */
@@ -215,6 +218,11 @@ uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct w
  * next call. Fast if `after` is the last key. Also TIERS_NO_MEMORY. */
 int warm_next(struct warm_read *read, enum tiers_space space, const void *after, size_t after_len,
               const void **ret_key, size_t *ret_key_len, struct warm_item *ret_item);
+
+/* The same, but it passes the keys that a damaged block or item makes unreadable. */
+int warm_next_readable(struct warm_read *read, enum tiers_space space, const void *after,
+                       size_t after_len, const void **ret_key, size_t *ret_key_len,
+                       struct warm_item *ret_item);
 
 /* The write transaction. Mover only. After a failed call, abort it. Puts and deletes also update
  * the live bytes of segments. Their spaces and keys must ascend: else TIERS_INVALID. warm_write_get

@@ -6,6 +6,7 @@
 #include "core/kv/level.h"
 #include "front/http/forward.h"
 #include "front/http/respond.h"
+#include "state/machine/hidden.h"
 
 /* ---- GET ---- */
 
@@ -137,6 +138,12 @@ static void written(struct request *request, const struct replica_operation *ope
 void short_path_write(h2o_req_t *req, struct loop *loop, struct replica_operation *operation,
                       size_t fence)
 {
+    if (operation != NULL && hidden_keys_are_needed(loop->server->options.tiers, operation->command,
+                                                    operation->command_bytes)) {
+        replica_operation_free(operation);
+        value_answer_error(req, loop, TIERS_CORRUPT);
+        return;
+    }
     struct request *request = request_new(req, loop);
 
     if (request == NULL) {

@@ -69,7 +69,7 @@
       "disk.")                                                                                     \
     X(INDEX_CORRUPT, "disk_corrupt", false,                                                        \
       "Check the disk. With other members the node fetches their state. A single node needs a "    \
-      "backup: see tierkvd --restore.")                                                            \
+      "backup, or tierkvd --salvage=preview.")                                                     \
     X(HISTORY_CORRUPT, "history_damaged", false,                                                   \
       "Wait while it copies them from another member, and check the disk of cold-dir. Without a "  \
       "copy, those changes are gone.")                                                             \

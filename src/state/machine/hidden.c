@@ -1,0 +1,28 @@
+/* See hidden.h. */
+#include "state/machine/hidden.h"
+
+#include "state/machine/ranges.h"
+#include "tiers/repair.h"
+
+/* A range with more live keys is refused. The index may still have as many deleted ones. */
+#define RANGE_KEYS_MAX (2 * COMMAND_RANGE_KEYS_MAX)
+
+bool hidden_keys_are_needed(struct tiers *tiers, const void *command, size_t bytes)
+{
+    if (!tiers_index_is_damaged(tiers)) {
+        return false;
+    }
+    struct command_view view = command_view_of(command, bytes);
+    const bool has_keys = view.type == COMMAND_WRITE || view.type == COMMAND_TXN;
+    for (size_t i = 0; i < view.n_ops && has_keys; i++) {
+        struct command_op op;
+        command_view_next(&view, &op);
+        if (op.type != COMMAND_OP_REQUEST && op.type != COMMAND_OP_AUTHOR &&
+            op.type != COMMAND_OP_NOTE &&
+            tiers_index_hides(tiers, op.key, op.key_len, op.value, op.value_len,
+                              ranges_has(&op) ? RANGE_KEYS_MAX : 0)) {
+            return true;
+        }
+    }
+    return false;
+}

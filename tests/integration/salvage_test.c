@@ -1,0 +1,181 @@
+/* A node without other members serves beside damage in its index, and a salvage gives up only what is damaged. */
+#include "backup_fixture.h"
+
+#include "lib/damage.h"
+#include "lib/expect.h"
+#include "lib/whole_file.h"
+
+#include <stdlib.h>
+
+#define KEYS        200
+#define VALUE_BYTES 400
+#define PAGE_BYTES  4096
+
+static const char *const flags[] = {"--flush-interval=50ms", NULL};
+
+static const char *value_of(int key)
+{
+    static char value[VALUE_BYTES + 1];
+    random_mix_fill((uint64_t)key + 1, value, VALUE_BYTES);
+    for (size_t i = 0; i < VALUE_BYTES; i++) {
+        value[i] = value[i] == '\0' ? 1 : value[i];
+    }
+    return value;
+}
+
+/* Of a stopped node. Damages each copy of the bytes at a distance, or the beginning of its page. */
+static void harm(const struct cluster *cluster, const void *bytes, size_t n, int distance,
+                 enum damage_way way)
+{
+    char path[PATH_MAX];
+    size_t size, hits = 0;
+    snprintf(path, sizeof(path), "%s/state/1/warm/data.mdb", cluster_directory(cluster, 0));
+    char *image = whole_file_read(path, &size);
+    for (char *at = image; (at = memmem(at, size - (size_t)(at - image), bytes, n)) != NULL; at++) {
+        const size_t offset = (size_t)(at - image);
+        hits += damage_place(
+            path, way == DAMAGE_ZERO ? offset - offset % PAGE_BYTES : offset + (size_t)distance,
+            way);
+    }
+    assert_true(hits > 0);
+    free(image);
+}
+
+static void start_fails(struct cluster *cluster, const char *text)
+{
+    const size_t before = cluster_logged(cluster, 0, text);
+    cluster_node_start(cluster, 0);
+    assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 1);
+    assert_true(cluster_logged(cluster, 0, text) > before);
+}
+
+static void salvage_set(struct cluster *cluster, const char *mode)
+{
+    cluster_node_drop_flags(cluster, 0, "--salvage");
+    cluster_node_flag(cluster, 0, textf("--salvage=%s", mode));
+}
+
+/* Returns how many keys fail with that status. */
+static size_t keys_expect(const struct cluster *cluster, long failure)
+{
+    size_t n_failed = 0;
+    for (int i = 0; i < KEYS; i++) {
+        if (ask(NODE(cluster, 0), "GET /key/k%03d?raw", i) == failure) {
+            n_failed++;
+        } else {
+            assert_int_equal(answer.status, 200);
+            assert_string_equal(answer.body, value_of(i));
+        }
+    }
+    return n_failed;
+}
+
+/* A restore puts all keys into the base. So the test knows which run it damages. */
+static struct cluster *filled(void)
+{
+    struct cluster *cluster = cluster_start(1, flags);
+    for (int i = 0; i < KEYS; i++) {
+        expect(NODE(cluster, 0), "PUT /key/k%03d %s", 200, "", i, value_of(i));
+    }
+    TIERKV(0, "revision", cluster, "backup", file);
+    cluster_stop(cluster);
+    cluster = cluster_restore(1);
+    cluster_node_stop(cluster, 0);
+    cluster_node_drop_flags(cluster, 0, "--restore");
+    cluster_node_flag(cluster, 0, "--flush-interval=10ms");
+    return cluster;
+}
+
+static void a_damaged_block_fails_only_its_keys(void **state)
+{
+    struct cluster *cluster = filled();
+    (void)state;
+    harm(cluster, value_of(100), VALUE_BYTES, 0, DAMAGE_ZERO);
+    cluster_node_run(cluster, 0);
+    const size_t n_hidden = keys_expect(cluster, 500);
+    assert_in_range(n_hidden, 1, 10);
+    expect(NODE(cluster, 0), "PUT /key/k100 new", 500, "~salvage");
+    expect(NODE(cluster, 0), "DELETE /key/k100", 500, "~salvage");
+    TIERKV(3, "salvage", cluster, "del", "--prefix", "k");
+    TIERKV(3, "salvage", cluster, "ls", "k");
+    TIERKV(0, "k001", cluster, "ls", "k00");
+    /* More flushes than the index has room for runs, on both sides of the block. */
+    for (int i = 0; i < 60; i++) {
+        for (int key = 60; key <= 140; key += 80) {
+            expect(NODE(cluster, 0), "PUT /key/k%03d %s", 200, "", key, value_of(key));
+        }
+        WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.dirty_bytes") == 0);
+    }
+    assert_int_equal(keys_expect(cluster, 500), n_hidden);
+    cluster_wait_logged(cluster, 0, "has a block that fails its check", 1);
+    cluster_node_stop(cluster, 0);
+
+    salvage_set(cluster, "preview");
+    start_fails(cluster, "keys in a range are lost");
+    salvage_set(cluster, "on");
+    cluster_node_run(cluster, 0);
+    assert_int_equal(keys_expect(cluster, 404), n_hidden);
+    expect(NODE(cluster, 0), "PUT /key/k100 new", 200, "");
+    TIERKV(0, "revision", cluster, "backup", file);
+    cluster_stop(cluster);
+}
+
+static void a_damaged_item_becomes_a_lost_value(void **state)
+{
+    struct cluster *cluster = filled();
+    (void)state;
+    harm(cluster, value_of(100), VALUE_BYTES, -1, DAMAGE_FLIP);
+    cluster_node_run(cluster, 0);
+    assert_int_equal(keys_expect(cluster, 500), 1);
+    cluster_node_stop(cluster, 0);
+    salvage_set(cluster, "on");
+    cluster_node_run(cluster, 0);
+    assert_int_equal(keys_expect(cluster, 500), 1);
+    eventually(NODE(cluster, 0), "GET /status", 200, "~k100");
+    TIERKV(0, "lacks the value of k100", cluster, "backup", file, "--skip-damaged");
+    expect(NODE(cluster, 0), "PUT /key/k100 %s", 200, "", value_of(100));
+    assert_int_equal(keys_expect(cluster, 500), 0);
+    cluster_stop(cluster);
+}
+
+static void damaged_records_are_named_and_given_up(void **state)
+{
+    static const unsigned char ttl_ms[8] = {0x18, 0xfa, 0x4a}; /* 4,913,688 */
+    struct cluster *cluster = cluster_start(1, flags);
+    (void)state;
+    expect(NODE(cluster, 0), "POST /lease {'lease':'7','ttl':'4913688ms'}", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/leased?lease=7 x", 200, "");
+    expect(NODE(cluster, 0),
+           "PUT /roles/staff {'grants':[{'prefix':'of-the-role/','allow':['read']}]}", 200, "");
+    expect(NODE(cluster, 0), "PUT /users/ann {'roles':['staff']}", 200, "");
+    expect(NODE(cluster, 0), "PUT /rules/few {'prefix':'of-the-rule/','keys':1}", 200, "");
+    TIERKV(0, "", cluster, "erase", "--prefix", "of-the-erasure/");
+    cluster_wait_logged(cluster, 0, "erased versions have left the files", 1);
+    cluster_node_stop(cluster, 0);
+    harm(cluster, ttl_ms, sizeof(ttl_ms), 0, DAMAGE_FLIP);
+    harm(cluster, "of-the-", 7, 0, DAMAGE_FLIP);
+    start_fails(cluster, "--salvage=preview");
+
+    salvage_set(cluster, "on");
+    cluster_node_run(cluster, 0);
+    assert_int_equal(cluster_logged(cluster, 0, "a record is lost"), 4);
+    expect(NODE(cluster, 0), "GET /roles/staff", 404, "");
+    expect(NODE(cluster, 0), "GET /users/ann", 200, "");
+    expect(NODE(cluster, 0), "GET /rules/few", 404, "");
+    expect(NODE(cluster, 0), "GET /key/leased?raw", 200, "=x");
+    expect(NODE(cluster, 0), "DELETE /lease/7", 200, "");
+    expect(NODE(cluster, 0), "GET /key/leased", 404, "");
+    TIERKV(0, "", cluster, "erase", "--prefix", "other/");
+    eventually(NODE(cluster, 0), "GET /status", 200, "{'erasures':2,'erasures_pending':0}");
+    cluster_stop(cluster);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_damaged_block_fails_only_its_keys),
+        TEST(a_damaged_item_becomes_a_lost_value),
+        TEST(damaged_records_are_named_and_given_up),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
