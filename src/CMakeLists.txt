@@ -37,6 +37,7 @@ tierkv_module(state/naming tierkv_base PkgConfig::TIERKV_XXHASH)
 tierkv_module(state/grants tierkv_base PkgConfig::TIERKV_JANSSON)
 tierkv_module(state/rules tierkv_form)
 tierkv_module(state/machine tierkv_grants tierkv_rules tierkv_naming tierkv_command tierkv_tiers)
+tierkv_module(state/damage tierkv_state)
 tierkv_module(state/backup tierkv_base PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
 
 tierkv_module(security tierkv_runtime tierkv_grants tierkv_rules tierkv_naming tierkv_command
@@ -56,7 +57,7 @@ tierkv_module(core/monitor tierkv_replica PkgConfig::TIERKV_XXHASH)
 tierkv_module(core/storage tierkv_backup tierkv_replica)
 
 tierkv_module(front/dns tierkv_runtime resolv)
-tierkv_module(front/loop tierkv_kv tierkv_replica tierkv_watch PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL)
+tierkv_module(front/loop tierkv_kv tierkv_damage tierkv_replica tierkv_watch PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL)
 tierkv_module(front/http tierkv_front tierkv_json PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL
               ${TIERKV_WSLAY_LIBRARY} PkgConfig::TIERKV_JANSSON PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZLIB)
 tierkv_module(front/grpc tierkv_front PkgConfig::TIERKV_NGHTTP2 PkgConfig::TIERKV_ZLIB)
@@ -93,7 +94,7 @@ add_custom_command(OUTPUT openapi_json.c DEPENDS ${description} ${PROJECT_SOURCE
                            -P ${PROJECT_SOURCE_DIR}/cmake/embed.cmake)
 target_sources(tierkv_api PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/openapi_json.c)
 
-tierkv_module(node tierkv_dns tierkv_storage tierkv_client PkgConfig::TIERKV_JANSSON)
+tierkv_module(node tierkv_damage tierkv_dns tierkv_storage tierkv_client PkgConfig::TIERKV_JANSSON)
 
 set(allocator)
 if(TIERKV_JEMALLOC AND TIERKV_JEMALLOC_FOUND)

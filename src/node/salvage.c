@@ -2,7 +2,7 @@
 #include "node/salvage.h"
 
 #include "runtime/log.h"
-#include "state/machine/salvage.h"
+#include "state/damage/salvage.h"
 
 #include <stdio.h>
 

@@ -27,9 +27,9 @@ static const char *value_of(int key)
 static void harm(const struct cluster *cluster, const void *bytes, size_t n, int distance,
                  enum damage_way way)
 {
-    char path[PATH_MAX];
+    glob_t files = damage_files(damage_node_of(cluster, 0), DAMAGE_WARM);
+    const char *path = files.gl_pathv[files.gl_pathc - 1];
     size_t size, hits = 0;
-    snprintf(path, sizeof(path), "%s/state/1/warm/data.mdb", cluster_directory(cluster, 0));
     char *image = whole_file_read(path, &size);
     for (char *at = image; (at = memmem(at, size - (size_t)(at - image), bytes, n)) != NULL; at++) {
         const size_t offset = (size_t)(at - image);
@@ -39,6 +39,7 @@ static void harm(const struct cluster *cluster, const void *bytes, size_t n, int
     }
     assert_true(hits > 0);
     free(image);
+    globfree(&files);
 }
 
 static void start_fails(struct cluster *cluster, const char *text)
@@ -83,6 +84,7 @@ static struct cluster *filled(void)
     cluster_node_stop(cluster, 0);
     cluster_node_drop_flags(cluster, 0, "--restore");
     cluster_node_flag(cluster, 0, "--flush-interval=10ms");
+    cluster_node_flag(cluster, 0, "--warm-bytes=1MiB");
     return cluster;
 }
 
@@ -96,7 +98,7 @@ static void a_damaged_block_fails_only_its_keys(void **state)
     assert_in_range(n_hidden, 1, 10);
     expect(NODE(cluster, 0), "PUT /key/k100 new", 500, "~salvage");
     expect(NODE(cluster, 0), "DELETE /key/k100", 500, "~salvage");
-    TIERKV(3, "salvage", cluster, "del", "--prefix", "k");
+    TIERKV(5, "salvage", cluster, "del", "--prefix", "k");
     TIERKV(3, "salvage", cluster, "ls", "k");
     TIERKV(0, "k001", cluster, "ls", "k00");
     /* More flushes than the index has room for runs, on both sides of the block. */
@@ -106,6 +108,8 @@ static void a_damaged_block_fails_only_its_keys(void **state)
         }
         WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.dirty_bytes") == 0);
     }
+    fill(cluster); /* Its keys lie behind the block */
+    WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.cold_bytes") >= 25u << 20);
     assert_int_equal(keys_expect(cluster, 500), n_hidden);
     cluster_wait_logged(cluster, 0, "has a block that fails its check", 1);
     cluster_node_stop(cluster, 0);
@@ -154,6 +158,7 @@ static void damaged_records_are_named_and_given_up(void **state)
     cluster_node_stop(cluster, 0);
     harm(cluster, ttl_ms, sizeof(ttl_ms), 0, DAMAGE_FLIP);
     harm(cluster, "of-the-", 7, 0, DAMAGE_FLIP);
+    harm(cluster, "6f662d7468652d726f6c652f", 24, 0, DAMAGE_FLIP); /* The role's prefix */
     start_fails(cluster, "--salvage=preview");
 
     salvage_set(cluster, "on");

@@ -6,7 +6,7 @@
 #include "core/kv/level.h"
 #include "front/http/forward.h"
 #include "front/http/respond.h"
-#include "state/machine/hidden.h"
+#include "state/damage/hidden.h"
 
 /* ---- GET ---- */
 

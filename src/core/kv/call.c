@@ -3,7 +3,6 @@
 
 #include "core/kv/kv.h"
 #include "core/kv/level.h"
-#include "state/machine/hidden.h"
 
 #include <assert.h>
 #include <stdatomic.h>
@@ -148,11 +147,6 @@ enum kv_step kv_submit(struct kv_call *call, struct replica_operation *operation
 {
     if (operation == NULL) { /* Or there is no memory for it */
         return kv_fail_with(call, KV_REPLICA, REPLICA_TOO_LARGE);
-    }
-    if (operation->type == REPLICA_WRITE &&
-        hidden_keys_are_needed(call->tiers, operation->command, operation->command_bytes)) {
-        replica_operation_free(operation);
-        return kv_fail_with(call, KV_TIERS, TIERS_CORRUPT);
     }
     operation->forward = operation->forward || !call->redirects;
     if (call->conflicts >= CONFLICTS_BORNE && !call->gives_way &&

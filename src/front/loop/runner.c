@@ -12,6 +12,7 @@
 #include "front/loop/caller.h"
 #include "front/loop/watching_private.h"
 #include "runtime/metrics.h"
+#include "state/damage/hidden.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -387,6 +388,12 @@ static void step_next(struct runner *runner)
     struct kv_call *call = &runner->call;
 
     runner->step = kv_next(call);
+    if (runner->step == KV_STEP_SUBMIT && call->operation->type == REPLICA_WRITE &&
+        hidden_keys_are_needed(call->tiers, call->operation->command,
+                               call->operation->command_bytes)) {
+        replica_operation_free(call->operation);
+        runner->step = kv_fail_with(call, KV_TIERS, TIERS_CORRUPT);
+    }
     const bool is_denied = call->error == KV_DENIED || call->error == KV_UNKNOWN_CALLER ||
                            call->error == KV_LEASE_DENIED;
     /* A denied client would else get the lock without the right. */

@@ -298,6 +298,39 @@ static void a_range_that_may_have_vital_keys_is_refused(void **state)
     assert_true(story.n_records > 0);
 }
 
+static void merges_and_walks_go_on_beside_a_damaged_run(void **state)
+{
+    struct fixture *f = *state;
+    struct warm_item item;
+    struct warm_usage usage;
+    struct warm_read *read = NULL;
+    size_t n_met = 0, n_readable = 0, key_len = 0;
+    const void *key = NULL;
+    keys_write(f, 7, false);
+    revision_harm(f, story.revisions[1001], FLIP_DIRECTORY);
+    for (int i = 0; i < 100; i++) {
+        keys_write(f, KEYS - 1, false);
+        while (warm_minor_due(f->warm, 3)) {
+            const int error = warm_minor_step(f->warm, 3, WARM_MERGE_BYTES);
+            assert_true(error == 0 ||
+                        (error == TIERS_CORRUPT && ++n_met == 1 && warm_runs_freeze(f->warm)));
+        }
+    }
+    warm_usage(f->warm, &usage);
+    assert_true(n_met == 1 && usage.runs < 12);
+    assert_int_equal(get(f, TIERS_SPACE_USER, "k1001", &item), TIERS_CORRUPT);
+    assert_int_equal(warm_read_open(f->warm, &read), 0);
+    assert_int_equal(warm_read_begin(read), 0);
+    while (warm_next_readable(read, TIERS_SPACE_USER, key, key_len, &key, &key_len, &item) == 0) {
+        char number[5] = "";
+        memcpy(number, (const char *)key + 1, 4);
+        assert_int_equal(item.meta.mod_revision, story.revisions[strtoul(number, NULL, 10)]);
+        n_readable++;
+    }
+    warm_read_close(read);
+    assert_in_range(n_readable, KEYS - 7 * 50, KEYS - 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, story_set_up, tear_down)
 
 int main(void)
@@ -309,6 +342,7 @@ int main(void)
         TEST(a_block_of_garbage_loses_nothing),
         TEST(system_values_go_by_their_roles),
         TEST(a_range_that_may_have_vital_keys_is_refused),
+        TEST(merges_and_walks_go_on_beside_a_damaged_run),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

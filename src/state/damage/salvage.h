@@ -9,8 +9,8 @@
  *   results of requests                   a repeated request runs again
  *   all others                            there is no right state
  */
-#ifndef TIERKV_STATE_MACHINE_SALVAGE_H
-#define TIERKV_STATE_MACHINE_SALVAGE_H
+#ifndef TIERKV_STATE_DAMAGE_SALVAGE_H
+#define TIERKV_STATE_DAMAGE_SALVAGE_H
 
 #include "tiers/salvage.h"
 

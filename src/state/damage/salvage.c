@@ -1,5 +1,5 @@
 /* See salvage.h. */
-#include "state/machine/salvage.h"
+#include "state/damage/salvage.h"
 
 #include "state/grants/draft.h"
 #include "state/machine/erasure_rows.h"

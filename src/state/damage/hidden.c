@@ -1,5 +1,5 @@
 /* See hidden.h. */
-#include "state/machine/hidden.h"
+#include "state/damage/hidden.h"
 
 #include "state/machine/ranges.h"
 #include "tiers/repair.h"
