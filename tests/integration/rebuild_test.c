@@ -341,18 +341,23 @@ static void damage_that_the_applier_meets_leads_to_a_rebuild(void **state)
     finish(state);
 }
 
-static void a_sole_member_ends_and_changes_nothing(void **state)
+static void a_sole_member_does_not_rebuild_and_changes_nothing(void **state)
 {
     struct cluster *cluster = filled(state, 1, flags);
     index_damage(cluster, 0);
-    assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 1);
+    /* It goes on, unless a flush needs that block. */
+    WAIT_UNTIL(cluster_logged(cluster, 0, "warm_index_damaged") +
+                   cluster_logged(cluster, 0, "restore a backup") >
+               0);
+    cluster_kill(cluster);
+    const size_t advised = cluster_logged(cluster, 0, "restore a backup");
     assert_false(has_file(cluster, 0, "state/1/damaged"));
     assert_int_equal(truncate(path_of(cluster, 0, "state/1/warm/data.mdb"), 3 * 4096), 0);
     const uint64_t log = files_sum(path_of(cluster, 0, "log/*"));
     cluster_node_start(cluster, 0);
     assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 1);
     assert_int_equal(cluster_logged(cluster, 0, "tiers not opened"), 1);
-    assert_int_equal(cluster_logged(cluster, 0, "restore a backup"), 2);
+    assert_int_equal(cluster_logged(cluster, 0, "restore a backup"), advised + 1);
     assert_int_equal(files_sum(path_of(cluster, 0, "log/*")), log);
     assert_false(has_file(cluster, 0, "state/2"));
     finish(state);
@@ -586,7 +591,8 @@ int main(void)
         cmocka_unit_test_teardown(if_all_are_damaged_each_says_so_and_one_can_be_forced,
                                   cluster_teardown),
         cmocka_unit_test_teardown(a_crash_within_the_index_leads_to_a_rebuild, cluster_teardown),
-        cmocka_unit_test_teardown(a_sole_member_ends_and_changes_nothing, cluster_teardown),
+        cmocka_unit_test_teardown(a_sole_member_does_not_rebuild_and_changes_nothing,
+                                  cluster_teardown),
         cmocka_unit_test_teardown(a_value_that_all_have_lost_stops_no_transfer, cluster_teardown),
         cmocka_unit_test_teardown(a_transfer_does_not_replace_the_last_copy, cluster_teardown),
         cmocka_unit_test_teardown(a_rebuild_carries_a_last_copy_over, cluster_teardown),

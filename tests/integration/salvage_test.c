@@ -99,8 +99,8 @@ static void a_damaged_block_fails_only_its_keys(void **state)
     expect(NODE(cluster, 0), "PUT /key/k100 new", 500, "~salvage");
     expect(NODE(cluster, 0), "DELETE /key/k100", 500, "~salvage");
     TIERKV(5, "salvage", cluster, "del", "--prefix", "k");
-    TIERKV(3, "salvage", cluster, "ls", "k");
-    TIERKV(0, "k001", cluster, "ls", "k00");
+    TIERKV(3, "salvage", cluster, "list", "k");
+    TIERKV(0, "k001", cluster, "list", "k00");
     /* More flushes than the index has room for runs, on both sides of the block. */
     for (int i = 0; i < 60; i++) {
         for (int key = 60; key <= 140; key += 80) {
