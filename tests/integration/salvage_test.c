@@ -88,6 +88,14 @@ static struct cluster *filled(void)
     return cluster;
 }
 
+/* Returns the number of flushes so far. */
+static uint64_t neighbours_write(const struct cluster *cluster)
+{
+    expect(NODE(cluster, 0), "PUT /key/k060 %s", 200, "", value_of(60));
+    expect(NODE(cluster, 0), "PUT /key/k140 %s", 200, "", value_of(140));
+    return cluster_status_number(cluster, 0, "tiers.flushes");
+}
+
 static void a_damaged_block_fails_only_its_keys(void **state)
 {
     struct cluster *cluster = filled();
@@ -102,12 +110,7 @@ static void a_damaged_block_fails_only_its_keys(void **state)
     TIERKV(3, "salvage", cluster, "list", "k");
     TIERKV(0, "k001", cluster, "list", "k00");
     /* More flushes than the index has room for runs, on both sides of the block. */
-    for (int i = 0; i < 60; i++) {
-        for (int key = 60; key <= 140; key += 80) {
-            expect(NODE(cluster, 0), "PUT /key/k%03d %s", 200, "", key, value_of(key));
-        }
-        WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.dirty_bytes") == 0);
-    }
+    WAIT_UNTIL(neighbours_write(cluster) >= 60);
     fill(cluster); /* Its keys lie behind the block */
     WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.cold_bytes") >= 25u << 20);
     assert_int_equal(keys_expect(cluster, 500), n_hidden);
