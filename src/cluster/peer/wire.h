@@ -30,6 +30,14 @@ struct wire_callbacks {
     /* A message from message->server_id. The callback owns the entries, which share one batch, or
      * the snapshot's configuration and data: message_free. The address is valid until it returns. */
     void (*received)(void *context, struct raft_message *message);
+    /* Optional. A connection to or from the peer has ended. If the wire has ever sent to that peer, and has no
+     * connection to it now, it connects again without waiting for a message. */
+    void (*disconnected)(void *context, raft_id peer);
+    /* Optional. The peer's port is closed: no connection from the peer is open, and a new one to it was refused, or
+     * has ended before the peer's first byte. Called for each such attempt. Silence is never reported.
+     *
+     * Neither of the two is called within a function of the wire. Both may send. */
+    void (*refused)(void *context, raft_id peer);
 };
 
 struct wire;
