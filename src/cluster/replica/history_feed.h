@@ -63,8 +63,6 @@ bool history_feed_hurry(struct replica *replica, raft_index index);
 void history_feed_turn(struct replica *replica);
 /* Sets the history's part of the status. */
 void history_feed_status(const struct replica *replica, struct replica_status *status);
-/* Takes a REPLICA_HISTORY, REPLICA_CHANGES or REPLICA_HISTORY_COPY: see history/sharing.h. */
-void history_feed_take(struct replica *replica, struct replica_operation *operation);
 /* The first entry that the log should keep for the history. UINT64_MAX: none. `soon`: the log would
  * like to give up more. */
 raft_index history_feed_wants(struct replica *replica, bool soon);

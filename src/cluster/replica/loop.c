@@ -11,13 +11,12 @@
 
 #include "cluster/replica/replica_private.h"
 
-#include "cluster/replica/forward/forward.h"
+#include "cluster/replica/forward/messages.h"
 #include "cluster/replica/recent.h"
 #include "runtime/access_trace/trace.h"
 #include "runtime/log.h"
 #include "security/audit.h"
 #include "state/command/codec.h"
-#include "tiers/replaced.h"
 
 #include <string.h>
 
@@ -25,33 +24,6 @@
 #define APPLY_TURN_MS 10
 /* Entries that are preloaded together. Each is decompressed for that. */
 #define PRELOAD_BYTES (1u << 20)
-/* After a read has needed replaced values, the engine brings them into memory for so long. */
-#define FORMERS_MS 60000
-
-uint64_t replica_now_ms(const struct replica *replica)
-{
-    return uv_now(&replica->loop.uv);
-}
-
-void replica_time_update(struct replica *replica)
-{
-    uv_update_time(&replica->loop.uv);
-}
-
-int replica_not_leader_status(struct replica *replica)
-{
-    if (atomic_load(&replica->loop.stopped) || replica->driver.failed) {
-        return REPLICA_STOPPED;
-    }
-    raft_id leader = status_leader(replica);
-    return leader != 0 && leader != replica->driver.raft.id ? REPLICA_NOT_LEADER
-                                                            : REPLICA_NO_LEADER;
-}
-
-void replica_loop_wake(struct replica *replica)
-{
-    uv_async_send(&replica->loop.wake);
-}
 
 void replica_loop_stop(struct replica *replica)
 {
@@ -79,16 +51,12 @@ static void set_timer(void *context, uint64_t at_ms)
     uv_timer_start(&replica->loop.raft_timer, raft_timer_fired, at_ms > now ? at_ms - now : 0, 0);
 }
 
-static bool is_watched(const struct replica *replica)
-{
-    return atomic_load_explicit(&replica->loop.watched, memory_order_relaxed);
-}
-
 /* Whether somebody wants to know which keys change. A watcher may come while a large entry is applied, and without
  * a history nothing else could tell it of that entry. */
 static bool is_observed(const struct replica *replica)
 {
-    return is_watched(replica) || replica->locks.n > 0 || replica->history_feed.history == NULL;
+    return replica_loop_is_watched(&replica->loop) || replica->locks.n > 0 ||
+           replica->history_feed.history == NULL;
 }
 
 static void lease_changed(void *context, const struct state_lease *lease)
@@ -186,7 +154,7 @@ static void changes_tell(struct replica *replica, const struct state_effects *ef
     loop->revision = effects->revision;
     /* A new watcher either has seen this revision as applied, or is seen here. */
     atomic_thread_fence(memory_order_seq_cst);
-    if (loop->observed && is_watched(replica)) {
+    if (loop->observed && replica_loop_is_watched(&replica->loop)) {
         replica->options.on_changes(replica->options.context,
                                     effects->changes_lost    ? NULL
                                     : effects->n_changes > 0 ? effects->changes
@@ -464,117 +432,6 @@ const struct wire_callbacks replica_loop_wire_callbacks = {.admit = admission_ad
 
 /* ---- The loop's phases ---- */
 
-static void read_done(void *owner, int status, raft_index index)
-{
-    struct replica_operation *operation = owner;
-    struct replica *replica = operation->replica_;
-    operation->index = index;
-    if (status == RAFT_SHUTDOWN) {
-        status = REPLICA_SHUTDOWN;
-    } else if (status != 0) {
-        status = replica_not_leader_status(replica);
-    }
-    queue_return(replica, operation, status);
-}
-
-void replica_loop_read(struct replica *replica, struct replica_operation *operation,
-                       struct driver_witness witness)
-{
-    operation->replica_ = replica;
-    int rv = driver_read_witnessed(&replica->driver, witness, read_done, operation);
-    if (rv != 0) {
-        queue_return(replica, operation,
-                     rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : replica_not_leader_status(replica));
-    }
-}
-
-/* Reading a replaced value costs each overwrite of a warm key. So the engine does it only on demand. */
-static void formers_want(struct replica *replica, const struct history_changes *asked)
-{
-    struct replica_loop *loop = &replica->loop;
-    if (asked != NULL && asked->is_of_present && asked->detail == HISTORY_VALUES) {
-        loop->formers_until_ms = replica_now_ms(replica) + FORMERS_MS;
-    }
-    loop->watches_formers =
-        is_watched(replica) && (loop->watches_formers || (asked != NULL && asked->with_previous));
-    tiers_apply_want_formers(replica->tiers, loop->watches_formers ||
-                                                 replica_now_ms(replica) < loop->formers_until_ms);
-}
-
-/* Memory answers first. Of the past it tells no more than the history may; without one, only to watchers. */
-static void changes_take(struct replica *replica, struct replica_operation *operation)
-{
-    struct history_changes *changes = operation->changes;
-    const uint64_t oldest = replica->status.published.history_oldest;
-    const bool may_tell = changes->is_of_present ||
-                          (oldest != 0 ? changes->after + 1 >= oldest : changes->is_for_watcher);
-    struct tiers_position applied;
-    tiers_position_applied(replica->tiers, &applied);
-    formers_want(replica, changes);
-    if (may_tell && changes->after < applied.revision &&
-        changes->after >= state_import(replica->state)->floor &&
-        recent_changes_find(replica->recent, changes, applied.revision)) {
-        queue_return(replica, operation, 0);
-    } else if (changes->spares_disk && changes->after < applied.revision) {
-        changes->upto = changes->after;
-        queue_return(replica, operation, 0);
-    } else {
-        history_feed_take(replica, operation);
-    }
-}
-
-void replica_loop_take(struct replica *replica, struct replica_operation *operation)
-{
-    if (replica_loop_ended(&replica->loop) != 0) {
-        queue_return(replica, operation, replica_loop_ended(&replica->loop));
-        return;
-    }
-    switch (operation->type) {
-    case REPLICA_WRITE:
-        cluster_version_adapt(replica, operation);
-        if (replica->recovery.due) { /* It would get a revision of the old cluster */
-            queue_return(replica, operation, REPLICA_NO_LEADER);
-        } else if (cluster_version_check(replica, operation) != 0) {
-            queue_return(replica, operation, cluster_version_check(replica, operation));
-        } else if (operation->is_dry) {
-            quotas_try(replica, operation);
-        } else if (operation->wait_ms == 0) {
-            precedence_take(replica, operation);
-        } else if (!locks_take(replica, operation)) {
-            propose_take(replica, operation);
-        }
-        break;
-    case REPLICA_READ_INDEX:
-        replica_loop_read(replica, operation, (struct driver_witness){0});
-        break;
-    case REPLICA_CHANGES:
-        changes_take(replica, operation);
-        break;
-    case REPLICA_HISTORY:
-    case REPLICA_HISTORY_COPY:
-        history_feed_take(replica, operation);
-        break;
-    case REPLICA_LEASE_RENEW:
-    case REPLICA_LEASE_GET:
-        leases_take(replica, operation);
-        break;
-    case REPLICA_ASK:
-        mail_ask(replica, operation);
-        break;
-    case REPLICA_ANSWER:
-        queue_return(replica, operation, 0);
-        break;
-    case REPLICA_JOIN:
-    case REPLICA_REMOVE:
-    case REPLICA_REPLACE:
-    case REPLICA_TRANSFER:
-    case REPLICA_PROMOTE:
-    case REPLICA_DEMOTE:
-        change_take(replica, operation);
-        break;
-    }
-}
-
 static void take_operations(struct replica *replica)
 {
     struct inbox_item *item = inbox_take(replica->queue.inbox);
@@ -697,7 +554,7 @@ static void on_housekeeping(uv_timer_t *timer)
     transfer_fetch_poll(replica);
     truncate_log_if_long(replica);
     eraser_turn(replica);
-    formers_want(replica, NULL);
+    history_memory_tick(replica);
     status_publish(replica);
 }
 

@@ -26,12 +26,9 @@ struct replica_loop {
     bool yields;      /* The turn's time for applying is over, and entries are left */
     bool met_damage;  /* A sound entry could not be applied, since the state is damaged */
     _Atomic bool stopping;
-    _Atomic bool stopped; /* The node has failed and accepts nothing */
-    _Atomic bool watched; /* See replica_watch */
-    bool observed;        /* What the state machine was last told of that */
-    bool
-        watches_formers; /* A watcher has asked for replaced values, and there were watchers ever since */
-    uint64_t formers_until_ms; /* So long other reads may need them */
+    _Atomic bool stopped;      /* The node has failed and accepts nothing */
+    _Atomic bool watched;      /* See replica_watch */
+    bool observed;             /* What the state machine was last told of that */
     uint64_t revision;         /* The store's after the last command */
     struct access_lane *trace; /* NULL: changes are not traced */
     /* The log reached this far at the start. Such entries are not traced */
@@ -57,13 +54,6 @@ void replica_loop_hooks_set(struct replica *replica);
 /* Once the driver has started: traces the changes of all entries that the log does not have yet, if there is
  * an access trace. False: out of memory. */
 bool replica_loop_trace(struct replica *replica);
-/* Raft loop. Takes an admitted operation. */
-void replica_loop_take(struct replica *replica, struct replica_operation *operation);
-/* The same for a REPLICA_READ_INDEX, which that node may have passed on. */
-void replica_loop_read(struct replica *replica, struct replica_operation *operation,
-                       struct driver_witness witness);
-/* Any thread. The loop then looks for state transfers, a longer durable log and a stop. */
-void replica_loop_wake(struct replica *replica);
 /* Any thread. The loop returns all operations and ends. */
 void replica_loop_stop(struct replica *replica);
 /* Any thread. Why the replica takes no operations: REPLICA_STOPPED or REPLICA_SHUTDOWN. 0: it takes
@@ -75,11 +65,9 @@ static inline int replica_loop_ended(const struct replica_loop *loop)
                                                                          : 0;
 }
 
-/* Raft loop. The time at which its turn began. */
-uint64_t replica_now_ms(const struct replica *replica);
-/* Raft loop. That time is of the beginning of the turn, in which the loop may have stood still. This renews it. */
-void replica_time_update(struct replica *replica);
-/* Raft loop. The status for a request that needs the leader, when this node does not lead. */
-int replica_not_leader_status(struct replica *replica);
+static inline bool replica_loop_is_watched(const struct replica_loop *loop)
+{
+    return atomic_load_explicit(&loop->watched, memory_order_relaxed);
+}
 
 #endif

@@ -401,3 +401,18 @@ const char *replica_lease_text(const void *row, size_t n, size_t *ret_n)
     *ret_n = n > ROW_NUMBERS_BYTES ? n - ROW_NUMBERS_BYTES : 0;
     return *ret_n > 0 ? (const char *)row + ROW_NUMBERS_BYTES : "";
 }
+
+const char *replica_strerror(int error)
+{
+    switch (error) {
+#define X(name, code, message)                                                                     \
+    case name:                                                                                     \
+        return message;
+        REPLICA_ERRORS(X)
+#undef X
+    case 0:
+        return "success";
+    default:
+        return "unknown error";
+    }
+}

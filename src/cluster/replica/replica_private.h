@@ -9,6 +9,8 @@
 #include "cluster/raft/backend.h"
 #include "cluster/raft/driver/driver.h"
 #include "cluster/raft/driver/leader_lease.h"
+#include "cluster/replica/clock.h"
+#include "cluster/replica/dispatch.h"
 #include "cluster/replica/eraser.h"
 #include "cluster/replica/forward/client.h"
 #include "cluster/replica/forward/confirm.h"
@@ -20,10 +22,11 @@
 #include "cluster/replica/health/rival.h"
 #include "cluster/replica/health/roll_call.h"
 #include "cluster/replica/hint_relay.h"
+#include "cluster/replica/history/memory.h"
 #include "cluster/replica/history/sharing.h"
 #include "cluster/replica/history_feed.h"
+#include "cluster/replica/leadership.h"
 #include "cluster/replica/lease/leases.h"
-#include "cluster/replica/lease/locks.h"
 #include "cluster/replica/lease/session_orphans.h"
 #include "cluster/replica/lease/timekeeper.h"
 #include "cluster/replica/loop.h"
@@ -36,8 +39,6 @@
 #include "cluster/replica/members/recovery.h"
 #include "cluster/replica/members/releases.h"
 #include "cluster/replica/members/wrong_data.h"
-#include "cluster/replica/precedence.h"
-#include "cluster/replica/propose.h"
 #include "cluster/replica/queue.h"
 #include "cluster/replica/quota/quotas.h"
 #include "cluster/replica/repair/repair.h"
@@ -46,6 +47,9 @@
 #include "cluster/replica/throttle.h"
 #include "cluster/replica/transfer/transfer.h"
 #include "cluster/replica/truncate.h"
+#include "cluster/replica/write/batch.h"
+#include "cluster/replica/write/locks.h"
+#include "cluster/replica/write/precedence.h"
 #include "state/command/command.h"
 #include "state/command/compression.h"
 #include "state/machine/state.h"
@@ -78,33 +82,34 @@ struct replica {
     struct queue queue;       /* Operations on their way to the loop and back */
     struct status status;     /* The status for other threads */
 
-    struct driver driver;             /* Steps libraft's core */
-    struct leader_lease leader_lease; /* How long leadership holds */
-    struct backend backend;           /* The log's files */
-    struct truncation truncation;     /* Keeps the log short */
-    struct recent_changes *recent;    /* Answers before the history */
-    struct history_feed history_feed; /* Feeds the history */
-    struct history_sharing sharing;   /* The histories of the other members */
-    struct repair *repair;            /* Damaged values, here and on other members */
-    struct eraser eraser;             /* Removes erased versions from the files */
-    struct propose propose;           /* Writes into log entries, and results back */
-    struct throttle throttle;         /* Slows writes down when flushes fall behind */
-    struct forward_client client;     /* Operations passed on to the leader */
-    struct forward_server server;     /* The same as the leader gets them */
-    struct mail mail;                 /* Requests to one particular member */
-    struct confirm confirm;           /* Changes of users and roles, until all members have them */
-    struct catch_up catch_up;         /* Whether this node has applied what was committed */
-    struct health health;             /* Whether this node can take writes */
-    struct roll_call roll_call;       /* Which peers do not answer the leader */
-    struct pulse pulse;               /* Whether this node is heard, and agrees with the others */
-    struct rival rival;               /* Another cluster of the same origin */
-    struct leases leases;             /* How long the leases of keys still last */
-    struct timekeeper timekeeper;     /* The clock by which keys end */
-    struct locks locks;               /* Writes that wait for a lock */
-    struct precedence precedence;     /* Writes that wait for a contender */
-    struct quotas quotas;             /* The room of the rules */
-    struct session_orphans orphans;   /* Keys of sessions that have ended */
-    struct hint_relay hint_relay;     /* The leader's heat on its way to the other members */
+    struct driver driver;                 /* Steps libraft's core */
+    struct leader_lease leader_lease;     /* How long leadership holds */
+    struct backend backend;               /* The log's files */
+    struct truncation truncation;         /* Keeps the log short */
+    struct recent_changes *recent;        /* Answers before the history */
+    struct history_memory history_memory; /* Questions that those can answer */
+    struct history_feed history_feed;     /* Feeds the history */
+    struct history_sharing sharing;       /* The histories of the other members */
+    struct repair *repair;                /* Damaged values, here and on other members */
+    struct eraser eraser;                 /* Removes erased versions from the files */
+    struct propose propose;               /* Writes into log entries, and results back */
+    struct throttle throttle;             /* Slows writes down when flushes fall behind */
+    struct forward_client client;         /* Operations passed on to the leader */
+    struct forward_server server;         /* The same as the leader gets them */
+    struct mail mail;                     /* Requests to one particular member */
+    struct confirm confirm;         /* Changes of users and roles, until all members have them */
+    struct catch_up catch_up;       /* Whether this node has applied what was committed */
+    struct health health;           /* Whether this node can take writes */
+    struct roll_call roll_call;     /* Which peers do not answer the leader */
+    struct pulse pulse;             /* Whether this node is heard, and agrees with the others */
+    struct rival rival;             /* Another cluster of the same origin */
+    struct leases leases;           /* How long the leases of keys still last */
+    struct timekeeper timekeeper;   /* The clock by which keys end */
+    struct locks locks;             /* Writes that wait for a lock */
+    struct precedence precedence;   /* Writes that wait for a contender */
+    struct quotas quotas;           /* The room of the rules */
+    struct session_orphans orphans; /* Keys of sessions that have ended */
+    struct hint_relay hint_relay;   /* The leader's heat on its way to the other members */
 
     struct changes changes;                 /* Changes of the membership */
     struct own_member own_member;           /* This node's row in the member table */

@@ -11,8 +11,6 @@
 
 /* The loop publishes the status ten times a second, and later on a busy machine. */
 #define SILENT_MS_LEAST 500
-/* Voters forget a silent leader after one to two election timeouts. */
-#define SILENT_LEADER_TIMEOUTS 2
 /* By then the writes and reads that this node passes on to the leader fail. */
 #define LAG_TIMEOUTS 10
 
@@ -24,55 +22,6 @@ void status_open(struct status *status)
 void status_close(struct status *status)
 {
     pthread_mutex_destroy(&status->mutex);
-}
-
-static enum replica_role role_of(const struct replica *replica)
-{
-    const struct raft *raft = &replica->driver.raft;
-    if (replica->has_wrong_data) {
-        return REPLICA_JOINING;
-    }
-    switch (raft->state) {
-    case RAFT_LEADER:
-        return REPLICA_LEADER;
-    case RAFT_CANDIDATE:
-        return REPLICA_CANDIDATE;
-    default:
-        break;
-    }
-    for (unsigned i = 0; i < raft->configuration.n; i++) {
-        if (raft->configuration.servers[i].id == raft->id &&
-            raft->configuration.servers[i].role != RAFT_SPARE) {
-            return raft->configuration.servers[i].role == RAFT_VOTER ? REPLICA_FOLLOWER
-                                                                     : REPLICA_OBSERVER;
-        }
-    }
-    return REPLICA_JOINING;
-}
-
-/* A node without a vote never stands for election. So libraft would name a silent leader for ever. */
-static bool leader_is_silent(const struct replica *replica)
-{
-    enum replica_role role = role_of(replica);
-    uint64_t heard_ms = replica->catch_up.last_contact_ms;
-    return (role == REPLICA_OBSERVER || role == REPLICA_JOINING) && heard_ms != 0 &&
-           replica_now_ms(replica) - heard_ms >
-               (uint64_t)SILENT_LEADER_TIMEOUTS * replica->options.election_timeout_ms;
-}
-
-raft_id status_leader(const struct replica *replica)
-{
-    struct raft *raft = (struct raft *)(uintptr_t)&replica->driver.raft;
-    const char *address = NULL;
-    raft_id id = 0;
-    raft_leader(raft, &id, &address);
-    return replica->has_wrong_data || leader_is_silent(replica) ? 0 : id;
-}
-
-bool status_leads(const struct replica *replica)
-{
-    return leader_lease_until_ms(&replica->leader_lease, &replica->driver) >
-           replica_now_ms(replica);
 }
 
 static void fill_contact(const struct replica *replica, raft_id id, struct replica_member *member)
@@ -453,19 +402,4 @@ const char *replica_role_name(enum replica_role role)
                                         [REPLICA_OBSERVER] = "observer"};
     assert((size_t)role < sizeof(names) / sizeof(names[0]));
     return names[role];
-}
-
-const char *replica_strerror(int error)
-{
-    switch (error) {
-#define X(name, code, message)                                                                     \
-    case name:                                                                                     \
-        return message;
-        REPLICA_ERRORS(X)
-#undef X
-    case 0:
-        return "success";
-    default:
-        return "unknown error";
-    }
 }

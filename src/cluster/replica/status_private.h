@@ -34,10 +34,6 @@ void status_close(struct status *status);
 void status_publish(struct replica *replica);
 /* Raft loop. Publishes if the role, the term or the leader has changed. */
 void status_refresh(struct replica *replica);
-/* Raft loop. Whether this node leads, and its lease holds. */
-bool status_leads(const struct replica *replica);
-/* Raft loop. The leader that this node follows; 0: none, or it has been silent for too long. */
-raft_id status_leader(const struct replica *replica);
 /* What replica_on_cold_disk was told last. */
 void status_cold_disk(struct status *status, struct replica_cold_disk *ret_disk);
 /* Whether replica_rival_seen was called since the last time, and with what. */

@@ -2,7 +2,7 @@
  *
  * Taking a lock: look whether the key holds data; make a lease, unless the client has one; write the key with the
  * lease as its holder; look up the token. If another lease holds the lock, the leader lets the write wait
- * (replica/lease/locks.h). A guard keeps the write from data that has come since the look.
+ * (replica/write/locks.h). A guard keeps the write from data that has come since the look.
  *
  * Failure: a lease that was made here ends again. That also takes back the lock of a client that has gone away.
  * But a request with an id will be repeated, and needs the same lease: only a refusal ends that one. A client whose

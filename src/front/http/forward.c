@@ -1,4 +1,4 @@
-/* See forward.h. Runs on the loop's thread. */
+/* See messages.h. Runs on the loop's thread. */
 #include "front/http/forward.h"
 
 #include "front/http/origin.h"

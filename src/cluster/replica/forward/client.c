@@ -17,7 +17,7 @@
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/forward/codec.h"
-#include "cluster/replica/forward/forward.h"
+#include "cluster/replica/forward/messages.h"
 #include "state/command/request.h"
 #include "state/rules/rules.h"
 

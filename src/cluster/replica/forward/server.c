@@ -10,7 +10,7 @@
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/forward/codec.h"
-#include "cluster/replica/forward/forward.h"
+#include "cluster/replica/forward/messages.h"
 
 #include <stdlib.h>
 

@@ -238,3 +238,42 @@ void history_query_take(struct replica *replica, struct replica_operation *opera
         own_landed(&inquiry->lookup);
     }
 }
+
+/* The first revision after which these changes can be told. An import tells none of its own. */
+static uint64_t changes_floor(const struct replica *replica, const struct history_changes *changes,
+                              uint64_t applied)
+{
+    const struct state_import *import = state_import(replica->state);
+    return changes->back != NULL     ? 0
+           : import->is_running      ? applied
+           : changes->is_for_watcher ? import->floor
+                                     : import->ended;
+}
+
+void history_feed_take(struct replica *replica, struct replica_operation *operation)
+{
+    struct tiers_position applied;
+    tiers_position_applied(replica->tiers, &applied);
+    if (operation->type == REPLICA_CHANGES && operation->changes->after >= applied.revision) {
+        operation->changes->upto = applied.revision;
+        queue_return(replica, operation, 0);
+        return;
+    }
+    if (operation->type == REPLICA_CHANGES &&
+        state_revision_is_lost(replica->state, operation->changes->after,
+                               &operation->changes->oldest)) {
+        queue_return(replica, operation, 0);
+        return;
+    }
+    const uint64_t floor = operation->type == REPLICA_CHANGES
+                               ? changes_floor(replica, operation->changes, applied.revision)
+                               : 0;
+    if (floor != 0 && operation->changes->after < floor) {
+        operation->changes->upto = operation->changes->after;
+        operation->changes->oldest = floor + 1;
+        queue_return(replica, operation, 0);
+        return;
+    }
+    history_query_take(replica, operation,
+                       (struct history_moment){applied.index, applied.revision});
+}

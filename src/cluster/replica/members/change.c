@@ -34,12 +34,6 @@ uint64_t change_wall_clock_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-bool change_term_established(const struct replica *replica)
-{
-    return driver_is_leader(&replica->driver) &&
-           replica->driver.applied >= replica->driver.election_index;
-}
-
 uint64_t change_ms_max(const struct replica *replica, const struct replica_operation *operation)
 {
     return operation->type == REPLICA_TRANSFER

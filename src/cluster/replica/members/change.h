@@ -60,9 +60,6 @@ void change_rows_changed(struct replica *replica);
 void change_suspend(struct replica *replica);
 /* Returns all changes. */
 void change_abandon(struct replica *replica, int status);
-/* Whether this node leads and has applied all entries of earlier leaders. Only then does it know
- * the member table. */
-bool change_term_established(const struct replica *replica);
 /* Whether any change of the membership has yet to end. */
 bool change_is_under_way(const struct replica *replica);
 uint64_t change_wall_clock_ms(void);

@@ -7,7 +7,7 @@
  *
  * A command that its entry has postponed waits behind the pending writes. So many expensive commands
  * hold up other writes for one entry at a time. */
-#include "cluster/replica/propose.h"
+#include "cluster/replica/write/batch.h"
 
 #include "base/array.h"
 #include "cluster/replica/operation_private.h"

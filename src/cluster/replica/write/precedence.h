@@ -7,8 +7,8 @@
  *
  * A reservation lasts one election timeout at most, and so no write waits longer. Correctness depends on none of
  * this: a leader before release 0.4 ignores the mark. Raft loop. */
-#ifndef TIERKV_CLUSTER_REPLICA_PRECEDENCE_H
-#define TIERKV_CLUSTER_REPLICA_PRECEDENCE_H
+#ifndef TIERKV_CLUSTER_REPLICA_WRITE_PRECEDENCE_H
+#define TIERKV_CLUSTER_REPLICA_WRITE_PRECEDENCE_H
 
 #include <stdbool.h>
 #include <stddef.h>

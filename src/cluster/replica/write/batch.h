@@ -1,7 +1,7 @@
 /* Writes of clients and of the replica itself, on their way into log entries and back. Raft
  * loop. */
-#ifndef TIERKV_CLUSTER_REPLICA_PROPOSE_H
-#define TIERKV_CLUSTER_REPLICA_PROPOSE_H
+#ifndef TIERKV_CLUSTER_REPLICA_WRITE_BATCH_H
+#define TIERKV_CLUSTER_REPLICA_WRITE_BATCH_H
 
 #include "cluster/replica/linger.h"
 

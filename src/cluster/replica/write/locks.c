@@ -1,6 +1,6 @@
 /* See locks.h. Each key that somebody waits for has a queue. Once a second all of them are looked
  * at, so that no waiting write depends on an event alone. */
-#include "cluster/replica/lease/locks.h"
+#include "cluster/replica/write/locks.h"
 
 #include "cluster/replica/replica_private.h"
 

@@ -1,6 +1,6 @@
 /* Any node takes any request: see client.h and server.h. Raft loop. */
-#ifndef TIERKV_CLUSTER_REPLICA_FORWARD_FORWARD_H
-#define TIERKV_CLUSTER_REPLICA_FORWARD_FORWARD_H
+#ifndef TIERKV_CLUSTER_REPLICA_FORWARD_MESSAGES_H
+#define TIERKV_CLUSTER_REPLICA_FORWARD_MESSAGES_H
 
 #include "cluster/replica/forward/transport.h"
 

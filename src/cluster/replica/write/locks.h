@@ -7,8 +7,8 @@
  * The queues are in the leader's memory. If it loses leadership, the writes return, and their
  * requesters ask the next leader. They tell it how long they have waited, which restores the order.
  * Raft loop. */
-#ifndef TIERKV_CLUSTER_REPLICA_LEASE_LOCKS_H
-#define TIERKV_CLUSTER_REPLICA_LEASE_LOCKS_H
+#ifndef TIERKV_CLUSTER_REPLICA_WRITE_LOCKS_H
+#define TIERKV_CLUSTER_REPLICA_WRITE_LOCKS_H
 
 #include "tiers/tiers.h"
 

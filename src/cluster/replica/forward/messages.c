@@ -1,5 +1,5 @@
-/* See forward.h. */
-#include "cluster/replica/forward/forward.h"
+/* See messages.h. */
+#include "cluster/replica/forward/messages.h"
 
 #include "cluster/replica/replica_private.h"
 

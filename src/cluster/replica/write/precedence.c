@@ -2,7 +2,7 @@
  * waits in a circle, and a stream of contenders does not hold up a plain write for good.
  *
  * Writes that were proposed before a reservation may refuse its contender once more. The next attempt has seen them. */
-#include "cluster/replica/precedence.h"
+#include "cluster/replica/write/precedence.h"
 
 #include "cluster/replica/replica_private.h"
 

@@ -1,0 +1,80 @@
+/* See dispatch.h. */
+#include "cluster/replica/dispatch.h"
+
+#include "cluster/replica/replica_private.h"
+
+static void read_done(void *owner, int status, raft_index index)
+{
+    struct replica_operation *operation = owner;
+    struct replica *replica = operation->replica_;
+    operation->index = index;
+    if (status == RAFT_SHUTDOWN) {
+        status = REPLICA_SHUTDOWN;
+    } else if (status != 0) {
+        status = replica_not_leader_status(replica);
+    }
+    queue_return(replica, operation, status);
+}
+
+void replica_loop_read(struct replica *replica, struct replica_operation *operation,
+                       struct driver_witness witness)
+{
+    operation->replica_ = replica;
+    int rv = driver_read_witnessed(&replica->driver, witness, read_done, operation);
+    if (rv != 0) {
+        queue_return(replica, operation,
+                     rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : replica_not_leader_status(replica));
+    }
+}
+
+void replica_loop_take(struct replica *replica, struct replica_operation *operation)
+{
+    if (replica_loop_ended(&replica->loop) != 0) {
+        queue_return(replica, operation, replica_loop_ended(&replica->loop));
+        return;
+    }
+    switch (operation->type) {
+    case REPLICA_WRITE:
+        cluster_version_adapt(replica, operation);
+        if (replica->recovery.due) { /* It would get a revision of the old cluster */
+            queue_return(replica, operation, REPLICA_NO_LEADER);
+        } else if (cluster_version_check(replica, operation) != 0) {
+            queue_return(replica, operation, cluster_version_check(replica, operation));
+        } else if (operation->is_dry) {
+            quotas_try(replica, operation);
+        } else if (operation->wait_ms == 0) {
+            precedence_take(replica, operation);
+        } else if (!locks_take(replica, operation)) {
+            propose_take(replica, operation);
+        }
+        break;
+    case REPLICA_READ_INDEX:
+        replica_loop_read(replica, operation, (struct driver_witness){0});
+        break;
+    case REPLICA_CHANGES:
+        history_memory_take(replica, operation);
+        break;
+    case REPLICA_HISTORY:
+    case REPLICA_HISTORY_COPY:
+        history_feed_take(replica, operation);
+        break;
+    case REPLICA_LEASE_RENEW:
+    case REPLICA_LEASE_GET:
+        leases_take(replica, operation);
+        break;
+    case REPLICA_ASK:
+        mail_ask(replica, operation);
+        break;
+    case REPLICA_ANSWER:
+        queue_return(replica, operation, 0);
+        break;
+    case REPLICA_JOIN:
+    case REPLICA_REMOVE:
+    case REPLICA_REPLACE:
+    case REPLICA_TRANSFER:
+    case REPLICA_PROMOTE:
+    case REPLICA_DEMOTE:
+        change_take(replica, operation);
+        break;
+    }
+}

@@ -1,0 +1,50 @@
+/* See memory.h. */
+#include "cluster/replica/history/memory.h"
+
+#include "cluster/replica/recent.h"
+#include "cluster/replica/replica_private.h"
+#include "tiers/replaced.h"
+
+/* After a read has needed replaced values, the engine brings them into memory for so long. */
+#define FORMERS_MS 60000
+
+/* Reading a replaced value costs each overwrite of a warm key. So the engine does it only on demand. */
+static void formers_want(struct replica *replica, const struct history_changes *asked)
+{
+    struct history_memory *memory = &replica->history_memory;
+    if (asked != NULL && asked->is_of_present && asked->detail == HISTORY_VALUES) {
+        memory->formers_until_ms = replica_now_ms(replica) + FORMERS_MS;
+    }
+    memory->watches_formers = replica_loop_is_watched(&replica->loop) &&
+                              (memory->watches_formers || (asked != NULL && asked->with_previous));
+    tiers_apply_want_formers(replica->tiers,
+                             memory->watches_formers ||
+                                 replica_now_ms(replica) < memory->formers_until_ms);
+}
+
+/* Memory answers first. Of the past it tells no more than the history may; without one, only to watchers. */
+void history_memory_take(struct replica *replica, struct replica_operation *operation)
+{
+    struct history_changes *changes = operation->changes;
+    const uint64_t oldest = replica->status.published.history_oldest;
+    const bool may_tell = changes->is_of_present ||
+                          (oldest != 0 ? changes->after + 1 >= oldest : changes->is_for_watcher);
+    struct tiers_position applied;
+    tiers_position_applied(replica->tiers, &applied);
+    formers_want(replica, changes);
+    if (may_tell && changes->after < applied.revision &&
+        changes->after >= state_import(replica->state)->floor &&
+        recent_changes_find(replica->recent, changes, applied.revision)) {
+        queue_return(replica, operation, 0);
+    } else if (changes->spares_disk && changes->after < applied.revision) {
+        changes->upto = changes->after;
+        queue_return(replica, operation, 0);
+    } else {
+        history_feed_take(replica, operation);
+    }
+}
+
+void history_memory_tick(struct replica *replica)
+{
+    formers_want(replica, NULL);
+}
