@@ -277,7 +277,7 @@ target_link_options(simulation_of_nodes INTERFACE
                     LINKER:--wrap=state_apply_entry,--wrap=state_apply_empty
                     LINKER:--wrap=command_view_next,--wrap=requests_find,--wrap=store_look,--wrap=store_delete
                     LINKER:--wrap=cluster_version_check,--wrap=warm_resident,--wrap=reader_pool_submit
-                    LINKER:--wrap=history_feed_take,--wrap=history_feed_status
+                    LINKER:--wrap=history_operation_take,--wrap=history_feed_status
                     LINKER:--wrap=tiers_reader_peek,--wrap=tiers_repair_put,--wrap=record_new
                     LINKER:--wrap=kv_next,--wrap=kv_txn_guard_read,--wrap=rebase_begin
                     LINKER:--wrap=pthread_create,--wrap=pthread_join

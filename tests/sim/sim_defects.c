@@ -249,7 +249,7 @@ int read_maybe(struct driver *driver, struct driver_witness witness, driver_read
 /* Acknowledges the writes in the entry that was just submitted. */
 static void batch_acknowledge(const struct replica *replica)
 {
-    const struct propose_batch *batch = replica->propose.batches;
+    const struct write_batch *batch = replica->batcher.batches;
 
     while (batch != NULL && batch->next != NULL) {
         batch = batch->next;

@@ -13,9 +13,9 @@
 #define PART_CHANGES_MAX 8 /* An answer may be a part */
 
 void take_really(struct replica *replica,
-                 struct replica_operation *operation) __asm__("__real_history_feed_take");
+                 struct replica_operation *operation) __asm__("__real_history_operation_take");
 void take_modelled(struct replica *replica,
-                   struct replica_operation *operation) __asm__("__wrap_history_feed_take");
+                   struct replica_operation *operation) __asm__("__wrap_history_operation_take");
 void status_modelled(const struct replica *replica,
                      struct replica_status *status) __asm__("__wrap_history_feed_status");
 

@@ -16,8 +16,8 @@ static void read_done(void *owner, int status, raft_index index)
     queue_return(replica, operation, status);
 }
 
-void replica_loop_read(struct replica *replica, struct replica_operation *operation,
-                       struct driver_witness witness)
+void dispatch_read(struct replica *replica, struct replica_operation *operation,
+                   struct driver_witness witness)
 {
     operation->replica_ = replica;
     int rv = driver_read_witnessed(&replica->driver, witness, read_done, operation);
@@ -27,7 +27,7 @@ void replica_loop_read(struct replica *replica, struct replica_operation *operat
     }
 }
 
-void replica_loop_take(struct replica *replica, struct replica_operation *operation)
+void dispatch_take(struct replica *replica, struct replica_operation *operation)
 {
     if (replica_loop_ended(&replica->loop) != 0) {
         queue_return(replica, operation, replica_loop_ended(&replica->loop));
@@ -49,14 +49,14 @@ void replica_loop_take(struct replica *replica, struct replica_operation *operat
         }
         break;
     case REPLICA_READ_INDEX:
-        replica_loop_read(replica, operation, (struct driver_witness){0});
+        dispatch_read(replica, operation, (struct driver_witness){0});
         break;
     case REPLICA_CHANGES:
         history_memory_take(replica, operation);
         break;
     case REPLICA_HISTORY:
     case REPLICA_HISTORY_COPY:
-        history_feed_take(replica, operation);
+        history_operation_take(replica, operation);
         break;
     case REPLICA_LEASE_RENEW:
     case REPLICA_LEASE_GET:

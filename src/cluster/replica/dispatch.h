@@ -6,9 +6,9 @@
 #include "cluster/replica/operation.h"
 
 /* Takes an admitted operation. */
-void replica_loop_take(struct replica *replica, struct replica_operation *operation);
+void dispatch_take(struct replica *replica, struct replica_operation *operation);
 /* The same for a REPLICA_READ_INDEX, which that node may have passed on. */
-void replica_loop_read(struct replica *replica, struct replica_operation *operation,
-                       struct driver_witness witness);
+void dispatch_read(struct replica *replica, struct replica_operation *operation,
+                   struct driver_witness witness);
 
 #endif

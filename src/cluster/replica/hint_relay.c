@@ -116,7 +116,7 @@ static void hints_ask(struct replica *replica, uint64_t now_ms)
 {
     static const uint64_t zeros = 0;
     struct hint_relay *relay = &replica->hint_relay;
-    const raft_id leader = status_leader(replica);
+    const raft_id leader = leadership_leader(replica);
     const uint64_t current_ms = atomic_load(&replica->catch_up.current_ms);
     if (leader == 0 || current_ms == 0 ||
         now_ms > current_ms + replica->options.heartbeat_ms + LAG_MS_MAX) {

@@ -6,7 +6,7 @@
 /* Voters forget a silent leader after one to two election timeouts. */
 #define SILENT_LEADER_TIMEOUTS 2
 
-enum replica_role role_of(const struct replica *replica)
+enum replica_role leadership_role(const struct replica *replica)
 {
     const struct raft *raft = &replica->driver.raft;
     if (replica->has_wrong_data) {
@@ -33,14 +33,14 @@ enum replica_role role_of(const struct replica *replica)
 /* A node without a vote never stands for election. So libraft would name a silent leader for ever. */
 static bool leader_is_silent(const struct replica *replica)
 {
-    enum replica_role role = role_of(replica);
+    enum replica_role role = leadership_role(replica);
     uint64_t heard_ms = replica->catch_up.last_contact_ms;
     return (role == REPLICA_OBSERVER || role == REPLICA_JOINING) && heard_ms != 0 &&
            replica_now_ms(replica) - heard_ms >
                (uint64_t)SILENT_LEADER_TIMEOUTS * replica->options.election_timeout_ms;
 }
 
-raft_id status_leader(const struct replica *replica)
+raft_id leadership_leader(const struct replica *replica)
 {
     struct raft *raft = (struct raft *)(uintptr_t)&replica->driver.raft;
     const char *address = NULL;
@@ -49,13 +49,13 @@ raft_id status_leader(const struct replica *replica)
     return replica->has_wrong_data || leader_is_silent(replica) ? 0 : id;
 }
 
-bool status_leads(const struct replica *replica)
+bool leadership_has_lease(const struct replica *replica)
 {
     return leader_lease_until_ms(&replica->leader_lease, &replica->driver) >
            replica_now_ms(replica);
 }
 
-bool change_term_established(const struct replica *replica)
+bool leadership_is_established(const struct replica *replica)
 {
     return driver_is_leader(&replica->driver) &&
            replica->driver.applied >= replica->driver.election_index;
@@ -66,7 +66,7 @@ int replica_not_leader_status(struct replica *replica)
     if (atomic_load(&replica->loop.stopped) || replica->driver.failed) {
         return REPLICA_STOPPED;
     }
-    raft_id leader = status_leader(replica);
+    raft_id leader = leadership_leader(replica);
     return leader != 0 && leader != replica->driver.raft.id ? REPLICA_NOT_LEADER
                                                             : REPLICA_NO_LEADER;
 }

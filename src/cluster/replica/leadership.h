@@ -6,14 +6,14 @@
 
 #include <raft.h>
 
-enum replica_role role_of(const struct replica *replica);
+enum replica_role leadership_role(const struct replica *replica);
 /* The leader that this node follows; 0: none, or it has been silent for too long. */
-raft_id status_leader(const struct replica *replica);
+raft_id leadership_leader(const struct replica *replica);
 /* Whether this node leads, and its lease holds. */
-bool status_leads(const struct replica *replica);
+bool leadership_has_lease(const struct replica *replica);
 /* Whether this node leads and has applied all entries of earlier leaders. Only then does it know
  * the member table. */
-bool change_term_established(const struct replica *replica);
+bool leadership_is_established(const struct replica *replica);
 /* The status for a request that needs the leader, when this node does not lead. */
 int replica_not_leader_status(struct replica *replica);
 

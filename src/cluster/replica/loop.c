@@ -193,7 +193,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
         index <= replica->loop.replayed_index && term <= replica->loop.replayed_term;
     history_feed_begin(replica, index);
     quotas_applying(&replica->quotas, index);
-    int rv = type == RAFT_COMMAND ? propose_apply(replica, index, term, payload, &effects)
+    int rv = type == RAFT_COMMAND ? batcher_apply(replica, index, term, payload, &effects)
                                   : state_apply_empty(replica->state, index);
     if (rv != 0) {
         log_error("entry cannot be applied", LOG_U64("index", index),
@@ -334,7 +334,7 @@ static void state_changed(void *context)
         leases_forget(replica, replica_not_leader_status(replica));
         locks_forget(replica);
         precedence_forget(replica);
-        propose_suspend(replica);
+        batcher_suspend(replica);
         change_suspend(replica);
     }
     status_publish(replica);
@@ -364,7 +364,7 @@ static void driver_failed(void *context, const char *reason)
     locks_forget(replica);
     precedence_forget(replica);
     quotas_abandon(replica, REPLICA_STOPPED);
-    propose_abandon(replica, REPLICA_STOPPED);
+    batcher_abandon(replica, REPLICA_STOPPED);
     forward_client_abandon(replica, REPLICA_STOPPED);
     confirm_abandon(replica);
     change_abandon(replica, REPLICA_STOPPED);
@@ -438,7 +438,7 @@ static void take_operations(struct replica *replica)
     while (item != NULL) {
         struct replica_operation *operation = (struct replica_operation *)item;
         item = item->next;
-        replica_loop_take(replica, operation);
+        dispatch_take(replica, operation);
     }
 }
 
@@ -455,17 +455,17 @@ static void linger_ends(uv_timer_t *timer)
 /* One packet takes a response, the news of its commit, and the few writes that have waited for that. */
 static void writes_turn(struct replica *replica)
 {
-    const struct propose *propose = &replica->propose;
+    const struct batcher *batcher = &replica->batcher;
     quotas_turn(replica);
     wire_cork(replica->wire, true);
     const bool responds = replica->server.done != NULL;
     forward_turn(replica);
-    wire_cork(replica->wire, responds && propose->lingers_until_ms != 0);
+    wire_cork(replica->wire, responds && batcher->lingers_until_ms != 0);
     session_orphans_turn(replica);
-    propose_pump(replica);
+    batcher_pump(replica);
     wire_cork(replica->wire, false);
     const uint64_t writes_ms =
-        propose->lingers_until_ms != 0 ? propose->lingers_until_ms : throttle_until_ms(replica);
+        batcher->lingers_until_ms != 0 ? batcher->lingers_until_ms : throttle_until_ms(replica);
     const uint64_t quotas_ms = quotas_due_ms(&replica->quotas);
     const uint64_t until_ms =
         quotas_ms != 0 && (writes_ms == 0 || quotas_ms < writes_ms) ? quotas_ms : writes_ms;
@@ -496,7 +496,7 @@ static void turn_settle(struct replica *replica)
     own_member_register(replica);
     cluster_version_turn(replica);
     change_advance(replica);
-    propose_resume(replica);
+    batcher_resume(replica);
     pulse_follow(replica);
     catch_up_turn(replica);
     writes_turn(replica);
@@ -585,7 +585,7 @@ static void begin_stop(struct replica *replica)
     locks_forget(replica);
     precedence_forget(replica);
     quotas_abandon(replica, REPLICA_SHUTDOWN);
-    propose_abandon(replica, REPLICA_SHUTDOWN);
+    batcher_abandon(replica, REPLICA_SHUTDOWN);
     forward_client_abandon(replica, REPLICA_SHUTDOWN);
     confirm_abandon(replica);
     change_abandon(replica, REPLICA_SHUTDOWN);

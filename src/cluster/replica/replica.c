@@ -64,7 +64,7 @@ static void replica_free(struct replica *replica)
     recent_changes_free(replica->recent);
     quotas_close(replica);
     queue_close(&replica->queue);
-    propose_close(replica);
+    batcher_close(replica);
     forward_client_close(replica);
     forward_server_close(replica);
     mail_close(&replica->mail);
@@ -103,7 +103,7 @@ static struct replica *replica_new(const struct replica_options *options)
         recent_changes_new(options->tiers, memory_budget_recent(options->log_cache_bytes));
     if (quotas_open(replica) != 0 || replica->repair == NULL || replica->recent == NULL ||
         options_copy(&replica->options, options) != 0 || queue_open(&replica->queue) != 0 ||
-        propose_open(replica) != 0 || mail_open(&replica->mail) != 0 ||
+        batcher_open(replica) != 0 || mail_open(&replica->mail) != 0 ||
         history_sharing_open(&replica->sharing) != 0) {
         replica_free(replica);
         return NULL;

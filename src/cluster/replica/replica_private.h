@@ -92,7 +92,7 @@ struct replica {
     struct history_sharing sharing;       /* The histories of the other members */
     struct repair *repair;                /* Damaged values, here and on other members */
     struct eraser eraser;                 /* Removes erased versions from the files */
-    struct propose propose;               /* Writes into log entries, and results back */
+    struct batcher batcher;               /* Writes into log entries, and results back */
     struct throttle throttle;             /* Slows writes down when flushes fall behind */
     struct forward_client client;         /* Operations passed on to the leader */
     struct forward_server server;         /* The same as the leader gets them */

@@ -108,9 +108,9 @@ static void status_fill(const struct replica *replica, struct replica_status *st
 {
     const struct driver *driver = &replica->driver;
     memset(status, 0, sizeof(*status));
-    status->role = role_of(replica);
+    status->role = leadership_role(replica);
     status->term = driver->raft.current_term;
-    status->leader_id = status_leader(replica);
+    status->leader_id = leadership_leader(replica);
     const struct command_member *leader =
         status->leader_id != 0 ? state_member_find(replica->state, status->leader_id) : NULL;
     /* A leader's row may still have the address that this node has now. A redirect there would circle. */
@@ -154,10 +154,10 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     /* The state may contain the id only after more entries are applied. */
     status->cluster_id = replica->identity.cluster_id != 0 ? replica->identity.cluster_id
                                                            : state_cluster_id(replica->state);
-    status->entries_appended = replica->propose.entries_appended;
-    status->batches_appended = replica->propose.batches_appended;
-    status->proposed_bytes = replica->propose.proposed_bytes;
-    status->proposed_log_bytes = replica->propose.proposed_log_bytes;
+    status->entries_appended = replica->batcher.entries_appended;
+    status->batches_appended = replica->batcher.batches_appended;
+    status->proposed_bytes = replica->batcher.proposed_bytes;
+    status->proposed_log_bytes = replica->batcher.proposed_log_bytes;
     status->read_rounds = driver->read_rounds;
     status->elections = driver->elections;
     status->damaged_connections =
@@ -230,9 +230,9 @@ void status_refresh(struct replica *replica)
     struct status *status = &replica->status;
     const struct driver *driver = &replica->driver;
     /* Only this thread writes the status, so it reads without a lock. */
-    if (role_of(replica) != status->published.role ||
+    if (leadership_role(replica) != status->published.role ||
         driver->raft.current_term != status->published.term ||
-        status_leader(replica) != status->published.leader_id) {
+        leadership_leader(replica) != status->published.leader_id) {
         status_publish(replica);
     } else if (leadership_renew(replica)) {
         atomic_fetch_add(&status->version, 1);

@@ -24,7 +24,7 @@ static double engine_pressure(const struct replica *replica, uint64_t *ret_bytes
 {
     struct tiers_backlog backlog;
     tiers_backlog(replica->tiers, &backlog);
-    for (const struct propose_batch *batch = replica->propose.batches; batch != NULL;
+    for (const struct write_batch *batch = replica->batcher.batches; batch != NULL;
          batch = batch->next) {
         backlog.bytes += batch->bytes;
     }
@@ -77,7 +77,7 @@ uint64_t throttle_until_ms(const struct replica *replica)
 {
     const struct driver *driver = &replica->driver;
     if (driver_is_leader(driver)) {
-        return replica->propose.pending != NULL ? brake_until_ms(&replica->throttle.proposals) : 0;
+        return replica->batcher.pending != NULL ? brake_until_ms(&replica->throttle.proposals) : 0;
     }
     return driver->applied < driver->raft.commit_index ? brake_until_ms(&replica->throttle.applying)
                                                        : 0;

@@ -64,7 +64,7 @@ int read_maybe(struct driver *driver, struct driver_witness witness, driver_read
 /* Of the entry that was just submitted, which must not have been applied at once. */
 static void batch_acknowledge(struct replica *replica)
 {
-    struct propose_batch *batch = replica->propose.batches;
+    struct write_batch *batch = replica->batcher.batches;
 
     while (batch != NULL && batch->next != NULL) {
         batch = batch->next;
@@ -86,7 +86,7 @@ int submit_and_tell(struct driver *driver, enum raft_entry_type type, struct raf
     struct replica *replica = driver->context;
 
     /* Not the very first write, for which there is no room for results yet. */
-    if (rv == 0 && type == RAFT_COMMAND && replica->propose.results != NULL &&
+    if (rv == 0 && type == RAFT_COMMAND && replica->batcher.results != NULL &&
         is_broken("answer before commit")) {
         batch_acknowledge(replica);
     }

@@ -303,7 +303,7 @@ void forward_client_turn(struct replica *replica)
     if (client->waiting.first == NULL && client->sent.first == NULL) {
         return;
     }
-    raft_id leader = status_leader(replica);
+    raft_id leader = leadership_leader(replica);
     uint64_t now = replica_now_ms(replica);
     if (leader != client->leader || replica->driver.raft.current_term != client->term) {
         sent_repeat(replica, true);

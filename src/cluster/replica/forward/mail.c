@@ -156,7 +156,7 @@ static int status_overall(const struct replica_operation *operation, int status)
 void mail_change_return(struct replica *replica, struct replica_operation *operation, int status)
 {
     const raft_id leader =
-        status == REPLICA_NOT_LEADER && operation->change->forward ? status_leader(replica) : 0;
+        status == REPLICA_NOT_LEADER && operation->change->forward ? leadership_leader(replica) : 0;
     if (leader != 0 && has_release(state_member_find(replica->state, leader), "0.3")) {
         status = letter_send(replica, operation, leader,
                              change_ms_max(replica, operation) + patience_ms(replica));
@@ -207,7 +207,7 @@ void mail_turn(struct replica *replica)
     struct letter **link = &replica->mail.letters;
     for (struct letter *letter; (letter = *link) != NULL;) {
         const uint64_t now = replica_now_ms(replica);
-        const raft_id leader = status_leader(replica);
+        const raft_id leader = leadership_leader(replica);
         const bool is_replaced =
             leader != letter->to || replica->driver.raft.current_term != letter->term;
         if (letter->operation->type != REPLICA_ASK && (is_replaced || letter->is_declined) &&
@@ -284,7 +284,7 @@ static void letter_receive(struct replica *replica, const struct raft_message *m
                                                    : replica->mail.questions,
                         &operation->item, &operation->item);
     } else {
-        replica_loop_take(replica, operation);
+        dispatch_take(replica, operation);
     }
 }
 

@@ -77,12 +77,12 @@ void forward_server_take(struct replica *replica, struct driver_witness from, ui
     if (operation->status != 0) {
         done_append(replica, response);
     } else if (operation->type == REPLICA_READ_INDEX && replica_loop_ended(&replica->loop) == 0) {
-        replica_loop_read(replica, operation, from);
+        dispatch_read(replica, operation, from);
     } else {
         if (operation->type == REPLICA_WRITE) {
             driver_prefer(&replica->driver, from.id);
         }
-        replica_loop_take(replica, operation);
+        dispatch_take(replica, operation);
     }
 }
 

@@ -71,7 +71,7 @@ void catch_up_turn(struct replica *replica)
     if (recovery_is_under_way(replica)) {
         return;
     }
-    if (status_leads(replica)) {
+    if (leadership_has_lease(replica)) {
         current_note(replica, now);
     } else if (state_cluster_version(replica->state) == 0) {
         if (catch_up->target != 0 && replica->driver.applied >= catch_up->target) {
@@ -79,11 +79,11 @@ void catch_up_turn(struct replica *replica)
             current_note(replica, catch_up->target_ms);
         }
     } else if (!catch_up->probes && now - catch_up->probed_ms >= probe_interval_ms(replica) &&
-               status_leader(replica) != 0) {
+               leadership_leader(replica) != 0) {
         catch_up->probes = true;
         catch_up->probed_ms = now;
         catch_up->probe = (struct replica_operation){
             .type = REPLICA_READ_INDEX, .forward = true, .returned = probe_returned};
-        replica_loop_take(replica, &catch_up->probe);
+        dispatch_take(replica, &catch_up->probe);
     }
 }

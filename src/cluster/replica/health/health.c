@@ -391,7 +391,7 @@ static bool leader_hand_over(struct replica *replica, uint64_t now_ms)
         return health->handovers == 1;
     }
     if (driver_transferring(&replica->driver) ||
-        (!change_term_established(replica) && !health->preload_hangs)) {
+        (!leadership_is_established(replica) && !health->preload_hangs)) {
         return false;
     }
     raft_id successor = handover_to_healthy(replica);
@@ -435,7 +435,7 @@ static void refusal_tell(struct replica *replica, const char *refusal)
     /* Also refuses admitted writes that are not proposed yet: nobody knows how long they would
      * wait. Those of a former leader wait only for the name of the next. */
     if (refuses && driver_is_leader(&replica->driver)) {
-        propose_refuse(replica, deletes_too, REPLICA_NO_SPACE);
+        batcher_refuse(replica, deletes_too, REPLICA_NO_SPACE);
     }
 }
 

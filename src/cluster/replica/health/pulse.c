@@ -317,7 +317,7 @@ bool pulse_is_unheard(const struct replica *replica, raft_id leader)
 void pulse_follow(struct replica *replica)
 {
     struct pulse *pulse = &replica->pulse;
-    const raft_id leader = status_leader(replica);
+    const raft_id leader = leadership_leader(replica);
     if (leader == pulse->leader) {
         return;
     }

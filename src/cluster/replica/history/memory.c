@@ -40,7 +40,7 @@ void history_memory_take(struct replica *replica, struct replica_operation *oper
         changes->upto = changes->after;
         queue_return(replica, operation, 0);
     } else {
-        history_feed_take(replica, operation);
+        history_operation_take(replica, operation);
     }
 }
 

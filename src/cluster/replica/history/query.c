@@ -250,7 +250,7 @@ static uint64_t changes_floor(const struct replica *replica, const struct histor
                                      : import->ended;
 }
 
-void history_feed_take(struct replica *replica, struct replica_operation *operation)
+void history_operation_take(struct replica *replica, struct replica_operation *operation)
 {
     struct tiers_position applied;
     tiers_position_applied(replica->tiers, &applied);

@@ -104,7 +104,7 @@ void history_query_take(struct replica *replica, struct replica_operation *opera
                         struct history_moment moment);
 void history_query_turn(struct replica *replica);
 /* Takes a REPLICA_HISTORY, REPLICA_CHANGES or REPLICA_HISTORY_COPY. */
-void history_feed_take(struct replica *replica, struct replica_operation *operation);
+void history_operation_take(struct replica *replica, struct replica_operation *operation);
 
 /* ---- The copy of what this node lacks: copier.c ---- */
 

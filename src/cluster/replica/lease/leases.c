@@ -156,7 +156,7 @@ static int entry_load(void *context, const struct state_lease *lease)
 static bool leases_begin(struct replica *replica)
 {
     struct leases *leases = &replica->leases;
-    if (leases->entries != NULL || !change_term_established(replica)) {
+    if (leases->entries != NULL || !leadership_is_established(replica)) {
         return leases->entries != NULL;
     }
     leases->is_reading = !state_leases_preload(replica->state, 0, 0);
@@ -271,7 +271,7 @@ static void keys_expire(struct replica *replica)
     if (error >= 0 && expired->n > 0) {
         command_propose(replica, COMMAND_EXPIRE, expired->ops, expired->n);
         leases->expiring =
-            raft_last_index(&replica->driver.raft) + (replica->propose.pending != NULL);
+            raft_last_index(&replica->driver.raft) + (replica->batcher.pending != NULL);
     }
     free(expired);
 }
@@ -456,7 +456,7 @@ void leases_take(struct replica *replica, struct replica_operation *operation)
     const uint64_t id = operation->lease->id;
     replica_time_update(
         replica); /* The question may be younger than the end of the leader's lease */
-    if (leases_begin(replica) && status_leads(replica) &&
+    if (leases_begin(replica) && leadership_has_lease(replica) &&
         entry_lasting(&replica->leases, id) != NULL) {
         question_answer(replica, operation);
         return;

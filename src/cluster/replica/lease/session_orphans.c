@@ -56,7 +56,7 @@ static void key_propose(struct replica *replica, const struct tiers_record *reco
         propose_take(replica, operation);
     }
     work->bytes += record->value_len;
-    work->proposed = raft_last_index(&replica->driver.raft) + (replica->propose.pending != NULL);
+    work->proposed = raft_last_index(&replica->driver.raft) + (replica->batcher.pending != NULL);
 }
 
 /* Somebody may have written the key while it was read. It then has no holder, or one that lasts. */
@@ -69,7 +69,7 @@ static void key_read(struct tiers_read *read, int status, const struct tiers_rec
     if (status != 0) {
         return;
     }
-    if (change_term_established(replica) && record->has_claims &&
+    if (leadership_is_established(replica) && record->has_claims &&
         tiers_record_claims(record)->holder == command_id_decode(orphan->row + 1)) {
         key_propose(replica, record);
     }
@@ -154,7 +154,7 @@ void session_orphans_turn(struct replica *replica)
 {
     struct session_orphans *orphans = &replica->orphans;
     struct session_orphans_work *work = orphans->work;
-    bool leads = change_term_established(replica);
+    bool leads = leadership_is_established(replica);
     if (work != NULL) {
         for (size_t before = SIZE_MAX; work->n_reading > 0 && work->n_reading < before;) {
             before = work->n_reading;

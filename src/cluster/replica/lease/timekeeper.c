@@ -243,7 +243,7 @@ static void note_if_due(struct replica *replica, struct expiry_reading now,
     timekeeper->note_ms = replica_now_ms(replica) + NOTE_AGAIN_MS;
     note_propose(replica, now, time_ms, ahead_ms);
     timekeeper->noting =
-        raft_last_index(&replica->driver.raft) + (replica->propose.pending != NULL);
+        raft_last_index(&replica->driver.raft) + (replica->batcher.pending != NULL);
 }
 
 static void leader_turn(struct replica *replica)
@@ -273,7 +273,8 @@ void timekeeper_turn(struct replica *replica)
 {
     struct timekeeper *timekeeper = &replica->timekeeper;
     const uint64_t now_ms = replica_now_ms(replica);
-    if (timekeeper->term != replica->driver.raft.current_term && change_term_established(replica)) {
+    if (timekeeper->term != replica->driver.raft.current_term &&
+        leadership_is_established(replica)) {
         timekeeper->term = replica->driver.raft.current_term;
         timekeeper->has_begun = false;
         timekeeper->term_ms = now_ms;
@@ -282,7 +283,7 @@ void timekeeper_turn(struct replica *replica)
         return;
     }
     timekeeper->turn_ms = now_ms + REPLICA_HOUSEKEEPING_MS;
-    if (change_term_established(replica)) {
+    if (leadership_is_established(replica)) {
         leader_turn(replica);
     }
     timekeeper_publish(replica);

@@ -115,7 +115,7 @@ static void change_finish(struct replica *replica, struct change *change, int st
              LOG_TEXT("result", status == 0 ? "done" : replica_strerror(status)),
              LOG_TEXT("detail", detail));
     operation->change->is_begun |= change->logged;
-    operation->change->leader_id = status_leader(replica);
+    operation->change->leader_id = leadership_leader(replica);
     change->operation = NULL;
     mail_change_return(replica, operation, status_told(change, status));
 }
@@ -479,7 +479,7 @@ void change_advance(struct replica *replica)
         int result = CHANGE_WAITS;
         if (!driver_is_leader(&replica->driver)) {
             result = change_step_elsewhere(replica, change);
-        } else if (change_term_established(replica)) {
+        } else if (leadership_is_established(replica)) {
             result = change_step_here(replica, change);
         }
         if (change->operation == NULL) {

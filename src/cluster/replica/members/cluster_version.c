@@ -119,7 +119,7 @@ void cluster_version_turn(struct replica *replica)
     upgrade_tell(replica);
     raise_store(replica);
     if (version_ahead(replica) >= COMMAND_CLUSTER_VERSION_NOW ||
-        !change_term_established(replica) || change_is_under_way(replica)) {
+        !leadership_is_established(replica) || change_is_under_way(replica)) {
         return;
     }
     const unsigned listed = version_of_all(replica);
@@ -204,7 +204,7 @@ static int early_check(const struct replica *replica, unsigned version, int refu
         const bool may_be_old = version_of_all(replica) < version;
         return may_be_old && state_cluster_version(replica->state) > 0 ? refusal : 0;
     }
-    return change_term_established(replica) ? refusal : REPLICA_NO_LEADER;
+    return leadership_is_established(replica) ? refusal : REPLICA_NO_LEADER;
 }
 
 int cluster_version_check(const struct replica *replica, const struct replica_operation *write)
@@ -231,5 +231,5 @@ int cluster_version_check(const struct replica *replica, const struct replica_op
         return 0;
     }
     /* The cluster version may stand in an entry of an earlier leader, which is not yet applied. */
-    return change_term_established(replica) ? REPLICA_TOO_EARLY : REPLICA_NO_LEADER;
+    return leadership_is_established(replica) ? REPLICA_TOO_EARLY : REPLICA_NO_LEADER;
 }

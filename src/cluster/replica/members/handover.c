@@ -1,7 +1,7 @@
 /* Hands leadership to another voter. Raft loop; see change.c.
  *
  * The driver lets the log come to rest. Then the core sends TimeoutNow to the successor (Ongaro's
- * thesis, 3.10). Meanwhile writes wait in propose.c. If the successor does not take over in time,
+ * thesis, 3.10). Meanwhile writes wait in write/batch.c. If the successor does not take over in time,
  * they go on here; otherwise their requesters are sent to the new leader. The step is done once
  * another leader is known. */
 #include "cluster/replica/replica_private.h"
@@ -97,7 +97,7 @@ int handover_step(struct replica *replica, struct change *change, const char *na
         /* change.c ends the changes that only a leader can make. */
         return replica_not_leader_status(replica) == REPLICA_NOT_LEADER ? 0 : CHANGE_WAITS;
     }
-    if (driver_transferring(driver) || !change_term_established(replica)) {
+    if (driver_transferring(driver) || !leadership_is_established(replica)) {
         return CHANGE_WAITS;
     }
     return handover_begin(replica, change, name);

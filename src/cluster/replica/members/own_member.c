@@ -165,7 +165,7 @@ static void row_set_again(struct replica *replica)
 void own_member_register(struct replica *replica)
 {
     struct own_member *own = &replica->own_member;
-    if (!change_term_established(replica)) {
+    if (!leadership_is_established(replica)) {
         return;
     }
     if (own->proposed_term == replica->driver.raft.current_term) {

@@ -51,13 +51,13 @@ struct quota_account {
 
     /* For verdict.c */
     struct quota_amount in_flight; /* The most that charged writes can add */
-    bool lends;                    /* One of them needs the room that it frees itself */
+    bool has_freeing_write;        /* One of them needs the room that it frees itself */
     struct quota_bucket buckets[QUOTA_FLOWS];
     /* For quotas.c */
     uint64_t refusals[RULE_OVER_RATE + 1];
     uint64_t refused_ms, logged_ms; /* The last refusal, and the last one in the log; 0: none */
     size_t n_parked, parked_bytes;
-    bool drains; /* A write waits until nothing is in flight */
+    bool has_parked_write; /* A write waits until nothing is in flight */
 };
 
 struct ledger {

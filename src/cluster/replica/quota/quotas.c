@@ -14,7 +14,7 @@
 #define WAIT_TIMEOUTS 4
 #define LOG_PAUSE_MS  60000 /* For each rule */
 /* Beside 0 and the statuses of replica_not_leader_status(): it leads, but may lack entries or have been deposed. */
-#define STANDING_UNSURE 1
+#define LEADER_UNCONFIRMED 1
 
 static_assert(RULES_MAX <= REPLICA_QUOTAS_MAX, "each rule may be about room");
 
@@ -131,19 +131,20 @@ static void parked_wake(struct quotas *quotas)
     for (size_t i = 0; i < quotas->ledger->n; i++) {
         struct quota_account *account = &quotas->ledger->accounts[i];
         account->n_parked = account->parked_bytes = 0;
-        account->drains = false;
+        account->has_parked_write = false;
     }
 }
 
 /* ---- Verdicts ---- */
 
 /* 0: this node's state may refuse a write. */
-static int standing_of(struct replica *replica)
+static int leader_status_of(struct replica *replica)
 {
     if (!driver_is_leader(&replica->driver)) {
         return replica_not_leader_status(replica);
     }
-    return change_term_established(replica) && status_leads(replica) ? 0 : STANDING_UNSURE;
+    return leadership_is_established(replica) && leadership_has_lease(replica) ? 0
+                                                                               : LEADER_UNCONFIRMED;
 }
 
 static void refusal_note(struct quota_account *account, int cause)
@@ -160,7 +161,7 @@ static void refusal_note(struct quota_account *account, int cause)
 }
 
 static void write_refuse(struct replica *replica, struct replica_operation *operation,
-                         const struct verdict *verdict)
+                         const struct quota_verdict *verdict)
 {
     const struct command_view command = command_of(operation);
     /* Its first try was carried out, and may have used up the quota. It only fetches the result. */
@@ -221,20 +222,22 @@ __attribute__((noinline)) static bool write_take(struct replica *replica,
         return false;
     }
     const struct command_view command = command_of(operation);
-    const struct verdict verdict = verdict_find(quotas->ledger, &command, NULL, now_ns(replica));
+    const struct quota_verdict verdict =
+        verdict_find(quotas->ledger, &command, NULL, now_ns(replica));
     if (verdict.kind == VERDICT_FREE) {
         return false;
     }
-    if (verdict.kind == VERDICT_FITS && change_term_established(replica)) {
+    if (verdict.kind == VERDICT_FITS && leadership_is_established(replica)) {
         write_charge(replica, operation, &command, verdict.kind);
         return false;
     }
-    if (verdict.kind == VERDICT_OVER && standing_of(replica) == 0) {
+    if (verdict.kind == VERDICT_OVER && leader_status_of(replica) == 0) {
         write_refuse(replica, operation, &verdict);
     } else {
         write_delay(replica, operation,
-                    verdict.kind == VERDICT_NEEDS_SIZES && verdict.account->drains ? verdict.account
-                                                                                   : NULL);
+                    verdict.kind == VERDICT_NEEDS_SIZES && verdict.account->has_parked_write
+                        ? verdict.account
+                        : NULL);
     }
     return true;
 }
@@ -276,7 +279,7 @@ static void write_judge(struct replica *replica, struct replica_operation *opera
 {
     const struct command_view command = command_of(operation);
     const struct verdict_sizes sizes = {size_find, replica->tiers};
-    const struct verdict verdict =
+    const struct quota_verdict verdict =
         verdict_find(replica->quotas.ledger, &command, &sizes, now_ns(replica));
     if (verdict.kind == VERDICT_NO_MEMORY) {
         queue_return(replica, operation, REPLICA_NO_MEMORY);
@@ -286,8 +289,8 @@ static void write_judge(struct replica *replica, struct replica_operation *opera
         write_park(replica, operation, verdict.account, REPLICA_BUSY);
     } else if (operation->is_dry) {
         queue_return(replica, operation, 0);
-    } else if (verdict.kind == VERDICT_DRAINS) {
-        verdict.account->drains = true;
+    } else if (verdict.kind == VERDICT_WAITS_FOR_WRITES) {
+        verdict.account->has_parked_write = true;
         write_park(replica, operation, verdict.account, REPLICA_BUSY);
     } else {
         write_charge(replica, operation, &command, verdict.kind);
@@ -327,12 +330,13 @@ static void reading_end(struct replica *replica)
     struct replica_operation *operation = writes_release(quotas, &quotas->reading);
     while (operation != NULL) {
         struct replica_operation *next = write_next(operation);
-        if (quotas->standing == 0) {
+        if (quotas->leader_status == 0) {
             write_judge(replica, operation);
-        } else if (quotas->standing == STANDING_UNSURE || quotas->standing == REPLICA_NO_LEADER) {
+        } else if (quotas->leader_status == LEADER_UNCONFIRMED ||
+                   quotas->leader_status == REPLICA_NO_LEADER) {
             write_park(replica, operation, NULL, REPLICA_NO_LEADER);
         } else {
-            queue_return(replica, operation, quotas->standing);
+            queue_return(replica, operation, quotas->leader_status);
         }
         operation = next;
     }
@@ -341,13 +345,14 @@ static void reading_end(struct replica *replica)
 static void writes_turn(struct replica *replica)
 {
     struct quotas *quotas = &replica->quotas;
-    const int standing = standing_of(replica);
-    if (quotas->parked.first != NULL && (quotas->parked_are_due || standing != quotas->standing ||
-                                         replica_now_ms(replica) >= quotas->parked_due_ms)) {
+    const int leader_status = leader_status_of(replica);
+    if (quotas->parked.first != NULL &&
+        (quotas->parked_are_due || leader_status != quotas->leader_status ||
+         replica_now_ms(replica) >= quotas->parked_due_ms)) {
         parked_wake(quotas);
     }
-    quotas->standing = standing;
-    if (standing != 0) { /* No size is needed */
+    quotas->leader_status = leader_status;
+    if (leader_status != 0) { /* No size is needed */
         writes_join(&quotas->reading, quotas->fresh);
         quotas->fresh.first = NULL;
         reading_end(replica);
@@ -398,7 +403,7 @@ static void ledger_replace(struct replica *replica, struct ledger *ledger)
     quotas->are_in_force = ledger->n > 0;
     quotas->parked_are_due = true;
     tiers_apply_observe_sizes(replica->tiers, ledger->n > 0 ? key_resized : NULL, quotas);
-    for (const struct propose_batch *batch = replica->propose.batches; batch != NULL;
+    for (const struct write_batch *batch = replica->batcher.batches; batch != NULL;
          batch = batch->next) {
         for (size_t i = 0; i < batch->n; i++) {
             const struct command_view command = command_of(batch->operations[i]);

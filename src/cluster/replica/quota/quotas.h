@@ -33,7 +33,7 @@ struct quotas {
     size_t n_held, held_bytes; /* Of all three */
     bool parked_are_due;
     uint64_t parked_due_ms;
-    int standing;          /* Of this node, when writes were judged last */
+    int leader_status;     /* Of this node, when writes were judged last */
     pthread_mutex_t mutex; /* Guards `shown` */
     struct replica_quotas shown;
 };

@@ -167,12 +167,13 @@ static enum verdict_kind room_judge(const struct demand *demand, enum quota_meas
     if (limit == 0) {
         return VERDICT_FITS;
     }
-    if (growth == 0) { /* It may bring back a key whose room another write is taking */
-        return account->lends ? VERDICT_DRAINS : VERDICT_FITS;
+    if (growth ==
+        0) { /* This write may recreate a key that a write in flight deletes to make room */
+        return account->has_freeing_write ? VERDICT_WAITS_FOR_WRITES : VERDICT_FITS;
     }
     const bool fits = account->is_counted && (uint64_t)(used + in_flight + growth) <= limit;
     if (!has_sizes) {
-        return fits && !account->drains ? VERDICT_FITS : VERDICT_NEEDS_SIZES;
+        return fits && !account->has_parked_write ? VERDICT_FITS : VERDICT_NEEDS_SIZES;
     }
     if (!account->is_counted) {
         return VERDICT_UNCOUNTED;
@@ -180,21 +181,23 @@ static enum verdict_kind room_judge(const struct demand *demand, enum quota_meas
     if (net > 0 && (uint64_t)(used + net) > limit) {
         return VERDICT_OVER;
     }
-    return fits ? VERDICT_FITS : in_flight == 0 ? VERDICT_BORROWS : VERDICT_DRAINS;
+    return fits             ? VERDICT_FITS
+           : in_flight == 0 ? VERDICT_FITS_AFTER_DELETES
+                            : VERDICT_WAITS_FOR_WRITES;
 }
 
-static struct verdict room_verdict(const struct demands *demands, bool has_sizes)
+static struct quota_verdict room_verdict(const struct demands *demands, bool has_sizes)
 {
-    struct verdict verdict = {.kind = VERDICT_FREE};
+    struct quota_verdict verdict = {.kind = VERDICT_FREE};
     for (const struct demand *demand = demands->items; demand < demands->items + demands->n;
          demand++) {
         for (enum quota_measure measure = 0; measure < QUOTA_MEASURES; measure++) {
             const enum verdict_kind kind = room_judge(demand, measure, has_sizes);
             if (kind > verdict.kind) {
-                verdict =
-                    (struct verdict){kind, demand->account,
-                                     measure == QUOTA_BYTES ? RULE_OVER_BYTES : RULE_OVER_KEYS,
-                                     demand->grower[measure], demand->net.of[measure]};
+                verdict = (struct quota_verdict){kind, demand->account,
+                                                 measure == QUOTA_BYTES ? RULE_OVER_BYTES
+                                                                        : RULE_OVER_KEYS,
+                                                 demand->grower[measure], demand->net.of[measure]};
             }
         }
     }
@@ -229,19 +232,21 @@ static int64_t wait_ns(const struct demand *demand, enum quota_flow flow, uint64
 }
 
 /* The longest wait decides, so that all buckets take the write after it. */
-static struct verdict rate_verdict(const struct demands *demands, bool has_sizes, uint64_t now_ns)
+static struct quota_verdict rate_verdict(const struct demands *demands, bool has_sizes,
+                                         uint64_t now_ns)
 {
-    struct verdict verdict = {.kind = VERDICT_FITS};
+    struct quota_verdict verdict = {.kind = VERDICT_FITS};
     for (const struct demand *demand = demands->items; demand < demands->items + demands->n;
          demand++) {
         for (enum quota_flow flow = 0; flow < QUOTA_FLOWS; flow++) {
             const int64_t wait = wait_ns(demand, flow, now_ns);
             if (wait > 0 && !demand->puts && !has_sizes) {
-                return (struct verdict){.kind = VERDICT_NEEDS_SIZES, .account = demand->account};
+                return (struct quota_verdict){.kind = VERDICT_NEEDS_SIZES,
+                                              .account = demand->account};
             }
             if (wait > verdict.needed && (demand->puts || demand->gross.of[QUOTA_BYTES] > 0)) {
-                verdict = (struct verdict){VERDICT_OVER, demand->account, RULE_OVER_RATE,
-                                           demand->key, wait};
+                verdict = (struct quota_verdict){VERDICT_OVER, demand->account, RULE_OVER_RATE,
+                                                 demand->key, wait};
             }
         }
     }
@@ -271,27 +276,27 @@ static void tokens_refund(const struct demand *demand)
 
 /* ---- Verdicts ---- */
 
-struct verdict verdict_find(struct ledger *ledger, const struct command_view *command,
-                            const struct verdict_sizes *sizes, uint64_t now_ns)
+struct quota_verdict verdict_find(struct ledger *ledger, const struct command_view *command,
+                                  const struct verdict_sizes *sizes, uint64_t now_ns)
 {
     struct demands demands;
     demands_find(ledger, *command, &demands);
     if (demands.n == 0) {
-        return (struct verdict){.kind = VERDICT_FREE};
+        return (struct quota_verdict){.kind = VERDICT_FREE};
     }
     if (sizes != NULL && !growth_find(ledger, *command, sizes, &demands)) {
-        return (struct verdict){.kind = VERDICT_NO_MEMORY};
+        return (struct quota_verdict){.kind = VERDICT_NO_MEMORY};
     }
     /* The rate promises success after a wait, so a lack of room is told first. */
-    const struct verdict room = room_verdict(&demands, sizes != NULL);
+    const struct quota_verdict room = room_verdict(&demands, sizes != NULL);
     if (room.kind >= VERDICT_NEEDS_SIZES) {
         return room;
     }
-    const struct verdict rate = rate_verdict(&demands, sizes != NULL, now_ns);
+    const struct quota_verdict rate = rate_verdict(&demands, sizes != NULL, now_ns);
     return rate.kind >= VERDICT_NEEDS_SIZES ? rate : room;
 }
 
-struct rule_refusal *verdict_refusal(const struct verdict *verdict)
+struct rule_refusal *verdict_refusal(const struct quota_verdict *verdict)
 {
     assert(verdict->kind == VERDICT_OVER);
     const struct rule *rule = verdict->account->rule;
@@ -331,7 +336,8 @@ void verdict_charge(struct ledger *ledger, const struct command_view *command,
     for (size_t i = 0; i < demands.n; i++) {
         struct quota_account *account = demands.items[i].account;
         quota_amount_add(&account->in_flight, 1, demands.items[i].most);
-        account->lends = account->lends || kind == VERDICT_BORROWS;
+        account->has_freeing_write =
+            account->has_freeing_write || kind == VERDICT_FITS_AFTER_DELETES;
         tokens_take(&demands.items[i], now_ns);
     }
 }
@@ -358,8 +364,8 @@ bool verdict_settle(struct ledger *ledger, const struct command_view *command, b
             tokens_refund(&demands.items[i]);
         }
         if (account->in_flight.of[QUOTA_KEYS] == 0) {
-            account->lends = false;
-            has_drained = has_drained || account->drains;
+            account->has_freeing_write = false;
+            has_drained = has_drained || account->has_parked_write;
         }
     }
     return has_drained;

@@ -16,17 +16,17 @@
 
 /* From the mildest on: of several rules the hardest decides. */
 enum verdict_kind {
-    VERDICT_FREE,        /* No quota is about it */
-    VERDICT_FITS,        /* Charge it */
-    VERDICT_BORROWS,     /* The same, but it fits only by what it frees itself */
-    VERDICT_DRAINS,      /* It fits, unless the writes in flight take the room */
-    VERDICT_UNCOUNTED,   /* It grows, and the usage is not known yet */
-    VERDICT_NEEDS_SIZES, /* Ask again, with them */
+    VERDICT_FREE,               /* No quota is about it */
+    VERDICT_FITS,               /* Charge it */
+    VERDICT_FITS_AFTER_DELETES, /* The same, but it fits only by what it frees itself */
+    VERDICT_WAITS_FOR_WRITES,   /* It fits, unless the writes in flight take the room */
+    VERDICT_UNCOUNTED,          /* It grows, and the usage is not known yet */
+    VERDICT_NEEDS_SIZES,        /* Ask again, with them */
     VERDICT_OVER,
     VERDICT_NO_MEMORY,
 };
 
-struct verdict {
+struct quota_verdict {
     enum verdict_kind kind;
     struct quota_account *account; /* That decides */
     /* Of VERDICT_OVER */
@@ -41,19 +41,19 @@ struct verdict_sizes {
     void *context;
 };
 
-/* Changes nothing. `sizes` may be NULL. Then an account that drains gives VERDICT_NEEDS_SIZES, too, so that the write
+/* Changes nothing. `sizes` may be NULL. Then an account with a parked write gives VERDICT_NEEDS_SIZES, too, so that the write
  * overtakes no other. */
-struct verdict verdict_find(struct ledger *ledger, const struct command_view *command,
-                            const struct verdict_sizes *sizes, uint64_t now_ns);
+struct quota_verdict verdict_find(struct ledger *ledger, const struct command_view *command,
+                                  const struct verdict_sizes *sizes, uint64_t now_ns);
 /* For VERDICT_OVER. From malloc; NULL: out of memory. */
-struct rule_refusal *verdict_refusal(const struct verdict *verdict);
+struct rule_refusal *verdict_refusal(const struct quota_verdict *verdict);
 
 /* Notes a write with this verdict as in flight, and takes its tokens. */
 void verdict_charge(struct ledger *ledger, const struct command_view *command,
                     enum verdict_kind kind, uint64_t now_ns);
 /* The same without tokens, for a write that an earlier ledger has taken. */
 void verdict_carry(struct ledger *ledger, const struct command_view *command);
-/* The write is no longer in flight. If it has changed nothing, its tokens return. True: an account has drained. */
+/* The write is no longer in flight. If it has changed nothing, its tokens return. True: a parked write need no longer wait. */
 bool verdict_settle(struct ledger *ledger, const struct command_view *command, bool refunds);
 
 #endif

@@ -26,28 +26,28 @@ static struct replica_operation *next_write(const struct replica_operation *oper
     return (struct replica_operation *)operation->item.next;
 }
 
-int propose_open(struct replica *replica)
+int batcher_open(struct replica *replica)
 {
-    struct propose *propose = &replica->propose;
-    propose->pending_end = &propose->pending;
-    propose->batches_end = &propose->batches;
+    struct batcher *batcher = &replica->batcher;
+    batcher->pending_end = &batcher->pending;
+    batcher->batches_end = &batcher->batches;
     if (replica->options.log_compression) {
-        propose->compressor = command_compressor_new();
+        batcher->compressor = command_compressor_new();
     }
-    return replica->options.log_compression && propose->compressor == NULL ? -1 : 0;
+    return replica->options.log_compression && batcher->compressor == NULL ? -1 : 0;
 }
 
-void propose_close(struct replica *replica)
+void batcher_close(struct replica *replica)
 {
-    command_compressor_free(replica->propose.compressor);
-    free(replica->propose.results);
+    command_compressor_free(replica->batcher.compressor);
+    free(replica->batcher.results);
 }
 
-static void pending_append(struct propose *propose, struct replica_operation *operation)
+static void pending_append(struct batcher *batcher, struct replica_operation *operation)
 {
     operation->item.next = NULL;
-    *propose->pending_end = operation;
-    propose->pending_end = (struct replica_operation **)&operation->item.next;
+    *batcher->pending_end = operation;
+    batcher->pending_end = (struct replica_operation **)&operation->item.next;
 }
 
 /* For each write that is no longer pending or in flight. */
@@ -60,25 +60,25 @@ static void charge_end(struct replica *replica, struct replica_operation *operat
 
 void propose_pass(struct replica *replica, struct replica_operation *operation)
 {
-    pending_append(&replica->propose, operation);
+    pending_append(&replica->batcher, operation);
 }
 
 void propose_hold(struct replica *replica, struct replica_operation *operation)
 {
     if (!replica->quotas.are_in_force || !quotas_take(replica, operation)) {
-        pending_append(&replica->propose, operation);
+        pending_append(&replica->batcher, operation);
     }
 }
 
 struct replica_operation *propose_recall(struct replica *replica)
 {
-    struct propose *propose = &replica->propose;
-    struct replica_operation *first = propose->pending;
+    struct batcher *batcher = &replica->batcher;
+    struct replica_operation *first = batcher->pending;
     for (struct replica_operation *at = first; at != NULL; at = next_write(at)) {
         charge_end(replica, at, true);
     }
-    propose->pending = NULL;
-    propose->pending_end = &propose->pending;
+    batcher->pending = NULL;
+    batcher->pending_end = &batcher->pending;
     return first;
 }
 
@@ -87,13 +87,13 @@ static bool is_erasure(const struct replica_operation *operation)
     return *(const unsigned char *)operation->command == COMMAND_ERASE;
 }
 
-static uint64_t erasures_count(const struct propose *propose)
+static uint64_t erasures_count(const struct batcher *batcher)
 {
     uint64_t n = 0;
-    for (const struct replica_operation *at = propose->pending; at != NULL; at = next_write(at)) {
+    for (const struct replica_operation *at = batcher->pending; at != NULL; at = next_write(at)) {
         n += is_erasure(at);
     }
-    for (const struct propose_batch *batch = propose->batches; batch != NULL; batch = batch->next) {
+    for (const struct write_batch *batch = batcher->batches; batch != NULL; batch = batch->next) {
         for (size_t i = 0; i < batch->n; i++) {
             n += is_erasure(batch->operations[i]);
         }
@@ -106,7 +106,7 @@ void propose_take(struct replica *replica, struct replica_operation *operation)
     if (!driver_is_leader(&replica->driver)) {
         queue_return(replica, operation, replica_not_leader_status(replica));
     } else if (is_erasure(operation) &&
-               eraser_is_full(replica, erasures_count(&replica->propose))) {
+               eraser_is_full(replica, erasures_count(&replica->batcher))) {
         queue_return(replica, operation, REPLICA_TOO_MANY_ERASURES);
     } else {
         propose_hold(replica, operation);
@@ -116,7 +116,7 @@ void propose_take(struct replica *replica, struct replica_operation *operation)
 /* The number of pending writes for the next entry, and the size of that entry. */
 static size_t batch_choose(const struct replica *replica, size_t *ret_bytes)
 {
-    const struct propose *propose = &replica->propose;
+    const struct batcher *batcher = &replica->batcher;
     size_t n = 0;
     size_t bytes = command_entry_begin_size();
     bool apart = health_deletes_apart(replica);
@@ -124,11 +124,11 @@ static size_t batch_choose(const struct replica *replica, size_t *ret_bytes)
     if (bytes_max > replica->options.entry_bytes_max) {
         bytes_max = replica->options.entry_bytes_max;
     }
-    for (const struct replica_operation *operation = propose->pending;
+    for (const struct replica_operation *operation = batcher->pending;
          operation != NULL && n < BATCH_OPERATIONS_MAX; operation = next_write(operation)) {
         size_t more = command_entry_item_size(operation->command_bytes);
         if (n > 0 && (bytes + more > bytes_max ||
-                      (apart && operation->deletes != propose->pending->deletes))) {
+                      (apart && operation->deletes != batcher->pending->deletes))) {
             break;
         }
         bytes += more;
@@ -141,35 +141,35 @@ static size_t batch_choose(const struct replica *replica, size_t *ret_bytes)
 /* The time by which request ids have aged. Only one leader counts at a time, and no wall clock. */
 static uint64_t elapsed_take(struct replica *replica)
 {
-    struct propose *propose = &replica->propose;
+    struct batcher *batcher = &replica->batcher;
     const uint64_t now = replica_now_ms(replica);
-    if (propose->elapsed_term != replica->driver.raft.current_term) {
-        propose->elapsed_term = replica->driver.raft.current_term;
-        propose->elapsed_until_ms = now;
+    if (batcher->elapsed_term != replica->driver.raft.current_term) {
+        batcher->elapsed_term = replica->driver.raft.current_term;
+        batcher->elapsed_until_ms = now;
     }
-    const uint64_t elapsed_ms = now - propose->elapsed_until_ms;
+    const uint64_t elapsed_ms = now - batcher->elapsed_until_ms;
     if (elapsed_ms < COMMAND_ELAPSED_MS_MIN) {
         return 0;
     }
-    propose->elapsed_until_ms = now;
+    batcher->elapsed_until_ms = now;
     return state_cluster_version(replica->state) >= COMMAND_VERSION_OF_STRICT_IDS ? elapsed_ms : 0;
 }
 
 /* Moves the first n pending writes into a batch, and their commands into an entry. */
-static struct propose_batch *batch_gather(struct replica *replica, size_t n, void *entry)
+static struct write_batch *batch_gather(struct replica *replica, size_t n, void *entry)
 {
-    struct propose *propose = &replica->propose;
+    struct batcher *batcher = &replica->batcher;
     struct timekeeper_time time = timekeeper_now(replica);
-    struct propose_batch *batch = malloc(sizeof(*batch) + n * sizeof(struct replica_operation *));
+    struct write_batch *batch = malloc(sizeof(*batch) + n * sizeof(struct replica_operation *));
     if (batch == NULL) {
         return NULL;
     }
-    *batch = (struct propose_batch){.n = n};
+    *batch = (struct write_batch){.n = n};
     struct command_entry_writer writer;
     command_entry_begin(&writer, entry);
     for (size_t i = 0; i < n; i++) {
-        struct replica_operation *operation = propose->pending;
-        propose->pending = next_write(operation);
+        struct replica_operation *operation = batcher->pending;
+        batcher->pending = next_write(operation);
         batch->operations[i] = operation;
         if (command_has_request(operation->command)) {
             command_request_elapsed_set(operation->command, elapsed_take(replica));
@@ -178,8 +178,8 @@ static struct propose_batch *batch_gather(struct replica *replica, size_t n, voi
         timekeeper_stamp(&replica->timekeeper, &time, copy, operation->command_bytes);
     }
     command_entry_end(&writer);
-    if (propose->pending == NULL) {
-        propose->pending_end = &propose->pending;
+    if (batcher->pending == NULL) {
+        batcher->pending_end = &batcher->pending;
     }
     return batch;
 }
@@ -204,7 +204,7 @@ static struct raft_buffer entry_compress(struct command_compressor *compressor,
     return smaller;
 }
 
-static void batch_return(struct replica *replica, struct propose_batch *batch, int status)
+static void batch_return(struct replica *replica, struct write_batch *batch, int status)
 {
     for (size_t i = 0; i < batch->n; i++) {
         charge_end(replica, batch->operations[i], status != REPLICA_UNKNOWN);
@@ -215,26 +215,26 @@ static void batch_return(struct replica *replica, struct propose_batch *batch, i
 
 static bool batch_submit(struct replica *replica)
 {
-    struct propose *propose = &replica->propose;
+    struct batcher *batcher = &replica->batcher;
     struct raft_buffer entry;
     size_t n = batch_choose(replica, &entry.len);
     assert(n > 0);
     size_t bytes = entry.len;
-    bool deletes = health_deletes_apart(replica) && propose->pending->deletes;
-    if (!health_reserve(replica, entry.len, deletes || propose->pending->reply == NULL)) {
+    bool deletes = health_deletes_apart(replica) && batcher->pending->deletes;
+    if (!health_reserve(replica, entry.len, deletes || batcher->pending->reply == NULL)) {
         return false;
     }
     entry.base = raft_malloc(entry.len);
     if (entry.base == NULL) {
         return false;
     }
-    struct propose_batch *batch = batch_gather(replica, n, entry.base);
+    struct write_batch *batch = batch_gather(replica, n, entry.base);
     if (batch == NULL) {
         raft_free(entry.base);
         return false;
     }
     if (!deletes) { /* Followers recognise deletes by their bytes */
-        entry = entry_compress(propose->compressor, entry);
+        entry = entry_compress(batcher->compressor, entry);
     }
     struct driver *driver = &replica->driver;
     /* Set before the step, which may apply the entry at once. */
@@ -242,26 +242,26 @@ static bool batch_submit(struct replica *replica)
     batch->term = driver->raft.current_term;
     batch->submitted_ms = replica_now_ms(replica);
     batch->bytes = bytes;
-    struct propose_batch **end = propose->batches_end;
+    struct write_batch **end = batcher->batches_end;
     *end = batch;
-    propose->batches_end = &batch->next;
-    propose->n_batches++;
+    batcher->batches_end = &batch->next;
+    batcher->n_batches++;
     size_t log_bytes = entry.len;
     int rv = driver_submit(driver, RAFT_COMMAND, entry, NULL);
     if (rv == 0) {
         brake_charge(&replica->throttle.proposals, bytes);
         throttle_update(replica);
-        propose->batches_appended++;
-        propose->entries_appended += n;
-        propose->proposed_bytes += bytes;
-        propose->proposed_log_bytes += log_bytes;
+        batcher->batches_appended++;
+        batcher->entries_appended += n;
+        batcher->proposed_bytes += bytes;
+        batcher->proposed_log_bytes += log_bytes;
         return true;
     }
     raft_free(entry.base);
     assert(*end == batch && batch->next == NULL);
     *end = NULL;
-    propose->batches_end = end;
-    propose->n_batches--;
+    batcher->batches_end = end;
+    batcher->n_batches--;
     batch_return(replica, batch,
                  rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : replica_not_leader_status(replica));
     return false;
@@ -269,8 +269,8 @@ static bool batch_submit(struct replica *replica)
 
 static bool lingers(struct replica *replica)
 {
-    struct propose *propose = &replica->propose;
-    const struct propose_batch *batch = propose->batches;
+    struct batcher *batcher = &replica->batcher;
+    const struct write_batch *batch = batcher->batches;
     struct linger_load load = {0};
     if (batch != NULL) {
         load.submitted_ms = batch->submitted_ms;
@@ -280,22 +280,22 @@ static bool lingers(struct replica *replica)
     for (; batch != NULL; batch = batch->next) {
         load.n_in_flight += batch->n;
     }
-    propose->lingers_until_ms = linger_until_ms(&propose->linger, &load, replica_now_ms(replica));
-    return propose->lingers_until_ms != 0;
+    batcher->lingers_until_ms = linger_until_ms(&batcher->linger, &load, replica_now_ms(replica));
+    return batcher->lingers_until_ms != 0;
 }
 
 static void pump(struct replica *replica, bool may_linger)
 {
-    struct propose *propose = &replica->propose;
-    struct propose_batch *first = propose->batches;
+    struct batcher *batcher = &replica->batcher;
+    struct write_batch *first = batcher->batches;
     if (first != NULL && first->stored_ms == 0 &&
         first->index <= replica->driver.raft.last_stored) {
         first->stored_ms = replica_now_ms(replica);
     }
-    propose->lingers_until_ms = 0;
-    while (propose->pending != NULL && driver_is_leader(&replica->driver) &&
+    batcher->lingers_until_ms = 0;
+    while (batcher->pending != NULL && driver_is_leader(&replica->driver) &&
            timekeeper_is_ready(replica) && !driver_transferring(&replica->driver) &&
-           propose->n_batches < replica->options.entries_in_flight_max &&
+           batcher->n_batches < replica->options.entries_in_flight_max &&
            brake_until_ms(&replica->throttle.proposals) == 0 && !throttle_is_full(replica) &&
            !(may_linger && lingers(replica))) {
         if (!batch_submit(replica)) {
@@ -304,7 +304,7 @@ static void pump(struct replica *replica, bool may_linger)
     }
 }
 
-void propose_pump(struct replica *replica)
+void batcher_pump(struct replica *replica)
 {
     pump(replica, true);
 }
@@ -323,24 +323,24 @@ void propose_internal(struct replica *replica, void *command, size_t bytes)
     pump(replica, false);
 }
 
-static struct state_result *results_reserve(struct propose *propose, size_t n)
+static struct state_result *results_reserve(struct batcher *batcher, size_t n)
 {
-    return array_reserve(&propose->results, &propose->results_capacity, n) ? propose->results
+    return array_reserve(&batcher->results, &batcher->results_capacity, n) ? batcher->results
                                                                            : NULL;
 }
 
 /* The batch of that entry. Batches whose entry was replaced return with an unknown outcome. */
-static struct propose_batch *batch_take(struct replica *replica, raft_index index, raft_term term)
+static struct write_batch *batch_take(struct replica *replica, raft_index index, raft_term term)
 {
-    struct propose *propose = &replica->propose;
-    struct propose_batch *batch;
-    while ((batch = propose->batches) != NULL && batch->index <= index) {
-        propose->batches = batch->next;
-        if (propose->batches == NULL) {
-            propose->batches_end = &propose->batches;
+    struct batcher *batcher = &replica->batcher;
+    struct write_batch *batch;
+    while ((batch = batcher->batches) != NULL && batch->index <= index) {
+        batcher->batches = batch->next;
+        if (batcher->batches == NULL) {
+            batcher->batches_end = &batcher->batches;
         }
-        propose->n_batches--;
-        assert((propose->batches == NULL) == (propose->n_batches == 0));
+        batcher->n_batches--;
+        assert((batcher->batches == NULL) == (batcher->n_batches == 0));
         if (batch->index == index && batch->term == term) {
             return batch;
         }
@@ -349,12 +349,12 @@ static struct propose_batch *batch_take(struct replica *replica, raft_index inde
     return NULL;
 }
 
-int propose_apply(struct replica *replica, raft_index index, raft_term term,
+int batcher_apply(struct replica *replica, raft_index index, raft_term term,
                   const struct raft_buffer *payload, struct state_effects *ret_effects)
 {
-    struct propose_batch *batch = batch_take(replica, index, term);
+    struct write_batch *batch = batch_take(replica, index, term);
     struct state_result *results =
-        batch != NULL ? results_reserve(&replica->propose, batch->n) : NULL;
+        batch != NULL ? results_reserve(&replica->batcher, batch->n) : NULL;
     int rv = batch != NULL && results == NULL
                  ? TIERS_NO_MEMORY
                  : state_apply_entry(replica->state, index, payload->base, payload->len, results,
@@ -393,23 +393,23 @@ int propose_apply(struct replica *replica, raft_index index, raft_term term,
  * clients' deletes stay. */
 static void pending_return(struct replica *replica, bool internal_too, bool deletes_too, int status)
 {
-    struct propose *propose = &replica->propose;
-    struct replica_operation *operation = propose->pending;
-    propose->pending = NULL;
-    propose->pending_end = &propose->pending;
+    struct batcher *batcher = &replica->batcher;
+    struct replica_operation *operation = batcher->pending;
+    batcher->pending = NULL;
+    batcher->pending_end = &batcher->pending;
     while (operation != NULL) {
         struct replica_operation *next = next_write(operation);
         if (operation->reply == NULL ? internal_too : deletes_too || !operation->deletes) {
             charge_end(replica, operation, true);
             queue_return(replica, operation, status);
         } else {
-            pending_append(propose, operation);
+            pending_append(batcher, operation);
         }
         operation = next;
     }
 }
 
-void propose_refuse(struct replica *replica, bool deletes_too, int status)
+void batcher_refuse(struct replica *replica, bool deletes_too, int status)
 {
     pending_return(replica, false, deletes_too, status);
 }
@@ -417,55 +417,55 @@ void propose_refuse(struct replica *replica, bool deletes_too, int status)
 /* Returns the batches behind that entry, with an unknown outcome. */
 static void batches_return(struct replica *replica, raft_index kept_index)
 {
-    struct propose *propose = &replica->propose;
-    propose->batches_end = &propose->batches;
-    propose->n_batches = 0;
-    struct propose_batch *batch;
-    while ((batch = *propose->batches_end) != NULL && batch->index <= kept_index) {
-        propose->batches_end = &batch->next;
-        propose->n_batches++;
+    struct batcher *batcher = &replica->batcher;
+    batcher->batches_end = &batcher->batches;
+    batcher->n_batches = 0;
+    struct write_batch *batch;
+    while ((batch = *batcher->batches_end) != NULL && batch->index <= kept_index) {
+        batcher->batches_end = &batch->next;
+        batcher->n_batches++;
     }
-    *propose->batches_end = NULL;
+    *batcher->batches_end = NULL;
     while (batch != NULL) {
-        struct propose_batch *next = batch->next;
+        struct write_batch *next = batch->next;
         batch_return(replica, batch, REPLICA_UNKNOWN);
         batch = next;
     }
 }
 
-void propose_suspend(struct replica *replica)
+void batcher_suspend(struct replica *replica)
 {
-    struct propose *propose = &replica->propose;
+    struct batcher *batcher = &replica->batcher;
     batches_return(replica, replica->driver.raft.commit_index);
-    if (propose->pending != NULL && propose->pending_until_ms == 0) {
-        propose->pending_until_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
+    if (batcher->pending != NULL && batcher->pending_until_ms == 0) {
+        batcher->pending_until_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
     }
 }
 
-void propose_resume(struct replica *replica)
+void batcher_resume(struct replica *replica)
 {
-    struct propose *propose = &replica->propose;
+    struct batcher *batcher = &replica->batcher;
     if (replica->driver.health != DRIVER_HEALTHY && !driver_is_leader(&replica->driver)) {
         batches_return(replica, 0); /* Nobody knows when this node will apply them */
     }
-    if (propose->pending_until_ms == 0) {
+    if (batcher->pending_until_ms == 0) {
         return;
     }
     if (driver_is_leader(&replica->driver)) {
-        propose->pending_until_ms = 0;
+        batcher->pending_until_ms = 0;
         return;
     }
     int status = replica_not_leader_status(replica);
-    if (status == REPLICA_NO_LEADER && replica_now_ms(replica) < propose->pending_until_ms) {
+    if (status == REPLICA_NO_LEADER && replica_now_ms(replica) < batcher->pending_until_ms) {
         return;
     }
-    propose->pending_until_ms = 0;
+    batcher->pending_until_ms = 0;
     pending_return(replica, true, true, status);
 }
 
-void propose_abandon(struct replica *replica, int pending_status)
+void batcher_abandon(struct replica *replica, int pending_status)
 {
     batches_return(replica, 0);
-    replica->propose.pending_until_ms = 0;
+    replica->batcher.pending_until_ms = 0;
     pending_return(replica, true, true, pending_status);
 }

@@ -15,8 +15,8 @@ struct replica_operation;
 struct state_effects;
 
 /* The writes of one log entry, until the entry is applied. */
-struct propose_batch {
-    struct propose_batch *next;
+struct write_batch {
+    struct write_batch *next;
     raft_index index;
     raft_term term;
     uint64_t submitted_ms;
@@ -26,14 +26,14 @@ struct propose_batch {
     struct replica_operation *operations[];
 };
 
-/* Only propose.c writes it. */
-struct propose {
+/* Only batch.c writes it. */
+struct batcher {
     struct replica_operation *pending; /* Writes that are not in an entry yet */
     struct replica_operation **pending_end;
     /* After a loss of leadership: until when pending writes wait for a new leader */
     uint64_t pending_until_ms;
-    struct propose_batch *batches; /* Entries in flight, by index */
-    struct propose_batch **batches_end;
+    struct write_batch *batches; /* Entries in flight, by index */
+    struct write_batch **batches_end;
     size_t n_batches;
     struct lingering linger;
     uint64_t lingers_until_ms; /* Pending writes wait for more until then; 0: they do not */
@@ -46,12 +46,12 @@ struct propose {
     uint64_t entries_appended, batches_appended, proposed_bytes, proposed_log_bytes;
 };
 
-/* 0, or -1: out of memory. Call propose_close in either case. */
-int propose_open(struct replica *replica);
-void propose_close(struct replica *replica);
+/* 0, or -1: out of memory. Call batcher_close in either case. */
+int batcher_open(struct replica *replica);
+void batcher_close(struct replica *replica);
 
 void propose_take(struct replica *replica, struct replica_operation *operation);
-/* Takes a write even if this node does not lead. For a loss of leadership: see propose_suspend. */
+/* Takes a write even if this node does not lead. For a loss of leadership: see batcher_suspend. */
 void propose_hold(struct replica *replica, struct replica_operation *operation);
 /* Takes a write that the quotas have held back, and let pass now. */
 void propose_pass(struct replica *replica, struct replica_operation *operation);
@@ -62,18 +62,18 @@ struct replica_operation *propose_recall(struct replica *replica);
 void propose_internal(struct replica *replica, void *command, size_t bytes);
 /* Puts pending writes into entries, as far as the log and the engine take them. Call it again at
  * lingers_until_ms and at throttle_until_ms. */
-void propose_pump(struct replica *replica);
+void batcher_pump(struct replica *replica);
 /* Applies the commands of a committed entry and returns its operations. 0 or a TIERS_ code. */
-int propose_apply(struct replica *replica, raft_index index, raft_term term,
+int batcher_apply(struct replica *replica, raft_index index, raft_term term,
                   const struct raft_buffer *payload, struct state_effects *ret_effects);
 /* Returns clients' writes that are not in an entry yet. Without deletes_too, deletes stay. */
-void propose_refuse(struct replica *replica, bool deletes_too, int status);
+void batcher_refuse(struct replica *replica, bool deletes_too, int status);
 /* For a loss of leadership. Returns the writes that are not committed with an unknown outcome.
  * Pending writes wait briefly, so that their requesters can learn the new leader. */
-void propose_suspend(struct replica *replica);
+void batcher_suspend(struct replica *replica);
 /* Returns suspended writes once a leader is known, or once they have waited too long. */
-void propose_resume(struct replica *replica);
+void batcher_resume(struct replica *replica);
 /* Returns everything: writes in flight with an unknown outcome, pending writes with this status. */
-void propose_abandon(struct replica *replica, int pending_status);
+void batcher_abandon(struct replica *replica, int pending_status);
 
 #endif

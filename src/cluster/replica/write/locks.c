@@ -249,7 +249,7 @@ static struct lock_queue **waits_end(struct replica *replica, struct lock_queue 
         const bool holds = lease == queue->holder;
         if (!holds && !is_late && (leases_renew(replica, lease) || leases_last(replica, lease))) {
             queue_insert(locks, queue, operation);
-        } else if (holds || !status_leads(replica)) {
+        } else if (holds || !leadership_has_lease(replica)) {
             propose_take(replica, operation);
         } else {
             queue_return(replica, operation, is_late ? REPLICA_REFUSED : REPLICA_NO_LEASE);

@@ -40,7 +40,7 @@ int replica_not_leader_status(struct replica *replica)
     return REPLICA_NO_LEADER;
 }
 
-bool change_term_established(const struct replica *replica)
+bool leadership_is_established(const struct replica *replica)
 {
     return leads;
 }
@@ -60,7 +60,7 @@ struct timekeeper_time timekeeper_now(const struct replica *replica)
     return (struct timekeeper_time){0};
 }
 
-bool status_leads(const struct replica *replica)
+bool leadership_has_lease(const struct replica *replica)
 {
     return leads && now_ms < deposed_ms;
 }
@@ -68,7 +68,7 @@ bool status_leads(const struct replica *replica)
 int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
                           driver_read_done done, void *owner)
 {
-    done(owner, status_leads(tested) ? 0 : RAFT_NOTLEADER, 0);
+    done(owner, leadership_has_lease(tested) ? 0 : RAFT_NOTLEADER, 0);
     return 0;
 }
 

@@ -70,14 +70,14 @@ static void write_make(struct write *write, const char *text)
 }
 
 /* As the leader asks. It charges a write that fits. */
-static struct verdict write_judge(const struct write *write)
+static struct quota_verdict write_judge(const struct write *write)
 {
-    struct verdict verdict = verdict_find(ledger, &write->view, NULL, now_ns);
+    struct quota_verdict verdict = verdict_find(ledger, &write->view, NULL, now_ns);
     if (verdict.kind == VERDICT_NEEDS_SIZES) {
         verdict =
             verdict_find(ledger, &write->view, &(struct verdict_sizes){size_find, NULL}, now_ns);
     }
-    if (verdict.kind <= VERDICT_BORROWS) {
+    if (verdict.kind <= VERDICT_FITS_AFTER_DELETES) {
         verdict_charge(ledger, &write->view, verdict.kind, now_ns);
     }
     return verdict;
@@ -98,12 +98,12 @@ static bool write_apply(const struct write *write)
 }
 
 /* Applies it if it passes. The verdict is valid until the next call. */
-static struct verdict try(const char *text)
+static struct quota_verdict try(const char *text)
 {
     static struct write write;
     write_make(&write, text);
-    const struct verdict verdict = write_judge(&write);
-    if (verdict.kind <= VERDICT_BORROWS) {
+    const struct quota_verdict verdict = write_judge(&write);
+    if (verdict.kind <= VERDICT_FITS_AFTER_DELETES) {
         write_apply(&write);
     }
     return verdict;
@@ -111,13 +111,13 @@ static struct verdict try(const char *text)
 
 static bool passes(const char *text)
 {
-    return try(text).kind <= VERDICT_BORROWS;
+    return try(text).kind <= VERDICT_FITS_AFTER_DELETES;
 }
 
 /* Returns retry_after_ms. */
 static uint64_t refusal_expect(const char *text, int cause, unsigned char key, const char *message)
 {
-    const struct verdict verdict = try(text);
+    const struct quota_verdict verdict = try(text);
     assert_int_equal(verdict.kind, VERDICT_OVER);
     struct rule_refusal *refusal = verdict_refusal(&verdict);
     const uint64_t retry_after_ms = refusal->retry_after_ms;
@@ -174,8 +174,8 @@ static void writes_in_flight_delay_another_but_never_refuse_it(void **state)
     assert_true(passes("a=1"));
     write_make(&first, "a=2");
     assert_int_equal(write_judge(&first).kind, VERDICT_FITS);
-    assert_int_equal(try("b=1").kind, VERDICT_DRAINS);
-    ledger->accounts[0].drains = true;
+    assert_int_equal(try("b=1").kind, VERDICT_WAITS_FOR_WRITES);
+    ledger->accounts[0].has_parked_write = true;
     assert_true(write_apply(&first));
     assert_true(passes("b=1"));
 }
@@ -204,7 +204,7 @@ static void a_hundred_writers_exceed_no_limit(void **state)
         }
         write_make(&writes[n_in % WRITERS], text);
         const enum verdict_kind kind = write_judge(&writes[n_in % WRITERS]).kind;
-        n_in += kind <= VERDICT_BORROWS;
+        n_in += kind <= VERDICT_FITS_AFTER_DELETES;
         n_refused += kind == VERDICT_OVER;
         while (n_out < n_in && (n_in - n_out == WRITERS || random_below(&random, 3) == 0)) {
             write_apply(&writes[n_out++ % WRITERS]);
