@@ -16,8 +16,8 @@ static void read_done(void *owner, int status, raft_index index)
     queue_return(replica, operation, status);
 }
 
-void dispatch_read(struct replica *replica, struct replica_operation *operation,
-                   struct driver_witness witness)
+static void read_take(struct replica *replica, struct replica_operation *operation,
+                      struct driver_witness witness)
 {
     operation->replica_ = replica;
     int rv = driver_read_witnessed(&replica->driver, witness, read_done, operation);
@@ -27,7 +27,8 @@ void dispatch_read(struct replica *replica, struct replica_operation *operation,
     }
 }
 
-void dispatch_take(struct replica *replica, struct replica_operation *operation)
+void dispatch_take_from(struct replica *replica, struct replica_operation *operation,
+                        struct driver_witness from)
 {
     if (replica_loop_ended(&replica->loop) != 0) {
         queue_return(replica, operation, replica_loop_ended(&replica->loop));
@@ -49,7 +50,7 @@ void dispatch_take(struct replica *replica, struct replica_operation *operation)
         }
         break;
     case REPLICA_READ_INDEX:
-        dispatch_read(replica, operation, (struct driver_witness){0});
+        read_take(replica, operation, from);
         break;
     case REPLICA_CHANGES:
         history_memory_take(replica, operation);

@@ -5,10 +5,14 @@
 #include "cluster/raft/driver/driver.h"
 #include "cluster/replica/operation.h"
 
-/* Takes an admitted operation. */
-void dispatch_take(struct replica *replica, struct replica_operation *operation);
-/* The same for a REPLICA_READ_INDEX, which that node may have passed on. */
-void dispatch_read(struct replica *replica, struct replica_operation *operation,
-                   struct driver_witness witness);
+/* Takes an admitted operation that this member has passed on. */
+void dispatch_take_from(struct replica *replica, struct replica_operation *operation,
+                        struct driver_witness from);
+
+/* Takes an admitted operation of this node. */
+static inline void dispatch_take(struct replica *replica, struct replica_operation *operation)
+{
+    dispatch_take_from(replica, operation, (struct driver_witness){0});
+}
 
 #endif

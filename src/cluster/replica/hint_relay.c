@@ -50,26 +50,31 @@ static bool is_present(const struct hint_receiver *receiver, uint64_t now_ms)
     return receiver->asked_ms != 0 && now_ms - receiver->asked_ms < SILENT_MS_MAX;
 }
 
-void hint_relay_asked(struct replica *replica, raft_id from, uint64_t run, uint64_t losses)
+void hint_relay_asked(struct replica *replica, const struct forward_frame *frame)
 {
     struct hint_receiver *receivers = replica->hint_relay.receivers, *place = NULL;
     const uint64_t now_ms = replica_now_ms(replica);
-    if (!driver_is_leader(&replica->driver) || driver_server_find(&replica->driver, from) == NULL) {
+    if (!driver_is_leader(&replica->driver) ||
+        driver_server_find(&replica->driver, frame->from) == NULL) {
         return;
     }
-    for (size_t i = 0; i < REPLICA_MEMBERS_MAX && (place == NULL || place->id != from); i++) {
-        if (receivers[i].id == from || !is_present(&receivers[i], now_ms)) {
+    for (size_t i = 0; i < REPLICA_MEMBERS_MAX && (place == NULL || place->id != frame->from);
+         i++) {
+        if (receivers[i].id == frame->from || !is_present(&receivers[i], now_ms)) {
             place = &receivers[i];
         }
     }
     if (place == NULL) {
         return;
     }
-    if (!is_present(place, now_ms) || place->run != run || place->losses != losses) {
+    if (!is_present(place, now_ms) || place->run != frame->run || place->losses != frame->number) {
         tiers_hints_repeat(replica->tiers);
     }
-    *place = (struct hint_receiver){
-        .id = from, .run = run, .losses = losses, .asked_ms = now_ms, .waits = true};
+    *place = (struct hint_receiver){.id = frame->from,
+                                    .run = frame->run,
+                                    .losses = frame->number,
+                                    .asked_ms = now_ms,
+                                    .waits = true};
 }
 
 static bool is_ready(struct replica *replica, const struct hint_receiver *receiver)
@@ -129,16 +134,15 @@ static void hints_ask(struct replica *replica, uint64_t now_ms)
     }
 }
 
-void hint_relay_receive(struct replica *replica, raft_id from, uint64_t batch_bytes,
-                        const unsigned char *frame, size_t frame_bytes)
+void hint_relay_receive(struct replica *replica, const struct forward_frame *frame)
 {
     struct hint_relay *relay = &replica->hint_relay;
-    if (from != relay->asked) {
+    if (frame->from != relay->asked) {
         return;
     }
     /* The engine checks the batch, and counts an empty one as invalid. */
-    const size_t bytes = batch_bytes <= frame_bytes ? (size_t)batch_bytes : 0;
-    relay->losses += tiers_hints_put(replica->tiers, frame, bytes) == TIERS_BUSY;
+    const size_t bytes = frame->number <= frame->bytes ? (size_t)frame->number : 0;
+    relay->losses += tiers_hints_put(replica->tiers, frame->payload, bytes) == TIERS_BUSY;
     relay->ask_ms = 0;
     hints_ask(replica, replica_now_ms(replica));
 }

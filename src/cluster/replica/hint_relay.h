@@ -11,6 +11,7 @@
 #ifndef TIERKV_CLUSTER_REPLICA_HINT_RELAY_H
 #define TIERKV_CLUSTER_REPLICA_HINT_RELAY_H
 
+#include "cluster/replica/forward/transport.h"
 #include "cluster/replica/status.h"
 
 #include <raft.h>
@@ -34,9 +35,8 @@ struct hint_relay {
 
 /* Every REPLICA_HOUSEKEEPING_MS. */
 void hint_relay_turn(struct replica *replica);
-/* A frame of each kind has come. */
-void hint_relay_asked(struct replica *replica, raft_id from, uint64_t run, uint64_t losses);
-void hint_relay_receive(struct replica *replica, raft_id from, uint64_t batch_bytes,
-                        const unsigned char *frame, size_t frame_bytes);
+/* FORWARD_HINTS_WANTED, whose number counts the losses; and FORWARD_HINTS, whose number is the size of the hints. */
+void hint_relay_asked(struct replica *replica, const struct forward_frame *frame);
+void hint_relay_receive(struct replica *replica, const struct forward_frame *frame);
 
 #endif

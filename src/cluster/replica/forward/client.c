@@ -17,7 +17,6 @@
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/forward/codec.h"
-#include "cluster/replica/forward/messages.h"
 #include "state/command/request.h"
 #include "state/rules/rules.h"
 
@@ -268,12 +267,12 @@ static bool requests_send(struct replica *replica)
          request = request->next) {
         last = request;
     }
-    if (last == NULL || !forward_deliver(replica, &client->batch, client->leader)) {
+    const bool leads = client->leader == replica->identity.raft_id;
+    if (last == NULL ||
+        (!leads && !forward_batch_send(&client->batch, &replica->driver, client->leader))) {
         return false;
     }
-    const struct driver_peer *peer = client->leader != replica->identity.raft_id
-                                         ? driver_peer(&replica->driver, client->leader)
-                                         : NULL;
+    const struct driver_peer *peer = leads ? NULL : driver_peer(&replica->driver, client->leader);
     struct request *request;
     do {
         assert(client->waiting.first != NULL);
@@ -296,12 +295,12 @@ static void answered_return(struct replica *replica)
     }
 }
 
-void forward_client_turn(struct replica *replica)
+bool forward_client_turn(struct replica *replica)
 {
     struct forward_client *client = &replica->client;
     answered_return(replica);
     if (client->waiting.first == NULL && client->sent.first == NULL) {
-        return;
+        return false;
     }
     raft_id leader = leadership_leader(replica);
     uint64_t now = replica_now_ms(replica);
@@ -319,8 +318,11 @@ void forward_client_turn(struct replica *replica)
     while (leader != 0 && now >= client->again_ms && client->waiting.first != NULL) {
         if (!requests_send(replica)) {
             client->again_ms = now + AGAIN_MS;
+        } else if (leader == replica->identity.raft_id) {
+            return true;
         }
     }
+    return false;
 }
 
 /* ---- Responses ---- */
@@ -365,19 +367,19 @@ static bool request_id_refused(struct replica *replica, struct request *request)
     return true;
 }
 
-void forward_client_receive(struct replica *replica, uint64_t number, const unsigned char *frame,
-                            size_t bytes)
+void forward_client_receive(struct replica *replica, const struct forward_frame *frame)
 {
     struct forward_client *client = &replica->client;
     struct request **link = &client->sent.first;
-    while (*link != NULL && (*link)->number != number) {
+    while (*link != NULL && (*link)->number != frame->number) {
         link = &(*link)->next;
     }
-    if (*link == NULL) {
-        return; /* The second response to a request that was repeated */
+    if (*link == NULL || frame->run != replica->run) {
+        return; /* The second response to a repeated request, or one to an earlier process */
     }
     struct request *request = request_remove(&client->sent, link);
-    if (!forward_response_decode(frame, bytes, request->added, request->operation)) {
+    if (!forward_response_decode(frame->payload, frame->bytes, request->added,
+                                 request->operation)) {
         request->may_be = is_proposed(request->operation);
         request_repeat(replica, request);
         return;

@@ -31,11 +31,11 @@ void forward_client_close(struct replica *replica);
 /* Takes an operation that needs the leader and returned with this status. False: it cannot be passed
  * on, and the status is final. */
 bool forward_client_take(struct replica *replica, struct replica_operation *operation, int status);
-/* Once in each turn of the loop: sends requests and returns what is done. */
-void forward_client_turn(struct replica *replica);
-/* A response of the leader. `bytes` is the size of the frame. */
-void forward_client_receive(struct replica *replica, uint64_t number, const unsigned char *frame,
-                            size_t bytes);
+/* In each turn of the loop: sends requests and returns what is done. True: this node leads, and `batch` holds requests
+ * for itself. The caller opens them, and calls again. */
+bool forward_client_turn(struct replica *replica);
+/* A response of the leader. */
+void forward_client_receive(struct replica *replica, const struct forward_frame *frame);
 /* Returns all operations, for a node that ends. */
 void forward_client_abandon(struct replica *replica, int status);
 

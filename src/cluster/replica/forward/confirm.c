@@ -59,11 +59,11 @@ void confirm_flush_want(struct replica *replica, raft_index index)
         index > replica->confirm.flush_to ? index : replica->confirm.flush_to;
 }
 
-void confirm_receive(struct replica *replica, enum forward_kind kind, raft_id from,
-                     raft_index index)
+void confirm_receive(struct replica *replica, const struct forward_frame *frame)
 {
-    struct confirm_peer *peer = peer_of(replica, from);
-    if (peer != NULL && kind == FORWARD_CONFIRMED) {
+    struct confirm_peer *peer = peer_of(replica, frame->from);
+    const raft_index index = frame->number;
+    if (peer != NULL && frame->kind == FORWARD_CONFIRMED) {
         peer->confirmed = index > peer->confirmed ? index : peer->confirmed;
     } else if (peer != NULL) {
         peer->wanted = index;

@@ -34,8 +34,7 @@ struct confirm {
 /* Takes a write with `everywhere` that this node has applied. */
 void confirm_take(struct replica *replica, struct replica_operation *operation);
 /* A frame of FORWARD_WANTED or FORWARD_CONFIRMED. Its number is a log index. */
-void confirm_receive(struct replica *replica, enum forward_kind kind, raft_id from,
-                     raft_index index);
+void confirm_receive(struct replica *replica, const struct forward_frame *frame);
 /* Makes this node write its state to disk, once it has applied that entry. */
 void confirm_flush_want(struct replica *replica, raft_index index);
 /* Once in each turn of the loop. */

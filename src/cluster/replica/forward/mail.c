@@ -181,13 +181,20 @@ static void letter_give_up(struct replica *replica, struct letter **link)
                                                           : REPLICA_UNKNOWN);
 }
 
-static void reply_receive(struct replica *replica, raft_id from, const struct raft_entry *frame)
+static struct raft_buffer buffer_of(const struct forward_frame *frame)
 {
+    return (struct raft_buffer){(void *)(uintptr_t)frame->payload, frame->bytes};
+}
+
+void mail_reply_receive(struct replica *replica, const struct forward_frame *frame)
+{
+    const struct raft_buffer buffer = buffer_of(frame);
     struct letter **link = &replica->mail.letters;
-    while (*link != NULL && ((*link)->number != frame->term || (*link)->to != from)) {
+    while (*link != NULL && ((*link)->number != frame->number || (*link)->to != frame->from)) {
         link = &(*link)->next;
     }
-    if (*link == NULL || !mail_reply_decode(&frame->buf, (*link)->operation)) {
+    if (*link == NULL || frame->run != replica->run ||
+        !mail_reply_decode(&buffer, (*link)->operation)) {
         return;
     }
     const int status = (*link)->operation->status;
@@ -260,18 +267,18 @@ static int errand_admit(struct replica *replica, const struct errand *errand)
     return replica_admit(replica, operation);
 }
 
-static void letter_receive(struct replica *replica, const struct raft_message *message)
+void mail_letter_receive(struct replica *replica, const struct forward_frame *frame)
 {
-    const struct raft_entry *frame = &message->append_entries.entries[0];
+    const struct raft_buffer buffer = buffer_of(frame);
     struct errand *errand = calloc(1, sizeof(*errand));
-    if (errand == NULL || !mail_letter_decode(&frame->buf, &errand->operation, &errand->change)) {
+    if (errand == NULL || !mail_letter_decode(&buffer, &errand->operation, &errand->change)) {
         free(errand);
         return;
     }
-    errand->from = message->server_id;
-    snprintf(errand->address, sizeof(errand->address), "%s", message->server_address);
-    errand->run = message->append_entries.prev_log_term;
-    errand->number = frame->term;
+    errand->from = frame->from;
+    snprintf(errand->address, sizeof(errand->address), "%s", frame->address);
+    errand->run = frame->run;
+    errand->number = frame->number;
     replica->mail.n_errands++;
 
     struct replica_operation *operation = &errand->operation;
@@ -285,14 +292,5 @@ static void letter_receive(struct replica *replica, const struct raft_message *m
                         &operation->item, &operation->item);
     } else {
         dispatch_take(replica, operation);
-    }
-}
-
-void mail_receive(struct replica *replica, const struct raft_message *message)
-{
-    if (forward_kind(message) == FORWARD_LETTER) {
-        letter_receive(replica, message);
-    } else if (message->append_entries.prev_log_term == replica->run) {
-        reply_receive(replica, message->server_id, &message->append_entries.entries[0]);
     }
 }

@@ -29,8 +29,9 @@ void mail_close(struct mail *mail);
 void mail_ask(struct replica *replica, struct replica_operation *operation);
 /* As queue_return(), for a change of the membership. It goes to the leader instead if its requester wants that. */
 void mail_change_return(struct replica *replica, struct replica_operation *operation, int status);
-/* Borrows a message of the kind FORWARD_LETTER or FORWARD_REPLY. */
-void mail_receive(struct replica *replica, const struct raft_message *message);
+/* Frames of the kinds FORWARD_LETTER and FORWARD_REPLY. */
+void mail_letter_receive(struct replica *replica, const struct forward_frame *frame);
+void mail_reply_receive(struct replica *replica, const struct forward_frame *frame);
 /* Once in each turn of the loop. */
 void mail_turn(struct replica *replica);
 /* Returns all operations, for a node that ends. */

@@ -10,7 +10,6 @@
 #include "cluster/replica/replica_private.h"
 
 #include "cluster/replica/forward/codec.h"
-#include "cluster/replica/forward/messages.h"
 
 #include <stdlib.h>
 
@@ -56,19 +55,18 @@ static void operation_returned(struct replica *replica, struct replica_operation
     done_append(replica, (struct response *)(void *)operation);
 }
 
-void forward_server_take(struct replica *replica, struct driver_witness from, uint64_t run,
-                         uint64_t number, const unsigned char *frame, size_t bytes)
+void forward_server_take(struct replica *replica, const struct forward_frame *frame)
 {
     struct response *response = calloc(1, sizeof(*response));
     if (response == NULL) {
         return;
     }
-    response->from = from.id;
-    response->run = run;
-    response->number = number;
+    response->from = frame->from;
+    response->run = frame->run;
+    response->number = frame->number;
     struct replica_operation *operation = &response->operation;
     operation->returned = operation_returned;
-    if (!forward_request_decode(frame, bytes, operation)) {
+    if (!forward_request_decode(frame->payload, frame->bytes, operation)) {
         replica_operation_free(operation);
         return;
     }
@@ -76,17 +74,15 @@ void forward_server_take(struct replica *replica, struct driver_witness from, ui
         confirm_is_outdated(replica, operation) ? REPLICA_BUSY : replica_admit(replica, operation);
     if (operation->status != 0) {
         done_append(replica, response);
-    } else if (operation->type == REPLICA_READ_INDEX && replica_loop_ended(&replica->loop) == 0) {
-        dispatch_read(replica, operation, from);
-    } else {
-        if (operation->type == REPLICA_WRITE) {
-            driver_prefer(&replica->driver, from.id);
-        }
-        dispatch_take(replica, operation);
+        return;
     }
+    if (operation->type == REPLICA_WRITE) {
+        driver_prefer(&replica->driver, frame->from);
+    }
+    dispatch_take_from(replica, operation, (struct driver_witness){frame->from, frame->term});
 }
 
-void forward_server_turn(struct replica *replica)
+bool forward_server_turn(struct replica *replica)
 {
     struct forward_server *server = &replica->server;
     while (server->done != NULL) {
@@ -103,11 +99,15 @@ void forward_server_turn(struct replica *replica)
             client_waits = client_waits || !catch_up_is_probe(&response->operation);
             replica_operation_free(&response->operation);
         }
+        if (from == replica->identity.raft_id) {
+            return true;
+        }
         if (server->batch.n > 0) {
-            forward_deliver(replica, &server->batch, from);
+            forward_batch_send(&server->batch, &replica->driver, from);
         }
         if (client_waits) {
             driver_hurry(&replica->driver, from, index);
         }
     }
+    return false;
 }

@@ -16,10 +16,10 @@ struct forward_server {
 
 void forward_server_open(struct replica *replica);
 void forward_server_close(struct replica *replica);
-/* A request of that node. `bytes` is the size of the frame. */
-void forward_server_take(struct replica *replica, struct driver_witness from, uint64_t run,
-                         uint64_t number, const unsigned char *frame, size_t bytes);
-/* Once in each turn of the loop: sends the responses. */
-void forward_server_turn(struct replica *replica);
+/* A request of another node, or of this one. */
+void forward_server_take(struct replica *replica, const struct forward_frame *frame);
+/* In each turn of the loop: sends the responses. True: `batch` holds responses for this node itself. The caller opens
+ * them, and calls again. */
+bool forward_server_turn(struct replica *replica);
 
 #endif

@@ -91,8 +91,8 @@ enum forward_kind forward_kind(const struct raft_message *message)
         return FORWARD_NONE;
     }
     const uint64_t later = append->prev_log_index - REQUESTS_INDEX;
-    return later <= FORWARD_VALUE - FORWARD_REQUESTS ? (enum forward_kind)(FORWARD_REQUESTS + later)
-                                                     : FORWARD_NONE;
+    return later < FORWARD_KINDS - FORWARD_REQUESTS ? (enum forward_kind)(FORWARD_REQUESTS + later)
+                                                    : FORWARD_NONE;
 }
 
 bool forward_is_rejection(const struct raft_message *message, enum forward_kind kind)

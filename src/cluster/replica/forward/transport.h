@@ -17,7 +17,7 @@
 
 struct driver;
 
-/* For WANTED and CONFIRMED see confirm.h, for HINTS replica/hint_relay.h, and for the last two mail.h. */
+/* The numbers travel. messages.c has the receiver of each kind. */
 enum forward_kind {
     FORWARD_NONE,
     FORWARD_REQUESTS,
@@ -28,17 +28,29 @@ enum forward_kind {
     FORWARD_HINTS,
     FORWARD_LETTER,
     FORWARD_REPLY,
-    FORWARD_PULSE = 11, /* See health/pulse.h */
+    FORWARD_PULSE = 11,
     FORWARD_ECHO = 12,
-    FORWARD_CLOCK = 13,          /* See replica/lease/timekeeper.h */
-    FORWARD_RELEASE_WANTED = 16, /* See members/releases.h */
+    FORWARD_CLOCK = 13,
+    FORWARD_RELEASE_WANTED = 16,
     FORWARD_RELEASE = 17,
-    FORWARD_REACH_WANTED = 18, /* See replica/history/sharing.h */
+    FORWARD_REACH_WANTED = 18,
     FORWARD_REACH = 19,
     FORWARD_PART_WANTED = 20,
     FORWARD_PART = 21,
-    FORWARD_VALUE_WANTED = 22, /* See replica/repair/repair.h */
+    FORWARD_VALUE_WANTED = 22,
     FORWARD_VALUE = 23,
+    FORWARD_KINDS
+};
+
+/* A frame as its receiver gets it. The receiver borrows the address and the payload. */
+struct forward_frame {
+    enum forward_kind kind;
+    raft_id from;
+    const char *address; /* The sender's; NULL: this node is the sender */
+    raft_term term;      /* The sender's; 0: not known, or this node is the sender */
+    uint64_t run, number;
+    const unsigned char *payload;
+    size_t bytes;
 };
 
 #define FORWARD_FRAMES_MAX 1024

@@ -283,17 +283,17 @@ static void echo_take(struct replica *replica, uint64_t sent_ms, const unsigned 
 
 /* ---- Both ---- */
 
-void pulse_receive(struct replica *replica, enum forward_kind kind, raft_id from, uint64_t run,
-                   uint64_t number, const unsigned char *frame, size_t bytes)
+void pulse_receive(struct replica *replica, const struct forward_frame *frame)
 {
-    if (from == replica->identity.raft_id) {
+    if (frame->from == replica->identity.raft_id) {
         return;
     }
-    if (kind == FORWARD_PULSE && bytes / 8 >= PULSE_WORDS && driver_is_leader(&replica->driver)) {
-        pulse_answer(replica, from, run, number, frame);
-    } else if (kind == FORWARD_ECHO && bytes / 8 >= ECHO_WORDS && run == replica->run &&
-               from == replica->pulse.leader) {
-        echo_take(replica, number, frame);
+    if (frame->kind == FORWARD_PULSE && frame->bytes / 8 >= PULSE_WORDS &&
+        driver_is_leader(&replica->driver)) {
+        pulse_answer(replica, frame->from, frame->run, frame->number, frame->payload);
+    } else if (frame->kind == FORWARD_ECHO && frame->bytes / 8 >= ECHO_WORDS &&
+               frame->run == replica->run && frame->from == replica->pulse.leader) {
+        echo_take(replica, frame->number, frame->payload);
     }
 }
 

@@ -49,7 +49,6 @@ void pulse_turn(struct replica *replica);
 /* After the entry of a mark is applied. */
 void pulse_mark(struct replica *replica);
 /* A frame of the kind FORWARD_PULSE or FORWARD_ECHO. */
-void pulse_receive(struct replica *replica, enum forward_kind kind, raft_id from, uint64_t run,
-                   uint64_t number, const unsigned char *frame, size_t bytes);
+void pulse_receive(struct replica *replica, const struct forward_frame *frame);
 
 #endif

@@ -42,23 +42,22 @@ void history_sharing_send(struct replica *replica, enum forward_kind kind, raft_
     (void)forward_batch_send(batch, &replica->driver, to);
 }
 
-void history_sharing_receive(struct replica *replica, enum forward_kind kind, raft_id from,
-                             uint64_t run, uint64_t number, const unsigned char *frame,
-                             size_t bytes)
+void history_sharing_receive(struct replica *replica, const struct forward_frame *frame)
 {
-    const struct bytes_reader reader = bytes_reader_of(frame, bytes);
+    const struct bytes_reader reader = bytes_reader_of(frame->payload, frame->bytes);
     if (replica->sharing.has_ended || replica->has_wrong_data ||
-        from == replica->identity.raft_id || driver_server_find(&replica->driver, from) == NULL) {
+        frame->from == replica->identity.raft_id ||
+        driver_server_find(&replica->driver, frame->from) == NULL) {
         return;
     }
-    if (kind == FORWARD_REACH_WANTED) {
-        history_reach_tell(replica, from, run);
-    } else if (kind == FORWARD_PART_WANTED) {
-        history_serve_receive(replica, from, run, number, reader);
-    } else if (run == replica->run && kind == FORWARD_REACH) {
-        history_reach_receive(replica, from, reader);
-    } else if (run == replica->run) {
-        history_ask_receive(replica, from, number, reader);
+    if (frame->kind == FORWARD_REACH_WANTED) {
+        history_reach_tell(replica, frame->from, frame->run);
+    } else if (frame->kind == FORWARD_PART_WANTED) {
+        history_serve_receive(replica, frame->from, frame->run, frame->number, reader);
+    } else if (frame->run == replica->run && frame->kind == FORWARD_REACH) {
+        history_reach_receive(replica, frame->from, reader);
+    } else if (frame->run == replica->run) {
+        history_ask_receive(replica, frame->from, frame->number, reader);
     }
 }
 

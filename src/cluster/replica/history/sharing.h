@@ -189,9 +189,7 @@ void history_sharing_send(struct replica *replica, enum forward_kind kind, raft_
                           uint64_t number, const uint64_t *words, size_t n_words, const void *bytes,
                           size_t n);
 /* A frame of one of the four kinds. */
-void history_sharing_receive(struct replica *replica, enum forward_kind kind, raft_id from,
-                             uint64_t run, uint64_t number, const unsigned char *frame,
-                             size_t bytes);
+void history_sharing_receive(struct replica *replica, const struct forward_frame *frame);
 /* Once in each turn of the loop. */
 void history_sharing_turn(struct replica *replica);
 /* Every REPLICA_HOUSEKEEPING_MS. */

@@ -121,23 +121,23 @@ static struct timekeeper_answer *answer_place(struct timekeeper *timekeeper, raf
     return place;
 }
 
-void timekeeper_receive(struct replica *replica, struct driver_witness from, uint64_t run,
-                        uint64_t number, const unsigned char *frame, size_t bytes)
+void timekeeper_receive(struct replica *replica, const struct forward_frame *frame)
 {
     struct timekeeper *timekeeper = &replica->timekeeper;
     const struct expiry_reading now = clocks_read();
-    const uint64_t time_ms = bytes >= QUESTION_BYTES ? little_endian_get(frame, 8) : 0;
-    if (bytes == QUESTION_BYTES && from.term >= replica->driver.raft.current_term) {
+    const uint64_t time_ms =
+        frame->bytes >= QUESTION_BYTES ? little_endian_get(frame->payload, 8) : 0;
+    if (frame->bytes == QUESTION_BYTES && frame->term >= replica->driver.raft.current_term) {
         if (time_ms != 0) {
-            expiry_clock_told(&timekeeper->clock, now, from.term, time_ms);
+            expiry_clock_told(&timekeeper->clock, now, frame->term, time_ms);
         }
-        frame_send(replica, from.id, run, number, ANSWER_BYTES);
-    } else if (bytes == ANSWER_BYTES && run == replica->run) {
-        const uint64_t wall_ms = little_endian_get(frame + 8, 8);
-        *answer_place(timekeeper, from.id) = (struct timekeeper_answer){
-            from.id,
+        frame_send(replica, frame->from, frame->run, frame->number, ANSWER_BYTES);
+    } else if (frame->bytes == ANSWER_BYTES && frame->run == replica->run) {
+        const uint64_t wall_ms = little_endian_get(frame->payload + 8, 8);
+        *answer_place(timekeeper, frame->from) = (struct timekeeper_answer){
+            frame->from,
             replica_now_ms(replica),
-            {(int64_t)(wall_ms - now.machine_ms), (int64_t)(wall_ms - number)}};
+            {(int64_t)(wall_ms - now.machine_ms), (int64_t)(wall_ms - frame->number)}};
         if (time_ms != 0 && !timekeeper->clock.runs) {
             expiry_clock_set(&timekeeper->clock, now, time_ms);
         }

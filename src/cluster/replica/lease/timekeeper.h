@@ -47,8 +47,7 @@ void timekeeper_close(struct timekeeper *timekeeper);
 /* Once in each turn of the loop. */
 void timekeeper_turn(struct replica *replica);
 /* A frame of the kind FORWARD_CLOCK. */
-void timekeeper_receive(struct replica *replica, struct driver_witness from, uint64_t run,
-                        uint64_t number, const unsigned char *frame, size_t bytes);
+void timekeeper_receive(struct replica *replica, const struct forward_frame *frame);
 
 /* Whether this node has the time as the leader of the present term. The next two need that. */
 bool timekeeper_is_ready(const struct replica *replica);

@@ -65,27 +65,26 @@ static const char *release_that_rejects(const struct replica *replica)
     return cluster_version_first_release(version < last ? version : last);
 }
 
-void releases_receive(struct replica *replica, const struct raft_message *message)
+void releases_question_receive(struct replica *replica, const struct forward_frame *frame)
 {
-    struct release_asked *asked = asked_find(&replica->releases, message->server_id);
-    if (replica_loop_ended(&replica->loop) != 0) {
-        return;
-    }
-    if (message->type != RAFT_APPEND_ENTRIES) {
-        if (asked != NULL) {
-            snprintf(asked->release, sizeof(asked->release), "%s", release_that_rejects(replica));
-        }
-        return;
-    }
-    const struct raft_entry *frame = &message->append_entries.entries[0];
-    const uint64_t run = message->append_entries.prev_log_term;
-    if (forward_kind(message) == FORWARD_RELEASE_WANTED) {
-        frame_send(replica, FORWARD_RELEASE, message->server_id, message->server_address, run,
-                   frame->term);
-    } else if (asked != NULL && run == replica->run && frame->term == replica->releases.round) {
+    frame_send(replica, FORWARD_RELEASE, frame->from, frame->address, frame->run, frame->number);
+}
+
+void releases_answer_receive(struct replica *replica, const struct forward_frame *frame)
+{
+    struct release_asked *asked = asked_find(&replica->releases, frame->from);
+    if (asked != NULL && frame->run == replica->run && frame->number == replica->releases.round) {
         const size_t length =
-            frame->buf.len < sizeof(asked->release) ? frame->buf.len : sizeof(asked->release) - 1;
+            frame->bytes < sizeof(asked->release) ? frame->bytes : sizeof(asked->release) - 1;
         snprintf(asked->release, sizeof(asked->release), "%.*s", (int)length,
-                 (const char *)frame->buf.base);
+                 (const char *)frame->payload);
+    }
+}
+
+void releases_rejected(struct replica *replica, raft_id by)
+{
+    struct release_asked *asked = asked_find(&replica->releases, by);
+    if (asked != NULL) {
+        snprintf(asked->release, sizeof(asked->release), "%s", release_that_rejects(replica));
     }
 }

@@ -11,6 +11,8 @@
 
 #include "state/machine/state.h"
 
+#include "cluster/replica/forward/transport.h"
+
 #include <raft.h>
 
 struct replica;
@@ -30,7 +32,10 @@ struct releases {
 const char *releases_ask(struct replica *replica, raft_id id);
 /* Ends the round. */
 void releases_forget(struct releases *releases);
-/* Borrows a question, an answer, or the rejection of a question. */
-void releases_receive(struct replica *replica, const struct raft_message *message);
+/* Frames of the kinds FORWARD_RELEASE_WANTED and FORWARD_RELEASE. */
+void releases_question_receive(struct replica *replica, const struct forward_frame *frame);
+void releases_answer_receive(struct replica *replica, const struct forward_frame *frame);
+/* That member has rejected a question, since its release does not know the kind. */
+void releases_rejected(struct replica *replica, raft_id by);
 
 #endif

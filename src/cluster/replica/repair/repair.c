@@ -74,22 +74,22 @@ unsigned char *repair_frame_add(struct repair *repair, enum forward_kind kind, r
     return forward_batch_add(batch, number, bytes);
 }
 
-void repair_receive(struct repair *repair, enum forward_kind kind, raft_id from, uint64_t run,
-                    uint64_t number, const unsigned char *frame, size_t bytes)
+void repair_receive(struct replica *replica, const struct forward_frame *frame)
 {
-    struct replica *replica = repair->replica;
+    struct repair *repair = replica->repair;
     struct repair_question question;
     struct repair_answer answer;
-    if (!repair->runs || from == replica->identity.raft_id ||
-        driver_server_find(&replica->driver, from) == NULL) {
+    if (!repair->runs || frame->from == replica->identity.raft_id ||
+        driver_server_find(&replica->driver, frame->from) == NULL) {
         return;
     }
-    if (kind == FORWARD_VALUE_WANTED) {
-        if (repair_question_decode(frame, bytes, &question)) {
-            repair_serve_receive(repair, from, run, number, &question);
+    if (frame->kind == FORWARD_VALUE_WANTED) {
+        if (repair_question_decode(frame->payload, frame->bytes, &question)) {
+            repair_serve_receive(repair, frame->from, frame->run, frame->number, &question);
         }
-    } else if (run == replica->run && repair_answer_decode(frame, bytes, &answer)) {
-        repair_ask_receive(repair, from, number, &answer);
+    } else if (frame->run == replica->run &&
+               repair_answer_decode(frame->payload, frame->bytes, &answer)) {
+        repair_ask_receive(repair, frame->from, frame->number, &answer);
     }
 }
 

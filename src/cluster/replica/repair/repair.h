@@ -25,8 +25,7 @@ void repair_abandon(struct repair *repair);
 void repair_close(struct repair *repair);
 
 /* A frame of the kind FORWARD_VALUE_WANTED or FORWARD_VALUE. */
-void repair_receive(struct repair *repair, enum forward_kind kind, raft_id from, uint64_t run,
-                    uint64_t number, const unsigned char *frame, size_t bytes);
+void repair_receive(struct replica *replica, const struct forward_frame *frame);
 /* In each turn of the loop, and with each housekeeping. */
 void repair_turn(struct repair *repair);
 void repair_tick(struct repair *repair);

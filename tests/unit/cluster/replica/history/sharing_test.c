@@ -150,8 +150,13 @@ static void settle(void)
             const struct frame frame = world->frames[0];
             memmove(world->frames, world->frames + 1, --world->n_frames * sizeof(frame));
             world->members[frame.to - 1].n_received++;
-            history_sharing_receive(&world->members[frame.to - 1].replica, frame.kind, 3 - frame.to,
-                                    frame.run, frame.number, frame.bytes, frame.n);
+            history_sharing_receive(&world->members[frame.to - 1].replica,
+                                    &(struct forward_frame){.kind = frame.kind,
+                                                            .from = 3 - frame.to,
+                                                            .run = frame.run,
+                                                            .number = frame.number,
+                                                            .payload = frame.bytes,
+                                                            .bytes = frame.n});
             free(frame.bytes);
             quiet = 0;
         }
