@@ -180,6 +180,7 @@ endforeach()
 add_dependencies(concurrent_tests without_io_uring)
 
 target_link_options(cluster_replica_forward_client_test PRIVATE LINKER:--wrap=once_check,--wrap=forward_response_encode)
+target_link_options(cluster_replica_limit_test PRIVATE LINKER:--wrap=quota_counter_turn)
 target_link_options(cluster_replica_history_sharing_test PRIVATE LINKER:--wrap=forward_batch_send,--wrap=replica_loop_wake
                     LINKER:--wrap=state_cluster_version,--wrap=tiers_position_applied,--wrap=history_status,--wrap=history_submit)
 target_link_options(front_loop_gate_test PRIVATE LINKER:--wrap=form_check,--wrap=form_schema_new

@@ -2,6 +2,8 @@
 #ifndef TIERKV_CLUSTER_REPLICA_CLOCK_H
 #define TIERKV_CLUSTER_REPLICA_CLOCK_H
 
+#include "base/clock.h"
+
 #include <stdint.h>
 
 struct replica;

@@ -13,7 +13,7 @@ static void read_done(void *owner, int status, raft_index index)
     } else if (status != 0) {
         status = replica_not_leader_status(replica);
     }
-    queue_return(replica, operation, status);
+    operation_return(replica, operation, status);
 }
 
 static void read_take(struct replica *replica, struct replica_operation *operation,
@@ -22,32 +22,22 @@ static void read_take(struct replica *replica, struct replica_operation *operati
     operation->replica_ = replica;
     int rv = driver_read_witnessed(&replica->driver, witness, read_done, operation);
     if (rv != 0) {
-        queue_return(replica, operation,
-                     rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : replica_not_leader_status(replica));
+        operation_return(replica, operation,
+                         rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : replica_not_leader_status(replica));
     }
 }
 
 void dispatch_take_from(struct replica *replica, struct replica_operation *operation,
                         struct driver_witness from)
 {
+    queue_activate(operation);
     if (replica_loop_ended(&replica->loop) != 0) {
         queue_return(replica, operation, replica_loop_ended(&replica->loop));
         return;
     }
     switch (operation->type) {
     case REPLICA_WRITE:
-        cluster_version_adapt(replica, operation);
-        if (replica->recovery.due) { /* It would get a revision of the old cluster */
-            queue_return(replica, operation, REPLICA_NO_LEADER);
-        } else if (cluster_version_check(replica, operation) != 0) {
-            queue_return(replica, operation, cluster_version_check(replica, operation));
-        } else if (operation->is_dry) {
-            quotas_try(replica, operation);
-        } else if (operation->wait_ms == 0) {
-            precedence_take(replica, operation);
-        } else if (!locks_take(replica, operation)) {
-            propose_take(replica, operation);
-        }
+        write_take(replica, operation);
         break;
     case REPLICA_READ_INDEX:
         read_take(replica, operation, from);

@@ -18,6 +18,7 @@
 #include "security/audit.h"
 #include "state/command/codec.h"
 
+#include <assert.h>
 #include <string.h>
 
 /* A turn that has taken this long begins no further entry, so that timers and messages get theirs. */
@@ -55,7 +56,7 @@ static void set_timer(void *context, uint64_t at_ms)
  * a history nothing else could tell it of that entry. */
 static bool is_observed(const struct replica *replica)
 {
-    return replica_loop_is_watched(&replica->loop) || replica->locks.n > 0 ||
+    return replica_loop_is_watched(&replica->loop) || locks_are_awaited(&replica->queue) ||
            replica->history_feed.history == NULL;
 }
 
@@ -208,7 +209,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
     } else if (replica->eraser.last != erasure) {
         recent_changes_erase(replica->recent);
     }
-    quotas_follow(replica);
+    write_rules_follow(replica);
     if (type == RAFT_COMMAND) {
         const size_t bytes = command_entry_bytes(payload->base, payload->len);
         brake_charge(&replica->throttle.applying, bytes);
@@ -218,7 +219,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
         pulse_mark(replica);
     }
     history_feed_applied(replica, index, payload->len, &effects);
-    if (replica->locks.n > 0) {
+    if (locks_are_awaited(&replica->queue)) {
         locks_changed(replica, effects.changes, effects.n_changes);
     }
     changes_tell(replica, &effects);
@@ -332,9 +333,7 @@ static void state_changed(void *context)
              LOG_U64("commit_index", replica->driver.raft.commit_index));
     if (state != RAFT_LEADER) {
         leases_forget(replica, replica_not_leader_status(replica));
-        locks_forget(replica);
-        precedence_forget(replica);
-        batcher_suspend(replica);
+        write_suspend(replica);
         change_suspend(replica);
     }
     status_publish(replica);
@@ -356,20 +355,25 @@ static void peer_too_far_behind(void *context, raft_id id, raft_index first_inde
                 LOG_U64("first_log_index", first_index));
 }
 
+/* Returns all operations that wait, for a loop that fails or stops. */
+static void operations_end(struct replica *replica, int status)
+{
+    assert(replica_loop_ended(&replica->loop) != 0);
+    leases_forget(replica, status);
+    write_abandon(replica, status);
+    forward_client_abandon(replica, status);
+    confirm_abandon(replica);
+    change_abandon(replica, status);
+    mail_abandon(replica);
+    history_sharing_abandon(replica);
+    assert(queue_is_idle(&replica->queue));
+}
+
 static void driver_failed(void *context, const char *reason)
 {
     struct replica *replica = context;
     atomic_store(&replica->loop.stopped, true);
-    leases_forget(replica, REPLICA_STOPPED);
-    locks_forget(replica);
-    precedence_forget(replica);
-    quotas_abandon(replica, REPLICA_STOPPED);
-    batcher_abandon(replica, REPLICA_STOPPED);
-    forward_client_abandon(replica, REPLICA_STOPPED);
-    confirm_abandon(replica);
-    change_abandon(replica, REPLICA_STOPPED);
-    mail_abandon(replica);
-    history_sharing_abandon(replica);
+    operations_end(replica, REPLICA_STOPPED);
     repair_abandon(replica->repair);
     status_publish(replica);
     log_error("raft stopped", LOG_TEXT("reason", reason));
@@ -432,14 +436,14 @@ const struct wire_callbacks replica_loop_wire_callbacks = {.admit = admission_ad
 
 /* ---- The loop's phases ---- */
 
+static void operation_take(void *replica, struct replica_operation *operation)
+{
+    dispatch_take(replica, operation);
+}
+
 static void take_operations(struct replica *replica)
 {
-    struct inbox_item *item = inbox_take(replica->queue.inbox);
-    while (item != NULL) {
-        struct replica_operation *operation = (struct replica_operation *)item;
-        item = item->next;
-        dispatch_take(replica, operation);
-    }
+    queue_inbox_take(replica->queue.inbox, operation_take, replica);
 }
 
 static void idle_spins(uv_idle_t *idle)
@@ -456,13 +460,13 @@ static void linger_ends(uv_timer_t *timer)
 static void writes_turn(struct replica *replica)
 {
     const struct batcher *batcher = &replica->batcher;
-    quotas_turn(replica);
+    write_turn(replica);
     wire_cork(replica->wire, true);
     const bool responds = replica->server.done != NULL;
     forward_turn(replica);
     wire_cork(replica->wire, responds && batcher->lingers_until_ms != 0);
     session_orphans_turn(replica);
-    batcher_pump(replica);
+    write_pump(replica);
     wire_cork(replica->wire, false);
     const uint64_t writes_ms =
         batcher->lingers_until_ms != 0 ? batcher->lingers_until_ms : throttle_until_ms(replica);
@@ -580,17 +584,8 @@ static void begin_stop(struct replica *replica)
         return;
     }
     take_operations(replica);
-    leases_forget(replica, REPLICA_SHUTDOWN);
     session_orphans_close(&replica->orphans);
-    locks_forget(replica);
-    precedence_forget(replica);
-    quotas_abandon(replica, REPLICA_SHUTDOWN);
-    batcher_abandon(replica, REPLICA_SHUTDOWN);
-    forward_client_abandon(replica, REPLICA_SHUTDOWN);
-    confirm_abandon(replica);
-    change_abandon(replica, REPLICA_SHUTDOWN);
-    mail_abandon(replica);
-    history_sharing_abandon(replica);
+    operations_end(replica, REPLICA_SHUTDOWN);
     transfer_serve_stop(replica);
     transfer_fetch_stop(replica);
     driver_stop(&replica->driver);
@@ -651,4 +646,5 @@ void replica_loop_run(void *argument)
     /* Operations that arrived after the inbox was closed and emptied. */
     take_operations(replica);
     queue_flush(&replica->queue);
+    assert(queue_is_idle(&replica->queue));
 }

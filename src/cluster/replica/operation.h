@@ -77,14 +77,32 @@ enum replica_operation_type {
     REPLICA_ANSWER,       /* That question as the member gets it: see replica_questions() */
 };
 
+/* Where an operation is. The Raft loop takes it from its requester as OPERATION_ACTIVE. It enters each later state from
+ * there and returns there, and only an active operation returns to its requester. queue.c asserts that. */
+enum operation_state {
+    OPERATION_WITH_REQUESTER, /* Or in an inbox */
+    OPERATION_ACTIVE, /* The loop works on it, or a round of reads, the history, mail or a change of members */
+    OPERATION_RELEASED, /* A write between two stages: see write/write.h */
+    OPERATION_WAITS_FOR_LOCK,
+    OPERATION_WAITS_FOR_CONTENDER,
+    OPERATION_WAITS_FOR_QUOTA,
+    OPERATION_PENDING,           /* A write for the next log entry */
+    OPERATION_IN_LOG,            /* Until its entry is applied */
+    OPERATION_WAITS_FOR_LEASES,  /* A renewal or a question, until the leader knows its lease */
+    OPERATION_FORWARDED,         /* Until the leader has answered */
+    OPERATION_WAITS_FOR_MEMBERS, /* A write with `everywhere`, until all have it */
+    OPERATION_STATES
+};
+
 /* The requester creates and frees an operation. From replica_submit until it returns through
  * `reply`, it belongs to the Raft loop. */
 struct replica_operation {
     struct inbox_item item; /* First: an inbox_item * taken from `reply` is this operation */
     enum replica_operation_type type;
-    struct inbox *reply; /* Receives the operation when it is done. Must outlive it */
-    void *owner;         /* For the requester's use */
-    void *replica_;      /* For the replica's use, while it has the operation */
+    enum operation_state state; /* For the replica's use */
+    struct inbox *reply;        /* Receives the operation when it is done. Must outlive it */
+    void *owner;                /* For the requester's use */
+    void *replica_;             /* For the replica's use, while it has the operation */
     /* For operations of the replica itself, which have no `reply`. Raft loop */
     void (*returned)(struct replica *replica, struct replica_operation *operation);
     /* A write, a read index, or a question about a lease: if another node leads, this node asks it. It
@@ -117,8 +135,11 @@ struct replica_operation {
             /* A random number, the same in all further attempts of a request that others keep overtaking; or
              * 0. After a refusal, writes of the guarded keys wait until a command with this number succeeds */
             uint64_t contender;
-            uint64_t wait_until_ms, arrival, quota_until_ms; /* For the replica's use */
-            bool is_charged;                                 /* The same */
+            /* For the replica's use */
+            uint64_t until_ms; /* Its deadline in the present queue; 0: none */
+            uint64_t lock_until_ms, arrival;
+            uint8_t stage; /* The enum write_stage at which a released write goes on */
+            bool is_charged;
             /* Results of a transaction. refused_at, present: if it was refused, the operation of the
              * command, from 0, and the mod_revision of its key. counts: if it deletes, how many keys
              * each operation has changed; else NULL. Freed with this operation */

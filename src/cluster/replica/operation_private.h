@@ -6,6 +6,12 @@
 
 struct state_result;
 
+/* A write of the replica itself. It was never admitted, and nobody gets its result. */
+static inline bool operation_is_own(const struct replica_operation *operation)
+{
+    return operation->reply == NULL && operation->returned == NULL;
+}
+
 /* Sets the results of a write, and takes over their memory. Returns its status. */
 int operation_result(struct replica_operation *operation, const struct state_result *result);
 /* Whether the names and addresses are valid that this type of change needs. */

@@ -1,16 +1,14 @@
-/* Operations on their way to the Raft loop, and back. Any thread puts them into an inbox that the
- * loop empties. The loop returns each to the inbox that its requester named.
- *
- * Failure: an operation is refused at once if too many wait, if the disks lack space, or if the
- * replica has stopped. Nothing blocks. */
+/* See queue.h. */
 #include "cluster/replica/queue.h"
 
+#include "cluster/replica/operation_private.h"
 #include "cluster/replica/replica_private.h"
 
 #include <assert.h>
 
-int queue_open(struct queue *queue)
+int queue_open(struct queue *queue, struct operation_load load_max)
 {
+    queue->limit.max = load_max;
     queue->inbox = inbox_new();
     return queue->inbox != NULL ? 0 : -1;
 }
@@ -20,42 +18,7 @@ void queue_close(struct queue *queue)
     inbox_free(queue->inbox);
 }
 
-/* ---- What other threads call ---- */
-
-/* Looks only at what already waits, not at the new amount. So large writes get in as easily as
- * small ones, and one write may exceed the limit. */
-static bool limit_reserve(_Atomic uint64_t *taken, uint64_t amount, uint64_t limit)
-{
-    uint64_t before = atomic_load(taken);
-    while (before < limit) {
-        if (atomic_compare_exchange_weak(taken, &before, before + amount)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-int replica_admit(struct replica *replica, const struct replica_operation *operation)
-{
-    int ended = replica_loop_ended(&replica->loop);
-    if (ended != 0 || catch_up_is_probe(operation)) { /* A node sends one probe at a time */
-        return ended;
-    }
-    bool write = operation->type == REPLICA_WRITE;
-    if (write && health_refuses(replica, operation->deletes)) {
-        return REPLICA_NO_SPACE;
-    }
-    struct queue *queue = &replica->queue;
-    if (!limit_reserve(&queue->waiting_n, 1, replica->options.operations_max)) {
-        return REPLICA_BUSY;
-    }
-    if (write && !limit_reserve(&queue->waiting_bytes, operation->command_bytes,
-                                replica->options.operations_bytes_max)) {
-        atomic_fetch_sub(&queue->waiting_n, 1);
-        return REPLICA_BUSY;
-    }
-    return 0;
-}
+/* ---- Into the loop ---- */
 
 void replica_send(struct replica *replica, struct replica_operation *first,
                   struct replica_operation *last)
@@ -72,60 +35,199 @@ int replica_submit(struct replica *replica, struct replica_operation *operation)
     return status;
 }
 
-void queue_return_now(struct replica *replica, struct replica_operation *operation, int status)
+void queue_inbox_take(struct inbox *inbox,
+                      void (*visit)(void *context, struct replica_operation *operation),
+                      void *context)
+{
+    struct replica_operation *operation =
+        inbox != NULL ? (struct replica_operation *)inbox_take(inbox) : NULL;
+    while (operation != NULL) {
+        struct replica_operation *next = queue_next(operation);
+        visit(context, operation);
+        operation = next;
+    }
+}
+
+void queue_activate(struct replica_operation *operation)
+{
+    assert(operation->state == OPERATION_WITH_REQUESTER);
+    operation->state = OPERATION_ACTIVE;
+}
+
+/* ---- Waiting ---- */
+
+static bool fits(const struct replica_operation *operation, enum operation_state state)
+{
+    switch (state) {
+    case OPERATION_WITH_REQUESTER:
+    case OPERATION_ACTIVE:
+    case OPERATION_STATES:
+        return false;
+    case OPERATION_WAITS_FOR_LEASES:
+        return operation->type == REPLICA_LEASE_RENEW || operation->type == REPLICA_LEASE_GET;
+    case OPERATION_FORWARDED:
+        return operation->forward;
+    case OPERATION_PENDING:
+    case OPERATION_IN_LOG:
+        return operation->type == REPLICA_WRITE && !operation->is_dry;
+    case OPERATION_RELEASED:
+        return operation->type == REPLICA_WRITE;
+    default: /* A write that waits holds no quota */
+        return operation->type == REPLICA_WRITE && !operation->is_charged;
+    }
+}
+
+void queue_enter(struct queue *queue, struct replica_operation *operation,
+                 enum operation_state state)
+{
+    assert(operation->state == OPERATION_ACTIVE && fits(operation, state));
+    operation->state = state;
+    queue->loads[state].n++;
+    queue->loads[state].bytes += operation_bytes(operation);
+}
+
+void queue_leave(struct queue *queue, struct replica_operation *operation,
+                 enum operation_state state)
+{
+    struct operation_load *load = &queue->loads[state];
+    assert(operation->state == state);
+    assert(load->n > 0 && load->bytes >= operation_bytes(operation));
+    operation->state = OPERATION_ACTIVE;
+    load->n--;
+    load->bytes -= operation_bytes(operation);
+}
+
+bool queue_is_idle(const struct queue *queue)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < OPERATION_STATES; i++) {
+        sum += queue->loads[i].n + queue->loads[i].bytes;
+    }
+    return sum == 0;
+}
+
+static void due_note(struct operation_queue *list, uint64_t due_ms)
+{
+    if (due_ms != 0 && (list->due_ms == 0 || due_ms < list->due_ms)) {
+        list->due_ms = due_ms;
+    }
+}
+
+/* `before` NULL: the operation comes first. */
+static void link_behind(struct operation_queue *list, struct replica_operation *before,
+                        struct replica_operation *operation)
+{
+    if (before != NULL) {
+        operation->item.next = before->item.next;
+        before->item.next = &operation->item;
+    } else {
+        operation->item.next = (struct inbox_item *)list->first;
+        list->first = operation;
+    }
+    if (before == list->last) {
+        list->last = operation;
+    }
+    list->n++;
+    due_note(list, operation->type == REPLICA_WRITE ? operation->until_ms : 0);
+}
+
+void queue_push(struct queue *queue, struct operation_queue *list,
+                struct replica_operation *operation, enum operation_state state)
+{
+    assert(list->last == NULL || list->last->state == state);
+    queue_enter(queue, operation, state);
+    link_behind(list, list->last, operation);
+}
+
+void queue_insert(struct queue *queue, struct operation_queue *list,
+                  struct replica_operation *operation, enum operation_state state)
+{
+    struct replica_operation *before = list->last;
+    if (before != NULL && before->arrival >= operation->arrival) {
+        before = NULL;
+        for (struct replica_operation *next = list->first; next->arrival < operation->arrival;
+             next = queue_next(next)) {
+            before = next;
+        }
+    }
+    queue_enter(queue, operation, state);
+    link_behind(list, before, operation);
+}
+
+struct replica_operation *queue_pop(struct queue *queue, struct operation_queue *list)
+{
+    struct replica_operation *operation = list->first;
+    if (operation == NULL) {
+        return NULL;
+    }
+    list->first = queue_next(operation);
+    if (--list->n == 0) {
+        assert(list->first == NULL && list->last == operation);
+        *list = (struct operation_queue){0};
+    }
+    queue_leave(queue, operation, operation->state);
+    return operation;
+}
+
+void queue_join(struct operation_queue *to, struct operation_queue *from)
+{
+    if (from->first == NULL) {
+        return;
+    }
+    if (to->last != NULL) {
+        assert(to->last->state == from->first->state);
+        to->last->item.next = &from->first->item;
+    } else {
+        to->first = from->first;
+    }
+    to->last = from->last;
+    to->n += from->n;
+    due_note(to, from->due_ms);
+    *from = (struct operation_queue){0};
+}
+
+/* ---- Back to the requester ---- */
+
+static void deactivate(struct replica_operation *operation, int status)
+{
+    assert(operation->state == OPERATION_ACTIVE);
+    assert(operation->type != REPLICA_WRITE || !operation->is_charged);
+    operation->state = OPERATION_WITH_REQUESTER;
+    operation->status = status;
+}
+
+void queue_return_now(struct queue *queue, struct replica_operation *operation, int status)
 {
     assert(operation->reply != NULL && operation->type != REPLICA_WRITE);
-    operation->status = status;
-    atomic_fetch_sub(&replica->queue.waiting_n, 1);
+    deactivate(operation, status);
+    limit_release(&queue->limit, operation);
     inbox_put_chain(operation->reply, &operation->item, &operation->item);
 }
 
-/* ---- The way back: Raft loop ---- */
-
 void queue_flush(struct queue *queue)
 {
-    if (queue->first != NULL) {
-        inbox_put_chain(queue->reply, queue->first, queue->last);
+    if (queue->returned.first != NULL) {
+        inbox_put_chain(queue->reply, &queue->returned.first->item, &queue->returned.last->item);
+        queue->returned = (struct operation_queue){0};
     }
-    queue->first = NULL;
 }
 
 void queue_return(struct replica *replica, struct replica_operation *operation, int status)
 {
     struct queue *queue = &replica->queue;
-    /* A node that was removed finds no leader, unless it is added again. */
-    bool is_lost = status == REPLICA_NO_LEADER && atomic_load(&replica->status.removed);
-    if (operation->forward && !is_lost && forward_client_take(replica, operation, status)) {
-        return;
-    }
-    if (status == 0 && operation->type == REPLICA_WRITE && operation->everywhere &&
-        !operation->is_dry) {
-        confirm_take(replica, operation);
-        return;
-    }
-    operation->status = status;
-    if (operation->reply == NULL && operation->returned == NULL) { /* It was never admitted */
+    deactivate(operation, status);
+    if (operation_is_own(operation)) {
         replica_operation_free(operation);
         return;
     }
-    if (operation->type == REPLICA_WRITE) {
-        atomic_fetch_sub(&queue->waiting_bytes, operation->command_bytes);
-    }
-    if (!catch_up_is_probe(operation)) {
-        atomic_fetch_sub(&queue->waiting_n, 1);
-    }
+    limit_release(&queue->limit, operation);
     if (operation->returned != NULL) {
         operation->returned(replica, operation);
         return;
     }
-    if (queue->first != NULL && queue->reply != operation->reply) {
+    if (queue->reply != operation->reply) {
         queue_flush(queue);
-    }
-    if (queue->first == NULL) {
         queue->reply = operation->reply;
-        queue->first = &operation->item;
-    } else {
-        queue->last->next = &operation->item;
     }
-    queue->last = &operation->item;
+    link_behind(&queue->returned, queue->returned.last, operation);
 }

@@ -43,6 +43,7 @@
 #include "cluster/replica/quota/quotas.h"
 #include "cluster/replica/repair/repair.h"
 #include "cluster/replica/replica.h"
+#include "cluster/replica/return.h"
 #include "cluster/replica/status_private.h"
 #include "cluster/replica/throttle.h"
 #include "cluster/replica/transfer/transfer.h"
@@ -50,6 +51,8 @@
 #include "cluster/replica/write/batch.h"
 #include "cluster/replica/write/locks.h"
 #include "cluster/replica/write/precedence.h"
+#include "cluster/replica/write/stage.h"
+#include "cluster/replica/write/write.h"
 #include "state/command/command.h"
 #include "state/command/compression.h"
 #include "state/machine/state.h"
@@ -79,7 +82,7 @@ struct replica {
 
     struct identity identity; /* Who this node is */
     struct replica_loop loop; /* The Raft loop and its handles */
-    struct queue queue;       /* Operations on their way to the loop and back */
+    struct queue queue;       /* The operations in the replica */
     struct status status;     /* The status for other threads */
 
     struct driver driver;                 /* Steps libraft's core */
@@ -92,6 +95,7 @@ struct replica {
     struct history_sharing sharing;       /* The histories of the other members */
     struct repair *repair;                /* Damaged values, here and on other members */
     struct eraser eraser;                 /* Removes erased versions from the files */
+    struct operation_queue released;      /* Writes between two stages */
     struct batcher batcher;               /* Writes into log entries, and results back */
     struct throttle throttle;             /* Slows writes down when flushes fall behind */
     struct forward_client client;         /* Operations passed on to the leader */

@@ -129,7 +129,7 @@ static void status_fill(const struct replica *replica, struct replica_status *st
                                       ? 0
                                       : replica_now_ms(replica) - replica->catch_up.last_contact_ms;
     }
-    status->proposals_waiting = atomic_load(&replica->queue.waiting_n);
+    status->proposals_waiting = atomic_load(&replica->queue.limit.n);
     status->caught_up = atomic_load(&replica->catch_up.current_ms) != 0;
     status->unheard = pulse_is_unheard(replica, status->leader_id);
     status->clock_skew_ms = replica->pulse.clock_skew_ms;

@@ -77,7 +77,7 @@ uint64_t throttle_until_ms(const struct replica *replica)
 {
     const struct driver *driver = &replica->driver;
     if (driver_is_leader(driver)) {
-        return replica->batcher.pending != NULL ? brake_until_ms(&replica->throttle.proposals) : 0;
+        return replica->batcher.pending.n > 0 ? brake_until_ms(&replica->throttle.proposals) : 0;
     }
     return driver->applied < driver->raft.commit_index ? brake_until_ms(&replica->throttle.applying)
                                                        : 0;

@@ -35,6 +35,13 @@ void command_time_set(void *command, uint64_t time_ms, uint64_t start_ms);
 void command_op_erase(unsigned char *op);
 /* Whether the operation sets a user key, in a WRITE or a TXN. */
 bool command_op_puts(const struct command_op *op);
+/* Whether it takes a lock or stands in an election. Clients of etcd do both by a put with a lease. That has no value, or a
+ * guard precedes it in its command. */
+static inline bool command_op_acquires(const struct command_op *op, bool is_guarded)
+{
+    return op->type == COMMAND_OP_LOCK ||
+           (op->type == COMMAND_OP_PUT && op->lease != 0 && (op->value_len == 0 || is_guarded));
+}
 /* Whether a valid command has a note or COMMAND_KEEP_EXPIRY, which release 0.2 cannot decode. */
 bool command_notes_or_keeps(const void *command, size_t bytes);
 

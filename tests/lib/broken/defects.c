@@ -71,7 +71,9 @@ static void batch_acknowledge(struct replica *replica)
     }
     for (size_t i = 0; batch != NULL && i < batch->n; i++) {
         batch->operations[i]->index = batch->index;
-        queue_return(replica, batch->operations[i], 0);
+        queue_leave(&replica->queue, batch->operations[i], OPERATION_IN_LOG);
+        quotas_settle(&replica->quotas, batch->operations[i], false);
+        operation_return(replica, batch->operations[i], 0);
     }
     if (batch != NULL) {
         batch->n = 0;

@@ -120,12 +120,13 @@ static void request_return(struct replica *replica, struct request *request, int
 {
     struct replica_operation *operation = request->operation;
     free(request);
+    queue_leave(&replica->queue, operation, OPERATION_FORWARDED);
     if (status != REPLICA_OVER_QUOTA) {
         free(operation->refusal);
         operation->refusal = NULL;
     }
     operation->forward = false; /* The status is final */
-    queue_return(replica, operation, status);
+    operation_return(replica, operation, status);
 }
 
 /* The first half of the id differs between requests; the state machine relies on that. */
@@ -140,10 +141,9 @@ static bool request_id_add(struct replica *replica, struct request *request)
     if (command == NULL) {
         return false;
     }
-    atomic_fetch_add(&replica->queue.waiting_bytes, bytes - operation->command_bytes);
     free(operation->command);
     operation->command = command;
-    operation->command_bytes = bytes;
+    limit_resize(&replica->queue.limit, operation, bytes);
     request->added = true;
     if (state_cluster_version(replica->state) >= COMMAND_VERSION_OF_STRICT_IDS) {
         command_request_since_set(command, raft_commit_index(&replica->driver.raft));
@@ -160,7 +160,7 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
     if (elsewhere && operation->type == REPLICA_WRITE && operation->is_dry &&
         state_cluster_version(replica->state) < VERSION_OF_DRY_RUNS) {
         operation->forward = false;
-        queue_return(replica, operation, 0);
+        operation_return(replica, operation, 0);
         return true;
     }
     if ((!elsewhere && !open) || !forward_is_possible(operation->type) ||
@@ -186,6 +186,7 @@ bool forward_client_take(struct replica *replica, struct replica_operation *oper
         return false;
     }
     request->is_final = write && !command_has_request(operation->command);
+    queue_enter(&replica->queue, operation, OPERATION_FORWARDED);
     request_wait(&client->waiting, request);
     return true;
 }

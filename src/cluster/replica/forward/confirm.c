@@ -95,10 +95,9 @@ void confirm_take(struct replica *replica, struct replica_operation *operation)
 {
     assert(operation->type == REPLICA_WRITE && operation->everywhere);
     operation->everywhere = false;
-    operation->wait_until_ms =
+    operation->until_ms =
         replica_now_ms(replica) + CONFIRM_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
-    operation->item.next = (struct inbox_item *)replica->confirm.waiting;
-    replica->confirm.waiting = operation;
+    queue_push(&replica->queue, &replica->confirm.waiting, operation, OPERATION_WAITS_FOR_MEMBERS);
     confirm_flush_want(replica, operation->index);
 }
 
@@ -130,7 +129,7 @@ static size_t lagging_find(struct replica *replica, raft_index index, FILE *name
     return n;
 }
 
-static void operation_return(struct replica *replica, struct replica_operation *operation)
+static void write_return(struct replica *replica, struct replica_operation *operation)
 {
     size_t bytes;
     int status = 0;
@@ -139,7 +138,6 @@ static void operation_return(struct replica *replica, struct replica_operation *
         lagging_find(replica, operation->index, names);
         status = names != NULL && fclose(names) == 0 ? 0 : REPLICA_UNKNOWN;
     }
-    operation->forward = false;
     queue_return(replica, operation, status);
 }
 
@@ -163,17 +161,16 @@ static void members_ask(struct replica *replica, raft_index index)
 
 static void waiting_serve(struct replica *replica)
 {
-    struct replica_operation **link = &replica->confirm.waiting;
+    struct operation_queue *waiting = &replica->confirm.waiting;
     raft_index newest = 0;
-    while (*link != NULL) {
-        struct replica_operation *operation = *link;
-        if (replica_now_ms(replica) < operation->wait_until_ms &&
+    for (size_t n = waiting->n; n > 0; n--) {
+        struct replica_operation *operation = queue_pop(&replica->queue, waiting);
+        if (replica_now_ms(replica) < operation->until_ms &&
             lagging_find(replica, operation->index, NULL) > 0) {
             newest = operation->index > newest ? operation->index : newest;
-            link = (struct replica_operation **)&operation->item.next;
+            queue_push(&replica->queue, waiting, operation, OPERATION_WAITS_FOR_MEMBERS);
         } else {
-            *link = (struct replica_operation *)operation->item.next;
-            operation_return(replica, operation);
+            write_return(replica, operation);
         }
     }
     if (newest != 0) {
@@ -183,10 +180,8 @@ static void waiting_serve(struct replica *replica)
 
 void confirm_abandon(struct replica *replica)
 {
-    while (replica->confirm.waiting != NULL) {
-        struct replica_operation *operation = replica->confirm.waiting;
-        replica->confirm.waiting = (struct replica_operation *)operation->item.next;
-        operation_return(replica, operation);
+    while (replica->confirm.waiting.n > 0) {
+        write_return(replica, queue_pop(&replica->queue, &replica->confirm.waiting));
     }
 }
 

@@ -11,6 +11,7 @@
 #define TIERKV_CLUSTER_REPLICA_FORWARD_CONFIRM_H
 
 #include "cluster/replica/forward/transport.h"
+#include "cluster/replica/queue.h"
 #include "cluster/replica/replica.h"
 
 /* What this node and another one want of each other. */
@@ -22,8 +23,8 @@ struct confirm_peer {
 
 /* Begins as zeros. Only confirm.c writes it. */
 struct confirm {
-    struct replica_operation *waiting; /* Linked by item.next */
-    raft_index asked;                  /* The highest index that the members were asked for */
+    struct operation_queue waiting;
+    raft_index asked; /* The highest index that the members were asked for */
     uint64_t asked_ms;
     raft_index flush_to, flush_asked;
     struct confirm_peer peers[REPLICA_MEMBERS_MAX + 1];

@@ -40,13 +40,15 @@ int mail_open(struct mail *mail)
     return mail->questions != NULL && mail->check_questions != NULL ? 0 : -1;
 }
 
+static void question_free(void *context, struct replica_operation *question)
+{
+    (void)context;
+    replica_operation_free(question);
+}
+
 static void questions_free(struct inbox *questions)
 {
-    struct inbox_item *item = questions != NULL ? inbox_take(questions) : NULL;
-    for (struct inbox_item *next; item != NULL; item = next) {
-        next = item->next;
-        replica_operation_free((struct replica_operation *)item);
-    }
+    queue_inbox_take(questions, question_free, NULL);
     inbox_free(questions);
 }
 
@@ -291,6 +293,7 @@ void mail_letter_receive(struct replica *replica, const struct forward_frame *fr
                                                    : replica->mail.questions,
                         &operation->item, &operation->item);
     } else {
-        dispatch_take(replica, operation);
+        queue_activate(operation);
+        change_take(replica, operation);
     }
 }

@@ -212,14 +212,6 @@ bool health_log_takes(struct replica *replica, const struct raft_buffer *payload
     return false;
 }
 
-bool health_refuses(const struct replica *replica, bool deletes)
-{
-    const struct health *health = &replica->health;
-    return tiers_no_space(replica->tiers) ||
-           atomic_load_explicit(deletes ? &health->no_space_at_all : &health->no_space,
-                                memory_order_relaxed);
-}
-
 bool health_deletes_apart(const struct replica *replica)
 {
     return atomic_load_explicit(&replica->health.no_space, memory_order_relaxed) ||

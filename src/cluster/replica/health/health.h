@@ -37,7 +37,11 @@ struct health {
 /* Raft loop, every REPLICA_HOUSEKEEPING_MS. */
 void health_check(struct replica *replica);
 /* Any thread. Whether writes are refused. `deletes`: whether even deletes are. */
-bool health_refuses(const struct replica *replica, bool deletes);
+static inline bool health_refuses(const struct health *health, bool deletes)
+{
+    return atomic_load_explicit(deletes ? &health->no_space_at_all : &health->no_space,
+                                memory_order_relaxed);
+}
 /* Raft loop. Whether space is short. Deletes then travel in entries of their own, which followers
  * recognise and accept. */
 bool health_deletes_apart(const struct replica *replica);

@@ -200,7 +200,7 @@ static bool own_answered(struct history_lookup *lookup)
         !history_answer_is_complete(operation) && replica_loop_ended(&lookup->replica->loop) == 0) {
         return false;
     }
-    queue_return_now(lookup->replica, operation, operation->status);
+    queue_return_now(&lookup->replica->queue, operation, operation->status);
     free(lookup);
     return true;
 }

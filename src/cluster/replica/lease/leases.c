@@ -92,16 +92,16 @@ static void entry_remove(struct leases *leases, struct leases_entry *entry)
 
 /* ---- Commands ---- */
 
-static void command_propose(struct replica *replica, enum command_type type,
-                            const struct command_op *ops, size_t n)
+static raft_index command_propose(struct replica *replica, enum command_type type,
+                                  const struct command_op *ops, size_t n)
 {
     size_t bytes = command_size(type, ops, n);
     void *command = malloc(bytes);
     assert(bytes > 0);
     if (command != NULL) {
-        command_encode(type, ops, n, change_wall_clock_ms(), command);
+        command_encode(type, ops, n, clock_wall_ms(), command);
     }
-    propose_internal(replica, command, bytes);
+    return write_own(replica, command, bytes);
 }
 
 static void end_propose(struct replica *replica, uint64_t lease)
@@ -174,27 +174,23 @@ static bool leases_begin(struct replica *replica)
     return true;
 }
 
-/* A proposal may be applied at once, which changes the table. So it follows the search. */
 static void leases_end(struct replica *replica)
 {
     struct leases *leases = &replica->leases;
     uint64_t now = leases->clock_ms;
-    uint64_t over[ENDS_AT_ONCE];
     size_t n = 0;
     leases->first_ms = UINT64_MAX;
     for (size_t i = 0; i < leases->capacity; i++) {
         struct leases_entry *entry = &leases->entries[i];
         if (entry->id != 0 && entry->ends_ms <= now && n < ENDS_AT_ONCE) {
-            over[n++] = entry->id;
+            n++;
+            end_propose(replica, entry->id);
             entry->ending = true;
             entry->ends_ms = now + END_AGAIN_MS;
         }
         if (entry->id != 0 && entry->ends_ms < leases->first_ms) {
             leases->first_ms = entry->ends_ms;
         }
-    }
-    for (size_t i = 0; i < n; i++) {
-        end_propose(replica, over[i]);
     }
 }
 
@@ -269,9 +265,7 @@ static void keys_expire(struct replica *replica)
     expired->n = expired->used = 0;
     int error = state_expiring(replica->state, now_ms, COMMAND_OPS_MAX, expired_add, expired);
     if (error >= 0 && expired->n > 0) {
-        command_propose(replica, COMMAND_EXPIRE, expired->ops, expired->n);
-        leases->expiring =
-            raft_last_index(&replica->driver.raft) + (replica->batcher.pending != NULL);
+        leases->expiring = command_propose(replica, COMMAND_EXPIRE, expired->ops, expired->n);
     }
     free(expired);
 }
@@ -304,7 +298,7 @@ bool leases_last(const struct replica *replica, uint64_t id)
 static void lease_return(struct replica *replica, struct replica_operation *operation, int status)
 {
     operation->index = status == 0 ? replica->driver.applied : 0;
-    queue_return(replica, operation, status);
+    operation_return(replica, operation, status);
 }
 
 static void renew_take(struct replica *replica, struct replica_operation *operation)
@@ -322,8 +316,7 @@ static void renew_take(struct replica *replica, struct replica_operation *operat
         lease_return(replica, operation, 0);
         return;
     }
-    operation->item.next = (struct inbox_item *)leases->renewing;
-    leases->renewing = operation;
+    queue_push(&replica->queue, &leases->renewing, operation, OPERATION_WAITS_FOR_LEASES);
     unsigned char id[COMMAND_ID_BYTES];
     command_id_encode(entry->id, id);
     struct command_op op = {
@@ -334,17 +327,14 @@ static void renew_take(struct replica *replica, struct replica_operation *operat
 /* Returns the renewals of this lease that wait (0: all). */
 static void renewals_return(struct replica *replica, uint64_t id, int status)
 {
-    struct replica_operation *operation = replica->leases.renewing;
-    replica->leases.renewing = NULL;
-    while (operation != NULL) {
-        struct replica_operation *next = (struct replica_operation *)operation->item.next;
+    struct operation_queue *renewing = &replica->leases.renewing;
+    for (size_t n = renewing->n; n > 0; n--) {
+        struct replica_operation *operation = queue_pop(&replica->queue, renewing);
         if (id == 0 || operation->lease->id == id) {
             lease_return(replica, operation, status);
         } else {
-            operation->item.next = (struct inbox_item *)replica->leases.renewing;
-            replica->leases.renewing = operation;
+            queue_push(&replica->queue, renewing, operation, OPERATION_WAITS_FOR_LEASES);
         }
-        operation = next;
     }
 }
 
@@ -397,25 +387,18 @@ static void get_take(struct replica *replica, struct replica_operation *operatio
                                             : REPLICA_STOPPED);
 }
 
-static struct replica_operation *question_pop(struct leases *leases)
-{
-    struct replica_operation *operation = leases->questions;
-    leases->questions = (struct replica_operation *)operation->item.next;
-    return operation;
-}
-
 static void questions_answer(struct replica *replica)
 {
     struct leases *leases = &replica->leases;
-    while (leases->questions != NULL && leases->entries != NULL) {
-        const bool renews = leases->questions->type == REPLICA_LEASE_RENEW;
-        const uint64_t id = leases->questions->lease->id;
+    while (leases->questions.n > 0 && leases->entries != NULL) {
+        const bool renews = leases->questions.first->type == REPLICA_LEASE_RENEW;
+        const uint64_t id = leases->questions.first->lease->id;
         leases->is_reading = !renews && entry_lasting(leases, id) != NULL &&
                              !state_leases_preload(replica->state, id, REPLICA_LEASE_KEYS_MAX + 1);
         if (leases->is_reading) {
             return;
         }
-        (renews ? renew_take : get_take)(replica, question_pop(leases));
+        (renews ? renew_take : get_take)(replica, queue_pop(&replica->queue, &leases->questions));
     }
 }
 
@@ -427,13 +410,7 @@ static void question_answer(struct replica *replica, struct replica_operation *o
         renew_take(replica, operation);
         return;
     }
-    operation->item.next = NULL;
-    if (leases->questions == NULL) {
-        leases->questions = operation;
-    } else {
-        leases->last_question->item.next = &operation->item;
-    }
-    leases->last_question = operation;
+    queue_push(&replica->queue, &leases->questions, operation, OPERATION_WAITS_FOR_LEASES);
     questions_answer(replica);
 }
 
@@ -445,7 +422,7 @@ static void question_confirmed(void *owner, int status, raft_index index)
     if (status == 0 && (leases_begin(replica) || replica->leases.is_reading)) {
         question_answer(replica, operation);
     } else {
-        queue_return(replica, operation, replica_not_leader_status(replica));
+        operation_return(replica, operation, replica_not_leader_status(replica));
     }
 }
 
@@ -467,8 +444,8 @@ void leases_take(struct replica *replica, struct replica_operation *operation)
     operation->replica_ = replica;
     int rv = driver_read(&replica->driver, question_confirmed, operation);
     if (rv != 0) {
-        queue_return(replica, operation,
-                     rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : replica_not_leader_status(replica));
+        operation_return(replica, operation,
+                         rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : replica_not_leader_status(replica));
     }
 }
 
@@ -531,8 +508,8 @@ void leases_forget(struct replica *replica, int status)
     leases->entries = NULL;
     leases->n = leases->capacity = 0;
     leases->is_preloading = leases->is_reading = false;
-    while (leases->questions != NULL) {
-        lease_return(replica, question_pop(leases), status);
+    while (leases->questions.n > 0) {
+        lease_return(replica, queue_pop(&replica->queue, &leases->questions), status);
     }
     renewals_return(replica, 0, status);
 }

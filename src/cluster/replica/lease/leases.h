@@ -13,12 +13,8 @@
 #ifndef TIERKV_CLUSTER_REPLICA_LEASE_LEASES_H
 #define TIERKV_CLUSTER_REPLICA_LEASE_LEASES_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "cluster/replica/queue.h"
 
-struct replica;
-struct replica_operation;
 struct state_lease;
 
 struct leases_entry {
@@ -43,10 +39,8 @@ struct leases {
     bool
         is_preloading; /* The next one waits for the SSD: call leases_turn when the engine is ready */
     bool is_reading;   /* The same for the table, or for the first question */
-    /* Confirmed questions that wait for that, the oldest first, linked by item.next */
-    struct replica_operation *questions, *last_question;
-    /* Renewals that wait until a note is taken back, linked by item.next */
-    struct replica_operation *renewing;
+    struct operation_queue questions; /* Confirmed ones that wait for that */
+    struct operation_queue renewing;  /* Renewals that wait until a note is taken back */
 };
 
 /* Every REPLICA_HOUSEKEEPING_MS. */

@@ -51,12 +51,13 @@ static void key_propose(struct replica *replica, const struct tiers_record *reco
          .value = tiers_record_value(record),
          .value_len = record->value_len,
          .expires_ms = keeps ? 0 : meta->expires_ms}};
-    struct replica_operation *operation = replica_command_new(COMMAND_TXN, ops, 2);
-    if (operation != NULL) {
-        propose_take(replica, operation);
+    const size_t bytes = command_size(COMMAND_TXN, ops, 2);
+    void *command = bytes > 0 ? malloc(bytes) : NULL;
+    if (command != NULL) {
+        command_encode(COMMAND_TXN, ops, 2, clock_wall_ms(), command);
     }
     work->bytes += record->value_len;
-    work->proposed = raft_last_index(&replica->driver.raft) + (replica->batcher.pending != NULL);
+    work->proposed = write_own(replica, command, bytes);
 }
 
 /* Somebody may have written the key while it was read. It then has no holder, or one that lasts. */

@@ -197,8 +197,8 @@ static void leading_begin(struct replica *replica, struct expiry_reading now,
     }
 }
 
-static void note_propose(struct replica *replica, struct expiry_reading now, uint64_t time_ms,
-                         int64_t unix_ahead_ms)
+static raft_index note_propose(struct replica *replica, struct expiry_reading now, uint64_t time_ms,
+                               int64_t unix_ahead_ms)
 {
     const uint64_t machine = machine_of(replica);
     unsigned char id[COMMAND_ID_BYTES];
@@ -213,7 +213,7 @@ static void note_propose(struct replica *replica, struct expiry_reading now, uin
     if (command != NULL) {
         command_encode(COMMAND_CLOCK, &op, 1, time_ms + (uint64_t)unix_ahead_ms, command);
     }
-    propose_internal(replica, command, bytes);
+    return write_own(replica, command, bytes);
 }
 
 static void note_if_due(struct replica *replica, struct expiry_reading now,
@@ -241,9 +241,7 @@ static void note_if_due(struct replica *replica, struct expiry_reading now,
     }
     expiry_clock_set(clock, now, time_ms);
     timekeeper->note_ms = replica_now_ms(replica) + NOTE_AGAIN_MS;
-    note_propose(replica, now, time_ms, ahead_ms);
-    timekeeper->noting =
-        raft_last_index(&replica->driver.raft) + (replica->batcher.pending != NULL);
+    timekeeper->noting = note_propose(replica, now, time_ms, ahead_ms);
 }
 
 static void leader_turn(struct replica *replica)

@@ -19,20 +19,12 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #define CHANGE_MS_MAX 30000
 /* Other changes stop waiting for a server that confirms nothing for this long. */
 #define PROMOTION_STALL_MS 2000
 /* A transfer takes a round trip and an election. */
 #define TRANSFER_ELECTION_TIMEOUTS 3
-
-uint64_t change_wall_clock_ms(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 uint64_t change_ms_max(const struct replica *replica, const struct replica_operation *operation)
 {
@@ -53,7 +45,7 @@ int change_propose_row(struct replica *replica, struct change *change, void *com
 {
     change->row_proposed = command != NULL;
     change->logged = change->logged || change->row_proposed;
-    propose_internal(replica, command, bytes);
+    write_own(replica, command, bytes);
     return CHANGE_WAITS;
 }
 

@@ -62,7 +62,6 @@ void change_suspend(struct replica *replica);
 void change_abandon(struct replica *replica, int status);
 /* Whether any change of the membership has yet to end. */
 bool change_is_under_way(const struct replica *replica);
-uint64_t change_wall_clock_ms(void);
 /* How long a leader works on the change. */
 uint64_t change_ms_max(const struct replica *replica, const struct replica_operation *operation);
 

@@ -57,8 +57,8 @@ static void version_propose(struct replica *replica, unsigned version)
     replica->cluster_version.proposed_term = replica->driver.raft.current_term;
     replica->cluster_version.proposed = version;
     size_t bytes = 0;
-    void *command = command_cluster_version(version, change_wall_clock_ms(), &bytes);
-    propose_internal(replica, command, bytes);
+    void *command = command_cluster_version(version, clock_wall_ms(), &bytes);
+    write_own(replica, command, bytes);
 }
 
 static void upgrade_tell(struct replica *replica)
@@ -96,8 +96,8 @@ static void row_correct(struct replica *replica, const struct command_member *ro
     struct command_member member = *row;
     snprintf(member.version, sizeof(member.version), "%s", release);
     size_t bytes = 0;
-    void *command = command_member_set(&member, change_wall_clock_ms(), &bytes);
-    propose_internal(replica, command, bytes);
+    void *command = command_member_set(&member, clock_wall_ms(), &bytes);
+    write_own(replica, command, bytes);
 }
 
 /* Whether the member's running process confirms its row. One of a release before 0.4 cannot, so it is not asked. */
@@ -157,9 +157,8 @@ bool cluster_version_refuses(const struct replica *replica, const char *release)
 void cluster_version_adapt(struct replica *replica, struct replica_operation *write)
 {
     if (version_ahead(replica) == 0) {
-        const size_t bytes = command_unsign(write->command, write->command_bytes);
-        atomic_fetch_sub(&replica->queue.waiting_bytes, write->command_bytes - bytes);
-        write->command_bytes = bytes;
+        limit_resize(&replica->queue.limit, write,
+                     command_unsign(write->command, write->command_bytes));
     }
 }
 

@@ -171,7 +171,7 @@ static int row_step(struct replica *replica, struct change *change, uint64_t raf
     struct command_member member;
     member_of(&change->operation->change->join, raft_id, present, &member);
     size_t bytes = 0;
-    void *command = command_member_set(&member, change_wall_clock_ms(), &bytes);
+    void *command = command_member_set(&member, clock_wall_ms(), &bytes);
     return change_propose_row(replica, change, command, bytes);
 }
 

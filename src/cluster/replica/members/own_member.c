@@ -98,7 +98,7 @@ bool own_member_is_registered(const struct replica *replica)
 static uint64_t new_cluster_id(const struct replica *replica)
 {
     /* Random enough to tell clusters apart, and never 0. */
-    return (replica->identity.incarnation ^ (change_wall_clock_ms() << 20)) | 1;
+    return (replica->identity.incarnation ^ (clock_wall_ms() << 20)) | 1;
 }
 
 /* Nobody waits for this operation. It is freed when it ends. */
@@ -107,6 +107,7 @@ static void row_set(struct replica *replica)
     struct replica_operation *operation =
         replica_change_new(REPLICA_JOIN, &replica->own_member.row);
     if (operation != NULL) {
+        queue_activate(operation);
         change_take(replica, operation);
     }
 }
@@ -122,8 +123,8 @@ static void row_propose(struct replica *replica)
     snprintf(member.raft_address, sizeof(member.raft_address), "%s", join->raft_address);
     memcpy(member.etcd_address, join->etcd_address, sizeof(member.etcd_address));
     snprintf(member.version, sizeof(member.version), "%s", join->version);
-    void *command = command_member_set(&member, change_wall_clock_ms(), &bytes);
-    propose_internal(replica, command, bytes);
+    void *command = command_member_set(&member, clock_wall_ms(), &bytes);
+    write_own(replica, command, bytes);
 }
 
 /* A restored state has the members of another cluster. One of them may have this node's name, and
@@ -181,9 +182,8 @@ void own_member_register(struct replica *replica)
     }
     if (state_cluster_id(replica->state) == 0) {
         size_t bytes = 0;
-        void *command =
-            command_cluster_init(new_cluster_id(replica), change_wall_clock_ms(), &bytes);
-        propose_internal(replica, command, bytes);
+        void *command = command_cluster_init(new_cluster_id(replica), clock_wall_ms(), &bytes);
+        write_own(replica, command, bytes);
     }
 }
 

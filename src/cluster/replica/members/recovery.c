@@ -122,9 +122,9 @@ void recovery_propose(struct replica *replica, uint64_t cluster_id)
     }
     size_t bytes = 0;
     void *command = command_cluster_reset(cluster_id, replica->identity.raft_id, skipped_last,
-                                          change_wall_clock_ms(), &bytes);
+                                          clock_wall_ms(), &bytes);
     replica->recovery.due = false;
-    propose_internal(replica, command, bytes);
+    write_own(replica, command, bytes);
     /* Keeps out earlier releases, which cannot apply that command */
     cluster_version_raise(replica);
     log_warning("this node forms a new cluster alone: never start a member of the old cluster "

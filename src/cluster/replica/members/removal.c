@@ -108,7 +108,7 @@ int removal_step(struct replica *replica, struct change *change, const char *nam
     if (state_member_find(replica->state, raft_id) != NULL) {
         change->found = true;
         size_t bytes = 0;
-        void *command = command_member_remove(raft_id, change_wall_clock_ms(), &bytes);
+        void *command = command_member_remove(raft_id, clock_wall_ms(), &bytes);
         return change_propose_row(replica, change, command, bytes);
     }
     if (change->found || change->join_ended) {

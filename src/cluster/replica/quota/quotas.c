@@ -1,6 +1,7 @@
 /* See quotas.h. */
 #include "cluster/replica/quota/quotas.h"
 
+#include "cluster/replica/operation_private.h"
 #include "cluster/replica/replica_private.h"
 
 #include "base/clock.h"
@@ -51,82 +52,39 @@ static uint64_t now_ns(const struct replica *replica)
     return replica_now_ms(replica) * 1000000;
 }
 
-/* ---- Lists ---- */
+/* ---- Writes that wait ---- */
 
-static struct replica_operation *write_next(const struct replica_operation *operation)
+static size_t held_count(const struct quotas *quotas)
 {
-    return (struct replica_operation *)operation->item.next;
+    return quotas->fresh.n + quotas->reading.n + quotas->parked.n;
 }
 
-static void writes_join(struct quota_writes *writes, struct quota_writes more)
+/* `account`, which it waits for, may be NULL. Returns STAGE_HOLD, or that status if it cannot wait. */
+static int write_park(struct replica *replica, struct replica_operation *operation,
+                      struct quota_account *account, int status)
 {
-    if (more.first == NULL) {
-        return;
+    struct queue *queue = &replica->queue;
+    struct operation_load own = {0};
+    if (account != NULL) {
+        own = (struct operation_load){account->n_parked, account->parked_bytes};
     }
-    if (writes->first == NULL) {
-        writes->first = more.first;
-    } else {
-        writes->last->item.next = &more.first->item;
+    if (replica_now_ms(replica) >= operation->until_ms ||
+        !limit_may_hold(&queue->limit, queue->loads, OPERATION_WAITS_FOR_QUOTA, own)) {
+        return status;
     }
-    writes->last = more.last;
-}
-
-static void write_hold(struct quotas *quotas, struct quota_writes *writes,
-                       struct replica_operation *operation)
-{
-    operation->item.next = NULL;
-    writes_join(writes, (struct quota_writes){operation, operation});
-    quotas->n_held++;
-    quotas->held_bytes += operation->command_bytes;
-}
-
-/* Empties the list, and returns its first write. */
-static struct replica_operation *writes_release(struct quotas *quotas, struct quota_writes *writes)
-{
-    struct replica_operation *first = writes->first;
-    for (const struct replica_operation *at = first; at != NULL; at = write_next(at)) {
-        quotas->n_held--;
-        quotas->held_bytes -= at->command_bytes;
-    }
-    writes->first = NULL;
-    return first;
-}
-
-/* All together get half of the queue. Those of the account, which may be NULL, count twice: it leaves others as much
- * as it takes. */
-static bool has_place(const struct replica *replica, const struct quota_account *account)
-{
-    const struct quotas *quotas = &replica->quotas;
-    const size_t n = account != NULL ? account->n_parked : 0;
-    const size_t bytes = account != NULL ? account->parked_bytes : 0;
-    return quotas->n_held + n <= replica->options.operations_max / 2 &&
-           quotas->held_bytes + bytes <= replica->options.operations_bytes_max / 2;
-}
-
-static void write_park(struct replica *replica, struct replica_operation *operation,
-                       struct quota_account *account, int status_if_late)
-{
-    struct quotas *quotas = &replica->quotas;
-    if (replica_now_ms(replica) >= operation->quota_until_ms || !has_place(replica, account)) {
-        queue_return(replica, operation, status_if_late);
-        return;
-    }
-    if (quotas->parked.first == NULL || operation->quota_until_ms < quotas->parked_due_ms) {
-        quotas->parked_due_ms = operation->quota_until_ms;
-    }
-    write_hold(quotas, &quotas->parked, operation);
+    queue_push(queue, &replica->quotas.parked, operation, OPERATION_WAITS_FOR_QUOTA);
     if (account != NULL) {
         account->n_parked++;
         account->parked_bytes += operation->command_bytes;
     }
+    return STAGE_HOLD;
 }
 
 /* Parked writes go before those that have arrived since. */
 static void parked_wake(struct quotas *quotas)
 {
-    writes_join(&quotas->parked, quotas->fresh);
-    quotas->fresh = quotas->parked;
-    quotas->parked.first = NULL;
+    queue_join(&quotas->parked, &quotas->fresh);
+    queue_join(&quotas->fresh, &quotas->parked);
     quotas->parked_are_due = false;
     for (size_t i = 0; i < quotas->ledger->n; i++) {
         struct quota_account *account = &quotas->ledger->accounts[i];
@@ -160,15 +118,14 @@ static void refusal_note(struct quota_account *account, int cause)
     }
 }
 
-static void write_refuse(struct replica *replica, struct replica_operation *operation,
-                         const struct quota_verdict *verdict)
+static int write_refuse(struct replica *replica, struct replica_operation *operation,
+                        const struct quota_verdict *verdict)
 {
     const struct command_view command = command_of(operation);
     /* Its first try was carried out, and may have used up the quota. It only fetches the result. */
     if (!operation->is_dry && command_has_request(operation->command) &&
         state_is_repetition(replica->state, &command)) {
-        propose_pass(replica, operation);
-        return;
+        return STAGE_PASS;
     }
     if (!operation->is_dry) {
         refusal_note(verdict->account, verdict->cause);
@@ -176,95 +133,88 @@ static void write_refuse(struct replica *replica, struct replica_operation *oper
     }
     free(operation->refusal);
     operation->refusal = verdict_refusal(verdict);
-    queue_return(replica, operation,
-                 operation->refusal != NULL ? REPLICA_OVER_QUOTA : REPLICA_NO_MEMORY);
+    return operation->refusal != NULL ? REPLICA_OVER_QUOTA : REPLICA_NO_MEMORY;
 }
 
 static void write_charge(struct replica *replica, struct replica_operation *operation,
                          const struct command_view *command, enum verdict_kind kind)
 {
+    assert(!operation->is_charged && !operation->is_dry);
     verdict_charge(replica->quotas.ledger, command, kind, now_ns(replica));
     operation->is_charged = true;
 }
 
-/* `draining`: it waits behind the parked writes of this account; or NULL. */
-static void write_delay(struct replica *replica, struct replica_operation *operation,
-                        struct quota_account *draining)
+/* `behind`: it waits behind the parked writes of this account. NULL: it waits for the sizes of its keys. */
+static int write_delay(struct replica *replica, struct replica_operation *operation,
+                       struct quota_account *behind)
 {
-    struct quotas *quotas = &replica->quotas;
-    operation->quota_until_ms =
+    operation->until_ms =
         replica_now_ms(replica) + WAIT_TIMEOUTS * (uint64_t)replica->options.election_timeout_ms;
-    if (draining != NULL) {
-        write_park(replica, operation, draining, REPLICA_BUSY);
-    } else if (quotas->preloads && !has_place(replica, NULL)) {
-        queue_return(replica, operation, REPLICA_BUSY);
-    } else {
-        write_hold(quotas, &quotas->fresh, operation);
+    if (behind != NULL) {
+        return write_park(replica, operation, behind, REPLICA_BUSY);
     }
-}
-
-void quotas_try(struct replica *replica, struct replica_operation *operation)
-{
-    if (driver_is_leader(&replica->driver)) {
-        write_delay(replica, operation, NULL);
-    } else {
-        queue_return(replica, operation, replica_not_leader_status(replica));
+    /* Unless the disk is being read, it waits only for the end of the turn. */
+    if (replica->quotas.preloads && !stage_may_hold(&replica->queue, OPERATION_WAITS_FOR_QUOTA)) {
+        return REPLICA_BUSY;
     }
+    queue_push(&replica->queue, &replica->quotas.fresh, operation, OPERATION_WAITS_FOR_QUOTA);
+    return STAGE_HOLD;
 }
 
 /* Not inline, so that writes outside all rules do not pay for its frame. */
-__attribute__((noinline)) static bool write_take(struct replica *replica,
-                                                 struct replica_operation *operation)
+__attribute__((noinline)) static int write_judge_unsized(struct replica *replica,
+                                                         struct replica_operation *operation)
 {
-    struct quotas *quotas = &replica->quotas;
-    assert(!operation->is_charged);
-    if (operation->reply == NULL && operation->returned == NULL) { /* The replica's own */
-        return false;
-    }
     const struct command_view command = command_of(operation);
     const struct quota_verdict verdict =
-        verdict_find(quotas->ledger, &command, NULL, now_ns(replica));
+        verdict_find(replica->quotas.ledger, &command, NULL, now_ns(replica));
     if (verdict.kind == VERDICT_FREE) {
-        return false;
+        return STAGE_PASS;
     }
     if (verdict.kind == VERDICT_FITS && leadership_is_established(replica)) {
         write_charge(replica, operation, &command, verdict.kind);
-        return false;
+        return STAGE_PASS;
     }
     if (verdict.kind == VERDICT_OVER && leader_status_of(replica) == 0) {
-        write_refuse(replica, operation, &verdict);
-    } else {
-        write_delay(replica, operation,
-                    verdict.kind == VERDICT_NEEDS_SIZES && verdict.account->has_parked_write
-                        ? verdict.account
-                        : NULL);
+        return write_refuse(replica, operation, &verdict);
     }
-    return true;
+    const bool is_behind = verdict.kind == VERDICT_NEEDS_SIZES && verdict.account->has_parked_write;
+    return write_delay(replica, operation, is_behind ? verdict.account : NULL);
 }
 
-bool quotas_take(struct replica *replica, struct replica_operation *operation)
+int quotas_take(struct replica *replica, struct replica_operation *operation)
 {
+    assert(!operation->is_charged);
+    if (operation->is_dry) {
+        return write_delay(replica, operation, NULL);
+    }
     struct command_view command = command_of(operation);
-    for (size_t i = 0; i < command.n_ops; i++) {
+    for (size_t i = 0; i < command.n_ops && !operation_is_own(operation); i++) {
         struct command_op op;
         command_view_next(&command, &op);
         if (op.type != COMMAND_OP_REQUEST &&
             ledger_may_match(replica->quotas.ledger, op.key, op.key_len)) {
-            return write_take(replica, operation);
+            return write_judge_unsized(replica, operation);
         }
     }
-    return false;
+    return STAGE_PASS;
 }
 
-void quotas_settle(struct replica *replica, struct replica_operation *operation, bool refunds)
+void quotas_settle(struct quotas *quotas, struct replica_operation *operation, bool refunds)
 {
-    struct quotas *quotas = &replica->quotas;
-    const struct command_view command = command_of(operation);
-    assert(operation->is_charged);
-    operation->is_charged = false;
-    if (verdict_settle(quotas->ledger, &command, refunds)) {
-        quotas->parked_are_due = true;
+    if (operation->is_charged) {
+        const struct command_view command = command_of(operation);
+        operation->is_charged = false;
+        quotas->parked_are_due |= verdict_settle(quotas->ledger, &command, refunds);
     }
+}
+
+void quotas_carry(struct quotas *quotas, struct replica_operation *operation)
+{
+    const struct command_view command = command_of(operation);
+    assert(operation->state == OPERATION_IN_LOG);
+    verdict_carry(quotas->ledger, &command);
+    operation->is_charged = true;
 }
 
 /* A key that cannot be looked up counts as new. */
@@ -275,33 +225,36 @@ static size_t size_find(void *tiers, const void *key, size_t key_len)
     return value_len;
 }
 
-static void write_judge(struct replica *replica, struct replica_operation *operation)
+static int write_judge(struct replica *replica, struct replica_operation *operation)
 {
     const struct command_view command = command_of(operation);
     const struct verdict_sizes sizes = {size_find, replica->tiers};
     const struct quota_verdict verdict =
         verdict_find(replica->quotas.ledger, &command, &sizes, now_ns(replica));
     if (verdict.kind == VERDICT_NO_MEMORY) {
-        queue_return(replica, operation, REPLICA_NO_MEMORY);
-    } else if (verdict.kind == VERDICT_OVER) {
-        write_refuse(replica, operation, &verdict);
-    } else if (verdict.kind == VERDICT_UNCOUNTED) {
-        write_park(replica, operation, verdict.account, REPLICA_BUSY);
-    } else if (operation->is_dry) {
-        queue_return(replica, operation, 0);
-    } else if (verdict.kind == VERDICT_WAITS_FOR_WRITES) {
-        verdict.account->has_parked_write = true;
-        write_park(replica, operation, verdict.account, REPLICA_BUSY);
-    } else {
-        write_charge(replica, operation, &command, verdict.kind);
-        propose_pass(replica, operation);
+        return REPLICA_NO_MEMORY;
     }
+    if (verdict.kind == VERDICT_OVER) {
+        return write_refuse(replica, operation, &verdict);
+    }
+    if (verdict.kind == VERDICT_UNCOUNTED) {
+        return write_park(replica, operation, verdict.account, REPLICA_BUSY);
+    }
+    if (operation->is_dry) {
+        return STAGE_PASS;
+    }
+    if (verdict.kind == VERDICT_WAITS_FOR_WRITES) {
+        verdict.account->has_parked_write = true;
+        return write_park(replica, operation, verdict.account, REPLICA_BUSY);
+    }
+    write_charge(replica, operation, &command, verdict.kind);
+    return STAGE_PASS;
 }
 
 static void keys_announce(struct quotas *quotas)
 {
     for (const struct replica_operation *operation = quotas->reading.first; operation != NULL;
-         operation = write_next(operation)) {
+         operation = queue_next(operation)) {
         struct command_view command = command_of(operation);
         for (size_t i = 0; i < command.n_ops; i++) {
             struct command_op op;
@@ -316,8 +269,8 @@ static void keys_announce(struct quotas *quotas)
 static void reading_begin(struct quotas *quotas)
 {
     const bool was_needed = tiers_preload_is_needed(quotas->preload);
-    quotas->reading = quotas->fresh;
-    quotas->fresh.first = NULL;
+    assert(quotas->reading.n == 0);
+    queue_join(&quotas->reading, &quotas->fresh);
     keys_announce(quotas);
     if (!was_needed && tiers_preload_is_needed(quotas->preload)) {
         keys_announce(quotas);
@@ -327,18 +280,14 @@ static void reading_begin(struct quotas *quotas)
 static void reading_end(struct replica *replica)
 {
     struct quotas *quotas = &replica->quotas;
-    struct replica_operation *operation = writes_release(quotas, &quotas->reading);
-    while (operation != NULL) {
-        struct replica_operation *next = write_next(operation);
-        if (quotas->leader_status == 0) {
-            write_judge(replica, operation);
-        } else if (quotas->leader_status == LEADER_UNCONFIRMED ||
-                   quotas->leader_status == REPLICA_NO_LEADER) {
-            write_park(replica, operation, NULL, REPLICA_NO_LEADER);
-        } else {
-            queue_return(replica, operation, quotas->leader_status);
-        }
-        operation = next;
+    const int status = quotas->leader_status;
+    const bool may_lead = status == LEADER_UNCONFIRMED || status == REPLICA_NO_LEADER;
+    while (quotas->reading.n > 0) {
+        struct replica_operation *write = queue_pop(&replica->queue, &quotas->reading);
+        stage_end(replica, write, WRITE_QUOTA,
+                  status == 0 ? write_judge(replica, write)
+                  : may_lead  ? write_park(replica, write, NULL, REPLICA_NO_LEADER)
+                              : status);
     }
 }
 
@@ -348,13 +297,12 @@ static void writes_turn(struct replica *replica)
     const int leader_status = leader_status_of(replica);
     if (quotas->parked.first != NULL &&
         (quotas->parked_are_due || leader_status != quotas->leader_status ||
-         replica_now_ms(replica) >= quotas->parked_due_ms)) {
+         replica_now_ms(replica) >= quotas->parked.due_ms)) {
         parked_wake(quotas);
     }
     quotas->leader_status = leader_status;
     if (leader_status != 0) { /* No size is needed */
-        writes_join(&quotas->reading, quotas->fresh);
-        quotas->fresh.first = NULL;
+        queue_join(&quotas->reading, &quotas->fresh);
         reading_end(replica);
     }
     quotas->preloads = true;
@@ -373,13 +321,9 @@ void quotas_abandon(struct replica *replica, int status)
 {
     struct quotas *quotas = &replica->quotas;
     parked_wake(quotas);
-    writes_join(&quotas->reading, quotas->fresh);
-    quotas->fresh.first = NULL;
-    struct replica_operation *operation = writes_release(quotas, &quotas->reading);
-    while (operation != NULL) {
-        struct replica_operation *next = write_next(operation);
-        queue_return(replica, operation, status);
-        operation = next;
+    queue_join(&quotas->reading, &quotas->fresh);
+    while (quotas->reading.n > 0) {
+        stage_end(replica, queue_pop(&replica->queue, &quotas->reading), WRITE_QUOTA, status);
     }
     quota_counter_cancel(&quotas->counter);
 }
@@ -393,44 +337,25 @@ static void key_resized(void *context, const void *key, size_t key_len, size_t f
     ledger_changed(quotas->ledger, quotas->applying, key, key_len, former_len, value_len);
 }
 
-/* Writes in entries cannot be refused any more, but take room. */
-static void ledger_replace(struct replica *replica, struct ledger *ledger)
+bool quotas_are_outdated(const struct replica *replica)
+{
+    return state_rules(replica->state) != replica->quotas.ledger->rules;
+}
+
+bool quotas_renew(struct replica *replica)
 {
     struct quotas *quotas = &replica->quotas;
+    struct ledger *ledger = ledger_new(state_rules(replica->state), quotas->ledger);
+    if (ledger == NULL) {
+        return false;
+    }
     quota_counter_cancel(&quotas->counter);
     ledger_free(quotas->ledger);
     quotas->ledger = ledger;
     quotas->are_in_force = ledger->n > 0;
     quotas->parked_are_due = true;
     tiers_apply_observe_sizes(replica->tiers, ledger->n > 0 ? key_resized : NULL, quotas);
-    for (const struct write_batch *batch = replica->batcher.batches; batch != NULL;
-         batch = batch->next) {
-        for (size_t i = 0; i < batch->n; i++) {
-            const struct command_view command = command_of(batch->operations[i]);
-            verdict_carry(ledger, &command);
-            batch->operations[i]->is_charged = true;
-        }
-    }
-}
-
-/* Pending writes are judged again: a new leader takes writes before it has applied the rules. Without memory the old
- * rules hold until the next call. */
-void quotas_follow(struct replica *replica)
-{
-    const struct rules *rules = state_rules(replica->state);
-    if (rules == replica->quotas.ledger->rules) {
-        return;
-    }
-    struct replica_operation *pending = propose_recall(replica);
-    struct ledger *ledger = ledger_new(rules, replica->quotas.ledger);
-    if (ledger != NULL) {
-        ledger_replace(replica, ledger);
-    }
-    while (pending != NULL) {
-        struct replica_operation *next = write_next(pending);
-        propose_hold(replica, pending);
-        pending = next;
-    }
+    return true;
 }
 
 static void usage_show(struct quotas *quotas)
@@ -471,14 +396,13 @@ void replica_quotas(struct replica *replica, struct replica_quotas *ret_quotas)
 void quotas_turn(struct replica *replica)
 {
     struct quotas *quotas = &replica->quotas;
-    quotas_follow(replica);
     struct ledger *ledger = quotas->ledger;
     const size_t n_uncounted = ledger->n_uncounted;
     if (n_uncounted > 0) {
         quota_counter_turn(&quotas->counter, replica->tiers, ledger, replica_now_ms(replica));
         quotas->parked_are_due = quotas->parked_are_due || ledger->n_uncounted < n_uncounted;
     }
-    if (quotas->n_held > 0 || quotas->preloads) {
+    if (held_count(quotas) > 0 || quotas->preloads) {
         writes_turn(replica);
     }
     if (ledger->has_changed) {

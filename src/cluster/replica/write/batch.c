@@ -3,15 +3,13 @@
  *
  * Each batch of operations keeps the index and term of its entry until exactly that entry is
  * applied. After a loss of leadership the operations return at once with an unknown outcome: a
- * later leader may still commit them. Those of committed entries stay, and get their results.
- *
- * A command that its entry has postponed waits behind the pending writes. So many expensive commands
- * hold up other writes for one entry at a time. */
+ * later leader may still commit them. Those of committed entries stay, and get their results. */
 #include "cluster/replica/write/batch.h"
 
 #include "base/array.h"
 #include "cluster/replica/operation_private.h"
 #include "cluster/replica/replica_private.h"
+#include "cluster/replica/write/result.h"
 
 #include "state/command/request.h"
 
@@ -21,15 +19,9 @@
 
 #define BATCH_OPERATIONS_MAX 4096
 
-static struct replica_operation *next_write(const struct replica_operation *operation)
-{
-    return (struct replica_operation *)operation->item.next;
-}
-
 int batcher_open(struct replica *replica)
 {
     struct batcher *batcher = &replica->batcher;
-    batcher->pending_end = &batcher->pending;
     batcher->batches_end = &batcher->batches;
     if (replica->options.log_compression) {
         batcher->compressor = command_compressor_new();
@@ -43,74 +35,25 @@ void batcher_close(struct replica *replica)
     free(replica->batcher.results);
 }
 
-static void pending_append(struct batcher *batcher, struct replica_operation *operation)
+void batcher_take(struct replica *replica, struct replica_operation *write)
 {
-    operation->item.next = NULL;
-    *batcher->pending_end = operation;
-    batcher->pending_end = (struct replica_operation **)&operation->item.next;
+    replica->batcher.hurries = replica->batcher.hurries || operation_is_own(write);
+    queue_push(&replica->queue, &replica->batcher.pending, write, OPERATION_PENDING);
 }
 
-/* For each write that is no longer pending or in flight. */
-static void charge_end(struct replica *replica, struct replica_operation *operation, bool refunds)
-{
-    if (operation->is_charged) {
-        quotas_settle(replica, operation, refunds);
-    }
-}
-
-void propose_pass(struct replica *replica, struct replica_operation *operation)
-{
-    pending_append(&replica->batcher, operation);
-}
-
-void propose_hold(struct replica *replica, struct replica_operation *operation)
-{
-    if (!replica->quotas.are_in_force || !quotas_take(replica, operation)) {
-        pending_append(&replica->batcher, operation);
-    }
-}
-
-struct replica_operation *propose_recall(struct replica *replica)
-{
-    struct batcher *batcher = &replica->batcher;
-    struct replica_operation *first = batcher->pending;
-    for (struct replica_operation *at = first; at != NULL; at = next_write(at)) {
-        charge_end(replica, at, true);
-    }
-    batcher->pending = NULL;
-    batcher->pending_end = &batcher->pending;
-    return first;
-}
-
-static bool is_erasure(const struct replica_operation *operation)
-{
-    return *(const unsigned char *)operation->command == COMMAND_ERASE;
-}
-
-static uint64_t erasures_count(const struct batcher *batcher)
+uint64_t batcher_count(const struct batcher *batcher, enum command_type type)
 {
     uint64_t n = 0;
-    for (const struct replica_operation *at = batcher->pending; at != NULL; at = next_write(at)) {
-        n += is_erasure(at);
+    for (const struct replica_operation *at = batcher->pending.first; at != NULL;
+         at = queue_next(at)) {
+        n += *(const unsigned char *)at->command == type;
     }
     for (const struct write_batch *batch = batcher->batches; batch != NULL; batch = batch->next) {
         for (size_t i = 0; i < batch->n; i++) {
-            n += is_erasure(batch->operations[i]);
+            n += *(const unsigned char *)batch->operations[i]->command == type;
         }
     }
     return n;
-}
-
-void propose_take(struct replica *replica, struct replica_operation *operation)
-{
-    if (!driver_is_leader(&replica->driver)) {
-        queue_return(replica, operation, replica_not_leader_status(replica));
-    } else if (is_erasure(operation) &&
-               eraser_is_full(replica, erasures_count(&replica->batcher))) {
-        queue_return(replica, operation, REPLICA_TOO_MANY_ERASURES);
-    } else {
-        propose_hold(replica, operation);
-    }
 }
 
 /* The number of pending writes for the next entry, and the size of that entry. */
@@ -124,11 +67,11 @@ static size_t batch_choose(const struct replica *replica, size_t *ret_bytes)
     if (bytes_max > replica->options.entry_bytes_max) {
         bytes_max = replica->options.entry_bytes_max;
     }
-    for (const struct replica_operation *operation = batcher->pending;
-         operation != NULL && n < BATCH_OPERATIONS_MAX; operation = next_write(operation)) {
+    for (const struct replica_operation *operation = batcher->pending.first;
+         operation != NULL && n < BATCH_OPERATIONS_MAX; operation = queue_next(operation)) {
         size_t more = command_entry_item_size(operation->command_bytes);
         if (n > 0 && (bytes + more > bytes_max ||
-                      (apart && operation->deletes != batcher->pending->deletes))) {
+                      (apart && operation->deletes != batcher->pending.first->deletes))) {
             break;
         }
         bytes += more;
@@ -168,8 +111,8 @@ static struct write_batch *batch_gather(struct replica *replica, size_t n, void 
     struct command_entry_writer writer;
     command_entry_begin(&writer, entry);
     for (size_t i = 0; i < n; i++) {
-        struct replica_operation *operation = batcher->pending;
-        batcher->pending = next_write(operation);
+        struct replica_operation *operation = queue_pop(&replica->queue, &batcher->pending);
+        queue_enter(&replica->queue, operation, OPERATION_IN_LOG);
         batch->operations[i] = operation;
         if (command_has_request(operation->command)) {
             command_request_elapsed_set(operation->command, elapsed_take(replica));
@@ -178,9 +121,6 @@ static struct write_batch *batch_gather(struct replica *replica, size_t n, void 
         timekeeper_stamp(&replica->timekeeper, &time, copy, operation->command_bytes);
     }
     command_entry_end(&writer);
-    if (batcher->pending == NULL) {
-        batcher->pending_end = &batcher->pending;
-    }
     return batch;
 }
 
@@ -207,8 +147,8 @@ static struct raft_buffer entry_compress(struct command_compressor *compressor,
 static void batch_return(struct replica *replica, struct write_batch *batch, int status)
 {
     for (size_t i = 0; i < batch->n; i++) {
-        charge_end(replica, batch->operations[i], status != REPLICA_UNKNOWN);
-        queue_return(replica, batch->operations[i], status);
+        queue_leave(&replica->queue, batch->operations[i], OPERATION_IN_LOG);
+        write_failed(replica, batch->operations[i], status);
     }
     free(batch);
 }
@@ -220,8 +160,8 @@ static bool batch_submit(struct replica *replica)
     size_t n = batch_choose(replica, &entry.len);
     assert(n > 0);
     size_t bytes = entry.len;
-    bool deletes = health_deletes_apart(replica) && batcher->pending->deletes;
-    if (!health_reserve(replica, entry.len, deletes || batcher->pending->reply == NULL)) {
+    bool deletes = health_deletes_apart(replica) && batcher->pending.first->deletes;
+    if (!health_reserve(replica, entry.len, deletes || operation_is_own(batcher->pending.first))) {
         return false;
     }
     entry.base = raft_malloc(entry.len);
@@ -284,7 +224,7 @@ static bool lingers(struct replica *replica)
     return batcher->lingers_until_ms != 0;
 }
 
-static void pump(struct replica *replica, bool may_linger)
+void batcher_pump(struct replica *replica)
 {
     struct batcher *batcher = &replica->batcher;
     struct write_batch *first = batcher->batches;
@@ -293,34 +233,16 @@ static void pump(struct replica *replica, bool may_linger)
         first->stored_ms = replica_now_ms(replica);
     }
     batcher->lingers_until_ms = 0;
-    while (batcher->pending != NULL && driver_is_leader(&replica->driver) &&
+    while (batcher->pending.n > 0 && driver_is_leader(&replica->driver) &&
            timekeeper_is_ready(replica) && !driver_transferring(&replica->driver) &&
            batcher->n_batches < replica->options.entries_in_flight_max &&
            brake_until_ms(&replica->throttle.proposals) == 0 && !throttle_is_full(replica) &&
-           !(may_linger && lingers(replica))) {
+           (batcher->hurries || !lingers(replica))) {
         if (!batch_submit(replica)) {
             break;
         }
     }
-}
-
-void batcher_pump(struct replica *replica)
-{
-    pump(replica, true);
-}
-
-void propose_internal(struct replica *replica, void *command, size_t bytes)
-{
-    struct replica_operation *operation = command != NULL ? calloc(1, sizeof(*operation)) : NULL;
-    if (operation == NULL) {
-        free(command);
-        return;
-    }
-    operation->type = REPLICA_WRITE;
-    operation->command = command;
-    operation->command_bytes = bytes;
-    propose_take(replica, operation);
-    pump(replica, false);
+    batcher->hurries = false;
 }
 
 static struct state_result *results_reserve(struct batcher *batcher, size_t n)
@@ -369,49 +291,31 @@ int batcher_apply(struct replica *replica, raft_index index, raft_term term,
     driver_note_commit(&replica->driver, replica_now_ms(replica) - batch->submitted_ms,
                        payload->len);
     for (size_t i = 0; i < batch->n; i++) {
-        struct replica_operation *operation = batch->operations[i];
-        charge_end(replica, operation, results[i].status != 0);
-        if (results[i].status == STATE_POSTPONED) {
-            leases_postponed(replica, operation);
-            propose_take(replica, operation);
-            continue;
-        }
-        operation->index = index;
-        int status = operation_result(operation, &results[i]);
-        if (operation->contender != 0) {
-            precedence_result(replica, operation, status);
-        }
-        if (operation->wait_ms == 0 || !locks_result(replica, operation, status)) {
-            queue_return(replica, operation, status);
-        }
+        queue_leave(&replica->queue, batch->operations[i], OPERATION_IN_LOG);
+        write_applied(replica, batch->operations[i], index, &results[i]);
     }
     free(batch);
     return 0;
 }
 
-/* Returns pending writes. Without internal_too, the replica's own stay; without deletes_too,
- * clients' deletes stay. */
-static void pending_return(struct replica *replica, bool internal_too, bool deletes_too, int status)
+static void pending_return(struct replica *replica, int status)
 {
-    struct batcher *batcher = &replica->batcher;
-    struct replica_operation *operation = batcher->pending;
-    batcher->pending = NULL;
-    batcher->pending_end = &batcher->pending;
-    while (operation != NULL) {
-        struct replica_operation *next = next_write(operation);
-        if (operation->reply == NULL ? internal_too : deletes_too || !operation->deletes) {
-            charge_end(replica, operation, true);
-            queue_return(replica, operation, status);
-        } else {
-            pending_append(batcher, operation);
-        }
-        operation = next;
+    while (replica->batcher.pending.n > 0) {
+        write_failed(replica, queue_pop(&replica->queue, &replica->batcher.pending), status);
     }
 }
 
 void batcher_refuse(struct replica *replica, bool deletes_too, int status)
 {
-    pending_return(replica, false, deletes_too, status);
+    struct operation_queue *pending = &replica->batcher.pending;
+    for (size_t n = pending->n; n > 0; n--) {
+        struct replica_operation *write = queue_pop(&replica->queue, pending);
+        if (operation_is_own(write) || (write->deletes && !deletes_too)) {
+            queue_push(&replica->queue, pending, write, OPERATION_PENDING);
+        } else {
+            write_failed(replica, write, status);
+        }
+    }
 }
 
 /* Returns the batches behind that entry, with an unknown outcome. */
@@ -437,7 +341,7 @@ void batcher_suspend(struct replica *replica)
 {
     struct batcher *batcher = &replica->batcher;
     batches_return(replica, replica->driver.raft.commit_index);
-    if (batcher->pending != NULL && batcher->pending_until_ms == 0) {
+    if (batcher->pending.n > 0 && batcher->pending_until_ms == 0) {
         batcher->pending_until_ms = replica_now_ms(replica) + replica->options.election_timeout_ms;
     }
 }
@@ -460,12 +364,12 @@ void batcher_resume(struct replica *replica)
         return;
     }
     batcher->pending_until_ms = 0;
-    pending_return(replica, true, true, status);
+    pending_return(replica, status);
 }
 
 void batcher_abandon(struct replica *replica, int pending_status)
 {
     batches_return(replica, 0);
     replica->batcher.pending_until_ms = 0;
-    pending_return(replica, true, true, pending_status);
+    pending_return(replica, pending_status);
 }

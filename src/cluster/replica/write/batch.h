@@ -1,17 +1,15 @@
-/* Writes of clients and of the replica itself, on their way into log entries and back. Raft
- * loop. */
+/* The end of the write path (write.h): puts writes into log entries, and takes them out when those are applied. Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_WRITE_BATCH_H
 #define TIERKV_CLUSTER_REPLICA_WRITE_BATCH_H
 
 #include "cluster/replica/linger.h"
+#include "cluster/replica/queue.h"
 
 #include <raft.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-struct replica;
-struct replica_operation;
 struct state_effects;
 
 /* The writes of one log entry, until the entry is applied. */
@@ -28,8 +26,8 @@ struct write_batch {
 
 /* Only batch.c writes it. */
 struct batcher {
-    struct replica_operation *pending; /* Writes that are not in an entry yet */
-    struct replica_operation **pending_end;
+    struct operation_queue pending; /* Writes that are not in an entry yet */
+    bool hurries;                   /* One of them is the replica's own, and waits for no others */
     /* After a loss of leadership: until when pending writes wait for a new leader */
     uint64_t pending_until_ms;
     struct write_batch *batches; /* Entries in flight, by index */
@@ -50,16 +48,10 @@ struct batcher {
 int batcher_open(struct replica *replica);
 void batcher_close(struct replica *replica);
 
-void propose_take(struct replica *replica, struct replica_operation *operation);
-/* Takes a write even if this node does not lead. For a loss of leadership: see batcher_suspend. */
-void propose_hold(struct replica *replica, struct replica_operation *operation);
-/* Takes a write that the quotas have held back, and let pass now. */
-void propose_pass(struct replica *replica, struct replica_operation *operation);
-/* Gives up all pending writes, linked by item.next. The caller passes them to propose_hold. */
-struct replica_operation *propose_recall(struct replica *replica);
-/* Proposes a command of the replica itself; nobody receives the result. Takes ownership of
- * `command` (from malloc; NULL: out of memory). */
-void propose_internal(struct replica *replica, void *command, size_t bytes);
+/* Takes an active write that has passed all stages. If this node does not lead, batcher_suspend must follow. */
+void batcher_take(struct replica *replica, struct replica_operation *write);
+/* The writes with that type of command that are pending or in flight. */
+uint64_t batcher_count(const struct batcher *batcher, enum command_type type);
 /* Puts pending writes into entries, as far as the log and the engine take them. Call it again at
  * lingers_until_ms and at throttle_until_ms. */
 void batcher_pump(struct replica *replica);

@@ -10,39 +10,36 @@
 #ifndef TIERKV_CLUSTER_REPLICA_WRITE_LOCKS_H
 #define TIERKV_CLUSTER_REPLICA_WRITE_LOCKS_H
 
-#include "tiers/tiers.h"
+#include "cluster/replica/queue.h"
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-struct replica;
-struct replica_operation;
-struct lock_queue;
+struct lock;
 
 #define LOCKS_BUCKETS 1024
 
 /* Begins as zeros. Only locks.c writes it. */
 struct locks {
-    struct lock_queue *buckets[LOCKS_BUCKETS]; /* By the hash of the key */
-    size_t n;                                  /* Writes that wait */
-    uint64_t arrival;                          /* The latest */
-    uint64_t check_ms;                         /* When to look at all queues next */
+    struct lock *buckets[LOCKS_BUCKETS]; /* By the hash of the key */
+    uint64_t arrival;                    /* The latest */
+    uint64_t check_ms;                   /* When to look at all queues next */
 };
 
-/* Takes a write with wait_ms that has just arrived. True: others wait for its lock, and it queues
- * behind them. False: it is to be proposed. */
-bool locks_take(struct replica *replica, struct replica_operation *operation);
+static inline bool locks_are_awaited(const struct queue *queue)
+{
+    return queue->loads[OPERATION_WAITS_FOR_LOCK].n > 0;
+}
+
+/* The stage, for a write with wait_ms: holds it behind others that wait for its lock. REPLICA_BUSY: too many wait. */
+int locks_take(struct replica *replica, struct replica_operation *operation);
 /* Takes the result of a write with wait_ms. True: it waits here, and its requester gets no answer
  * yet. */
 bool locks_result(struct replica *replica, struct replica_operation *operation, int status);
-/* What an entry has changed. Must be called while `n` is not 0. */
+/* What an entry has changed. Must be called while locks are awaited. */
 void locks_changed(struct replica *replica, const struct tiers_record *const *records, size_t n);
 /* A lease has ended, and so its locks. */
 void locks_lease_ended(struct replica *replica, uint64_t lease);
 /* Every REPLICA_HOUSEKEEPING_MS. */
 void locks_turn(struct replica *replica);
-/* This node does not lead, or ends: hands all writes back to propose.c, which returns them. */
+/* This node does not lead, or ends: releases all writes. */
 void locks_forget(struct replica *replica);
 
 #endif

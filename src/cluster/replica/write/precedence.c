@@ -9,6 +9,7 @@
 #include "base/key.h"
 #include "state/command/codec.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <xxhash.h>
 
@@ -85,31 +86,22 @@ static bool must_wait(const struct precedence *precedence,
     return false;
 }
 
-static void write_place(struct replica *replica, struct replica_operation *operation,
-                        void (*propose)(struct replica *, struct replica_operation *))
+static int write_place(struct precedence *precedence, struct queue *queue,
+                       struct replica_operation *write)
 {
-    struct precedence *precedence = &replica->precedence;
-
-    if (!must_wait(precedence, operation)) {
-        propose(replica, operation);
-        return;
+    if (!must_wait(precedence, write)) {
+        return STAGE_PASS;
     }
-    operation->item.next = NULL;
-    if (precedence->first == NULL) {
-        precedence->first = operation;
-    } else {
-        precedence->last->item.next = &operation->item;
-    }
-    precedence->last = operation;
+    queue_push(queue, &precedence->writes, write, OPERATION_WAITS_FOR_CONTENDER);
+    return STAGE_HOLD;
 }
 
-/* Ends `n` reservations from that place on, and lets the writes go that have waited only for them. */
-static void reservations_end(struct replica *replica, size_t at, size_t n,
-                             void (*propose)(struct replica *, struct replica_operation *))
+/* Ends `n` reservations from that place on, and releases the writes that have waited only for them. */
+static void reservations_end(struct replica *replica, size_t at, size_t n)
 {
     struct precedence *precedence = &replica->precedence;
-    struct replica_operation *operation = precedence->first;
 
+    assert(at + n <= precedence->n);
     for (size_t i = at; i < at + n; i++) {
         free(precedence->reservations[i]);
     }
@@ -117,12 +109,12 @@ static void reservations_end(struct replica *replica, size_t at, size_t n,
     for (size_t i = at; i < precedence->n; i++) {
         precedence->reservations[i] = precedence->reservations[i + n];
     }
-    precedence->first = NULL;
-    while (operation != NULL) {
-        struct replica_operation *next = (struct replica_operation *)operation->item.next;
-        write_place(replica, operation, propose);
-        operation = next;
+    for (size_t left = n > 0 ? precedence->writes.n : 0; left > 0; left--) {
+        struct replica_operation *write = queue_pop(&replica->queue, &precedence->writes);
+        stage_end(replica, write, WRITE_PRECEDENCE,
+                  write_place(precedence, &replica->queue, write));
     }
+    assert(precedence->n > 0 || precedence->writes.n == 0);
 }
 
 /* precedence->n: it has no reservation. */
@@ -136,21 +128,16 @@ static size_t place_of(const struct precedence *precedence, uint64_t contender)
     return at;
 }
 
-void precedence_take(struct replica *replica, struct replica_operation *operation)
+int precedence_take(struct precedence *precedence, struct queue *queue,
+                    struct replica_operation *operation)
 {
-    struct precedence *precedence = &replica->precedence;
-
-    /* Half of the queue stays for other keys, and for the contenders themselves. */
-    if (precedence->n == 0 ||
-        atomic_load(&replica->queue.waiting_n) > replica->options.operations_max / 2 ||
-        atomic_load(&replica->queue.waiting_bytes) > replica->options.operations_bytes_max / 2) {
-        propose_take(replica, operation);
-        return;
+    if (precedence->n == 0 || !stage_may_hold(queue, OPERATION_WAITS_FOR_CONTENDER)) {
+        return STAGE_PASS;
     }
     const size_t at = place_of(precedence, operation->contender);
     operation->arrival =
         at < precedence->n ? precedence->reservations[at]->arrival : ++precedence->arrival;
-    write_place(replica, operation, propose_take);
+    return write_place(precedence, queue, operation);
 }
 
 /* ---- Reservations ---- */
@@ -200,7 +187,7 @@ void precedence_result(struct replica *replica, const struct replica_operation *
 
     if (reservation == NULL) {
         if (at < precedence->n) {
-            reservations_end(replica, at, 1, propose_take);
+            reservations_end(replica, at, 1);
         }
         return;
     }
@@ -224,10 +211,10 @@ void precedence_turn(struct replica *replica)
     while (n < precedence->n && precedence->reservations[n]->until_ms <= replica_now_ms(replica)) {
         n++;
     }
-    reservations_end(replica, 0, n, propose_take);
+    reservations_end(replica, 0, n);
 }
 
 void precedence_forget(struct replica *replica)
 {
-    reservations_end(replica, 0, replica->precedence.n, propose_hold);
+    reservations_end(replica, 0, replica->precedence.n);
 }

@@ -10,12 +10,8 @@
 #ifndef TIERKV_CLUSTER_REPLICA_WRITE_PRECEDENCE_H
 #define TIERKV_CLUSTER_REPLICA_WRITE_PRECEDENCE_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "cluster/replica/queue.h"
 
-struct replica;
-struct replica_operation;
 struct reservation;
 
 /* Further contenders go without, until one of their refusals finds a place. */
@@ -25,18 +21,19 @@ struct reservation;
 struct precedence {
     struct reservation *reservations[RESERVATIONS_MAX]; /* By arrival */
     size_t n;
-    struct replica_operation *first, *last; /* The writes that wait, by item.next */
-    uint64_t arrival;                       /* The latest */
+    struct operation_queue writes; /* That wait */
+    uint64_t arrival;              /* The latest */
 };
 
-/* Proposes a write that has just arrived, now or when its keys are free. */
-void precedence_take(struct replica *replica, struct replica_operation *operation);
+/* The stage: holds a write until its keys are free. If too many wait, it lets the write pass. */
+int precedence_take(struct precedence *precedence, struct queue *queue,
+                    struct replica_operation *operation);
 /* Takes note of the result of a contender's command. */
 void precedence_result(struct replica *replica, const struct replica_operation *operation,
                        int status);
 /* Every REPLICA_HOUSEKEEPING_MS. */
 void precedence_turn(struct replica *replica);
-/* This node does not lead, or ends: hands all writes back to propose.c, which returns them. */
+/* This node does not lead, or ends: releases all writes. */
 void precedence_forget(struct replica *replica);
 
 #endif

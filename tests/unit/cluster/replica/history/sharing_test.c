@@ -194,6 +194,7 @@ static void clients_ask(size_t n, uint64_t after)
         operation->reply = world->reply;
         operation->changes->with_erased = true;
         operation->changes->keys_max = 5;
+        queue_activate(operation);
         history_query_take(&world->members[ASKER].replica, operation,
                            (struct history_moment){100, 100});
     }

@@ -45,11 +45,6 @@ bool leadership_is_established(const struct replica *replica)
     return leads;
 }
 
-uint64_t change_wall_clock_ms(void)
-{
-    return 0;
-}
-
 bool timekeeper_is_ready(const struct replica *replica)
 {
     return leads;
@@ -115,7 +110,7 @@ int state_expiring(struct state *state, uint64_t until_ms, size_t n_max, state_e
     return 0;
 }
 
-void queue_return(struct replica *replica, struct replica_operation *operation, int status)
+void operation_return(struct replica *replica, struct replica_operation *operation, int status)
 {
     returned = status;
     free(operation->lease);
@@ -123,7 +118,7 @@ void queue_return(struct replica *replica, struct replica_operation *operation, 
 }
 
 /* Applies nothing yet: see applied(). */
-void propose_internal(struct replica *replica, void *command, size_t bytes)
+raft_index write_own(struct replica *replica, void *command, size_t bytes)
 {
     struct command_view view;
     assert_int_equal(command_decode(command, bytes, &view), 0);
@@ -131,7 +126,7 @@ void propose_internal(struct replica *replica, void *command, size_t bytes)
     command_view_next(&view, &proposed);
     assert_int_equal(command_id_decode(proposed.key), LEASE);
     free(command);
-    n_proposed++;
+    return ++n_proposed;
 }
 
 /* ---- Tests ---- */
@@ -167,6 +162,7 @@ static int renew(void)
     operation->type = REPLICA_LEASE_RENEW;
     operation->lease = lease;
     returned = 1;
+    queue_activate(operation);
     leases_take(tested, operation);
     return returned;
 }

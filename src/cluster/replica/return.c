@@ -1,0 +1,19 @@
+/* See return.h. */
+#include "cluster/replica/return.h"
+
+#include "cluster/replica/replica_private.h"
+
+void operation_return(struct replica *replica, struct replica_operation *operation, int status)
+{
+    /* A node that was removed finds no leader, unless it is added again. */
+    const bool is_lost = status == REPLICA_NO_LEADER && atomic_load(&replica->status.removed);
+    if (operation->forward && !is_lost && forward_client_take(replica, operation, status)) {
+        return;
+    }
+    if (status == 0 && operation->type == REPLICA_WRITE && operation->everywhere &&
+        !operation->is_dry) {
+        confirm_take(replica, operation);
+    } else {
+        queue_return(replica, operation, status);
+    }
+}

@@ -1,0 +1,35 @@
+/* See result.h. */
+#include "cluster/replica/write/result.h"
+
+#include "cluster/replica/operation_private.h"
+#include "cluster/replica/replica_private.h"
+
+#include <assert.h>
+
+void write_applied(struct replica *replica, struct replica_operation *write, uint64_t index,
+                   const struct state_result *result)
+{
+    assert(write->state == OPERATION_ACTIVE && index > 0);
+    quotas_settle(&replica->quotas, write, result->status != 0);
+    /* It waits behind the pending writes. So many expensive commands hold up other writes for one entry at a time. */
+    if (result->status == STATE_POSTPONED) {
+        leases_postponed(replica, write);
+        write_requeue(replica, write);
+        return;
+    }
+    write->index = index;
+    const int status = operation_result(write, result);
+    if (write->contender != 0) {
+        precedence_result(replica, write, status);
+    }
+    if (write->wait_ms == 0 || !locks_result(replica, write, status)) {
+        operation_return(replica, write, status);
+    }
+}
+
+void write_failed(struct replica *replica, struct replica_operation *write, int status)
+{
+    assert(write->state == OPERATION_ACTIVE && status < 0);
+    quotas_settle(&replica->quotas, write, status != REPLICA_UNKNOWN);
+    operation_return(replica, write, status);
+}

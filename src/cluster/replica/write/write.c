@@ -1,0 +1,139 @@
+/* See write.h. */
+#include "cluster/replica/write/write.h"
+
+#include "cluster/replica/replica_private.h"
+
+#include <assert.h>
+
+static int version_stage(struct replica *replica, struct replica_operation *write)
+{
+    cluster_version_adapt(replica, write);
+    /* During a recovery it would get a revision of the old cluster. */
+    return replica->recovery.due ? REPLICA_NO_LEADER : cluster_version_check(replica, write);
+}
+
+static int erasures_stage(struct replica *replica, const struct replica_operation *write)
+{
+    return *(const unsigned char *)write->command == COMMAND_ERASE &&
+                   eraser_is_full(replica, batcher_count(&replica->batcher, COMMAND_ERASE))
+               ? REPLICA_TOO_MANY_ERASURES
+               : STAGE_PASS;
+}
+
+static int stage_run(struct replica *replica, struct replica_operation *write,
+                     enum write_stage stage)
+{
+    switch (stage) {
+    case WRITE_VERSION:
+        return version_stage(replica, write);
+    case WRITE_LEADER:
+        return driver_is_leader(&replica->driver) ? STAGE_PASS : replica_not_leader_status(replica);
+    case WRITE_LOCK:
+        return write->wait_ms > 0 && !write->is_dry ? locks_take(replica, write) : STAGE_PASS;
+    case WRITE_PRECEDENCE:
+        return write->wait_ms == 0 && !write->is_dry
+                   ? precedence_take(&replica->precedence, &replica->queue, write)
+                   : STAGE_PASS;
+    case WRITE_ERASURES:
+        return erasures_stage(replica, write);
+    case WRITE_QUOTA:
+        return replica->quotas.are_in_force || write->is_dry ? quotas_take(replica, write)
+                                                             : STAGE_PASS;
+    case WRITE_STAGES:
+        break;
+    }
+    return STAGE_PASS;
+}
+
+static void stages_run(struct replica *replica, struct replica_operation *write,
+                       enum write_stage first)
+{
+    assert(write->type == REPLICA_WRITE && write->state == OPERATION_ACTIVE);
+    for (enum write_stage stage = first; stage < WRITE_STAGES; stage++) {
+        const int answer = stage_run(replica, write, stage);
+        if (answer != STAGE_PASS) {
+            assert((answer == STAGE_HOLD) == (write->state != OPERATION_ACTIVE));
+            stage_end(replica, write, stage, answer);
+            return;
+        }
+    }
+    if (write->is_dry) {
+        operation_return(replica, write, 0);
+    } else {
+        batcher_take(replica, write);
+    }
+}
+
+static void released_run(struct replica *replica)
+{
+    while (replica->released.n > 0) {
+        struct replica_operation *write = queue_pop(&replica->queue, &replica->released);
+        stages_run(replica, write, write->stage);
+    }
+}
+
+void write_take(struct replica *replica, struct replica_operation *write)
+{
+    released_run(replica);
+    stages_run(replica, write, WRITE_VERSION);
+}
+
+/* A new leader takes writes before it has applied the rules. Writes in the log cannot be refused any more, but take room. */
+void write_rules_follow(struct replica *replica)
+{
+    if (!quotas_are_outdated(replica)) {
+        return;
+    }
+    released_run(replica);
+    while (replica->batcher.pending.n > 0) {
+        struct replica_operation *write = queue_pop(&replica->queue, &replica->batcher.pending);
+        quotas_settle(&replica->quotas, write, true);
+        stage_end(replica, write, WRITE_QUOTA - 1, STAGE_PASS);
+    }
+    if (quotas_renew(replica)) {
+        for (const struct write_batch *batch = replica->batcher.batches; batch != NULL;
+             batch = batch->next) {
+            for (size_t i = 0; i < batch->n; i++) {
+                quotas_carry(&replica->quotas, batch->operations[i]);
+            }
+        }
+    }
+    released_run(replica);
+}
+
+void write_turn(struct replica *replica)
+{
+    write_rules_follow(replica);
+    released_run(replica);
+    quotas_turn(replica);
+    released_run(replica);
+}
+
+/* The step that submits an entry may apply others, and so release further writes. */
+void write_pump(struct replica *replica)
+{
+    do {
+        released_run(replica);
+        batcher_pump(replica);
+    } while (replica->released.n > 0);
+}
+
+static void waiters_release(struct replica *replica)
+{
+    locks_forget(replica);
+    precedence_forget(replica);
+    released_run(replica);
+}
+
+void write_suspend(struct replica *replica)
+{
+    waiters_release(replica);
+    batcher_suspend(replica);
+}
+
+void write_abandon(struct replica *replica, int status)
+{
+    waiters_release(replica);
+    quotas_abandon(replica, status);
+    batcher_abandon(replica, status);
+}
