@@ -2,8 +2,9 @@
  *
  * The request goes to the leader if the client remembers one, else to the endpoints in turn. A
  * redirect names the leader. After "unavailable" or a broken connection the client tries the next
- * endpoint. It pauses after each round, longer each time. If all endpoints refuse connections, the
- * call goes on only if a server answered recently.
+ * endpoint. It pauses after each round, half as long again each time: the first pauses fit a failover
+ * of milliseconds, and the later ones spare a cluster that is down. If all endpoints refuse
+ * connections, the call goes on only if a server answered recently.
  *
  * Writes of keys carry an id, so that a retry does no harm. If one try of a write may have been
  * carried out, the call ends as "outcome unknown". There are two exceptions: a later try succeeds,
@@ -19,6 +20,8 @@
  */
 #include "client/library/call.h"
 
+#include "base/number.h"
+
 #include <assert.h>
 #include <inttypes.h>
 #include <jansson.h>
@@ -27,8 +30,10 @@
 #include <sys/random.h>
 #include <time.h>
 
-#define PAUSE_MS_MIN 25
+#define PAUSE_MS_MIN 5
 #define PAUSE_MS_MAX 1000
+/* Retry-After counts whole seconds, so this is the least that a server can ask for. */
+#define RETRY_AFTER_MS_MIN 1000
 /* How quickly a pause ends after the call was cancelled. */
 #define SLEEP_SLICE_MS 5
 /* Nodes may briefly disagree on who leads. After this number of redirects in a row comes a
@@ -117,11 +122,12 @@ int call_target(struct tierkv_client *client, const char *prefix, const void *ke
 
 void call_sleep(const struct tierkv_client *client, uint64_t ms)
 {
-    const struct timespec slice = {.tv_nsec = SLEEP_SLICE_MS * 1000000L};
-    uint64_t until = exchange_now_ms() + ms;
+    const uint64_t until_ms = exchange_now_ms() + ms;
 
-    while (exchange_now_ms() < until && !exchange_cancelled(client->exchange)) {
-        nanosleep(&slice, NULL);
+    for (uint64_t now_ms;
+         (now_ms = exchange_now_ms()) < until_ms && !exchange_cancelled(client->exchange);) {
+        const uint64_t slice_ms = number_least(until_ms - now_ms, SLEEP_SLICE_MS);
+        nanosleep(&(struct timespec){.tv_nsec = (long)slice_ms * 1000000L}, NULL);
     }
 }
 
@@ -153,6 +159,13 @@ static bool refuses_for_good(long status)
     return status == 400 || status == 413 || status == 414 || status == 415 || status == 431;
 }
 
+/* Whether an error with this code can end with the election of a leader. */
+static bool is_of_failover(const char *code)
+{
+    return strcmp(code, "no_leader") == 0 || strcmp(code, "leadership_lost") == 0 ||
+           strcmp(code, "shutting_down") == 0 || strcmp(code, "stopped") == 0;
+}
+
 static enum verdict judge_status(struct tierkv_client *client, const struct call *call,
                                  const char *endpoint, const struct exchange_answer *answer,
                                  struct progress *progress)
@@ -171,6 +184,9 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         return VERDICT_FOLLOW;
     }
     bool unknown = read_error(client, endpoint, answer);
+    if (answer->retry_after_ms > RETRY_AFTER_MS_MIN || !is_of_failover(client->code)) {
+        progress->retry_after_ms = number_most(progress->retry_after_ms, answer->retry_after_ms);
+    }
     /* Each further try would cost the server another hash, and prolong the wait. */
     if (status == 429 && strcmp(client->code, "too_many_logins") == 0) {
         progress->error = TIERKV_REFUSED;
@@ -254,9 +270,6 @@ static enum verdict call_judge(struct tierkv_client *client, const struct call *
                             answer->failure == EXCHANGE_ONLY_TLS;
     progress->met = progress->met || (answer->failure != EXCHANGE_UNREACHABLE && !tls_failed);
     if (answer->failure == EXCHANGE_ANSWERED) {
-        if (answer->retry_after_ms > progress->retry_after_ms) {
-            progress->retry_after_ms = answer->retry_after_ms;
-        }
         client->status = answer->status;
         return judge_status(client, call, endpoint, answer, progress);
     }
@@ -313,17 +326,13 @@ static bool pause_between_rounds(struct tierkv_client *client, struct progress *
     if (!client->met && !progress->met) {
         return false;
     }
-    uint64_t wait_ms = progress->pause_ms;
-    if (wait_ms < progress->retry_after_ms) {
-        wait_ms = progress->retry_after_ms;
-    }
+    const uint64_t wait_ms = number_most(progress->pause_ms, progress->retry_after_ms);
     if (exchange_now_ms() + wait_ms >= progress->deadline_ms) {
         return false;
     }
     call_wait_tell(client);
     call_sleep(client, wait_ms);
-    progress->pause_ms =
-        progress->pause_ms * 2 < PAUSE_MS_MAX ? progress->pause_ms * 2 : PAUSE_MS_MAX;
+    progress->pause_ms = number_least(progress->pause_ms * 3 / 2, PAUSE_MS_MAX);
     progress->retry_after_ms = 0;
     progress->n_failures = 0;
     progress->n_redirects = 0;

@@ -10,11 +10,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define WAIT_MS 30000u
-/* After a failed poll that has already tried all nodes. */
-#define PAUSE_MS 200
+/* From the start of a failed poll to the start of the next. So a poll that loses its node after a long
+ * wait is repeated at once. */
+#define RETRY_MS 200
 
 struct watch {
     struct tierkv_client *client;
@@ -105,7 +105,6 @@ static bool is_passing(int status)
 int tierkv_watch(struct tierkv_client *client, const struct tierkv_watch_options *options,
                  tierkv_changed changed, void *context)
 {
-    const struct timespec pause = {.tv_nsec = PAUSE_MS * 1000000L};
     struct watch watch = {.client = client,
                           .options = options,
                           .changed = changed,
@@ -118,13 +117,15 @@ int tierkv_watch(struct tierkv_client *client, const struct tierkv_watch_options
         return TIERKV_INVALID;
     }
     while (watch.result == 0) {
+        const uint64_t began_ms = exchange_now_ms();
         int status = poll_run(&watch);
         answered = answered || status == 0;
         if (status != 0 && !(answered && is_passing(status))) {
             return status;
         }
-        if (status != 0) {
-            nanosleep(&pause, NULL);
+        const uint64_t took_ms = exchange_now_ms() - began_ms;
+        if (status != 0 && took_ms < RETRY_MS) {
+            call_sleep(client, RETRY_MS - took_ms);
         }
     }
     return watch.result;

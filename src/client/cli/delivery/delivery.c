@@ -259,9 +259,8 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
 
 /* ---- Following ---- */
 
-static void pause_for(struct delivery *delivery, uint64_t ms)
+static void pause_until(struct delivery *delivery, uint64_t until_ms)
 {
-    const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + ms;
     while (supervisor_end() < 0 && cli_now_ms(CLOCK_MONOTONIC) < until_ms) {
         cache_trial_judge(&delivery->cache);
         supervisor_sleep(until_ms);
@@ -321,15 +320,17 @@ static int follow(struct delivery *delivery, int code)
     for (uint64_t retry_ms = RETRY_MS_MIN; !is_over(delivery, code);) {
         const bool is_final = code == CLI_OK || (code == CLI_NO && !delivery->is_rejected);
         const bool is_served = delivery->revision_read != 0;
+        const uint64_t began_ms = cli_now_ms(CLOCK_MONOTONIC);
         if (is_served) {
-            code = change_await(delivery,
-                                is_final ? UINT64_MAX : cli_now_ms(CLOCK_MONOTONIC) + retry_ms);
+            code = change_await(delivery, is_final ? UINT64_MAX : began_ms + retry_ms);
             retry_ms = is_final                      ? RETRY_MS_MIN
                        : 2 * retry_ms < RETRY_MS_MAX ? 2 * retry_ms
                                                      : RETRY_MS_MAX;
         }
-        pause_for(delivery,
-                  is_served && code == CLI_OK ? delivery->cli->settle_ms : OUTAGE_RETRY_MS);
+        /* A watch that fails after a long wait may have lost only its node: the others are asked at once. */
+        pause_until(delivery, is_served && code == CLI_OK
+                                  ? cli_now_ms(CLOCK_MONOTONIC) + delivery->cli->settle_ms
+                                  : began_ms + OUTAGE_RETRY_MS);
         code = is_over(delivery, code) ? code : round_run(delivery, renewal_take(delivery));
     }
     if (code == CLI_REFUSED) { /* If it was a watch, the cache goes only with the right to read */

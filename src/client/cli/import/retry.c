@@ -5,7 +5,7 @@
 
 #include <signal.h>
 
-#define PAUSE_MS_MIN 50
+#define PAUSE_MS_MIN 10
 #define PAUSE_MS_MAX 1000
 /* Shorter outages are nobody's concern. */
 #define TELL_MS  1000

@@ -265,6 +265,37 @@ static void a_long_retry_after_ends_the_call_instead_of_outlasting_it(void **sta
     stub_stop(stub);
 }
 
+/* The tries of a write that always gets 503 with this code, and may take `timeout_ms`. */
+static unsigned tries_count(const char *code, const char *retry_after, uint32_t timeout_ms)
+{
+    char body[80];
+    struct story story = {.answers = {{.status = 503, .body = body, .header = "retry-after"}},
+                          .n_answers = 1};
+
+    snprintf(body, sizeof(body), "{\"error\":{\"code\":\"%s\",\"message\":\"\"}}", code);
+    snprintf(story.answers[0].header_value, sizeof(story.answers[0].header_value), "%s",
+             retry_after);
+    struct stub *stub = stub_start(tell, &story);
+    struct tierkv_client *client = open_client(stub_endpoint(stub), timeout_ms);
+    assert_int_not_equal(tierkv_put(client, "k", 1, "v", 1, NULL), 0);
+    const unsigned n = stub_requests(stub);
+    tierkv_client_close(client);
+    stub_stop(stub);
+    return n;
+}
+
+/* Pauses of a second would allow two tries, and pauses that do not grow four hundred. */
+static void pauses_for_a_failover_begin_short_and_grow(void **state)
+{
+    assert_in_range(tries_count("no_leader", "1", FAIL_MS), 3, 14);
+}
+
+static void retry_after_holds_if_it_is_long_or_not_about_a_failover(void **state)
+{
+    assert_int_equal(tries_count("no_leader", "3599", NEVER_MS / 2), 1);
+    assert_in_range(tries_count("busy", "1", 1000), 0, 1);
+}
+
 static void a_connection_that_breaks_leaves_a_write_unknown_and_a_read_unreachable(void **state)
 {
     struct mute *mute = mute_start(MUTE_CLOSES);
@@ -452,6 +483,8 @@ int main(void)
         cmocka_unit_test(a_write_that_was_never_taken_ends_as_unavailable),
         cmocka_unit_test(one_unknown_outcome_stays_unknown_although_later_tries_were_refused),
         cmocka_unit_test(a_long_retry_after_ends_the_call_instead_of_outlasting_it),
+        cmocka_unit_test(pauses_for_a_failover_begin_short_and_grow),
+        cmocka_unit_test(retry_after_holds_if_it_is_long_or_not_about_a_failover),
         cmocka_unit_test(a_connection_that_breaks_leaves_a_write_unknown_and_a_read_unreachable),
         cmocka_unit_test(a_call_outlives_the_restart_of_the_server),
         cmocka_unit_test(a_server_that_was_there_lately_is_waited_for_but_only_once),
