@@ -339,10 +339,15 @@ static bool is_surplus(const struct grpc_session *session)
                server->options.connections_max;
 }
 
+/* A node forgets a dead leader at once, just when that leader's clients arrive. They would give up their watches
+ * after "no leader". So a leader counts for an election timeout, as in etcd, and the calls wait for its successor. */
 static bool has_leader(struct loop *loop)
 {
+    const uint64_t election_timeout_ms = loop->server->options.leaderless_ms_max / 3;
+
     loop_view_renew(loop);
-    return loop->view.leader_len > 0 && !waiting_is_cut_off(loop, clock_now_ms());
+    return (loop->view.leader_len > 0 || loop_state_age_ms(loop) < election_timeout_ms) &&
+           !waiting_is_cut_off(loop, clock_now_ms());
 }
 
 /* Ends calls that no endpoint can answer. The words are those of gRPC for Go. */

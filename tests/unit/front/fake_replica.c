@@ -113,6 +113,13 @@ void fake_replica_become(struct replica *replica, enum replica_role role, const 
     unlock(replica);
 }
 
+void fake_replica_age(struct replica *replica, uint64_t ms)
+{
+    lock(replica);
+    replica->view.last_contact_ms = ms;
+    unlock(replica);
+}
+
 void fake_replica_answer(struct replica *replica, int admitted, int status)
 {
     lock(replica);

@@ -14,6 +14,8 @@ void fake_replica_free(struct replica *replica);
 
 /* `leader`: the leader's client address, or "" if none is known. */
 void fake_replica_become(struct replica *replica, enum replica_role role, const char *leader);
+/* How long ago a leader was heard; after fake_replica_become(). */
+void fake_replica_age(struct replica *replica, uint64_t ms);
 /* Results of the operations to come: when they are admitted, and when they come back. 0: they are
  * carried out. */
 void fake_replica_answer(struct replica *replica, int admitted, int status);

@@ -276,10 +276,25 @@ static void a_call_may_need_a_leader(void **state)
     struct grpc_client *client = grpc_client_open(f->address);
 
     fake_replica_become(f->replica, REPLICA_FOLLOWER, "");
+    fake_replica_age(f->replica, 20000); /* An election timeout */
     const struct grpc_result result =
         grpc_client_wait(begin_with(client, "/test.Test/HoldAll", "hasleader", "true"));
     expect_result(&result, GRPC_UNAVAILABLE, "etcdserver: no leader");
     expect_echo(client, "others", 6);
+    grpc_client_close(client);
+}
+
+static void a_leader_that_was_just_lost_still_counts(void **state)
+{
+    struct fixture *f = grpc_start(state);
+    struct grpc_client *client = grpc_client_open(f->address);
+
+    fake_replica_become(f->replica, REPLICA_FOLLOWER, "");
+    struct grpc_client_call *call = begin_with(client, "/test.Test/Echo", "hasleader", "true");
+    grpc_client_send(call, "a", 1, true);
+    struct grpc_result result = grpc_client_wait(call);
+    expect_result(&result, 0, "");
+    free(result.bytes);
     grpc_client_close(client);
 }
 
@@ -461,6 +476,7 @@ int main(void)
         TEST(a_deadline_ends_a_call_without_half_an_answer),
         TEST(endpoints_hear_of_clients_that_give_up),
         TEST(a_call_may_need_a_leader),
+        TEST(a_leader_that_was_just_lost_still_counts),
         TEST(pings_are_answered_however_often_they_come),
         TEST(clients_are_told_the_limit_of_headers),
         TEST(clients_that_say_nothing_are_closed),
