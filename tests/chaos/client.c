@@ -4,7 +4,6 @@
 #include "base/clock.h"
 #include "chaos/report.h"
 #include "lib/certificates.h"
-#include "lib/hosts.h"
 #include "lib/test.h"
 
 #include <arpa/inet.h>
@@ -32,7 +31,7 @@ static struct {
 } pace = {.mutex = PTHREAD_MUTEX_INITIALIZER};
 
 static const struct cluster *tried; /* NULL: the nodes are on the hosts */
-static size_t n_nodes = NODES_N;
+static size_t n_nodes;
 static uint64_t usual_timeout_ms = CLIENT_TIMEOUT_MS;
 static _Atomic unsigned lives[CLUSTER_NODES_MAX];
 
@@ -40,6 +39,7 @@ void client_prepare(const char *certificates)
 {
     curl_global_init(CURL_GLOBAL_DEFAULT);
     clock_condition_init(&pace.changed);
+    n_nodes = hosts_count();
     pace.stops = false;
     pace.suspect = 0;
     for (size_t i = 0; i < IDENTITIES_N && certificates != NULL; i++) {
@@ -97,7 +97,7 @@ void client_open(struct client *client, size_t number, uint64_t seed)
 
 void client_close(struct client *client)
 {
-    for (size_t node = 0; node < NODES_N; node++) {
+    for (size_t node = 0; node < HOSTS_MAX; node++) {
         grpc_client_close(client->grpc[node]);
     }
     curl_easy_cleanup(client->curl);

@@ -6,12 +6,12 @@
 
 #include "lib/cluster.h"
 #include "lib/grpc.h"
+#include "lib/hosts.h"
 #include "lib/random.h"
 
 #include <curl/curl.h>
 #include <jansson.h>
 
-#define NODES_N           4
 #define PEER_PORT         8092 /* Of lib/cluster.h, on hosts */
 #define CLIENT_GRPC_PORT  2379
 #define CLIENT_TIMEOUT_MS 3000 /* More than the nodes' request-timeout */
@@ -35,7 +35,7 @@ struct client {
     size_t body_capacity;
     json_t *json;
     CURL *curl;
-    struct grpc_client *grpc[NODES_N];
+    struct grpc_client *grpc[HOSTS_MAX];
 };
 
 struct request {

@@ -17,7 +17,7 @@ static _Atomic int64_t *shifts_s;
 
 void clocks_open(const char *folder)
 {
-    const size_t bytes = NODES_N * sizeof(*shifts_s);
+    const size_t bytes = hosts_count() * sizeof(*shifts_s);
     const char *options = getenv("ASAN_OPTIONS");
     char text[TEMP_FOLDER_PATH_BYTES + 1024];
 

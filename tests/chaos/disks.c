@@ -39,8 +39,8 @@ struct disk {
     uint64_t n_replaced;
 };
 
-static struct disk disks[NODES_N * DISK_KINDS_N];
-#define DISKS_N (sizeof(disks) / sizeof(disks[0]))
+static struct disk disks[HOSTS_MAX * DISK_KINDS_N];
+#define DISKS_N (hosts_count() * DISK_KINDS_N)
 
 static bool are_cold_disks_hard;
 

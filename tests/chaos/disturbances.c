@@ -5,6 +5,7 @@
 #include "chaos/clocks.h"
 #include "chaos/disks.h"
 #include "chaos/foreign.h"
+#include "chaos/holder.h"
 #include "chaos/line.h"
 #include "chaos/links.h"
 #include "chaos/nodes.h"
@@ -28,7 +29,9 @@
 #define NARROW_MBIT_PER_S  10
 /* An entry may cross a link so often. Heartbeats and the headers of packets count, too. */
 #define COPIES_MAX 2
-#define HOUR_S     3600
+/* A busy machine causes an election now and then, but not with each of so many tries. */
+#define ELECTION_TRIES 3
+#define HOUR_S         3600
 
 struct blow {
     const char *name;
@@ -45,7 +48,7 @@ static uint64_t between(struct blow *blow, uint64_t least, uint64_t most)
 /* A voter that is not the victim. */
 static size_t other_voter(struct blow *blow)
 {
-    return (blow->victim + between(blow, 1, VOTERS_N - 1)) % VOTERS_N;
+    return (blow->victim + between(blow, 1, nodes_voters() - 1)) % nodes_voters();
 }
 
 /* Waits until so many more bytes are acknowledged, or as many as a slow machine manages. Only a
@@ -79,7 +82,8 @@ static void kill_one(struct blow *blow)
 static void kill_many(struct blow *blow)
 {
     for (uint64_t n = between(blow, 3, 6); n > 0; n--) {
-        const size_t node = between(blow, 0, 1) == 0 ? blow->victim : between(blow, 0, NODES_N - 1);
+        const size_t node =
+            between(blow, 0, 1) == 0 ? blow->victim : between(blow, 0, hosts_count() - 1);
         node_kill(node);
         node_start(node);
         nodes_sleep(between(blow, 0, 300));
@@ -117,7 +121,7 @@ static void power_cut_one(struct blow *blow)
 
 static void power_cut_all(struct blow *blow)
 {
-    power_cut(0, NODES_N);
+    power_cut(0, hosts_count());
 }
 
 static void pause_one(struct blow *blow)
@@ -184,8 +188,8 @@ static void cut_links(struct blow *blow)
 {
     hosts_part(blow->victim, other_voter(blow));
     for (uint64_t n = between(blow, 0, 4); n > 0; n--) {
-        const size_t from = between(blow, 0, NODES_N - 1);
-        hosts_cut(from, (from + between(blow, 1, NODES_N - 1)) % NODES_N);
+        const size_t from = between(blow, 0, hosts_count() - 1);
+        hosts_cut(from, (from + between(blow, 1, hosts_count() - 1)) % hosts_count());
     }
     nodes_sleep(between(blow, 500, 3 * nodes_election_ms()));
     hosts_heal();
@@ -242,7 +246,7 @@ static void narrow_links(struct blow *blow)
 {
     nodes_expect_ready();
     const size_t leader = nodes_leader(),
-                 follower = (leader + between(blow, 1, NODES_N - 1)) % NODES_N;
+                 follower = (leader + between(blow, 1, hosts_count() - 1)) % hosts_count();
     const bool are_all = between(blow, 0, 2) == 0;
     bool are_narrow = true;
 
@@ -250,7 +254,7 @@ static void narrow_links(struct blow *blow)
     const uint64_t term = node_metric(leader, "tierkv_raft_term");
     const uint64_t logged_before = node_metric(leader, "tierkv_raft_proposed_bytes_total");
     const uint64_t past_before = node_metric(follower, "tierkv_history_received_bytes_total");
-    for (size_t host = 0; host < NODES_N && are_narrow; host++) {
+    for (size_t host = 0; host < hosts_count() && are_narrow; host++) {
         are_narrow = (!are_all && host != follower) || links_narrow(host, NARROW_MBIT_PER_S);
     }
     if (are_narrow) {
@@ -277,7 +281,7 @@ static void narrow_links(struct blow *blow)
     } else {
         report_note("this kernel cannot narrow a link");
     }
-    for (size_t host = 0; host < NODES_N; host++) {
+    for (size_t host = 0; host < hosts_count(); host++) {
         links_widen(host);
     }
 }
@@ -289,7 +293,7 @@ static void lossy_links(struct blow *blow)
     const unsigned percent = (unsigned)(are_all ? between(blow, 1, 3) : between(blow, 5, 30));
 
     report_note("%s %u %% of the packets", are_all ? "each node loses" : "it loses", percent);
-    for (size_t host = 0; host < NODES_N; host++) {
+    for (size_t host = 0; host < hosts_count(); host++) {
         if (are_all || host == blow->victim) {
             links_lose(host, percent);
         }
@@ -316,13 +320,13 @@ static void flip_bits(struct blow *blow)
 /* Two nodes, or all. In the end each has its own address again. */
 static void swap_addresses(struct blow *blow)
 {
-    const size_t other = (blow->victim + between(blow, 1, NODES_N - 1)) % NODES_N;
+    const size_t other = (blow->victim + between(blow, 1, hosts_count() - 1)) % hosts_count();
     const bool are_all = between(blow, 0, 1) == 0;
-    size_t home[NODES_N], away[NODES_N];
+    size_t home[HOSTS_MAX], away[HOSTS_MAX];
 
-    for (size_t host = 0; host < NODES_N; host++) {
+    for (size_t host = 0; host < hosts_count(); host++) {
         home[host] = host;
-        away[host] = are_all ? (host + NODES_N + other - blow->victim) % NODES_N : host;
+        away[host] = are_all ? (host + hosts_count() + other - blow->victim) % hosts_count() : host;
     }
     if (!are_all) {
         away[blow->victim] = other;
@@ -334,6 +338,145 @@ static void swap_addresses(struct blow *blow)
     nodes_move(home);
 }
 
+/* ---- Connections that are refused or reset ---- */
+
+/* Makes the leader the victim, once all nodes follow it. */
+static void leader_choose(struct blow *blow)
+{
+    nodes_expect_ready();
+    blow->victim = nodes_leader();
+    client_suspect(blow->victim);
+}
+
+static void connections_reset(size_t host, size_t other)
+{
+    report_count(SECTION_JUDGED, "reset connections", links_reset(host, other));
+}
+
+/* To its followers the leader looks dead, but clients still reach it. */
+static void leader_rejected(struct blow *blow)
+{
+    leader_choose(blow);
+    const size_t leader = blow->victim;
+    const uint64_t way = between(blow, 0, 3);
+
+    holder_begin(leader);
+    client_hurry_all(nodes_election_ms() * 3 / 2);
+    if (way == 0) {
+        report_note("n%zu rejects incoming connections", leader);
+        links_reject(leader, LINKS_ALL, LINKS_INCOMING);
+    } else if (way == 1) {
+        report_note("n%zu rejects all connections", leader);
+        links_reject(leader, LINKS_ALL, LINKS_INCOMING | LINKS_OUTGOING);
+        connections_reset(leader, LINKS_ALL);
+    } else { /* The worst: the leader keeps its lease */
+        report_note("the others reject n%zu, which sees no reset", leader);
+        for (size_t host = 0; host < hosts_count(); host++) {
+            if (host != leader) {
+                links_reject(host, leader, LINKS_OUTGOING);
+            }
+        }
+        hosts_isolate(leader, HOSTS_HEARS);
+        for (size_t host = 0; host < hosts_count(); host++) {
+            if (host != leader) {
+                connections_reset(host, leader);
+            }
+        }
+    }
+    holder_renew(nodes_election_ms());
+    holder_judge(other_voter(blow));
+    expect_writes(blow, 1);
+    for (size_t host = 0; host < hosts_count(); host++) {
+        links_accept(host);
+    }
+    hosts_heal();
+}
+
+/* A proxy before the leader's port for peers: the connections through it end, and it is back a moment later. */
+static void proxy_restart(struct blow *blow)
+{
+    leader_choose(blow);
+    holder_begin(blow->victim);
+    for (uint64_t n = between(blow, 1, 3); n > 0; n--) {
+        const uint64_t down_ms = between(blow, 0, 100 + 3 * line_round_trip_ms());
+        report_note("the proxy of n%zu is down for %" PRIu64 " ms", blow->victim, down_ms);
+        client_hurry_all(down_ms + 300);
+        links_reject(blow->victim, LINKS_ALL, LINKS_INCOMING);
+        connections_reset(blow->victim, LINKS_ALL);
+        holder_renew(down_ms);
+        links_accept(blow->victim);
+        holder_renew(between(blow, 0, 300));
+    }
+    holder_judge(other_voter(blow));
+}
+
+/* Runs a fault after which the same node must lead in the same term. */
+static void expect_no_election(struct blow *blow, void (*fault)(struct blow *blow, size_t follower))
+{
+    const struct random choices = blow->random; /* Each try is the same fault */
+
+    for (unsigned n = 0; n < ELECTION_TRIES && !nodes_hang(); n++) {
+        leader_choose(blow);
+        for (size_t node = 0; node < nodes_voters(); node++) {
+            expect_caught_up(blow, node, blow->victim);
+        }
+        const uint64_t term = node_metric(blow->victim, "tierkv_raft_term");
+        blow->random = choices;
+        const size_t follower = other_voter(blow);
+        fault(blow, follower);
+        expect_caught_up(blow, follower, blow->victim);
+        if (nodes_leader() == blow->victim &&
+            node_metric(blow->victim, "tierkv_raft_term") == term) {
+            report_count(SECTION_JUDGED, "leaders that had to stay", 1);
+            return;
+        }
+        report_note("the term %" PRIu64 " of n%zu has ended", term, blow->victim);
+        report_count(SECTION_JUDGED, "tries that were repeated after an election", 1);
+    }
+    if (!nodes_hang()) {
+        report_finding("a needless election", "with each of %d tries of: %s, by %.3f s",
+                       ELECTION_TRIES, blow->name, report_seconds(clock_now_us()));
+    }
+}
+
+/* One link of the leader, or all. Where all reset, new connections get the time for their handshakes. */
+static void resets_repeat(struct blow *blow, size_t follower)
+{
+    const bool are_all = between(blow, 0, 1) == 0;
+    const uint64_t pause_ms = are_all ? 150 + 5 * line_round_trip_ms() : 0;
+    const uint64_t until_ms = clock_now_ms() + 2 * nodes_election_ms();
+
+    report_note("the links of n%zu reset%s", are_all ? blow->victim : follower,
+                are_all ? "" : ", but only those to the leader");
+    while (clock_now_ms() < until_ms) {
+        connections_reset(blow->victim, are_all ? LINKS_ALL : follower);
+        nodes_sleep(pause_ms + between(blow, 0, 150));
+    }
+}
+
+static void resetting_link(struct blow *blow)
+{
+    expect_no_election(blow, resets_repeat);
+}
+
+static void follower_reject(struct blow *blow, size_t follower)
+{
+    const bool hears = between(blow, 0, 1) == 0;
+
+    report_note("n%zu rejects %s n%zu", follower,
+                hears ? "its own connections to" : "all connections with", blow->victim);
+    links_reject(follower, blow->victim, LINKS_OUTGOING | (hears ? 0 : LINKS_INCOMING));
+    connections_reset(follower, blow->victim);
+    nodes_sleep(between(blow, 300 + 3 * line_round_trip_ms(), 2 * nodes_election_ms()));
+    expect_writes(blow, 1);
+    links_accept(follower);
+}
+
+static void one_follower_rejected(struct blow *blow)
+{
+    expect_no_election(blow, follower_reject);
+}
+
 /* ---- Clocks ---- */
 
 /* Writes go on under a leader that has taken over. */
@@ -341,7 +484,7 @@ static void hand_over(struct blow *blow, size_t successor)
 {
     const uint64_t until_ms = clock_now_ms() + 3 * nodes_election_ms();
 
-    while (successor < VOTERS_N && !node_leads(successor) && clock_now_ms() < until_ms) {
+    while (successor < nodes_voters() && !node_leads(successor) && clock_now_ms() < until_ms) {
         node_ask_to_hand_over(nodes_leader(), successor);
         nodes_sleep(200);
     }
@@ -512,6 +655,10 @@ static const struct disturbance {
     {"lossy links", lossy_links, 1, true, 0},
     {"flipped bits", flip_bits, 2, false, 0},
     {"swapped addresses", swap_addresses, 1, false, 0},
+    {"peers: leader behind a rejecting firewall", leader_rejected, 2, false, 0},
+    {"peers: leader behind a restarting proxy", proxy_restart, 1, false, 0},
+    {"peers: resetting link", resetting_link, 1, false, 0},
+    {"peers: one follower is rejected", one_follower_rejected, 1, false, 0},
     {"clock step", step_clock, 2, false, 0},
     {FOREIGN_FILES, tidy_up, 1, false, 0},
     {"data disk full", disk_full, 1, false, DISK_DATA},
@@ -573,12 +720,12 @@ static void strike(const struct disturbance *disturbance, uint64_t seed)
     struct blow blow = {.name = disturbance->name, .disk = disturbance->disk};
 
     random_init(&blow.random, seed);
-    for (size_t node = 0; node < NODES_N; node++) {
+    for (size_t node = 0; node < hosts_count(); node++) {
         foreign_plant(node);
     }
     const size_t leader = nodes_leader();
     blow.victim = disturbance->run != hand_over_late && between(&blow, 0, 2) == 0
-                      ? between(&blow, 0, NODES_N - 1)
+                      ? between(&blow, 0, hosts_count() - 1)
                       : leader;
     report_note("%s: n%zu, while n%zu leads", blow.name, blow.victim, leader);
     report_count(SECTION_DISTURBANCES, blow.name, 1);

@@ -47,7 +47,7 @@ static const struct {
 #define FILES_N (sizeof(files) / sizeof(files[0]))
 
 /* The file system that got the file: see disk_generation(). 0: none. */
-static uint64_t planted[NODES_N][FILES_N];
+static uint64_t planted[HOSTS_MAX][FILES_N];
 static bool has_begun;
 
 /* Of the file's folder. */
@@ -123,7 +123,7 @@ static void judge(size_t node, size_t i)
 
 void foreign_judge(void)
 {
-    for (size_t node = 0; node < NODES_N; node++) {
+    for (size_t node = 0; node < hosts_count(); node++) {
         for (size_t i = 0; i < FILES_N; i++) {
             if (is_planted(node, i)) {
                 judge(node, i);

@@ -4,7 +4,9 @@
 #include "chaos/line.h"
 
 #include "base/clock.h"
+#include "base/number.h"
 #include "chaos/client.h"
+#include "chaos/links.h"
 #include "lib/hosts.h"
 #include "lib/test.h"
 
@@ -12,6 +14,7 @@
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 #include <linux/virtio_net.h>
+#include <net/if.h>
 #include <netinet/ip.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -21,7 +24,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define FRAMES_MAX      4096 /* Further ones are lost */
+#define FRAMES_MAX      4096 /* For each host; further ones are lost */
 #define FRAME_BYTES_MAX (68u << 10)
 #define SOCKET_BYTES    (8 << 20)
 #define IDLE_MS         20
@@ -34,16 +37,24 @@ struct frame {
     size_t n;
 };
 
+/* The frames on their way to one host. */
+struct lane {
+    in_addr_t address;
+    struct frame frames[FRAMES_MAX];
+    uint64_t n_taken, n_sent;
+};
+
+/* The main thread changes it only while the thread does not run. */
 static struct {
     pthread_t thread;
     int fd;
-    struct sockaddr_ll to;
-    in_addr_t address;
+    struct sockaddr_ll bridge;
+    uint64_t delay_ms;
+    struct lane lanes[HOSTS_MAX];
+    const struct lane *faulty; /* Or NULL */
     struct line_faults faults;
     struct random random;
     uint64_t flip_due_ms, n_flipped;
-    struct frame frames[FRAMES_MAX];
-    uint64_t n_taken, n_sent;
     _Atomic bool stops;
 } line;
 
@@ -78,6 +89,17 @@ static void frame_flip(char *bytes, size_t n)
     line.n_flipped++;
 }
 
+/* NULL: the bridge itself forwards the frame. */
+static struct lane *lane_of(const char *bytes)
+{
+    for (struct lane *lane = line.lanes; lane < line.lanes + hosts_count(); lane++) {
+        if (memcmp(bytes + IP_AT + offsetof(struct iphdr, daddr), &lane->address, 4) == 0) {
+            return line.delay_ms > 0 || lane == line.faulty ? lane : NULL;
+        }
+    }
+    return NULL;
+}
+
 static void frame_take(void)
 {
     static char bytes[FRAME_BYTES_MAX];
@@ -87,31 +109,47 @@ static void frame_take(void)
         recvfrom(line.fd, bytes, sizeof(bytes), MSG_DONTWAIT, (struct sockaddr *)&from, &size);
 
     if (n < (ssize_t)(IP_AT + sizeof(struct iphdr)) || from.sll_protocol != htons(ETH_P_IP) ||
-        from.sll_pkttype != PACKET_OTHERHOST || line.n_taken - line.n_sent == FRAMES_MAX ||
-        memcmp(bytes + IP_AT + offsetof(struct iphdr, daddr), &line.address, 4) != 0) {
+        from.sll_pkttype != PACKET_OTHERHOST) {
         return;
     }
-    frame_flip(bytes, (size_t)n);
+    struct lane *lane = lane_of(bytes);
+    if (lane == NULL || lane->n_taken - lane->n_sent == FRAMES_MAX) {
+        return;
+    }
+    uint64_t due_ms = clock_now_ms() + line.delay_ms;
+    if (lane == line.faulty) {
+        frame_flip(bytes, (size_t)n);
+        due_ms += line.faults.delay_ms;
+    }
     void *copy = malloc((size_t)n);
     assert_non_null(copy);
-    line.frames[line.n_taken++ % FRAMES_MAX] =
-        (struct frame){.due_ms = clock_now_ms() + line.faults.delay_ms,
-                       .bytes = memcpy(copy, bytes, (size_t)n),
-                       .n = (size_t)n};
+    lane->frames[lane->n_taken++ % FRAMES_MAX] =
+        (struct frame){.due_ms = due_ms, .bytes = memcpy(copy, bytes, (size_t)n), .n = (size_t)n};
 }
 
 /* Returns the time until the next frame is due. */
-static int frames_send(uint64_t now_ms)
+static uint64_t lane_send(struct lane *lane, uint64_t now_ms)
 {
-    for (; line.n_sent < line.n_taken; line.n_sent++) {
-        const struct frame *frame = &line.frames[line.n_sent % FRAMES_MAX];
+    for (; lane->n_sent < lane->n_taken; lane->n_sent++) {
+        const struct frame *frame = &lane->frames[lane->n_sent % FRAMES_MAX];
         if (frame->due_ms > now_ms) {
-            return (int)(frame->due_ms - now_ms);
+            return frame->due_ms - now_ms;
         }
-        sendto(line.fd, frame->bytes, frame->n, 0, (struct sockaddr *)&line.to, sizeof(line.to));
+        sendto(line.fd, frame->bytes, frame->n, MSG_DONTWAIT, (struct sockaddr *)&line.bridge,
+               sizeof(line.bridge));
         free(frame->bytes);
     }
     return IDLE_MS;
+}
+
+static int frames_send(uint64_t now_ms)
+{
+    uint64_t wait_ms = IDLE_MS;
+
+    for (size_t host = 0; host < hosts_count(); host++) {
+        wait_ms = number_least(wait_ms, lane_send(&line.lanes[host], now_ms));
+    }
+    return (int)wait_ms;
 }
 
 static void *line_run(void *argument)
@@ -122,34 +160,83 @@ static void *line_run(void *argument)
             frame_take();
         }
     }
-    frames_send(UINT64_MAX);
     return NULL;
 }
 
-void line_begin(size_t host, struct line_faults faults)
+static void socket_open(void)
 {
     line.fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, htons(ETH_P_ALL));
     assert_true(line.fd >= 0);
     assert_int_equal(setsockopt(line.fd, SOL_PACKET, PACKET_VNET_HDR, &(int){1}, sizeof(int)), 0);
     setsockopt(line.fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, &(int){1}, sizeof(int));
     setsockopt(line.fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){SOCKET_BYTES}, sizeof(int));
-    line.to = (struct sockaddr_ll){.sll_family = AF_PACKET,
-                                   .sll_protocol = htons(ETH_P_IP),
-                                   .sll_ifindex = hosts_interface(host)};
-    line.address = inet_addr(hosts_address(host));
+    setsockopt(line.fd, SOL_SOCKET, SO_SNDBUFFORCE, &(int){SOCKET_BYTES}, sizeof(int));
+}
+
+static void line_start(void)
+{
+    line.stops = false;
+    assert_int_equal(pthread_create(&line.thread, NULL, line_run, NULL), 0);
+}
+
+static void line_stop(void)
+{
+    line.stops = true;
+    pthread_join(line.thread, NULL);
+}
+
+void line_open(uint64_t delay_ms)
+{
+    line.delay_ms = delay_ms;
+    line.bridge = (struct sockaddr_ll){.sll_family = AF_PACKET,
+                                       .sll_protocol = htons(ETH_P_IP),
+                                       .sll_ifindex = (int)if_nametoindex(HOSTS_BRIDGE)};
+    for (size_t host = 0; host < hosts_count(); host++) {
+        line.lanes[host].address = inet_addr(hosts_address(host));
+    }
+    if (delay_ms > 0) {
+        socket_open();
+        line_start();
+        for (size_t host = 0; host < hosts_count(); host++) {
+            links_divert(host);
+        }
+    }
+}
+
+uint64_t line_round_trip_ms(void)
+{
+    return 2 * line.delay_ms;
+}
+
+void line_begin(size_t host, struct line_faults faults)
+{
+    if (line.delay_ms > 0) {
+        line_stop();
+    } else {
+        socket_open();
+    }
+    line.faulty = &line.lanes[host];
     line.faults = faults;
     line.n_flipped = 0;
     random_init(&line.random, faults.seed);
-    line.stops = false;
-    assert_int_equal(pthread_create(&line.thread, NULL, line_run, NULL), 0);
-    hosts_isolate(host, HOSTS_HEARS);
+    line_start();
+    if (line.delay_ms == 0) {
+        links_divert(host);
+    }
 }
 
 uint64_t line_end(void)
 {
-    hosts_heal();
-    line.stops = true;
-    pthread_join(line.thread, NULL);
-    close(line.fd);
+    if (line.delay_ms == 0) {
+        links_forward();
+    }
+    line_stop();
+    line.faulty = NULL;
+    if (line.delay_ms > 0) {
+        line_start();
+    } else {
+        frames_send(UINT64_MAX);
+        close(line.fd);
+    }
     return line.n_flipped;
 }

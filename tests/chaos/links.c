@@ -87,11 +87,11 @@ void links_lose(size_t host, unsigned percent)
 {
     expect_done(run(
         "nft 'add table bridge losses;"
-        " add chain bridge losses forward { type filter hook forward priority 1; }';"
-        "for end in saddr daddr; do"
-        " nft add rule bridge losses forward ip $end %s numgen random mod 100 '<' %u counter drop;"
+        " add chain bridge losses out { type filter hook postrouting priority 1; }';"
+        "for ends in 'saddr %s ip daddr' 'daddr %s ip saddr'; do"
+        " nft add rule bridge losses out ip $ends %s/28 numgen random mod 100 '<' %u counter drop;"
         " done",
-        hosts_address(host), percent));
+        hosts_address(host), hosts_address(host), hosts_address(host), percent));
 }
 
 uint64_t links_keep(void)
@@ -104,5 +104,67 @@ uint64_t links_keep(void)
         n += strtoull(at + strlen(" packets "), NULL, 10);
     }
     free(rules);
+    return n;
+}
+
+void links_divert(size_t host)
+{
+    expect_done(run("nft 'add table bridge diverted;"
+                    " add chain bridge diverted forward { type filter hook forward priority 0; };"
+                    " add rule bridge diverted forward ip daddr %s drop'",
+                    hosts_address(host)));
+}
+
+void links_forward(void)
+{
+    expect_done(run("nft delete table bridge diverted"));
+}
+
+/* ---- Firewalls ---- */
+
+/* As nft(8) and ss(8) take it. Static. */
+static const char *addresses_of(size_t other)
+{
+    static char text[32];
+
+    snprintf(text, sizeof(text), "%s/%d", hosts_address(other == LINKS_ALL ? 0 : other),
+             other == LINKS_ALL ? 28 : 32);
+    return text;
+}
+
+static void rejection_add(size_t host, const char *hook, const char *end, size_t other)
+{
+    expect_done(run("ip netns exec %s nft 'add table ip firewall;"
+                    " add chain ip firewall %s { type filter hook %s priority 0; };"
+                    " add rule ip firewall %s ip %s %s tcp dport %d tcp flags & rst == 0"
+                    " reject with tcp reset'",
+                    hosts_name(host), hook, hook, hook, end, addresses_of(other), PEER_PORT));
+}
+
+void links_reject(size_t host, size_t other, unsigned directions)
+{
+    if ((directions & LINKS_INCOMING) != 0) {
+        rejection_add(host, "input", "saddr", other);
+    }
+    if ((directions & LINKS_OUTGOING) != 0) {
+        rejection_add(host, "output", "daddr", other);
+    }
+}
+
+void links_accept(size_t host)
+{
+    expect_done(run("ip netns exec %s nft flush ruleset", hosts_name(host)));
+}
+
+/* ss(8) prints a line for each connection that it has closed. */
+uint64_t links_reset(size_t host, size_t other)
+{
+    char *output = run("ss -N %s -HKtn state established dst %s '( sport = %d or dport = %d )'"
+                       " 2>/dev/null | wc -l",
+                       hosts_name(host), addresses_of(other), PEER_PORT, PEER_PORT);
+
+    assert_non_null(output);
+    const uint64_t n = strtoull(output, NULL, 10);
+    free(output);
     return n;
 }

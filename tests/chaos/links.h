@@ -1,4 +1,4 @@
-/* Narrow and lossy links between the hosts. Clients are not affected. Main thread only. */
+/* Narrow, lossy and rejecting links between the hosts. Clients are not affected. Main thread only. */
 #ifndef TIERKV_TESTS_DISTURBANCE_LINKS_H
 #define TIERKV_TESTS_DISTURBANCE_LINKS_H
 
@@ -18,5 +18,22 @@ void links_widen(size_t host);
 void links_lose(size_t host, unsigned percent);
 /* Ends all losses. Returns how many packets were lost. */
 uint64_t links_keep(void);
+
+/* For line.h: the bridge forwards no packets to this host, until links_forward(). */
+void links_divert(size_t host);
+void links_forward(void);
+
+/* In the place of `other`: all hosts. */
+#define LINKS_ALL SIZE_MAX
+/* Connections by who has opened them: the other host, or this one. */
+#define LINKS_INCOMING 1u
+#define LINKS_OUTGOING 2u
+/* The host's firewall refuses new connections of peers, and resets open ones at their next packet. */
+void links_reject(size_t host, size_t other, unsigned directions);
+/* Empties the host's firewall. */
+void links_accept(size_t host);
+/* Resets the host's open connections of peers, both ways. Returns how many: none if the kernel lacks
+ * INET_DIAG_DESTROY. */
+uint64_t links_reset(size_t host, size_t other);
 
 #endif

@@ -21,12 +21,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define EXIT_USAGE   2
-#define EXIT_SKIPPED 77
-#define ROUND_S_MAX  1200 /* Against a test that hangs itself */
-#define SEEDS_N      1000000000000
+#define EXIT_USAGE        2
+#define EXIT_SKIPPED      77
+#define ROUND_S_MAX       1200 /* Against a test that hangs itself */
+#define ROUND_TRIP_MS_MAX 200  /* A third of the shortest election timeout */
+#define SEEDS_N           1000000000000
 
 static const char *server, *only, *cold_disk;
+static struct round_options options = {.n_voters = 3};
 
 /* Even and odd seeds take turns, and with them rounds with and without TLS. */
 static uint64_t seed_next(uint64_t seed)
@@ -44,7 +46,7 @@ static int round_in_process(uint64_t seed, const char *folder)
         prctl(PR_SET_PDEATHSIG, SIGKILL);
         alarm(ROUND_S_MAX);
         setenv("TMPDIR", folder, 1);
-        _exit(round_run(seed, folder) ? EXIT_SUCCESS : EXIT_SKIPPED);
+        _exit(round_run(seed, folder, &options) ? EXIT_SUCCESS : EXIT_SKIPPED);
     }
     assert_int_equal(waitpid(pid, &status, 0), pid);
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
@@ -84,6 +86,12 @@ static bool round_report(uint64_t seed, bool is_first)
         if (cold_disk != NULL) {
             printf("--cold-disk %s ", cold_disk);
         }
+        if (options.n_voters != 3) {
+            printf("--voters %zu ", options.n_voters);
+        }
+        if (options.round_trip_ms != 0) {
+            printf("--round-trip %" PRIu64 " ", options.round_trip_ms);
+        }
         if (only != NULL) {
             printf("--only '%s' ", only);
         }
@@ -104,7 +112,7 @@ static bool number_read(const char *text, uint64_t *ret_number)
 
 int main(int argc, char **argv)
 {
-    uint64_t minutes = 2;
+    uint64_t minutes = 2, number;
     uint64_t seed = environment_number("TIERKV_SEED", random_hash(clock_now_ns()) % SEEDS_N);
 
     for (; argc > 2; argc -= 2, argv += 2) {
@@ -115,6 +123,12 @@ int main(int argc, char **argv)
         } else if (strcmp(argv[1], "--cold-disk") == 0 && strcmp(argv[2], "hard") == 0) {
             cold_disk = argv[2];
             disks_use_hard_disks();
+        } else if (strcmp(argv[1], "--voters") == 0 && number_read(argv[2], &number) &&
+                   (number == 3 || number == 5)) {
+            options.n_voters = number;
+        } else if (strcmp(argv[1], "--round-trip") == 0 && number_read(argv[2], &number) &&
+                   number <= ROUND_TRIP_MS_MAX) {
+            options.round_trip_ms = number;
         } else {
             break;
         }
@@ -125,7 +139,7 @@ int main(int argc, char **argv)
         (only != NULL && !disturbances_choose(only))) {
         fprintf(stderr,
                 "usage: tests/chaos/run [--server PROGRAM] [--only PATTERN] [--cold-disk hard] "
-                "[MINUTES] [SEED]\n");
+                "[--voters 3|5] [--round-trip MS] [MINUTES] [SEED]\n");
         return EXIT_USAGE;
     }
     setvbuf(stdout, NULL, _IOLBF, 0);

@@ -51,10 +51,10 @@ static struct cluster *cluster;
 static struct client admin;
 static uint64_t election_ms;
 static size_t n_crashes;
-static size_t logged_bytes[NODES_N]; /* Before the last start */
-static pid_t last_pids[NODES_N];
-static bool is_history_excused[NODES_N];
-static size_t judged_bytes[NODES_N]; /* Of its log, for gaps in the history */
+static size_t logged_bytes[HOSTS_MAX]; /* Before the last start */
+static pid_t last_pids[HOSTS_MAX];
+static bool is_history_excused[HOSTS_MAX];
+static size_t judged_bytes[HOSTS_MAX]; /* Of its log, for gaps in the history */
 static size_t excused_node;
 static struct excuse excuse;
 static bool has_tls, hangs;
@@ -82,7 +82,7 @@ static void identity_give(size_t host, size_t node)
     flag_add(host, "--node-id=n%zu", node);
     flag_add(host, "--data-dir=%s/node", disk_folder(disk_of(node, DISK_DATA)));
     flag_add(host, "--cold-dir=%s/node", disk_folder(disk_of(node, DISK_COLD)));
-    flag_add(host, "--observer=%s", node < VOTERS_N ? "false" : "true");
+    flag_add(host, "--observer=%s", node < nodes_voters() ? "false" : "true");
     if (has_tls) {
         char name[24], hosts[256];
         snprintf(name, sizeof(name), "n%zu", node);
@@ -102,14 +102,14 @@ bool nodes_open(struct random *random, const char *folder, bool is_secure)
     if (!disks_open(folder)) {
         return false;
     }
-    cluster = cluster_new(NODES_N, NULL);
+    cluster = cluster_new(hosts_count(), NULL);
     for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
         const char *value = NULL;
         while (value == NULL) {
             value = settings[i].values[random_below(random, CHOICES_MAX)];
         }
         report_note("%s: %s", settings[i].name, value);
-        for (size_t node = 0; node < NODES_N; node++) {
+        for (size_t node = 0; node < hosts_count(); node++) {
             flag_add(node, "--%s=%s", settings[i].name, value);
             is_history_excused[node] |= strcmp(settings[i].name, "log-retained-bytes") == 0 &&
                                         strcmp(value, LOG_AMPLE) != 0;
@@ -119,7 +119,7 @@ bool nodes_open(struct random *random, const char *folder, bool is_secure)
     /* A short one makes watches report their progress. With TLS, new connections cost too much. */
     const int idle_s = is_secure || random_below(random, 4) == 0 ? 60 : 1;
     report_note("election-timeout: %" PRIu64 "ms, idle-timeout: %ds", election_ms, idle_s);
-    for (size_t node = 0; node < NODES_N; node++) {
+    for (size_t node = 0; node < hosts_count(); node++) {
         flag_add(node, "--election-timeout=%" PRIu64 "ms", election_ms);
         flag_add(node, "--idle-timeout=%ds", idle_s);
         flag_add(node, "--etcd-listen=%s:%d", hosts_address(node), CLIENT_GRPC_PORT);
@@ -129,7 +129,7 @@ bool nodes_open(struct random *random, const char *folder, bool is_secure)
         cluster_use_tls(cluster);
         certificates_client(cluster_folder(cluster), "app");
     }
-    for (size_t node = 0; node < NODES_N; node++) {
+    for (size_t node = 0; node < hosts_count(); node++) {
         identity_give(node, node);
     }
     client_prepare(is_secure ? cluster_folder(cluster) : NULL);
@@ -141,6 +141,11 @@ bool nodes_open(struct random *random, const char *folder, bool is_secure)
 struct client *nodes_admin(void)
 {
     return &admin;
+}
+
+size_t nodes_voters(void)
+{
+    return hosts_count() - 1;
 }
 
 uint64_t nodes_election_ms(void)
@@ -223,7 +228,8 @@ static bool end_judge(size_t node, int status, int wanted)
 
 static void supervise(void)
 {
-    for (size_t node = 0; node < NODES_N && cluster != NULL; node++) { /* A trial has its own */
+    for (size_t node = 0; node < hosts_count() && cluster != NULL;
+         node++) { /* A trial has its own */
         int status;
         if (cluster_node_running(cluster, node) && cluster_node_ended(cluster, node, &status) &&
             !end_judge(node, status, -1) && !disk_has_failed(disk_of(node, DISK_DATA)) &&
@@ -324,10 +330,10 @@ void node_excuse(size_t node, const struct excuse *next)
 
 void nodes_close(void)
 {
-    for (size_t node = 0; node < NODES_N; node++) {
+    for (size_t node = 0; node < hosts_count(); node++) {
         node_signal(node, SIGTERM);
     }
-    for (size_t node = 0; node < NODES_N; node++) {
+    for (size_t node = 0; node < hosts_count(); node++) {
         stop_await(node);
         node_excuse_history(node);
     }
@@ -382,7 +388,7 @@ void nodes_be_patient(uint64_t since_ms, const char *format, ...)
     }
     report_finding(kind, "not so after %d s, at %.3f s: %s", PATIENCE_MS / 1000,
                    report_seconds(clock_now_us()), wanted);
-    for (size_t node = 0; node < NODES_N; node++) {
+    for (size_t node = 0; node < hosts_count(); node++) {
         const long leader = probe(node, "/leader"), ready = probe(node, "/readyz");
         report_note("n%zu: /leader %ld, /readyz %ld %.*s", node, leader, ready,
                     (int)strcspn(admin.body, "\n"), admin.body);
@@ -423,12 +429,22 @@ uint64_t node_metric(size_t node, const char *name)
     return metrics != NULL ? healing_metric(metrics, name) : 0;
 }
 
+static bool leader_find(size_t *ret_node)
+{
+    for (size_t node = 0; node < nodes_voters(); node++) {
+        if (node_leads(node)) {
+            *ret_node = node;
+            return true;
+        }
+    }
+    return false;
+}
+
 size_t nodes_leader(void)
 {
     size_t node = 0;
 
-    NODES_UNTIL(node_leads(node = 0) || node_leads(node = 1) || node_leads(node = 2),
-                "a node leads");
+    NODES_UNTIL(leader_find(&node), "a node leads");
     return node;
 }
 
@@ -439,14 +455,14 @@ static void expect_ready(size_t node)
 
 void nodes_expect_ready(void)
 {
-    for (size_t node = 0; node < NODES_N; node++) {
+    for (size_t node = 0; node < hosts_count(); node++) {
         expect_ready(node);
     }
 }
 
 void nodes_found(void)
 {
-    for (size_t node = 0; node < NODES_N; node++) {
+    for (size_t node = 0; node < hosts_count(); node++) {
         node_start(node);
         expect_ready(node);
     }
@@ -504,7 +520,7 @@ void node_replace(size_t node)
     disk_replace(disk_of(node, DISK_COLD));
     foreign_plant(node);
     node_start(node);
-    if (node < VOTERS_N) { /* An observer joins by itself */
+    if (node < nodes_voters()) { /* An observer joins by itself */
         NODES_UNTIL(replacement_ask(node), "n%zu is replaced", node);
     }
     expect_ready(node);
@@ -540,8 +556,8 @@ static bool observer_change(const char *verb)
 {
     char path[64];
 
-    snprintf(path, sizeof(path), "/members/n%d/%s", VOTERS_N, verb);
-    admin.node = (admin.node + 1) % NODES_N;
+    snprintf(path, sizeof(path), "/members/n%zu/%s", nodes_voters(), verb);
+    admin.node = (admin.node + 1) % hosts_count();
     return client_request(&admin, &(struct request){.method = "POST", .path = path, .body = ""}) ==
            200;
 }
@@ -553,7 +569,7 @@ void node_leave(size_t node)
     node_kill(node);
     flag_add(node, "--leave-on-stop");
     node_start(node);
-    NODES_UNTIL(node >= VOTERS_N || observer_change("promote"), "the observer gets a vote");
+    NODES_UNTIL(node >= nodes_voters() || observer_change("promote"), "the observer gets a vote");
     nodes_expect_ready();
     node_stop(node);
     report_count(SECTION_JUDGED, "nodes that have left",
@@ -571,7 +587,7 @@ void node_return(size_t node)
 }
 
 /* Whether the host's member list has each node at its present addresses. */
-static bool addresses_are_listed(size_t host, const size_t nodes[NODES_N])
+static bool addresses_are_listed(size_t host, const size_t nodes[HOSTS_MAX])
 {
     const json_t *members = probe(host, "/members") == 200 ? client_json(&admin) : NULL, *member;
     size_t i, n = 0;
@@ -579,7 +595,7 @@ static bool addresses_are_listed(size_t host, const size_t nodes[NODES_N])
     members = json_object_get(members, "members");
     json_array_foreach(members, i, member)
     {
-        for (size_t at = 0; at < NODES_N; at++) {
+        for (size_t at = 0; at < hosts_count(); at++) {
             json_t *wanted =
                 json_pack("[oss]", json_sprintf("n%zu", nodes[at]), cluster_address(cluster, at),
                           cluster_raft_address(cluster, at));
@@ -589,20 +605,20 @@ static bool addresses_are_listed(size_t host, const size_t nodes[NODES_N])
             json_decref(wanted);
         }
     }
-    return n == NODES_N;
+    return n == hosts_count();
 }
 
-void nodes_move(const size_t nodes[NODES_N])
+void nodes_move(const size_t nodes[HOSTS_MAX])
 {
-    static size_t present[NODES_N] = {0, 1, 2, 3};
+    static size_t present[HOSTS_MAX] = {0, 1, 2, 3, 4, 5, 6, 7};
 
-    for (size_t host = 0; host < NODES_N; host++) {
+    for (size_t host = 0; host < hosts_count(); host++) {
         if (nodes[host] != present[host]) {
             node_kill(host);
             node_excuse_history(host); /* Its log gets the lines of another node */
         }
     }
-    for (size_t host = 0; host < NODES_N; host++) {
+    for (size_t host = 0; host < hosts_count(); host++) {
         if (nodes[host] != present[host]) {
             report_note("the host of n%zu gets n%zu", host, nodes[host]);
             present[host] = nodes[host];
@@ -612,7 +628,7 @@ void nodes_move(const size_t nodes[NODES_N])
             node_start(host);
         }
     }
-    for (size_t host = 0; host < NODES_N; host++) {
+    for (size_t host = 0; host < hosts_count(); host++) {
         NODES_UNTIL(addresses_are_listed(host, nodes),
                     "the host of n%zu lists the members' new addresses", host);
     }
@@ -623,20 +639,20 @@ void nodes_move(const size_t nodes[NODES_N])
 static bool states_compare(void)
 {
     static const char *const names[2] = {"applied_index", "state_hash"};
-    char texts[NODES_N][2][64];
+    char texts[HOSTS_MAX][2][64];
 
-    for (size_t node = 0; node < NODES_N; node++) {
+    for (size_t node = 0; node < hosts_count(); node++) {
         if (!status_copy(node, names, texts[node]) || strcmp(texts[node][0], texts[0][0]) != 0) {
             return false;
         }
     }
-    for (size_t node = 1; node < NODES_N; node++) {
+    for (size_t node = 1; node < hosts_count(); node++) {
         if (strcmp(texts[node][1], texts[0][1]) != 0) {
             report_finding("states differ", "at index %s n0 has the hash %s, and n%zu %s",
                            texts[0][0], texts[0][1], node, texts[node][1]);
         }
     }
-    report_count(SECTION_JUDGED, "final states", NODES_N);
+    report_count(SECTION_JUDGED, "final states", hosts_count());
     return true;
 }
 

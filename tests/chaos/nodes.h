@@ -1,4 +1,4 @@
-/* The cluster of a round, three voters and an observer, and its supervisor.
+/* The cluster of a round, voters and an observer, and its supervisor. Each host of lib/hosts.h has a node.
  *
  * Whenever the main thread waits here, it looks for nodes that have ended by themselves. Such an end
  * is a finding, and the node starts again. Only a node with a failed or lost disk may stop, with status 1 and
@@ -10,8 +10,6 @@
 #include "chaos/client.h"
 
 #include <limits.h>
-
-#define VOTERS_N 3 /* The first nodes */
 
 /* What damage to its files allows a node. */
 struct excuse {
@@ -32,6 +30,8 @@ void nodes_restore(const char *path);
 
 /* A client with all rights. */
 struct client *nodes_admin(void);
+/* How many voters there are. They are the first nodes. */
+size_t nodes_voters(void);
 uint64_t nodes_election_ms(void);
 /* Whether they run release 0.2, which lacks rejoin and leave-on-stop. */
 bool nodes_predate_rejoin(void);
@@ -59,7 +59,7 @@ void node_excuse_history(size_t node);
 void node_excuse(size_t node, const struct excuse *next);
 /* Restarts on each host the node that `nodes` names for it, unless it runs there. Waits until all know the new
  * addresses. Until all nodes are back on their own hosts, the number of a node means its host everywhere. */
-void nodes_move(const size_t nodes[NODES_N]);
+void nodes_move(const size_t nodes[HOSTS_MAX]);
 
 bool node_leads(size_t node);
 /* Does not wait for the result. */

@@ -5,6 +5,7 @@
 #include "chaos/clocks.h"
 #include "chaos/disturbances.h"
 #include "chaos/foreign.h"
+#include "chaos/line.h"
 #include "chaos/nodes.h"
 #include "chaos/report.h"
 #include "chaos/service.h"
@@ -65,16 +66,17 @@ static void disturb(uint64_t seed, struct random *random, struct client *client)
     expect_achievements(writes);
 }
 
-bool round_run(uint64_t seed, const char *folder)
+bool round_run(uint64_t seed, const char *folder, const struct round_options *options)
 {
     struct random random;
     struct client client;
 
     random_init(&random, seed);
-    if (!hosts_open(NODES_N) || !nodes_open(&random, folder, round_is_secure(seed))) {
+    if (!hosts_open(options->n_voters + 1) || !nodes_open(&random, folder, round_is_secure(seed))) {
         return false;
     }
     clocks_open(folder);
+    line_open(options->round_trip_ms / 2);
     nodes_found();
     if (round_is_secure(seed) && !nodes_hang()) {
         users_add(nodes_admin());

@@ -6,12 +6,18 @@
 #define TIERKV_TESTS_DISTURBANCE_ROUND_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 /* No disturbance begins after this time. */
 #define ROUND_MS 30000
 /* What has not happened after this time hangs. Where all is well it takes a few seconds. */
 #define PATIENCE_MS 60000
+
+struct round_options {
+    size_t n_voters;
+    uint64_t round_trip_ms; /* Between any two nodes, all the time */
+};
 
 /* Whether the cluster of this round has TLS and users. */
 static inline bool round_is_secure(uint64_t seed)
@@ -21,6 +27,6 @@ static inline bool round_is_secure(uint64_t seed)
 
 /* Call this once in a process without threads, and then end the process. Findings go to report.h.
  * Returns false if the machine offers no namespaces or loop devices. */
-bool round_run(uint64_t seed, const char *folder);
+bool round_run(uint64_t seed, const char *folder, const struct round_options *options);
 
 #endif

@@ -24,7 +24,7 @@ void service_expect(struct client *client)
     static unsigned n_keys;
     char key[KEY_BYTES];
 
-    for (size_t node = 0; node < NODES_N; node++) {
+    for (size_t node = 0; node < hosts_count(); node++) {
         client->node = node;
         NODES_UNTIL(client_request(client, &redirected) == 200,
                     "a redirect of n%zu leads to the leader", node);

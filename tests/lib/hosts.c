@@ -47,7 +47,8 @@ static bool __attribute__((format(printf, 1, 2))) run(const char *format, ...)
 
 /* Leaves the machine's namespaces. The names of the test's own namespaces are in /run, so that it
  * gets a /run of its own, too. Ports of closed connections may be used again at once, because
- * clients open a new connection for each request. */
+ * clients open a new connection for each request. The cuts act where frames leave the bridge, and so
+ * also on frames that a test has delayed. */
 static bool leave(void)
 {
     if (unshare(CLONE_NEWNET | CLONE_NEWNS) != 0 ||
@@ -57,12 +58,13 @@ static bool leave(void)
         return false;
     }
     return run("echo 1 >/proc/sys/net/ipv4/tcp_tw_reuse;"
-               "ip link set lo up; ip link add bridge0 type bridge;"
-               "ip address add " NETWORK "254/24 dev bridge0; ip link set bridge0 up;"
+               "ip link set lo up; ip link add " HOSTS_BRIDGE " type bridge;"
+               "ip address add " NETWORK "254/24 dev " HOSTS_BRIDGE "; ip link set " HOSTS_BRIDGE
+               " up;"
                "nft 'add table bridge cuts;"
                " add set bridge cuts pairs { type ipv4_addr . ipv4_addr; };"
-               " add chain bridge cuts forward { type filter hook forward priority 0; };"
-               " add rule bridge cuts forward ip saddr . ip daddr @pairs drop'");
+               " add chain bridge cuts out { type filter hook postrouting priority 0; };"
+               " add rule bridge cuts out ip saddr . ip daddr @pairs drop'");
 }
 
 static bool add_host(size_t host)
@@ -72,7 +74,7 @@ static bool add_host(size_t host)
     snprintf(names[host], sizeof(names[host]), "host%zu", host);
     snprintf(addresses[host], sizeof(addresses[host]), NETWORK "%zu", host + 1);
     return run("ip netns add %s; ip link add %s type veth peer name eth0 netns %s;"
-               "ip link set %s master bridge0 up; ip -n %s address add %s/24 dev eth0;"
+               "ip link set %s master " HOSTS_BRIDGE " up; ip -n %s address add %s/24 dev eth0;"
                "ip -n %s link set lo up; ip -n %s link set eth0 up",
                name, name, name, name, name, addresses[host], name, name);
 }
@@ -103,6 +105,12 @@ const char *hosts_address(size_t host)
 {
     assert_true(host < n_hosts);
     return addresses[host];
+}
+
+const char *hosts_name(size_t host)
+{
+    assert_true(host < n_hosts);
+    return names[host];
 }
 
 int hosts_interface(size_t host)

@@ -14,7 +14,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define HOSTS_MAX 8
+#define HOSTS_MAX    8
+#define HOSTS_BRIDGE "bridge0"
 
 /* Call this once in a program, before it starts a thread. Returns false if the machine does not
  * allow it, and prints the reason on standard error. Skip tests that need hosts then. */
@@ -24,6 +25,9 @@ size_t hosts_count(void);
 
 /* The address of a host, without a port. Static. */
 const char *hosts_address(size_t host);
+
+/* The name of its network namespace. Static. */
+const char *hosts_name(size_t host);
 
 /* The number of the interface by which the bridge reaches the host. */
 int hosts_interface(size_t host);
