@@ -189,8 +189,9 @@ memory_group() {
 
 # Starting a cluster sets tierkv_leader or etcd_leader, the leader's client address.
 tierkv_nodes=() tierkv_http=() tierkv_raft=() tierkv_flags=()
+tierkv_grpc=() # By node; whoever sets an address gives the node this --etcd-listen
 side=tierkv # Begins the names of tierkvd's processes and folders
-scheme=http # https: node I has TLS on all ports, with nodeI.pem of $work/certificates
+scheme=http # https: node I of either store has TLS on all ports, with nodeI.pem of $work/certificates
 etcd_nodes=() etcd_client=() etcd_peer=()
 
 # tierkv_lay_out I: gives node I its addresses
@@ -211,7 +212,8 @@ tierkv_run() {
     done
     start "$side$1" "$tierkvd" --data-dir "$work/$side$1" --node-id "node$1" \
         --http-listen "${tierkv_http[$1]}" --raft-listen "${tierkv_raft[$1]}" --http-loops "$loops" \
-        --join "$(IFS=, && echo "${join[*]}")" "${tls[@]}" "${tierkv_flags[@]}"
+        --join "$(IFS=, && echo "${join[*]}")" "${tls[@]}" ${tierkv_grpc[$1]:+--etcd-listen "${tierkv_grpc[$1]}"} \
+        "${tierkv_flags[@]}"
 }
 
 # tierkv_start NODES [FLAG…]
@@ -256,15 +258,19 @@ tierkv_stop() {
     done
     stop "${running[@]}"
     rm -rf "$work/$side"[0-9]
-    tierkv_nodes=() tierkv_http=() tierkv_raft=()
+    tierkv_nodes=() tierkv_http=() tierkv_raft=() tierkv_grpc=()
 }
 
 # etcd_run I: (re)starts member I as etcd_start has laid it out
 etcd_run() {
+    local tls=() folder=$work/certificates
+    if [[ $scheme == https ]]; then
+        tls=(--{,peer-}"cert-file=$folder/node$1.pem" --{,peer-}"key-file=$folder/node$1.key" "--peer-trusted-ca-file=$folder/ca.pem")
+    fi
     start "etcd$1" env ETCD_UNSUPPORTED_ARCH="$(uname -m)" etcd --name "etcd$1" --data-dir "$work/etcd$1" \
-        --listen-client-urls "http://${etcd_client[$1]}" --advertise-client-urls "http://${etcd_client[$1]}" \
-        --listen-peer-urls "http://${etcd_peer[$1]}" --initial-advertise-peer-urls "http://${etcd_peer[$1]}" \
-        --initial-cluster "$etcd_members" --logger zap --log-level error
+        --listen-client-urls "$scheme://${etcd_client[$1]}" --advertise-client-urls "$scheme://${etcd_client[$1]}" \
+        --listen-peer-urls "$scheme://${etcd_peer[$1]}" --initial-advertise-peer-urls "$scheme://${etcd_peer[$1]}" \
+        --initial-cluster "$etcd_members" --logger zap --log-level error "${tls[@]}"
 }
 
 # etcd_start NODES
@@ -274,20 +280,21 @@ etcd_start() {
     for ((i = 1; i <= n; i++)); do
         free_port && etcd_client[i]=127.0.0.1:$port
         free_port && etcd_peer[i]=127.0.0.1:$port
-        etcd_members+="${etcd_members:+,}etcd$i=http://${etcd_peer[i]}"
+        etcd_members+="${etcd_members:+,}etcd$i=$scheme://${etcd_peer[i]}"
         etcd_nodes+=("etcd$i")
     done
     for ((i = 1; i <= n; i++)); do etcd_run "$i"; done
-    for ((i = 1; i <= n; i++)); do until_ok "etcd$i" 30 "http://${etcd_client[i]}/health" '"true"'; done
+    for ((i = 1; i <= n; i++)); do until_ok "etcd$i" 30 "$scheme://${etcd_client[i]}/health" '"true"'; done
     etcd_find_leader
 }
 
-# etcd_find_leader: waits for one
+# etcd_find_leader: waits for one; its number in $etcd_leader_node
 etcd_find_leader() {
     local deadline=$((SECONDS + 30))
     while ((SECONDS < deadline)); do
-        for etcd_leader in "${etcd_client[@]}"; do
-            if curl -s -m 2 -d '{}' "http://$etcd_leader/v3/maintenance/status" |
+        for etcd_leader_node in "${!etcd_client[@]}"; do
+            etcd_leader=${etcd_client[etcd_leader_node]}
+            if curl -s -m 2 -d '{}' "$scheme://$etcd_leader/v3/maintenance/status" |
                 grep -E '"member_id":"([0-9]+)".*"leader":"\1"' >/dev/null; then return 0; fi
         done
         sleep 0.05

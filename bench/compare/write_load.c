@@ -1,7 +1,7 @@
 /* Writes to a cluster without a pause, and reports how steadily the writes are acknowledged:
  * latencies, and the longest time without an acknowledgement. It can also stop a server by a
- * signal. Then it reports how long it took until writes were acknowledged again. bench/cluster is
- * based on it, and the parts of bench/server that write. It writes to etcd and NATS as well.
+ * signal, when the measurement begins. bench/cluster is based on it, and the parts of bench/server
+ * that write. It writes to etcd and NATS as well.
  *
  * Happy path: each call puts a random key. With --rate, calls begin by a schedule, even if earlier
  * ones are late, and latencies count from the scheduled time. Without it, a call begins when
@@ -15,6 +15,7 @@
  */
 #include "compare/connection.h"
 #include "compare/documents.h"
+#include "compare/tls_transport.h"
 #include "compare/writes.h"
 #include "tierbench/base/clock.h"
 #include "tierbench/base/latency.h"
@@ -64,6 +65,9 @@
     X(count, fill, "0", 0, 2,                                                                      \
       "writes each key once and ends; 1: at random, 2: the last one first")                        \
     X(count, cas, "0", 0, 1, "1: a key is written only if it is as the writer left it")            \
+    X(count, tls, "0", 0, 1, "1: connections have TLS")                                            \
+    X(count, silence_ms, "0", 0, 1e6,                                                              \
+      "a connection without an answer for so long counts as broken; 0: never")                     \
     X(count, kill, "0", 0, 1e9, "process to be sent a signal when the warm-up ends; 0: none")      \
     X(count, signal, "9", 1, 64, "that signal")
 
@@ -87,6 +91,8 @@ enum values { VALUES_SAME, VALUES_RANDOM, VALUES_JSON };
 struct node {
     char address[H2_ADDRESS_BYTES];
     struct connection connections[CONNECTIONS_MAX];
+    uint64_t heard_ns[CONNECTIONS_MAX]; /* The last answer, or when a call found it idle */
+    size_t n_under_way[CONNECTIONS_MAX];
     uint64_t rests_until_ns;
 };
 
@@ -131,7 +137,6 @@ struct load {
     uint64_t measured_ns; /* When measuring began */
     uint64_t last_ns;     /* Last acknowledgement */
     uint64_t gap_ns;      /* Longest time between two acknowledgements */
-    uint64_t gap_end_ns;  /* When that time ended */
     uint64_t n_redirected, n_repeated;
 };
 
@@ -153,7 +158,6 @@ static void count_acknowledged(struct load *load, const struct call *call)
         latency_add(&load->latency, now - call->began_ns);
         if (now - load->last_ns > load->gap_ns) {
             load->gap_ns = now - load->last_ns;
-            load->gap_end_ns = now;
         }
     }
     load->last_ns = now;
@@ -210,6 +214,8 @@ static void on_write_done(struct h2_request *request)
     struct load *load = call->load;
 
     load->n_under_way--;
+    call->node->n_under_way[call->connection]--;
+    call->node->heard_ns[call->connection] = clock_now_ns();
     if (load->revisions != NULL && request->status == 412) {
         load->n_repeated++;
         load->revisions[call->key] = 0;
@@ -245,6 +251,20 @@ static void on_write_done(struct h2_request *request)
     call_wait(call);
 }
 
+static bool node_connect(const struct load *load, struct node *node, size_t i)
+{
+    struct connection *connection = &node->connections[i];
+
+    if (connection_open(connection, node->address, load->api == API_NATS, CONNECT_MS_MAX) != 0) {
+        return false;
+    }
+    if (load->options.tls != 0 && !tls_transport_add(connection->h2, CONNECT_MS_MAX)) {
+        connection_close(connection);
+        return false;
+    }
+    return true;
+}
+
 /* Returns the next node to ask, with this connection open. NULL if there is none at the moment. */
 static struct node *node_choose(struct load *load, size_t connection)
 {
@@ -256,8 +276,7 @@ static struct node *node_choose(struct load *load, size_t connection)
             continue;
         }
         if (connection_is_open(&node->connections[connection]) ||
-            connection_open(&node->connections[connection], node->address, load->api == API_NATS,
-                            CONNECT_MS_MAX) == 0) {
+            node_connect(load, node, connection)) {
             return node;
         }
         node_rests(load, node);
@@ -278,6 +297,9 @@ static void send_waiting(struct load *load)
         if (node != NULL &&
             connection_submit(&node->connections[call->connection], &call->request)) {
             load->n_under_way++;
+            if (node->n_under_way[call->connection]++ == 0) {
+                node->heard_ns[call->connection] = clock_now_ns();
+            }
         } else {
             if (node != NULL) {
                 node_rests(load, node);
@@ -418,13 +440,20 @@ static void begin_due(struct load *load)
 
 /* ---- The loop ---- */
 
+static bool is_silent(const struct load *load, const struct node *node, size_t i)
+{
+    return load->options.silence_ms != 0 && node->n_under_way[i] > 0 &&
+           clock_now_ns() - node->heard_ns[i] > load->options.silence_ms * (NS_PER_SECOND / 1000);
+}
+
 /* Sends and receives as much as possible. Closes a broken connection; its calls then go to other
  * nodes. */
 static void node_work(struct load *load, struct node *node, size_t i)
 {
     struct connection *connection = &node->connections[i];
 
-    if (connection_is_open(connection) && !connection_work(connection)) {
+    if (connection_is_open(connection) &&
+        (!connection_work(connection) || is_silent(load, node, i))) {
         node_rests(load, node);
         connection_close(connection);
     }
@@ -524,7 +553,6 @@ static void print_report(const struct load *load)
 {
     writes_report(&load->latency, load->last_ns - load->measured_ns);
     printf("longest_gap_ms %.3f\n", (double)load->gap_ns / 1e6);
-    printf("flows_again_ms %.3f\n", (double)(load->gap_end_ns - load->measured_ns) / 1e6);
     printf("redirected %" PRIu64 "\n", load->n_redirected);
     printf("repeated %" PRIu64 "\n", load->n_repeated);
 }
@@ -624,11 +652,16 @@ int main(int argc, char **argv)
         fprintf(stderr, "write_load: --cas works neither with --fill nor with NATS\n");
         return 2;
     }
+    if (load.options.tls != 0 && load.api == API_NATS) {
+        fprintf(stderr, "write_load: --tls does not work with NATS\n");
+        return 2;
+    }
     if ((load.options.fill != 0 && !fill_open(&load)) || !calls_open(&load)) {
         fprintf(stderr, "write_load: out of memory\n");
         return 1;
     }
     signal(SIGTERM, on_signal);
+    signal(SIGPIPE, SIG_IGN);
     bool fine = measure_writes(&load);
     if (fine) {
         print_report(&load);

@@ -24,6 +24,8 @@
 
 struct h2_client {
     int fd;
+    const struct h2_transport *transport; /* Or NULL */
+    void *context;                        /* Of the transport */
     bool broken;
     nghttp2_session *session;
     char address[H2_ADDRESS_BYTES];
@@ -228,6 +230,12 @@ int h2_client_open(const char *address, unsigned timeout_ms, struct h2_client **
     return 0;
 }
 
+void h2_client_use(struct h2_client *client, const struct h2_transport *transport, void *context)
+{
+    client->transport = transport;
+    client->context = context;
+}
+
 void h2_client_close(struct h2_client *client)
 {
     if (client == NULL) {
@@ -241,6 +249,9 @@ void h2_client_close(struct h2_client *client)
         request->done(request);
     }
     nghttp2_session_del(client->session);
+    if (client->transport != NULL) {
+        client->transport->close(client->context);
+    }
     if (client->fd >= 0) {
         close(client->fd);
     }
@@ -306,7 +317,9 @@ static bool receive(struct h2_client *client)
     static _Thread_local uint8_t buffer[RECEIVE_BYTES];
 
     for (;;) {
-        ssize_t n = recv(client->fd, buffer, sizeof(buffer), 0);
+        ssize_t n = client->transport != NULL
+                        ? client->transport->receive(client->context, buffer, sizeof(buffer))
+                        : recv(client->fd, buffer, sizeof(buffer), 0);
         if (n == 0) {
             return false;
         }
@@ -349,7 +362,10 @@ static bool transmit(struct h2_client *client)
         if (client->unsent_bytes == 0) {
             return true;
         }
-        ssize_t sent = send(client->fd, client->unsent, client->unsent_bytes, MSG_NOSIGNAL);
+        ssize_t sent =
+            client->transport != NULL
+                ? client->transport->send(client->context, client->unsent, client->unsent_bytes)
+                : send(client->fd, client->unsent, client->unsent_bytes, MSG_NOSIGNAL);
         if (sent < 0) {
             return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR;
         }

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #define H2_ADDRESS_BYTES 280 /* For "host:port" with its NUL */
 
@@ -44,6 +45,16 @@ int h2_socket_connect(const char *address, unsigned timeout_ms);
 
 /* Connects; blocks for at most `timeout_ms`. Returns 0 or a negative errno. */
 int h2_client_open(const char *address, unsigned timeout_ms, struct h2_client **ret_client);
+
+/* A layer between the client and its socket, such as TLS. The results are those of recv() and send(). */
+struct h2_transport {
+    ssize_t (*receive)(void *context, void *bytes, size_t n);
+    ssize_t (*send)(void *context, const void *bytes, size_t n);
+    void (*close)(void *context);
+};
+
+/* Call this before the first h2_client_work(). `transport` is borrowed. */
+void h2_client_use(struct h2_client *client, const struct h2_transport *transport, void *context);
 
 /* Ends all unfinished requests with status 0. `client` may be NULL. Do not call this inside
  * `done`. */

@@ -1,0 +1,62 @@
+/* See tls_transport.h. Single-threaded. */
+#include "compare/tls_transport.h"
+
+#include <errno.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <poll.h>
+
+/* Turns the result of SSL_read() or SSL_write() into that of recv() or send(). */
+static ssize_t result_of(const SSL *tls, int n)
+{
+    if (n > 0) {
+        return n;
+    }
+    const int error = SSL_get_error(tls, n);
+    ERR_clear_error();
+    errno = error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE ? EAGAIN : ECONNRESET;
+    return -1;
+}
+
+static ssize_t tls_receive(void *tls, void *bytes, size_t n)
+{
+    return result_of(tls, SSL_read(tls, bytes, (int)n));
+}
+
+static ssize_t tls_send(void *tls, const void *bytes, size_t n)
+{
+    return result_of(tls, SSL_write(tls, bytes, (int)n));
+}
+
+static void tls_close(void *tls)
+{
+    SSL_free(tls);
+}
+
+bool tls_transport_add(struct h2_client *client, unsigned timeout_ms)
+{
+    static const struct h2_transport transport = {tls_receive, tls_send, tls_close};
+    static SSL_CTX *context;
+    struct pollfd polled = {.fd = h2_client_fd(client)};
+
+    if (context == NULL) {
+        context = SSL_CTX_new(TLS_client_method());
+    }
+    SSL *tls = context != NULL ? SSL_new(context) : NULL;
+    if (tls == NULL) {
+        return false;
+    }
+    h2_client_use(client, &transport, tls);
+    SSL_set_mode(tls, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    if (SSL_set_fd(tls, polled.fd) != 1 ||
+        SSL_set_alpn_protos(tls, (const unsigned char *)"\2h2", 3) != 0) {
+        return false;
+    }
+    while (result_of(tls, SSL_connect(tls)) < 0) {
+        polled.events = SSL_want_write(tls) ? POLLOUT : POLLIN;
+        if (errno != EAGAIN || poll(&polled, 1, (int)timeout_ms) <= 0) {
+            return false;
+        }
+    }
+    return true;
+}

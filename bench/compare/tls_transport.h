@@ -1,0 +1,12 @@
+/* TLS for a connection of h2_client.h. It does not check the server's certificate: the loads talk only to
+ * servers that their script has started. The program must ignore SIGPIPE. */
+#ifndef TIERKV_BENCH_COMPARE_TLS_TRANSPORT_H
+#define TIERKV_BENCH_COMPARE_TLS_TRANSPORT_H
+
+#include "tierbench/replay/h2_client.h"
+
+/* Call this before the client's first h2_client_work(). It blocks for the handshake, and waits at most
+ * `timeout_ms` for each of the server's messages. After false the caller has to close the client. */
+bool tls_transport_add(struct h2_client *client, unsigned timeout_ms);
+
+#endif
