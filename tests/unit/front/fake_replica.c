@@ -329,19 +329,6 @@ const char *replica_role_name(enum replica_role role)
     return role == REPLICA_LEADER ? "leader" : "follower";
 }
 
-const char *replica_strerror(int error)
-{
-    switch (error) {
-#define X(name, code, message)                                                                     \
-    case name:                                                                                     \
-        return message;
-        REPLICA_ERRORS(X)
-#undef X
-    default:
-        return "unknown";
-    }
-}
-
 uint64_t replica_incarnation(const struct replica *replica)
 {
     return 1;
