@@ -3,6 +3,7 @@
 
 #include "core/kv/write.h"
 #include "sim/sim_counts.h"
+#include "sim/sim_erasure.h"
 
 #include "tiers/tiers.h"
 
@@ -314,6 +315,7 @@ static struct replica_operation *operation_make(struct sim_client *client)
                                                         sizeof(client->value));
         random_fill(&all->random, all->value, change.value.n);
         memcpy(all->value, &client->value, sizeof(client->value));
+        memcpy(all->value + sizeof(client->value), SIM_ERASURE_MARK, SIM_ERASURE_MARK_BYTES);
         change.value.at = (const char *)all->value;
     }
     return kv_write_operation(&(struct kv_write){0}, &change, 1);

@@ -33,6 +33,12 @@
     X(KEYS_ENDED, "keys whose time was over")                                                      \
     X(WATCHED, "pages of changes for watchers")                                                    \
     X(WATCH_READINGS, "pages that came from the history")                                          \
+    X(WATCHES_ERASED, "watchers that were told of an erasure")                                     \
+    X(RULES_CONFIRMED, "quotas confirmed by all members")                                          \
+    X(QUOTA_WRITES, "writes within a quota")                                                       \
+    X(QUOTA_REFUSALS, "writes refused for a quota")                                                \
+    X(ERASURES, "erasures")                                                                        \
+    X(VALUES_KEPT, "values that erasures have left in the files")                                  \
     X(ELECTIONS, "elections won")                                                                  \
     X(MESSAGES_LOST, "messages lost")                                                              \
     X(MESSAGES_DOUBLED, "messages doubled")                                                        \

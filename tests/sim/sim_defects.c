@@ -1,7 +1,9 @@
 /* Plants defects into the tested code, of the kinds that the simulation has to find. The linker
  * uses these functions instead of the real ones. */
+#include "cluster/replica/quota/verdict.h"
 #include "cluster/replica/replica_private.h"
 #include "core/kv/call.h"
+#include "core/watch/erased.h"
 #include "record/record.h"
 #include "sim/sim_client.h"
 #include "sim/sim_release.h"
@@ -183,6 +185,54 @@ enum kv_step step_maybe(struct kv_call *call)
         call->watch.after = kv_applied(call);
     }
     return step;
+}
+
+/* ---- Quotas and erasures ---- */
+
+struct quota_verdict verdict_really(struct ledger *ledger, const struct command_view *command,
+                                    const struct verdict_sizes *sizes,
+                                    uint64_t now_ns) __asm__("__real_verdict_find");
+struct quota_verdict verdict_maybe(struct ledger *ledger, const struct command_view *command,
+                                   const struct verdict_sizes *sizes,
+                                   uint64_t now_ns) __asm__("__wrap_verdict_find");
+bool touches_really(struct erased *erased, const struct range_keys *keys,
+                    uint64_t after) __asm__("__real_erased_touches");
+bool touches_maybe(struct erased *erased, const struct range_keys *keys,
+                   uint64_t after) __asm__("__wrap_erased_touches");
+int purge_really(struct tiers *tiers, uint64_t serial, uint64_t revision, const void *from,
+                 size_t from_len, const void *to, size_t to_len) __asm__("__real_tiers_purge_at");
+int purge_maybe(struct tiers *tiers, uint64_t serial, uint64_t revision, const void *from,
+                size_t from_len, const void *to, size_t to_len) __asm__("__wrap_tiers_purge_at");
+
+struct quota_verdict verdict_maybe(struct ledger *ledger, const struct command_view *command,
+                                   const struct verdict_sizes *sizes, uint64_t now_ns)
+{
+    struct quota_verdict verdict = verdict_really(ledger, command, sizes, now_ns);
+
+    if (verdict.kind == VERDICT_WAITS_FOR_WRITES &&
+        sim_world->story->defect == SIM_DEFECT_IN_FLIGHT_NOT_COUNTED) {
+        verdict.kind = VERDICT_FITS;
+    }
+    return verdict;
+}
+
+bool touches_maybe(struct erased *erased, const struct range_keys *keys, uint64_t after)
+{
+    return sim_world->story->defect != SIM_DEFECT_ERASED_WATCHED &&
+           touches_really(erased, keys, after);
+}
+
+int purge_maybe(struct tiers *tiers, uint64_t serial, uint64_t revision, const void *from,
+                size_t from_len, const void *to, size_t to_len)
+{
+    char end[SIM_KEY_BYTES] = {0};
+
+    if (sim_world->story->defect != SIM_DEFECT_PURGE_OF_ONE_KEY) {
+        return purge_really(tiers, serial, revision, from, from_len, to, to_len);
+    }
+    assert(from_len < sizeof(end));
+    return purge_really(tiers, serial, revision, from, from_len, memcpy(end, from, from_len),
+                        from_len + 1);
 }
 
 /* ---- Repairs ---- */

@@ -42,7 +42,10 @@ static const char *const defects[SIM_DEFECTS] = {[SIM_DEFECT_NONE] = "none",
                                                  [SIM_DEFECT_PAGES_NOT_REBASED] = "pages",
                                                  [SIM_DEFECT_RESULTS_NOT_REBASED] = "results",
                                                  [SIM_DEFECT_READ_NOT_GUARDED] = "compare",
-                                                 [SIM_DEFECT_WAIT_FROM_NOW] = "wait"};
+                                                 [SIM_DEFECT_WAIT_FROM_NOW] = "wait",
+                                                 [SIM_DEFECT_IN_FLIGHT_NOT_COUNTED] = "quota",
+                                                 [SIM_DEFECT_ERASED_WATCHED] = "erased",
+                                                 [SIM_DEFECT_PURGE_OF_ONE_KEY] = "purge"};
 
 static bool defect_read(const char *name, enum sim_defect *ret_defect)
 {
@@ -66,7 +69,8 @@ static int usage(void)
         "--covers: each kind of event has to happen. --defect: what is broken on purpose\n"
         "(read, answer, vote, sync, skip, twice, elsewhere, lease, handover, guard, request, "
         "lock,\n"
-        "delete, version, miss, repeat, copy, pages, results, compare, wait).\n"
+        "delete, version, miss, repeat, copy, pages, results, compare, wait, quota, erased,\n"
+        "purge).\n"
         "--trace prints each event, and logs of the nodes to standard error; for one seed:\n"
         "  sim --first 17 --seeds 1 --trace\n",
         stderr);

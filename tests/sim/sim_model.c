@@ -6,8 +6,10 @@
 #include "state/command/codec.h"
 #include "state/command/compression.h"
 #include "state/machine/state.h"
+#include "state/rules/change.h"
 
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
@@ -40,6 +42,10 @@ struct sim_model {
     size_t n_requests, requests_capacity;
     struct sim_model_result *results;
     size_t n_results;
+    struct sim_model_rule *rules;
+    size_t n_rules, rules_capacity;
+    struct sim_model_erasure *erasures;
+    size_t n_erasures, erasures_capacity;
     uint64_t index; /* Of the present entry */
 };
 
@@ -58,6 +64,8 @@ void sim_model_free(struct sim_model *model)
     free(model->changes);
     free(model->requests);
     free(model->results);
+    free(model->rules);
+    free(model->erasures);
     command_decompressor_free(model->decompressor);
     free(model);
 }
@@ -127,8 +135,10 @@ static size_t range_end(const struct sim_model *model, const struct command_op *
 static void change_note(struct sim_model *model, const void *key, size_t key_len,
                         const struct command_op *op)
 {
-    struct sim_model_change change = {
-        .revision = model->revision, .key_len = key_len, .deleted = op == NULL};
+    struct sim_model_change change = {.revision = model->revision,
+                                      .index = model->index,
+                                      .key_len = key_len,
+                                      .deleted = op == NULL};
     memcpy(change.key, key, key_len);
     if (op != NULL) {
         change.value = XXH3_64bits(op->value, op->value_len) | 1;
@@ -428,6 +438,74 @@ static void txn_apply(struct sim_model *model, struct command_view command)
     }
 }
 
+/* ---- Rules and erasures ---- */
+
+/* The last operation says what to do. False: the command was carried out before. */
+static bool last_op_take(struct sim_model *model, struct command_view *command,
+                         struct command_op *ret_op)
+{
+    command_view_next(command, ret_op);
+    if (ret_op->type == COMMAND_OP_REQUEST && is_repeated(model, ret_op->key)) {
+        return false;
+    }
+    for (size_t i = 1; i < command->n_ops; i++) {
+        command_view_next(command, ret_op);
+    }
+    return true;
+}
+
+static void rule_apply(struct sim_model *model, const struct command_op *op)
+{
+    struct rules_change change;
+    struct rule *rule;
+    if (!rules_change_decode(op->value, op->value_len, &change) ||
+        rule_row_decode(change.name, 1, change.row, change.row_bytes, &rule) != RULES_ACCEPTED) {
+        sim_fail("the rule at index %llu does not decode", (unsigned long long)model->index);
+    }
+    model->rules =
+        sim_grow(model->rules, &model->rules_capacity, model->n_rules + 1, sizeof(*model->rules));
+    struct sim_model_rule *set = &model->rules[model->n_rules++];
+    *set = (struct sim_model_rule){
+        .index = model->index, .bytes_max = rule->bytes_max, .keys_max = rule->keys_max};
+    snprintf(set->name, sizeof(set->name), "%s", rule->name);
+    rule_release(rule);
+}
+
+static bool names_key(const struct command_op *op, const void *key, size_t key_len)
+{
+    const int order = keys_compare(key, key_len, op->key, op->key_len);
+    return op->type == COMMAND_OP_DELETE
+               ? order == 0
+               : order >= 0 && keys_compare(key, key_len, op->value, op->value_len) < 0;
+}
+
+static void erasure_apply(struct sim_model *model, const struct command_op *op)
+{
+    model->erasures = sim_grow(model->erasures, &model->erasures_capacity, model->n_erasures + 1,
+                               sizeof(*model->erasures));
+    model->erasures[model->n_erasures++] =
+        (struct sim_model_erasure){model->index, model->revision};
+    for (size_t i = 0; i < model->n_changes; i++) {
+        struct sim_model_change *at = &model->changes[i];
+        if (at->erasure == 0 && !at->deleted && names_key(op, at->key, at->key_len) &&
+            sim_model_find(model, at->key, at->key_len).meta.mod_revision != at->revision) {
+            at->erasure = model->n_erasures;
+        }
+    }
+}
+
+const struct sim_model_rule *sim_model_rules(const struct sim_model *model, size_t *ret_n)
+{
+    *ret_n = model->n_rules;
+    return model->rules;
+}
+
+const struct sim_model_erasure *sim_model_erasures(const struct sim_model *model, size_t *ret_n)
+{
+    *ret_n = model->n_erasures;
+    return model->erasures;
+}
+
 /* ---- Entries ---- */
 
 /* Takes a revision if something changes. The cluster's id counts as member 0. */
@@ -490,6 +568,10 @@ static void command_apply(struct sim_model *model, struct command_view *command)
         return;
     } else if (command->type == COMMAND_TXN) {
         txn_apply(model, *command);
+    } else if (command->type == COMMAND_RULE || command->type == COMMAND_ERASE) {
+        if (last_op_take(model, command, &op)) {
+            (command->type == COMMAND_RULE ? rule_apply : erasure_apply)(model, &op);
+        }
     } else {
         simple_apply(model, command);
     }

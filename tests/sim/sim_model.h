@@ -28,7 +28,8 @@ struct sim_model_key {
 
 /* A new version of a key. */
 struct sim_model_change {
-    uint64_t revision;
+    uint64_t revision, index;
+    uint64_t erasure; /* The serial of the first one that has erased this version; or 0 */
     unsigned char key[SIM_MODEL_KEY_BYTES];
     size_t key_len;
     bool deleted;
@@ -37,6 +38,17 @@ struct sim_model_change {
     size_t text_len;
     struct tiers_meta meta;
     struct tiers_claims claims;
+};
+
+/* A rule as it was set at a log index. */
+struct sim_model_rule {
+    uint64_t index;
+    char name[SIM_MODEL_KEY_BYTES];
+    uint64_t bytes_max, keys_max;
+};
+
+struct sim_model_erasure {
+    uint64_t index, revision;
 };
 
 /* The result of a transaction. Its author is "t" and its serial number. */
@@ -70,5 +82,8 @@ const struct sim_model_change *sim_model_changes(const struct sim_model *model, 
 /* The last change of the key up to that revision, or NULL. Valid until the next entry. */
 const struct sim_model_change *sim_model_version(const struct sim_model *model, const void *key,
                                                  size_t key_len, uint64_t revision);
+/* All that were applied, in their order. Valid until the next entry. */
+const struct sim_model_rule *sim_model_rules(const struct sim_model *model, size_t *ret_n);
+const struct sim_model_erasure *sim_model_erasures(const struct sim_model *model, size_t *ret_n);
 
 #endif

@@ -223,12 +223,21 @@ bool resident_mostly(struct warm_read *read, struct warm_residency *residency,
                                      : resident_really(read, residency, space, key, key_len);
 }
 
+/* The Raft loop reads pages only to count the keys of a quota. It polls for them. */
+static bool is_count(const struct reader_job *job)
+{
+    return job->inbox != NULL && !sim_fiber_runs();
+}
+
 bool submit_for_later(struct reader_pool *pool, struct reader_job *job)
 {
     struct sim_node *node = sim_node_current;
 
-    if (node == NULL || pool != node->tiers->preload_pool) {
+    if (node == NULL || (pool != node->tiers->preload_pool && !is_count(job))) {
         return submit_really(pool, job);
+    }
+    if (job->inbox != NULL) {
+        job->inbox->n_away++;
     }
     job->next = node->preloads;
     node->preloads = job;
@@ -246,8 +255,14 @@ void sim_node_preload(struct sim_node *node)
         sim_fail("no memory for a snapshot");
     }
     while ((job = node->preloads) != NULL) {
+        struct reader_inbox *inbox = job->inbox;
         node->preloads = job->next;
         job->run(job, snapshot);
+        if (inbox != NULL) {
+            job->next = NULL;
+            *inbox->tail = job;
+            inbox->tail = &job->next;
+        }
     }
     warm_read_close(snapshot);
 }
@@ -370,6 +385,7 @@ static int replica_open(struct sim_node *node, bool bootstrap, char *error, size
                                       .state_commit = state_commit,
                                       .state_received = state_received,
                                       .on_changes = sim_watches_changes,
+                                      .on_erased = sim_watches_erased,
                                       .on_failed = on_failed,
                                       .context = node};
     struct tiers_position position;

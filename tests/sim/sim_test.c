@@ -164,6 +164,21 @@ static void a_wait_from_the_wrong_revision_is_found(void **unused)
     is_found(SIM_DEFECT_WAIT_FROM_NOW, SIM_MOOD_CALM, 50, "has missed the change");
 }
 
+static void a_quota_that_overlooks_writes_in_flight_is_found(void **unused)
+{
+    is_found(SIM_DEFECT_IN_FLIGHT_NOT_COUNTED, SIM_MOOD_CALM, 50, "exceeds a quota");
+}
+
+static void a_watcher_that_gets_an_erased_version_is_found(void **unused)
+{
+    is_found(SIM_DEFECT_ERASED_WATCHED, SIM_MOOD_CALM, 100, "which is erased");
+}
+
+static void an_erased_value_that_stays_in_a_file_is_found(void **unused)
+{
+    is_found(SIM_DEFECT_PURGE_OF_ONE_KEY, SIM_MOOD_CALM, 100, "has the erased value");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -190,6 +205,9 @@ int main(void)
         cmocka_unit_test(results_that_are_not_rebased_after_the_commit_are_found),
         cmocka_unit_test(a_compare_without_its_guard_is_found),
         cmocka_unit_test(a_wait_from_the_wrong_revision_is_found),
+        cmocka_unit_test(a_quota_that_overlooks_writes_in_flight_is_found),
+        cmocka_unit_test(a_watcher_that_gets_an_erased_version_is_found),
+        cmocka_unit_test(an_erased_value_that_stays_in_a_file_is_found),
     };
     if (access("/dev/shm", W_OK) == 0) {
         setenv("TMPDIR", "/dev/shm", 0);

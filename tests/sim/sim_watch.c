@@ -32,6 +32,7 @@ struct port {
     struct inbox *replies;
     struct reading *readings;
     bool subscribed, asking, asks_again;
+    bool feeds;       /* Watchers that are up to date get a new entry */
     uint64_t idle_ms; /* When the feed may end */
 };
 
@@ -99,6 +100,20 @@ static const struct sim_model_change *change_next(const struct follower *followe
     return NULL;
 }
 
+/* The erasure of this version, if the node has applied it. Else NULL. */
+static const struct sim_model_erasure *erasure_of(const struct sim_model_change *change,
+                                                  const struct sim_node *node)
+{
+    struct tiers_position position;
+    size_t n;
+    const struct sim_model_erasure *all = sim_model_erasures(node->world->model, &n);
+    if (change->erasure == 0) {
+        return NULL;
+    }
+    tiers_position_applied(node->tiers, &position);
+    return all[change->erasure - 1].index <= position.index ? &all[change->erasure - 1] : NULL;
+}
+
 static bool is_event(const struct sim_model_change *change, const struct watch_event *event)
 {
     /* An event from the history has the model's hash in place of the value. */
@@ -135,6 +150,11 @@ static void seen_check(struct follower *follower, const struct watch_event *even
                      (unsigned long long)(change != NULL ? change->revision : 0),
                      (unsigned long long)(i < n_events ? events[i].revision : 0));
         }
+        if (!follower->port->feeds && erasure_of(change, follower->port->node) != NULL) {
+            sim_fail("watcher %zu at %s gets the version of revision %llu, which is erased",
+                     follower->number, follower->port->node->name,
+                     (unsigned long long)change->revision);
+        }
     }
     follower->seen = revision > follower->seen ? revision : follower->seen;
 }
@@ -166,8 +186,13 @@ static void delivered(struct watcher *watcher, struct watch_page *page)
 
 static void read_failed(struct watcher *watcher, int reason, uint64_t oldest)
 {
-    sim_fail("a watcher gets nothing more: reason %d, oldest %llu", reason,
-             (unsigned long long)oldest);
+    struct follower *follower = (struct follower *)watcher;
+    if (reason != HUB_COMPACTED) {
+        sim_fail("a watcher gets nothing more: reason %d", reason);
+    }
+    sim_count(SIM_COUNT_WATCHES_ERASED);
+    follower->seen = oldest - 1;
+    watcher_restart(follower->port->hub, watcher, follower->seen);
 }
 
 static void follower_leave(struct follower *follower)
@@ -259,7 +284,8 @@ static void hub_reads(void *context, struct hub_reading *reading)
     sim_count(SIM_COUNT_WATCH_READINGS);
 }
 
-/* Answers as the history does: whole revisions, up to what this node has applied. */
+/* Answers as the history does: whole revisions, up to what this node has applied. The answer ends before
+ * an erased version, and fails if that comes first. */
 static void reading_answer(const struct port *port, const struct range_keys *keys,
                            struct hub_reading *reading)
 {
@@ -272,11 +298,19 @@ static void reading_answer(const struct port *port, const struct range_keys *key
     tiers_position_applied(port->node->tiers, &position);
     page.revision = position.revision > reading->after ? position.revision : reading->after;
     for (size_t i = 0; i < n && changes[i].revision <= position.revision; i++) {
-        if (page.n >= PAGE_MAX && changes[i].revision != changes[i - 1].revision) {
+        const bool is_watched = range_contains(keys, changes[i].key, changes[i].key_len);
+        const struct sim_model_erasure *erasure =
+            is_watched ? erasure_of(&changes[i], port->node) : NULL;
+        if (erasure != NULL && page.n == 0) {
+            hub_read_failed(reading, HUB_COMPACTED, erasure->revision + 1);
+            return;
+        }
+        if ((page.n >= PAGE_MAX || erasure != NULL) &&
+            changes[i].revision != changes[i - 1].revision) {
             page.revision = changes[i - 1].revision;
             break;
         }
-        if (range_contains(keys, changes[i].key, changes[i].key_len)) {
+        if (is_watched) {
             assert(page.n < sizeof(events) / sizeof(*events));
             events[page.n++] = (struct watch_event){.key = changes[i].key,
                                                     .key_len = changes[i].key_len,
@@ -313,9 +347,11 @@ static void replies_take(struct port *port)
     struct inbox_item *item = inbox_is_empty(port->replies) ? NULL : inbox_take(port->replies);
     struct changes *changes;
     uint64_t lost;
+    port->feeds = true;
     while ((changes = feed_take(port->feed, 0, &lost)) != NULL) {
         hub_put(port->hub, changes);
     }
+    port->feeds = false;
     hub_lose(port->hub, lost);
     while (item != NULL) {
         struct replica_operation *operation = (struct replica_operation *)item;
@@ -380,15 +416,26 @@ void sim_watches_changes(void *context, const struct tiers_record *const *record
              n_formers);
 }
 
+void sim_watches_erased(void *context, uint64_t revision, const void *from, size_t from_len,
+                        const void *to, size_t to_len)
+{
+    const struct sim_node *node = context;
+    erased_add(feed_erased(node->world->watches->ports[node->place].feed), revision,
+               &(struct range_keys){from, to, from_len, to_len});
+}
+
 void sim_watches_open(struct sim_watches *watches, const struct sim_node *node)
 {
     struct port *port = &watches->ports[node->place];
-    const struct hub_options options = {.begin = hub_begins, .read = hub_reads, .context = port};
+    struct feed *feed = feed_new(1);
+    assert(feed != NULL);
+    const struct hub_options options = {
+        .begin = hub_begins, .read = hub_reads, .context = port, .erased = feed_erased(feed)};
     *port = (struct port){.node = watches->world->nodes[node->place],
-                          .feed = feed_new(1),
+                          .feed = feed,
                           .hub = hub_new(&options),
                           .replies = inbox_new()};
-    assert(port->feed != NULL && port->hub != NULL && port->replies != NULL);
+    assert(port->hub != NULL && port->replies != NULL);
 }
 
 void sim_watches_close(struct sim_watches *watches, const struct sim_node *node)

@@ -3,7 +3,8 @@
  * Each node has the real feed and the real hub of src/core/watch. Watchers go from node to node, and from a
  * node that ends to another one, each with the last revision that it has seen. Checked is: every
  * watcher gets each change of its keys once, whole and in order. Once nothing is broken any more, it
- * gets all of them.
+ * gets all of them. A watcher that is behind gets no version that its node has erased: it is told so, and goes on
+ * after the erasure.
  *
  * The nodes keep no history, since its files are not simulated. The model (sim_model.h) answers in its
  * place. */
@@ -25,6 +26,9 @@ struct hub *sim_watches_hub(struct sim_watches *watches, const struct sim_node *
 void sim_watches_changes(void *context, const struct tiers_record *const *records, size_t n,
                          uint64_t revision, const struct tiers_record *const *formers,
                          size_t n_formers);
+/* The same for replica_options.on_erased. */
+void sim_watches_erased(void *context, uint64_t revision, const void *from, size_t from_len,
+                        const void *to, size_t to_len);
 
 /* Watchers stay where they are from now on. */
 void sim_watches_rest(struct sim_watches *watches);

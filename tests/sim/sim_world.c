@@ -4,10 +4,12 @@
 #include "runtime/log.h"
 #include "sim/sim_client.h"
 #include "sim/sim_damage.h"
+#include "sim/sim_erasure.h"
 #include "sim/sim_kv.h"
 #include "sim/sim_leases.h"
 #include "sim/sim_members.h"
 #include "sim/sim_model.h"
+#include "sim/sim_quota.h"
 #include "sim/sim_release.h"
 #include "sim/sim_txn.h"
 #include "sim/sim_watch.h"
@@ -80,6 +82,21 @@ void sim_fail(const char *format, ...)
     _exit(1);
 }
 
+bool sim_story_has(const struct sim_story *story, enum sim_part part)
+{
+    switch (story->defect) {
+    case SIM_DEFECT_NONE:
+        return (story->seed >> part & 1) == 1;
+    case SIM_DEFECT_IN_FLIGHT_NOT_COUNTED:
+        return part == SIM_PART_QUOTAS;
+    case SIM_DEFECT_ERASED_WATCHED:
+    case SIM_DEFECT_PURGE_OF_ONE_KEY:
+        return part == SIM_PART_ERASURES;
+    default:
+        return false;
+    }
+}
+
 /* ---- Time ---- */
 
 static void message_observed(void *context, const struct sim_message *message)
@@ -98,9 +115,11 @@ static void message_observed(void *context, const struct sim_message *message)
 /* Time advances with each step, so that no moment can last forever. */
 static void world_advance(struct sim_world *world)
 {
-    const uint64_t at[] = {sim_clients_due_ms(world->clients), sim_members_due_ms(world->members),
-                           sim_leases_due_ms(world->leases),   sim_txns_due_ms(world->txns),
-                           sim_kvs_due_ms(world->kvs),         sim_calls_due_ms(world->calls)};
+    const uint64_t at[] = {
+        sim_clients_due_ms(world->clients), sim_members_due_ms(world->members),
+        sim_leases_due_ms(world->leases),   sim_txns_due_ms(world->txns),
+        sim_kvs_due_ms(world->kvs),         sim_calls_due_ms(world->calls),
+        sim_quotas_due_ms(world->quotas),   sim_erasures_due_ms(world->erasures)};
     uint64_t due_ms = world->disturb_due_ms;
 
     for (size_t i = 0; i < sizeof(at) / sizeof(*at); i++) {
@@ -132,6 +151,8 @@ static void world_step(struct sim_world *world)
     sim_leases_turn(world->leases);
     sim_txns_turn(world->txns);
     sim_kvs_turn(world->kvs);
+    sim_quotas_turn(world->quotas);
+    sim_erasures_turn(world->erasures);
     sim_calls_turn(world->calls);
     sim_watches_turn(world->watches);
     for (size_t i = 0; i < world->n; i++) {
@@ -284,15 +305,25 @@ static void recover(struct sim_world *world)
     sim_leases_rest(world->leases);
     sim_txns_rest(world->txns);
     sim_kvs_rest(world->kvs);
+    sim_quotas_rest(world->quotas);
+    sim_erasures_rest(world->erasures);
     sim_watches_rest(world->watches);
     for (end_ms = world->now_ms + END_MS_MAX; world->now_ms < end_ms;) {
         world_step(world);
         if (sim_clients_idle(world->clients) && sim_leases_idle(world->leases) &&
             sim_txns_idle(world->txns) && sim_kvs_idle(world->kvs) &&
-            sim_watches_idle(world->watches) && agree(world) &&
-            sim_damage_left(world->damage) == NULL) {
+            sim_watches_idle(world->watches) && sim_erasures_idle(world->erasures) &&
+            agree(world) && sim_quotas_idle(world->quotas) &&
+            sim_damage_left(world->damage) == NULL && sim_erasures_left(world->erasures) == NULL) {
             return;
         }
+    }
+    if (agree(world) && !sim_quotas_idle(world->quotas)) {
+        sim_fail("a write under a quota gets no decision, although nothing is broken any more");
+    }
+    if (agree(world) && sim_erasures_left(world->erasures) != NULL) {
+        sim_fail("%s does not finish an erasure, although nothing is broken any more",
+                 sim_erasures_left(world->erasures)->name);
     }
     if (agree(world) && sim_damage_left(world->damage) != NULL) {
         sim_fail("%s has not repaired its values, although nothing is broken any more",
@@ -332,6 +363,8 @@ static void world_open(struct sim_world *world, const struct sim_story *story,
     world->damage = sim_damage_new(world);
     world->calls = sim_calls_new(world);
     world->kvs = sim_kvs_new(world);
+    world->quotas = sim_quotas_new(world);
+    world->erasures = sim_erasures_new(world);
     world->watches = sim_watches_new(world);
     for (size_t i = 0; i < world->n; i++) {
         world->nodes[i] = calloc(1, sizeof(*world->nodes[i]));
@@ -353,6 +386,8 @@ static void world_close(struct sim_world *world)
     sim_leases_free(world->leases);
     sim_txns_free(world->txns);
     sim_kvs_free(world->kvs);
+    sim_quotas_free(world->quotas);
+    sim_erasures_free(world->erasures);
     sim_damage_free(world->damage);
     sim_calls_free(world->calls);
     sim_watches_free(world->watches);
@@ -383,6 +418,8 @@ void sim_story_tell(const struct sim_story *story, struct sim_result *result)
         world_step(world);
     }
     recover(world);
+    sim_quotas_end(world->quotas);
+    sim_erasures_end(world->erasures);
     sim_checks_end(world->checks);
     for (size_t i = 0; i < world->n; i++) {
         struct tiers_stats stats;

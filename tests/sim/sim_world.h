@@ -41,6 +41,10 @@ enum sim_defect {
     SIM_DEFECT_RESULTS_NOT_REBASED, /* The reads of a transaction stay so after its commit */
     SIM_DEFECT_READ_NOT_GUARDED,    /* A transaction leaves out the guard of what it has compared */
     SIM_DEFECT_WAIT_FROM_NOW,       /* A wait begins at the node's revision, not at the client's */
+    /* In the parts that not every story has */
+    SIM_DEFECT_IN_FLIGHT_NOT_COUNTED, /* A quota overlooks the writes that are not yet applied */
+    SIM_DEFECT_ERASED_WATCHED,        /* A hub gives watchers its recent changes, erased or not */
+    SIM_DEFECT_PURGE_OF_ONE_KEY,      /* The engine purges only the first key of an erased range */
     SIM_DEFECTS
 };
 
@@ -61,6 +65,10 @@ struct sim_story {
     bool trace; /* Print each event */
 };
 
+enum sim_part { SIM_PART_QUOTAS, SIM_PART_ERASURES };
+/* Without a defect the seed decides. A story with a defect has only the part that is to find it. */
+bool sim_story_has(const struct sim_story *story, enum sim_part part);
+
 /* The result of a story, in memory that is shared with the parent process. */
 struct sim_result {
     bool done;
@@ -73,10 +81,12 @@ struct sim_result {
 struct sim_calls;
 struct sim_clients;
 struct sim_damage;
+struct sim_erasures;
 struct sim_kvs;
 struct sim_leases;
 struct sim_members;
 struct sim_model;
+struct sim_quotas;
 struct sim_txns;
 struct sim_watches;
 
@@ -92,10 +102,12 @@ struct sim_world {
     struct sim_calls *calls;
     struct sim_clients *clients;
     struct sim_damage *damage;
+    struct sim_erasures *erasures;
     struct sim_kvs *kvs;
     struct sim_leases *leases;
     struct sim_members *members;
     struct sim_model *model;
+    struct sim_quotas *quotas;
     struct sim_txns *txns;
     struct sim_watches *watches;
     uint64_t disturb_due_ms;
