@@ -22,6 +22,7 @@ struct call {
     uv_timer_t timer;
     struct greeting greeting;
     bool has_answered; /* The peer has sent a byte */
+    bool is_refused;
     char input[4096];
 };
 
@@ -45,7 +46,7 @@ static void finish(struct call *call, uv_tcp_t *stream, struct channel *channel,
 {
     uv_close((uv_handle_t *)&call->timer, on_timer_closed);
     if (call->done != NULL) {
-        call->done(call->owner, stream, channel, try_other);
+        call->done(call->owner, stream, channel, try_other, call->is_refused);
     }
 }
 
@@ -57,7 +58,7 @@ static void fail(struct call *call, const char *reason)
     finish(call, NULL, NULL, true);
 }
 
-static void on_connected(void *owner, uv_tcp_t *stream, bool late);
+static void on_connected(void *owner, uv_tcp_t *stream, bool late, bool refused);
 
 static bool connect_to_peer(struct call *call)
 {
@@ -100,6 +101,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
     } else if (call->has_answered || (n != UV_EOF && n != UV_ECONNRESET)) {
         fail(call, "the connection has ended during the handshake");
     } else if (tls_mode(call->calls->tls, TLS_PEERS) == TLS_REQUIRED) {
+        call->is_refused = true;
         fail(call, GREETING_UNANSWERED);
     } else {
         greeting_drop(call);
@@ -133,11 +135,12 @@ static void greet(struct call *call, uv_tcp_t *stream)
 
 /* ---- Beginning and end ---- */
 
-static void on_connected(void *owner, uv_tcp_t *stream, bool late)
+static void on_connected(void *owner, uv_tcp_t *stream, bool late, bool refused)
 {
     struct call *call = owner;
     struct calls *calls = call->calls;
     call->connect = NULL;
+    call->is_refused = refused;
     if (stream != NULL && !call->is_plain) {
         greet(call, stream);
         return;

@@ -28,8 +28,10 @@ struct calls {
 
 /* Receives the connected stream, which is not being read, and owns it and the channel. With a channel the
  * preamble has been sent; without one it has not. No stream: the attempt has failed; `try_other`: at an
- * address that the next attempt should not begin with. */
-typedef void (*call_done)(void *owner, uv_tcp_t *stream, struct channel *channel, bool try_other);
+ * address that the next attempt should not begin with; `refused`: the connection was refused, or has ended before the
+ * peer's first byte. */
+typedef void (*call_done)(void *owner, uv_tcp_t *stream, struct channel *channel, bool try_other,
+                          bool refused);
 
 /* `address` and `first` are those of connect_begin; the address must stay. `done` is called later, once.
  * NULL: the address is not valid, or memory is short. */

@@ -20,6 +20,7 @@ struct connect {
     uv_getaddrinfo_t resolve;
     uv_connect_t request;
     bool resolving;
+    bool refused; /* By one of the addresses */
     unsigned first;
     struct addrinfo *addresses;       /* NULL: not resolved yet */
     const struct addrinfo *first_try; /* The first address that was tried */
@@ -60,7 +61,7 @@ static void finish(struct connect *connect, bool connected, bool late)
         stream = NULL;
     }
     if (connect->done != NULL) {
-        connect->done(connect->owner, stream, late);
+        connect->done(connect->owner, stream, late, !connected && !late && connect->refused);
     }
 }
 
@@ -106,6 +107,7 @@ static void on_connected(uv_connect_t *request, int status)
 {
     struct connect *connect = request->data;
     if (connect->stream != NULL && status != 0) {
+        connect->refused = connect->refused || status == UV_ECONNREFUSED || status == UV_ECONNRESET;
         status = other_addresses_try(connect, status);
         if (status == 0) {
             return;

@@ -8,8 +8,9 @@
 
 struct connect;
 
-/* Receives the connected stream, and owns it. NULL: nobody answered; `late`: within the time. */
-typedef void (*connect_done)(void *owner, uv_tcp_t *stream, bool late);
+/* Receives the connected stream, and owns it. NULL: nobody answered; `late`: within the time; `refused`: all addresses
+ * have failed, and one of them has refused or reset the connection. */
+typedef void (*connect_done)(void *owner, uv_tcp_t *stream, bool late, bool refused);
 
 /* Begins with the address number `first` of the name, where 0 is the first one. `done` is called
  * later, once. NULL: the address (HOST:PORT) is not valid, or memory is short. */

@@ -17,6 +17,8 @@ struct receiver;
 struct receivers {
     /* Owns what the message points to, except the sender's address: message_free. */
     void (*received)(void *context, struct raft_message *message);
+    /* The peer, the network or damaged bytes have ended a connection. */
+    void (*disconnected)(void *context, raft_id peer);
     void *context;
     struct receiver *first;
     unsigned n;
@@ -30,7 +32,7 @@ void receivers_add(struct receivers *receivers, const struct preamble *preamble,
                    struct channel *channel);
 /* When the peer opened its newest connection. UINT64_MAX: it has none. */
 uint64_t receivers_connected_ms(const struct receivers *receivers, raft_id peer);
-/* Closes all connections. `received` is not called any more. */
+/* Closes all connections. Nothing is called any more. */
 void receivers_close(struct receivers *receivers);
 
 #endif

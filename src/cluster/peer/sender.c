@@ -104,6 +104,26 @@ static void disconnect(struct sender *sender)
     backlog_clear(&sender->backlog);
 }
 
+static void attempt(struct sender *sender);
+
+/* The peer or the network has ended the connection. A new one tells whether the peer still runs. A peer that does not
+ * admit this node sends no receipt, and is not called again without a message. */
+static void connection_lost(struct sender *sender)
+{
+    const struct senders *senders = sender->senders;
+    const raft_id peer = sender->peer;
+    const bool has_receipt = sender->backlog.peer == BACKLOG_PEER_SLICES;
+    const bool is_refused = !has_receipt && sender->channel == NULL;
+    disconnect(sender);
+    if (has_receipt) {
+        attempt(sender);
+    }
+    senders->disconnected(senders->calls.context, peer);
+    if (is_refused) {
+        senders->refused(senders->calls.context, peer);
+    }
+}
+
 static void on_written(uv_write_t *write, int status)
 {
     struct sending *sending = write->data;
@@ -116,7 +136,7 @@ static void on_written(uv_write_t *write, int status)
         sending->written = false;
         first_give_up(sender);
         if (status != 0) {
-            disconnect(sender);
+            connection_lost(sender);
         }
         return;
     }
@@ -240,7 +260,7 @@ static void on_piece_written(uv_write_t *write, int status)
         return;
     }
     if (status != 0) {
-        disconnect(sender);
+        connection_lost(sender);
         return;
     }
     sender->pieces_bytes -= bytes;
@@ -301,7 +321,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
         notices_log(&sender->senders->calls.notices, uv_now(sender->loop), NOTICE_DAMAGED,
                     sender->address, "they are no receipt");
     }
-    disconnect(sender);
+    connection_lost(sender);
 }
 
 static void on_receipt_late(uv_timer_t *timer)
@@ -354,9 +374,8 @@ static int connection_begin(struct sender *sender)
     return 0;
 }
 
-static void attempt(struct sender *sender);
-
-static void on_attempted(void *owner, uv_tcp_t *stream, struct channel *channel, bool try_other)
+static void on_attempted(void *owner, uv_tcp_t *stream, struct channel *channel, bool try_other,
+                         bool refused)
 {
     struct sender *sender = owner;
     sender->call = NULL;
@@ -377,6 +396,9 @@ static void on_attempted(void *owner, uv_tcp_t *stream, struct channel *channel,
     backlog_expire(&sender->backlog, expired_ms);
     if (sender->first != NULL || sender->backlog.first != NULL) {
         attempt(sender);
+    }
+    if (refused) {
+        sender->senders->refused(sender->senders->calls.context, sender->peer);
     }
 }
 
@@ -403,7 +425,7 @@ static void attempt(struct sender *sender)
     sender->call = call_begin(&sender->senders->calls, sender->peer, sender->address,
                               sender->n_passed % ADDRESSES_MAX, on_attempted, sender);
     if (sender->call == NULL) {
-        on_attempted(sender, NULL, NULL, false);
+        on_attempted(sender, NULL, NULL, false, false);
     }
 }
 
@@ -508,6 +530,16 @@ int senders_send(struct senders *senders, const struct raft_message *message, wi
         attempt(sender);
     }
     return 0;
+}
+
+void senders_reconnect(struct senders *senders, raft_id peer)
+{
+    struct sender *sender = *sender_find(senders, peer);
+    if (sender != NULL && sender->stream == NULL && sender->call == NULL) {
+        uv_timer_stop(&sender->pause);
+        sender->attempted_ms = 0;
+        attempt(sender);
+    }
 }
 
 uint64_t senders_connected_ms(struct senders *senders, raft_id peer)

@@ -1,6 +1,6 @@
 /* Sends messages to peers, over one connection to each.
  *
- * A connection opens when there is a message to send. Messages are written in the order that the
+ * A connection opens when there is a message to send, and once after the end of one that has worked. Messages are written in the order that the
  * backlog decides (backlog.h), with their payloads in place. After the greeting a peer sends only receipts. Anything
  * else means the connection's end. All messages that wait for it are then given up at once. A message that finds no connection waits for
  * a second, because the peer may just be starting.
@@ -20,9 +20,12 @@
 
 struct sender;
 
-/* The owner fills in `calls`. */
+/* The owner fills in `calls` and the two functions, which get calls.context and may send. */
 struct senders {
     struct calls calls;
+    void (*disconnected)(void *context, raft_id peer);
+    /* A connection was refused, or has ended before the peer's first byte. */
+    void (*refused)(void *context, raft_id peer);
     struct sender *first; /* One for each peer that was ever sent a message */
     bool is_corked;
 };
@@ -32,6 +35,8 @@ int senders_send(struct senders *senders, const struct raft_message *message, wi
                  void *owner);
 void senders_cork(struct senders *senders, bool is_corked);
 void senders_close(struct senders *senders);
+/* Connects without a pause, if the peer was ever sent a message and there is neither a connection nor an attempt. */
+void senders_reconnect(struct senders *senders, raft_id peer);
 /* When the connection to the peer was opened. UINT64_MAX: there is none. */
 uint64_t senders_connected_ms(struct senders *senders, raft_id peer);
 /* calls.introduce reports each preamble that it has made. */

@@ -67,6 +67,37 @@ static void introduce(void *context, raft_id peer, struct preamble *preamble)
     senders_introduced(&wire->senders, preamble);
 }
 
+static void on_received(void *context, struct raft_message *message)
+{
+    const struct wire *wire = context;
+    wire->callbacks->received(wire->context, message);
+}
+
+static void on_disconnected(void *context, raft_id peer)
+{
+    const struct wire *wire = context;
+    if (wire->callbacks->disconnected != NULL) {
+        wire->callbacks->disconnected(wire->context, peer);
+    }
+}
+
+/* A dying process closes its sockets one by one. So a refusal may have come before this end, and was not reported. */
+static void on_receiver_disconnected(void *context, raft_id peer)
+{
+    struct wire *wire = context;
+    senders_reconnect(&wire->senders, peer);
+    on_disconnected(wire, peer);
+}
+
+static void on_refused(void *context, raft_id peer)
+{
+    const struct wire *wire = context;
+    if (wire->callbacks->refused != NULL &&
+        receivers_connected_ms(&wire->receivers, peer) == UINT64_MAX) {
+        wire->callbacks->refused(wire->context, peer);
+    }
+}
+
 int wire_open(uv_loop_t *loop, const char *listen, struct tls *tls,
               const struct wire_callbacks *callbacks, void *context, struct wire **ret_wire,
               char *error_text, size_t error_text_size)
@@ -80,8 +111,11 @@ int wire_open(uv_loop_t *loop, const char *listen, struct tls *tls,
     wire->context = context;
     wire->senders.calls =
         (struct calls){.loop = loop, .tls = tls, .introduce = introduce, .context = wire};
-    wire->receivers.received = callbacks->received;
-    wire->receivers.context = context;
+    wire->senders.disconnected = on_disconnected;
+    wire->senders.refused = on_refused;
+    wire->receivers.received = on_received;
+    wire->receivers.disconnected = on_receiver_disconnected;
+    wire->receivers.context = wire;
     wire->acceptor =
         acceptor_open(loop, listen, tls, on_accepted, wire, error_text, error_text_size);
     if (wire->acceptor == NULL) {

@@ -43,6 +43,7 @@ struct end {
     char address[32];
     unsigned n_asked; /* Preambles that it was shown */
     unsigned n_received, n_done;
+    unsigned n_disconnected, n_refused;
     raft_id source; /* Of the last message, and so on */
     raft_term term;
     unsigned char *payload;
@@ -91,6 +92,16 @@ static inline void on_serve_state(void *context, const struct preamble *preamble
     end->state = (struct link){.fd = fd, .channel = wire_channel_take(end->wire)};
 }
 
+static inline void on_disconnected(void *context, raft_id peer)
+{
+    ((struct end *)context)->n_disconnected++;
+}
+
+static inline void on_refused(void *context, raft_id peer)
+{
+    ((struct end *)context)->n_refused++;
+}
+
 static inline void on_done(void *owner)
 {
     ((struct end *)owner)->n_done++;
@@ -102,7 +113,9 @@ static inline void end_open(struct end *end, enum tls_mode mode)
     static const struct wire_callbacks callbacks = {.admit = on_admit,
                                                     .introduce = on_introduce,
                                                     .serve_state = on_serve_state,
-                                                    .received = on_received};
+                                                    .received = on_received,
+                                                    .disconnected = on_disconnected,
+                                                    .refused = on_refused};
     const struct certificate_files own = certificates_files(temp_folder, end->name);
     const struct certificate_files authority = certificates_files(temp_folder, "ca");
     const struct tls_side_options sides[TLS_SIDES] = {
