@@ -284,6 +284,11 @@ static bool may_stand(void *context)
     return own_member_is_known(context);
 }
 
+static bool fails_over(void *context)
+{
+    return state_cluster_version(((struct replica *)context)->state) >= COMMAND_VERSION_OF_REPAIR;
+}
+
 /* The leader holds writes back much earlier (throttle.c). So only a follower whose engine
  * is slower than those of a majority reaches this limit.
  *
@@ -402,6 +407,7 @@ const struct driver_callbacks replica_loop_driver_callbacks = {
     .apply_bytes = apply_bytes,
     .apply_ready = apply_ready,
     .may_stand = may_stand,
+    .fails_over = fails_over,
     .log_takes = log_takes,
     .stored_first = stored_first,
     .stored_read = stored_read,
@@ -424,6 +430,16 @@ static void message_received(void *context, struct raft_message *message)
     driver_receive(&replica->driver, message);
 }
 
+static void peer_disconnected(void *context, raft_id peer)
+{
+    driver_peer_disconnected(&((struct replica *)context)->driver, peer);
+}
+
+static void peer_refused(void *context, raft_id peer)
+{
+    driver_peer_refused(&((struct replica *)context)->driver, peer);
+}
+
 static void state_serve(void *context, const struct preamble *preamble, int fd)
 {
     transfer_serve(context, preamble, fd);
@@ -432,7 +448,9 @@ static void state_serve(void *context, const struct preamble *preamble, int fd)
 const struct wire_callbacks replica_loop_wire_callbacks = {.admit = admission_admit,
                                                            .introduce = admission_introduce,
                                                            .serve_state = state_serve,
-                                                           .received = message_received};
+                                                           .received = message_received,
+                                                           .disconnected = peer_disconnected,
+                                                           .refused = peer_refused};
 
 /* ---- The loop's phases ---- */
 

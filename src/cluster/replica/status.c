@@ -354,10 +354,12 @@ static void age_fill(const struct replica *replica, uint64_t settled_ms,
     const uint64_t current_ms = atomic_load(&replica->catch_up.current_ms);
     const uint64_t since_ms = current_ms > settled_ms ? current_ms : settled_ms;
     const uint64_t now_ms = clock_now_ms();
-    if (!status->leads) {
+    if (atomic_load(&replica->status.leads_until_ms) != LEADER_LEASE_FOR_EVER) {
         status->state_age_ms = current_ms == 0       ? UINT64_MAX
                                : now_ms > current_ms ? now_ms - current_ms
                                                      : 0;
+    }
+    if (!status->leads) {
         status->adrift_ms = now_ms > since_ms ? now_ms - since_ms : 0;
         status->lags =
             status->leader_id != 0 && status->role != REPLICA_LEADER && status->caught_up &&

@@ -68,8 +68,8 @@ struct replica_status {
     uint64_t first_log_index;
     uint64_t log_bytes;       /* Memory of the log cache */
     uint64_t last_contact_ms; /* Time since the leader's last message; 0 on the leader */
-    /* The state has all that was committed this long ago; 0 on a leader with its lease. UINT64_MAX: the node has
-     * not caught up since its start */
+    /* The state has all that was committed this long ago. A leader counts from a majority's last answer.
+     * UINT64_MAX: the node has not caught up since its start */
     uint64_t state_age_ms;
     /* The same, but counted at most from when the node started, lost its leader, or was heard by a new one */
     uint64_t adrift_ms;

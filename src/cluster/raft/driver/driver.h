@@ -11,6 +11,7 @@
  *   send.c             messages to peers
  *   flight.c           entries that are under way
  *   gather.c           messages that can wait for more
+ *   failover.c         replacing a lost leader
  *   commit.c           committed entries
  *   snapshot.c         truncation of the log
  *   read_index.c       linearizable reads
@@ -60,6 +61,8 @@ struct driver_callbacks {
      * election. A node may have come back under its old name with an empty disk. The leader then
      * sends it old configurations first, in which it is a voter, or the only one. */
     bool (*may_stand)(void *context);
+    /* Whether all voters follow the rules of failover.c. */
+    bool (*fails_over)(void *context);
     /* Whether a command from the leader can be added to the log now. If not, the driver drops it
      * and the entries after it, and the leader repeats them. held_bytes: committed entries in the
      * log in memory; shrinks as entries are applied and truncated. `former`: an earlier leader made
@@ -183,6 +186,19 @@ struct driver_reads {
     struct driver_read *first, *last;
 };
 
+/* Only failover.c writes it. */
+struct driver_failover {
+    raft_id leader; /* The one that was last lost, and its term */
+    raft_term term;
+    uint64_t turn_ms;               /* When this node stands next; 0: when the core wants to */
+    uint64_t until_ms;              /* No turn is later */
+    uint64_t round_trip_ms;         /* 0: not known */
+    uint64_t connect_ms;            /* When to connect to the other voters again */
+    struct raft_request_vote early; /* The last pre-vote that came while this node had a leader */
+    uint64_t early_ms;
+    bool stood_unasked; /* Its last election was no handover */
+};
+
 struct driver {
     struct raft raft;
     struct raft_io *io;
@@ -224,6 +240,7 @@ struct driver {
     raft_index handover_index;
     struct driver_peer peers[DRIVER_PEERS_MAX];
     size_t n_peers;
+    struct driver_failover failover;
     uint64_t nonce; /* Number of the newest read round */
     uint64_t nonce_ms;
     struct driver_reads unconfirmed;    /* They wait for a round */
@@ -274,6 +291,12 @@ void driver_flush(struct driver *driver);
 /* Applies committed entries, a limited number per call. True: there are more. */
 bool driver_resume(struct driver *driver);
 void driver_receive(struct driver *driver, struct raft_message *message);
+/* A connection to or from the peer has ended. Its earlier answers then count for no lease. */
+void driver_peer_disconnected(struct driver *driver, raft_id id);
+/* The peer's connection has ended, and its port is closed. If it is the leader, this node forgets it. */
+void driver_peer_refused(struct driver *driver, raft_id id);
+/* A message to the leader was answered after this time. */
+void driver_set_round_trip(struct driver *driver, uint64_t ms);
 
 bool driver_is_leader(const struct driver *driver);
 /* Appends one entry to the log. On success the driver owns the payload (from raft_malloc, a
@@ -331,6 +354,9 @@ bool driver_peer_answers(const struct driver *driver, raft_id id);
 uint64_t driver_majority_followed_ms(const struct driver *driver);
 /* Whether this node became leader so recently that peers may not have answered yet. */
 bool driver_newly_elected(const struct driver *driver);
+/* For a leader: how long the lease of the former one may still hold. Voters that find its port closed do not wait for
+ * its end. */
+uint64_t driver_former_lease_ms(const struct driver *driver);
 
 /* Hands leadership to another voter, once that voter has the whole log and all of it is committed.
  * Meanwhile nothing can be submitted. The driver waits one election timeout for the log, and
@@ -382,6 +408,12 @@ bool driver_gather_spares(struct driver *driver, raft_id id);
 /* When driver_gather_timeout has something to send; UINT64_MAX: never. */
 uint64_t driver_gather_due_ms(const struct driver *driver);
 void driver_gather_timeout(struct driver *driver);
+/* When driver_failover_timeout has something to do; UINT64_MAX: never. The core's timeout follows it. */
+uint64_t driver_failover_due_ms(const struct driver *driver);
+void driver_failover_timeout(struct driver *driver, uint64_t now);
+/* The core has handled this message; it sends this RequestVote or its result. */
+void driver_failover_received(struct driver *driver, const struct raft_message *message);
+void driver_failover_sent(struct driver *driver, const struct raft_message *message);
 /* Sets the timer to what is due next. */
 void driver_timer_arm(struct driver *driver);
 /* Puts this node's pressure into an answer; takes the peer's out of one. */

@@ -26,6 +26,11 @@ static uint64_t at_least(const struct driver *driver, uint64_t ms)
     return ms > least ? ms : least;
 }
 
+uint64_t leader_lease_span_ms(const struct driver *driver)
+{
+    return at_least(driver, driver->raft.election_timeout);
+}
+
 void leader_lease_turn(struct leader_lease *lease, const struct driver *driver, uint64_t now_ms)
 {
     if (lease->turned_ms != 0 &&
@@ -85,7 +90,5 @@ uint64_t leader_lease_until_ms(const struct leader_lease *lease, const struct dr
         return 0;
     }
     const uint64_t followed_ms = driver_majority_followed_ms(driver);
-    return followed_ms != 0
-               ? followed_ms + at_least(driver, driver->raft.election_timeout) - CLOCK_LATE_MS
-               : 0;
+    return followed_ms != 0 ? followed_ms + leader_lease_span_ms(driver) - CLOCK_LATE_MS : 0;
 }

@@ -251,6 +251,9 @@ void driver_receive(struct driver *driver, struct raft_message *message)
     if (rv != 0) {
         driver_fail(driver, "raft refused a message: %s", raft_strerror(rv));
     }
+    if (!driver->failed) {
+        driver_failover_received(driver, message);
+    }
     if (message->type == RAFT_APPEND_ENTRIES_RESULT && !driver->failed) {
         note_caught_up(driver, message->server_id);
         driver_answered(driver, message->server_id, &message->append_entries_result);

@@ -589,7 +589,12 @@ void driver_send(struct driver *driver, const struct raft_message *message)
     case RAFT_APPEND_ENTRIES_RESULT:
         send_append_result(driver, message);
         break;
+    case RAFT_REQUEST_VOTE:
+        driver_failover_sent(driver, message);
+        driver_send_plain(driver, message);
+        break;
     case RAFT_REQUEST_VOTE_RESULT:
+        driver_failover_sent(driver, message);
         send_vote_result(driver, message);
         break;
     default:

@@ -72,7 +72,9 @@ void catch_up_turn(struct replica *replica)
         return;
     }
     if (leadership_has_lease(replica)) {
-        current_note(replica, now);
+        /* Another node may have been elected since the majority's last answer. */
+        const uint64_t followed_ms = driver_majority_followed_ms(&replica->driver);
+        current_note(replica, followed_ms != 0 ? followed_ms : now);
     } else if (state_cluster_version(replica->state) == 0) {
         if (catch_up->target != 0 && replica->driver.applied >= catch_up->target) {
             catch_up->target = 0;

@@ -267,6 +267,7 @@ static void echo_take(struct replica *replica, uint64_t sent_ms, const unsigned 
                                          .ahead_ms = (int64_t)clock_wall_ms() - way_ms -
                                                      time_at(frame, ECHO_WALL),
                                          .error_ms = way_ms + 1};
+    driver_set_round_trip(&replica->driver, 2 * (uint64_t)way_ms);
     pulse->turns_unanswered = 0;
     unheard_set(replica, false);
     if (!pulse->is_answered) {

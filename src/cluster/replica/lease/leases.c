@@ -132,10 +132,11 @@ static void note_add(struct notes *notes, struct leases_entry *entry, uint64_t l
 
 /* ---- Turns ---- */
 
-/* When a lease ends that gets this time now. The clock may be behind by a turn. */
-static uint64_t end_after(const struct leases *leases, uint64_t ms)
+/* When a lease ends that gets this time now. The clock may be behind by a turn, and the former leader may still
+ * renew the lease. */
+static uint64_t end_after(const struct replica *replica, uint64_t ms)
 {
-    return leases->clock_ms + TURN_MS_MAX + ms;
+    return replica->leases.clock_ms + TURN_MS_MAX + driver_former_lease_ms(&replica->driver) + ms;
 }
 
 static int entry_load(void *context, const struct state_lease *lease)
@@ -146,8 +147,7 @@ static int entry_load(void *context, const struct state_lease *lease)
         &(struct leases_entry){
             .id = lease->id,
             .ttl_ms = lease->ttl_ms,
-            .ends_ms =
-                end_after(&replica->leases, lease->left_ms + replica->options.election_timeout_ms),
+            .ends_ms = end_after(replica, lease->left_ms + replica->options.election_timeout_ms),
             .noted_ms = lease->left_ms,
             .ending = lease->left_ms == STATE_LEASE_ENDS});
 }
@@ -284,7 +284,7 @@ bool leases_renew(struct replica *replica, uint64_t id)
     const struct leases *leases = &replica->leases;
     struct leases_entry *entry = leases->entries != NULL ? entry_lasting(leases, id) : NULL;
     if (entry != NULL) {
-        entry->ends_ms = end_after(leases, entry->ttl_ms);
+        entry->ends_ms = end_after(replica, entry->ttl_ms);
     }
     return entry != NULL;
 }
@@ -310,7 +310,7 @@ static void renew_take(struct replica *replica, struct replica_operation *operat
         lease_return(replica, operation, REPLICA_NO_LEASE);
         return;
     }
-    entry->ends_ms = end_after(leases, entry->ttl_ms);
+    entry->ends_ms = end_after(replica, entry->ttl_ms);
     lease->ttl_ms = lease->left_ms = entry->ttl_ms;
     if (entry->noted_ms == entry->ttl_ms) {
         lease_return(replica, operation, 0);
@@ -471,7 +471,7 @@ void leases_changed(struct replica *replica, const struct state_lease *lease)
     } else if (entry->id == 0) {
         struct leases_entry added = {.id = lease->id,
                                      .ttl_ms = lease->ttl_ms,
-                                     .ends_ms = end_after(leases, lease->ttl_ms),
+                                     .ends_ms = end_after(replica, lease->ttl_ms),
                                      .noted_ms = lease->ttl_ms};
         if (entry_add(leases, &added) != 0) { /* Then the next turn loads all of them */
             leases_forget(replica, REPLICA_NO_MEMORY);

@@ -1,0 +1,272 @@
+/* Replaces a lost leader sooner than libraft's random timeouts do.
+ *
+ * A follower loses its leader when the leader's port is closed, or after one election timeout of silence. It then
+ * forgets the leader, and so grants votes. The other voters stand one step after each other, in the order of their
+ * ids: that is their rank. A step is long enough for a pre-vote.
+ *
+ *   event                                        this node's next turn
+ *   it loses the leader                          after `rank` steps
+ *   it stands, or grants a pre-vote              after a round, which has a step for each voter
+ *   it begins a term, or votes                   none: the election lasts as long as the disks need
+ *   it is refused a vote, as in a split vote     after `rank` + 1 steps
+ *   it refuses a vote                            after a round
+ *
+ * Each turn begins with a pre-vote, so a leader that a majority hears stays. Turns end an election timeout after the
+ * loss. The core's own timer runs beside them, and takes over. Only timing changes: the core decides each vote.
+ *
+ * The lost leader may live, and its lease may still hold: see driver_former_lease_ms. */
+#include "cluster/raft/driver/driver.h"
+
+#include "cluster/raft/driver/leader_lease.h"
+#include "runtime/log.h"
+
+/* A step, beside two round trips. */
+#define STEP_MS_MIN 15
+/* Each term without a leader doubles the step, at most this often. The disks may be slower than a step. */
+#define DOUBLINGS_MAX 4
+
+static bool is_enabled(const struct driver *driver)
+{
+    return !driver->closing && !driver->failed && driver->callbacks->fails_over(driver->context);
+}
+
+static bool is_voter(const struct driver *driver)
+{
+    const struct raft_server *own = driver_server_find(driver, driver->raft.id);
+    return own != NULL && own->role == RAFT_VOTER;
+}
+
+/* The leader that this node follows; 0: none. */
+static raft_id followed(const struct driver *driver)
+{
+    const struct raft *raft = &driver->raft;
+    return raft->state == RAFT_FOLLOWER ? raft->follower_state.current_leader.id : 0;
+}
+
+/* ---- Turns ---- */
+
+void driver_set_round_trip(struct driver *driver, uint64_t ms)
+{
+    /* It rises slowly, because one late answer says nothing about the distance. */
+    uint64_t *round_trip_ms = &driver->failover.round_trip_ms;
+    const uint64_t most_ms = *round_trip_ms + *round_trip_ms / 2 + 1;
+    *round_trip_ms = *round_trip_ms != 0 && ms >= most_ms ? most_ms : ms + (ms == 0);
+}
+
+static uint64_t step_ms(const struct driver *driver)
+{
+    const raft_term terms = driver->raft.current_term - driver->failover.term;
+    const raft_term doublings = terms > 1 ? terms - 1 : 0;
+    return (STEP_MS_MIN + 2 * driver->failover.round_trip_ms)
+           << (doublings < DOUBLINGS_MAX ? doublings : DOUBLINGS_MAX);
+}
+
+/* The number of voters with a lower id than this, without the lost leader. */
+static unsigned voters_below(const struct driver *driver, raft_id id)
+{
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    unsigned n = 0;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const struct raft_server *server = &configuration->servers[i];
+        n += server->role == RAFT_VOTER && server->id < id && server->id != driver->failover.leader;
+    }
+    return n;
+}
+
+static unsigned rank(const struct driver *driver)
+{
+    return voters_below(driver, driver->raft.id);
+}
+
+static unsigned round_steps(const struct driver *driver)
+{
+    return voters_below(driver, UINT64_MAX) + 1;
+}
+
+static void turn_set(struct driver *driver, unsigned steps)
+{
+    struct driver_failover *failover = &driver->failover;
+    const uint64_t at_ms = driver->callbacks->now_ms(driver->context) + steps * step_ms(driver);
+    failover->turn_ms = at_ms < failover->until_ms ? at_ms : 0;
+}
+
+/* The core lets no node stand that is still storing entries. Its turn waits for that. */
+static bool can_stand(const struct driver *driver)
+{
+    return driver->health == DRIVER_HEALTHY && driver->raft.last_stored >= driver->log.last &&
+           is_voter(driver) && driver->callbacks->may_stand(driver->context);
+}
+
+/* Makes the core's timer run out. The core would repeat an election without a pre-vote. */
+static void stand(struct driver *driver, uint64_t now)
+{
+    struct raft *raft = &driver->raft;
+    raft->election_timer_start = now;
+    if (raft->state == RAFT_FOLLOWER) {
+        raft->follower_state.randomized_election_timeout = 0;
+    } else {
+        raft->candidate_state.randomized_election_timeout = 0;
+        raft->candidate_state.in_pre_vote = true;
+        raft->candidate_state.disrupt_leader = false;
+    }
+    turn_set(driver, round_steps(driver));
+}
+
+/* ---- Losing the leader ---- */
+
+/* Followers do not lose their leader at the same moment. So a pre-vote may have come too early, and is answered again. */
+static void early_request_answer(struct driver *driver, uint64_t now)
+{
+    struct driver_failover *failover = &driver->failover;
+    const struct raft_server *server = driver_server_find(driver, failover->early.candidate_id);
+    if (server == NULL ||
+        now - failover->early_ms > driver->raft.heartbeat_timeout + step_ms(driver)) {
+        return;
+    }
+    struct raft_message message = {.type = RAFT_REQUEST_VOTE,
+                                   .server_id = server->id,
+                                   .server_address = server->address,
+                                   .request_vote = failover->early};
+    struct raft_event event = {.type = RAFT_RECEIVE, .receive.message = &message};
+    failover->early.candidate_id = 0;
+    const int rv = driver_step(driver, &event);
+    if (rv != 0) {
+        driver_fail(driver, "raft refused a message: %s", raft_strerror(rv));
+    }
+}
+
+static void leader_lose(struct driver *driver, const char *cause)
+{
+    struct raft *raft = &driver->raft;
+    struct driver_failover *failover = &driver->failover;
+    const uint64_t now = driver->callbacks->now_ms(driver->context);
+    if (now >= failover->until_ms) { /* A bad link loses the leader again and again */
+        log_info("leader lost", LOG_HEX("raft_id", followed(driver)), LOG_TEXT("cause", cause));
+    }
+    failover->leader = followed(driver);
+    failover->term = raft->current_term;
+    failover->until_ms = now + raft->election_timeout;
+    raft->follower_state.current_leader.id = 0;
+    raft->election_timer_start = now;
+    turn_set(driver, rank(driver));
+    early_request_answer(driver, now);
+}
+
+void driver_peer_refused(struct driver *driver, raft_id id)
+{
+    if (id == followed(driver) && is_enabled(driver)) {
+        leader_lose(driver, "its port is closed");
+        driver_timer_arm(driver);
+    }
+}
+
+void driver_peer_disconnected(struct driver *driver, raft_id id)
+{
+    for (size_t i = 0; i < driver->n_peers; i++) {
+        if (driver->peers[i].id == id) {
+            driver->peers[i].followed_ms = 0;
+        }
+    }
+}
+
+uint64_t driver_failover_due_ms(const struct driver *driver)
+{
+    const struct raft *raft = &driver->raft;
+    if (followed(driver) != 0) {
+        return is_enabled(driver) && is_voter(driver)
+                   ? raft->election_timer_start + raft->election_timeout
+                   : UINT64_MAX;
+    }
+    return raft->state != RAFT_LEADER && driver->failover.turn_ms != 0 && can_stand(driver)
+               ? driver->failover.turn_ms
+               : UINT64_MAX;
+}
+
+void driver_failover_timeout(struct driver *driver, uint64_t now)
+{
+    if (followed(driver) != 0 && now >= driver_failover_due_ms(driver)) {
+        leader_lose(driver, "it is silent");
+    }
+    if (now >= driver->failover.until_ms) {
+        driver->failover.turn_ms = 0;
+    }
+    if (!driver->failed && now >= driver_failover_due_ms(driver)) {
+        stand(driver, now);
+    }
+}
+
+/* ---- Messages ---- */
+
+/* Followers send each other nothing else, and an election should not wait for handshakes. Every node ignores a
+ * refused vote of term 0. */
+static void voters_connect(struct driver *driver, uint64_t now)
+{
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    driver->failover.connect_ms = now + driver->raft.election_timeout;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        const struct raft_server *server = &configuration->servers[i];
+        if (server->role == RAFT_VOTER && server->id != driver->raft.id &&
+            server->id != followed(driver)) {
+            driver_send_plain(driver, &(struct raft_message){.type = RAFT_REQUEST_VOTE_RESULT,
+                                                             .server_id = server->id,
+                                                             .server_address = server->address});
+        }
+    }
+}
+
+static void leader_heard(struct driver *driver, const struct raft_append_entries *append)
+{
+    const uint64_t now = driver->callbacks->now_ms(driver->context);
+    driver->failover.turn_ms = 0;
+    /* A node that lags may have a configuration with former members. */
+    if (now >= driver->failover.connect_ms && append->leader_commit != 0 &&
+        append->leader_commit <= driver->log.last && is_enabled(driver) && is_voter(driver) &&
+        driver->callbacks->may_stand(driver->context)) {
+        voters_connect(driver, now);
+    }
+}
+
+void driver_failover_received(struct driver *driver, const struct raft_message *message)
+{
+    const struct raft *raft = &driver->raft;
+    const struct raft_request_vote_result *result = &message->request_vote_result;
+    if (message->type == RAFT_APPEND_ENTRIES && followed(driver) != 0) {
+        leader_heard(driver, &message->append_entries);
+    } else if (message->type == RAFT_REQUEST_VOTE && message->request_vote.pre_vote &&
+               followed(driver) != 0) {
+        driver->failover.early = message->request_vote;
+        driver->failover.early_ms = driver->callbacks->now_ms(driver->context);
+    } else if (message->type == RAFT_REQUEST_VOTE_RESULT && raft->state == RAFT_CANDIDATE &&
+               !raft->candidate_state.in_pre_vote && !result->pre_vote && !result->vote_granted &&
+               result->term == raft->current_term && driver->failover.turn_ms == 0) {
+        turn_set(driver, rank(driver) + 1);
+        driver_timer_arm(driver);
+    }
+}
+
+void driver_failover_sent(struct driver *driver, const struct raft_message *message)
+{
+    if (message->type == RAFT_REQUEST_VOTE) {
+        driver->failover.stood_unasked = !message->request_vote.disrupt_leader;
+        if (!message->request_vote.pre_vote) {
+            driver->failover.turn_ms = 0;
+        }
+        return;
+    }
+    const struct raft_request_vote_result *result = &message->request_vote_result;
+    const bool has_voted = driver->raft.voted_for != 0;
+    if (!result->pre_vote && result->vote_granted) {
+        driver->failover.turn_ms = 0;
+    } else if (result->pre_vote ? result->vote_granted && driver->failover.turn_ms != 0
+                                : !has_voted && followed(driver) == 0) {
+        turn_set(driver, round_steps(driver));
+    }
+}
+
+uint64_t driver_former_lease_ms(const struct driver *driver)
+{
+    const uint64_t until_ms = driver->elected_ms + leader_lease_span_ms(driver);
+    const uint64_t now = driver->callbacks->now_ms(driver->context);
+    return is_enabled(driver) && driver->failover.stood_unasked && now < until_ms ? until_ms - now
+                                                                                  : 0;
+}

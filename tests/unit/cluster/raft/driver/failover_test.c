@@ -1,0 +1,270 @@
+/* Who replaces a lost leader, and when. On a simulated network, disk and clock. A test tells the drivers what the wire
+ * would: that the leader's port is closed. */
+#include "unit/cluster/raft/simulation.h"
+
+#include "cluster/raft/driver/leader_lease.h"
+
+/* One election and its first commit take less, and so does one step. */
+#define ELECTION_MS 14
+#define STEP_MS     19
+#define ROUNDS      10
+
+static struct sim *sim;
+static struct sim_node *leader;
+static struct sim_node *ranks[SIM_NODES_MAX]; /* The others; NULL ends them */
+static raft_term term;
+
+/* Messages take a millisecond, and all nodes have the same log. */
+static void cluster_open(void **state, size_t n)
+{
+    sim_close(state);
+    sim = sim_open(state, n, n);
+    sim->network.delay_ms_max = 1;
+    sim_wait_for_leader(sim);
+    sim_run(sim, SIM_ELECTION_MS);
+    leader = sim_wait_for_leader(sim);
+    sim_write_everywhere(sim, leader);
+    sim_run(sim, SIM_HEARTBEAT_MS);
+    term = leader->driver.raft.current_term;
+    struct sim_node **next = ranks;
+    for (size_t i = 0; i < n; i++) {
+        driver_set_round_trip(&sim->nodes[i].driver, 2);
+        if (&sim->nodes[i] != leader) {
+            *next++ = &sim->nodes[i];
+        }
+    }
+    *next = NULL;
+}
+
+static void leader_crash(void)
+{
+    sim_crash(leader);
+    sim_run(sim, sim->network.delay_ms_max + 1); /* Its last messages arrive */
+}
+
+static void all_find_port_closed(void)
+{
+    for (struct sim_node **node = ranks; *node != NULL; node++) {
+        driver_peer_refused(&(*node)->driver, leader->id);
+    }
+}
+
+static void expect_leader(const struct sim_node *node, uint64_t within_ms, raft_term elections)
+{
+    const uint64_t end_ms = sim->now_ms + within_ms;
+    while (!driver_is_leader(&node->driver) && sim->now_ms < end_ms) {
+        sim_turn(sim);
+    }
+    assert_true(driver_is_leader(&node->driver));
+    sim_run(sim, 3 * SIM_ELECTION_MS);
+    assert_ptr_equal(sim_leader(sim), node);
+    assert_int_equal(node->driver.raft.current_term, term + elections);
+}
+
+static raft_id leader_of(struct sim_node *node)
+{
+    raft_id id;
+    const char *address;
+    raft_leader(&node->driver.raft, &id, &address);
+    return id;
+}
+
+static void the_first_in_rank_replaces_a_dead_leader_at_once(void **state)
+{
+    for (size_t n = 3; n <= 5; n++) {
+        cluster_open(state, n);
+        leader_crash();
+        all_find_port_closed();
+        assert_int_equal(leader_of(ranks[1]), 0);
+        expect_leader(ranks[0], ELECTION_MS, 1);
+    }
+}
+
+static void a_pre_vote_that_comes_too_early_is_answered_again(void **state)
+{
+    cluster_open(state, 3);
+    leader_crash();
+    driver_peer_refused(&ranks[0]->driver, leader->id);
+    sim_run(sim, 5);
+    driver_peer_refused(&ranks[1]->driver, leader->id);
+    expect_leader(ranks[0], ELECTION_MS, 1);
+}
+
+static void the_next_follows_if_the_first_lacks_entries(void **state)
+{
+    cluster_open(state, 3);
+    sim_cut_off(sim, ranks[0], true);
+    sim_wait_until_applied(sim, ranks[1], sim_write_many(leader, 1, 8, 0));
+    leader_crash();
+    sim_cut_off(sim, ranks[0], false);
+    all_find_port_closed();
+    expect_leader(ranks[1], STEP_MS + ELECTION_MS, 1);
+}
+
+static void the_next_follows_if_the_first_is_unhealthy_or_may_not_stand(void **state)
+{
+    for (int i = 0; i < 2; i++) {
+        cluster_open(state, 3);
+        driver_set_health(&ranks[0]->driver, i == 0 ? DRIVER_SHORT_OF_SPACE : DRIVER_HEALTHY);
+        ranks[0]->may_not_stand = i == 1;
+        leader_crash();
+        all_find_port_closed();
+        expect_leader(ranks[1], STEP_MS + ELECTION_MS, 1);
+    }
+}
+
+static void a_turn_waits_until_the_entries_are_stored(void **state)
+{
+    cluster_open(state, 3);
+    ranks[0]->disk_stalled = ranks[1]->disk_stalled = true;
+    sim_write_many(leader, 1, 8, 10);
+    leader_crash();
+    all_find_port_closed();
+    sim_run(sim, 3);
+    sim_settle(ranks[0]);
+    ranks[0]->disk_stalled = false;
+    sim_settle(ranks[1]);
+    ranks[1]->disk_stalled = false;
+    expect_leader(ranks[0], ELECTION_MS, 1);
+}
+
+/* The second finds the port closed a step earlier, so both stand at the same moment. */
+static void a_split_vote_is_repeated_by_rank(void **state)
+{
+    cluster_open(state, 3);
+    leader_crash();
+    driver_peer_refused(&ranks[1]->driver, leader->id);
+    sim_run(sim, STEP_MS - 1);
+    driver_peer_refused(&ranks[0]->driver, leader->id);
+    expect_leader(ranks[0], STEP_MS + 2 * ELECTION_MS, 2);
+}
+
+static void steps_grow_with_the_round_trip(void **state)
+{
+    cluster_open(state, 3);
+    for (int i = 0; i < 20; i++) {
+        driver_set_round_trip(&ranks[1]->driver, 50);
+    }
+    ranks[0]->may_not_stand = true;
+    leader_crash();
+    all_find_port_closed();
+    sim_run(sim, 100);
+    assert_int_equal(ranks[1]->driver.raft.state, RAFT_FOLLOWER);
+    expect_leader(ranks[1], STEP_MS + ELECTION_MS, 1);
+}
+
+static void a_minority_that_finds_the_port_closed_causes_no_election(void **state)
+{
+    for (size_t n = 3; n <= 5; n += 2) {
+        cluster_open(state, n);
+        for (int i = 0; i < 100; i++) {
+            for (size_t rank = 0; rank < n / 2; rank++) {
+                driver_peer_refused(&ranks[rank]->driver, leader->id);
+            }
+            sim_run(sim, 1 + random_below(&sim->random, 2 * SIM_HEARTBEAT_MS));
+        }
+        sim_write_everywhere(sim, leader);
+        assert_int_equal(leader_of(ranks[0]), leader->id);
+        expect_leader(leader, 0, 0);
+    }
+}
+
+static void an_ended_connection_or_another_closed_port_loses_no_leader(void **state)
+{
+    cluster_open(state, 3);
+    driver_peer_disconnected(&ranks[0]->driver, leader->id);
+    driver_peer_refused(&ranks[0]->driver, ranks[1]->id);
+    assert_int_equal(leader_of(ranks[0]), leader->id);
+}
+
+static void a_silent_leader_is_replaced_after_one_timeout(void **state)
+{
+    for (int i = 0; i < ROUNDS; i++) {
+        cluster_open(state, i % 2 == 0 ? 3 : 5);
+        sim_write_many(leader, 1, 8, random_below(&sim->random, SIM_HEARTBEAT_MS));
+        sim_wait_for_agreement(sim);
+        leader_crash();
+        uint64_t heard_ms = UINT64_MAX;
+        for (struct sim_node **node = ranks; *node != NULL; node++) {
+            const uint64_t own_ms = (*node)->driver.leader_heard_ms;
+            heard_ms = own_ms < heard_ms ? own_ms : heard_ms;
+        }
+        const uint64_t crashed_ms = sim->now_ms;
+        const struct sim_node *next = sim_wait_for_leader(sim);
+        assert_in_range(next->driver.elected_ms, heard_ms + SIM_ELECTION_MS,
+                        crashed_ms + SIM_ELECTION_MS + 3 * STEP_MS + 2 * ELECTION_MS);
+    }
+}
+
+static void with_an_old_voter_followers_wait_for_their_timeouts(void **state)
+{
+    cluster_open(state, 3);
+    sim->has_old_voter = true;
+    leader_crash();
+    all_find_port_closed();
+    sim_run(sim, SIM_ELECTION_MS / 2);
+    assert_int_equal(leader_of(ranks[0]), leader->id);
+    assert_int_equal(driver_former_lease_ms(&sim_wait_for_leader(sim)->driver), 0);
+}
+
+static void a_leader_drops_its_lease_with_the_connections_of_a_majority(void **state)
+{
+    const struct leader_lease lease = {0};
+    cluster_open(state, 5);
+    for (size_t rank = 0; rank < 3; rank++) {
+        assert_true(leader_lease_until_ms(&lease, &leader->driver) > sim->now_ms);
+        driver_peer_disconnected(&leader->driver, ranks[rank]->id);
+    }
+    assert_int_equal(leader_lease_until_ms(&lease, &leader->driver), 0);
+    sim_run(sim, 3 * SIM_HEARTBEAT_MS);
+    assert_true(leader_lease_until_ms(&lease, &leader->driver) > sim->now_ms);
+}
+
+static void a_new_leader_knows_how_long_the_former_lease_may_hold(void **state)
+{
+    const struct leader_lease lease = {0};
+    cluster_open(state, 3);
+    sim_cut_off(sim, leader, true);
+    sim_run(sim, 2);
+    all_find_port_closed();
+    sim_run(sim, ELECTION_MS);
+    assert_true(driver_is_leader(&ranks[0]->driver));
+    assert_in_range(leader_lease_until_ms(&lease, &leader->driver), sim->now_ms + 1,
+                    sim->now_ms + driver_former_lease_ms(&ranks[0]->driver));
+
+    assert_int_equal(driver_transfer(&ranks[0]->driver, ranks[1]->id), 0);
+    sim_run(sim, SIM_ELECTION_MS / 2);
+    assert_true(driver_is_leader(&ranks[1]->driver));
+    assert_int_equal(driver_former_lease_ms(&ranks[1]->driver), 0);
+}
+
+static void followers_keep_their_connections_to_each_other(void **state)
+{
+    cluster_open(state, 3);
+    sim_run(sim, 3 * SIM_ELECTION_MS);
+    const uint64_t since_ms = sim->now_ms;
+    sim_run(sim, 2 * SIM_ELECTION_MS);
+    assert_true(driver_peer(&ranks[0]->driver, ranks[1]->id)->heard_ms > since_ms);
+    assert_true(driver_peer(&ranks[1]->driver, ranks[0]->id)->heard_ms > since_ms);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SIM_TEST(the_first_in_rank_replaces_a_dead_leader_at_once),
+        SIM_TEST(a_pre_vote_that_comes_too_early_is_answered_again),
+        SIM_TEST(the_next_follows_if_the_first_lacks_entries),
+        SIM_TEST(the_next_follows_if_the_first_is_unhealthy_or_may_not_stand),
+        SIM_TEST(a_turn_waits_until_the_entries_are_stored),
+        SIM_TEST(a_split_vote_is_repeated_by_rank),
+        SIM_TEST(steps_grow_with_the_round_trip),
+        SIM_TEST(a_minority_that_finds_the_port_closed_causes_no_election),
+        SIM_TEST(an_ended_connection_or_another_closed_port_loses_no_leader),
+        SIM_TEST(a_silent_leader_is_replaced_after_one_timeout),
+        SIM_TEST(with_an_old_voter_followers_wait_for_their_timeouts),
+        SIM_TEST(a_leader_drops_its_lease_with_the_connections_of_a_majority),
+        SIM_TEST(a_new_leader_knows_how_long_the_former_lease_may_hold),
+        SIM_TEST(followers_keep_their_connections_to_each_other),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
