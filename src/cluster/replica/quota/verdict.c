@@ -10,7 +10,7 @@
 
 #define SECOND_NS UINT64_C(1000000000)
 #define BURST_NS  SECOND_NS
-/* A lock with a longer value takes its tokens as a document does. */
+/* A lock or a candidate with a longer value takes its tokens as a document does. */
 #define LOCK_BYTES_MAX 512
 
 /* What a write asks of one account. */
@@ -37,11 +37,10 @@ static bool is_charged(const struct command_op *op)
     return command_op_puts(op) && (op->type != COMMAND_OP_UNLOCK || op->value_len > 0);
 }
 
-static enum quota_flow flow_of(const struct command_op *op)
+static enum quota_flow flow_of(const struct command_op *op, bool is_guarded)
 {
-    const bool is_lock = op->type == COMMAND_OP_LOCK ? op->value_len <= LOCK_BYTES_MAX
-                                                     : op->value_len == 0 && op->lease != 0;
-    return is_lock ? QUOTA_LOCKS : QUOTA_DOCUMENTS;
+    return command_op_acquires(op, is_guarded) && op->value_len <= LOCK_BYTES_MAX ? QUOTA_LOCKS
+                                                                                  : QUOTA_DOCUMENTS;
 }
 
 /* Without `adds`, NULL if the account has none. */
@@ -64,18 +63,20 @@ static void demands_find(struct ledger *ledger, struct command_view command,
                          struct demands *ret_demands)
 {
     const bool has_keys = command.type == COMMAND_WRITE || command.type == COMMAND_TXN;
+    bool is_guarded = false;
     ret_demands->n = 0;
     for (size_t i = 0; has_keys && i < command.n_ops; i++) {
         struct command_op op;
         uint16_t places[RULES_MAX];
         command_view_next(&command, &op);
+        is_guarded = is_guarded || op.type == COMMAND_OP_GUARD;
         const size_t n = is_charged(&op) ? ledger_match(ledger, op.key, op.key_len, places) : 0;
         for (size_t at = 0; at < n; at++) {
             struct demand *demand =
                 demand_of(ret_demands, &ledger->accounts[places[at]], &op, true);
             const struct quota_amount amount = quota_amount_of(op.key_len, op.value_len);
             quota_amount_add(&demand->most, 1, amount);
-            demand->flow_bytes[flow_of(&op)] += (uint64_t)amount.of[QUOTA_BYTES];
+            demand->flow_bytes[flow_of(&op, is_guarded)] += (uint64_t)amount.of[QUOTA_BYTES];
             demand->puts = demand->puts || op.type != COMMAND_OP_UNLOCK;
         }
     }

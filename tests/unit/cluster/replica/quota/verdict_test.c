@@ -45,23 +45,24 @@ static size_t size_find(void *context, const void *key, size_t key_len)
     return sizes[*(const unsigned char *)key];
 }
 
-/* Such as "a=10 b- c!5 d+5": a put of 10 bytes, a delete, a release, and a lock. */
+/* Such as "a=10 b- c!5 d+5 e? e~5": a put of 10 bytes, a delete, a release, a lock, a guard, and a put with a lease. */
 static void write_make(struct write *write, const char *text)
 {
     static const char zeros[4096];
     struct command_op ops[8];
     size_t n = 0;
     for (char *end; *text != '\0'; text = end + (*end == ' ')) {
-        const enum command_op_type type = text[1] == '='   ? COMMAND_OP_PUT
-                                          : text[1] == '-' ? COMMAND_OP_DELETE
-                                          : text[1] == '+' ? COMMAND_OP_LOCK
-                                                           : COMMAND_OP_UNLOCK;
+        const enum command_op_type type = text[1] == '=' || text[1] == '~' ? COMMAND_OP_PUT
+                                          : text[1] == '?'                 ? COMMAND_OP_GUARD
+                                          : text[1] == '-'                 ? COMMAND_OP_DELETE
+                                          : text[1] == '+'                 ? COMMAND_OP_LOCK
+                                                                           : COMMAND_OP_UNLOCK;
         ops[n++] = (struct command_op){.type = type,
                                        .key = text,
                                        .key_len = 1,
                                        .value = zeros,
                                        .value_len = strtoul(text + 2, &end, 10),
-                                       .lease = text[1] == '!' || text[1] == '+'};
+                                       .lease = strchr("!+~", text[1]) != NULL};
     }
     const size_t bytes = command_size(COMMAND_TXN, ops, n);
     assert_in_range(bytes, 1, sizeof(write->bytes));
@@ -246,6 +247,14 @@ static void locks_have_a_bucket_of_their_own(void **state)
     assert_int_equal(refusal_expect("e+13", RULE_OVER_RATE, 'e', ""), 500);
 }
 
+static void elections_of_etcd_count_as_locks(void **state)
+{
+    OPEN(.rate = 100);
+    assert_true(passes("a=4000"));
+    assert_false(passes("b~13") || passes("b? b=13") || passes("b? b~513"));
+    assert_true(passes("b? b~13") && passes("c~0"));
+}
+
 /* One writer tries in every millisecond, and the other once a second. */
 static void a_writer_that_loops_starves_no_other_size(void **state)
 {
@@ -290,6 +299,7 @@ int main(void)
         TEST(the_rate_has_a_burst_and_tells_the_true_wait),
         TEST(a_debt_stops_a_release_only_if_it_grows),
         TEST(locks_have_a_bucket_of_their_own),
+        TEST(elections_of_etcd_count_as_locks),
         TEST(a_writer_that_loops_starves_no_other_size),
         TEST(a_refused_write_uses_up_nothing),
     };
