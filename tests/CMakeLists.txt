@@ -79,7 +79,7 @@ endif()
 # tierkv_test(NAME LABELS PROCESSORS COMMAND...). The timeout is against tests that hang: the longest take a minute of
 # processor time, of which a busy machine gives them a tenth.
 function(tierkv_test name labels processors)
-  add_test(NAME ${name} COMMAND ${ARGN})
+  add_test(NAME ${name} COMMAND ${ARGN} COMMAND_EXPAND_LISTS)
   set_tests_properties(${name} PROPERTIES LABELS "${labels}" PROCESSORS ${processors} TIMEOUT 1800
                        ENVIRONMENT "${environment}")
 endfunction()
@@ -304,6 +304,8 @@ else()
 endif()
 
 tierkv_test(static/documents static 1 ${CMAKE_CURRENT_SOURCE_DIR}/lint/documents)
+tierkv_test(static/comment_paths static 1 ${CMAKE_CURRENT_SOURCE_DIR}/lint/comment_paths.py)
+tierkv_test(static/replica_circles static 1 ${CMAKE_CURRENT_SOURCE_DIR}/lint/call_circles.py 10 $<TARGET_OBJECTS:tierkv_replica>)
 # docs/reference/settings.md is made from the table of settings.
 add_executable(settings_page lint/settings_page.c)
 target_link_libraries(settings_page PRIVATE tierkv_runtime)

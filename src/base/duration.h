@@ -10,7 +10,7 @@ enum duration_syntax {
     DURATION_NATIVE,
     /* The same. A number alone means seconds. */
     DURATION_COMMAND_LINE,
-    /* Also blanks, units such as "min" or "hours", and the numbers of common/decimal.h. A number alone means
+    /* Also blanks, units such as "min" or "hours", and the numbers of base/decimal.h. A number alone means
      * milliseconds. Rounds down. */
     DURATION_SETTING,
     /* Go's time.ParseDuration: a sign, ns and us, but no days. Rounds as duration_of_ns(). */

@@ -444,7 +444,7 @@ json_t *cluster_status(const struct cluster *cluster, size_t index)
     return root;
 }
 
-/* Returns the value at a path such as "a.b.c", or NULL if absent. */
+/* Returns the value at a path such as "one.two.three", or NULL if absent. */
 static json_t *at_path(json_t *root, const char *path)
 {
     char name[64];

@@ -1,4 +1,4 @@
-/* The simulation's runner of calls (kv/call.h), in place of front/runner.c.
+/* The simulation's runner of calls (kv/call.h), in place of front/loop/runner.c.
  *
  * A call reads the engine of its node, and waits at the node's hub (sim_watch.h). Time may pass before a step, and
  * most pages have only a few keys. So the store changes in the middle of a read. Calls share no answers, and have

@@ -1,4 +1,4 @@
-/* The connections for state transfers, in simulated time. Replaces src/cluster/replica/transfer/socket.c and
+/* The connections for state transfers, in simulated time. Replaces src/cluster/replica/transfer/transfer.c and
  * the socket calls of the receiving side.
  *
  * The bytes go through a pair of real sockets, so that the system handles closing and shutdown. The

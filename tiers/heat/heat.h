@@ -7,7 +7,7 @@
  * evenly over the accesses. heat_age can make them come sooner.
  *
  * The sketch decides which keys enter the hot tier. The warm tier is far larger, and needs a longer
- * memory: each access also counts in a tracker (base/tracker.h).
+ * memory: each access also counts in a tracker (heat/tracker.h).
  *
  * Between two halvings an estimate is never too low, up to HEAT_MAX, unless threads race for a
  * counter. Any thread may call any function; a lost increment does no harm.

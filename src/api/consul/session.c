@@ -1,5 +1,5 @@
 /* See session.h. A session is a lease that lasts twice its TTL without a renewal, as in Consul: clients rely on
- * that. Its text has what the client has said about it. state/session.h says what its end does to keys. */
+ * that. Its text has what the client has said about it. state/machine/session.h says what its end does to keys. */
 #include "api/consul/session.h"
 
 #include "api/consul/answer.h"

@@ -1,4 +1,4 @@
-/* What the native endpoints share when they check rights, beside front/caller.h. Runs on the loop's thread.
+/* What the native endpoints share when they check rights, beside front/loop/caller.h. Runs on the loop's thread.
  *
  * An endpoint checks its keys before it looks whether they exist. A request that has waited checks again
  * before it shows a value: this node may have learnt of a change of rights meanwhile. */

@@ -14,6 +14,11 @@
 
 enum priority { PRIORITY_NONE, PRIORITY_ACQUIRES, PRIORITY_RELEASES, PRIORITY_RENEWS };
 
+void limit_open(struct limit *limit, const struct replica_options *options)
+{
+    limit->max = (struct operation_load){options->operations_max, options->operations_bytes_max};
+}
+
 /* ---- Admission ---- */
 
 /* Clients of etcd release a lock, and resign, by a delete. */

@@ -9,6 +9,7 @@
 #define TIERKV_CLUSTER_REPLICA_LIMIT_H
 
 #include "cluster/replica/operation.h"
+#include "cluster/replica/options.h"
 
 #include <stdatomic.h>
 
@@ -28,6 +29,7 @@ static inline uint64_t operation_bytes(const struct replica_operation *operation
     return operation->type == REPLICA_WRITE ? operation->command_bytes : 0;
 }
 
+void limit_open(struct limit *limit, const struct replica_options *options);
 /* Any thread. An admitted operation returns. */
 void limit_release(struct limit *limit, const struct replica_operation *operation);
 /* Sets command_bytes of an admitted, active write whose command has changed. */

@@ -386,7 +386,7 @@ int operation_result(struct replica_operation *operation, const struct state_res
     return status_of(result->status);
 }
 
-/* ---- The rows of leases, which state/lease.c writes ---- */
+/* ---- The rows of leases, which state/machine/lease.c writes ---- */
 
 #define ROW_NUMBERS_BYTES 24 /* Before the text */
 

@@ -6,9 +6,9 @@
 
 #include <assert.h>
 
-int queue_open(struct queue *queue, struct operation_load load_max)
+int queue_open(struct queue *queue, const struct replica_options *options)
 {
-    queue->limit.max = load_max;
+    limit_open(&queue->limit, options);
     queue->inbox = inbox_new();
     return queue->inbox != NULL ? 0 : -1;
 }

@@ -28,7 +28,7 @@ struct queue {
 };
 
 /* 0, or -1: out of memory. Call queue_close in either case. */
-int queue_open(struct queue *queue, struct operation_load load_max);
+int queue_open(struct queue *queue, const struct replica_options *options);
 void queue_close(struct queue *queue);
 
 /* ---- Into the loop ---- */

@@ -103,10 +103,8 @@ static struct replica *replica_new(const struct replica_options *options)
         recent_changes_new(options->tiers, memory_budget_recent(options->log_cache_bytes));
     if (quotas_open(replica) != 0 || replica->repair == NULL || replica->recent == NULL ||
         options_copy(&replica->options, options) != 0 ||
-        queue_open(&replica->queue, (struct operation_load){options->operations_max,
-                                                            options->operations_bytes_max}) != 0 ||
-        batcher_open(replica) != 0 || mail_open(&replica->mail) != 0 ||
-        history_sharing_open(&replica->sharing) != 0) {
+        queue_open(&replica->queue, options) != 0 || batcher_open(replica) != 0 ||
+        mail_open(&replica->mail) != 0 || history_sharing_open(&replica->sharing) != 0) {
         replica_free(replica);
         return NULL;
     }

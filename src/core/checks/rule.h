@@ -5,7 +5,7 @@
  * are its own. The leader may run on another machine. Then some of them, such as 127.0.0.1, would mean the
  * leader's machine: the rule excludes those.
  *
- * All lists are as in base/networks.h. Pure; any thread. */
+ * All lists are as in runtime/networks.h. Pure; any thread. */
 #ifndef TIERKV_CORE_CHECKS_RULE_H
 #define TIERKV_CORE_CHECKS_RULE_H
 

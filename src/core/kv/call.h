@@ -1,5 +1,5 @@
 /* The work on one request, whichever API it came by. A call does no I/O: it says step by step what it needs,
- * and its runner does that. front/runner.h is the server's runner; tests have others.
+ * and its runner does that. front/loop/runner.h is the server's runner; tests have others.
  *
  * Open a call, begin it with a function of kv.h, and carry out what kv_next() returns until that is
  * KV_STEP_DONE. The call can then be begun again. One thread.

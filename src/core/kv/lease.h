@@ -4,7 +4,7 @@
 
 #include "core/kv/kv.h"
 
-/* Rows in TIERS_SPACE_SYSTEM begin with a letter and the lease's id, big-endian: see state/store.h. */
+/* Rows in TIERS_SPACE_SYSTEM begin with a letter and the lease's id, big-endian: see state/machine/store.h. */
 #define LEASE_ROW      'L'
 #define LEASE_ROW_KEYS 'K' /* Its value is a key that the lease has or holds */
 

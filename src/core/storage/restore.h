@@ -1,4 +1,4 @@
-/* Changes a state that no node uses, for a restore: see state/restore.h. Each function opens the engine in these
+/* Changes a state that no node uses, for a restore: see state/machine/restore.h. Each function opens the engine in these
  * directories, changes the state, and closes the engine. They block. */
 #ifndef TIERKV_CORE_STORAGE_RESTORE_H
 #define TIERKV_CORE_STORAGE_RESTORE_H

@@ -175,7 +175,8 @@ static struct tiers_options options_make(struct storage *storage, const struct c
     options.policy = config->policy;
     options.curve_off = !config->curve;
     options.long_keys = true;
-    options.compression_deferred = true; /* Until every member can read it: see state/apply.c */
+    options.compression_deferred =
+        true; /* Until every member can read it: see state/machine/apply.c */
     options.runs_deferred = true;
     options.repairs = true;
     options.context = storage;

@@ -1,4 +1,4 @@
-/* The caller of an HTTP request (front/caller.h), and the answers that refuse one. Runs on the loop's thread. */
+/* The caller of an HTTP request (front/loop/caller.h), and the answers that refuse one. Runs on the loop's thread. */
 #ifndef TIERKV_FRONT_HTTP_CALLER_H
 #define TIERKV_FRONT_HTTP_CALLER_H
 

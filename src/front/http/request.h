@@ -1,4 +1,4 @@
-/* Lets a request of libh2o wait: see front/request.h. libh2o may free an h2o_req_t at any time, for example when
+/* Lets a request of libh2o wait: see front/loop/request.h. libh2o may free an h2o_req_t at any time, for example when
  * a connection closes. A hook in its pool then ends the waiting. Runs on the loop's thread. */
 #ifndef TIERKV_FRONT_HTTP_REQUEST_H
 #define TIERKV_FRONT_HTTP_REQUEST_H

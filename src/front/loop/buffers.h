@@ -1,4 +1,4 @@
-/* Counts answers and messages in the memory budget (base/budget.h) before they are made. The next measurement of the
+/* Counts answers and messages in the memory budget (runtime/budget.h) before they are made. The next measurement of the
  * loop's connections replaces that count by what is left of them. Runs on the loop's thread. */
 #ifndef TIERKV_FRONT_LOOP_BUFFERS_H
 #define TIERKV_FRONT_LOOP_BUFFERS_H

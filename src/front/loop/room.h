@@ -1,4 +1,4 @@
-/* Room in the memory budget (base/budget.h) for what the front end is about to hold: a body, an answer, a page of
+/* Room in the memory budget (runtime/budget.h) for what the front end is about to hold: a body, an answer, a page of
  * events. Without room the owner waits, and holds nothing meanwhile. Runs on the loop's thread.
  *
  * - Bodies together get a quarter of the budget, so that their requests can always go on.

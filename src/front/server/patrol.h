@@ -1,4 +1,4 @@
-/* Counts what connections hold in the memory budget (base/budget.h): open requests, and answers that leave.
+/* Counts what connections hold in the memory budget (runtime/budget.h): open requests, and answers that leave.
  *
  * libh2o does not tell when it frees memory, and waits forever for an HTTP/2 peer that does not accept its answers.
  * So each loop measures its connections many times a second. A large answer is counted before it is made, and the

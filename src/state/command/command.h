@@ -130,7 +130,7 @@ enum command_type {
     COMMAND_RULE = 18,   /* From cluster version 3 on. Sets or removes a rule by prefix */
     COMMAND_IMPORT = 19, /* From cluster version 3 on. A step of a move: see machine/import.h */
 };
-/* Cluster version 2 has no command of its own. It limits the work of an entry: see state/store.h. And it
+/* Cluster version 2 has no command of its own. It limits the work of an entry: see state/machine/store.h. And it
  * allows keys and bounds of ranges above TIERS_KEY_BYTES_MAX, notes, and COMMAND_KEEP_EXPIRY. */
 #define COMMAND_CLUSTER_VERSION_NOW 4
 #define COMMAND_VERSION_OF_REPAIR   4
@@ -211,7 +211,8 @@ enum command_comparison { COMMAND_EQUAL, COMMAND_NOT_EQUAL, COMMAND_LESS, COMMAN
 enum command_lease {
     COMMAND_LEASE_RELEASES = 0, /* The keys that it holds stay when it ends */
     COMMAND_LEASE_DELETES = 1,  /* They end with it */
-    COMMAND_LEASE_SESSION = 2,  /* Its beginning and its end take a revision. See state/session.h */
+    COMMAND_LEASE_SESSION =
+        2, /* Its beginning and its end take a revision. See state/machine/session.h */
 };
 #define COMMAND_LEASE_DELAY_SHIFT  2 /* Of the lock delay in ms */
 #define COMMAND_LEASE_DELAY_MS_MAX 60000

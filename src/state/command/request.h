@@ -1,5 +1,5 @@
 /* Request ids of encoded commands. A transaction that carries one is carried out once, however often
- * it is in the log: see state/once.h. From cluster version 3 on, the id's operation has two numbers:
+ * it is in the log: see state/machine/once.h. From cluster version 3 on, the id's operation has two numbers:
  *
  *   flags        0 for a client's id. For a forwarding node's: a log index that was committed before the first try
  *   expires_ms   the time since the last id of this term that had one, by the leader's monotonic clock; or 0

@@ -1,4 +1,4 @@
-/* Writes the keys anew whose session has ended: the orphans of state/session.h. Each gets a new revision
+/* Writes the keys anew whose session has ended: the orphans of state/machine/session.h. Each gets a new revision
  * without a holder, which wakes its watchers.
  *
  * The leader reads a batch of values from any tier, without waiting for a disk. It proposes each with a guard

@@ -41,7 +41,7 @@ struct timekeeper_time {
     uint64_t time_ms, unix_ms;
 };
 
-/* Tells base/expiry_time.h. Each turn does so; call it once before the history opens. */
+/* Tells runtime/expiry_time.h. Each turn does so; call it once before the history opens. */
 void timekeeper_publish(struct replica *replica);
 void timekeeper_close(struct timekeeper *timekeeper);
 /* Once in each turn of the loop. */

@@ -20,7 +20,7 @@ enum link_greeted {
     LINK_FAILED,
 };
 
-/* Calls by TLS over the connected socket, and sends the preamble (peers/greeting.h). `reason` tells why
+/* Calls by TLS over the connected socket, and sends the preamble (peer/greeting.h). `reason` tells why
  * not. */
 enum link_greeted link_greet(struct link *link, struct tls *tls, const struct preamble *preamble,
                              char *reason, size_t reason_size);

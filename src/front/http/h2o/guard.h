@@ -5,7 +5,7 @@
  * these instead of its own. The guard passes normal input on without a copy. It removes or rewrites
  * harmful input. It ends a connection with GOAWAY and a reason (guard_streams.h).
  *
- * tests/unit/front/http/guard_faults.h lists the known faults of the library, and what stops each.
+ * tests/unit/front/http/h2o/guard_faults.h lists the known faults of the library, and what stops each.
  */
 #ifndef TIERKV_FRONT_HTTP_H2O_GUARD_H
 #define TIERKV_FRONT_HTTP_H2O_GUARD_H

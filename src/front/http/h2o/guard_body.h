@@ -23,7 +23,7 @@ bool guard_body_is_linked(void);
 struct st_h2o_http2_conn_t;
 
 /* Lets the library parse the client's preface, and announces this server's limits, with a small window for each stream. A larger
- * body gets the full window once it has room (front/room.h), or REFUSED_STREAM after request_timeout. False: the
+ * body gets the full window once it has room (front/loop/room.h), or REFUSED_STREAM after request_timeout. False: the
  * input is no preface. */
 bool guard_body_greet(struct st_h2o_http2_conn_t *http2);
 

@@ -1,4 +1,4 @@
-/* An open warm tier in a folder of its own, for tests. To be included after cmocka.h. */
+/* An open warm tier in a folder of its own, for tests. To be included after <cmocka.h>. */
 #ifndef TIERKV_TESTS_WARM_FIXTURE_H
 #define TIERKV_TESTS_WARM_FIXTURE_H
 

@@ -164,7 +164,7 @@ static void a_lease_with_very_many_keys_ends_all_of_them(void **state)
     }
 }
 
-/* An entry takes only some of them: see state/store.h. */
+/* An entry takes only some of them: see state/machine/store.h. */
 static void many_transactions_with_ranges_at_once_are_all_carried_out(void **state)
 {
     enum { N = 1000 };

@@ -3,7 +3,7 @@
  * test that fails without our mend, as FILE: NAME, or the reason why nothing is needed.
  *
  * Left out are its proxy, files, scripts, logs, server push, HTTP/3 and TLS, which this server does
- * not use. Whoever begins to use TLS looks at what was mended in lib/common/socket.c. */
+ * not use. Whoever begins to use TLS looks at what was mended in h2o's lib/common/socket.c. */
 #ifndef TIERKV_TESTS_HTTP_GUARD_FAULTS_H
 #define TIERKV_TESTS_HTTP_GUARD_FAULTS_H
 
