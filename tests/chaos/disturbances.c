@@ -12,6 +12,7 @@
 #include "chaos/report.h"
 #include "chaos/rot.h"
 #include "chaos/service.h"
+#include "chaos/tenure.h"
 #include "chaos/workloads.h"
 #include "lib/hosts.h"
 #include "lib/test.h"
@@ -371,17 +372,7 @@ static void leader_rejected(struct blow *blow)
         connections_reset(leader, LINKS_ALL);
     } else { /* The worst: the leader keeps its lease */
         report_note("the others reject n%zu, which sees no reset", leader);
-        for (size_t host = 0; host < hosts_count(); host++) {
-            if (host != leader) {
-                links_reject(host, leader, LINKS_OUTGOING);
-            }
-        }
-        hosts_isolate(leader, HOSTS_HEARS);
-        for (size_t host = 0; host < hosts_count(); host++) {
-            if (host != leader) {
-                connections_reset(host, leader);
-            }
-        }
+        report_count(SECTION_JUDGED, "reset connections", links_shun(leader));
     }
     holder_renew(nodes_election_ms());
     holder_judge(other_voter(blow));
@@ -389,7 +380,6 @@ static void leader_rejected(struct blow *blow)
     for (size_t host = 0; host < hosts_count(); host++) {
         links_accept(host);
     }
-    hosts_heal();
 }
 
 /* A proxy before the leader's port for peers: the connections through it end, and it is back a moment later. */
@@ -410,33 +400,28 @@ static void proxy_restart(struct blow *blow)
     holder_judge(other_voter(blow));
 }
 
-/* Runs a fault after which the same node must lead in the same term. */
+/* Runs a fault after which the same node must lead in the same term. The fault waits by tenure_watch(). */
 static void expect_no_election(struct blow *blow, void (*fault)(struct blow *blow, size_t follower))
 {
     const struct random choices = blow->random; /* Each try is the same fault */
 
-    for (unsigned n = 0; n < ELECTION_TRIES && !nodes_hang(); n++) {
+    for (unsigned n = 0; n < ELECTION_TRIES; n++) {
         leader_choose(blow);
         for (size_t node = 0; node < nodes_voters(); node++) {
             expect_caught_up(blow, node, blow->victim);
         }
-        const uint64_t term = node_metric(blow->victim, "tierkv_raft_term");
+        tenure_begin(blow->victim, blow->name);
         blow->random = choices;
         const size_t follower = other_voter(blow);
         fault(blow, follower);
+        tenure_watch(100 + 3 * line_round_trip_ms());
         expect_caught_up(blow, follower, blow->victim);
-        if (nodes_leader() == blow->victim &&
-            node_metric(blow->victim, "tierkv_raft_term") == term) {
-            report_count(SECTION_JUDGED, "leaders that had to stay", 1);
+        if (tenure_judge() || nodes_hang()) {
             return;
         }
-        report_note("the term %" PRIu64 " of n%zu has ended", term, blow->victim);
-        report_count(SECTION_JUDGED, "tries that were repeated after an election", 1);
     }
-    if (!nodes_hang()) {
-        report_finding("a needless election", "with each of %d tries of: %s, by %.3f s",
-                       ELECTION_TRIES, blow->name, report_seconds(clock_now_us()));
-    }
+    report_finding("a needless election", "with each of %d tries of: %s, by %.3f s", ELECTION_TRIES,
+                   blow->name, report_seconds(clock_now_us()));
 }
 
 /* One link of the leader, or all. Where all reset, new connections get the time for their handshakes. */
@@ -450,7 +435,7 @@ static void resets_repeat(struct blow *blow, size_t follower)
                 are_all ? "" : ", but only those to the leader");
     while (clock_now_ms() < until_ms) {
         connections_reset(blow->victim, are_all ? LINKS_ALL : follower);
-        nodes_sleep(pause_ms + between(blow, 0, 150));
+        tenure_watch(pause_ms + between(blow, 0, 150));
     }
 }
 
@@ -467,7 +452,7 @@ static void follower_reject(struct blow *blow, size_t follower)
                 hears ? "its own connections to" : "all connections with", blow->victim);
     links_reject(follower, blow->victim, LINKS_OUTGOING | (hears ? 0 : LINKS_INCOMING));
     connections_reset(follower, blow->victim);
-    nodes_sleep(between(blow, 300 + 3 * line_round_trip_ms(), 2 * nodes_election_ms()));
+    tenure_watch(between(blow, 300 + 3 * line_round_trip_ms(), 2 * nodes_election_ms()));
     expect_writes(blow, 1);
     links_accept(follower);
 }

@@ -156,15 +156,35 @@ void links_accept(size_t host)
     expect_done(run("ip netns exec %s nft flush ruleset", hosts_name(host)));
 }
 
-/* ss(8) prints a line for each connection that it has closed. */
-uint64_t links_reset(size_t host, size_t other)
-{
-    char *output = run("ss -N %s -HKtn state established dst %s '( sport = %d or dport = %d )'"
-                       " 2>/dev/null | wc -l",
-                       hosts_name(host), addresses_of(other), PEER_PORT, PEER_PORT);
+/* Takes a namespace and addresses, and prints a line for each connection that it has reset. */
+#define RESET_FORMAT                                                                               \
+    "ss -N %s -HKtn state established dst %s '( sport = %d or dport = %d )' 2>/dev/null"
 
+static uint64_t count_take(char *output)
+{
     assert_non_null(output);
     const uint64_t n = strtoull(output, NULL, 10);
     free(output);
     return n;
+}
+
+uint64_t links_reset(size_t host, size_t other)
+{
+    return count_take(
+        run(RESET_FORMAT " | wc -l", hosts_name(host), addresses_of(other), PEER_PORT, PEER_PORT));
+}
+
+/* All hosts act at the same time, so that the leader's lease has most of its time left afterwards. */
+uint64_t links_shun(size_t host)
+{
+    const char *address = hosts_address(host);
+
+    return count_take(
+        run("for name in $(ls /run/netns | grep -vx %s); do {"
+            " ip netns exec $name nft 'add table ip firewall;"
+            "  add chain ip firewall output { type filter hook output priority 0; };"
+            "  add rule ip firewall output ip daddr %s tcp dport %d tcp flags & rst == 0 reject "
+            "with tcp reset;"
+            "  add rule ip firewall output ip daddr %s drop'; " RESET_FORMAT "; } & done | wc -l",
+            hosts_name(host), address, PEER_PORT, address, "$name", address, PEER_PORT, PEER_PORT));
 }

@@ -35,5 +35,8 @@ void links_accept(size_t host);
 /* Resets the host's open connections of peers, both ways. Returns how many: none if the kernel lacks
  * INET_DIAG_DESTROY. */
 uint64_t links_reset(size_t host, size_t other);
+/* All other hosts reset and refuse their connections to this one, and drop what would tell it so. Returns as
+ * links_reset(). */
+uint64_t links_shun(size_t host);
 
 #endif
