@@ -84,7 +84,9 @@ void answer_bool(h2o_req_t *req, struct loop *loop, bool value)
 
 void answer_add_index(h2o_req_t *req, struct loop *loop, uint64_t index)
 {
-    const uint64_t age_ms = loop_state_age_ms(loop);
+    /* Consul's leader reports 0. */
+    const uint64_t age_ms =
+        replica_is_leader(loop->server->options.replica) ? 0 : loop_state_age_ms(loop);
 
     loop_view_renew(loop);
     number_add(req, "X-Consul-Index", index > 0 ? index : 1);

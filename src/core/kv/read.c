@@ -530,7 +530,7 @@ static enum kv_step look(struct kv_call *call)
         return KV_STEP_DONE;
     }
     if (call->freshness.confirms_future && listing->range.revision > (int64_t)kv_applied(call) &&
-        !call->is_confirmed && !replica_is_leader(call->replica)) {
+        !call->is_confirmed) {
         call->freshness.level = KV_CONFIRMED;
         return kv_fresh(call, look);
     }

@@ -19,8 +19,7 @@ struct kv_freshness {
     /* Of KV_STALE. Without a bound, a node answers as soon as it has got any data. */
     bool is_bounded;
     uint64_t age_ms_max;
-    bool
-        confirms_future; /* A follower asks the leader before it refuses a revision that it lacks */
+    bool confirms_future; /* A node gets a read index before it refuses a revision that it lacks */
     bool hurries; /* If the state is too old and no leader is known, it does not wait for one */
 };
 

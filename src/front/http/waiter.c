@@ -182,7 +182,9 @@ static void look(struct waiting_client *client, uint64_t now)
         shutdown(h2o_socket_get_fd(waiter->connection->socket), SHUT_RDWR);
     } else if (!waiter->sending && waiter->watches &&
                subscriber_is_ahead(&waiter->subscriber, now, &waiter->ahead_ms)) {
-        bool leads = replica_is_leader(waiter->loop->server->options.replica);
+        /* A leader that no majority has followed meanwhile may have a successor. */
+        const bool leads = replica_is_leader(waiter->loop->server->options.replica) &&
+                           loop_state_age_ms(waiter->loop) < now - waiter->ahead_ms;
         waiter->type->end(waiter, leads ? WAITER_COMPACTED : WAITER_AHEAD);
         return;
     } else if (waiter->ahead_ms == 0 && !waiter->sending &&

@@ -46,8 +46,9 @@ uint64_t loop_state_age_ms(struct loop *loop)
         replica_status(replica, &status);
         loop->age.renewed_ms = now;
         loop->age.ms = status.state_age_ms;
+        loop->age.is_sole_leader = status.leads && status.n_voters == 1;
     }
-    if (replica_is_leader(replica)) {
+    if (loop->age.is_sole_leader) {
         return 0;
     }
     return loop->age.ms == UINT64_MAX ? UINT64_MAX : loop->age.ms + (now - loop->age.renewed_ms);

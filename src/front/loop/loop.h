@@ -177,7 +177,8 @@ struct loop {
     } view;
     struct { /* For stale reads; renewed every few milliseconds */
         uint64_t renewed_ms;
-        uint64_t ms; /* Of the state, at that time */
+        uint64_t ms;         /* Of the state, at that time */
+        bool is_sole_leader; /* The only voter, whose state has no age */
     } age;
     _Atomic bool stopping;        /* Any thread */
     _Atomic uint64_t drain_until; /* Any thread: monotonic ms */

@@ -220,6 +220,23 @@ static void only_stale_answers_come_from_a_follower(void **state)
     http_free(&answer);
 }
 
+/* It may have a successor, although its lease holds. */
+static void a_leader_asks_the_majority_if_its_state_is_older_than_max_stale(void **state)
+{
+    struct fixture *f = start(state);
+
+    expect_status(f, "PUT", "/key/a", "1", 200);
+    fake_replica_age(f->replica, 500);
+    test_sleep_ms(10); /* A loop remembers the age for a moment */
+    fake_replica_answer(f->replica, 0, REPLICA_NO_LEADER);
+    expect_status(f, "GET", "/key/a?level=stale&max_stale=1h", NULL, 200);
+    expect_status(f, "GET", "/key/a?level=stale&max_stale=400ms", NULL, 503);
+    expect_status(f, "GET", "/key?prefix=a&level=stale&max_stale=400ms", NULL, 503);
+    expect_status(f, "GET", "/key?prefix=a&revision=99", NULL, 503);
+    fake_replica_answer(f->replica, 0, 0);
+    expect_status(f, "GET", "/key/a?level=stale&max_stale=400ms", NULL, 200);
+}
+
 static void a_consistent_answer_waits_for_the_majority(void **state)
 {
     struct fixture *f = start_with(state, find_three);
@@ -362,6 +379,7 @@ int main(void)
         TEST(head_tells_the_length_alone),
         TEST(wrong_requests_are_refused_as_elsewhere),
         TEST(only_stale_answers_come_from_a_follower),
+        TEST(a_leader_asks_the_majority_if_its_state_is_older_than_max_stale),
         TEST(a_consistent_answer_waits_for_the_majority),
         TEST(a_node_without_history_says_so),
         TEST(a_query_that_takes_too_long_ends_and_its_result_is_dropped),
