@@ -17,7 +17,6 @@
  * The lost leader may live, and its lease may still hold: see driver_former_lease_ms. */
 #include "cluster/raft/driver/driver.h"
 
-#include "cluster/raft/driver/leader_lease.h"
 #include "runtime/log.h"
 
 /* A step, beside two round trips. */
@@ -265,7 +264,7 @@ void driver_failover_sent(struct driver *driver, const struct raft_message *mess
 
 uint64_t driver_former_lease_ms(const struct driver *driver)
 {
-    const uint64_t until_ms = driver->elected_ms + leader_lease_span_ms(driver);
+    const uint64_t until_ms = driver->elected_ms + driver->raft.election_timeout;
     const uint64_t now = driver->callbacks->now_ms(driver->context);
     return is_enabled(driver) && driver->failover.stood_unasked && now < until_ms ? until_ms - now
                                                                                   : 0;

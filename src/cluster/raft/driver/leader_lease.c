@@ -26,9 +26,13 @@ static uint64_t at_least(const struct driver *driver, uint64_t ms)
     return ms > least ? ms : least;
 }
 
-uint64_t leader_lease_span_ms(const struct driver *driver)
+/* A voter counts its timeout from the leader's message, and the answer arrives later. So the lease is shorter by an eighth, if
+ * the heartbeats allow it. */
+static uint64_t span_ms(const struct driver *driver)
 {
-    return at_least(driver, driver->raft.election_timeout);
+    const uint64_t timeout_ms = driver->raft.election_timeout;
+    const uint64_t ms = at_least(driver, timeout_ms - timeout_ms / 8);
+    return ms < timeout_ms ? ms : timeout_ms;
 }
 
 void leader_lease_turn(struct leader_lease *lease, const struct driver *driver, uint64_t now_ms)
@@ -90,5 +94,5 @@ uint64_t leader_lease_until_ms(const struct leader_lease *lease, const struct dr
         return 0;
     }
     const uint64_t followed_ms = driver_majority_followed_ms(driver);
-    return followed_ms != 0 ? followed_ms + leader_lease_span_ms(driver) - CLOCK_LATE_MS : 0;
+    return followed_ms != 0 ? followed_ms + span_ms(driver) - CLOCK_LATE_MS : 0;
 }

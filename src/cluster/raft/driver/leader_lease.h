@@ -5,12 +5,12 @@
  * elected.
  *
  * Happy path: the driver notes when a majority of the voters last answered this leader. Leadership
- * holds for an election timeout from then on, since voters wait that long for a silent leader. libraft's own
+ * holds for most of an election timeout from then on, since voters wait that long for a silent leader. libraft's own
  * timer is of no use here: under steady writes it is renewed only when it has run out.
  *
  * Voters that find the leader's port closed do not wait (failover.c). So a voter's answers count only until a
  * connection with it ends. The leader may not notice that end. The lease therefore proves only that no other node has
- * led for longer than leader_lease_span_ms.
+ * led for longer than an election timeout.
  *
  * After a pause of the loop, old messages in the sockets look like new ones. So leadership is then
  * in doubt, until a majority has answered a question that was sent after the pause.
@@ -40,8 +40,6 @@ struct leader_lease {
 /* The same clock as the loop's, but read now. Any thread. */
 uint64_t leader_lease_clock_ms(void);
 
-/* How long a majority's answer extends the lease. */
-uint64_t leader_lease_span_ms(const struct driver *driver);
 /* The loop runs, and its time is now_ms. Call this before the loop acts on anything it knows: after
  * a long pause that may be out of date. */
 void leader_lease_turn(struct leader_lease *lease, const struct driver *driver, uint64_t now_ms);

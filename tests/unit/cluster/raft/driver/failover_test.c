@@ -238,6 +238,17 @@ static void a_new_leader_knows_how_long_the_former_lease_may_hold(void **state)
     assert_int_equal(driver_former_lease_ms(&ranks[1]->driver), 0);
 }
 
+static void a_lease_is_shorter_than_the_timeout_whatever_the_heartbeat(void **state)
+{
+    const struct leader_lease lease = {0};
+    cluster_open(state, 3);
+    const uint64_t followed_ms = driver_majority_followed_ms(&leader->driver);
+    assert_true(leader_lease_until_ms(&lease, &leader->driver) <
+                followed_ms + SIM_ELECTION_MS * 9 / 10);
+    raft_set_heartbeat_timeout(&leader->driver.raft, SIM_ELECTION_MS / 2);
+    assert_true(leader_lease_until_ms(&lease, &leader->driver) < followed_ms + SIM_ELECTION_MS);
+}
+
 static void followers_keep_their_connections_to_each_other(void **state)
 {
     cluster_open(state, 3);
@@ -264,6 +275,7 @@ int main(void)
         SIM_TEST(with_an_old_voter_followers_wait_for_their_timeouts),
         SIM_TEST(a_leader_drops_its_lease_with_the_connections_of_a_majority),
         SIM_TEST(a_new_leader_knows_how_long_the_former_lease_may_hold),
+        SIM_TEST(a_lease_is_shorter_than_the_timeout_whatever_the_heartbeat),
         SIM_TEST(followers_keep_their_connections_to_each_other),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
