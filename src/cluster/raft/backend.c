@@ -241,19 +241,21 @@ static int io_load(struct raft_io *io, raft_term *term, raft_id *voted_for,
     return 0;
 }
 
+int backend_vote_store(struct backend *backend, raft_term term, raft_id vote)
+{
+    backend->term = term;
+    backend->vote = vote;
+    return io_status(&backend->io, log_vote_store(backend->log, term, vote));
+}
+
 static int io_set_term(struct raft_io *io, raft_term term)
 {
-    struct backend *backend = backend_of(io);
-    backend->term = term;
-    backend->vote = 0;
-    return io_status(io, log_vote_store(backend->log, term, 0));
+    return backend_vote_store(backend_of(io), term, 0);
 }
 
 static int io_set_vote(struct raft_io *io, raft_id vote)
 {
-    struct backend *backend = backend_of(io);
-    backend->vote = vote;
-    return io_status(io, log_vote_store(backend->log, backend->term, vote));
+    return backend_vote_store(backend_of(io), backend_of(io)->term, vote);
 }
 
 struct append {

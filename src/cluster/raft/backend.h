@@ -71,6 +71,8 @@ int backend_restart(struct backend *backend, const struct segment_base *base);
 /* Whether the log has this entry, or begins after it. Not after io.load. */
 bool backend_knows(const struct backend *backend, raft_index index, raft_term term);
 
+/* See driver_callbacks.vote_store. */
+int backend_vote_store(struct backend *backend, raft_term term, raft_id vote);
 /* Reads entries that are durable: see driver_callbacks.stored_read. */
 int backend_read(struct backend *backend, raft_index index, size_t bytes_max, unsigned n_max,
                  struct raft_entry *entries, unsigned *ret_n, void **ret_base);

@@ -308,6 +308,11 @@ static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer
     return health_log_takes(replica, payload, former);
 }
 
+static int vote_store(void *context, raft_term term, raft_id vote)
+{
+    return backend_vote_store(&((struct replica *)context)->backend, term, vote);
+}
+
 static raft_index stored_first(void *context)
 {
     return log_first(((struct replica *)context)->backend.log);
@@ -409,6 +414,7 @@ const struct driver_callbacks replica_loop_driver_callbacks = {
     .may_stand = may_stand,
     .fails_over = fails_over,
     .log_takes = log_takes,
+    .vote_store = vote_store,
     .stored_first = stored_first,
     .stored_read = stored_read,
     .manifest_fits = manifest_fits,

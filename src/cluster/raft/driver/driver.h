@@ -69,6 +69,8 @@ struct driver_callbacks {
      * the entry. The present leader can commit nothing until its followers have those. */
     bool (*log_takes)(void *context, size_t held_bytes, const struct raft_buffer *payload,
                       bool former);
+    /* Stores term and vote durably, in one step. 0, or a RAFT_ code, and the raft_io's errmsg says why. */
+    int (*vote_store)(void *context, raft_term term, raft_id vote);
     /* The first entry that can be read from disk. NULL: none can. */
     raft_index (*stored_first)(void *context);
     /* Reads stored entries for peers, from `index` on: at least one, then up to about `bytes_max` and

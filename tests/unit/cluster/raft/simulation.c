@@ -91,6 +91,11 @@ static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer
            (node->held_bytes_max == 0 || held_bytes <= node->held_bytes_max);
 }
 
+static int vote_store(void *context, raft_term term, raft_id vote)
+{
+    return backend_vote_store(&((struct sim_node *)context)->backend, term, vote);
+}
+
 static raft_index stored_first(void *context)
 {
     const struct sim_node *node = context;
@@ -162,6 +167,7 @@ const struct driver_callbacks sim_callbacks = {
     .may_stand = may_stand,
     .fails_over = fails_over,
     .log_takes = log_takes,
+    .vote_store = vote_store,
     .stored_first = stored_first,
     .stored_read = stored_read,
     .manifest_fits = manifest_fits,

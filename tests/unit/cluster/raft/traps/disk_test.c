@@ -41,23 +41,16 @@ static void what_was_in_the_drivers_memory_does_not_matter(void **state)
 
 /* ---- Disk ---- */
 
-static unsigned terms_stored, votes_stored;
+static unsigned stores;
 
-static int set_term_and_check(struct raft_io *io, raft_term term)
+static int vote_store_and_check(void *context, raft_term term, raft_id vote)
 {
-    const struct sim_node *node = sim_node_of(io);
-    assert_true(term > node->backend.term); /* It wipes the vote: never without need */
-    terms_stored++;
-    return node->io.set_term(io, term);
-}
-
-static int set_vote_and_check(struct raft_io *io, raft_id vote)
-{
-    const struct sim_node *node = sim_node_of(io);
-    assert_true(node->backend.term == node->driver.raft.current_term);
-    assert_true(node->backend.vote == 0 && vote != 0); /* One vote a term */
-    votes_stored++;
-    return node->io.set_vote(io, vote);
+    const struct sim_node *node = context;
+    assert_true(term == node->driver.raft.current_term);
+    /* Never without need, and one vote a term */
+    assert_true(term > node->backend.term || (node->backend.vote == 0 && vote != 0));
+    stores++;
+    return sim_callbacks.vote_store(context, term, vote);
 }
 
 static void request_vote(struct sim_node *node, raft_id candidate, raft_term term,
@@ -75,14 +68,15 @@ static void request_vote(struct sim_node *node, raft_id candidate, raft_term ter
     driver_receive(&node->driver, &message);
 }
 
-static void a_vote_is_stored_after_its_term_and_once(void **state)
+static void a_vote_is_stored_with_its_term_and_once(void **state)
 {
     struct sim *sim = sim_open(state, 3, 3);
     struct sim_node *node = &sim->nodes[1];
+    struct driver_callbacks callbacks = sim_callbacks;
 
-    terms_stored = votes_stored = 0;
-    node->backend.io.set_term = set_term_and_check;
-    node->backend.io.set_vote = set_vote_and_check;
+    stores = 0;
+    callbacks.vote_store = vote_store_and_check;
+    node->driver.callbacks = &callbacks;
     request_vote(node, 1, 5, 0); /* Its log is too short */
     assert_true(node->backend.term == 5 && node->backend.vote == 0);
     request_vote(node, 3, 5, 1);
@@ -92,7 +86,7 @@ static void a_vote_is_stored_after_its_term_and_once(void **state)
     assert_true(node->backend.term == 5 && node->backend.vote == 3);
     request_vote(node, 3, 6, 1); /* To the same one, in another term */
     assert_true(node->backend.term == 6 && node->backend.vote == 3);
-    assert_true(terms_stored == 2 && votes_stored == 2);
+    assert_int_equal(stores, 3);
     sim_crash(node);
     sim_start(node);
     request_vote(node, 1, 6, 1);
@@ -185,7 +179,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(when_a_node_stands_for_election_is_its_seeds_choice),
         cmocka_unit_test(what_was_in_the_drivers_memory_does_not_matter),
-        SIM_TEST(a_vote_is_stored_after_its_term_and_once),
+        SIM_TEST(a_vote_is_stored_with_its_term_and_once),
         SIM_TEST(every_payload_is_a_multiple_of_8_bytes_and_none_is_empty),
         SIM_TEST(what_was_truncated_while_it_was_written_does_not_count_as_stored),
         SIM_TEST(after_a_failed_write_a_node_does_nothing_more),
