@@ -13,8 +13,9 @@
 
 static struct replica *tested;
 static uint64_t now_ms;
-static uint64_t stood_ms;   /* Since the beginning of the turn */
-static uint64_t deposed_ms; /* From then on another node may lead */
+static uint64_t stood_ms;        /* Since the beginning of the turn */
+static uint64_t deposed_ms;      /* From then on another node may lead */
+static uint64_t former_until_ms; /* The former leader's lease holds until then */
 static bool leads;
 static struct state_lease stored;  /* The only row; id 0: there is none */
 static struct command_op proposed; /* The last operation that was proposed */
@@ -58,6 +59,11 @@ struct timekeeper_time timekeeper_now(const struct replica *replica)
 bool leadership_has_lease(const struct replica *replica)
 {
     return leads && now_ms < deposed_ms;
+}
+
+uint64_t driver_former_lease_ms(const struct driver *driver)
+{
+    return former_until_ms > now_ms ? former_until_ms - now_ms : 0;
 }
 
 int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
@@ -182,7 +188,7 @@ static int set_up(void **state)
     assert_non_null(tested);
     tested->options.election_timeout_ms = ELECTION_MS;
     now_ms = 5000000;
-    stood_ms = 0;
+    stood_ms = former_until_ms = 0;
     deposed_ms = UINT64_MAX;
     leads = true;
     stored = (struct state_lease){0};
@@ -263,6 +269,19 @@ static void a_new_leader_gives_a_short_lease_its_whole_time(void **state)
     assert_int_equal(n_proposed, 1);
 }
 
+/* A client may renew it here first, and then there. */
+static void no_time_to_live_begins_while_the_former_leader_may_renew(void **state)
+{
+    lease_make(2000);
+    leader_change();
+    former_until_ms = now_ms + ELECTION_MS;
+    assert_int_equal(renew(), 0);
+    pass(ELECTION_MS + 2000);
+    assert_int_equal(n_proposed, 0);
+    pass(200);
+    assert_int_equal(n_proposed, 1);
+}
+
 static void a_new_leader_goes_on_with_a_long_lease(void **state)
 {
     lease_make(600000);
@@ -336,6 +355,7 @@ int main(void)
         TEST(a_leader_whose_turn_stood_still_beyond_its_lease_renews_nothing),
         TEST(a_renewal_just_before_a_late_turn_gives_the_whole_time),
         TEST(a_new_leader_gives_a_short_lease_its_whole_time),
+        TEST(no_time_to_live_begins_while_the_former_leader_may_renew),
         TEST(a_new_leader_goes_on_with_a_long_lease),
         TEST(a_long_lease_ends_though_leaders_change_often),
         TEST(a_renewal_waits_until_the_next_leader_would_know),

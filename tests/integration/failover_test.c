@@ -1,0 +1,90 @@
+/* A killed leader is replaced without an election timeout. The timeout is longer than any wait of these tests, so they
+ * measure no time. */
+#include "lib/test.h"
+
+#include "lib/expect.h"
+
+static const char *const flags[] = {"--election-timeout=1m", "--heartbeat=50ms", NULL};
+
+#define KILL_MS_MAX 40000
+
+/* Until a voter has applied the raise of the cluster's version, it waits for its timeout. */
+static size_t leader_kill(struct cluster *cluster, size_t n)
+{
+    const size_t leader = cluster_wait_leader(cluster);
+    for (size_t i = 0; i < n; i++) {
+        WAIT_UNTIL(!cluster_node_running(cluster, i) ||
+                   cluster_status_number(cluster, i, "cluster_version") >= 4);
+    }
+    cluster_node_kill(cluster, leader);
+    return leader;
+}
+
+/* The node passes the write on, or takes it itself. It is sent once. */
+static void expect_write(struct cluster *cluster, size_t node)
+{
+    expect(NODE(cluster, node, .timeout_ms = KILL_MS_MAX),
+           "POST /v3/kv/put {'key':'YQ==','value':'Yg=='}", 200, "~revision");
+}
+
+/* In an orderly stop, a handover to a node that stops too would wait for the timeout. */
+static void cluster_end(struct cluster *cluster)
+{
+    cluster_kill(cluster);
+    cluster_stop(cluster);
+}
+
+static void a_write_and_a_lock_outlast_the_leader(void **state)
+{
+    struct cluster *cluster = cluster_start(3, flags);
+    expect(NODE(cluster, 0, .follow = true), "POST /lease {'ttl':'30s','lease':'7'}", 200, "");
+    expect(NODE(cluster, 0, .follow = true), "POST /lock/one {'lease':'7'}", 200, "");
+    const size_t next = (leader_kill(cluster, 3) + 1) % 3;
+
+    expect_write(cluster, next);
+    expect(NODE(cluster, next), "POST /v3/lease/keepalive {'ID':'7'}", 200,
+           "{'result':{'TTL':'30'}}");
+    eventually(NODE(cluster, next, .follow = true), "POST /lock/one {}", 409, "~locked");
+    cluster_end(cluster);
+}
+
+/* The killed leader might live, and renew it for another election timeout. */
+static void a_lease_outlasts_what_the_former_leader_may_renew(void **state)
+{
+    struct cluster *cluster = cluster_start(3, flags);
+    expect(NODE(cluster, 0, .follow = true), "POST /lease {'ttl':'30s','lease':'7'}", 200, "");
+    const size_t next = (leader_kill(cluster, 3) + 1) % 3;
+    expect(NODE(cluster, next), "POST /v3/lease/keepalive {'ID':'7'}", 200,
+           "{'result':{'TTL':'30'}}");
+
+    test_sleep_ms(1500); /* It would have 29 s left at most */
+    expect(NODE(cluster, next, .follow = true), "GET /lease/7", 200, "{'left':30}");
+    cluster_end(cluster);
+}
+
+static void five_nodes_with_tls_outlast_two_leaders(void **state)
+{
+    struct cluster *cluster = cluster_new(5, flags);
+    cluster_use_tls(cluster);
+    cluster_restart(cluster);
+    for (int i = 0; i < 2; i++) {
+        size_t next = leader_kill(cluster, 5);
+        while (!cluster_node_running(cluster, next)) {
+            next = (next + 1) % 5;
+        }
+        expect_write(cluster, next);
+    }
+    cluster_expect_agreement(cluster);
+    cluster_end(cluster);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_write_and_a_lock_outlast_the_leader, cluster_teardown),
+        cmocka_unit_test_teardown(a_lease_outlasts_what_the_former_leader_may_renew,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(five_nodes_with_tls_outlast_two_leaders, cluster_teardown),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
