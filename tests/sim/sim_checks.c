@@ -14,11 +14,11 @@
 /* A leader that still answers default reads may lack entries that another leader committed. They
  * must not be older than this time.
  *
- * The lease lasts for one election timeout (300 ms) after the leader has noticed the answers of a
+ * The lease lasts for one election timeout after the leader has noticed the answers of a
  * majority. Those were on their way for up to 120 ms. They may have waited for a late turn (150 ms)
  * and for a heartbeat (50 ms).
  */
-#define LEASE_MS_MAX 700
+#define LEASE_MS_MAX(world) ((world)->election_ms + 400)
 
 struct sim_checks *sim_checks_new(struct sim_world *world)
 {
@@ -73,6 +73,11 @@ static struct entry *entry_at(struct sim_checks *checks, uint64_t index)
 uint64_t sim_checks_committed(const struct sim_checks *checks)
 {
     return checks->committed;
+}
+
+uint64_t sim_checks_committed_term(const struct sim_checks *checks)
+{
+    return checks->committed > 0 ? checks->entries[checks->committed].term : 0;
 }
 
 /* ---- Logs on disks ---- */
@@ -399,7 +404,7 @@ void sim_checks_lease(const struct sim_checks *checks, const struct sim_node *no
     tiers_position_applied(node->tiers, &position);
     for (raft_index i = position.index + 1; i <= checks->committed; i++) {
         uint64_t age_ms = checks->world->now_ms - checks->entries[i].committed_ms;
-        if (age_ms <= LEASE_MS_MAX) {
+        if (age_ms <= LEASE_MS_MAX(checks->world)) {
             return;
         }
         if (checks->entries[i].term > term) {

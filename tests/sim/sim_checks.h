@@ -49,6 +49,8 @@ void sim_checks_started(struct sim_checks *checks, const struct sim_node *node);
 
 /* The highest index that any node has applied. */
 uint64_t sim_checks_committed(const struct sim_checks *checks);
+/* The term of that entry. */
+uint64_t sim_checks_committed_term(const struct sim_checks *checks);
 
 /* ---- Clients ---- */
 

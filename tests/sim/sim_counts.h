@@ -44,11 +44,15 @@
     X(MESSAGES_DOUBLED, "messages doubled")                                                        \
     X(MESSAGES_OVERTAKEN, "messages overtaken")                                                    \
     X(MESSAGES_CUT, "messages into a cut link")                                                    \
+    X(CONNECTIONS_ENDED, "connections ended")                                                      \
+    X(CONNECTIONS_REFUSED, "connections refused")                                                  \
+    X(REJECTIONS, "rejections by a firewall or a proxy")                                           \
     X(PARTITIONS_HALF, "partitions in two")                                                        \
     X(PARTITIONS_ONE, "partitions of one node")                                                    \
     X(PARTITIONS_RING, "partitions to a ring")                                                     \
     X(PARTITIONS_ONE_WAY, "partitions one way")                                                    \
     X(CRASHES, "crashes")                                                                          \
+    X(CRASHES_SILENT, "crashes of a machine")                                                      \
     X(CRASHES_ALL, "crashes of all at once")                                                       \
     X(CRASHES_IN_A_WRITE, "crashes in the middle of the tiers' I/O")                               \
     X(ENTRIES_LOST, "unsynced entries lost by a crash")                                            \
@@ -81,6 +85,16 @@
     X(HANDOVERS, "leadership transfers")                                                           \
     X(SUCCESSIONS_SHORT, "successors of a leader whose disk was short")                            \
     X(SUCCESSIONS_HANG, "successors of a leader whose disk hung")                                  \
+    X(TRIALS_KILL, "trials with a killed leader")                                                  \
+    X(TRIALS_SILENCE, "trials with a silent leader")                                               \
+    X(TRIALS_FIREWALL, "trials with a firewall")                                                   \
+    X(TRIALS_UNNOTICED, "the same, unnoticed by the leader")                                       \
+    X(TRIALS_PROXY, "trials with a restarting proxy")                                              \
+    X(TRIALS_RESETS, "trials with resetting links")                                                \
+    X(TRIALS_ONE_FOLLOWER, "trials with one rejected follower")                                    \
+    X(TRIALS_FAR, "trials with a round trip of 100 ms")                                            \
+    X(TRIALS_OF_FIVE, "trials with five voters")                                                   \
+    X(RENEWED_BY_DEPOSED, "renewals by a leader that has a successor")                             \
     X(CHANGES_REFUSED, "membership changes refused")                                               \
     X(DAMAGED_WARM, "warm values damaged")                                                         \
     X(DAMAGED_COLD, "cold values damaged")                                                         \

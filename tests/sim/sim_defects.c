@@ -235,6 +235,29 @@ int purge_maybe(struct tiers *tiers, uint64_t serial, uint64_t revision, const v
                         from_len + 1);
 }
 
+/* ---- Leases ---- */
+
+void leases_really(struct replica *replica) __asm__("__real_leases_turn");
+void leases_maybe(struct replica *replica) __asm__("__wrap_leases_turn");
+
+/* Only the time that a new leader adds lies beyond the end of a lease that is renewed now. */
+void leases_maybe(struct replica *replica)
+{
+    struct leases *leases = &replica->leases;
+
+    leases_really(replica);
+    if (sim_world->story->defect != SIM_DEFECT_LEASES_NOT_EXTENDED || leases->entries == NULL) {
+        return;
+    }
+    for (struct leases_entry *at = leases->entries; at < leases->entries + leases->capacity; at++) {
+        if (at->id != 0 && !at->ending &&
+            at->ends_ms > leases->clock_ms + at->ttl_ms + 2 * REPLICA_HOUSEKEEPING_MS) {
+            at->ends_ms = leases->clock_ms + at->ttl_ms;
+            leases->first_ms = 0;
+        }
+    }
+}
+
 /* ---- Repairs ---- */
 
 int copy_really(struct tiers *tiers, const struct tiers_damaged *damaged, const void *value,

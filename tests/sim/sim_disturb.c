@@ -1,5 +1,6 @@
 /* Breaks one thing at a time, chosen by the seed. */
 #include "sim/sim_client.h"
+#include "sim/sim_link.h"
 #include "sim/sim_world.h"
 
 #define LATENCY_SLOW_MS  150
@@ -9,6 +10,8 @@
 #define PERMILLE_MAX     200
 #define PAUSE_MS_MAX     1500
 #define HANG_MS_MAX      4000 /* Longer than an election and the reads after it */
+#define REJECT_MS_MAX    1500
+#define PROXY_MS_MAX     100
 #define JUMP_MS_MAX      5000
 #define WALL_JUMP_MS_MAX 3600000
 #define CRASH_WRITES_MAX 30 /* A crash comes in the middle of one of the next writes */
@@ -115,7 +118,33 @@ static void partition(struct sim_world *world)
     }
 }
 
+/* A firewall rejects a node's connections or those of one link, a proxy restarts, or connections are only reset. */
+static void reject(struct sim_world *world, const struct sim_node *node)
+{
+    const struct sim_node *other = any_node(world);
+    const uint64_t ms_max[] = {1, PROXY_MS_MAX, REJECT_MS_MAX};
+    const uint64_t ms = random_below(&world->random, ms_max[random_below(&world->random, 3)]);
+    const bool notices = random_below(&world->random, 2) == 0;
+
+    sim_count(SIM_COUNT_REJECTIONS);
+    sim_event("reject", node->place, ms, notices);
+    if (other == node || random_below(&world->random, 3) > 0) {
+        sim_links_reject_all(world->links, node, ms, notices);
+    } else {
+        sim_links_reject(world->links, other, node, ms, notices);
+    }
+}
+
 /* ---- Other failures ---- */
+
+static void machine_crash(struct sim_node *node)
+{
+    if (node->running) {
+        sim_count(SIM_COUNT_CRASHES_SILENT);
+        sim_links_silence(node->world->links, node);
+        sim_node_crash(node);
+    }
+}
 
 static void network_change(struct sim_world *world)
 {
@@ -235,7 +264,7 @@ void sim_disturb(struct sim_world *world)
 {
     struct sim_node *node = any_node(world);
     struct sim_node *leader = sim_world_leader(world);
-    uint64_t kind = random_below(&world->random, 25);
+    uint64_t kind = random_below(&world->random, 27);
 
     sim_event("disturb", kind, node->place, 0);
     if (world->mood == SIM_MOOD_ELECTIONS && random_below(&world->random, 2) == 0) {
@@ -255,8 +284,10 @@ void sim_disturb(struct sim_world *world)
         network_change(world);
     } else if (kind < 9) {
         disk_change(world, node);
-    } else if (kind < 11) {
+    } else if (kind < 10) {
         crash(node);
+    } else if (kind < 11) {
+        machine_crash(node);
     } else if (kind < 15) {
         restart(node);
     } else if (kind < 16) {
@@ -273,6 +304,8 @@ void sim_disturb(struct sim_world *world)
         clock_jump(world, node);
     } else if (kind < 22) {
         raft_hang(world, leader != NULL ? leader : node);
+    } else if (kind < 24) {
+        reject(world, leader != NULL ? leader : node);
     } else {
         node->crash_at_write = 1 + (unsigned)random_below(&world->random, CRASH_WRITES_MAX);
     }
@@ -284,7 +317,9 @@ void sim_disturb_heal(struct sim_world *world)
     world->voters_bounce = false;
     sim_network_heal(&world->network);
     world->network.loss_permille = world->network.duplicate_permille = 0;
+    world->network.delay_ms_min = 0;
     world->network.delay_ms_max = DELAY_MS;
+    sim_links_heal(world->links);
     for (size_t i = 0; i < world->n; i++) {
         struct sim_node *node = world->nodes[i];
         if (node->disk.failed) {

@@ -45,7 +45,10 @@ static const char *const defects[SIM_DEFECTS] = {[SIM_DEFECT_NONE] = "none",
                                                  [SIM_DEFECT_WAIT_FROM_NOW] = "wait",
                                                  [SIM_DEFECT_IN_FLIGHT_NOT_COUNTED] = "quota",
                                                  [SIM_DEFECT_ERASED_WATCHED] = "erased",
-                                                 [SIM_DEFECT_PURGE_OF_ONE_KEY] = "purge"};
+                                                 [SIM_DEFECT_PURGE_OF_ONE_KEY] = "purge",
+                                                 [SIM_DEFECT_LEASES_NOT_EXTENDED] = "extend",
+                                                 [SIM_DEFECT_END_IS_PROOF] = "proof",
+                                                 [SIM_DEFECT_REFUSAL_IGNORED] = "refusal"};
 
 static bool defect_read(const char *name, enum sim_defect *ret_defect)
 {
@@ -70,7 +73,7 @@ static int usage(void)
         "(read, answer, vote, sync, skip, twice, elsewhere, lease, handover, guard, request, "
         "lock,\n"
         "delete, version, miss, repeat, copy, pages, results, compare, wait, quota, erased,\n"
-        "purge).\n"
+        "purge, extend, proof, refusal).\n"
         "--trace prints each event, and logs of the nodes to standard error; for one seed:\n"
         "  sim --first 17 --seeds 1 --trace\n",
         stderr);

@@ -47,6 +47,30 @@ void sim_network_heal(struct sim_network *network)
     memset(network->cut, 0, sizeof(network->cut));
 }
 
+void sim_network_drop(struct sim_network *network, size_t from, size_t to)
+{
+    for (size_t i = network->n_messages; i > 0; i--) {
+        struct sim_message *message = &network->messages[i - 1];
+        if (message->from == from && message->to == to) {
+            message_free(&message->message);
+            *message = network->messages[--network->n_messages];
+        }
+    }
+}
+
+uint64_t sim_network_last_ms(const struct sim_network *network, size_t from, size_t to)
+{
+    uint64_t last_ms = 0;
+
+    for (size_t i = 0; i < network->n_messages; i++) {
+        const struct sim_message *message = &network->messages[i];
+        if (message->from == from && message->to == to && message->due_ms > last_ms) {
+            last_ms = message->due_ms;
+        }
+    }
+    return last_ms;
+}
+
 static size_t place_of(const struct sim_endpoint *endpoint)
 {
     const struct sim_network *network = endpoint->network;
@@ -105,6 +129,11 @@ static bool happens(struct random *random, unsigned permille)
     return random_below(random, 1000) < permille;
 }
 
+uint64_t sim_network_delay_ms(struct sim_network *network)
+{
+    return network->delay_ms_min + 1 + random_below(network->random, network->delay_ms_max);
+}
+
 static void message_send(struct sim_network *network, const struct sim_endpoint *from, size_t to,
                          const struct raft_message *message)
 {
@@ -113,8 +142,7 @@ static void message_send(struct sim_network *network, const struct sim_endpoint 
     assert(network->n_messages < SIM_MESSAGES_MAX);
     *sent = (struct sim_message){.from = place_of(from),
                                  .to = to,
-                                 .due_ms = *network->now_ms + 1 +
-                                           random_below(network->random, network->delay_ms_max),
+                                 .due_ms = *network->now_ms + sim_network_delay_ms(network),
                                  .serial = ++network->serial};
     sim_message_copy(message, &sent->message);
     sent->preamble = (struct preamble){
@@ -126,14 +154,19 @@ static void message_send(struct sim_network *network, const struct sim_endpoint 
     network->n_messages++;
 }
 
+void sim_network_done(struct sim_endpoint *endpoint, wire_done done, void *owner)
+{
+    assert(endpoint->n_answers < SIM_ANSWERS_MAX);
+    endpoint->answers[endpoint->n_answers].done = done;
+    endpoint->answers[endpoint->n_answers++].owner = owner;
+}
+
 int sim_network_send(struct sim_endpoint *endpoint, const struct raft_message *message,
                      wire_done done, void *owner)
 {
     struct sim_network *network = endpoint->network;
 
-    assert(endpoint->n_answers < SIM_ANSWERS_MAX);
-    endpoint->answers[endpoint->n_answers].done = done;
-    endpoint->answers[endpoint->n_answers++].owner = owner;
+    sim_network_done(endpoint, done, owner);
     /* Whoever has this address gets the message. A crashing process sends nothing more. */
     for (size_t to = 0; to < network->n && endpoint->up; to++) {
         if (strcmp(network->endpoints[to]->address, message->server_address) != 0) {

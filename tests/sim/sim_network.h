@@ -60,6 +60,7 @@ struct sim_network {
     bool cut[SIM_ENDPOINTS_MAX][SIM_ENDPOINTS_MAX]; /* By sender and receiver */
     unsigned loss_permille;
     unsigned duplicate_permille;
+    uint64_t delay_ms_min; /* Added to each delay */
     uint64_t delay_ms_max; /* At least 1 */
     /* Called before a message is delivered. May be NULL. */
     void (*observe)(void *context, const struct sim_message *message);
@@ -80,12 +81,20 @@ void sim_network_join(struct sim_network *network, struct sim_endpoint *endpoint
 /* Like wire_send. Whoever has the message's address receives a copy. */
 int sim_network_send(struct sim_endpoint *endpoint, const struct raft_message *message,
                      wire_done done, void *owner);
+/* Only reports the send as completed, in the next turn. */
+void sim_network_done(struct sim_endpoint *endpoint, wire_done done, void *owner);
+/* The time that a message takes, chosen by chance. */
+uint64_t sim_network_delay_ms(struct sim_network *network);
 /* Copies a message as if it came from the wire: all parts belong to the receiver. */
 void sim_message_copy(const struct raft_message *from, struct raft_message *to);
 
 /* Cuts or restores all links of a place. */
 void sim_network_cut_off(struct sim_network *network, size_t place, bool off);
 void sim_network_heal(struct sim_network *network);
+/* Loses the messages that are on their way from one place to another. */
+void sim_network_drop(struct sim_network *network, size_t from, size_t to);
+/* When the last of them is due; 0 if there is none. */
+uint64_t sim_network_last_ms(const struct sim_network *network, size_t from, size_t to);
 
 /* When the next message for this place is due; UINT64_MAX if there is none. */
 uint64_t sim_network_due_ms(const struct sim_network *network, size_t place);

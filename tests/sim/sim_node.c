@@ -10,6 +10,7 @@
 #include "sim/sim_client.h"
 #include "sim/sim_counts.h"
 #include "sim/sim_fiber.h"
+#include "sim/sim_link.h"
 #include "sim/sim_stream.h"
 #include "sim/sim_watch.h"
 #include "sim/sim_world.h"
@@ -21,8 +22,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define ELECTION_MS        300
-#define HEARTBEAT_MS       50
 #define MOVER_PAUSE_MS     40
 #define MOVER_STEPS_MAX    8 /* In one turn */
 #define FLUSH_INTERVAL_MS  200
@@ -189,6 +188,7 @@ static void poll_io(void *context, bool wait)
         return;
     }
     sim_network_deliver(&node->world->network, node->place);
+    sim_links_turn(node->world->links, node);
     sim_streams_accept(node);
 }
 
@@ -200,7 +200,7 @@ static void receive(void *context, struct raft_message *message)
         node->world->story->defect == SIM_DEFECT_HANDOVER_IGNORED) {
         return;
     }
-    node->received(context, message);
+    node->wire.received(context, message);
 }
 
 /* ---- The index: some pages are not in memory, and preloads take a while ---- */
@@ -368,8 +368,8 @@ static int replica_open(struct sim_node *node, bool bootstrap, char *error, size
                                       .http_address = node->http_address,
                                       .version = sim_node_version(node),
                                       .bootstrap = bootstrap,
-                                      .election_timeout_ms = ELECTION_MS,
-                                      .heartbeat_ms = HEARTBEAT_MS,
+                                      .election_timeout_ms = (unsigned)node->world->election_ms,
+                                      .heartbeat_ms = (unsigned)node->world->heartbeat_ms,
                                       .operations_max = 1024,
                                       .operations_bytes_max = 16 << 20,
                                       .entry_bytes_max = 64 << 10,
@@ -499,6 +499,7 @@ uint64_t sim_node_due_ms(const struct sim_node *node)
     uint64_t at[] = {sim_loop_due_ms(&node->loop),
                      sim_disk_due_ms(&node->disk),
                      sim_network_due_ms(&node->world->network, node->place),
+                     sim_links_due_ms(node->world->links, node),
                      node->mover_due_ms,
                      node->preloads != NULL ? node->preloads_due_ms : SIM_NEVER,
                      sim_fibers_due_ms(node),

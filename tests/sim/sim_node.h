@@ -62,8 +62,7 @@ struct sim_node {
     struct tiers *tiers;
     struct replica *replica;
     struct raft_io *io;
-    /* Of the replica; its context is the endpoint's */
-    void (*received)(void *context, struct raft_message *message);
+    struct wire_callbacks wire; /* Of the replica; their context is the endpoint's */
     void *(*thread)(void *argument);
     void *thread_argument;
 };

@@ -3,6 +3,7 @@
 
 #include "cluster/replica/transfer/transfer.h"
 #include "sim/sim_fiber.h"
+#include "sim/sim_link.h"
 #include "sim/sim_node.h"
 #include "sim/sim_world.h"
 
@@ -141,7 +142,8 @@ int connect(int fd, const struct sockaddr *address, socklen_t address_bytes)
         sim_fiber_wait(UNREACHABLE_MS);
         return connect_fail(stream, EHOSTUNREACH);
     }
-    if (!network->endpoints[to.sin_port]->up) {
+    if (!network->endpoints[to.sin_port]->up ||
+        sim_links_are_rejected(node->world->links, node->place, to.sin_port)) {
         return connect_fail(stream, ECONNREFUSED);
     }
     stream->taken = false;
@@ -207,7 +209,8 @@ static bool is_cut(const struct stream *stream, size_t end)
 {
     const struct sim_network *network = &sim_world->network;
 
-    return network->cut[stream->places[end]][stream->places[1 - end]];
+    return network->cut[stream->places[end]][stream->places[1 - end]] ||
+           sim_links_are_rejected(sim_world->links, stream->places[end], stream->places[1 - end]);
 }
 
 int transfer_send(int fd, const void *bytes, size_t n)

@@ -8,7 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define DURATION_MS 10000
+#define DURATION_MS     10000
+#define BEFORE_TRIAL_MS 200 /* For the defects that a trial finds */
 
 static void the_same_seed_is_the_same_story(void **unused)
 {
@@ -44,6 +45,9 @@ static void is_found(enum sim_defect defect, enum sim_mood mood, uint64_t seeds,
         struct sim_story story = {
             .seed = seed, .duration_ms = DURATION_MS, .defect = defect, .mood = mood};
         struct sim_result result, again;
+        if (sim_story_has(&story, SIM_PART_TRIAL)) {
+            story.duration_ms = BEFORE_TRIAL_MS;
+        }
         if (sim_story_run(&story, &result)) {
             continue;
         }
@@ -179,6 +183,21 @@ static void an_erased_value_that_stays_in_a_file_is_found(void **unused)
     is_found(SIM_DEFECT_PURGE_OF_ONE_KEY, SIM_MOOD_CALM, 100, "has the erased value");
 }
 
+static void a_new_leader_that_adds_no_time_to_leases_is_found(void **unused)
+{
+    is_found(SIM_DEFECT_LEASES_NOT_EXTENDED, SIM_MOOD_CALM, 50, "a lease has ended");
+}
+
+static void an_ended_connection_that_counts_as_proof_is_found(void **unused)
+{
+    is_found(SIM_DEFECT_END_IS_PROOF, SIM_MOOD_CALM, 50, "has caused an election");
+}
+
+static void a_failover_that_waits_for_the_timeout_is_found(void **unused)
+{
+    is_found(SIM_DEFECT_REFUSAL_IGNORED, SIM_MOOD_CALM, 50, "no successor has committed");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -208,6 +227,9 @@ int main(void)
         cmocka_unit_test(a_quota_that_overlooks_writes_in_flight_is_found),
         cmocka_unit_test(a_watcher_that_gets_an_erased_version_is_found),
         cmocka_unit_test(an_erased_value_that_stays_in_a_file_is_found),
+        cmocka_unit_test(a_new_leader_that_adds_no_time_to_leases_is_found),
+        cmocka_unit_test(an_ended_connection_that_counts_as_proof_is_found),
+        cmocka_unit_test(a_failover_that_waits_for_the_timeout_is_found),
     };
     if (access("/dev/shm", W_OK) == 0) {
         setenv("TMPDIR", "/dev/shm", 0);

@@ -14,7 +14,9 @@
 #define STAY_MS_MAX   1500 /* At one node */
 #define READ_MS_MAX   30   /* Until the history answers */
 #define LINGER_MS_MAX 300  /* The feed goes on for so long without watchers */
-#define PAGE_MAX      20   /* Changes in an answer of the history */
+#define STALL_MS_MAX  1000 /* Of a watcher that does not read */
+#define STALL_ONE_OF  16
+#define PAGE_MAX      20 /* Changes in an answer of the history */
 
 struct reading {
     struct reading *next;
@@ -44,6 +46,7 @@ struct follower {
     struct range_keys keys;
     uint64_t seen;    /* Everything up to this revision */
     uint64_t move_ms; /* When it goes to another node */
+    uint64_t read_ms; /* It takes in no page before */
     bool reads;       /* It has not yet taken in the last page */
 };
 
@@ -182,6 +185,12 @@ static void delivered(struct watcher *watcher, struct watch_page *page)
     sim_count(SIM_COUNT_WATCHED);
     seen_check(follower, page->events, page->n, page->revision);
     follower->reads = true;
+    /* So it falls behind an erasure while the hub still has the versions. */
+    if (sim_story_has(sim_world->story, SIM_PART_ERASURES) && !follower->all->rest &&
+        random_below(&follower->all->random, STALL_ONE_OF) == 0) {
+        follower->read_ms = sim_world->now_ms + random_below(&follower->all->random, STALL_MS_MAX);
+        follower->move_ms += STALL_MS_MAX;
+    }
 }
 
 static void read_failed(struct watcher *watcher, int reason, uint64_t oldest)
@@ -217,7 +226,7 @@ static void follower_turn(struct follower *follower)
         follower_leave(follower);
     }
     if (follower->port != NULL) {
-        if (follower->reads && random_below(&all->random, 3) == 0) {
+        if (follower->reads && now >= follower->read_ms && random_below(&all->random, 3) == 0) {
             follower->reads = false;
             watcher_ready(follower->port->hub, &follower->watcher);
         }

@@ -1,6 +1,7 @@
 /* Replaces the wire of src/cluster/peer, by defining functions with its names. These use the simulated
  * network. */
 #include "cluster/peer/wire.h"
+#include "sim/sim_link.h"
 #include "sim/sim_node.h"
 #include "sim/sim_stream.h"
 #include "sim/sim_world.h"
@@ -21,7 +22,12 @@ int wire_open(uv_loop_t *loop, const char *listen, struct tls *tls,
 
     assert(wire != NULL);
     wire->node = node;
-    node->received = callbacks->received;
+    node->wire = *callbacks;
+    if (sim_world->story->defect == SIM_DEFECT_END_IS_PROOF) {
+        node->wire.disconnected = callbacks->refused;
+    } else if (sim_world->story->defect == SIM_DEFECT_REFUSAL_IGNORED) {
+        node->wire.refused = NULL;
+    }
     node->endpoint.introduce = callbacks->introduce;
     node->endpoint.admit = callbacks->admit;
     node->endpoint.serve_state = callbacks->serve_state;
@@ -42,12 +48,13 @@ void wire_queue(struct wire *wire)
 int wire_start(struct wire *wire, raft_id id, const char *address)
 {
     wire->node->endpoint.up = true;
+    sim_links_open(sim_world->links, wire->node);
     return 0;
 }
 
 int wire_send(struct wire *wire, const struct raft_message *message, wire_done done, void *owner)
 {
-    return sim_network_send(&wire->node->endpoint, message, done, owner);
+    return sim_links_send(sim_world->links, wire->node, message, done, owner);
 }
 
 /* Simulated connections are plain. */
@@ -76,6 +83,7 @@ uint64_t wire_damaged(const struct wire *wire)
 void wire_close(struct wire *wire)
 {
     sim_network_crash(&wire->node->world->network, wire->node->place);
+    sim_links_close(sim_world->links, wire->node);
     sim_streams_refuse(wire->node);
     free(wire);
 }

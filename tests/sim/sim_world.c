@@ -5,8 +5,10 @@
 #include "sim/sim_client.h"
 #include "sim/sim_damage.h"
 #include "sim/sim_erasure.h"
+#include "sim/sim_failover.h"
 #include "sim/sim_kv.h"
 #include "sim/sim_leases.h"
+#include "sim/sim_link.h"
 #include "sim/sim_members.h"
 #include "sim/sim_model.h"
 #include "sim/sim_quota.h"
@@ -26,6 +28,8 @@
 #include <xxhash.h>
 
 #define BEGIN_MS        1000
+#define ELECTION_MS     300
+#define HEARTBEAT_MS    50
 #define NODES_LEAST     3
 #define NODES_MOST      5
 #define NODES_OUTSIDE   2
@@ -92,6 +96,10 @@ bool sim_story_has(const struct sim_story *story, enum sim_part part)
     case SIM_DEFECT_ERASED_WATCHED:
     case SIM_DEFECT_PURGE_OF_ONE_KEY:
         return part == SIM_PART_ERASURES;
+    case SIM_DEFECT_LEASES_NOT_EXTENDED:
+    case SIM_DEFECT_END_IS_PROOF:
+    case SIM_DEFECT_REFUSAL_IGNORED:
+        return part == SIM_PART_TRIAL;
     default:
         return false;
     }
@@ -133,7 +141,7 @@ static void world_advance(struct sim_world *world)
     world->now_ms = due_ms > world->now_ms ? due_ms : world->now_ms + 1;
 }
 
-static void world_step(struct sim_world *world)
+void sim_world_step(struct sim_world *world)
 {
     world_advance(world);
     if (world->disturb_due_ms <= world->now_ms) {
@@ -208,7 +216,7 @@ static void cluster_form(struct sim_world *world, size_t n)
         if (world->now_ms > FORM_MS_MAX) {
             sim_fail("no cluster of %zu has formed", n);
         }
-        world_step(world);
+        sim_world_step(world);
     }
 }
 
@@ -266,7 +274,7 @@ static void succession(struct sim_world *world)
         if (world->now_ms >= end_ms) {
             sim_fail("nobody leads, although nothing is broken any more");
         }
-        world_step(world);
+        sim_world_step(world);
     }
     sim_event("leader cannot write", leader->place, hang, 0);
     disks_break(world, leader, hang);
@@ -276,7 +284,7 @@ static void succession(struct sim_world *world)
             sim_fail("the disk of the leader, %s, %s, but no voter that can write has come to lead",
                      leader->name, hang ? "hangs" : "is short");
         }
-        world_step(world);
+        sim_world_step(world);
     }
     sim_count(hang ? SIM_COUNT_SUCCESSIONS_HANG : SIM_COUNT_SUCCESSIONS_SHORT);
     sim_disturb_heal(world);
@@ -291,25 +299,28 @@ static void recover(struct sim_world *world)
     sim_disturb_heal(world);
     sim_members_change(world->members, false);
     for (end_ms = world->now_ms + world->story->duration_ms / 4; world->now_ms < end_ms;) {
-        world_step(world);
+        sim_world_step(world);
     }
     for (end_ms = world->now_ms + END_MS_MAX; !sim_members_idle(world->members);) {
         if (world->now_ms >= end_ms) {
             sim_fail("the members are not those that were asked for, although nothing is broken "
                      "any more");
         }
-        world_step(world);
+        sim_world_step(world);
     }
     succession(world);
-    sim_clients_rest(world->clients);
     sim_leases_rest(world->leases);
     sim_txns_rest(world->txns);
     sim_kvs_rest(world->kvs);
     sim_quotas_rest(world->quotas);
     sim_erasures_rest(world->erasures);
+    if (sim_story_has(world->story, SIM_PART_TRIAL)) {
+        sim_failover_try(world);
+    }
+    sim_clients_rest(world->clients);
     sim_watches_rest(world->watches);
     for (end_ms = world->now_ms + END_MS_MAX; world->now_ms < end_ms;) {
-        world_step(world);
+        sim_world_step(world);
         if (sim_clients_idle(world->clients) && sim_leases_idle(world->leases) &&
             sim_txns_idle(world->txns) && sim_kvs_idle(world->kvs) &&
             sim_watches_idle(world->watches) && sim_erasures_idle(world->erasures) &&
@@ -345,6 +356,9 @@ static void world_open(struct sim_world *world, const struct sim_story *story,
     temp_folder_make(world->folder);
     world->disturb_due_ms = SIM_NEVER;
     sim_network_open(&world->network, &world->now_ms, &world->random);
+    world->links = sim_links_new(world);
+    world->election_ms = ELECTION_MS;
+    world->heartbeat_ms = HEARTBEAT_MS;
     world->network.observe = message_observed;
     world->network.context = world;
     world->mood = (enum sim_mood)(1 + random_below(&world->random, SIM_MOODS));
@@ -388,6 +402,7 @@ static void world_close(struct sim_world *world)
     sim_kvs_free(world->kvs);
     sim_quotas_free(world->quotas);
     sim_erasures_free(world->erasures);
+    sim_failover_free(world->failover);
     sim_damage_free(world->damage);
     sim_calls_free(world->calls);
     sim_watches_free(world->watches);
@@ -395,6 +410,7 @@ static void world_close(struct sim_world *world)
     for (size_t i = 0; i < world->n; i++) {
         free(world->nodes[i]);
     }
+    sim_links_free(world->links);
     sim_network_close(&world->network);
     sim_checks_free(world->checks);
     temp_folder_remove(world->folder);
@@ -415,7 +431,7 @@ void sim_story_tell(const struct sim_story *story, struct sim_result *result)
     sim_members_change(world->members, random_below(&world->random, 3) > 0);
     world->disturb_due_ms = world->now_ms;
     for (end_ms = world->now_ms + story->duration_ms; world->now_ms < end_ms;) {
-        world_step(world);
+        sim_world_step(world);
     }
     recover(world);
     sim_quotas_end(world->quotas);

@@ -45,6 +45,9 @@ enum sim_defect {
     SIM_DEFECT_IN_FLIGHT_NOT_COUNTED, /* A quota overlooks the writes that are not yet applied */
     SIM_DEFECT_ERASED_WATCHED,        /* A hub gives watchers its recent changes, erased or not */
     SIM_DEFECT_PURGE_OF_ONE_KEY,      /* The engine purges only the first key of an erased range */
+    SIM_DEFECT_LEASES_NOT_EXTENDED, /* A new leader adds no time to the leases that it takes over */
+    SIM_DEFECT_END_IS_PROOF,        /* An ended connection counts as a closed port */
+    SIM_DEFECT_REFUSAL_IGNORED, /* Followers wait for their timeout although the port is closed */
     SIM_DEFECTS
 };
 
@@ -65,7 +68,7 @@ struct sim_story {
     bool trace; /* Print each event */
 };
 
-enum sim_part { SIM_PART_QUOTAS, SIM_PART_ERASURES };
+enum sim_part { SIM_PART_QUOTAS, SIM_PART_ERASURES, SIM_PART_TRIAL };
 /* Without a defect the seed decides. A story with a defect has only the part that is to find it. */
 bool sim_story_has(const struct sim_story *story, enum sim_part part);
 
@@ -82,8 +85,10 @@ struct sim_calls;
 struct sim_clients;
 struct sim_damage;
 struct sim_erasures;
+struct sim_failover;
 struct sim_kvs;
 struct sim_leases;
+struct sim_links;
 struct sim_members;
 struct sim_model;
 struct sim_quotas;
@@ -103,13 +108,16 @@ struct sim_world {
     struct sim_clients *clients;
     struct sim_damage *damage;
     struct sim_erasures *erasures;
+    struct sim_failover *failover; /* NULL before the trial */
     struct sim_kvs *kvs;
     struct sim_leases *leases;
+    struct sim_links *links;
     struct sim_members *members;
     struct sim_model *model;
     struct sim_quotas *quotas;
     struct sim_txns *txns;
     struct sim_watches *watches;
+    uint64_t election_ms, heartbeat_ms; /* For nodes that start */
     uint64_t disturb_due_ms;
     enum sim_mood mood;
     uint64_t disturb_ms_max;    /* Between two disturbances */
@@ -126,6 +134,8 @@ void sim_event(const char *what, uint64_t a, uint64_t b, uint64_t c);
 /* Reports a violation: writes the sentence into the result, and ends the process. */
 _Noreturn __attribute__((format(printf, 1, 2))) void sim_fail(const char *format, ...);
 
+/* Lets time pass until the next event, and carries out all that is due. */
+void sim_world_step(struct sim_world *world);
 struct sim_node *sim_world_leader(const struct sim_world *world);
 
 /* Runs a story in this process. A violation ends the process. */
