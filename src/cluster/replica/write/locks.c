@@ -196,11 +196,11 @@ void locks_lease_ended(struct replica *replica, uint64_t lease)
     locks_each(replica, lease_ended, lease);
 }
 
-/* Returns the writes that have waited long enough, and those whose own lease is over: a requester
+/* Releases the writes that have waited long enough, and those whose own lease is over: a requester
  * that has gone away ends it. Renews the leases of the others. A write whose lease holds the lock waits for
  * nothing: it may repeat the request that has taken it.
  *
- * A leader in doubt refuses nothing by its own state. It releases the write, and the log decides. */
+ * The leader may be deposed, so it refuses nothing by its own state. It releases the write, and the log decides. */
 static struct lock **waits_end(struct replica *replica, struct lock **place, uint64_t now)
 {
     struct lock *lock = *place;
@@ -212,10 +212,8 @@ static struct lock **waits_end(struct replica *replica, struct lock **place, uin
         const bool holds = lease == lock->holder;
         if (!holds && !is_late && (leases_renew(replica, lease) || leases_last(replica, lease))) {
             queue_push(&replica->queue, &lock->waiters, operation, OPERATION_WAITS_FOR_LOCK);
-        } else if (holds || !leadership_has_lease(replica)) {
-            stage_end(replica, operation, WRITE_LOCK, STAGE_PASS);
         } else {
-            stage_end(replica, operation, WRITE_LOCK, is_late ? REPLICA_REFUSED : REPLICA_NO_LEASE);
+            stage_end(replica, operation, WRITE_LOCK, STAGE_PASS);
         }
     }
     return lock_settle(place);
