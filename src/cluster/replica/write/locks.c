@@ -125,7 +125,7 @@ int locks_take(struct replica *replica, struct replica_operation *operation)
     size_t at;
     struct command_op op = lock_of(operation, &at);
     struct lock *lock = *lock_place(locks, op.key, op.key_len);
-    if (lock == NULL) {
+    if (lock == NULL || !leases_last(replica, op.lease)) {
         return STAGE_PASS;
     }
     if (!stage_may_hold(&replica->queue, OPERATION_WAITS_FOR_LOCK)) {
@@ -196,11 +196,12 @@ void locks_lease_ended(struct replica *replica, uint64_t lease)
     locks_each(replica, lease_ended, lease);
 }
 
-/* Releases the writes that have waited long enough, and those whose own lease is over: a requester
+/* Ends the wait of writes that have waited long enough, and of those whose own lease is over: a requester
  * that has gone away ends it. Renews the leases of the others. A write whose lease holds the lock waits for
  * nothing: it may repeat the request that has taken it.
  *
- * The leader may be deposed, so it refuses nothing by its own state. It releases the write, and the log decides. */
+ * The leader may be deposed, so the log decides whether a wait ends without the lock. But the end of a waiter's lease is
+ * certain: this node has seen the lease before. */
 static struct lock **waits_end(struct replica *replica, struct lock **place, uint64_t now)
 {
     struct lock *lock = *place;
@@ -213,7 +214,8 @@ static struct lock **waits_end(struct replica *replica, struct lock **place, uin
         if (!holds && !is_late && (leases_renew(replica, lease) || leases_last(replica, lease))) {
             queue_push(&replica->queue, &lock->waiters, operation, OPERATION_WAITS_FOR_LOCK);
         } else {
-            stage_end(replica, operation, WRITE_LOCK, STAGE_PASS);
+            stage_end(replica, operation, WRITE_LOCK,
+                      holds || is_late ? STAGE_PASS : REPLICA_NO_LEASE);
         }
     }
     return lock_settle(place);
