@@ -106,26 +106,37 @@ const struct sim_node *sim_erasures_left(const struct sim_erasures *erasures)
     return NULL;
 }
 
-/* `is_erased` is by the number of a value. */
-static void file_search(const struct sim_node *node, const char *path, const bool *is_erased)
+/* The number alone proves nothing: other bytes may lie over the beginning of a dead copy. */
+static bool is_erased(const struct sim_model_change *const *erased, const char *text)
+{
+    uint64_t value;
+
+    memcpy(&value, text, sizeof(value));
+    return value < SIM_VALUES_MAX && erased[value] != NULL &&
+           memcmp(erased[value]->text, text, SIM_MODEL_TEXT_BYTES) == 0;
+}
+
+/* `erased` is by the number of a value. */
+static void file_search(const struct sim_node *node, const char *path,
+                        const struct sim_model_change *const *erased)
 {
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     const off_t size = lseek(fd, 0, SEEK_HOLE);
     uint64_t value;
 
     assert(fd >= 0);
-    if (size <= (off_t)sizeof(value)) {
+    if (size <= 2 * SIM_MODEL_TEXT_BYTES) {
         close(fd);
         return;
     }
     char *bytes = mmap(NULL, (size_t)size, PROT_READ, MAP_SHARED, fd, 0);
     assert(bytes != MAP_FAILED);
     for (const char *at = bytes + sizeof(value);
-         (at = memmem(at, (size_t)(bytes + size - at), SIM_ERASURE_MARK, SIM_ERASURE_MARK_BYTES)) !=
-         NULL;
+         (at = memmem(at, (size_t)(bytes + size - SIM_MODEL_TEXT_BYTES - at), SIM_ERASURE_MARK,
+                      SIM_ERASURE_MARK_BYTES)) != NULL;
          at++) {
         memcpy(&value, at - sizeof(value), sizeof(value));
-        if (value < SIM_VALUES_MAX && is_erased[value]) {
+        if (is_erased(erased, at - sizeof(value))) {
             sim_fail("%s has finished all erasures, but its file %s has the erased value %" PRIu64,
                      node->name, strrchr(path, '/') + 1, value);
         }
@@ -135,12 +146,13 @@ static void file_search(const struct sim_node *node, const char *path, const boo
     close(fd);
 }
 
-static void files_search(const struct sim_node *node, enum damage_kind kind, const bool *is_erased)
+static void files_search(const struct sim_node *node, enum damage_kind kind,
+                         const struct sim_model_change *const *erased)
 {
     glob_t files = damage_files((struct damage_node){.directory = node->folder}, kind);
 
     for (size_t i = 0; i < files.gl_pathc; i++) {
-        file_search(node, files.gl_pathv[i], is_erased);
+        file_search(node, files.gl_pathv[i], erased);
     }
     globfree(&files);
 }
@@ -148,16 +160,17 @@ static void files_search(const struct sim_node *node, enum damage_kind kind, con
 void sim_erasures_end(const struct sim_erasures *erasures)
 {
     const struct sim_world *world = erasures->world;
-    bool is_erased[SIM_VALUES_MAX] = {0};
+    const struct sim_model_change **erased = calloc(SIM_VALUES_MAX, sizeof(void *));
     uint64_t last_index = 0;
     size_t n;
     const struct sim_model_change *all = sim_model_changes(world->model, 0, &n);
 
+    assert(erased != NULL);
     for (const struct sim_model_change *at = all; at < all + n; at++) {
         if (at->erasure != 0) {
             uint64_t value;
             memcpy(&value, at->text, sizeof(value));
-            is_erased[value] = true;
+            erased[value] = at;
             last_index = at->index;
         }
     }
@@ -171,9 +184,10 @@ void sim_erasures_end(const struct sim_erasures *erasures)
                      "%" PRIu64,
                      node->name, last_index);
         }
-        files_search(node, DAMAGE_WARM, is_erased);
-        files_search(node, DAMAGE_SEGMENTS, is_erased);
+        files_search(node, DAMAGE_WARM, erased);
+        files_search(node, DAMAGE_SEGMENTS, erased);
     }
+    free(erased);
 }
 
 /* ---- Beginning and end ---- */
