@@ -139,6 +139,19 @@ static void a_split_vote_is_repeated_by_rank(void **state)
     expect_leader(ranks[0], STEP_MS + 2 * ELECTION_MS, 2);
 }
 
+static void a_candidate_that_is_cut_off_after_a_split_vote_begins_no_term(void **state)
+{
+    cluster_open(state, 3);
+    leader_crash();
+    driver_peer_refused(&ranks[1]->driver, leader->id);
+    sim_run(sim, STEP_MS - 1);
+    driver_peer_refused(&ranks[0]->driver, leader->id);
+    sim_run(sim, ELECTION_MS);
+    sim_cut_off(sim, ranks[0], true);
+    sim_run(sim, 3 * SIM_ELECTION_MS);
+    assert_int_equal(ranks[0]->driver.raft.current_term, term + 1);
+}
+
 static void steps_grow_with_the_round_trip(void **state)
 {
     cluster_open(state, 3);
@@ -268,6 +281,7 @@ int main(void)
         SIM_TEST(the_next_follows_if_the_first_is_unhealthy_or_may_not_stand),
         SIM_TEST(a_turn_waits_until_the_entries_are_stored),
         SIM_TEST(a_split_vote_is_repeated_by_rank),
+        SIM_TEST(a_candidate_that_is_cut_off_after_a_split_vote_begins_no_term),
         SIM_TEST(steps_grow_with_the_round_trip),
         SIM_TEST(a_minority_that_finds_the_port_closed_causes_no_election),
         SIM_TEST(an_ended_connection_or_another_closed_port_loses_no_leader),
