@@ -153,7 +153,7 @@ static void leader_lose(struct driver *driver, const char *cause)
 
 void driver_peer_refused(struct driver *driver, raft_id id)
 {
-    if (id == followed(driver) && is_enabled(driver)) {
+    if (id != 0 && id == followed(driver) && is_enabled(driver)) {
         leader_lose(driver, "its port is closed");
         driver_timer_arm(driver);
     }

@@ -556,7 +556,9 @@ static void send_vote_result(struct driver *driver, const struct raft_message *m
 static void send_append_result(struct driver *driver, const struct raft_message *message)
 {
     const struct raft_append_entries_result *result = &message->append_entries_result;
-    struct driver_peer *peer = driver_peer(driver, message->server_id);
+    /* The core reports stored entries to the id 0 if the driver has made it forget the leader. */
+    struct driver_peer *peer =
+        message->server_id != 0 ? driver_peer(driver, message->server_id) : NULL;
     const uint64_t now = driver->callbacks->now_ms(driver->context);
     if (peer == NULL ||
         (result->rejected == 0 && peer->result.rejected == 0 && result->term == peer->result.term &&

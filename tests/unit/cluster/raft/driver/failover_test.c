@@ -113,6 +113,13 @@ static void the_next_follows_if_the_first_is_unhealthy_or_may_not_stand(void **s
     }
 }
 
+static int send_to_somebody(void *context, const struct raft_message *message, driver_sent done,
+                            void *owner)
+{
+    assert_true(message->server_id != 0);
+    return sim_send(context, message, done, owner);
+}
+
 static void a_turn_waits_until_the_entries_are_stored(void **state)
 {
     cluster_open(state, 3);
@@ -120,6 +127,7 @@ static void a_turn_waits_until_the_entries_are_stored(void **state)
     sim_write_many(leader, 1, 8, 10);
     leader_crash();
     all_find_port_closed();
+    ranks[0]->send = send_to_somebody;
     sim_run(sim, 3);
     sim_settle(ranks[0]);
     ranks[0]->disk_stalled = false;
