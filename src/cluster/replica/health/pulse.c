@@ -200,6 +200,9 @@ static void pulse_answer(struct replica *replica, raft_id from, uint64_t run, ui
     if (row != NULL) {
         member_judge(replica, row, frame, echo);
     }
+    if ((word_at(frame, PULSE_FLAGS) & FLAG_HAS_CLOCK) == 0) { /* It has had no echo yet */
+        timekeeper_tell(replica, from);
+    }
     words_send(replica, FORWARD_ECHO, from, run, number, echo, ECHO_WORDS);
 }
 

@@ -110,6 +110,13 @@ static void members_tell(struct replica *replica, struct expiry_reading now)
     }
 }
 
+void timekeeper_tell(struct replica *replica, raft_id member)
+{
+    if (timekeeper_is_ready(replica)) {
+        frame_send(replica, member, replica->run, machine_now_ms(), QUESTION_BYTES);
+    }
+}
+
 /* The member's last answer, or else the oldest. */
 static struct timekeeper_answer *answer_place(struct timekeeper *timekeeper, raft_id from)
 {

@@ -46,6 +46,8 @@ void timekeeper_publish(struct replica *replica);
 void timekeeper_close(struct timekeeper *timekeeper);
 /* Once in each turn of the loop. */
 void timekeeper_turn(struct replica *replica);
+/* For a leader: tells a member that has just found it. Otherwise that member might lead next without the time. */
+void timekeeper_tell(struct replica *replica, raft_id member);
 /* A frame of the kind FORWARD_CLOCK. */
 void timekeeper_receive(struct replica *replica, const struct forward_frame *frame);
 
