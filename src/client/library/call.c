@@ -175,8 +175,9 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         return VERDICT_DONE;
     }
     if ((status == 307 || status == 308) && answer->redirect[0] != '\0') {
-        /* The leader's own word about its disk tells the user more. */
-        if (strcmp(client->code, "storage") != 0 && strcmp(client->code, "corrupt") != 0) {
+        /* The leader's own word about its disk or its load tells the user more. */
+        if (strcmp(client->code, "storage") != 0 && strcmp(client->code, "busy") != 0 &&
+            strcmp(client->code, "corrupt") != 0) {
             snprintf(client->error_text, sizeof(client->error_text), "%s names %s as the leader",
                      endpoint, answer->redirect);
         }

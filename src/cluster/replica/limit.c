@@ -124,15 +124,15 @@ void limit_resize(struct limit *limit, struct replica_operation *write, size_t b
 
 /* ---- Writes that wait ---- */
 
-/* same <= 2/3 * (3/4 * max - others) */
-static bool share_is_left(uint64_t same, uint64_t others, uint64_t max)
+/* A reason takes 5/6 of what the others leave of 3/4, and a cause 1/2. */
+static bool share_is_left(uint64_t cause, uint64_t reason, uint64_t others, uint64_t max)
 {
-    return 6 * same + 4 * others <= 3 * max;
+    return 2 * cause <= max && 24 * reason + 20 * others <= 15 * max;
 }
 
 bool limit_may_hold(const struct limit *limit,
                     const struct operation_load loads[static OPERATION_STATES],
-                    enum operation_state state, struct operation_load own)
+                    enum operation_state state, struct operation_load cause)
 {
     struct operation_load others = {0};
     assert(state >= OPERATION_WAITS_FOR_LOCK && state <= OPERATION_WAITS_FOR_QUOTA);
@@ -141,6 +141,6 @@ bool limit_may_hold(const struct limit *limit,
         others.n += other != state ? loads[other].n : 0;
         others.bytes += other != state ? loads[other].bytes : 0;
     }
-    return share_is_left(loads[state].n + own.n + 1, others.n, limit->max.n) &&
-           share_is_left(loads[state].bytes + own.bytes, others.bytes, limit->max.bytes);
+    return share_is_left(cause.n + 1, loads[state].n + 1, others.n, limit->max.n) &&
+           share_is_left(cause.bytes, loads[state].bytes, others.bytes, limit->max.bytes);
 }

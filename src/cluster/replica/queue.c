@@ -97,6 +97,14 @@ void queue_leave(struct queue *queue, struct replica_operation *operation,
     load->bytes -= operation_bytes(operation);
 }
 
+bool queue_may_hold(const struct queue *queue, const struct operation_queue *list,
+                    enum operation_state state)
+{
+    const struct operation_load none = {0};
+    return limit_may_hold(&queue->limit, queue->loads, state,
+                          list != NULL ? (struct operation_load){list->n, list->bytes} : none);
+}
+
 bool queue_is_idle(const struct queue *queue)
 {
     uint64_t sum = 0;
@@ -128,6 +136,7 @@ static void link_behind(struct operation_queue *list, struct replica_operation *
         list->last = operation;
     }
     list->n++;
+    list->bytes += operation_bytes(operation);
     due_note(list, operation->type == REPLICA_WRITE ? operation->until_ms : 0);
 }
 
@@ -161,6 +170,7 @@ struct replica_operation *queue_pop(struct queue *queue, struct operation_queue 
         return NULL;
     }
     list->first = queue_next(operation);
+    list->bytes -= operation_bytes(operation);
     if (--list->n == 0) {
         assert(list->first == NULL && list->last == operation);
         *list = (struct operation_queue){0};
@@ -182,6 +192,7 @@ void queue_join(struct operation_queue *to, struct operation_queue *from)
     }
     to->last = from->last;
     to->n += from->n;
+    to->bytes += from->bytes;
     due_note(to, from->due_ms);
     *from = (struct operation_queue){0};
 }

@@ -2,7 +2,7 @@
  * operations and changes their state. It counts operations and bytes by state; limit.h bounds them.
  *
  * To let operations wait for a new reason, give the reason a state in operation.h, and keep an operation_queue. Ask
- * limit_may_hold() before queue_push(), and empty the queue in operations_end() of loop.c.
+ * queue_may_hold() before queue_push(), and empty the queue in operations_end() of loop.c.
  *
  * Raft loop, unless a comment says otherwise. Nothing here blocks or allocates. */
 #ifndef TIERKV_CLUSTER_REPLICA_QUEUE_H
@@ -13,7 +13,7 @@
 /* Oldest first. Zeros: empty. */
 struct operation_queue {
     struct replica_operation *first, *last;
-    size_t n;
+    size_t n, bytes;
     uint64_t due_ms; /* The earliest until_ms of its writes since it was last empty; 0: none */
 };
 
@@ -62,6 +62,9 @@ void queue_enter(struct queue *queue, struct replica_operation *operation,
                  enum operation_state state);
 void queue_leave(struct queue *queue, struct replica_operation *operation,
                  enum operation_state state);
+/* As limit_may_hold, for the writes of that list, which may be NULL. */
+bool queue_may_hold(const struct queue *queue, const struct operation_queue *list,
+                    enum operation_state state);
 /* Whether no operation waits in any state. */
 bool queue_is_idle(const struct queue *queue);
 

@@ -66,7 +66,8 @@ static int write_park(struct replica *replica, struct replica_operation *operati
     struct queue *queue = &replica->queue;
     struct operation_load own = {0};
     if (account != NULL) {
-        own = (struct operation_load){account->n_parked, account->parked_bytes};
+        /* They count twice: a rule gets a quarter of the limit. */
+        own = (struct operation_load){2 * account->n_parked, 2 * account->parked_bytes};
     }
     if (replica_now_ms(replica) >= operation->until_ms ||
         !limit_may_hold(&queue->limit, queue->loads, OPERATION_WAITS_FOR_QUOTA, own)) {
@@ -154,7 +155,8 @@ static int write_delay(struct replica *replica, struct replica_operation *operat
         return write_park(replica, operation, behind, REPLICA_BUSY);
     }
     /* Unless the disk is being read, it waits only for the end of the turn. */
-    if (replica->quotas.preloads && !stage_may_hold(&replica->queue, OPERATION_WAITS_FOR_QUOTA)) {
+    if (replica->quotas.preloads &&
+        !queue_may_hold(&replica->queue, &replica->quotas.fresh, OPERATION_WAITS_FOR_QUOTA)) {
         return REPLICA_BUSY;
     }
     queue_push(&replica->queue, &replica->quotas.fresh, operation, OPERATION_WAITS_FOR_QUOTA);

@@ -111,6 +111,19 @@ static struct lock **lock_try(struct replica *replica, struct lock **place)
     return lock_settle(place);
 }
 
+/* Without room, a write whose wait would end in the next turn gets `if_brief`. */
+static int waiter_add(struct replica *replica, struct lock *lock,
+                      struct replica_operation *operation, int if_brief)
+{
+    if (!queue_may_hold(&replica->queue, &lock->waiters, OPERATION_WAITS_FOR_LOCK)) {
+        return operation->lock_until_ms <= replica_now_ms(replica) + REPLICA_HOUSEKEEPING_MS
+                   ? if_brief
+                   : REPLICA_BUSY;
+    }
+    queue_insert(&replica->queue, &lock->waiters, operation, OPERATION_WAITS_FOR_LOCK);
+    return STAGE_HOLD;
+}
+
 int locks_take(struct replica *replica, struct replica_operation *operation)
 {
     assert(operation->type == REPLICA_WRITE && operation->wait_ms > 0);
@@ -128,28 +141,23 @@ int locks_take(struct replica *replica, struct replica_operation *operation)
     if (lock == NULL || !leases_last(replica, op.lease)) {
         return STAGE_PASS;
     }
-    if (!stage_may_hold(&replica->queue, OPERATION_WAITS_FOR_LOCK)) {
-        return REPLICA_BUSY;
-    }
-    queue_insert(&replica->queue, &lock->waiters, operation, OPERATION_WAITS_FOR_LOCK);
-    return STAGE_HOLD;
+    return waiter_add(replica, lock, operation, STAGE_PASS);
 }
 
-bool locks_result(struct replica *replica, struct replica_operation *operation, int status)
+int locks_result(struct replica *replica, struct replica_operation *operation, int status)
 {
-    assert(operation->type == REPLICA_WRITE && operation->wait_ms > 0);
-    struct locks *locks = &replica->locks;
+    assert(operation->type == REPLICA_WRITE && operation->wait_ms > 0 && status <= 0);
     size_t at;
     struct command_op op = lock_of(operation, &at);
-    struct lock **place = lock_place(locks, op.key, op.key_len);
-    bool waits = driver_is_leader(&replica->driver) && status == REPLICA_REFUSED &&
-                 operation->refused_at == at &&
-                 replica_now_ms(replica) < operation->lock_until_ms &&
-                 stage_may_hold(&replica->queue, OPERATION_WAITS_FOR_LOCK);
-    if (waits && lock_make(place, op.key, op.key_len) != NULL) {
-        queue_insert(&replica->queue, &(*place)->waiters, operation, OPERATION_WAITS_FOR_LOCK);
-    } else {
-        waits = false;
+    struct lock **place = lock_place(&replica->locks, op.key, op.key_len);
+    if (driver_is_leader(&replica->driver) && status == REPLICA_REFUSED &&
+        operation->refused_at == at && replica_now_ms(replica) < operation->lock_until_ms &&
+        lock_make(place, op.key, op.key_len) != NULL) {
+        status = waiter_add(replica, *place, operation, status);
+        if ((*place)->waiters.n == 0) {
+            (void)lock_settle(place);
+            return status;
+        }
     }
     if (status == 0) {
         (void)leases_renew(replica, op.lease);
@@ -157,7 +165,7 @@ bool locks_result(struct replica *replica, struct replica_operation *operation, 
     if (*place != NULL) { /* A repeated request succeeds without taking the lock */
         (void)lock_try(replica, place);
     }
-    return waits;
+    return status;
 }
 
 /* ---- Events ---- */

@@ -30,9 +30,8 @@ static inline bool locks_are_awaited(const struct queue *queue)
 
 /* The stage, for a write with wait_ms: holds it behind others that wait for its lock. REPLICA_BUSY: too many wait. */
 int locks_take(struct replica *replica, struct replica_operation *operation);
-/* Takes the result of a write with wait_ms. True: it waits here, and its requester gets no answer
- * yet. */
-bool locks_result(struct replica *replica, struct replica_operation *operation, int status);
+/* Takes the result of a write with wait_ms. Returns STAGE_HOLD if it waits here, or else the status for its requester. */
+int locks_result(struct replica *replica, struct replica_operation *operation, int status);
 /* What an entry has changed. Must be called while locks are awaited. */
 void locks_changed(struct replica *replica, const struct tiers_record *const *records, size_t n);
 /* A lease has ended, and so its locks. */

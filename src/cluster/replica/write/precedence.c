@@ -131,7 +131,8 @@ static size_t place_of(const struct precedence *precedence, uint64_t contender)
 int precedence_take(struct precedence *precedence, struct queue *queue,
                     struct replica_operation *operation)
 {
-    if (precedence->n == 0 || !stage_may_hold(queue, OPERATION_WAITS_FOR_CONTENDER)) {
+    if (precedence->n == 0 ||
+        !queue_may_hold(queue, &precedence->writes, OPERATION_WAITS_FOR_CONTENDER)) {
         return STAGE_PASS;
     }
     const size_t at = place_of(precedence, operation->contender);

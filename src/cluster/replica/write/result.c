@@ -18,11 +18,14 @@ void write_applied(struct replica *replica, struct replica_operation *write, uin
         return;
     }
     write->index = index;
-    const int status = operation_result(write, result);
+    int status = operation_result(write, result);
     if (write->contender != 0) {
         precedence_result(replica, write, status);
     }
-    if (write->wait_ms == 0 || !locks_result(replica, write, status)) {
+    if (write->wait_ms > 0) {
+        status = locks_result(replica, write, status);
+    }
+    if (status != STAGE_HOLD) {
         operation_return(replica, write, status);
     }
 }

@@ -18,11 +18,6 @@ void stage_end(struct replica *replica, struct replica_operation *write, enum wr
     }
 }
 
-bool stage_may_hold(const struct queue *queue, enum operation_state state)
-{
-    return limit_may_hold(&queue->limit, queue->loads, state, (struct operation_load){0});
-}
-
 void write_requeue(struct replica *replica, struct replica_operation *write)
 {
     stage_end(replica, write, WRITE_PRECEDENCE,

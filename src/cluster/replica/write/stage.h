@@ -27,8 +27,6 @@ enum write_stage {
  * and before any write that arrives later. */
 void stage_end(struct replica *replica, struct replica_operation *write, enum write_stage stage,
                int answer);
-/* As limit_may_hold, without waiters that count twice. */
-bool stage_may_hold(const struct queue *queue, enum operation_state state);
 
 /* Proposes an active write that has no turn to wait for: one of the replica itself, or one that its entry has postponed. */
 void write_requeue(struct replica *replica, struct replica_operation *write);

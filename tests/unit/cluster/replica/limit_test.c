@@ -166,6 +166,37 @@ static void large_waiters_leave_bytes(void **state)
     waiters_try(*state, LOCK | CONTENDER | QUOTA, 128, BYTES_MAX / 128);
 }
 
+static struct replica_operation *wait_of(const char *key, uint64_t lease, uint64_t wait_ms)
+{
+    struct replica_operation *write = write_of((struct command_op){
+        .type = COMMAND_OP_LOCK, .key = key, .key_len = strlen(key), .lease = lease});
+    write->wait_ms = wait_ms;
+    return write;
+}
+
+static void a_crowded_lock_leaves_room_for_others_and_a_waiter_without_room_is_told(void **state)
+{
+    struct fixture *fixture = *state;
+    struct node *leader = reasons_make(fixture);
+    struct inbox *reply = fixture->nodes[NODES - 1].reply;
+    assert_int_equal(finish(leader, wait_of("second", HOLDER, 0)), 0);
+    assert_int_equal(finish(leader, wait_of("third", HOLDER, 0)), 0);
+    size_t n_waiting = waiters_send(leader, reply, LOCK, OPERATIONS_MAX, 0);
+    assert_int_equal(finish(leader, wait_of("lock", WAITER, 600000)), REPLICA_BUSY);
+    assert_int_equal(finish(leader, wait_of("lock", WAITER, 1)), REPLICA_REFUSED);
+    for (; n_waiting < OPERATIONS_MAX * 5 / 8; n_waiting++) {
+        struct replica_operation *waiter = wait_of("second", WAITER, 600000);
+        waiter->reply = reply;
+        assert_int_equal(replica_submit(leader->replica, waiter), 0);
+    }
+    assert_int_equal(put(leader, "other", ""), 0);
+    assert_int_equal(finish(leader, wait_of("third", WAITER, 600000)), REPLICA_BUSY);
+    assert_int_equal(finish(leader, wait_of("free", WAITER, 600000)), 0);
+    assert_int_equal(returned_free(reply), 0);
+    node_stop(leader);
+    assert_int_equal(returned_free(reply), n_waiting);
+}
+
 /* ---- The reserve ---- */
 
 static struct replica_operation *put_new(void)
@@ -225,13 +256,13 @@ static void each_flood_leaves_room_for_what_is_more_urgent(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(waiters_for_a_lock_leave_room, setup, teardown),
-        cmocka_unit_test_setup_teardown(waiters_for_a_contender_leave_room, setup, teardown),
-        cmocka_unit_test_setup_teardown(waiters_for_a_quota_leave_room, setup, teardown),
-        cmocka_unit_test_setup_teardown(all_waiters_together_leave_room, setup, teardown),
-        cmocka_unit_test_setup_teardown(large_waiters_leave_bytes, setup, teardown),
-        cmocka_unit_test_setup_teardown(each_flood_leaves_room_for_what_is_more_urgent, setup,
-                                        teardown),
+        TEST(waiters_for_a_lock_leave_room),
+        TEST(waiters_for_a_contender_leave_room),
+        TEST(waiters_for_a_quota_leave_room),
+        TEST(all_waiters_together_leave_room),
+        TEST(a_crowded_lock_leaves_room_for_others_and_a_waiter_without_room_is_told),
+        TEST(large_waiters_leave_bytes),
+        TEST(each_flood_leaves_room_for_what_is_more_urgent),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
