@@ -90,7 +90,9 @@ bool sim_story_has(const struct sim_story *story, enum sim_part part)
 {
     switch (story->defect) {
     case SIM_DEFECT_NONE:
-        return (story->seed >> part & 1) == 1;
+        /* Bits of the seed: half of the stories have a part, and a quarter the trial. */
+        return part == SIM_PART_TRIAL ? (story->seed >> part & 3) == 1
+                                      : (story->seed >> part & 1) == 1;
     case SIM_DEFECT_IN_FLIGHT_NOT_COUNTED:
         return part == SIM_PART_QUOTAS;
     case SIM_DEFECT_ERASED_WATCHED:
