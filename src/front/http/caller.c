@@ -5,12 +5,17 @@
 #include "front/loop/credentials.h"
 #include "front/loop/passwords.h"
 #include "security/tls/tls.h"
+#include "state/grants/change.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 static const char *unknown_text(const struct grants *grants, const struct client_identity *identity)
 {
+    if (grants->enabled && !grants_has_admin(grants)) {
+        return "a salvage has left no administrator. Add one on the node's own machine, with the "
+               "certificate of root: tierkv user add NAME --role root";
+    }
     if (identity->kind != IDENTITY_NONE) {
         return "the user, password or token is wrong, or no longer valid";
     }

@@ -2,6 +2,7 @@
 #include "state/grants/authorize.h"
 
 #include "base/key.h"
+#include "state/grants/change.h"
 
 #include <string.h>
 
@@ -37,10 +38,12 @@ bool identity_holds(const struct grants *grants, const struct client_identity *i
     return proof_holds(user_of(grants, identity), identity);
 }
 
+/* Only a salvage can leave RBAC on without an administrator. A trusted root may then found again. */
 bool identity_is_founder(const struct grants *grants, const struct client_identity *identity)
 {
-    return !grants->enabled && identity->kind == IDENTITY_CERTIFICATE &&
-           strcmp(identity->name, GRANTS_ROOT) == 0 && grants_user(grants, GRANTS_ROOT) == NULL;
+    return identity->kind == IDENTITY_CERTIFICATE && strcmp(identity->name, GRANTS_ROOT) == 0 &&
+           (grants->enabled ? identity->trusted && !grants_has_admin(grants)
+                            : grants_user(grants, GRANTS_ROOT) == NULL);
 }
 
 static void roles_add(const struct grants *grants, const struct grants_user *user,

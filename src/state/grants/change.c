@@ -362,7 +362,7 @@ static int role_change(const struct edit *edit)
 
 /* ---- The whole change ---- */
 
-static bool has_admin(const struct grants *grants)
+bool grants_has_admin(const struct grants *grants)
 {
     for (size_t i = 0; i < grants->users.n; i++) {
         const struct grants_user *user = grants_user_at(grants, i);
@@ -404,10 +404,10 @@ static int edit_apply(const struct edit *edit, const struct grants *before)
     if (has_a_token_twice(draft)) {
         return GRANTS_TOKEN_EXISTS;
     }
-    const bool has_one = has_admin(draft);
+    const bool has_one = grants_has_admin(draft);
     draft->enabled =
         edit->verb != GRANTS_DISABLE && (draft->enabled || edit->verb == GRANTS_ENABLE ||
-                                         (edit->enables && has_one && !has_admin(before)));
+                                         (edit->enables && has_one && !grants_has_admin(before)));
     draft->version++;
     return draft->enabled && !has_one ? GRANTS_NO_ADMIN : GRANTS_ACCEPTED;
 }

@@ -79,6 +79,9 @@ char *grants_change_encode(const struct grants_change *change);
 struct grants_change *grants_change_decode(const char *text, size_t bytes);
 const char *grants_verb_name(enum grants_verb verb);
 
+/* Whether a user other than anonymous is an administrator. While RBAC is on, no change removes the last one. */
+bool grants_has_admin(const struct grants *grants);
+
 /* Takes any bytes. Returns an enum grants_refusal, or GRANTS_NO_MEMORY. If it is accepted, the caller has
  * a reference to *ret_after. */
 int grants_change_apply(const struct grants *before, const char *text, size_t bytes,

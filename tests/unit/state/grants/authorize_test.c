@@ -23,6 +23,21 @@ static void only_strangers_are_checked_until_there_is_an_administrator(void **st
     assert_int_equal(verdict(certified("ann"), RIGHT_JOIN, cluster), VERDICT_ALLOWED);
 }
 
+static void only_a_trusted_root_founds_again_without_an_administrator(void **state)
+{
+    struct client_identity root = certified(GRANTS_ROOT), ann = certified("ann");
+    CHANGE(GRANTS_USER_ADD, "ann", ROLE(GRANTS_ROOT), .enables = true);
+    assert_int_equal(grants_draft_set(present, GRANTS_ROW_USER, "ann", NULL, 0), 0);
+    assert_int_equal(verdict(root, RIGHT_ADMIN, cluster), VERDICT_DENIED);
+    root.trusted = ann.trusted = true;
+    assert_int_equal(verdict(root, RIGHT_ADMIN, cluster), VERDICT_ALLOWED);
+    assert_int_equal(verdict(ann, RIGHT_ADMIN, cluster), VERDICT_DENIED);
+    assert_int_equal(verdict((struct client_identity){.trusted = true}, RIGHT_ADMIN, cluster),
+                     VERDICT_UNKNOWN);
+    CHANGE(GRANTS_USER_ADD, "bob", ROLE(GRANTS_ROOT));
+    assert_int_equal(verdict(root, RIGHT_ADMIN, cluster), VERDICT_DENIED);
+}
+
 static void a_node_monitors_and_joins_under_its_own_name_only(void **state)
 {
     struct client_identity node = certified("ann");
@@ -144,6 +159,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(only_strangers_are_checked_until_there_is_an_administrator),
+        STORY(only_a_trusted_root_founds_again_without_an_administrator),
         STORY(a_node_monitors_and_joins_under_its_own_name_only),
         STORY(an_identity_ends_with_its_token_or_password),
         STORY(ranges_and_their_parts_are_as_the_keys_in_them),
