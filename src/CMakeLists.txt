@@ -54,7 +54,7 @@ tierkv_module(core/watch tierkv_runtime tierkv_tiers PkgConfig::TIERKV_XXHASH)
 tierkv_module(core/kv tierkv_replica tierkv_watch PkgConfig::TIERKV_XXHASH)
 tierkv_module(core/checks tierkv_kv ${client_packages} PkgConfig::TIERKV_XXHASH)
 tierkv_module(core/monitor tierkv_replica PkgConfig::TIERKV_XXHASH)
-tierkv_module(core/storage tierkv_backup tierkv_replica)
+tierkv_module(core/storage tierkv_backup tierkv_damage tierkv_replica)
 
 tierkv_module(front/dns tierkv_runtime resolv)
 tierkv_module(front/loop tierkv_kv tierkv_damage tierkv_replica tierkv_watch PkgConfig::TIERKV_H2O PkgConfig::TIERKV_OPENSSL)

@@ -15,12 +15,12 @@ struct losses {
 };
 
 /* As in a URL. */
-static const char *text_of(struct tiers_key key, size_t skipped, char text[static TEXT_BYTES])
+static const char *text_of(struct tiers_key key, char text[static TEXT_BYTES])
 {
     const unsigned char *bytes = key.bytes;
     char *at = text;
     *at = '\0';
-    for (size_t i = skipped; i < key.len; i++) {
+    for (size_t i = 0; i < key.len; i++) {
         at +=
             snprintf(at, 4, bytes[i] > ' ' && bytes[i] <= '~' && bytes[i] != '%' ? "%c" : "%%%02X",
                      bytes[i]);
@@ -31,22 +31,21 @@ static const char *text_of(struct tiers_key key, size_t skipped, char text[stati
 static void on_loss(void *context, const struct tiers_loss *loss)
 {
     struct losses *losses = context;
-    char key[TEXT_BYTES], before[TEXT_BYTES];
+    char key[TEXT_BYTES], before[TEXT_BYTES], digits[SALVAGE_DIGITS_BYTES];
     const bool is_user = loss->space == TIERS_SPACE_USER;
     const enum log_level level = loss->is_vital ? LOG_LEVEL_ERROR : LOG_LEVEL_WARNING;
     if (loss->is_range) {
         losses->ranges++;
         log_at(level, is_user ? "keys in a range are lost" : "records in a range are lost",
-               LOG_TEXT("after", text_of(loss->key, 0, key)),
-               LOG_TEXT("before", text_of(loss->before, 0, before)));
+               LOG_TEXT("after", text_of(loss->key, key)),
+               LOG_TEXT("before", text_of(loss->before, before)));
     } else if (!is_user) {
-        size_t skipped;
-        const char *kind = salvage_row_kind(loss->key.bytes, loss->key.len, &skipped);
         losses->records++;
-        log_at(level, "a record is lost", LOG_TEXT("kind", kind),
-               LOG_TEXT("name", text_of(loss->key, skipped, key)));
+        log_at(level, "a record is lost",
+               LOG_TEXT("kind", salvage_row_kind(loss->key.bytes, loss->key.len)),
+               LOG_TEXT("name", text_of(salvage_row_name(loss->key, digits), key)));
     } else if (++losses->keys <= KEYS_LOGGED_MAX) {
-        log_warning("the value of a key is lost", LOG_TEXT("key", text_of(loss->key, 0, key)));
+        log_warning("the value of a key is lost", LOG_TEXT("key", text_of(loss->key, key)));
     }
 }
 

@@ -106,7 +106,10 @@ static void a_damaged_block_fails_only_its_keys(void **state)
     assert_in_range(n_hidden, 1, 10);
     expect(NODE(cluster, 0), "PUT /key/k100 new", 500, "~salvage");
     expect(NODE(cluster, 0), "DELETE /key/k100", 500, "~salvage");
-    TIERKV(5, "salvage", cluster, "del", "--prefix", "k");
+    TIERKV(3, "salvage", cluster, "put", "k100", "new");
+    TIERKV(3, "salvage", cluster, "del", "--prefix", "k");
+    TIERKV(3, "the list is incomplete\n", cluster, "list", "k", "--keys");
+    TIERKV(3, "salvage", cluster, "backup", file);
     TIERKV(3, "salvage", cluster, "list", "k");
     TIERKV(0, "k001", cluster, "list", "k00");
     /* More flushes than the index has room for runs, on both sides of the block. */
@@ -178,12 +181,61 @@ static void damaged_records_are_named_and_given_up(void **state)
     cluster_stop(cluster);
 }
 
+static void a_damaged_key_of_a_lease_leads_to_the_salvage(void **state)
+{
+    struct cluster *cluster = cluster_start(1, (const char *const[]){"--flush-interval=1m", NULL});
+    (void)state;
+    expect(NODE(cluster, 0), "POST /lease {'lease':'7','ttl':'1h'}", 200, "");
+    /* In one block the index shortens the second key, so only the record has all of it. */
+    expect(NODE(cluster, 0), "PUT /key/leased-key x", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/leased-key-number-two?lease=7 x", 200, "");
+    cluster_node_stop(cluster, 0);
+    harm(cluster, "leased-key-number-two", 21, 0, DAMAGE_FLIP);
+    cluster_node_run(cluster, 0);
+    TIERKV(3, "--salvage", cluster, "lease", "get", "7");
+    eventually(NODE(cluster, 0), "GET /status", 200,
+               "{'damage':{'lost_records':['key of a lease']}}");
+    TIERKV(1, "record of its own: key of a lease", cluster, "health");
+    TIERKV(1, "--salvage", cluster, "health");
+    TIERKV(3, "--salvage", cluster, "backup", file);
+    cluster_wait_logged(cluster, 0, "an internal record", 1);
+    cluster_node_stop(cluster, 0);
+
+    salvage_set(cluster, "on");
+    cluster_node_run(cluster, 0);
+    assert_int_equal(cluster_logged(cluster, 0, "name=7"), 1);
+    expect(NODE(cluster, 0), "GET /lease/7", 200, "");
+    cluster_stop(cluster);
+}
+
+static void root_replaces_a_lost_administrator(void **state)
+{
+    struct cluster *cluster = cluster_new(1, flags);
+    (void)state;
+    cluster_use_tls(cluster);
+    cluster_node_run(cluster, 0);
+    const struct http_request root = NODE(cluster, 0, .as = "root");
+    expect(NODE(cluster, 0), "PUT /users/ann {'roles':['root']}", 200, "");
+    expect(root, "GET /users", 403, "");
+    cluster_node_stop(cluster, 0);
+    harm(cluster, "[\"root\"]", 8, 0, DAMAGE_FLIP);
+    salvage_set(cluster, "on");
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "GET /users", 403, "");
+    expect(root, "PUT /users/bob {'roles':['root']}", 200, "");
+    expect(root, "DELETE /users/root", 200, "");
+    expect(root, "GET /users", 403, "");
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_damaged_block_fails_only_its_keys),
         TEST(a_damaged_item_becomes_a_lost_value),
         TEST(damaged_records_are_named_and_given_up),
+        TEST(a_damaged_key_of_a_lease_leads_to_the_salvage),
+        TEST(root_replaces_a_lost_administrator),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -143,7 +143,12 @@ static void list_tidy(struct mover *mover, uint64_t now_ms)
         repair->tidied_index = durable.index;
     }
     const size_t n = damage_losses_take(tiers->damage, &damaged);
-    if (n > 0) {
+    if (n > 0 && damaged.space == TIERS_SPACE_SYSTEM) {
+        engine_event(tiers, TIERS_EVENT_ERROR, "values_lost",
+                     "no good copy was found of %zu damaged values, among them an internal record; "
+                     "without another copy of the state, only a salvage mends that",
+                     n);
+    } else if (n > 0) {
         engine_event(tiers, TIERS_EVENT_ERROR, "values_lost",
                      "no good copy was found of %zu damaged values, among them revision %llu of "
                      "%.*s; their reads fail until one is found, or the key is written or deleted",

@@ -1,5 +1,6 @@
 /* See call.h. */
 #include "api/etcd/call.h"
+#include "cluster/replica/rebuild.h"
 #include "tiers/repair.h"
 
 #include <stdatomic.h>
@@ -59,6 +60,8 @@ enum etcd_error etcd_call_error_of_replica(int status)
         return ETCD_COMPACTED;
     case REPLICA_COLD_DISK:
         return ETCD_COLD_DISK;
+    case REPLICA_DAMAGED:
+        return ETCD_DAMAGED;
     case REPLICA_NO_LEASE:
         return ETCD_LEASE_NOT_FOUND;
     case REPLICA_LEASE_EXISTS:

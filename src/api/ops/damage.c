@@ -5,6 +5,7 @@
 #include "base/utf8.h"
 #include "front/loop/caller.h"
 #include "runtime/metrics.h"
+#include "state/damage/salvage.h"
 #include "tiers/repair.h"
 
 #include <stdlib.h>
@@ -26,22 +27,26 @@ static json_t *lost_json(const struct tiers_damaged *lost)
                      "revision", (json_int_t)lost->revision);
 }
 
-static json_t *lost_keys_json(const struct report *report, bool has_any)
+/* Records of the node's own are named only by their kind, which needs no right. */
+static void lost_add(json_t *object, const struct report *report, bool has_any)
 {
     struct tiers *tiers = report->loop->server->options.tiers;
     struct tiers_damaged *lost = has_any ? malloc(LOST_KEYS_MAX * sizeof(*lost)) : NULL;
     const size_t n = lost != NULL ? tiers_repair_lost(tiers, lost, LOST_KEYS_MAX) : 0;
-    json_t *keys = json_array();
+    json_t *keys = json_array(), *records = json_array();
 
     for (size_t i = 0; i < n; i++) {
-        if (lost[i].space == TIERS_SPACE_USER &&
-            caller_has(report->loop, report->caller, RIGHT_READ,
-                       scope_key(lost[i].key, lost[i].key_len))) {
+        if (lost[i].space != TIERS_SPACE_USER) {
+            json_array_append_new(records,
+                                  json_string(salvage_row_kind(lost[i].key, lost[i].key_len)));
+        } else if (caller_has(report->loop, report->caller, RIGHT_READ,
+                              scope_key(lost[i].key, lost[i].key_len))) {
             json_array_append_new(keys, lost_json(&lost[i]));
         }
     }
     free(lost);
-    return keys;
+    json_object_set_new(object, "lost_keys", keys);
+    json_object_set_new(object, "lost_records", records);
 }
 
 json_t *damage_json(const struct report *report, const struct replica_status *status,
@@ -53,7 +58,7 @@ json_t *damage_json(const struct report *report, const struct replica_status *st
 
     json_object_set_new(object, "values", json_integer(stats->damaged_values));
     json_object_set_new(object, "lost_values", json_integer(stats->lost_values));
-    json_object_set_new(object, "lost_keys", lost_keys_json(report, stats->lost_values > 0));
+    lost_add(object, report, stats->lost_values > 0);
     json_object_set_new(object, "waiting_values", json_integer(n_waiting));
     json_object_set_new(object, "waiting_for", json_string(awaited));
     json_object_set_new(object, "segments", json_integer(stats->damaged_segments));

@@ -133,8 +133,12 @@ static int lines_print(struct rows *rows)
 static int damage_advise(const struct cli *cli, int code)
 {
     if (code != CLI_OK && strcmp(tierkv_client_error_code(cli->client), "corrupt") == 0) {
-        fputs("tierkv: the list is incomplete. tierkv health names the keys whose values are lost, "
-              "and tierkv list --keys lists all keys without their values\n",
+        /* A damaged index hides the keys, too. The node has said what helps. */
+        fputs(strstr(tierkv_client_error_text(cli->client), "the index") != NULL
+                  ? "tierkv: the list is incomplete\n"
+                  : "tierkv: the list is incomplete. tierkv health names the keys whose values are "
+                    "lost, "
+                    "and tierkv list --keys lists all keys without their values\n",
               stderr);
     }
     return code;

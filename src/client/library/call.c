@@ -240,7 +240,8 @@ static enum verdict judge_status(struct tierkv_client *client, const struct call
         progress->error = TIERKV_UNAVAILABLE;
         return VERDICT_STOP;
     default:
-        progress->unknown |= call->write && (unknown || status >= 500);
+        progress->unknown |=
+            call->write && (unknown || (status >= 500 && strcmp(client->code, "corrupt") != 0));
         progress->unknown = progress->unknown && !refuses_for_good(status);
         progress->error = status == 501 || (status >= 400 && status < 500) ? TIERKV_REFUSED
                           : status >= 500                                  ? TIERKV_UNAVAILABLE

@@ -12,6 +12,7 @@
 #include "runtime/events.h"
 #include "runtime/log.h"
 #include "state/backup/packer.h"
+#include "state/damage/salvage.h"
 #include "tiers/checkpoint.h"
 #include "tiers/purge.h"
 #include "tiers/room.h"
@@ -118,6 +119,7 @@ struct turn {
         lacks_head; /* It goes with the first bytes, so that an early failure has an answer of its own */
     uint64_t n_lost, n_named;
     char names[NAMES_BYTES]; /* Of the first lost values */
+    const char *lost_record; /* The kind of one, or NULL */
 };
 
 /* The mutex is held. */
@@ -183,6 +185,10 @@ static int lost_note(void *context, const struct tiers_damaged *lost)
 {
     struct turn *turn = context;
     size_t at = strlen(turn->names);
+    if (lost->space != TIERS_SPACE_USER) {
+        turn->lost_record = salvage_row_kind(lost->key, lost->key_len);
+        return 0;
+    }
     if (turn->n_lost++ > 0 && at + lost->key_len + 2 >= NAMES_BYTES) {
         return 0;
     }
@@ -239,7 +245,14 @@ static struct failure failure_of(const struct turn *turn, int error)
                                 "the backup was given up, since it would fill the SSD and writes "
                                 "need the room: use a faster link, a quieter time or a larger SSD"};
     }
-    if (error == TIERS_CORRUPT && turn->n_lost > 0 && !turn->snapshot->head.may_lack_values) {
+    const bool needs_all = !turn->snapshot->head.may_lack_values;
+    if (error == TIERS_CORRUPT && turn->lost_record != NULL && needs_all) {
+        failure.kind = BACKUP_PIECE_DAMAGED;
+        snprintf(failure.text, sizeof(failure.text),
+                 "no good copy of a damaged record of the node's own (%s): a single node needs a "
+                 "restart with --salvage=preview",
+                 turn->lost_record);
+    } else if (error == TIERS_CORRUPT && turn->n_lost > 0 && needs_all) {
         failure.kind = BACKUP_PIECE_DAMAGED;
         snprintf(failure.text, sizeof(failure.text),
                  "no good copy of %" PRIu64
@@ -247,9 +260,11 @@ static struct failure failure_of(const struct turn *turn, int error)
                  turn->n_lost, turn->n_lost > 1 ? "values" : "value", turn->names,
                  turn->n_named < turn->n_lost ? " and more" : "");
     } else if (error == TIERS_CORRUPT) {
-        return (struct failure){BACKUP_PIECE_DAMAGED,
-                                "the index of this node is damaged: try again later, or back up "
-                                "another member with --stale"};
+        return (struct failure){
+            BACKUP_PIECE_DAMAGED,
+            "the index of this node is damaged. A single node needs a restart with "
+            "--salvage=preview. "
+            "In a cluster, try again later, or back up another member with --stale"};
     } else {
         snprintf(failure.text, sizeof(failure.text), "%s",
                  error == BACKUP_PACKER_NO_MEMORY ? tiers_strerror(TIERS_NO_MEMORY)

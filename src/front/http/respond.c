@@ -4,6 +4,7 @@
 #include "base/json/text.h"
 #include "base/json/writer.h"
 #include "base/utf8.h"
+#include "cluster/replica/rebuild.h"
 #include "front/http/api.h"
 #include "front/http/connection.h"
 #include "front/http/h2o/answer_fields.h"
@@ -513,6 +514,12 @@ void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool w
     case REPLICA_COLD_DISK:
         respond_unavailable(req, loop, "storage", respond_disk_cause(req, loop, TIERS_IO),
                             not_applied);
+        break;
+    case REPLICA_DAMAGED:
+        respond_error(req, loop, 500, "corrupt",
+                      "a record of the node's own is damaged: see tierkv health. A single node "
+                      "needs a backup, or a restart with --salvage=preview",
+                      not_applied);
         break;
     case REPLICA_BUSY:
         respond_unavailable(req, loop, "busy", replica_strerror(error), not_applied);

@@ -1,10 +1,13 @@
 /* See salvage.h. */
 #include "state/damage/salvage.h"
 
+#include "base/bytes.h"
 #include "state/grants/draft.h"
 #include "state/machine/erasure_rows.h"
 #include "state/machine/lease.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 /* So long that no holder still trusts a lease that has ended. */
@@ -14,22 +17,23 @@ static const struct kind {
     char head[3];
     enum tiers_salvage_role role;
     const char *name;
+    bool is_numbered; /* A number follows the head: a lease, a time or a revision */
 } kinds[] = {
-    {{STORE_ROW_ACCESS, GRANTS_ROW_USER}, TIERS_SALVAGE_SPARE, "user"},
-    {{STORE_ROW_ACCESS, GRANTS_ROW_ROLE}, TIERS_SALVAGE_SPARE, "role"},
-    {{STORE_ROW_ACCESS, GRANTS_ROW_SWITCH}, TIERS_SALVAGE_VITAL, "switch of access control"},
-    {{STORE_ROW_RULE}, TIERS_SALVAGE_SPARE, "rule"},
-    {{STORE_ROW_NAMING}, TIERS_SALVAGE_SPARE, "item of the catalog"},
-    {{STORE_ROW_LEASE}, TIERS_SALVAGE_REPLACED, "lease"},
-    {{STORE_ROW_ERASURE}, TIERS_SALVAGE_REPLACED, "erasure"},
-    {{STORE_ROW_LEASE_KEY}, TIERS_SALVAGE_REFERS, "key of a lease"},
-    {{STORE_ROW_EXPIRES}, TIERS_SALVAGE_REFERS, "end of a key"},
-    {{STORE_ROW_ORPHAN}, TIERS_SALVAGE_REFERS, "lock of an ended session"},
-    {{STORE_ROW_DELAY}, TIERS_SALVAGE_SPARE, "lock delay"},
-    {{STORE_ROW_REQUESTS}, TIERS_SALVAGE_SPARE, "results of requests"},
-    {{STORE_ROW_FORWARDED}, TIERS_SALVAGE_SPARE, "results of requests"},
-    {{STORE_ROW_FORGOTTEN}, TIERS_SALVAGE_SPARE, "ids of requests"},
-    {"", TIERS_SALVAGE_VITAL, "record of the cluster"},
+    {{STORE_ROW_ACCESS, GRANTS_ROW_USER}, TIERS_SALVAGE_SPARE, "user", false},
+    {{STORE_ROW_ACCESS, GRANTS_ROW_ROLE}, TIERS_SALVAGE_SPARE, "role", false},
+    {{STORE_ROW_ACCESS, GRANTS_ROW_SWITCH}, TIERS_SALVAGE_VITAL, "switch of access control", false},
+    {{STORE_ROW_RULE}, TIERS_SALVAGE_SPARE, "rule", false},
+    {{STORE_ROW_NAMING}, TIERS_SALVAGE_SPARE, "item of the catalog", false},
+    {{STORE_ROW_LEASE}, TIERS_SALVAGE_REPLACED, "lease", true},
+    {{STORE_ROW_ERASURE}, TIERS_SALVAGE_REPLACED, "erasure", true},
+    {{STORE_ROW_LEASE_KEY}, TIERS_SALVAGE_REFERS, "key of a lease", true},
+    {{STORE_ROW_EXPIRES}, TIERS_SALVAGE_REFERS, "end of a key", true},
+    {{STORE_ROW_ORPHAN}, TIERS_SALVAGE_REFERS, "lock of an ended session", true},
+    {{STORE_ROW_DELAY}, TIERS_SALVAGE_SPARE, "lock delay", true},
+    {{STORE_ROW_REQUESTS}, TIERS_SALVAGE_SPARE, "results of requests", true},
+    {{STORE_ROW_FORWARDED}, TIERS_SALVAGE_SPARE, "results of requests", true},
+    {{STORE_ROW_FORGOTTEN}, TIERS_SALVAGE_SPARE, "ids of requests", true},
+    {"", TIERS_SALVAGE_VITAL, "record of the cluster", false},
 };
 
 static const struct kind *kind_of(const void *key, size_t key_len)
@@ -54,9 +58,19 @@ size_t salvage_stand_in(const void *key, size_t key_len, uint64_t revision,
                : erasure_row_of_all(revision, ret_value);
 }
 
-const char *salvage_row_kind(const void *key, size_t key_len, size_t *ret_skipped)
+const char *salvage_row_kind(const void *key, size_t key_len)
 {
-    const struct kind *kind = kind_of(key, key_len);
-    *ret_skipped = strlen(kind->head);
-    return kind->name;
+    return kind_of(key, key_len)->name;
+}
+
+struct tiers_key salvage_row_name(struct tiers_key key, char digits[static SALVAGE_DIGITS_BYTES])
+{
+    const struct kind *kind = kind_of(key.bytes, key.len);
+    const unsigned char *rest = (const unsigned char *)key.bytes + strlen(kind->head);
+    const size_t n = key.len - strlen(kind->head);
+    if (!kind->is_numbered || n < 8) {
+        return (struct tiers_key){rest, n};
+    }
+    snprintf(digits, SALVAGE_DIGITS_BYTES, "%" PRIu64, big_endian_get(rest, 8));
+    return (struct tiers_key){digits, strlen(digits)};
 }

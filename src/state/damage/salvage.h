@@ -14,10 +14,14 @@
 
 #include "tiers/salvage.h"
 
+#define SALVAGE_DIGITS_BYTES 21
+
 enum tiers_salvage_role salvage_role(const void *key, size_t key_len);
 size_t salvage_stand_in(const void *key, size_t key_len, uint64_t revision,
                         unsigned char ret_value[TIERS_STAND_IN_BYTES_MAX]);
-/* What the row is, for the log. *ret_skipped: the bytes of the key before its name. */
-const char *salvage_row_kind(const void *key, size_t key_len, size_t *ret_skipped);
+/* What the row is, for people. */
+const char *salvage_row_kind(const void *key, size_t key_len);
+/* The part of the key that tells people which one it is. A number is written to `digits`. */
+struct tiers_key salvage_row_name(struct tiers_key key, char digits[static SALVAGE_DIGITS_BYTES]);
 
 #endif

@@ -67,6 +67,9 @@
     X(LOST_ALONE, "disk_corrupt", false,                                                           \
       "Write these keys again, delete them, or run: tierkv rollback KEY REVISION. Check the "      \
       "disk.")                                                                                     \
+    X(RECORD_LOST, "disk_corrupt", false,                                                          \
+      "Check the disk. With other members the node keeps asking them. A single node needs a "      \
+      "backup, or tierkvd --salvage=preview.")                                                     \
     X(INDEX_CORRUPT, "disk_corrupt", false,                                                        \
       "Check the disk. With other members the node fetches their state. A single node needs a "    \
       "backup, or tierkvd --salvage=preview.")                                                     \
@@ -339,8 +342,16 @@ static void damage_judge(struct judge *judge, const json_t *damage)
     if (json_is_true(json_object_get(damage, "index"))) {
         note(judge, FINDING_INDEX_CORRUPT, "its index is damaged, so some keys cannot be read");
     }
-    if (n_lost > 0) {
-        lost_judge(judge, n_lost, json_object_get(damage, "lost_keys"));
+    const json_t *records = json_object_get(damage, "lost_records");
+    const size_t n_records = json_array_size(records);
+    const char *kind = json_string_value(json_array_get(records, 0));
+    if (kind != NULL) {
+        note(judge, FINDING_RECORD_LOST,
+             "it has found no good copy of %zu damaged record%s of its own: %s%s", n_records,
+             plural(n_records), kind, n_records > 1 ? ", and more" : "");
+    }
+    if (n_lost > n_records) {
+        lost_judge(judge, n_lost - n_records, json_object_get(damage, "lost_keys"));
     }
     if (n_waiting > 0) {
         note(judge, FINDING_REPAIR_WAITS,

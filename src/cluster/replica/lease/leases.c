@@ -3,6 +3,7 @@
 #include "cluster/replica/lease/leases.h"
 
 #include "base/array.h"
+#include "cluster/replica/rebuild.h"
 #include "cluster/replica/replica_private.h"
 
 #include "state/command/codec.h"
@@ -382,9 +383,12 @@ static void get_take(struct replica *replica, struct replica_operation *operatio
     int error = state_lease_find(replica->state, lease->id, text_copy, lease);
     error = error == 0 ? state_lease_keys(replica->state, lease->id, key_add, lease) : error;
     lease_return(replica, operation,
-                 error >= 0                 ? 0
-                 : error == TIERS_NO_MEMORY ? REPLICA_NO_MEMORY
-                                            : REPLICA_STOPPED);
+                 error >= 0                                   ? 0
+                 : error == TIERS_NO_MEMORY                   ? REPLICA_NO_MEMORY
+                 : error == TIERS_CORRUPT                     ? REPLICA_DAMAGED
+                 : error == TIERS_BUSY                        ? REPLICA_BUSY
+                 : error == TIERS_IO || error == TIERS_ACCESS ? REPLICA_COLD_DISK
+                                                              : REPLICA_STOPPED);
 }
 
 static void questions_answer(struct replica *replica)
