@@ -1,6 +1,5 @@
 /* See call.h. */
 #include "api/etcd/call.h"
-#include "cluster/replica/rebuild.h"
 #include "tiers/repair.h"
 
 #include <stdatomic.h>

@@ -10,9 +10,6 @@
 
 #include "cluster/replica/options.h"
 
-/* A status beside enum replica_error: a read needs a record of the state that is damaged, and has no good copy. */
-#define REPLICA_DAMAGED (-70)
-
 struct rebuild;
 
 /* Whether the log is sound and names other members, and the node is not about to go on without them. */

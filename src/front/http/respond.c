@@ -4,7 +4,6 @@
 #include "base/json/text.h"
 #include "base/json/writer.h"
 #include "base/utf8.h"
-#include "cluster/replica/rebuild.h"
 #include "front/http/api.h"
 #include "front/http/connection.h"
 #include "front/http/h2o/answer_fields.h"

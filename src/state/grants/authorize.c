@@ -38,7 +38,6 @@ bool identity_holds(const struct grants *grants, const struct client_identity *i
     return proof_holds(user_of(grants, identity), identity);
 }
 
-/* Only a salvage can leave RBAC on without an administrator. A trusted root may then found again. */
 bool identity_is_founder(const struct grants *grants, const struct client_identity *identity)
 {
     return identity->kind == IDENTITY_CERTIFICATE && strcmp(identity->name, GRANTS_ROOT) == 0 &&

@@ -80,7 +80,8 @@ static inline bool identity_is_checked(const struct grants *grants,
 /* Whether its user, and its token or password, are still there. */
 bool identity_holds(const struct grants *grants, const struct client_identity *identity);
 /* A certificate for the name root has all rights until there is such a user, or until rights are checked
- * for everybody. So the first user can be added from another machine. */
+ * for everybody. So the first user can be added from another machine. If a salvage has left no administrator, that
+ * certificate has all rights again, but only from a trusted address. */
 bool identity_is_founder(const struct grants *grants, const struct client_identity *identity);
 
 struct held_rights {

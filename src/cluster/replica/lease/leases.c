@@ -3,7 +3,6 @@
 #include "cluster/replica/lease/leases.h"
 
 #include "base/array.h"
-#include "cluster/replica/rebuild.h"
 #include "cluster/replica/replica_private.h"
 
 #include "state/command/codec.h"
