@@ -225,8 +225,8 @@ static void caught_up(struct runner *runner)
     }
 }
 
-/* A follower makes a new backup itself if the client would lose its credentials at a redirect. So does a leader
- * without its lease, or for the level `consistent`. */
+/* A follower makes a new backup itself if the client would lose its credentials at a redirect. A leader first asks
+ * a quorum too, since it may have a successor before its lease ends. */
 static void leader_ask(h2o_req_t *req, struct loop *loop, const struct backup_query *query)
 {
     struct request *request;
@@ -262,7 +262,7 @@ void backup_endpoint(h2o_req_t *req, struct loop *loop)
         return;
     }
     const bool is_current =
-        query.level == URI_LEVEL_STALE || (query.level == URI_LEVEL_DEFAULT && status.leads);
+        query.level == URI_LEVEL_STALE || (status.leads && status.n_voters == 1);
     int error = BACKUPS_GONE;
     if (query.id != 0 || is_current) {
         const struct backup_request request = {.cluster_id = status.cluster_id,
