@@ -36,7 +36,7 @@ struct tiers_loss {
     struct tiers_key before; /* Of a range: it ends before this key. Empty: with the last one */
 };
 
-struct tiers_salvage {
+struct tiers_salvage_options {
     const char *warm_dir;
     bool is_preview; /* It only reports */
     /* The role of a system key. For a range it gets the common beginning of the keys, which may be empty. */
@@ -52,7 +52,8 @@ struct tiers_salvage {
 /* The engine must be closed. Reads the whole index. 0: it was damaged, and is sound now unless this is a preview.
  * TIERS_NOT_FOUND: there is nothing to salvage. TIERS_CORRUPT: it cannot be salvaged, or a loss is vital. After
  * another error, too, error_text says why. */
-int tiers_salvage(const struct tiers_salvage *options, char *error_text, size_t error_text_size);
+int tiers_salvage(const struct tiers_salvage_options *options, char *error_text,
+                  size_t error_text_size);
 
 #ifdef __cplusplus
 }

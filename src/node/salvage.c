@@ -52,12 +52,12 @@ static void on_loss(void *context, const struct tiers_loss *loss)
 int salvage_run(const char *warm_path, bool is_preview, char *error_text, size_t error_text_size)
 {
     struct losses losses = {0};
-    const struct tiers_salvage salvage = {.warm_dir = warm_path,
-                                          .is_preview = is_preview,
-                                          .role = salvage_role,
-                                          .stand_in = salvage_stand_in,
-                                          .on_loss = on_loss,
-                                          .context = &losses};
+    const struct tiers_salvage_options salvage = {.warm_dir = warm_path,
+                                                  .is_preview = is_preview,
+                                                  .role = salvage_role,
+                                                  .stand_in = salvage_stand_in,
+                                                  .on_loss = on_loss,
+                                                  .context = &losses};
     const int error = tiers_salvage(&salvage, error_text, error_text_size);
     if (error == TIERS_NOT_FOUND) {
         log_info("nothing to salvage: the index is sound");

@@ -31,7 +31,7 @@ struct hole {
 };
 
 struct salvage {
-    const struct tiers_salvage *options;
+    const struct tiers_salvage_options *options;
     struct warm_copy *copy;
     struct warm_view *view;
     struct tiers_position position;
@@ -189,7 +189,7 @@ static struct warm_item item_new(const struct salvage *salvage, enum tiers_space
 
 static int key_give_up(struct salvage *salvage, enum tiers_space space, const MDB_val *key)
 {
-    const struct tiers_salvage *options = salvage->options;
+    const struct tiers_salvage_options *options = salvage->options;
     unsigned char value[TIERS_STAND_IN_BYTES_MAX] = {0};
     salvage->is_damaged = true;
     if (space == WARM_SPACE_KEPT) {
@@ -425,7 +425,8 @@ static int index_salvage(struct salvage *salvage, char *error_text, size_t error
                                           : index_replace(salvage, error_text, error_text_size);
 }
 
-int tiers_salvage(const struct tiers_salvage *options, char *error_text, size_t error_text_size)
+int tiers_salvage(const struct tiers_salvage_options *options, char *error_text,
+                  size_t error_text_size)
 {
     struct warm *warm = NULL;
     int error = warm_open_damaged(options->warm_dir, &warm, error_text, error_text_size);

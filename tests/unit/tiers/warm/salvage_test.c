@@ -170,7 +170,8 @@ static void on_loss(void *context, const struct tiers_loss *loss)
 
 static int salvage(struct fixture *f, bool is_preview)
 {
-    const struct tiers_salvage options = {f->folder, is_preview, role_of, stand_in, on_loss, NULL};
+    const struct tiers_salvage_options options = {f->folder, is_preview, role_of,
+                                                  stand_in,  on_loss,    NULL};
     if (f->warm != NULL) {
         warm_close(f->warm);
         f->warm = NULL;
