@@ -9,7 +9,7 @@ char *text_room(struct text *text, size_t n)
         text->failed = true;
         return NULL;
     }
-    return text->bytes + text->n;
+    return text->n > 0 ? text->bytes + text->n : text->bytes; /* It may be NULL */
 }
 
 void text_add(struct text *text, const char *bytes, size_t n)
