@@ -140,6 +140,16 @@ bool warm_block_is_misnamed(const MDB_val *data)
     return warm_block_open(&right, data, &block) == 0;
 }
 
+bool warm_block_spans(const struct warm_block *block, const MDB_val *name, const MDB_val *key)
+{
+    struct warm_block rest = *block;
+    struct line line;
+    const MDB_val last = warm_key_plain(name);
+    return line_get(&rest, &line) &&
+           key_compare(line.rest, line.rest_len, key->mv_data, key->mv_size) <= 0 &&
+           warm_val_compare(key, &last) < 0;
+}
+
 /* It puts no key together. The entry before is below the key, and has `matched` bytes of it. An entry that
  * shares more with that one is below the key, too; one that shares less is above it. */
 int warm_block_find(struct warm_block *block, const MDB_val *key, struct warm_entry *ret_entry)

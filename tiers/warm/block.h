@@ -105,6 +105,8 @@ static inline bool warm_block_is_at_end(const struct warm_block *block)
 /* Call it before the end. `name` has the key of the entry before, and gets that of this one. 0 or
  * TIERS_CORRUPT. */
 int warm_block_next(struct warm_block *block, struct warm_name *name, struct warm_entry *ret_entry);
+/* Call it at the first entry. Whether the key lies from that on and below the last one, which `name` has. */
+bool warm_block_spans(const struct warm_block *block, const MDB_val *name, const MDB_val *key);
 /* Call it at the first entry. 0, TIERS_NOT_FOUND or TIERS_CORRUPT. */
 int warm_block_find(struct warm_block *block, const MDB_val *key, struct warm_entry *ret_entry);
 

@@ -2,6 +2,7 @@
 #include "warm/find.h"
 
 #include "base/bytes.h"
+#include "warm/gaps.h"
 #include "warm/item.h"
 #include "warm/leaves.h"
 #include "warm/private.h"
@@ -30,22 +31,37 @@ void *warm_find_page(struct warm_view *view, struct warm_name *name)
                : NULL;
 }
 
+int warm_find_in_block(const struct warm_name *name, const MDB_val *block_name, const MDB_val *data,
+                       struct warm_entry *ret_entry, bool *ret_is_in_gap)
+{
+    const MDB_val key = warm_name_key(name);
+    struct warm_block first;
+    int error = warm_block_open(block_name, data, &first);
+    if (error == 0) {
+        struct warm_block block = first;
+        error = warm_block_find(&block, &key, ret_entry);
+    }
+    *ret_is_in_gap = error == TIERS_NOT_FOUND && !warm_block_spans(&first, block_name, &key);
+    return error;
+}
+
 static int run_find(struct warm_view *view, const struct warm_name *name,
                     struct warm_entry *ret_entry)
 {
-    const MDB_val key = warm_name_key(name);
-    MDB_val block_name = warm_val(name->bytes, name->len);
-    MDB_val data;
-    struct warm_block block;
+    const MDB_val from = warm_val(name->bytes, name->len);
+    MDB_val block_name = from, data;
     int error = warm_find_block(view, false, &block_name, &data);
-    if (error) {
-        return error;
+    bool is_in_gap = error == TIERS_NOT_FOUND;
+    if (error == 0) {
+        if (view->leaves != NULL) {
+            leaves_use(view->leaves, view->runs->transaction, &data);
+        }
+        error = warm_find_in_block(name, &block_name, &data, ret_entry, &is_in_gap);
+    } else {
+        block_name = (MDB_val){0};
     }
-    if (view->leaves != NULL) {
-        leaves_use(view->leaves, view->runs->transaction, &data);
-    }
-    error = warm_block_open(&block_name, &data, &block);
-    return error ? error : warm_block_find(&block, &key, ret_entry);
+    const int gap_error = is_in_gap ? warm_gap_check(view, &from, false, &block_name) : 0;
+    return gap_error ? gap_error : error;
 }
 
 int warm_find_entry(struct warm_view *view, struct warm_name *name, struct warm_entry *ret_entry)

@@ -17,6 +17,9 @@
 /* The first block of a run that ends at *name or later, or only later. *name becomes that of the block,
  * which is not read. */
 int warm_find_block(struct warm_view *view, bool behind, MDB_val *name, MDB_val *ret_data);
+/* The entry of a key in that block. *ret_is_in_gap: the block lacks it, but cannot tell that its run does (warm/gaps.h). */
+int warm_find_in_block(const struct warm_name *name, const MDB_val *block_name, const MDB_val *data,
+                       struct warm_entry *ret_entry, bool *ret_is_in_gap);
 /* The page of the first block that a look-up of the key would read. NULL: none. Changes the run of `name`. */
 void *warm_find_page(struct warm_view *view, struct warm_name *name);
 /* The newest entry of a key, which may say that it is deleted. Changes the run of `name`. */

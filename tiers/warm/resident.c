@@ -9,6 +9,7 @@
  * absent. The real look-up is always LMDB's.
  */
 #include "warm/find.h"
+#include "warm/gaps.h"
 #include "warm/layout.h"
 #include "warm/lookup.h"
 #include "warm/private.h"
@@ -138,12 +139,19 @@ static bool row_resident(struct warm_view *view, struct lookup *lookup, enum war
            (warm_table_get(view, tree, key, &data) != 0 || data_resident(lookup, &data));
 }
 
+static bool gap_resident(struct warm_view *view, const struct lookup *lookup, const MDB_val *from)
+{
+    struct warm_gap gap;
+    return warm_gap_find(view, from, false, &gap) != 0 ||
+           ((gap.before.data.mv_size == 0 || data_resident(lookup, &gap.before.data)) &&
+            (gap.after.data.mv_size == 0 || data_resident(lookup, &gap.after.data)));
+}
+
 /* Looks a key up in one run, as far as the pages are in memory. TIERS_PENDING: one is not. */
 static int run_probe(struct warm_view *view, struct lookup *lookup, const struct warm_name *name)
 {
-    const MDB_val key = warm_name_key(name);
-    MDB_val block_name = warm_val(name->bytes, name->len), data;
-    struct warm_block block;
+    const MDB_val from = warm_val(name->bytes, name->len);
+    MDB_val block_name = from, data;
     struct warm_entry entry;
     int error = key_resident(view, lookup, WARM_TREE_BLOCKS, &block_name)
                     ? warm_find_block(view, false, &block_name, &data)
@@ -152,10 +160,11 @@ static int run_probe(struct warm_view *view, struct lookup *lookup, const struct
         lookup->residency->is_block_missing = true;
         return TIERS_PENDING;
     }
-    error = error ? error : warm_block_open(&block_name, &data, &block);
-    error = error ? error : warm_block_find(&block, &key, &entry);
-    return error == 0 && entry.is_elsewhere &&
-                   !row_resident(view, lookup, WARM_TREE_VALUES, &entry.item)
+    bool is_in_gap = error == TIERS_NOT_FOUND;
+    error = error ? error : warm_find_in_block(name, &block_name, &data, &entry, &is_in_gap);
+    return (is_in_gap && !gap_resident(view, lookup, &from)) ||
+                   (error == 0 && entry.is_elsewhere &&
+                    !row_resident(view, lookup, WARM_TREE_VALUES, &entry.item))
                ? TIERS_PENDING
                : error;
 }

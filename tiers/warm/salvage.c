@@ -415,6 +415,7 @@ static int index_replace(struct salvage *salvage, char *error_text, size_t error
 static int index_salvage(struct salvage *salvage, char *error_text, size_t error_text_size)
 {
     salvage->view = warm_read_view(warm_copy_read(salvage->copy));
+    salvage->view->trusts_gaps = true;
     warm_copy_position(salvage->copy, &salvage->position);
     salvage->is_damaged = salvage->view->warm->has_damaged_pages;
     const int error = losses_report(salvage);

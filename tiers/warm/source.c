@@ -4,6 +4,7 @@
  * anywhere in the file. So a source names its next blocks to the kernel, the more the further it has come. */
 #include "warm/source.h"
 
+#include "warm/gaps.h"
 #include "warm/private.h"
 
 #include <sys/mman.h>
@@ -52,11 +53,15 @@ static void blocks_fetch(struct warm_source *source, struct warm_view *view)
 
 static int block_enter(struct warm_source *source, struct warm_view *view, bool behind)
 {
+    const MDB_val from = warm_val(source->name.bytes, source->name.len);
+    const MDB_val key = warm_name_key(&source->name);
     MDB_val data;
-    source->block_name = warm_val(source->name.bytes, source->name.len);
+    source->block_name = from;
     int error = warm_find_block(view, behind, &source->block_name, &data);
     if (error) {
-        return error;
+        const int gap_error =
+            error == TIERS_NOT_FOUND ? warm_gap_check(view, &from, behind, &(MDB_val){0}) : 0;
+        return gap_error ? gap_error : error;
     }
     if (++source->blocks >= source->blocks_fetched && !atomic_load(&view->warm->is_cached)) {
         blocks_fetch(source, view);
@@ -65,6 +70,9 @@ static int block_enter(struct warm_source *source, struct warm_view *view, bool 
         data.mv_data = memcpy(source->copy, data.mv_data, data.mv_size);
     }
     error = warm_block_open(&source->block_name, &data, &source->block);
+    if (error == 0 && !warm_block_spans(&source->block, &source->block_name, &key)) {
+        error = warm_gap_check(view, &from, behind, &source->block_name);
+    }
     return error ? error : warm_block_next(&source->block, &source->name, &source->entry);
 }
 

@@ -41,29 +41,6 @@ int warm_table_step(struct warm_view *view, enum warm_tree tree, MDB_val *ret_ke
     return mdb_cursor_get(view->cursors[tree], ret_key, ret_data, MDB_NEXT);
 }
 
-/* A zeroed sector of a leaf reads as rows with empty keys, and LMDB's search may then pass over sound rows. Such a search ends
- * behind an empty key, or behind one more row that the sector has cut. `rc` is its result: 0, or MDB_NOTFOUND. */
-static int search_check(MDB_cursor *cursor, int rc)
-{
-    MDB_val key;
-    int n_back = 0, moved = 0;
-    while (n_back < 2 &&
-           (moved = mdb_cursor_get(cursor, &key, NULL,
-                                   rc == 0 || n_back > 0 ? MDB_PREV : MDB_LAST)) == 0) {
-        if (key.mv_size == 0) {
-            return MDB_CORRUPTED;
-        }
-        n_back++;
-    }
-    if (moved != 0 && moved != MDB_NOTFOUND) {
-        return moved;
-    }
-    for (; rc == 0 && n_back > 0; n_back--) {
-        rc = mdb_cursor_get(cursor, &key, NULL, MDB_NEXT);
-    }
-    return rc;
-}
-
 static int short_seek(struct warm_view *view, enum warm_tree tree, bool behind, MDB_val *key,
                       MDB_val *ret_data)
 {
@@ -77,8 +54,6 @@ static int short_seek(struct warm_view *view, enum warm_tree tree, bool behind, 
     }
     if (rc == 0 && behind && warm_val_compare(key, &from) == 0) {
         rc = warm_table_step(view, tree, key, ret_data);
-    } else if (behind && tree == WARM_TREE_BLOCKS && (rc == 0 || rc == MDB_NOTFOUND)) {
-        rc = search_check(view->cursors[tree], rc);
     }
     return rc == 0 && key->mv_size == 0 ? MDB_CORRUPTED : rc;
 }

@@ -12,6 +12,8 @@
 /* The first two have the rows of earlier formats. Their numbers are those of their spaces. */
 enum warm_tree { WARM_TREE_USER, WARM_TREE_SYSTEM, WARM_TREE_BLOCKS, WARM_TREE_VALUES, WARM_TREES };
 
+#define WARM_LEAVES_CHECKED 64
+
 struct warm_view {
     struct warm *warm;
     MDB_txn *txn;
@@ -19,6 +21,9 @@ struct warm_view {
     MDB_cursor *cursors[WARM_TREES]; /* Opened on demand */
     bool is_fresh[WARM_TREES];       /* The cursor belongs to the present snapshot */
     struct warm_leaves *leaves;      /* NULL: none were read */
+    /* See warm/gaps.h. A salvage counts the entries of each run instead. */
+    bool trusts_gaps;
+    uint64_t leaves_checked[WARM_LEAVES_CHECKED]; /* Hashes of two leaves and the transaction */
 };
 
 struct warm_long_keys warm_table_long_keys(const struct warm_view *view, enum warm_tree tree);

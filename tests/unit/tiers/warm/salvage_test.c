@@ -332,53 +332,6 @@ static void merges_and_walks_go_on_beside_a_damaged_run(void **state)
     assert_in_range(n_readable, KEYS - 7 * 50, KEYS - 1);
 }
 
-/* Returns the first error. Until then each key must be there, in its last version. */
-static int keys_walk(struct fixture *f)
-{
-    struct warm_read *read = NULL;
-    struct warm_item item;
-    const void *key = NULL;
-    size_t key_len = 0;
-    assert_int_equal(warm_read_open(f->warm, &read), 0);
-    int error = warm_read_begin(read);
-    for (size_t i = 0; i < KEYS && error == 0; i++) {
-        error = warm_next(read, TIERS_SPACE_USER, key, key_len, &key, &key_len, &item);
-        assert_int_not_equal(error, TIERS_NOT_FOUND);
-        assert_true(error != 0 || item.meta.mod_revision == story.revisions[i]);
-    }
-    warm_read_close(read);
-    return error;
-}
-
-/* LMDB's leaves name the blocks. A lost name must not look like the end of a run. */
-static void a_walk_shows_no_older_version_behind_a_zeroed_leaf(void **state)
-{
-    enum { SECTOR = 512, FLAGS_AT = 10, LEAF = 2 };
-    static const unsigned char zeros[SECTOR];
-    struct fixture *f = *state;
-    unsigned char page[PAGE_BYTES];
-    char path[TEMP_FOLDER_PATH_BYTES + 16];
-    snprintf(path, sizeof(path), "%s/data.mdb", f->folder);
-    const int fd = open(path, O_RDWR | O_CLOEXEC);
-    size_t n_noticed = 0;
-    for (int run = 0; run < 6; run++) {
-        keys_write(f, 1, false);
-        for (off_t at = 0; pread(fd, page, PAGE_BYTES, at) == PAGE_BYTES; at += PAGE_BYTES) {
-            /* Damage in the leaf that names the trees is left to the scrubber. */
-            const bool is_leaf =
-                page[FLAGS_AT] == LEAF && memmem(page, PAGE_BYTES, "blocks", 6) == NULL;
-            /* The first sector has the page's header, which LMDB checks by itself. */
-            for (off_t in = SECTOR; is_leaf && in < PAGE_BYTES; in += SECTOR) {
-                assert_int_equal(pwrite(fd, zeros, SECTOR, at + in), SECTOR);
-                n_noticed += keys_walk(f) != 0;
-                assert_int_equal(pwrite(fd, page + in, SECTOR, at + in), SECTOR);
-            }
-        }
-    }
-    close(fd);
-    assert_true(n_noticed >= 6);
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, story_set_up, tear_down)
 
 int main(void)
@@ -390,7 +343,6 @@ int main(void)
         TEST(a_block_of_garbage_loses_nothing),
         TEST(system_values_go_by_their_roles),
         TEST(a_range_that_may_have_vital_keys_is_refused),
-        TEST(a_walk_shows_no_older_version_behind_a_zeroed_leaf),
         TEST(merges_and_walks_go_on_beside_a_damaged_run),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

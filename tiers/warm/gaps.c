@@ -1,0 +1,243 @@
+/* See warm/gaps.h. */
+#include "warm/gaps.h"
+
+#include "warm/block.h"
+#include "warm/pages.h"
+#include "warm/private.h"
+
+#include <stdlib.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+/* ---- The pages ---- */
+
+/* An empty one is open. */
+struct bound {
+    size_t len;
+    unsigned char bytes[TIERS_KEY_BYTES_MAX];
+};
+
+static void bound_set(struct bound *bound, const MDB_val *key)
+{
+    bound->len = key->mv_size;
+    memcpy(bound->bytes, key->mv_data, key->mv_size);
+}
+
+/* The keys of the page must ascend from *low on, and stay below *high. Of a branch, it chooses the child for
+ * `key`: *number and the bounds become the child's. */
+static int page_descend(struct warm_pages *pages, unsigned char *page, bool branch,
+                        const MDB_val *key, uint64_t *number, struct bound *low, struct bound *high)
+{
+    size_t n = 0, child = 0;
+    int error = warm_page_read(pages, *number, branch ? PAGE_BRANCH : PAGE_LEAF, page);
+    error = error ? error : warm_page_check(pages, *number, page, branch, &n);
+    MDB_val last = warm_val(low->bytes, low->len);
+    for (size_t i = branch; i < n && error == 0; i++) {
+        const struct warm_node node = warm_page_node(pages, page, i, branch);
+        if (node.key.mv_size == 0 || node.flags > NODE_ELSEWHERE ||
+            warm_val_compare(&node.key, &last) < (i > (size_t)branch)) {
+            return TIERS_CORRUPT;
+        }
+        last = node.key;
+        child = branch && warm_val_compare(&last, key) <= 0 ? i : child;
+    }
+    const MDB_val limit = warm_val(high->bytes, high->len);
+    if (error == 0 && high->len > 0 && warm_val_compare(&last, &limit) >= 0) {
+        return TIERS_CORRUPT;
+    }
+    if (error || !branch) {
+        return error;
+    }
+    const struct warm_node chosen = warm_page_node(pages, page, child, true);
+    *number = chosen.page;
+    if (child > 0) {
+        bound_set(low, &chosen.key);
+    }
+    if (child + 1 < n) {
+        const struct warm_node next = warm_page_node(pages, page, child + 1, true);
+        bound_set(high, &next.key);
+    }
+    return 0;
+}
+
+/* From the root to the leaf of `key`, whose upper bound it returns. */
+static int path_check(struct warm_pages *pages, const struct tree *tree, unsigned char *page,
+                      const MDB_val *key, struct bound *ret_high)
+{
+    struct bound low;
+    uint64_t number = tree->root;
+    int error = 0;
+    low.len = ret_high->len = 0;
+    for (unsigned level = 1; level <= tree->depth && error == 0; level++) {
+        error = page_descend(pages, page, level < tree->depth, key, &number, &low, ret_high);
+    }
+    return error;
+}
+
+/* The leaf of `key` and the next one. A write transaction gets those that it began with, of which its own are
+ * copies. */
+static int leaves_check(const struct warm_view *view, const MDB_val *key)
+{
+    const struct warm *warm = view->warm;
+    struct warm_pages pages = {
+        .name = "", .meta = {.page_bytes = (uint32_t)warm->page_bytes, .last_page = UINT32_MAX}};
+    MDB_val name = warm_val(WARM_BLOCKS_TREE, strlen(WARM_BLOCKS_TREE)), row;
+    if (mdb_get(view->txn, warm->main, &name, &row) != 0 || row.mv_size != TREE_BYTES ||
+        mdb_env_get_fd(warm->env, &pages.fd) != 0) {
+        return TIERS_CORRUPT;
+    }
+    const struct tree tree = tree_get(row.mv_data);
+    struct bound high, higher;
+    unsigned char *page = malloc(warm->page_bytes);
+    int error = page != NULL ? warm_pages_tree_check(&pages, &tree, false) : TIERS_NO_MEMORY;
+    error = error ? error : path_check(&pages, &tree, page, key, &high);
+    if (error == 0 && high.len > 0) {
+        const MDB_val next = warm_val(high.bytes, high.len);
+        error = path_check(&pages, &tree, page, &next, &higher);
+    }
+    free(page);
+    return error;
+}
+
+/* ---- The rows ---- */
+
+static int row_get(MDB_cursor *cursor, MDB_cursor_op move, struct warm_gap_row *row)
+{
+    const int rc = mdb_cursor_get(cursor, &row->name, &row->data, move);
+    if (rc == MDB_NOTFOUND) {
+        *row = (struct warm_gap_row){0};
+        return 0;
+    }
+    return rc == 0 && (row->name.mv_size == 0 || warm_key_is_long(row->name.mv_size))
+               ? TIERS_CORRUPT
+               : warm_error(rc);
+}
+
+static bool is_there(const struct warm_gap_row *row)
+{
+    return row->name.mv_data != NULL;
+}
+
+static bool is_of_run(const MDB_val *name, const MDB_val *other)
+{
+    return *(const unsigned char *)name->mv_data == *(const unsigned char *)other->mv_data;
+}
+
+static bool ascend(const struct warm_gap_row *first, const struct warm_gap_row *second)
+{
+    return !is_there(first) || !is_there(second) ||
+           warm_val_compare(&first->name, &second->name) < 0;
+}
+
+/* If a block fails its check, only it may be damaged, and then the gap beside it is real. *doubts asks for the check
+ * of the pages. That would not notice zeros at the end of a name. */
+static int name_check(const struct warm_gap_row *row, bool *doubts)
+{
+    struct warm_block block;
+    struct warm_long_leaf leaf;
+    if (warm_long_is_row(&row->name)) {
+        return warm_long_decode(&row->name, &row->data, &leaf) == MDB_CORRUPTED ? TIERS_CORRUPT : 0;
+    }
+    if (warm_block_open(&row->name, &row->data, &block) == 0) {
+        return 0;
+    }
+    *doubts = true;
+    return ((const char *)row->name.mv_data)[row->name.mv_size - 1] == 0 ||
+                   row->data.mv_size > WARM_BLOCK_BYTES_MAX || warm_block_is_misnamed(&row->data)
+               ? TIERS_CORRUPT
+               : 0;
+}
+
+/* The cursor is at `before`, if that is there. A damaged offset in a leaf shows another of its rows, which is then
+ * out of order with the next one outwards. */
+static int order_check(MDB_cursor *cursor, const struct warm_gap_row *before,
+                       const struct warm_gap_row *after)
+{
+    struct warm_gap_row earlier = {0}, later = *after;
+    int error = is_there(before) ? row_get(cursor, MDB_PREV, &earlier) : 0;
+    const int steps = is_there(after) ? 1 + is_there(before) + is_there(&earlier) : 0;
+    for (int i = 0; i < steps && error == 0; i++) {
+        error = row_get(cursor, MDB_NEXT, &later);
+    }
+    return error || (ascend(&earlier, before) && ascend(after, &later)) ? error : TIERS_CORRUPT;
+}
+
+int warm_gap_find(struct warm_view *view, const MDB_val *from, bool behind, struct warm_gap *gap)
+{
+    MDB_cursor *cursor = view->cursors[WARM_TREE_BLOCKS];
+    const MDB_val bound = warm_short_bound(from);
+    behind |= bound.mv_size < from->mv_size;
+    gap->after.name = bound;
+    int error = row_get(cursor, MDB_SET_RANGE, &gap->after);
+    if (error == 0 && behind && is_there(&gap->after) &&
+        warm_val_compare(&gap->after.name, &bound) == 0) {
+        error = row_get(cursor, MDB_NEXT, &gap->after);
+    }
+    error =
+        error ? error : row_get(cursor, is_there(&gap->after) ? MDB_PREV : MDB_LAST, &gap->before);
+    return error == 0 &&
+                   ((is_there(&gap->before) &&
+                     warm_val_compare(&gap->before.name, &bound) >= behind) ||
+                    (is_there(&gap->after) && warm_val_compare(&gap->after.name, &bound) < behind))
+               ? TIERS_CORRUPT
+               : error;
+}
+
+static int rows_check(struct warm_view *view, const MDB_val *from, bool behind,
+                      const MDB_val *found)
+{
+    struct warm_gap gap;
+    bool doubts = false;
+    int error = warm_gap_find(view, from, behind, &gap);
+    /* Below a damaged branch, two searches need not end in one place. */
+    if (error == 0 && is_there(&gap.after) && !warm_long_is_row(&gap.after.name) &&
+        is_of_run(&gap.after.name, from) &&
+        (found->mv_size == 0 || warm_val_compare(&gap.after.name, found) < 0)) {
+        return TIERS_CORRUPT;
+    }
+    error = error ? error : order_check(view->cursors[WARM_TREE_BLOCKS], &gap.before, &gap.after);
+    if (error == 0 && is_there(&gap.before)) {
+        error = name_check(&gap.before, &doubts);
+    }
+    if (error == 0 && is_there(&gap.after) && gap.after.name.mv_data != found->mv_data) {
+        error = name_check(&gap.after, &doubts);
+    }
+    if (error) {
+        return error;
+    }
+    const uint64_t leaves[] = {(uintptr_t)gap.before.name.mv_data / view->warm->page_bytes,
+                               (uintptr_t)gap.after.name.mv_data / view->warm->page_bytes,
+                               view->runs->transaction};
+    /* Nothing tells where the search for a long key has ended. */
+    if (!doubts && leaves[0] == leaves[1] && is_there(&gap.before) && !warm_long_is_row(from)) {
+        return 0;
+    }
+    const uint64_t hash = XXH3_64bits(leaves, sizeof(leaves));
+    uint64_t *checked = &view->leaves_checked[hash % WARM_LEAVES_CHECKED];
+    error = doubts || *checked != hash ? leaves_check(view, from) : 0;
+    *checked = error == 0 ? hash : 0;
+    return error;
+}
+
+int warm_gap_check(struct warm_view *view, const MDB_val *from, bool behind, const MDB_val *found)
+{
+    if (view->trusts_gaps) {
+        return 0;
+    }
+    int error = found->mv_size > 0 && warm_val_compare(found, from) < behind
+                    ? TIERS_CORRUPT
+                    : rows_check(view, from, behind, found);
+    if (!atomic_load(&view->warm->has_long_keys[WARM_TREE_BLOCKS])) {
+        return error;
+    }
+    const struct warm_long_keys keys = warm_table_long_keys(view, WARM_TREE_BLOCKS);
+    struct warm_long_row row;
+    warm_long_row_first(keys.space, from, &row);
+    for (bool goes_on = true; goes_on && error == 0;) {
+        const MDB_val name = warm_val(row.bytes, row.len);
+        error = rows_check(view, &name, true, found);
+        goes_on = warm_long_is_link(row.len) && warm_long_row_next(&keys, from, &row) == 0;
+    }
+    return error;
+}
