@@ -217,7 +217,10 @@ static enum outcome write_with_id(struct client *client, const struct change *ch
         outcome = write_once(client, changes, n, id, ret_revision);
         outcome = outcome == OUTCOME_NOT_APPLIED ? OUTCOME_UNKNOWN : outcome;
     }
-    if (outcome != OUTCOME_DONE || changes->value == NULL || !client_one_in(client, 3)) {
+    /* A second creation would be refused, which a history shows. They are rare, so each is sent twice. */
+    const bool creates = changes->condition == CONDITION_REVISION && changes->revision == 0;
+    if (outcome != OUTCOME_DONE || changes->value == NULL ||
+        !(creates || client_one_in(client, 3))) {
         return outcome;
     }
     const uint64_t first = *ret_revision;

@@ -176,8 +176,9 @@ static void a_node_that_gets_the_state_leaves_a_leader_that_is_cut_off(void **st
 
 /* ---- That breaches are found ---- */
 
-/* On a machine that is busy with other work the clients may all come too late to see it. */
-static void expect_found(const char *defect, enum cut cut, const char *finding)
+/* On a machine that is busy with other work the clients may all come too late to see it. `spells`: the clients go on for
+ * so many times WRITES after the cut, for a defect that only one write in fifty shows. */
+static void expect_found(const char *defect, enum cut cut, int spells, const char *finding)
 {
     bool found = false;
 
@@ -190,6 +191,9 @@ static void expect_found(const char *defect, enum cut cut, const char *finding)
         struct random random = random_new();
         struct cluster *cluster = cluster_on_trial(random_next(&random));
         cut_and_heal(cluster, cut, &random);
+        for (int i = 0; i < spells; i++) {
+            trial_wait(WRITES);
+        }
         trial_end();
         found = report_total(SECTION_FINDINGS, finding) > 0;
         cluster_stop(cluster);
@@ -199,18 +203,18 @@ static void expect_found(const char *defect, enum cut cut, const char *finding)
 
 static void a_change_that_is_carried_out_again_is_found(void **state)
 {
-    expect_found("request forgotten", CUT_LEADER_HEARS, "not linearizable");
+    expect_found("request forgotten", CUT_LEADER_HEARS, 10, "not linearizable");
     assert_true(report_total(SECTION_FINDINGS, "a repeated write is carried out again") > 0);
 }
 
 static void a_token_that_is_not_checked_is_found(void **state)
 {
-    expect_found("token ignored", CUT_LEADER, "a lock has two holders");
+    expect_found("token ignored", CUT_LEADER, 0, "a lock has two holders");
 }
 
 static void a_watch_that_goes_on_too_late_is_found(void **state)
 {
-    expect_found("watch goes on too late", CUT_LEADER_SENDS, "nodes tell different histories");
+    expect_found("watch goes on too late", CUT_LEADER_SENDS, 0, "nodes tell different histories");
 }
 
 #define WRITTEN "ax3 bx3 ay7 "
