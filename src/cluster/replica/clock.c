@@ -8,11 +8,6 @@ uint64_t replica_now_ms(const struct replica *replica)
     return uv_now(&replica->loop.uv);
 }
 
-void replica_time_update(struct replica *replica)
-{
-    uv_update_time(&replica->loop.uv);
-}
-
 void replica_loop_wake(struct replica *replica)
 {
     uv_async_send(&replica->loop.wake);

@@ -10,8 +10,6 @@ struct replica;
 
 /* Raft loop. The time at which its turn began. */
 uint64_t replica_now_ms(const struct replica *replica);
-/* Raft loop. That time is of the beginning of the turn, in which the loop may have stood still. This renews it. */
-void replica_time_update(struct replica *replica);
 /* Any thread. The loop then looks for state transfers, a longer durable log and a stop. */
 void replica_loop_wake(struct replica *replica);
 

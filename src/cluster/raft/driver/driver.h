@@ -320,6 +320,8 @@ int driver_snapshot(struct driver *driver, raft_index index, unsigned trailing, 
 /* Calls `done` once a read of the local state is linearizable. 0, RAFT_NOTLEADER or RAFT_NOMEM. */
 int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
                           driver_read_done done, void *owner);
+/* The same, but it waits only for the majority, and for no entry of this term to be applied. */
+int driver_confirm(struct driver *driver, driver_read_done done, void *owner);
 
 static inline int driver_read(struct driver *driver, driver_read_done done, void *owner)
 {

@@ -208,8 +208,9 @@ static bool witness_confirms(const struct driver *driver, struct driver_witness 
            confirmations > voters / 2;
 }
 
-int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
-                          driver_read_done done, void *owner)
+/* It ends when a majority has confirmed this leader, and `commit` is applied. */
+static int read_begin(struct driver *driver, struct driver_witness witness, raft_index commit,
+                      driver_read_done done, void *owner)
 {
     if (!driver_is_leader(driver)) {
         return RAFT_NOTLEADER;
@@ -218,7 +219,6 @@ int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
     if (read == NULL) {
         return RAFT_NOMEM;
     }
-    const raft_index commit = raft_commit_index(&driver->raft);
     *read = (struct driver_read){.done = done,
                                  .owner = owner,
                                  .index = commit > driver->election_index ? commit
@@ -238,4 +238,15 @@ int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
         driver_timer_arm(driver);
     }
     return 0;
+}
+
+int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
+                          driver_read_done done, void *owner)
+{
+    return read_begin(driver, witness, raft_commit_index(&driver->raft), done, owner);
+}
+
+int driver_confirm(struct driver *driver, driver_read_done done, void *owner)
+{
+    return read_begin(driver, (struct driver_witness){0}, 0, done, owner);
 }

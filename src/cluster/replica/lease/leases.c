@@ -132,8 +132,8 @@ static void note_add(struct notes *notes, struct leases_entry *entry, uint64_t l
 
 /* ---- Turns ---- */
 
-/* When a lease ends that gets this time now. The clock may be behind by a turn, and the former leader may still
- * renew the lease. */
+/* When a lease ends that gets this time now. The clock may be behind by a turn, and a former leader of an
+ * earlier release may still renew the lease. */
 static uint64_t end_after(const struct replica *replica, uint64_t ms)
 {
     return replica->leases.clock_ms + TURN_MS_MAX + driver_former_lease_ms(&replica->driver) + ms;
@@ -429,23 +429,18 @@ static void question_confirmed(void *owner, int status, raft_index index)
     }
 }
 
-/* A client that hears of the end of its lease gives up its keys and locks. So a majority first confirms that no
- * other leader has granted it. */
+/* Another leader may have granted or revoked the lease, so a majority first confirms this one. Only the answer that
+ * there is no such lease also waits for the state. */
 void leases_take(struct replica *replica, struct replica_operation *operation)
 {
     const uint64_t id = operation->lease->id;
-    replica_time_update(
-        replica); /* The question may be younger than the end of the leader's lease */
-    if (leases_begin(replica) && leadership_has_lease(replica) &&
-        entry_lasting(&replica->leases, id) != NULL) {
-        question_answer(replica, operation);
-        return;
-    }
+    const bool lasts = leases_begin(replica) && entry_lasting(&replica->leases, id) != NULL;
     if (operation->type == REPLICA_LEASE_RENEW) {
         (void)leases_renew(replica, id); /* It must not end during the wait */
     }
     operation->replica_ = replica;
-    int rv = driver_read(&replica->driver, question_confirmed, operation);
+    const int rv = lasts ? driver_confirm(&replica->driver, question_confirmed, operation)
+                         : driver_read(&replica->driver, question_confirmed, operation);
     if (rv != 0) {
         operation_return(replica, operation,
                          rv == RAFT_NOMEM ? REPLICA_NO_MEMORY : replica_not_leader_status(replica));

@@ -2,8 +2,9 @@
  *
  * A renewal changes the leader's memory alone. When a lease is over, the leader proposes
  * COMMAND_LEASE_END; when keys are over, COMMAND_EXPIRE. A new leader knows from the state how long
- * each lease lasts. It adds an election timeout, since nobody could renew while there was no leader. The former leader
- * may live, and renew until its own lease ends. So no time to live begins before then (driver_former_lease_ms).
+ * each lease lasts. It adds an election timeout, since nobody could renew while there was no leader. A majority confirms
+ * each renewal. A former leader of an earlier release asks none, and may renew until its own lease ends.
+ * So no time to live begins before then (driver_former_lease_ms).
  * For the sake of long leases the leader notes once a minute how long they still last. Before it
  * renews such a lease, it takes the note back: a later leader would end the lease too early.
  *

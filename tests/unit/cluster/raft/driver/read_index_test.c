@@ -82,6 +82,23 @@ static void a_confirmed_read_waits_until_committed_entries_are_applied(void **st
     assert_true(forwarded->done && forwarded->index >= index);
 }
 
+static void a_confirmation_waits_for_a_majority_and_for_nothing_else(void **state)
+{
+    struct sim *sim = sim_open(state, 3, 3);
+    struct sim_node *leader = sim_wait_for_leader(sim);
+    raft_index index;
+    sim_write_everywhere(sim, leader);
+    leader->apply_paused = true;
+    assert_int_equal(sim_write(leader, 8, &index), 0);
+    sim_wait_until_applied(sim, sim_other_than(sim, leader), index);
+    readings[0] = (struct reading){0};
+    assert_int_equal(driver_confirm(&leader->driver, read_done, &readings[0]), 0);
+    assert_false(readings[0].done);
+    sim_run(sim, 100);
+    assert_true(readings[0].done && readings[0].status == 0);
+    leader->apply_paused = false;
+}
+
 static void a_round_begins_while_the_last_is_under_way(void **state)
 {
     struct sim *sim = sim_open(state, 3, 3);
@@ -141,6 +158,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         SIM_TEST(a_followers_read_does_not_wait_for_the_rounds_of_others),
         SIM_TEST(a_confirmed_read_waits_until_committed_entries_are_applied),
+        SIM_TEST(a_confirmation_waits_for_a_majority_and_for_nothing_else),
         SIM_TEST(a_round_begins_while_the_last_is_under_way),
         SIM_TEST(few_rounds_are_under_way_however_many_reads_come),
         SIM_TEST(a_late_answer_does_not_let_a_former_leader_serve_a_later_read),

@@ -13,8 +13,7 @@
 
 static struct replica *tested;
 static uint64_t now_ms;
-static uint64_t stood_ms;        /* Since the beginning of the turn */
-static uint64_t deposed_ms;      /* From then on another node may lead */
+static bool is_deposed;          /* Another node leads, and this one has not noticed */
 static uint64_t former_until_ms; /* The former leader's lease holds until then */
 static bool leads;
 static struct state_lease stored;  /* The only row; id 0: there is none */
@@ -28,12 +27,6 @@ static int returned; /* Status of the last operation that was returned */
 uint64_t replica_now_ms(const struct replica *replica)
 {
     return now_ms;
-}
-
-void replica_time_update(struct replica *replica)
-{
-    now_ms += stood_ms;
-    stood_ms = 0;
 }
 
 int replica_not_leader_status(struct replica *replica)
@@ -56,21 +49,21 @@ struct timekeeper_time timekeeper_now(const struct replica *replica)
     return (struct timekeeper_time){0};
 }
 
-bool leadership_has_lease(const struct replica *replica)
-{
-    return leads && now_ms < deposed_ms;
-}
-
 uint64_t driver_former_lease_ms(const struct driver *driver)
 {
     return former_until_ms > now_ms ? former_until_ms - now_ms : 0;
 }
 
+int driver_confirm(struct driver *driver, driver_read_done done, void *owner)
+{
+    done(owner, leads && !is_deposed ? 0 : RAFT_NOTLEADER, 0);
+    return 0;
+}
+
 int driver_read_witnessed(struct driver *driver, struct driver_witness witness,
                           driver_read_done done, void *owner)
 {
-    done(owner, leadership_has_lease(tested) ? 0 : RAFT_NOTLEADER, 0);
-    return 0;
+    return driver_confirm(driver, done, owner);
 }
 
 int state_leases(struct state *state, state_lease_visit visit, void *context)
@@ -188,8 +181,8 @@ static int set_up(void **state)
     assert_non_null(tested);
     tested->options.election_timeout_ms = ELECTION_MS;
     now_ms = 5000000;
-    stood_ms = former_until_ms = 0;
-    deposed_ms = UINT64_MAX;
+    former_until_ms = 0;
+    is_deposed = false;
     leads = true;
     stored = (struct state_lease){0};
     n_proposed = 0;
@@ -240,11 +233,10 @@ static void time_in_which_the_loop_stands_still_does_not_count(void **state)
     assert_int_equal(n_proposed, 1);
 }
 
-static void a_leader_whose_turn_stood_still_beyond_its_lease_renews_nothing(void **state)
+static void a_deposed_leader_that_has_not_noticed_renews_nothing(void **state)
 {
     lease_make(2000);
-    deposed_ms = now_ms + ELECTION_MS;
-    stood_ms = 6000;
+    is_deposed = true;
     assert_int_equal(renew(), REPLICA_NO_LEADER);
 }
 
@@ -352,7 +344,7 @@ int main(void)
         TEST(a_lease_ends_after_its_time),
         TEST(an_end_that_got_lost_is_proposed_again),
         TEST(time_in_which_the_loop_stands_still_does_not_count),
-        TEST(a_leader_whose_turn_stood_still_beyond_its_lease_renews_nothing),
+        TEST(a_deposed_leader_that_has_not_noticed_renews_nothing),
         TEST(a_renewal_just_before_a_late_turn_gives_the_whole_time),
         TEST(a_new_leader_gives_a_short_lease_its_whole_time),
         TEST(no_time_to_live_begins_while_the_former_leader_may_renew),
