@@ -24,15 +24,22 @@ static void bound_set(struct bound *bound, const MDB_val *key)
     memcpy(bound->bytes, key->mv_data, key->mv_size);
 }
 
-/* The keys of the page must ascend from *low on, and stay below *high. Of a branch, it chooses the child for
- * `key`: *number and the bounds become the child's. */
+/* A way from the root down: to the leaf of `key`, or with `is_below` to the one that ends before it. */
+struct descent {
+    MDB_val key;
+    bool is_below;
+    uint64_t page;
+    struct bound low, high;
+};
+
+/* The keys of the page must ascend within the bounds. Of a branch, it goes on to the child. */
 static int page_descend(struct warm_pages *pages, unsigned char *page, bool branch,
-                        const MDB_val *key, uint64_t *number, struct bound *low, struct bound *high)
+                        struct descent *at)
 {
     size_t n = 0, child = 0;
-    int error = warm_page_read(pages, *number, branch ? PAGE_BRANCH : PAGE_LEAF, page);
-    error = error ? error : warm_page_check(pages, *number, page, branch, &n);
-    MDB_val last = warm_val(low->bytes, low->len);
+    int error = warm_page_read(pages, at->page, branch ? PAGE_BRANCH : PAGE_LEAF, page);
+    error = error ? error : warm_page_check(pages, at->page, page, branch, &n);
+    MDB_val last = warm_val(at->low.bytes, at->low.len);
     for (size_t i = branch; i < n && error == 0; i++) {
         const struct warm_node node = warm_page_node(pages, page, i, branch);
         if (node.key.mv_size == 0 || node.flags > NODE_ELSEWHERE ||
@@ -40,61 +47,63 @@ static int page_descend(struct warm_pages *pages, unsigned char *page, bool bran
             return TIERS_CORRUPT;
         }
         last = node.key;
-        child = branch && warm_val_compare(&last, key) <= 0 ? i : child;
+        child = branch && warm_val_compare(&last, &at->key) < !at->is_below ? i : child;
     }
-    const MDB_val limit = warm_val(high->bytes, high->len);
-    if (error == 0 && high->len > 0 && warm_val_compare(&last, &limit) >= 0) {
+    const MDB_val high = warm_val(at->high.bytes, at->high.len);
+    if (error == 0 && high.mv_size > 0 && warm_val_compare(&last, &high) >= 0) {
         return TIERS_CORRUPT;
     }
     if (error || !branch) {
         return error;
     }
     const struct warm_node chosen = warm_page_node(pages, page, child, true);
-    *number = chosen.page;
+    at->page = chosen.page;
     if (child > 0) {
-        bound_set(low, &chosen.key);
+        bound_set(&at->low, &chosen.key);
     }
     if (child + 1 < n) {
         const struct warm_node next = warm_page_node(pages, page, child + 1, true);
-        bound_set(high, &next.key);
+        bound_set(&at->high, &next.key);
     }
     return 0;
 }
 
-/* From the root to the leaf of `key`, whose upper bound it returns. */
 static int path_check(struct warm_pages *pages, const struct tree *tree, unsigned char *page,
-                      const MDB_val *key, struct bound *ret_high)
+                      MDB_val key, bool is_below, struct descent *at)
 {
-    struct bound low;
-    uint64_t number = tree->root;
     int error = 0;
-    low.len = ret_high->len = 0;
+    *at = (struct descent){.key = key, .is_below = is_below, .page = tree->root};
     for (unsigned level = 1; level <= tree->depth && error == 0; level++) {
-        error = page_descend(pages, page, level < tree->depth, key, &number, &low, ret_high);
+        error = page_descend(pages, page, level < tree->depth, at);
     }
     return error;
 }
 
-/* The leaf of `key` and the next one. A write transaction gets those that it began with, of which its own are
- * copies. */
+/* The leaf of `key`, and those on both sides. A write transaction gets the ones that it began with, of which its own
+ * are copies. */
 static int leaves_check(const struct warm_view *view, const MDB_val *key)
 {
     const struct warm *warm = view->warm;
-    struct warm_pages pages = {
-        .name = "", .meta = {.page_bytes = (uint32_t)warm->page_bytes, .last_page = UINT32_MAX}};
+    struct warm_pages pages = {.name = "",
+                               .meta = {.page_bytes = (uint32_t)warm->page_bytes,
+                                        .last_page = warm->map_bytes / warm->page_bytes}};
     MDB_val name = warm_val(WARM_BLOCKS_TREE, strlen(WARM_BLOCKS_TREE)), row;
     if (mdb_get(view->txn, warm->main, &name, &row) != 0 || row.mv_size != TREE_BYTES ||
         mdb_env_get_fd(warm->env, &pages.fd) != 0) {
         return TIERS_CORRUPT;
     }
     const struct tree tree = tree_get(row.mv_data);
-    struct bound high, higher;
+    struct descent own, beside;
     unsigned char *page = malloc(warm->page_bytes);
     int error = page != NULL ? warm_pages_tree_check(&pages, &tree, false) : TIERS_NO_MEMORY;
-    error = error ? error : path_check(&pages, &tree, page, key, &high);
-    if (error == 0 && high.len > 0) {
-        const MDB_val next = warm_val(high.bytes, high.len);
-        error = path_check(&pages, &tree, page, &next, &higher);
+    error = error ? error : path_check(&pages, &tree, page, *key, false, &own);
+    if (error == 0 && own.low.len > 0) {
+        error =
+            path_check(&pages, &tree, page, warm_val(own.low.bytes, own.low.len), true, &beside);
+    }
+    if (error == 0 && own.high.len > 0) {
+        error =
+            path_check(&pages, &tree, page, warm_val(own.high.bytes, own.high.len), false, &beside);
     }
     free(page);
     return error;
