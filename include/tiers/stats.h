@@ -98,7 +98,20 @@ extern "C" {
     X(lost_values, gauge, "Damaged values of which no good copy was found")                        \
     X(damaged_segments, gauge, "Damaged cold segments that are not yet removed")                   \
     X(damages_found, counter, "Damaged values that were found")                                    \
-    X(repaired_values, counter, "Damaged values that were replaced by a good copy")
+    X(repaired_values, counter, "Damaged values that were replaced by a good copy")                \
+    X(warm_commits, counter, "Transactions committed to the LMDB file")                            \
+    X(warm_written_bytes, counter,                                                                 \
+      "Bytes of the pages that these transactions wrote, for all causes")                          \
+    X(warm_pages_flush, counter, "Pages with items that flushes wrote to the LMDB file")           \
+    X(warm_pages_promotion, counter, "Pages with items that promotion wrote to the LMDB file")     \
+    X(warm_pages_demotion, counter, "Pages with items that demotion wrote to the LMDB file")       \
+    X(warm_pages_minor_merge, counter, "Pages with items that merges of the newest runs wrote")    \
+    X(warm_pages_major_merge, counter, "Pages with items that merges into the oldest run wrote")   \
+    X(warm_pages_compaction, counter, "Pages with items that compaction wrote to the LMDB file")   \
+    X(warm_pages_other, counter,                                                                   \
+      "Pages with items that other work wrote, such as compression and repair")                    \
+    X(warm_pages_commit, counter,                                                                  \
+      "Pages without items that commits wrote: LMDB's trees, free list and meta page")
 
 struct tiers_stats {
 #define TIERS_MEMBER_(name, kind, help) uint64_t name;
