@@ -175,7 +175,7 @@ struct tiers {
     _Atomic unsigned demote_heat_max;  /* For tiers_placement, as of the last decision */
     atomic_bool demoting;
     _Atomic unsigned deserving_rank; /* Rank that a cold value needs to push out any other */
-    _Atomic(const struct placement_rule *) placement_rule;
+    _Atomic(const struct tiers_rule *) placement_rule;
 
     /* Held while the row of a cold segment is deleted, and while a checkpoint takes its snapshot. An open
      * checkpoint still reads all segments that its snapshot names. */
@@ -251,7 +251,7 @@ static inline unsigned engine_touch(const struct tiers *tiers, uint64_t key_hash
     return heat_touch(tiers->heat, key_hash);
 }
 
-static inline const struct placement_rule *engine_rule(const struct tiers *tiers)
+static inline const struct tiers_rule *engine_rule(const struct tiers *tiers)
 {
     return atomic_load_explicit(&tiers->placement_rule, memory_order_relaxed);
 }

@@ -100,6 +100,20 @@ static bool keep_warm_is_valid(const struct tiers_options *options)
     return true;
 }
 
+static const char *placement_problem(const struct tiers_options *options)
+{
+    const struct tiers_rule *own = options->placement_rule;
+    if (own != NULL && (own->name == NULL || own->rank == NULL)) {
+        return "placement_rule needs a name and a rank function";
+    }
+    if (own != NULL && options->placement != NULL) {
+        return "set placement or placement_rule, not both";
+    }
+    return options->placement != NULL && tiers_rule_find(options->placement) == NULL
+               ? "no placement rule has the given name"
+               : NULL;
+}
+
 int engine_options_complete(struct tiers_options *options, char *error_text, size_t error_text_size)
 {
     const char *problem = NULL;
@@ -124,9 +138,8 @@ int engine_options_complete(struct tiers_options *options, char *error_text, siz
         problem = "no eviction policy has the given name";
     } else if (!keep_warm_is_valid(options)) {
         problem = "each prefix of keep_warm must have 1 to 511 bytes, or 2048 with long_keys";
-    } else if (options->placement != NULL &&
-               placement_rule_find(options->placement) == PLACEMENT_RULES) {
-        problem = "no placement rule has the given name";
+    } else {
+        problem = placement_problem(options);
     }
     if (problem != NULL) {
         error_text_print(error_text, error_text_size, "%s", problem);

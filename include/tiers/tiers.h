@@ -183,6 +183,8 @@ struct tiers_key {
     size_t len;
 };
 
+struct tiers_rule;
+
 struct tiers_options {
     /* Both are created if absent. The strings may be freed after tiers_open */
     const char *warm_dir;
@@ -264,7 +266,7 @@ struct tiers_options {
     size_t n_keep_warm;
 
     /* The rule that decides which values stay in the warm tier, by a name of tiers_placement_rule_at.
-     * NULL: the engine uses the rule with the fewest predicted cold reads. */
+     * NULL: the engine adapts its placement to the load. */
     const char *placement;
 
     /* Allows keys of up to TIERS_LONG_KEY_BYTES_MAX bytes. Once the state has had a key above
@@ -280,6 +282,10 @@ struct tiers_options {
     /* The program will call tiers_repair_attend (tiers/repair.h), and damaged values wait for that. tiers_open
      * accepts a cold segment whose header is damaged, and the scrubber checks the warm values at once. */
     bool repairs;
+
+    /* A placement rule of your own (tiers/placement.h), instead of `placement`. It must stay valid and unchanged
+     * until tiers_close. */
+    const struct tiers_rule *placement_rule;
 };
 
 struct tiers;

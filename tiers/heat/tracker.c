@@ -34,13 +34,13 @@ static uint64_t tag_of(uint64_t key_hash)
     return tag + (tag == 0);
 }
 
-static struct key_use use_of(uint64_t word, unsigned shift)
+static struct tiers_key_use use_of(uint64_t word, unsigned shift)
 {
-    return (struct key_use){.count = word >> (shift + 4) & USE_MAX,
-                            .recency = word >> shift & USE_MAX};
+    return (struct tiers_key_use){.count = word >> (shift + 4) & USE_MAX,
+                                  .recency = word >> shift & USE_MAX};
 }
 
-static uint64_t entry_of(uint64_t tag, struct key_use use)
+static uint64_t entry_of(uint64_t tag, struct tiers_key_use use)
 {
     return use.count + use.recency > 0 ? tag << 8 | (uint64_t)use.count << 4 | use.recency : 0;
 }
@@ -62,7 +62,7 @@ static inline bool slot_find(_Atomic uint64_t *bucket, uint64_t tag, struct slot
 
 static unsigned worth_of(uint64_t word, unsigned shift)
 {
-    struct key_use use = use_of(word, shift);
+    struct tiers_key_use use = use_of(word, shift);
     return 2u * use.count + use.recency;
 }
 
@@ -87,7 +87,7 @@ void tracker_touch(const struct tracker *tracker, uint64_t key_hash)
 {
     _Atomic uint64_t *bucket = bucket_of(tracker, key_hash);
     uint64_t tag = tag_of(key_hash);
-    struct key_use use = {0};
+    struct tiers_key_use use = {0};
     struct slot slot;
     if (slot_find(bucket, tag, &slot)) {
         use = use_of(slot.word, slot.shift);
@@ -101,12 +101,12 @@ void tracker_touch(const struct tracker *tracker, uint64_t key_hash)
     }
 }
 
-struct key_use tracker_get(const struct tracker *tracker, uint64_t key_hash)
+struct tiers_key_use tracker_get(const struct tracker *tracker, uint64_t key_hash)
 {
     struct slot slot;
     return slot_find(bucket_of(tracker, key_hash), tag_of(key_hash), &slot)
                ? use_of(slot.word, slot.shift)
-               : (struct key_use){0};
+               : (struct tiers_key_use){0};
 }
 
 void tracker_prefetch(const struct tracker *tracker, uint64_t key_hash)

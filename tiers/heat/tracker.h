@@ -9,32 +9,29 @@
 #ifndef TIERS_HEAT_TRACKER_H
 #define TIERS_HEAT_TRACKER_H
 
+#include "tiers/placement.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#define USE_MAX 15
-
-/* Both are 0 to USE_MAX, and 0 for an unused key. */
-struct key_use {
-    uint8_t count;   /* Accesses, older ones counting less */
-    uint8_t recency; /* USE_MAX, less the ticks since the last access */
-};
+#define USE_MAX TIERS_RANK_MAX
 
 struct use_aging {
     unsigned ticks;
     bool halve; /* The counts */
 };
 
-static inline struct key_use key_use_touched(struct key_use use)
+static inline struct tiers_key_use key_use_touched(struct tiers_key_use use)
 {
-    return (struct key_use){.count = use.count + (use.count < USE_MAX), .recency = USE_MAX};
+    return (struct tiers_key_use){.count = use.count + (use.count < USE_MAX), .recency = USE_MAX};
 }
 
-static inline struct key_use key_use_aged(struct key_use use, struct use_aging aging)
+static inline struct tiers_key_use key_use_aged(struct tiers_key_use use, struct use_aging aging)
 {
-    return (struct key_use){.count = use.count >> aging.halve,
-                            .recency = use.recency > aging.ticks ? use.recency - aging.ticks : 0};
+    return (struct tiers_key_use){.count = use.count >> aging.halve,
+                                  .recency =
+                                      use.recency > aging.ticks ? use.recency - aging.ticks : 0};
 }
 
 #define TRACKER_KEYS_PER_WORD 4
@@ -46,7 +43,7 @@ struct tracker {
 
 /* Counts one access. */
 void tracker_touch(const struct tracker *tracker, uint64_t key_hash);
-struct key_use tracker_get(const struct tracker *tracker, uint64_t key_hash);
+struct tiers_key_use tracker_get(const struct tracker *tracker, uint64_t key_hash);
 /* Makes the processor fetch the memory that the functions above read. */
 void tracker_prefetch(const struct tracker *tracker, uint64_t key_hash);
 

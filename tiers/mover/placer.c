@@ -28,10 +28,15 @@ int mover_placer_open(struct mover *mover)
     struct tiers *tiers = mover->tiers;
     struct mover_placer *placer = &mover->placer;
     const char *name = tiers->options.placement;
-    unsigned rule = name != NULL ? placement_rule_find(name) : 0;
-    atomic_store(&tiers->placement_rule, &placement_rules[rule]);
+    const struct tiers_rule *rule = tiers->options.placement_rule;
+    if (rule != NULL) {
+        name = rule->name;
+    } else {
+        rule = name != NULL ? tiers_rule_find(name) : placement_rules;
+    }
+    atomic_store(&tiers->placement_rule, rule);
     placer->told = (struct tiers_placement_rule){
-        .name = placement_rules[rule].name,
+        .name = rule->name,
         .automatic = name == NULL,
         .reason = name != NULL ? "the options name this rule" : "too few reads for a comparison"};
     struct warm_usage usage;
@@ -167,7 +172,7 @@ unsigned mover_placer_cut(const struct mover *mover)
 unsigned placer_rank(struct tiers *tiers, uint64_t key_hash, const void *key, size_t key_len,
                      const struct warm_item *item)
 {
-    struct key_use use = tracker_get(heat_tracker(tiers->heat), key_hash);
+    struct tiers_key_use use = tracker_get(heat_tracker(tiers->heat), key_hash);
     const struct tiers_record *record = NULL;
     /* What is used and in memory stays on the SSD, for a restart. Few of its reads were counted. */
     if (use.count + use.recency > 0 &&
@@ -178,5 +183,5 @@ unsigned placer_rank(struct tiers *tiers, uint64_t key_hash, const void *key, si
             return HEAT_MAX;
         }
     }
-    return controller_rank(engine_rule(tiers)->rank(use), item->value_len);
+    return controller_rank(placement_rank(engine_rule(tiers), use), item->value_len);
 }

@@ -9,38 +9,38 @@
 #define RANK_SETTLED (USE_MAX - 2)
 
 /* As TinyLFU: for steady popularity, and for loops. */
-static unsigned frequency_rank(struct key_use use)
+static unsigned frequency_rank(const struct tiers_key_use *use)
 {
-    return use.count < RANK_SETTLED ? use.count : RANK_SETTLED;
+    return use->count < RANK_SETTLED ? use->count : RANK_SETTLED;
 }
 
 /* For jobs that read each key once: a value that they have read leaves before one that they have yet to
  * read. Otherwise as frequency. */
-static unsigned scan_rank(struct key_use use)
+static unsigned scan_rank(const struct tiers_key_use *use)
 {
-    if (use.count <= 1) {
-        return use.count + use.recency == 0;
+    if (use->count <= 1) {
+        return use->count + use->recency == 0;
     }
-    return use.count < RANK_SETTLED ? use.count + 1u : RANK_SETTLED;
+    return use->count < RANK_SETTLED ? use->count + 1u : RANK_SETTLED;
 }
 
 /* As LRFU: a value that was read once leaves soon, and each doubling of its reads buys time. */
-static unsigned balanced_rank(struct key_use use)
+static unsigned balanced_rank(const struct tiers_key_use *use)
 {
     static const uint8_t bonus[USE_MAX + 1] = {0, 1, 3, 4, 5, 5, 6, 6, 7, 7, 7, 7, 8, 8, 8, 8};
-    return use.recency / 2u + bonus[use.count];
+    return use->recency / 2u + bonus[use->count];
 }
 
 /* As LRU: for keys that are popular for a short time. */
-static unsigned recency_rank(struct key_use use)
+static unsigned recency_rank(const struct tiers_key_use *use)
 {
-    return use.recency;
+    return use->recency;
 }
 
-const struct placement_rule placement_rules[PLACEMENT_RULES] = {
+const struct tiers_rule placement_rules[PLACEMENT_RULES] = {
     {.name = "frequency", .rank = frequency_rank},
     {.name = "scan", .rank = scan_rank},
-    {.name = "balanced", .rank = balanced_rank, .eager = true, .inexact = true},
+    {.name = "balanced", .rank = balanced_rank, .eager = true},
     {.name = "recency", .rank = recency_rank, .eager = true},
 };
 
@@ -51,6 +51,12 @@ unsigned placement_rule_find(const char *name)
         i++;
     }
     return i;
+}
+
+const struct tiers_rule *tiers_rule_find(const char *name)
+{
+    const unsigned i = placement_rule_find(name);
+    return i < PLACEMENT_RULES ? &placement_rules[i] : NULL;
 }
 
 const char *tiers_placement_rule_at(size_t i)

@@ -6,18 +6,14 @@
 
 #define PLACEMENT_RULES 4
 
-struct placement_rule {
-    const char *name;
-    /* 0 to USE_MAX. The values of the lowest ranks leave first. */
-    unsigned (*rank)(struct key_use use);
-    /* True: every cold read promotes its value. False: the value must outrank those that leave. */
-    bool eager;
-    /* Its ranks lie close together, so that demotion is less exact than its shadow. */
-    bool inexact;
-};
+static inline unsigned placement_rank(const struct tiers_rule *rule, struct tiers_key_use use)
+{
+    const unsigned rank = rule->rank(&use);
+    return rank < USE_MAX ? rank : USE_MAX;
+}
 
 /* An engine that chooses by itself begins with the first one. */
-extern const struct placement_rule placement_rules[PLACEMENT_RULES];
+extern const struct tiers_rule placement_rules[PLACEMENT_RULES];
 
 /* Returns the number of the rule, or PLACEMENT_RULES if none has this name. */
 unsigned placement_rule_find(const char *name);

@@ -33,7 +33,7 @@
 
 struct key {
     uint64_t hash;
-    struct key_use use;
+    struct tiers_key_use use;
     uint8_t warm; /* A bit for each shadow */
     bool hot;     /* It seems to be in memory */
 };
@@ -146,14 +146,14 @@ uint64_t shadows_resize(struct shadows *shadows, uint64_t keys, uint64_t warm_va
 
 static unsigned rank_of(const struct key *key, unsigned rule)
 {
-    return key->hot ? USE_MAX : placement_rules[rule].rank(key->use);
+    return key->hot ? USE_MAX : placement_rank(&placement_rules[rule], key->use);
 }
 
 /* Drops `n` values, the lowest ranks first. */
 static void values_drop(struct shadows *shadows, unsigned rule, size_t n)
 {
     struct shadow *shadow = &shadows->each[rule];
-    const unsigned unused_rank = placement_rules[rule].rank((struct key_use){0});
+    const unsigned unused_rank = placement_rank(&placement_rules[rule], (struct tiers_key_use){0});
     size_t counts[USE_MAX + 1] = {0};
     for (size_t i = 0; i < shadows->n; i++) {
         const struct key *key = &shadows->table[i];
@@ -266,12 +266,13 @@ void shadows_access(struct shadows *shadows, uint64_t key_hash, enum shadow_acce
         hot_set(shadows, key, access == SHADOW_HIT);
     }
     for (unsigned i = 0; i < PLACEMENT_RULES; i++) {
-        const struct placement_rule *rule = &placement_rules[i];
+        const struct tiers_rule *rule = &placement_rules[i];
         struct shadow *shadow = &shadows->each[i];
         if (key->warm >> i & 1) {
             continue;
         }
-        bool promotes = rule->rank(key->use) >= placement_rank_needed(rule->eager, shadow->cut);
+        bool promotes =
+            placement_rank(rule, key->use) >= placement_rank_needed(rule->eager, shadow->cut);
         /* Under this rule, memory would not have had the value either, or it would have taken room. */
         shadow->misses += access != SHADOW_WRITE;
         shadow->moves += may_miss && promotes;
@@ -305,7 +306,8 @@ static double cost_of(const struct shadows *shadows, unsigned rule)
                     fmax(1, shadows->keys - (double)shadows->n);
     double moves =
         fmin(MOVE_COST * shadow->moves, MOVES_COST_MAX * (shadows->reads + shadows->hits));
-    double doubt = placement_rules[rule].inexact ? INEXACT_COST * sqrt(shadow->misses) : 0;
+    double doubt =
+        rule == placement_rule_find("balanced") ? INEXACT_COST * sqrt(shadow->misses) : 0;
     return shadow->misses + moves + doubt + LOST_COST * fmin(1, chance) * shadow->lost;
 }
 

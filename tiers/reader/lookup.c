@@ -83,7 +83,8 @@ static bool cold_place(struct tiers_reader *reader, const struct query *query,
 {
     struct tiers *tiers = reader->tiers;
     unsigned heat = access_note(reader, query, &reader->counters.hits_cold);
-    unsigned rank = engine_rule(tiers)->rank(tracker_get(heat_tracker(tiers->heat), query->hash));
+    unsigned rank =
+        placement_rank(engine_rule(tiers), tracker_get(heat_tracker(tiers->heat), query->hash));
     bool deserves = rank >= atomic_load_explicit(&tiers->deserving_rank, memory_order_relaxed);
     /* A hint names a value that is warm on another node. */
     if (reader->unlisted) {

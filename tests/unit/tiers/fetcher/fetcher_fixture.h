@@ -78,7 +78,7 @@ static inline unsigned store_heat(struct fixture *f, size_t number)
     return heat_estimate(f->tiers->heat, record_key_hash(TIERS_SPACE_USER, key, key_len));
 }
 
-static inline struct key_use store_use(struct fixture *f, size_t number)
+static inline struct tiers_key_use store_use(struct fixture *f, size_t number)
 {
     char key[32];
     const size_t key_len = model_key_text(number, key);

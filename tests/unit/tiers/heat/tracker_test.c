@@ -25,7 +25,7 @@ static void touch(unsigned number, unsigned times)
     }
 }
 
-static struct key_use use_of(unsigned number)
+static struct tiers_key_use use_of(unsigned number)
 {
     return tracker_get(&tracker, numbered_key(number).hash);
 }
