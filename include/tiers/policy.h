@@ -115,11 +115,39 @@ const struct policy_type *tiers_policy_find(const char *name);
 /* The built-in policy with number `i`, or NULL past the end. For help texts and comparisons. */
 const struct policy_type *tiers_policy_at(size_t i);
 
-/* An ensemble: runs all the other policies side by side as simulated caches, and keeps the entries
- * that the best one would keep. It takes about 500 bytes per entry. So tiers_policy_find and
+/* The same for the built-in policies that serve for comparisons only: fifo, lfu and lirs.
+ * tiers_policy_find knows them. tiers_curve, the option "auto" and the ensemble leave them out. */
+const struct policy_type *tiers_policy_extra_at(size_t i);
+
+/* An ensemble: runs the policies of tiers_policy_at side by side as simulated caches, and keeps the
+ * entries that the best one would keep. It takes about 500 bytes per entry. So tiers_policy_find and
  * tiers_policy_at do not offer it: it serves as a yardstick in simulations. The engine's option
  * "auto" is another algorithm. */
 extern const struct policy_type tiers_policy_auto;
+
+/* ---- Parameters ---- */
+
+#define TIERS_POLICY_PARAMETERS_MAX 8
+
+/* A number that changes how a policy works. tierbench takes it as in `s3fifo:small=0.2`. */
+struct tiers_policy_parameter {
+    const char *name; /* Letters, digits and _ */
+    double usual;     /* The value that policy_type.create uses */
+    double least;
+    double most;
+    bool whole;       /* It must be a whole number */
+    const char *help; /* A few words, or NULL */
+};
+
+struct tiers_policy_tuning {
+    /* As policy_type.create. `values` has a valid value for each parameter, in their order. */
+    struct policy *(*create)(uint64_t capacity, const double *values);
+    /* The first one without a name ends the list. */
+    struct tiers_policy_parameter parameters[TIERS_POLICY_PARAMETERS_MAX];
+};
+
+/* The parameters of a built-in policy, or NULL if it has none. */
+const struct tiers_policy_tuning *tiers_policy_tuning_of(const struct policy_type *type);
 
 /* ---- Policies of your own ---- */
 
@@ -130,7 +158,8 @@ extern const struct policy_type tiers_policy_auto;
  * library during the call. The engine trusts the policy: it does not check the contract.
  *
  * tiers_policy_at, tiers_curve and the option "auto" keep to the built-in policies. For a registered
- * one, tiers_cost_measure uses the curve of "lru".
+ * one, tiers_cost_measure uses the curve of "lru". It may have the name of a policy of
+ * tiers_policy_extra_at, and then hides that one from tiers_policy_find.
  *
  * True also if this very `type` is known already. False: its name or a required function is
  * missing, the name is taken or is "auto", or TIERS_POLICY_REGISTERED_MAX are registered. */
@@ -152,6 +181,13 @@ struct tiers_policy_export {
     const struct tiers_policy_export tiers_policy_exported;                                        \
     const struct tiers_policy_export tiers_policy_exported = {TIERS_POLICY_INTERFACE_VERSION,      \
                                                               &(type)}
+
+/* Exports the parameters of that policy too, for `tierbench --policy ./mine.so:key=value`. Its
+ * argument is a struct tiers_policy_tuning. */
+#define TIERS_POLICY_EXPORT_TUNING(tuning)                                                         \
+    TIERS_POLICY_EXTERN __attribute__((visibility("default")))                                     \
+    const struct tiers_policy_tuning *const tiers_policy_tuning_exported;                          \
+    const struct tiers_policy_tuning *const tiers_policy_tuning_exported = &(tuning)
 
 #ifdef __cplusplus
 #define TIERS_POLICY_EXTERN extern "C"

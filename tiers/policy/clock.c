@@ -1,6 +1,6 @@
 /* CLOCK with one reference bit, as FIFO with reinsertion (Corbato, "A Paging Experiment with the
  * Multics System", 1968). A hit only sets a bit. The hand clears bits until it finds an entry that
- * was not used since the last round.
+ * was not used since the last round. With more bits, hits count up and the hand counts down.
  */
 #include "list.h"
 #include "types.h"
@@ -9,12 +9,28 @@
 
 struct policy {
     struct policy_list queue;
+    uint8_t mark_max;
+};
+
+static struct policy *clock_create_tuned(uint64_t capacity, const double *values)
+{
+    struct policy *clock = calloc(1, sizeof(*clock));
+
+    (void)capacity;
+    if (clock != NULL) {
+        clock->mark_max = (uint8_t)((1u << (unsigned)values[0]) - 1);
+    }
+    return clock;
+}
+
+const struct tiers_policy_tuning policy_clock_tuning = {
+    .create = clock_create_tuned,
+    .parameters = {{"bits", 1, 1, 8, true, "bits of the counter of hits"}},
 };
 
 static struct policy *clock_create(uint64_t capacity)
 {
-    (void)capacity;
-    return calloc(1, sizeof(struct policy));
+    return policy_create_usual(&policy_clock_tuning, capacity);
 }
 
 static void clock_destroy(struct policy *clock)
@@ -31,8 +47,9 @@ static void clock_insert(struct policy *clock, struct policy_node *node)
 
 static void clock_hit(struct policy *clock, struct policy_node *node)
 {
-    (void)clock;
-    node->mark = 1;
+    if (node->mark < clock->mark_max) {
+        node->mark++;
+    }
 }
 
 static void clock_remove(struct policy *clock, struct policy_node *node, bool evicted)
@@ -47,7 +64,7 @@ static struct policy_node *clock_victim(struct policy *clock)
     struct policy_list *queue = &clock->queue;
 
     while (queue->tail != NULL && queue->tail->mark != 0) {
-        queue->tail->mark = 0;
+        queue->tail->mark--;
         policy_list_to_head(queue, queue->tail);
     }
     return queue->tail;

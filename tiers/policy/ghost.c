@@ -183,6 +183,27 @@ bool ghost_remove(struct ghost *ghost, uint64_t key_hash)
     return true;
 }
 
+uint64_t ghost_oldest(const struct ghost *ghost)
+{
+    assert(ghost->oldest != NONE);
+    return ghost->slots[ghost->oldest].key_hash;
+}
+
+bool ghost_has(const struct ghost *ghost, uint64_t key_hash)
+{
+    return *find(ghost, key_hash) != NONE;
+}
+
+bool ghost_reserve(struct ghost *ghost, uint64_t n)
+{
+    while (ghost->n_slots < n) {
+        if (!grow(ghost)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 uint64_t ghost_size(const struct ghost *ghost)
 {
     return ghost->size;

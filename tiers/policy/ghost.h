@@ -25,6 +25,11 @@ void ghost_add(struct ghost *ghost, uint64_t key_hash, uint32_t size);
 bool ghost_remove(struct ghost *ghost, uint64_t key_hash);
 /* Removes the oldest key, if there is one. */
 void ghost_drop_oldest(struct ghost *ghost);
+/* The oldest key. The list must not be empty. */
+uint64_t ghost_oldest(const struct ghost *ghost);
+bool ghost_has(const struct ghost *ghost, uint64_t key_hash);
+/* Takes the memory for `n` keys in all now. False: out of memory. */
+bool ghost_reserve(struct ghost *ghost, uint64_t n);
 uint64_t ghost_size(const struct ghost *ghost);
 /* Memory in bytes. */
 size_t ghost_bytes(const struct ghost *ghost);

@@ -1,4 +1,4 @@
-/* LRU: the least recently used entry leaves first.
+/* LRU: the least recently used entry leaves first. FIFO is the same, but ignores hits.
  *
  * One ring through a sentinel: `next` of the sentinel is the newest entry, `previous` the oldest.
  * Every operation is O(1) and needs no memory. Pure: the owner's lock guards it.
@@ -81,6 +81,23 @@ static struct policy_node *lru_victim(struct policy *lru)
 
     return oldest == &lru->ring ? NULL : oldest;
 }
+
+static void fifo_hit(struct policy *fifo, struct policy_node *node)
+{
+    (void)fifo;
+    (void)node;
+}
+
+const struct policy_type policy_fifo = {
+    .name = "fifo",
+    .create = lru_create,
+    .destroy = lru_destroy,
+    .insert = lru_insert,
+    .hit = fifo_hit,
+    .remove = lru_remove,
+    .victim = lru_victim,
+    .tolerates_late_hits = true,
+};
 
 const struct policy_type policy_lru = {
     .name = "lru",

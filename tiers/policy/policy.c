@@ -4,34 +4,53 @@
 
 #include <string.h>
 
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+/* The engine simulates each of these all the time, and the option "auto" chooses among them. */
 static const struct policy_type *const types[] = {
     &policy_lru, &policy_clock,  &policy_slru,  &policy_twoq,
     &policy_arc, &policy_s3fifo, &policy_sieve, &policy_wtinylfu,
 };
+
+static const struct policy_type *const extras[] = {&policy_fifo, &policy_lfu, &policy_lirs};
 
 static const struct policy_type *registered[TIERS_POLICY_REGISTERED_MAX];
 static size_t n_registered;
 
 const struct policy_type *policy_at(size_t i)
 {
-    return i < sizeof(types) / sizeof(types[0]) ? types[i] : NULL;
+    return i < COUNT(types) ? types[i] : NULL;
+}
+
+const struct policy_type *tiers_policy_extra_at(size_t i)
+{
+    return i < COUNT(extras) ? extras[i] : NULL;
+}
+
+static const struct policy_type *find_in(const struct policy_type *const list[], size_t n,
+                                         const char *name)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(list[i]->name, name) == 0) {
+            return list[i];
+        }
+    }
+    return NULL;
+}
+
+/* The names of the extras are free: programs have their own "fifo". */
+static const struct policy_type *find_taken(const char *name)
+{
+    const struct policy_type *type = find_in(types, COUNT(types), name);
+
+    return type != NULL ? type : find_in(registered, n_registered, name);
 }
 
 const struct policy_type *policy_find(const char *name)
 {
-    const struct policy_type *type = NULL;
+    const struct policy_type *type = find_taken(name);
 
-    for (size_t i = 0; (type = policy_at(i)) != NULL; i++) {
-        if (strcmp(type->name, name) == 0) {
-            return type;
-        }
-    }
-    for (size_t i = 0; i < n_registered; i++) {
-        if (strcmp(registered[i]->name, name) == 0) {
-            return registered[i];
-        }
-    }
-    return NULL;
+    return type != NULL ? type : find_in(extras, COUNT(extras), name);
 }
 
 static bool is_complete(const struct policy_type *type)
@@ -46,7 +65,7 @@ bool tiers_policy_register(const struct policy_type *type)
     if (!is_complete(type) || strcmp(type->name, policy_auto.name) == 0) {
         return false;
     }
-    const struct policy_type *known = policy_find(type->name);
+    const struct policy_type *known = find_taken(type->name);
     if (known != NULL || n_registered == TIERS_POLICY_REGISTERED_MAX) {
         return known == type;
     }

@@ -10,9 +10,9 @@
 #include <stdlib.h>
 
 enum { SMALL = 1, MAIN = 2 };
+enum { SMALL_SHARE, GHOST_SHARE, HITS_TO_MOVE }; /* The parameters */
 
-#define SMALL_HITS_TO_MOVE 2
-#define MAIN_HITS_MAX      3
+#define MAIN_HITS_MAX 3
 
 struct policy {
     struct policy_list small;
@@ -20,12 +20,15 @@ struct policy {
     struct ghost *ghost;
     uint64_t small_capacity;
     uint64_t main_capacity;
+    double small_share;
+    double ghost_share;
+    uint8_t hits_to_move;
     bool returns; /* The ghost list had the key of the entry that is being prepared */
 };
 
 static void size_queues(struct policy *s3fifo, uint64_t capacity)
 {
-    s3fifo->small_capacity = capacity / 10;
+    s3fifo->small_capacity = policy_share(capacity, s3fifo->small_share);
     if (s3fifo->small_capacity < 2) {
         s3fifo->small_capacity = 2; /* In a smaller one not even an entry of size 1 fits */
     }
@@ -35,25 +38,37 @@ static void size_queues(struct policy *s3fifo, uint64_t capacity)
     s3fifo->main_capacity = capacity - s3fifo->small_capacity;
 }
 
-static uint64_t ghost_capacity(uint64_t capacity)
-{
-    return capacity - capacity / 10;
-}
-
-static struct policy *s3fifo_create(uint64_t capacity)
+static struct policy *s3fifo_create_tuned(uint64_t capacity, const double *values)
 {
     struct policy *s3fifo = calloc(1, sizeof(*s3fifo));
 
     if (s3fifo == NULL) {
         return NULL;
     }
+    s3fifo->small_share = values[SMALL_SHARE];
+    s3fifo->ghost_share = values[GHOST_SHARE];
+    s3fifo->hits_to_move = (uint8_t)values[HITS_TO_MOVE];
     size_queues(s3fifo, capacity);
-    s3fifo->ghost = ghost_new(ghost_capacity(capacity));
+    s3fifo->ghost = ghost_new(policy_share_up(capacity, s3fifo->ghost_share));
     if (s3fifo->ghost == NULL) {
         free(s3fifo);
         return NULL;
     }
     return s3fifo;
+}
+
+const struct tiers_policy_tuning policy_s3fifo_tuning = {
+    .create = s3fifo_create_tuned,
+    .parameters = {[SMALL_SHARE] = {"small", 0.1, 0.001, 0.999, false, "share of the small queue"},
+                   [GHOST_SHARE] = {"ghost", 0.9, 0, 3, false,
+                                    "evicted keys to remember, in capacities"},
+                   [HITS_TO_MOVE] = {"hits", 2, 1, MAIN_HITS_MAX, true,
+                                     "hits that move an entry to the main queue"}},
+};
+
+static struct policy *s3fifo_create(uint64_t capacity)
+{
+    return policy_create_usual(&policy_s3fifo_tuning, capacity);
 }
 
 static void s3fifo_destroy(struct policy *s3fifo)
@@ -65,7 +80,7 @@ static void s3fifo_destroy(struct policy *s3fifo)
 static void s3fifo_resize(struct policy *s3fifo, uint64_t capacity)
 {
     size_queues(s3fifo, capacity);
-    ghost_resize(s3fifo->ghost, ghost_capacity(capacity));
+    ghost_resize(s3fifo->ghost, policy_share_up(capacity, s3fifo->ghost_share));
 }
 
 static bool s3fifo_admits(const struct policy *s3fifo, uint32_t size)
@@ -118,7 +133,7 @@ static struct policy_node *small_victim(struct policy *s3fifo)
 {
     struct policy_node *node;
 
-    while ((node = s3fifo->small.tail) != NULL && node->mark >= SMALL_HITS_TO_MOVE) {
+    while ((node = s3fifo->small.tail) != NULL && node->mark >= s3fifo->hits_to_move) {
         policy_list_remove(&s3fifo->small, node);
         node->mark = 0;
         node->list = MAIN;

@@ -1,5 +1,5 @@
 /* Segmented LRU (Karedla, Love, Wherry, "Caching Strategies to Improve Disk System Performance",
- * IEEE Computer 1994) with four segments of equal size. A hit lifts an entry by one segment. If a
+ * IEEE Computer 1994) with equal segments, usually four. A hit lifts an entry by one segment. If a
  * segment overflows, its oldest entries sink to the head of the one below. A new entry goes to the
  * lowest segment that has room. If none has room, it goes to the lowest.
  */
@@ -8,21 +8,33 @@
 
 #include <stdlib.h>
 
-#define SEGMENTS 4
+#define SEGMENTS_MAX 8
 
 struct policy {
-    struct policy_list segments[SEGMENTS];
+    struct policy_list segments[SEGMENTS_MAX];
+    unsigned n_segments;
     uint64_t segment_capacity;
 };
 
-static struct policy *slru_create(uint64_t capacity)
+static struct policy *slru_create_tuned(uint64_t capacity, const double *values)
 {
     struct policy *slru = calloc(1, sizeof(*slru));
 
     if (slru != NULL) {
-        slru->segment_capacity = capacity / SEGMENTS;
+        slru->n_segments = (unsigned)values[0];
+        slru->segment_capacity = capacity / slru->n_segments;
     }
     return slru;
+}
+
+const struct tiers_policy_tuning policy_slru_tuning = {
+    .create = slru_create_tuned,
+    .parameters = {{"segments", 4, 1, SEGMENTS_MAX, true, "number of segments"}},
+};
+
+static struct policy *slru_create(uint64_t capacity)
+{
+    return policy_create_usual(&policy_slru_tuning, capacity);
 }
 
 static void slru_destroy(struct policy *slru)
@@ -32,7 +44,7 @@ static void slru_destroy(struct policy *slru)
 
 static void slru_resize(struct policy *slru, uint64_t capacity)
 {
-    slru->segment_capacity = capacity / SEGMENTS;
+    slru->segment_capacity = capacity / slru->n_segments;
 }
 
 static bool slru_admits(const struct policy *slru, uint32_t size)
@@ -56,18 +68,18 @@ static void slru_insert(struct policy *slru, struct policy_node *node)
 {
     unsigned segment = 0;
 
-    while (segment < SEGMENTS &&
+    while (segment < slru->n_segments &&
            slru->segments[segment].size + node->size > slru->segment_capacity) {
         segment++;
     }
-    put(slru, node, segment == SEGMENTS ? 0 : segment);
+    put(slru, node, segment == slru->n_segments ? 0 : segment);
 }
 
 static void slru_hit(struct policy *slru, struct policy_node *node)
 {
     unsigned segment = node->list - 1u;
 
-    if (segment == SEGMENTS - 1) {
+    if (segment == slru->n_segments - 1) {
         policy_list_to_head(&slru->segments[segment], node);
         return;
     }
@@ -92,7 +104,7 @@ static void slru_remove(struct policy *slru, struct policy_node *node, bool evic
 
 static struct policy_node *slru_victim(struct policy *slru)
 {
-    for (unsigned i = 0; i < SEGMENTS; i++) {
+    for (unsigned i = 0; i < slru->n_segments; i++) {
         if (slru->segments[i].tail != NULL) {
             return slru->segments[i].tail;
         }

@@ -10,29 +10,45 @@
 #include <stdlib.h>
 
 enum { A1IN = 1, AM = 2 };
+enum { IN, OUT }; /* The parameters */
 
 struct policy {
     struct policy_list a1in;
     struct policy_list am;
     struct ghost *a1out;
     uint64_t a1in_capacity;
+    double in_share;
+    double out_share;
     bool returns; /* A1out had the key of the entry that is being prepared */
 };
 
-static struct policy *twoq_create(uint64_t capacity)
+static struct policy *twoq_create_tuned(uint64_t capacity, const double *values)
 {
     struct policy *twoq = calloc(1, sizeof(*twoq));
 
     if (twoq == NULL) {
         return NULL;
     }
-    twoq->a1in_capacity = capacity / 4;
-    twoq->a1out = ghost_new(capacity / 2);
+    twoq->in_share = values[IN];
+    twoq->out_share = values[OUT];
+    twoq->a1in_capacity = policy_share(capacity, twoq->in_share);
+    twoq->a1out = ghost_new(policy_share(capacity, twoq->out_share));
     if (twoq->a1out == NULL) {
         free(twoq);
         return NULL;
     }
     return twoq;
+}
+
+const struct tiers_policy_tuning policy_twoq_tuning = {
+    .create = twoq_create_tuned,
+    .parameters = {[IN] = {"in", 0.25, 0.001, 0.999, false, "share of the queue for new entries"},
+                   [OUT] = {"out", 0.5, 0, 3, false, "evicted keys to remember, in capacities"}},
+};
+
+static struct policy *twoq_create(uint64_t capacity)
+{
+    return policy_create_usual(&policy_twoq_tuning, capacity);
 }
 
 static void twoq_destroy(struct policy *twoq)
@@ -43,8 +59,8 @@ static void twoq_destroy(struct policy *twoq)
 
 static void twoq_resize(struct policy *twoq, uint64_t capacity)
 {
-    twoq->a1in_capacity = capacity / 4;
-    ghost_resize(twoq->a1out, capacity / 2);
+    twoq->a1in_capacity = policy_share(capacity, twoq->in_share);
+    ghost_resize(twoq->a1out, policy_share(capacity, twoq->out_share));
 }
 
 static bool twoq_admits(const struct policy *twoq, uint32_t size)

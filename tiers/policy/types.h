@@ -1,9 +1,4 @@
-/* All eviction policies. Declare a new one here, and list it in policy.c.
- *
- * LIRS (Jiang, Zhang, SIGMETRICS 2002) is left out. On recorded traces it was seldom better than
- * the best of these, and then mostly on pure loops. Its stack of non-resident entries needs its own
- * limit. Pruning that stack can take long within one access, under the lock of the hot tier.
- */
+/* All eviction policies and their parameters. Declare a new one here, and list it in policy.c. */
 #ifndef TIERS_POLICY_TYPES_H
 #define TIERS_POLICY_TYPES_H
 
@@ -17,5 +12,24 @@ extern const struct policy_type policy_arc;
 extern const struct policy_type policy_s3fifo;
 extern const struct policy_type policy_sieve;
 extern const struct policy_type policy_wtinylfu;
+extern const struct policy_type policy_fifo;
+extern const struct policy_type policy_lfu;
+extern const struct policy_type policy_lirs;
+
+extern const struct tiers_policy_tuning policy_clock_tuning;
+extern const struct tiers_policy_tuning policy_slru_tuning;
+extern const struct tiers_policy_tuning policy_twoq_tuning;
+extern const struct tiers_policy_tuning policy_s3fifo_tuning;
+extern const struct tiers_policy_tuning policy_wtinylfu_tuning;
+extern const struct tiers_policy_tuning policy_lfu_tuning;
+extern const struct tiers_policy_tuning policy_lirs_tuning;
+
+/* Creates an instance with the usual value of each parameter. */
+struct policy *policy_create_usual(const struct tiers_policy_tuning *tuning, uint64_t capacity);
+
+/* A share of a capacity, rounded down or up. The share counts in whole millionths, so that 0.1 gives
+ * exactly a tenth. */
+uint64_t policy_share(uint64_t capacity, double share);
+uint64_t policy_share_up(uint64_t capacity, double share);
 
 #endif

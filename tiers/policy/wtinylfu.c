@@ -40,6 +40,7 @@ struct policy {
     uint64_t entries;
     uint64_t counted; /* In the sketch since the last aging */
     double window_share;
+    bool adapts;
     double step; /* Next change of window_share, with its sign */
     double hit_rate_before;
     uint64_t period_hits;
@@ -60,7 +61,7 @@ static uint64_t main_capacity(const struct policy *lfu)
     return lfu->capacity > window ? lfu->capacity - window : 0;
 }
 
-static struct policy *wtinylfu_create(uint64_t capacity)
+static struct policy *wtinylfu_create_tuned(uint64_t capacity, const double *values)
 {
     struct policy *lfu = calloc(1, sizeof(*lfu));
 
@@ -73,9 +74,20 @@ static struct policy *wtinylfu_create(uint64_t capacity)
         return NULL;
     }
     lfu->capacity = capacity;
-    lfu->window_share = WINDOW_SHARE_LEAST;
+    lfu->adapts = values[0] == 0;
+    lfu->window_share = lfu->adapts ? WINDOW_SHARE_LEAST : values[0];
     lfu->step = STEP_FIRST;
     return lfu;
+}
+
+const struct tiers_policy_tuning policy_wtinylfu_tuning = {
+    .create = wtinylfu_create_tuned,
+    .parameters = {{"window", 0, 0, 0.999, false, "share of the window; with 0 it adapts"}},
+};
+
+static struct policy *wtinylfu_create(uint64_t capacity)
+{
+    return policy_create_usual(&policy_wtinylfu_tuning, capacity);
 }
 
 static void wtinylfu_destroy(struct policy *lfu)
@@ -134,7 +146,8 @@ static void count_access(struct policy *lfu, bool hit)
 {
     lfu->period_accesses++;
     lfu->period_hits += hit;
-    if (lfu->entries > 0 && lfu->period_accesses >= PERIOD_PER_ENTRY * lfu->entries &&
+    if (lfu->adapts && lfu->entries > 0 &&
+        lfu->period_accesses >= PERIOD_PER_ENTRY * lfu->entries &&
         lfu->period_accesses >= PERIOD_LEAST) {
         climb(lfu);
     }
