@@ -25,6 +25,7 @@ struct trace_builder {
     struct census *census;
     uint64_t latest_us; /* On the trace's own clock */
     uint32_t n_late;    /* Requests in a row */
+    uint64_t last_hash;
     bool has_ttl;
     size_t n;
     struct trace_block block;
@@ -81,7 +82,7 @@ static struct trace_builder *builder_new(const struct trace_options *options,
 struct trace_builder *trace_builder_new(const struct trace_options *options)
 {
     static const struct trace_traits traits = {
-        .format = "generated", .sizes = true, .ops = true, .sample_share = 1};
+        .format = "generated", .generated = true, .sizes = true, .ops = true, .sample_share = 1};
 
     return builder_new(options, &traits);
 }
@@ -124,6 +125,8 @@ static int store_block(struct trace_builder *builder)
     for (size_t i = 0; i < builder->n; i++) {
         accesses += block->ops[i] != 'd';
         writes += block->ops[i] == 'w';
+        trace->n_key_changes += block->hashes[i] != builder->last_hash;
+        builder->last_hash = block->hashes[i];
         builder->has_ttl |= block->ttls_us[i] != 0 && block->ttls_us[i] != TRACE_TTL_KEPT;
     }
     mark_times(builder);
@@ -232,6 +235,7 @@ int trace_builder_finish(struct trace_builder *builder, struct trace *ret_trace)
         trace->n_keys_all = totals.keys_all;
         trace->n_keys = totals.keys;
         trace->unique_bytes = totals.bytes;
+        trace->n_resized = totals.n_resized;
         trace->traits.sizes = totals.sized;
         trace->traits.ttls = builder->has_ttl;
         trace->traits.times = trace->duration_us > 0;

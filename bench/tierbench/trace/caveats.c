@@ -5,6 +5,43 @@
 
 #include <inttypes.h>
 
+#define REQUESTS_JUDGED 32 /* Fewer are rather written by hand */
+/* So few keys in so many requests are rather operations, hosts or disks. */
+#define FEW_KEYS          8
+#define FEW_KEYS_REQUESTS 1000
+#define KEY_ADVICE        "--columns names the column of the key, as in --columns key=2."
+
+/* Judges the whole trace by what its keys do, whatever its format. Its first lines prove nothing: a
+ * true trace may begin with a scan. */
+static void tell_misread(const struct trace *trace, json_t *sentences)
+{
+    uint64_t n_repeats = trace->n_requests - trace->n_keys_all;
+
+    if (trace->traits.generated || trace->n_requests < REQUESTS_JUDGED) {
+        return;
+    }
+    if (trace->n_keys_all <= FEW_KEYS && trace->n_requests >= FEW_KEYS_REQUESTS) {
+        results_say(sentences,
+                    "The trace may be misread: its %" PRIu64 " requests have only %" PRIu64
+                    " key%s. Is an operation, a host or a disk taken for the key? " KEY_ADVICE,
+                    trace->n_requests, trace->n_keys_all, trace->n_keys_all > 1 ? "s" : "");
+    } else if (trace->n_key_changes >= REQUESTS_JUDGED &&
+               trace->n_keys_all >= trace->n_key_changes - trace->n_key_changes / 50) {
+        results_say(
+            sentences,
+            "The trace may be misread: hardly any of its %" PRIu64 " keys comes back after "
+            "another key. Is a counter, a time or a request ID taken for the key? " KEY_ADVICE,
+            trace->n_keys_all);
+    } else if (trace->traits.guessed && n_repeats >= REQUESTS_JUDGED &&
+               trace->n_resized > n_repeats - n_repeats / 4) {
+        results_say(
+            sentences,
+            "The trace may be misread: its second column is taken for the size, but differs "
+            "in most requests for the same key. " KEY_ADVICE
+            " If all is well, --trace-format plain hides this warning.");
+    }
+}
+
 void trace_tell_caveats(const struct trace *trace, json_t *sentences)
 {
     if (trace->traits.doubt[0] != '\0') {
@@ -12,6 +49,8 @@ void trace_tell_caveats(const struct trace *trace, json_t *sentences)
                     "The file is read as a plain trace, but %s. If all is well, --trace-format "
                     "plain hides this warning.",
                     trace->traits.doubt);
+    } else {
+        tell_misread(trace, sentences);
     }
     if (trace->traits.n_rows_as_comments > 0) {
         bool many = trace->traits.n_rows_as_comments > 1;

@@ -6,7 +6,8 @@
 
 #include <jansson.h>
 
-/* Appends a sentence each for a doubt, gaps, a clock that steps back, and unused columns. */
+/* Appends a sentence each for a doubt, keys that look misread, gaps, a clock that steps back, and
+ * unused columns. */
 void trace_tell_caveats(const struct trace *trace, json_t *sentences);
 
 #endif

@@ -123,6 +123,7 @@ static void note_size(struct census_totals *totals, struct key *key, uint32_t si
 {
     if (key->sized) {
         totals->resized |= size != key->size;
+        totals->n_resized += size != key->size;
         return;
     }
     if (key->accessed) {

@@ -18,11 +18,12 @@
 
 struct census_totals {
     uint64_t keys_all;
-    uint64_t keys;  /* Without those that are only deleted */
-    uint64_t bytes; /* Of these */
-    bool sized;     /* Some request names a size */
-    bool unsized;   /* Some request names none */
-    bool resized;   /* Some request names another size than its key has */
+    uint64_t keys;      /* Without those that are only deleted */
+    uint64_t bytes;     /* Of these */
+    uint64_t n_resized; /* Requests that name another size than an earlier one of their key */
+    bool sized;         /* Some request names a size */
+    bool unsized;       /* Some request names none */
+    bool resized;       /* Some request names another size than its key has */
 };
 
 struct census;

@@ -44,6 +44,8 @@ struct trace {
     uint64_t n_requests;
     uint64_t n_keys_all;
     uint64_t n_writes;
+    uint64_t n_key_changes; /* Requests for another key than the one before */
+    uint64_t n_resized;     /* Requests that name another size than the first of their key */
     /* Without deletes: */
     uint64_t n_accesses;
     uint64_t n_keys;

@@ -129,6 +129,7 @@ static int plain_start(struct parser *parser)
     if (parser->named) {
         return 0;
     }
+    parser->traits.guessed = true;
     sample_take(parser_window(parser), &sample);
     plain->only_numbers = true;
     for (size_t i = 0; i < sample.n; i++) {
