@@ -3,6 +3,7 @@
 #include "tierbench/plugin/guard.h"
 
 #include "tierbench/plugin/held.h"
+#include "tierbench/plugin/plugin.h"
 #include "tierbench/plugin/watch.h"
 
 #include <assert.h>
@@ -26,7 +27,7 @@ struct guard {
 #define X(function) struct watch_site function;
     FUNCTIONS(X)
 #undef X
-    char name[64];
+    char name[PLUGIN_NAME_BYTES_MAX];
     char subject[PATH_MAX + 128];
 };
 
@@ -211,21 +212,17 @@ static size_t guard_bytes(const struct policy *policy)
 
 /* ---- Making a guard ---- */
 
-/* `create` has no parameter that could tell the guards apart. So each has its own function. */
-#define NUMBERS(X)                                                                                 \
-    X(0) X(1) X(2) X(3) X(4) X(5) X(6) X(7) X(8) X(9) X(10) X(11) X(12) X(13) X(14) X(15)
-
 #define X(i)                                                                                       \
     static struct policy *guard_create_##i(uint64_t capacity)                                      \
     {                                                                                              \
         return guard_create(&guards[i], capacity);                                                 \
     }
-NUMBERS(X)
+GUARD_NUMBERS(X)
 #undef X
 
 static struct policy *(*const creates[])(uint64_t capacity) = {
 #define X(i) guard_create_##i,
-    NUMBERS(X)
+    GUARD_NUMBERS(X)
 #undef X
 };
 _Static_assert(sizeof(creates) / sizeof(creates[0]) == GUARDS_MAX, "one for each guard");

@@ -7,6 +7,10 @@
 
 #define GUARDS_MAX TIERS_POLICY_REGISTERED_MAX
 
+/* `create` has no argument that could tell the guards apart. So each has its own function. */
+#define GUARD_NUMBERS(X)                                                                           \
+    X(0) X(1) X(2) X(3) X(4) X(5) X(6) X(7) X(8) X(9) X(10) X(11) X(12) X(13) X(14) X(15)
+
 /* Returns a policy that behaves like `type` and lasts as long as the process. `type` has a name and
  * all required functions. Messages begin with `path`. Main thread, at most GUARDS_MAX times. */
 const struct policy_type *guard_new(const struct policy_type *type, const char *path);

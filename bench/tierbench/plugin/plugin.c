@@ -1,154 +1,91 @@
-/* See plugin.h. Finds out what is wrong with a file before the dynamic linker does, whose words
- * mislead: it calls a library for another processor "No such file". Main thread. */
+/* The eviction policies of plugin.h. A word is a name or a file, and parameters after colons. */
 #include "tierbench/plugin/plugin.h"
 
+#include "tierbench/base/options.h"
 #include "tierbench/plugin/guard.h"
-#include "tierbench/plugin/watch.h"
+#include "tierbench/plugin/library.h"
+#include "tierbench/plugin/variant.h"
 
 #include <dlfcn.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <link.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#define NAME_BYTES_MAX  31
-#define LETTERS_DIGITS  "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-#define BUILD_ADVICE    "build one with: cc -shared -fPIC -o mine.so mine.c"
-#define EXPORTED_SYMBOL "tiers_policy_exported"
+#define TUNING_SYMBOL "tiers_policy_tuning_exported"
 
-struct library {
-    void *handle;
-    char path[PATH_MAX];            /* As the user wrote it, without control characters */
-    const struct policy_type *type; /* With its guard */
+struct own {
+    struct library library;
+    const struct policy_type *exported;
+    const struct tiers_policy_tuning *tuning; /* NULL: it has no parameters */
+    const struct policy_type *guarded;
 };
 
 /* The one after the last is the library that is being loaded. */
-static struct library libraries[GUARDS_MAX + 1];
-static size_t n_libraries;
+static struct own owns[GUARDS_MAX + 1];
+static size_t n_owns;
+static size_t n_registered;
+static unsigned extras_named; /* A bit for each number of tiers_policy_extra_at */
 
 bool plugin_is_path(const char *word)
 {
-    return strpbrk(word, "./") != NULL;
-}
+    bool in_value = false;
 
-static void mask_controls(char *text)
-{
-    for (; *text != '\0'; text++) {
-        if ((unsigned char)*text < ' ' || *text == '\x7f') {
-            *text = '?';
+    for (const char *at = word; *at != '\0'; at++) {
+        if (*at == '/' || (*at == '.' && !in_value)) {
+            return true;
         }
+        in_value = *at == '=' || *at == ':' || (in_value && *at != ',');
     }
+    return strchr(word, '.') != NULL && access(word, F_OK) == 0;
 }
 
-/* Prints one line about the library. */
-__attribute__((format(printf, 2, 3))) static void refuse(const struct library *library,
-                                                         const char *format, ...)
+static bool has_room(const char *word)
 {
-    char reason[PATH_MAX + 256];
-    va_list arguments;
-
-    va_start(arguments, format);
-    vsnprintf(reason, sizeof(reason), format, arguments);
-    va_end(arguments);
-    mask_controls(reason);
-    fprintf(stderr, "tierbench: %s: %s\n", library->path, reason);
+    if (n_registered == GUARDS_MAX) {
+        library_refuse(word, "at most %d libraries and policies with parameters can be used",
+                       GUARDS_MAX);
+    }
+    return n_registered < GUARDS_MAX;
 }
 
-/* ---- The file ---- */
-
-static const char *header_problem(const ElfW(Ehdr) * header)
+static const struct policy_type *make_known(const char *word, const struct policy_type *type)
 {
-    Dl_info program;
-
-    if (memcmp(header->e_ident, ELFMAG, SELFMAG) != 0) {
-        return "not a shared library; " BUILD_ADVICE;
-    }
-    if (dladdr(libraries, &program) != 0) {
-        const ElfW(Ehdr) *own = program.dli_fbase;
-        if (header->e_ident[EI_CLASS] != own->e_ident[EI_CLASS] ||
-            header->e_machine != own->e_machine) {
-            return "built for another processor architecture; build it again on this machine";
-        }
-    }
-    return header->e_type == ET_DYN ? NULL : "not a shared library; " BUILD_ADVICE;
-}
-
-/* Why the file cannot be a library for this program, or NULL. */
-static const char *file_problem(const char *path)
-{
-    int descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-
-    if (descriptor < 0) {
-        return strerror(errno);
-    }
-    ElfW(Ehdr) header = {0};
-    const char *problem = pread(descriptor, &header, sizeof(header), 0) < 0
-                              ? strerror(errno)
-                              : header_problem(&header);
-    close(descriptor);
-    return problem;
-}
-
-static void *file_open(const struct library *library, const char *path)
-{
-    const char *problem = file_problem(path);
-
-    if (problem != NULL) {
-        refuse(library, "%s", problem);
+    n_registered++;
+    if (!tiers_policy_register(type)) {
+        library_refuse(word, "policy %s cannot be registered", type->name);
         return NULL;
     }
-    /* Without a slash, dlopen would search the folders of the system. */
-    char relative[PATH_MAX + 2];
-    snprintf(relative, sizeof(relative), "%s%s", strchr(path, '/') == NULL ? "./" : "", path);
-    void *handle = dlopen(relative, RTLD_NOW | RTLD_LOCAL);
-    if (handle == NULL) {
-        const char *reason = dlerror();
-        size_t n = strlen(relative);
-        bool repeats_path = strncmp(reason, relative, n) == 0 && strncmp(reason + n, ": ", 2) == 0;
-        refuse(library, "cannot be loaded: %s", repeats_path ? reason + n + 2 : reason);
-    }
-    return handle;
+    return type;
 }
 
-/* ---- Its policy ---- */
+/* ---- The policy of a library ---- */
 
-static bool name_is_fit(const struct library *library, const char *name)
+/* The bit of a policy in `extras_named`; 0 if it is no extra. */
+static unsigned extra_bit(const struct policy_type *type)
 {
-    if (name == NULL || name[0] == '\0') {
-        refuse(library, "the policy has no name; set .name");
-        return false;
+    for (unsigned i = 0; tiers_policy_extra_at(i) != NULL; i++) {
+        if (tiers_policy_extra_at(i) == type) {
+            return 1u << i;
+        }
     }
-    if (strnlen(name, NAME_BYTES_MAX + 1) > NAME_BYTES_MAX) {
-        refuse(library, "policy %.*s...: the name is longer than %d bytes", NAME_BYTES_MAX, name,
-               NAME_BYTES_MAX);
-        return false;
-    }
-    if (strspn(name, LETTERS_DIGITS) == 0 || name[strspn(name, LETTERS_DIGITS "-_+")] != '\0') {
-        refuse(library,
-               "policy %s: a name begins with a letter or digit, and has only these and - _ +",
-               name);
-        return false;
-    }
-    return true;
+    return 0;
 }
 
+/* A library may have its own "fifo", unless the command has named the built-in one. */
 static bool name_is_free(const struct library *library, const char *name)
 {
-    for (size_t i = 0; i < n_libraries; i++) {
-        if (strcmp(libraries[i].type->name, name) == 0) {
-            refuse(library, "policy %s: the name is taken by %s; change .name", name,
-                   libraries[i].path);
+    const struct policy_type *namesake = policy_find(name);
+
+    for (size_t i = 0; i < n_owns; i++) {
+        if (owns[i].guarded == namesake) {
+            library_refuse(library->path, "policy %s: the name is taken by %s; change .name", name,
+                           owns[i].library.path);
             return false;
         }
     }
-    if (policy_find(name) != NULL || strcmp(name, "all") == 0 || strcmp(name, "auto") == 0 ||
-        strcmp(name, "ensemble") == 0) {
-        refuse(library, "policy %s: the name is taken by tierbench; change .name", name);
+    if ((namesake != NULL && (extra_bit(namesake) & ~extras_named) == 0) ||
+        strcmp(name, "all") == 0 || strcmp(name, "auto") == 0 || strcmp(name, "ensemble") == 0) {
+        library_refuse(library->path, "policy %s: the name is taken by tierbench; change .name",
+                       name);
         return false;
     }
     return true;
@@ -169,74 +106,174 @@ static const char *function_missing(const struct policy_type *type)
 /* The policy that the library exports, or NULL after a message. */
 static const struct policy_type *policy_of(const struct library *library)
 {
-    const struct tiers_policy_export *exported = dlsym(library->handle, EXPORTED_SYMBOL);
+    const struct tiers_policy_export *exported = dlsym(library->handle, LIBRARY_POLICY_SYMBOL);
 
     if (exported != NULL && exported->interface_version != TIERS_POLICY_INTERFACE_VERSION) {
-        refuse(library,
-               "built for version %u of the policy interface, but this tierbench has version %d; "
-               "build it again with the tiers/policy.h of this release",
-               exported->interface_version, TIERS_POLICY_INTERFACE_VERSION);
+        library_refuse(
+            library->path,
+            "built for version %u of the policy interface, but this tierbench has version %d; "
+            "build it again with the tiers/policy.h of this release",
+            exported->interface_version, TIERS_POLICY_INTERFACE_VERSION);
+        return NULL;
+    }
+    if (exported == NULL && dlsym(library->handle, LIBRARY_RULE_SYMBOL) != NULL) {
+        library_refuse(library->path,
+                       "exports a placement rule, not an eviction policy; give it to "
+                       "`tierbench tiers --placement`");
         return NULL;
     }
     if (exported == NULL || exported->type == NULL) {
-        refuse(library, "exports no policy; after `const struct policy_type mine = {...};` add the "
-                        "line `TIERS_POLICY_EXPORT(mine);`");
+        library_refuse(library->path,
+                       "exports no policy; after `const struct policy_type mine = {...};` add the "
+                       "line `TIERS_POLICY_EXPORT(mine);`");
         return NULL;
     }
     const struct policy_type *type = exported->type;
-    if (!name_is_fit(library, type->name) || !name_is_free(library, type->name)) {
+    if (!library_name_is_fit(library, "policy", type->name) || !name_is_free(library, type->name)) {
         return NULL;
     }
     const char *missing = function_missing(type);
     if (missing != NULL) {
-        refuse(library, "policy %s: %s is NULL, but every policy must have this function",
-               type->name, missing);
+        library_refuse(library->path,
+                       "policy %s: %s is NULL, but every policy must have this function",
+                       type->name, missing);
         return NULL;
     }
     return type;
 }
 
-/* Fills in a library that has only its path. Returns it, or the same library as loaded before, or
- * NULL after a message. */
-static const struct library *library_load(struct library *library, const char *path)
+/* Returns the struct own of the library, which may have been loaded before. */
+static const void *own_examine(const struct library *library)
 {
-    library->handle = file_open(library, path);
-    if (library->handle == NULL) {
-        return NULL;
-    }
-    for (size_t i = 0; i < n_libraries; i++) {
-        if (libraries[i].handle == library->handle) {
-            return &libraries[i];
+    struct own *own = &owns[n_owns];
+
+    for (size_t i = 0; i < n_owns; i++) {
+        if (owns[i].library.handle == library->handle) {
+            return &owns[i];
         }
     }
-    const struct policy_type *type = policy_of(library);
+    const struct tiers_policy_tuning *const *tuning = dlsym(library->handle, TUNING_SYMBOL);
+    own->tuning = tuning != NULL ? *tuning : NULL;
+    own->exported = policy_of(library);
+    if (own->exported == NULL || !variant_tuning_is_fit(library->path, own->tuning) ||
+        !has_room(library->path)) {
+        return NULL;
+    }
+    own->guarded = make_known(library->path, guard_new(own->exported, library->path));
+    if (own->guarded == NULL) {
+        return NULL;
+    }
+    n_owns++;
+    return own;
+}
+
+/* ---- Words ---- */
+
+/* Where the parameters begin: at a colon, or at the end. A path may have colons too. */
+static const char *parameters_of(const char *word)
+{
+    const char *slash = strrchr(word, '/');
+
+    if (plugin_is_path(word) && access(word, F_OK) == 0) {
+        return strchr(word, '\0');
+    }
+    const char *colon = strchr(word, ':');
+    bool in_value = colon != NULL && slash != NULL && slash > colon &&
+                    memchr(colon, '=', (size_t)(slash - colon)) != NULL;
+    return strchrnul(slash != NULL && !in_value ? slash : word, ':');
+}
+
+/* The policy without parameters, or NULL after a message. */
+static const struct policy_type *base_find(const char *name)
+{
+    if (plugin_is_path(name)) {
+        const struct own *own = library_load(&owns[n_owns].library, name, own_examine);
+        return own != NULL ? own->guarded : NULL;
+    }
+    const struct policy_type *type = policy_find(name);
+    if (type == NULL) {
+        (void)options_refuse("policy", name, "no such policy (--help lists all)");
+    }
+    extras_named |= extra_bit(type);
+    return type;
+}
+
+static const struct policy_type *variant_find(const char *word, const struct policy_type *base,
+                                              const char *parameters)
+{
+    const struct own *own = NULL;
+    char name[PLUGIN_NAME_BYTES_MAX];
+
+    for (size_t i = 0; i < n_owns; i++) {
+        own = owns[i].guarded == base ? &owns[i] : own;
+    }
+    if (snprintf(name, sizeof(name), "%s%s", base->name, parameters) >= (int)sizeof(name)) {
+        library_refuse(word, "the name with its parameters is longer than %zu bytes",
+                       sizeof(name) - 1);
+        return NULL;
+    }
+    const struct policy_type *type = policy_find(name);
+    if (type != NULL || !has_room(word)) {
+        return type;
+    }
+    type = own != NULL ? variant_new(own->exported, own->tuning, name)
+                       : variant_new(base, tiers_policy_tuning_of(base), name);
     if (type == NULL) {
         return NULL;
     }
-    library->type = n_libraries < GUARDS_MAX ? guard_new(type, library->path) : NULL;
-    if (!tiers_policy_register(library->type)) {
-        refuse(library, "at most %d libraries can be loaded", GUARDS_MAX);
-        return NULL;
-    }
-    n_libraries++;
-    return library;
+    return make_known(word, own != NULL ? guard_new(type, own->library.path) : type);
 }
 
-const struct policy_type *plugin_load(const char *path)
+const char *plugin_unknown(const char *word)
 {
-    static struct watch_site site = {.function = "loading the library"};
-    struct library *library = &libraries[n_libraries];
-
-    if (!watch_install()) {
+    if (plugin_is_path(word)) {
         return NULL;
     }
-    snprintf(library->path, sizeof(library->path), "%s", path);
-    mask_controls(library->path);
-    /* Its constructors run now, and its pointers may be wild. */
-    site.subject = library->path;
-    watch_enter(&site);
-    const struct library *loaded = library_load(library, path);
-    watch_leave();
-    watch_thread_end();
-    return loaded != NULL ? loaded->type : NULL;
+    char name[PLUGIN_NAME_BYTES_MAX];
+    snprintf(name, sizeof(name), "%.*s", (int)strcspn(word, ":"), word);
+    if (policy_find(name) != NULL) {
+        return NULL;
+    }
+    if (strchr(name, '=') != NULL) {
+        return "no such policy; put a colon before each parameter, as in s3fifo:small=0.2:hits=1";
+    }
+    if (strchr(word, ':') != NULL &&
+        (strcmp(name, "auto") == 0 || strcmp(name, "all") == 0 || strcmp(name, "ensemble") == 0 ||
+         strcmp(name, "belady") == 0)) {
+        return "this takes no parameters";
+    }
+    return "no such policy (--help lists all)";
+}
+
+const struct policy_type *plugin_policy(const char *word)
+{
+    const char *unknown = plugin_unknown(word), *parameters = parameters_of(word);
+    char name[PATH_MAX];
+
+    if (unknown != NULL) {
+        (void)options_refuse("policy", word, unknown);
+        return NULL;
+    }
+    snprintf(name, sizeof(name), "%.*s", (int)(parameters - word), word);
+    const struct policy_type *base = base_find(name);
+    return base == NULL || *parameters == '\0' ? base : variant_find(word, base, parameters);
+}
+
+void plugin_policies_help(FILE *out)
+{
+    const struct policy_type *(*const lists[])(size_t) = {policy_at, tiers_policy_extra_at};
+
+    fputs("Policies:", out);
+    for (size_t list = 0; list < 2; list++) {
+        for (size_t i = 0; lists[list](i) != NULL; i++) {
+            fprintf(out, " %s", lists[list](i)->name);
+        }
+    }
+    fputs("\nParameters follow the name, as in s3fifo:small=0.2:hits=1. With their defaults:\n",
+          out);
+    for (size_t list = 0; list < 2; list++) {
+        for (size_t i = 0; lists[list](i) != NULL; i++) {
+            variant_help(lists[list](i), out);
+        }
+    }
 }

@@ -1,19 +1,35 @@
-/* Policies of the user: shared libraries that were built against tiers/policy.h. */
+/* Turns words of the command line into eviction policies and placement rules, built-in ones or those of
+ * the user's shared libraries. Call these functions before any thread starts. Libraries stay loaded.
+ *
+ * Each call into a library is checked against the contract of its header. If the library breaks it,
+ * crashes or hangs, one line on stderr names the file, the function and the fault. Then the process
+ * ends with status 1. The same holds for the constructors of the library. */
 #ifndef TIERKV_BENCH_TIERBENCH_PLUGIN_PLUGIN_H
 #define TIERKV_BENCH_TIERBENCH_PLUGIN_PLUGIN_H
 
+#include "tiers/placement.h"
 #include "tiers/policy.h"
 
-/* Whether a word of --policy names a file instead of a built-in policy: it has a dot or a slash. */
+#include <stdio.h>
+
+#define PLUGIN_NAME_BYTES_MAX 96 /* With parameters and the NUL */
+
+/* Whether a word, or a list of words, names a file: it has a slash, or a dot outside of values. */
 bool plugin_is_path(const char *word);
 
-/* Loads the library, and makes its policy known to policy_find() and so to the engine. Returns the
- * same policy for the same file, or NULL after one line on stderr. Call it before any thread
- * starts; the library stays loaded.
- *
- * The result checks each call against the contract of tiers/policy.h. If the policy breaks it,
- * crashes or hangs, one line on stderr names the policy, the function and the rule. Then the
- * process ends with status 1. The same holds for the constructors of the library. */
-const struct policy_type *plugin_load(const char *path);
+/* The policy of a word such as `lru`, `s3fifo:small=0.2:hits=1`, `./mine.so` or `./mine.so:depth=3`.
+ * Its name has the parameters, and is known to policy_find() and so to the engine. Returns the same
+ * policy for the same word, or NULL after one line on stderr. */
+const struct policy_type *plugin_policy(const char *word);
+
+/* Why the word names neither a policy nor a file, for a message; or NULL. */
+const char *plugin_unknown(const char *word);
+
+/* Lists the built-in policies and their parameters, for --help. */
+void plugin_policies_help(FILE *out);
+
+/* The rule of a word such as `balanced` or `./mine.so`. Returns the same rule for the same file, or NULL
+ * after one line on stderr. */
+const struct tiers_rule *plugin_rule(const char *word);
 
 #endif

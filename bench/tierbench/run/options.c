@@ -1,8 +1,6 @@
 /* Reads the command line of `tierbench run`. Each mistake is reported in one line on stderr. */
 #include "tierbench/run/options.h"
 
-#include "tierbench/plugin/plugin.h"
-
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,8 +27,8 @@ static const struct option_table table = {
              "\n"
              "Measures the tier engine on this machine's disks: writes all keys, warms up, and\n"
              "measures reads and writes. The load follows Zipf's law or a trace; see\n"
-             "`tierbench simulate --help` for traces. In each round the policies run one\n"
-             "after the other, each with new data.\n",
+             "`tierbench simulate --help` for traces, policies and their parameters. In each\n"
+             "round the policies run one after the other, each with new data.\n",
     .entries = entries,
     .n = sizeof(entries) / sizeof(entries[0]),
 };
@@ -40,14 +38,12 @@ static int add_policy(struct run_options *options, const char *word)
 {
     const char *name = word;
 
-    if (plugin_is_path(word)) {
-        const struct policy_type *type = plugin_load(word);
+    if (strcmp(word, "auto") != 0) {
+        const struct policy_type *type = plugin_policy(word);
         if (type == NULL) {
             return -1;
         }
         name = type->name;
-    } else if (policy_find(word) == NULL && strcmp(word, "auto") != 0) {
-        return options_refuse("policy", word, "no such policy");
     }
     snprintf(options->policies[options->n_policies++], RUN_POLICY_BYTES_MAX, "%.*s",
              RUN_POLICY_BYTES_MAX - 1, name);

@@ -4,20 +4,21 @@
 
 #include "tierbench/base/statistics.h"
 #include "tierbench/load/source.h"
+#include "tierbench/plugin/plugin.h"
 #include "tiers/cost.h"
 #include "tiers/testing.h"
 
 #include <stdbool.h>
 
 #define RUN_POLICIES_MAX     16
-#define RUN_POLICY_BYTES_MAX 32
+#define RUN_POLICY_BYTES_MAX PLUGIN_NAME_BYTES_MAX
 #define RUN_SAMPLES_SPARE    1000 /* For --requests, in addition to those for --seconds; even */
 
 /* X(type, field, default, minimum, maximum, help), in addition to those in source.h. */
 #define RUN_OPTIONS(X)                                                                             \
     X(list, policy, "lru", 0, 0,                                                                   \
-      "Eviction policies of the hot tier, separated by commas. A path such as ./mine.so loads "    \
-      "your own.")                                                                                 \
+      "Eviction policies of the hot tier, separated by commas, such as lru,s3fifo:small=0.2. "     \
+      "A path such as ./mine.so loads your own.")                                                  \
     X(count, rounds, "1", 1, STATISTICS_ROUNDS_MAX,                                                \
       "Measurements of each policy, with the seeds --seed, --seed + 1, ...")                       \
     X(real, speed, "0", 0, 1e9,                                                                    \

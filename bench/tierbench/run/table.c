@@ -7,6 +7,7 @@
 #include "tierbench/run/splits.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #define MIB              1048576.0
 #define SERIES_LINES_MAX 20
@@ -146,11 +147,17 @@ static void table_policy(const struct run_report *report, const struct run_outco
 
 static void table_comparison(const struct run_report *report, FILE *out)
 {
-    fprintf(out, "\n%-10s %10s %8s %8s %8s %10s %10s %10s %8s %9s\n", "policy", "reads/s", "hot %",
-            "warm %", "cold %", "p50 us", "p99 us", "p99.9 us", "written", "cost");
+    int width = 10;
+
+    for (size_t i = 0; i < report->n_outcomes; i++) {
+        int length = (int)strlen(report->outcomes[i]->rounds[0]->policy);
+        width = length > width ? length : width;
+    }
+    fprintf(out, "\n%-*s %10s %8s %8s %8s %10s %10s %10s %8s %9s\n", width, "policy", "reads/s",
+            "hot %", "warm %", "cold %", "p50 us", "p99 us", "p99.9 us", "written", "cost");
     for (size_t i = 0; i < report->n_outcomes; i++) {
         const struct run_outcome *outcome = report->outcomes[i];
-        fprintf(out, "%-10s %10.0f", outcome->rounds[0]->policy,
+        fprintf(out, "%-*s %10.0f", width, outcome->rounds[0]->policy,
                 run_outcome_mean(outcome, FIGURE_reads_per_second));
         if (outcome->reads.count == 0) {
             fprintf(out, " %8s %8s %8s %10s %10s %10s", "-", "-", "-", "-", "-", "-");

@@ -29,7 +29,8 @@ static void print_help(void)
          "miss ratios. Each read and write is an access, and a miss inserts the key. The\n"
          "first access to a key is a miss.\n"
          "\n"
-         "  --policies LIST    Policies to compare, separated by commas. [all]\n"
+         "  --policies LIST    Policies to compare, separated by commas, or all.\n"
+         "                     [all but fifo, lfu and lirs]\n"
          "  --policy FILE.so   A policy of your own, beside those of --policies. See\n"
          "                     docs/guides/own-policy.md.\n"
          "  --capacities LIST  Cache sizes: shares of the distinct keys (1% or 0.01),\n"
@@ -54,11 +55,9 @@ static void print_help(void)
          "                     with their defaults:\n");
     trace_generate_help(stdout);
     printf("\n%s", trace_reader_help);
-    fputs("\nPolicies:", stdout);
-    for (size_t i = 0; policy_at(i) != NULL; i++) {
-        printf(" %s", policy_at(i)->name);
-    }
-    puts(" " ENSEMBLE "\n\n" SIMULATE_BELADY
+    putchar('\n');
+    plugin_policies_help(stdout);
+    puts("\n" ENSEMBLE " follows the best of the first eight policies.\n" SIMULATE_BELADY
          " shows the fewest possible misses, if capacities count objects. Name it\n"
          "in --policies to get it in CSV, or for more than 5 million requests.");
 }
@@ -78,37 +77,54 @@ static int add_policy(struct simulate_options *options, const char *name,
     return 0;
 }
 
-static int add_policy_named(struct simulate_options *options, const char *name)
+/* The policies that the engine can choose from, and the ensemble of them. */
+static int add_usual_policies(struct simulate_options *options)
 {
-    if (plugin_is_path(name)) {
-        const struct policy_type *own = plugin_load(name);
-        return own != NULL ? add_policy(options, own->name, own) : -1;
-    }
-    if (strcmp(name, SIMULATE_BELADY) == 0) {
-        options->belady_named = true;
-        return 0;
-    }
-    bool all = strcmp(name, "all") == 0;
-    const struct policy_type *type = policy_find(name);
-
-    options->policies_chosen = true;
-    options->ensemble_named |= strcmp(name, ENSEMBLE) == 0;
-    for (size_t i = 0; all && policy_at(i) != NULL; i++) {
+    for (size_t i = 0; policy_at(i) != NULL; i++) {
         if (add_policy(options, policy_at(i)->name, policy_at(i)) != 0) {
             return -1;
         }
     }
-    if (all || strcmp(name, ENSEMBLE) == 0) {
+    return add_policy(options, ENSEMBLE, &policy_auto);
+}
+
+/* Call it when all libraries are loaded: one of them may have taken such a name. */
+static int add_extra_policies(struct simulate_options *options)
+{
+    for (size_t i = 0; tiers_policy_extra_at(i) != NULL; i++) {
+        const struct policy_type *type = policy_find(tiers_policy_extra_at(i)->name);
+        if (add_policy(options, type->name, type) != 0) {
+            return -1;
+        }
+    }
+    return 0;
+}
+
+static int add_policy_named(struct simulate_options *options, const char *name)
+{
+    if (strcmp(name, SIMULATE_BELADY) == 0) {
+        options->belady_named = true;
+        return 0;
+    }
+    options->policies_chosen |= !plugin_is_path(name);
+    if (strcmp(name, "all") == 0) {
+        options->all_named = true;
+        return add_usual_policies(options);
+    }
+    if (strcmp(name, ENSEMBLE) == 0) {
+        options->ensemble_named = true;
         return add_policy(options, ENSEMBLE, &policy_auto);
     }
     if (strcmp(name, policy_auto.name) == 0) {
         /* An alias from release 0.1.0. Programs look for it in the report. */
         return add_policy(options, policy_auto.name, &policy_auto);
     }
-    if (type == NULL) {
-        return options_refuse("policies", name, "no such policy (--help lists all)");
+    const char *unknown = plugin_unknown(name);
+    if (unknown != NULL) {
+        return options_refuse("policies", name, unknown);
     }
-    return add_policy(options, type->name, type);
+    const struct policy_type *type = plugin_policy(name);
+    return type != NULL ? add_policy(options, type->name, type) : -1;
 }
 
 static int add_ignored(struct simulate_options *options, const char *text)
@@ -303,7 +319,10 @@ static int derive_fields(struct simulate_options *options, int argc, char **argv
         return -1;
     }
     if ((!options->policies_chosen || options->n_policies == 0) &&
-        add_policy_named(options, "all") != 0) {
+        add_usual_policies(options) != 0) {
+        return -1;
+    }
+    if (options->all_named && add_extra_policies(options) != 0) {
         return -1;
     }
     derive_ensemble_name(options);

@@ -37,9 +37,10 @@ struct simulate_options {
     const char *generate;
     struct simulate_policy policies[SIMULATE_POLICIES_MAX];
     size_t n_policies;
-    bool policies_chosen; /* Else all built-in ones run */
-    bool ensemble_named;  /* By that name, and not only as a part of `all` */
-    bool belady_named;    /* In --policies, although it is not one of `policies` */
+    bool policies_chosen; /* Else those of policy_at() and the ensemble run */
+    bool all_named;
+    bool ensemble_named; /* By that name, and not only as a part of `all` */
+    bool belady_named;   /* In --policies, although it is not one of `policies` */
     struct simulate_capacity capacities[SIMULATE_CAPACITIES_MAX];
     size_t n_capacities;
     bool capacities_given;

@@ -1,0 +1,163 @@
+/* The placement rules of plugin.h. A library's rule gets a guard around it, which checks each rank
+ * against the contract of tiers/placement.h. Any thread may ask for ranks. */
+#include "tierbench/plugin/plugin.h"
+
+#include "tierbench/base/options.h"
+#include "tierbench/plugin/guard.h"
+#include "tierbench/plugin/library.h"
+#include "tierbench/plugin/watch.h"
+#include "tiers/tiers.h"
+
+#include <dlfcn.h>
+#include <string.h>
+
+struct own {
+    struct library library;
+    struct tiers_rule exported;
+    struct tiers_rule guarded;
+    struct watch_site site;
+    char subject[PATH_MAX + 64];
+};
+
+/* The one after the last is the library that is being loaded. */
+static struct own owns[GUARDS_MAX + 1];
+static size_t n_owns;
+
+/* Asks twice, since a rank that depends on more than the history would spoil the figures unseen. */
+static unsigned guard_rank(const struct own *own, const struct tiers_key_use *use)
+{
+    struct tiers_key_use copy = *use;
+
+    watch_suspect(own->subject);
+    watch_enter(&own->site);
+    unsigned rank = own->exported.rank(&copy), again = own->exported.rank(&copy);
+    watch_leave();
+    if (memcmp(&copy, use, sizeof(copy)) != 0) {
+        watch_fail(&own->site, "changed the history; a rule must only read it");
+    }
+    if (rank != again) {
+        watch_fail(&own->site,
+                   "returned %u and then %u for the same history; a rule must keep no state", rank,
+                   again);
+    }
+    if (rank > INT_MAX) {
+        watch_fail(&own->site,
+                   "returned %d for count %u and recency %u; a rank must not be below 0", (int)rank,
+                   use->count, use->recency);
+    }
+    return rank;
+}
+
+#define X(i)                                                                                       \
+    static unsigned guard_rank_##i(const struct tiers_key_use *use)                                \
+    {                                                                                              \
+        return guard_rank(&owns[i], use);                                                          \
+    }
+GUARD_NUMBERS(X)
+#undef X
+
+static unsigned (*const ranks[GUARDS_MAX])(const struct tiers_key_use *use) = {
+#define X(i) guard_rank_##i,
+    GUARD_NUMBERS(X)
+#undef X
+};
+
+static bool name_is_free(const struct library *library, const char *name)
+{
+    static const char *const rows[] = {"all", "auto", "default", "lru", "belady"};
+    const char *holder = tiers_rule_find(name) != NULL ? "tierbench" : NULL;
+
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        holder = strcmp(rows[i], name) == 0 ? "tierbench" : holder;
+    }
+    for (size_t i = 0; i < n_owns; i++) {
+        holder = strcmp(owns[i].guarded.name, name) == 0 ? owns[i].library.path : holder;
+    }
+    if (holder != NULL) {
+        library_refuse(library->path, "rule %s: the name is taken by %s; change .name", name,
+                       holder);
+    }
+    return holder == NULL;
+}
+
+/* The rule that the library exports, or NULL after a message. */
+static const struct tiers_rule *rule_of(const struct library *library)
+{
+    const struct tiers_rule_export *exported = dlsym(library->handle, LIBRARY_RULE_SYMBOL);
+
+    if (exported != NULL && exported->interface_version != TIERS_RULE_INTERFACE_VERSION) {
+        library_refuse(library->path,
+                       "built for version %u of the rule interface, but this tierbench has version "
+                       "%d; build it again with the tiers/placement.h of this release",
+                       exported->interface_version, TIERS_RULE_INTERFACE_VERSION);
+        return NULL;
+    }
+    if (exported == NULL && dlsym(library->handle, LIBRARY_POLICY_SYMBOL) != NULL) {
+        library_refuse(library->path,
+                       "exports an eviction policy, not a placement rule; give it to --policy");
+        return NULL;
+    }
+    if (exported == NULL || exported->rule == NULL) {
+        library_refuse(library->path, "exports no rule; after `const struct tiers_rule mine = "
+                                      "{...};` add the line `TIERS_RULE_EXPORT(mine);`");
+        return NULL;
+    }
+    const struct tiers_rule *rule = exported->rule;
+    if (!library_name_is_fit(library, "rule", rule->name) || !name_is_free(library, rule->name)) {
+        return NULL;
+    }
+    if (rule->rank == NULL) {
+        library_refuse(library->path,
+                       "rule %s: rank is NULL, but every rule must have this function", rule->name);
+        return NULL;
+    }
+    return rule;
+}
+
+/* Returns the guarded rule of the library, which may have been loaded before. */
+static const void *own_examine(const struct library *library)
+{
+    struct own *own = &owns[n_owns];
+
+    for (size_t i = 0; i < n_owns; i++) {
+        if (owns[i].library.handle == library->handle) {
+            return &owns[i].guarded;
+        }
+    }
+    const struct tiers_rule *rule = rule_of(library);
+    if (rule == NULL) {
+        return NULL;
+    }
+    if (n_owns == GUARDS_MAX) {
+        library_refuse(library->path, "at most %d libraries of rules can be loaded", GUARDS_MAX);
+        return NULL;
+    }
+    snprintf(own->subject, sizeof(own->subject), "%s: rule %.32s", library->path, rule->name);
+    own->site = (struct watch_site){own->subject, "rank"};
+    own->exported = own->guarded = *rule;
+    own->guarded.rank = ranks[n_owns++];
+    return &own->guarded;
+}
+
+const struct tiers_rule *plugin_rule(const char *word)
+{
+    const struct tiers_rule *rule = tiers_rule_find(word);
+    const char *slash = strrchr(word, '/');
+    char why[256] = "no such rule; give a file such as ./mine.so, or one of:";
+
+    if (strchr(slash != NULL ? slash : word, '=') != NULL) {
+        (void)options_refuse("placement", word, "a rule takes no parameters");
+        return NULL;
+    }
+    if (plugin_is_path(word)) {
+        return library_load(&owns[n_owns].library, word, own_examine);
+    }
+    if (rule == NULL) {
+        for (size_t i = 0; tiers_placement_rule_at(i) != NULL; i++) {
+            size_t used = strlen(why);
+            snprintf(why + used, sizeof(why) - used, " %s", tiers_placement_rule_at(i));
+        }
+        (void)options_refuse("placement", word, why);
+    }
+    return rule;
+}
