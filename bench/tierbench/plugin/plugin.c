@@ -259,7 +259,7 @@ const struct policy_type *plugin_policy(const char *word)
     return base == NULL || *parameters == '\0' ? base : variant_find(word, base, parameters);
 }
 
-void plugin_policies_help(FILE *out)
+void plugin_policies_help(const char *other, FILE *out)
 {
     const struct policy_type *(*const lists[])(size_t) = {policy_at, tiers_policy_extra_at};
 
@@ -269,8 +269,8 @@ void plugin_policies_help(FILE *out)
             fprintf(out, " %s", lists[list](i)->name);
         }
     }
-    fputs("\nParameters follow the name, as in s3fifo:small=0.2:hits=1. With their defaults:\n",
-          out);
+    fprintf(out, " %s\n", other);
+    fputs("Parameters follow the name, as in s3fifo:small=0.2:hits=1. With their defaults:\n", out);
     for (size_t list = 0; list < 2; list++) {
         for (size_t i = 0; lists[list](i) != NULL; i++) {
             variant_help(lists[list](i), out);

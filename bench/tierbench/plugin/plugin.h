@@ -25,8 +25,8 @@ const struct policy_type *plugin_policy(const char *word);
 /* Why the word names neither a policy nor a file, for a message; or NULL. */
 const char *plugin_unknown(const char *word);
 
-/* Lists the built-in policies and their parameters, for --help. */
-void plugin_policies_help(FILE *out);
+/* Lists the built-in policies and their parameters, for --help. `other` is the last name in the list. */
+void plugin_policies_help(const char *other, FILE *out);
 
 /* The rule of a word such as `balanced` or `./mine.so`. Returns the same rule for the same file, or NULL
  * after one line on stderr. */

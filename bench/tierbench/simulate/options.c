@@ -56,7 +56,7 @@ static void print_help(void)
     trace_generate_help(stdout);
     printf("\n%s", trace_reader_help);
     putchar('\n');
-    plugin_policies_help(stdout);
+    plugin_policies_help(ENSEMBLE, stdout);
     puts("\n" ENSEMBLE " follows the best of the first eight policies.\n" SIMULATE_BELADY
          " shows the fewest possible misses, if capacities count objects. Name it\n"
          "in --policies to get it in CSV, or for more than 5 million requests.");
