@@ -89,17 +89,23 @@ static void skip_if_sanitized(void)
     }
 }
 
+static void check_policy(const struct policy_type *type, struct random *random)
+{
+    uint64_t before = allocated_bytes();
+    struct hot *hot = open_hot(type);
+
+    requests(hot, type->name, before, random);
+    hot_close(hot);
+}
+
 static void no_policy_takes_more_memory_than_the_budget(void **state)
 {
     skip_if_sanitized();
     struct random random = random_new();
     for (size_t i = 0; policy_at(i) != NULL; i++) {
-        const struct policy_type *type = policy_at(i);
-        uint64_t before = allocated_bytes();
-        struct hot *hot = open_hot(type);
-        requests(hot, type->name, before, &random);
-        hot_close(hot);
+        check_policy(policy_at(i), &random);
     }
+    check_policy(policy_find("lirs"), &random);
 }
 
 static void the_budget_holds_while_one_policy_follows_another(void **state)

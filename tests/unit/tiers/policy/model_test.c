@@ -261,6 +261,53 @@ static void s3fifo_access(struct model *model, uint64_t key)
     queue_push(returns ? &model->b : &model->a, key);
 }
 
+static void fifo_access(struct model *model, uint64_t key)
+{
+    if (!queue_has(&model->a, key)) {
+        queue_push_bounded(&model->a, key, CAPACITY);
+    }
+}
+
+static void lfu_access(struct model *model, uint64_t key)
+{
+    if (!queue_take(&model->a, key)) {
+        uint64_t rarest = model->a.keys[0];
+        for (size_t i = 0; i < model->a.n; i++) {
+            uint64_t each = model->a.keys[i];
+            rarest = model->marks[each] < model->marks[rarest] ? each : rarest;
+        }
+        assert_true(model->a.n < CAPACITY || queue_take(&model->a, rarest));
+        model->marks[key] = 0;
+    }
+    model->marks[key] += model->marks[key] < 255;
+    queue_push(&model->a, key);
+}
+
+/* a: the LIR keys. b: the one resident HIR key. ghost_a: the stack. ghost_b: its evicted keys. */
+static void lirs_access(struct model *model, uint64_t key)
+{
+    bool was_in_stack = queue_take(&model->ghost_a, key);
+
+    (void)queue_take(&model->ghost_b, key);
+    if (!queue_take(&model->a, key) && !queue_take(&model->b, key) && model->b.n > 0) {
+        uint64_t evicted = queue_pop(&model->b);
+        if (queue_has(&model->ghost_a, evicted)) {
+            queue_push(&model->ghost_b, evicted);
+        }
+        if (model->ghost_b.n > CAPACITY) {
+            assert_true(queue_take(&model->ghost_a, queue_pop(&model->ghost_b)));
+        }
+    }
+    queue_push(&model->ghost_a, key);
+    queue_push(was_in_stack || model->a.n < CAPACITY - 1 ? &model->a : &model->b, key);
+    if (model->a.n == CAPACITY) {
+        queue_push(&model->b, queue_pop(&model->a));
+    }
+    while (!queue_has(&model->a, model->ghost_a.keys[0])) {
+        (void)queue_take(&model->ghost_b, queue_pop(&model->ghost_a));
+    }
+}
+
 /* Popular keys, a loop, and now and then any key, in turns. */
 static uint64_t next_key(struct random *random, size_t i)
 {
@@ -329,13 +376,29 @@ static void s3fifo_is_its_model(void **state)
     assert_equals_model("s3fifo", s3fifo_access);
 }
 
+static void fifo_is_its_model(void **state)
+{
+    assert_equals_model("fifo", fifo_access);
+}
+
+static void lfu_is_its_model(void **state)
+{
+    assert_equals_model("lfu", lfu_access);
+}
+
+static void lirs_is_its_model(void **state)
+{
+    assert_equals_model("lirs", lirs_access);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lru_is_its_model),    cmocka_unit_test(clock_is_its_model),
         cmocka_unit_test(sieve_is_its_model),  cmocka_unit_test(slru_is_its_model),
         cmocka_unit_test(twoq_is_its_model),   cmocka_unit_test(arc_is_its_model),
-        cmocka_unit_test(s3fifo_is_its_model),
+        cmocka_unit_test(s3fifo_is_its_model), cmocka_unit_test(fifo_is_its_model),
+        cmocka_unit_test(lfu_is_its_model),    cmocka_unit_test(lirs_is_its_model),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

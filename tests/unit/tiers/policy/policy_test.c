@@ -31,12 +31,13 @@ static void registered_policies_are_found_by_name_but_not_by_number(void **state
     static struct policy_type types[TIERS_POLICY_REGISTERED_MAX + 1];
     static char names[TIERS_POLICY_REGISTERED_MAX + 1][16];
 
+    assert_ptr_equal(policy_find("fifo"), tiers_policy_extra_at(0));
     for (int i = 0; i <= TIERS_POLICY_REGISTERED_MAX; i++) {
         bool fits = i < TIERS_POLICY_REGISTERED_MAX;
         snprintf(names[i], sizeof(names[i]), "mine%d", i);
-        types[i] = lru_named(names[i]);
+        types[i] = lru_named(i == 0 ? "fifo" : names[i]); /* The name of an extra is free */
         assert_int_equal(tiers_policy_register(&types[i]), fits);
-        assert_ptr_equal(policy_find(names[i]), fits ? &types[i] : NULL);
+        assert_ptr_equal(policy_find(types[i].name), fits ? &types[i] : NULL);
         struct policy_type namesake = types[0];
         assert_false(tiers_policy_register(&namesake));
         assert_true(tiers_policy_register(&types[0]));

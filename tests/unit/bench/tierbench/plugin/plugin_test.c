@@ -143,6 +143,21 @@ static void the_longest_name_stays_whole(void **state)
     assert_runs(RUN, BROKEN_PATH, "\n2Q+_-67890123456789012345678901,");
 }
 
+static void a_library_may_have_the_name_of_a_policy_that_came_later(void **state)
+{
+    setenv("POLICY_NAME", "fifo", 1);
+    assert_runs(SIMULATE, "all," BROKEN_PATH, "\nfifo,");
+    assert_runs(RUN, BROKEN_PATH, "\nfifo,");
+    assert_refused("fifo," BROKEN_PATH, "policy fifo: the name is taken by tierbench");
+}
+
+static void a_path_may_look_like_parameters(void **state)
+{
+    assert_int_equal(mkdir("a:b=1", 0700), 0);
+    library_copy("a:b=1/mine.so", 0, 0);
+    assert_runs(SIMULATE, "a:b=1/mine.so", "\nmine,");
+}
+
 static void two_libraries_cannot_share_a_name(void **state)
 {
     library_copy("mine.1.so", 0, 0);
@@ -176,6 +191,8 @@ int main(void)
         INSIDE(each_missing_function_is_named),
         INSIDE(unfit_names_are_refused),
         INSIDE(the_longest_name_stays_whole),
+        INSIDE(a_library_may_have_the_name_of_a_policy_that_came_later),
+        INSIDE(a_path_may_look_like_parameters),
         INSIDE(two_libraries_cannot_share_a_name),
         INSIDE(sixteen_libraries_run_at_once),
     };

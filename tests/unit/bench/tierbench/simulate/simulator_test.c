@@ -41,6 +41,7 @@ static const struct tolerance {
     {"sieve", "sieve", EXACT, EXACT}, {"twoq", "twoQ", 0.01, 0.01},
     {"arc", "arc", 0.01, 0.01},       {"s3fifo", "s3fifo", 0.01, 0.01},
     {"slru", "slru", 0.01, 1},        {"wtinylfu", "wtinylfu", 0.01, 1},
+    {"fifo", "fifo", EXACT, EXACT},   {"lirs", "lirs", 0.001, 0.001},
 };
 #define N_TOLERANCES (sizeof(tolerances) / sizeof(tolerances[0]))
 
@@ -71,10 +72,12 @@ static struct simulate_job *run_all(const struct trace *trace, const uint64_t *c
     const struct policy_type *types[POLICIES_MAX];
     size_t n_policies = 0, n = 0;
 
-    while (policy_at(n_policies) != NULL && n_policies < POLICIES_MAX - 1) {
+    while (policy_at(n_policies) != NULL && n_policies < POLICIES_MAX - 3) {
         types[n_policies] = policy_at(n_policies);
         n_policies++;
     }
+    types[n_policies++] = policy_find("fifo");
+    types[n_policies++] = policy_find("lirs");
     types[n_policies++] = &policy_auto;
     struct simulate_job *jobs = calloc(n_capacities * n_policies, sizeof(*jobs));
     assert_non_null(jobs);
@@ -112,14 +115,14 @@ static size_t compare(const char *trace_name, const struct simulate_job *job, do
     return 1;
 }
 
-/* The ensemble is within 0.01 of the best of the others; the jobs of one capacity. */
+/* The ensemble is within 0.01 of the best of its policies; the jobs of one capacity. */
 static size_t compare_ensemble(const char *trace_name, const struct simulate_job *jobs,
                                size_t n_policies)
 {
     double least = 1, found = miss_ratio(&jobs[n_policies - 1]);
 
     assert_ptr_equal(jobs[n_policies - 1].simulation.policy, &policy_auto);
-    for (size_t p = 0; p + 1 < n_policies; p++) {
+    for (size_t p = 0; policy_at(p) != NULL; p++) {
         least = miss_ratio(&jobs[p]) < least ? miss_ratio(&jobs[p]) : least;
     }
     if (found <= least + 0.01) {
@@ -136,22 +139,30 @@ static const struct {
     uint64_t capacity;
     double ratios[N_TOLERANCES];
 } generated[] = {
-    {"zipf", 822, {0.530568, 0.518982, 0.435891, 0.450101, 0.437355, 0.433500, 0.444361, 0.434722}},
+    {"zipf",
+     822,
+     {0.530568, 0.518982, 0.435891, 0.450101, 0.437355, 0.433500, 0.444361, 0.434722, 0.571452,
+      0.436976}},
     {"zipf",
      8219,
-     {0.299066, 0.289958, 0.251211, 0.262005, 0.251476, 0.248298, 0.253674, 0.246076}},
+     {0.299066, 0.289958, 0.251211, 0.262005, 0.251476, 0.248298, 0.253674, 0.246076, 0.336079,
+      0.251675}},
     {"shift",
      715,
-     {0.716930, 0.712837, 0.725482, 0.696501, 0.686149, 0.689719, 0.699073, 0.704936}},
+     {0.716930, 0.712837, 0.725482, 0.696501, 0.686149, 0.689719, 0.699073, 0.704936, 0.722963,
+      0.683807}},
     {"shift",
      7147,
-     {0.114435, 0.114574, 0.137402, 0.135012, 0.114838, 0.122855, 0.115371, 0.223171}},
+     {0.114435, 0.114574, 0.137402, 0.135012, 0.114838, 0.122855, 0.115371, 0.223171, 0.132957,
+      0.131579}},
     {"scan",
      3211,
-     {0.537903, 0.528968, 0.463316, 0.472646, 0.461040, 0.459083, 0.469525, 0.462805}},
+     {0.537903, 0.528968, 0.463316, 0.472646, 0.461040, 0.459083, 0.469525, 0.462805, 0.570433,
+      0.461561}},
     {"scan",
      32105,
-     {0.383089, 0.369152, 0.334218, 0.346718, 0.325215, 0.332157, 0.340037, 0.340017}},
+     {0.383089, 0.369152, 0.334218, 0.346718, 0.325215, 0.332157, 0.340037, 0.340017, 0.409992,
+      0.326943}},
 };
 
 static void generated_traces_give_the_misses_of_the_reference(void **state)
