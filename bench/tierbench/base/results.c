@@ -89,17 +89,24 @@ static json_t *processor_name(const char *fallback)
     return results_text(name);
 }
 
+uint64_t results_cores(void)
+{
+    cpu_set_t allowed;
+    long cores = sched_getaffinity(0, sizeof(allowed), &allowed) == 0
+                     ? CPU_COUNT(&allowed)
+                     : sysconf(_SC_NPROCESSORS_ONLN);
+
+    return cores > 0 ? (uint64_t)cores : 1;
+}
+
 static json_t *machine(void)
 {
     struct utsname names = {.sysname = "unknown", .machine = "unknown"};
     char system[LINE_BYTES];
-    cpu_set_t allowed;
 
     uname(&names);
     text_format(system, sizeof(system), "%s %s %s", names.sysname, names.release, names.machine);
-    json_int_t cores = sched_getaffinity(0, sizeof(allowed), &allowed) == 0
-                           ? CPU_COUNT(&allowed)
-                           : sysconf(_SC_NPROCESSORS_ONLN);
+    json_int_t cores = (json_int_t)results_cores();
     json_int_t pages = sysconf(_SC_PHYS_PAGES);
     return json_pack("{s:o, s:I, s:I, s:o}", "processor", processor_name(names.machine), "cores",
                      cores, "memory_bytes", pages > 0 ? pages * sysconf(_SC_PAGESIZE) : 0, "system",
@@ -137,6 +144,11 @@ json_t *results_about_rounds(const char *command, bool seeded, uint64_t seed, si
         json_array_clear(json_object_get(about, "seeds"));
     }
     return about;
+}
+
+json_t *results_number(double value)
+{
+    return isfinite(value) ? json_real(value) : json_null();
 }
 
 json_t *results_unless(int error, json_t *value)

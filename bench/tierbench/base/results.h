@@ -13,6 +13,9 @@
  * arguments. */
 void results_begin(int argc, char **argv);
 
+/* The cores that this process may use. */
+uint64_t results_cores(void);
+
 /* Returns the member "about": command, version, command line, time, machine, and the seed of each
  * round. NULL if out of memory, like the next functions. */
 json_t *results_about(const char *command, const uint64_t *seeds, size_t n_seeds);
@@ -30,6 +33,9 @@ json_t *results_share_interval(const double *values, size_t n);
 
 /* Returns a JSON string, with U+FFFD for each byte that is not UTF-8. */
 json_t *results_text(const char *text);
+
+/* Returns a JSON number, or null for NAN. */
+json_t *results_number(double value);
 
 /* Returns `value`, unless `error` says that a part of it is missing. Then it frees it. */
 json_t *results_unless(int error, json_t *value);

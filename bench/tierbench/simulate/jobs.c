@@ -2,14 +2,14 @@
  * thread is a worker, too, unless it draws the progress bar. The first failure ends all workers. */
 #include "tierbench/simulate/jobs.h"
 
+#include "tierbench/base/progress.h"
+
 #include <errno.h>
 #include <pthread.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
-#define BAR_COLUMNS     40
 #define BAR_INTERVAL_MS 100
 #define NS_PER_MS       1000000L
 
@@ -47,16 +47,6 @@ static void *run_jobs(void *argument)
     return NULL;
 }
 
-static void draw_bar(uint64_t done, uint64_t all)
-{
-    double share = all == 0 ? 1 : (double)done / (double)all;
-    int filled = (int)(share * BAR_COLUMNS);
-
-    fprintf(stderr, "\r[%.*s%*s] %3.0f %%", filled, "########################################",
-            BAR_COLUMNS - filled, "", share * 100);
-    fflush(stderr);
-}
-
 /* Waits for the workers, and updates the bar. */
 static void watch_jobs(struct pool *pool)
 {
@@ -68,7 +58,7 @@ static void watch_jobs(struct pool *pool)
     pthread_mutex_lock(&pool->lock);
     while (pool->running > 0) {
         struct timespec until;
-        draw_bar(atomic_load(&pool->requests_done), all);
+        progress_draw(atomic_load(&pool->requests_done), all);
         clock_gettime(CLOCK_REALTIME, &until);
         until.tv_nsec += BAR_INTERVAL_MS * NS_PER_MS;
         if (until.tv_nsec >= 1000 * NS_PER_MS) {
@@ -78,7 +68,7 @@ static void watch_jobs(struct pool *pool)
         (void)pthread_cond_timedwait(&pool->changed, &pool->lock, &until); /* Then checks again */
     }
     pthread_mutex_unlock(&pool->lock);
-    fprintf(stderr, "\r\033[K"); /* Clears the line for the result */
+    progress_clear();
 }
 
 int simulate_jobs_run(struct simulate_job *jobs, size_t n_jobs, size_t threads)

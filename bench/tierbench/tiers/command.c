@@ -1,133 +1,162 @@
-/* `tierbench tiers`: reads the options, plays the trace through the engine, adds the ideal caches,
- * and writes the report. A signal ends it without a report, after the data is removed. */
+/* `tierbench tiers`: reads the traces, lays out the cases and their rows, has them measured, and
+ * writes the reports. A row that fails is left out, and the exit status is 1. A signal ends the
+ * command without a report, after the data is removed. */
 #include "tierbench/tiers/command.h"
 
 #include "tierbench/base/ending.h"
 #include "tierbench/base/output.h"
 #include "tierbench/base/plot.h"
+#include "tierbench/base/text.h"
 #include "tierbench/page/page.h"
-#include "tierbench/tiers/ideal.h"
-#include "tierbench/tiers/play.h"
+#include "tierbench/tiers/export.h"
+#include "tierbench/tiers/jobs.h"
 #include "tierbench/tiers/plot.h"
-#include "tierbench/tiers/report.h"
-#include "tiers/tiers.h"
+#include "tierbench/tiers/table.h"
 
+#include <stdlib.h>
 #include <string.h>
 
-#define RATE_DEFAULT 1000
+#define RATE_DEFAULT        1000
+#define INDEX_BYTES_PER_KEY 48 /* About, for the keys of a workload */
 
-#define OPTION(type, name, field, text_default, least, most, help)                                 \
-    {                                                                                              \
-        OPTION_##type, name, offsetof(struct placement_options, field), text_default, least, most, \
-            help                                                                                   \
-    }
-
-static const struct option_entry entries[] = {
-    OPTION(real, "rate", rate, "0", 0, 1e9,
-           "Requests per second; 0 follows the trace's times, or is 1000 if it has none."),
-    OPTION(bytes, "hot_bytes", hot_bytes, "1MiB", 1048576, 1e15, "Memory of the hot tier."),
-    OPTION(bytes, "warm_bytes", warm_bytes, "16MiB", 1048576, 1e15,
-           "Size of the warm tier, with the index of all keys."),
-    OPTION(text, "value_bytes", source.value_bytes, "", 0, 0,
-           "Size of values after compression: N, a range N-M, or trace for its sizes. [256; trace "
-           "for a published format with sizes]"),
-    OPTION(text, "placement", placement, "", 0, 0,
-           "Only this row of the engine: default, frequency, scan, balanced or recency."),
-    OPTION(text, "generate", source.generate, "", 0, 0, "Generated trace: zipf, shift or scan."),
-    OPTION(count, "requests", source.requests, "0", 0, 1e18,
-           "Number of requests; 0 plays the trace once."),
-    OPTION(text, "columns", source.columns, "", 0, 0, "Columns of a CSV trace."),
-    OPTION(text, "trace_format", source.trace_format, "", 0, 0,
-           "Format of the trace, if its content does not tell it."),
-    OPTION(text, "dir", dir, "", 0, 0, "Directory for the data. The data is removed at the end."),
-    OPTION(text, "format", format, "table", 0, 0, "Form of the report: table or json."),
-    OPTION(text, "output", output, "", 0, 0, "File for the report instead of standard output."),
-    OPTION(text, "report", report, "", 0, 0,
-           "Also writes the report as one HTML page to this file."),
-    OPTION(text, "plot", plot, "", 0, 0, "File for a chart, .svg or .png. It needs gnuplot."),
-};
-
-static const struct option_table table = {
-    .usage = "Usage: tierbench tiers [--OPTION VALUE]... [TRACE]\n"
-             "\n"
-             "Plays a trace through the tier engine under a virtual clock, and tells which\n"
-             "tiers answer the reads of its second half. The rows lru and belady show one\n"
-             "cache of as many values as the SSD held in the first row. See\n"
-             "`tierbench simulate --help` for traces.\n",
-    .entries = entries,
-    .n = sizeof(entries) / sizeof(entries[0]),
-};
-
-/* The rows of the engine. NULL behind the last. */
-static const char *row_name(size_t i)
+static int refuse_memory(void)
 {
-    return i == 0 ? PLACEMENT_DEFAULT : tiers_placement_rule_at(i - 1);
+    fputs("tierbench: out of memory\n", stderr);
+    return -1;
 }
 
-/* Returns as options_parse(). */
-static int parse(struct placement_options *options, int argc, char **argv)
+static int files_check(const struct placement_options *options)
 {
-    static const char *const formats[] = {"table", "json", NULL};
-    int parsed = options_parse(&table, options, argc, argv, &options->source.trace);
+    const char *paths[PLACEMENT_LIST_MAX + 3];
+    size_t n = options->n_files;
 
-    if (parsed != 0) {
-        return parsed;
-    }
-    if (options->source.trace == NULL && options->source.generate[0] == '\0') {
-        fputs("tierbench: give a trace file or --generate\n", stderr);
-        return -1;
-    }
-    const char *names[TIERS_PLACEMENT_RULES_MAX + 2] = {NULL};
-    for (size_t i = 0; row_name(i) != NULL; i++) {
-        names[i] = row_name(i);
-    }
-    if (options->placement[0] != '\0' &&
-        options_choose("placement", options->placement, names) < 0) {
-        return -1;
-    }
-    if (options->rate > 0 && options->rate < 1e-6) {
-        return options_refuse("rate", "", "give at least 0.000001");
-    }
-    return options_choose("format", options->format, formats) < 0 ? -1 : 0;
+    memcpy(paths, options->traces, n * sizeof(*paths));
+    paths[n++] = options->output;
+    paths[n++] = options->report;
+    paths[n++] = options->plot;
+    return output_check_apart(paths, options->n_files, n) != 0 ||
+                   output_check(options->output) != 0 ||
+                   (options->report[0] != '\0' && page_check(options->report) != 0) ||
+                   (options->plot[0] != '\0' && plot_check(options->plot) != 0)
+               ? -1
+               : 0;
 }
 
-static int rows_measure(struct placement_result *result, struct source *source)
+static int trace_open(const struct placement_options *options, size_t i,
+                      struct placement_trace *trace)
 {
-    struct placement_row *rows = result->rows;
+    struct source *source = &trace->source;
+    char text[512];
 
-    for (size_t i = 0; row_name(i) != NULL; i++) {
-        const char *only = result->options->placement;
-        if (only[0] == '\0' || strcmp(only, row_name(i)) == 0) {
-            rows[result->n_rows++].placement = row_name(i);
+    trace->name = options->traces[i];
+    trace->options = options->source;
+    trace->options.trace = i < options->n_files ? trace->name : NULL;
+    trace->options.generate = i < options->n_files ? "" : trace->name;
+    if (source_open(source, &trace->options, text, sizeof(text)) != 0) {
+        fprintf(stderr, "tierbench: %s\n", text);
+        return -1;
+    }
+    if (source->requests_max == 0) {
+        source->requests_max = source->trace.n_requests;
+    }
+    trace->rate = options->rate == 0 && !source->timed ? RATE_DEFAULT : options->rate;
+    return 0;
+}
+
+/* Returns the least size in bytes above `below`, or 0. So equal sizes count once. */
+static uint64_t size_above(const struct placement_sizes *sizes, uint64_t value_bytes,
+                           uint64_t fixed_bytes, uint64_t below)
+{
+    uint64_t least = 0;
+
+    for (const struct placement_size *size = sizes->sizes; size < sizes->sizes + sizes->n; size++) {
+        uint64_t bytes = size->bytes > 0
+                             ? size->bytes
+                             : fixed_bytes + (uint64_t)(size->share * (double)value_bytes);
+        bytes = bytes > PLACEMENT_BYTES_MIN ? bytes : PLACEMENT_BYTES_MIN;
+        if (bytes > below && (least == 0 || bytes < least)) {
+            least = bytes;
         }
     }
-    for (size_t i = 0; i < result->n_rows; i++) {
-        if (placement_play(result->options, source, &rows[i]) != 0) {
+    return least;
+}
+
+static void rows_lay_out(const struct placement_options *options, struct placement_row *row)
+{
+    for (size_t r = 0; r < options->n_rules; r++) {
+        for (size_t p = 0; p < options->n_policies; p++, row++) {
+            row->rule = options->rules[r];
+            row->placement = row->rule != NULL ? row->rule->name : PLACEMENT_DEFAULT;
+            row->policy = options->policies[p];
+            text_format(row->name, sizeof(row->name), options->n_policies > 1 ? "%s/%s" : "%s%.0s",
+                        row->placement, row->policy);
+        }
+    }
+    row[0] = (struct placement_row){.name = "lru", .kind = PLACEMENT_LRU, .placement = "lru"};
+    row[1] =
+        (struct placement_row){.name = "belady", .kind = PLACEMENT_BELADY, .placement = "belady"};
+}
+
+static void cases_add(struct placement_result *result, struct placement_trace *trace)
+{
+    const struct placement_options *options = result->options;
+    uint64_t values = source_value_bytes_all(&trace->source);
+    uint64_t index = trace->source.keys * INDEX_BYTES_PER_KEY;
+
+    for (uint64_t hot = 0; (hot = size_above(&options->hot, values, 0, hot)) != 0;) {
+        for (uint64_t warm = 0; (warm = size_above(&options->warm, values, index, warm)) != 0;) {
+            struct placement_row *rows = &result->rows[result->n_cases * result->n_rows_each];
+            rows_lay_out(options, rows);
+            result->cases[result->n_cases++] = (struct placement_case){
+                .trace = trace, .hot_bytes = hot, .warm_bytes = warm, .rows = rows};
+        }
+    }
+}
+
+static int result_open(struct placement_result *result)
+{
+    const struct placement_options *options = result->options;
+    size_t cases_max = options->n_traces * options->hot.n * options->warm.n;
+
+    result->n_rows_each = options->n_rules * options->n_policies + 2;
+    result->traces = calloc(options->n_traces, sizeof(*result->traces));
+    result->cases = calloc(cases_max, sizeof(*result->cases));
+    result->rows = calloc(cases_max * result->n_rows_each, sizeof(*result->rows));
+    if (result->traces == NULL || result->cases == NULL || result->rows == NULL) {
+        return refuse_memory();
+    }
+    for (; result->n_traces < options->n_traces; result->n_traces++) {
+        struct placement_trace *trace = &result->traces[result->n_traces];
+        if (trace_open(options, result->n_traces, trace) != 0) {
             return -1;
         }
+        cases_add(result, trace);
     }
-    int error = placement_lru(source, rows[0].warm_values, &rows[result->n_rows++]);
-    if (error == 0) {
-        error = placement_belady(source, rows[0].warm_values, &rows[result->n_rows++]);
-    }
-    if (error != 0) {
-        fprintf(stderr, "tierbench: the ideal caches: %s\n", strerror(-error));
-    }
-    return error;
+    return 0;
 }
 
-static int report_write(const struct placement_result *result)
+static void result_close(struct placement_result *result)
 {
+    for (size_t i = 0; i < result->n_traces; i++) {
+        source_close(&result->traces[i].source);
+    }
+    free(result->rows);
+    free(result->cases);
+    free(result->traces);
+}
+
+static int reports_write(const struct placement_result *result)
+{
+    static output_writer *const writers[] = {[PLACEMENT_TABLE] = placement_table,
+                                             [PLACEMENT_CSV] = placement_csv,
+                                             [PLACEMENT_JSON] = output_json};
     const struct placement_options *options = result->options;
     json_t *results = placement_json(result);
 
     if (results == NULL) {
-        fputs("tierbench: out of memory\n", stderr);
-        return -1;
+        return refuse_memory();
     }
-    int error = strcmp(options->format, "json") == 0
-                    ? output_write(options->output, output_json, results)
-                    : output_write(options->output, placement_table, result);
+    int error = output_write(options->output, writers[options->format_kind], results);
     if (options->report[0] != '\0' && page_write(results, options->report) != 0) {
         error = -1;
     }
@@ -138,41 +167,32 @@ static int report_write(const struct placement_result *result)
     return error;
 }
 
+/* Returns the exit status. */
+static int measure(const struct placement_options *options)
+{
+    struct placement_result result = {.options = options};
+    bool whole = false;
+
+    if (files_check(options) == 0 && result_open(&result) == 0) {
+        ending_defer();
+        size_t done = placement_jobs_run(&result);
+        whole = done > 0 && ending_signal() == 0 && reports_write(&result) == 0 &&
+                done == result.n_cases * result.n_rows_each;
+    }
+    result_close(&result);
+    return whole ? 0 : 1;
+}
+
 int placement_main(int argc, char **argv)
 {
-    struct placement_options options = {0};
-    struct source source;
-    struct placement_result result = {.options = &options, .source = &source};
-    char text[512];
-    int parsed = parse(&options, argc, argv);
+    struct placement_options options;
+    int parsed = placement_options_parse(&options, argc, argv);
+    int status = parsed > 0 ? 0 : 2;
 
-    if (parsed != 0) {
-        return parsed > 0 ? 0 : 2;
+    if (parsed == 0) {
+        status = measure(&options);
     }
-    const char *const paths[] = {options.source.trace, options.output, options.report,
-                                 options.plot};
-    if (output_check_apart(paths, 1, sizeof(paths) / sizeof(paths[0])) != 0 ||
-        output_check(options.output) != 0 ||
-        (options.report[0] != '\0' && page_check(options.report) != 0) ||
-        (options.plot[0] != '\0' && plot_check(options.plot) != 0)) {
-        return 1;
-    }
-    if (source_open(&source, &options.source, text, sizeof(text)) != 0) {
-        fprintf(stderr, "tierbench: %s\n", text);
-        return 1;
-    }
-    if (source.requests_max == 0) {
-        source.requests_max = source.trace.n_requests;
-    }
-    if (options.rate == 0 && !source.timed) {
-        options.rate = RATE_DEFAULT;
-    }
-    ending_defer();
-    int error = rows_measure(&result, &source);
-    if (error == 0) {
-        error = report_write(&result);
-    }
-    source_close(&source);
+    placement_options_close(&options);
     ending_raise();
-    return error == 0 ? 0 : 1;
+    return status;
 }

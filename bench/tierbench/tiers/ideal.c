@@ -47,9 +47,9 @@ static void lru_use(struct lru *lru, uint32_t key)
     }
 }
 
-int placement_lru(struct source *source, uint64_t values, struct placement_row *ret_row)
+int placement_lru(struct source *source, uint64_t values, struct placement_figures *ret_figures)
 {
-    struct placement_row row = {.placement = "lru", .warm_values = values};
+    struct placement_figures figures = {.warm_values = values};
     struct lru lru = {.head = (uint32_t)source->keys, .capacity = values};
     struct source_cursor cursor;
     struct source_request request;
@@ -67,8 +67,8 @@ int placement_lru(struct source *source, uint64_t values, struct placement_row *
     for (uint64_t i = 0; source_next(source, &cursor, &request); i++) {
         enum place place = lru.nodes[request.key].place;
         if (request.op == 'r' && i >= source->requests_max / 2) {
-            row.warm_reads += place == CACHED;
-            row.cold_reads += place == COLD;
+            figures.warm_reads += place == CACHED;
+            figures.cold_reads += place == COLD;
         }
         if (request.op == 'd') {
             lru_remove(&lru, (uint32_t)request.key, ABSENT);
@@ -77,14 +77,14 @@ int placement_lru(struct source *source, uint64_t values, struct placement_row *
         }
     }
     free(lru.nodes);
-    *ret_row = row;
+    *ret_figures = figures;
     return 0;
 }
 
 /* Each version of a key is an object of its own. So the cache keeps no value that is overwritten
  * before its next read, and each write is exactly one miss. The warm-up has every key once: the cache begins the second half
  * with the best values for it. So no cache of its size can have fewer misses there. */
-int placement_belady(struct source *source, uint64_t values, struct placement_row *ret_row)
+int placement_belady(struct source *source, uint64_t values, struct placement_figures *ret_figures)
 {
     if (source->keys + source->requests_max >= DELETED) {
         return -E2BIG;
@@ -119,7 +119,7 @@ int placement_belady(struct source *source, uint64_t values, struct placement_ro
     }
     error = belady_misses(objects, n, source->keys, values, &misses);
     if (error == 0) {
-        *ret_row = (struct placement_row){.placement = "belady",
+        *ret_figures = (struct placement_figures){
                                           .warm_values = values,
                                           .warm_reads = n - source->keys - misses,
                                           .cold_reads = misses - writes};

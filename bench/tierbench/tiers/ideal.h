@@ -5,9 +5,9 @@
 
 #include "tierbench/tiers/result.h"
 
-/* Each fills in a row for a cache of `values`, and returns 0 or a negative errno. A write puts its
+/* Each fills in the figures of a cache of `values`, and returns 0 or a negative errno. A write puts its
  * key into the cache. Only reads of existing keys count. */
-int placement_lru(struct source *source, uint64_t values, struct placement_row *ret_row);
-int placement_belady(struct source *source, uint64_t values, struct placement_row *ret_row);
+int placement_lru(struct source *source, uint64_t values, struct placement_figures *ret_figures);
+int placement_belady(struct source *source, uint64_t values, struct placement_figures *ret_figures);
 
 #endif

@@ -2,20 +2,20 @@
  * thread would. Values are random bytes, so that their size is the same in each tier. */
 #include "tierbench/tiers/play.h"
 
-#include "tierbench/base/ending.h"
-#include "tierbench/base/scratch.h"
 #include "tierbench/run/process_usage.h"
 #include "tiers/testing.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define CLOCK_START_MS 1000
 #define LOAD_GROUP     64  /* Keys in one group while loading */
-#define SIZE_SAMPLES   256 /* Of the number of values on the SSD */
+#define SIZE_SAMPLES   256 /* Of the sizes of the tiers */
 
 struct play {
-    const struct placement_options *options;
+    const struct placement_case *of;
+    _Atomic uint64_t *steps;
     struct source *source;
     struct tiers *tiers;
     struct tiers_reader *reader;
@@ -90,10 +90,11 @@ static int read_key(struct play *play, uint64_t number)
 }
 
 /* Lets the mover work. Returns 0 to go on. */
-static int step(struct play *play)
+static int step(struct play *play, uint64_t steps)
 {
+    atomic_store_explicit(play->steps, steps, memory_order_relaxed);
     tiers_simulation_step(play->tiers);
-    return ending_signal() != 0 ? TIERS_STOPPED : play->error;
+    return play->error;
 }
 
 static int load(struct play *play)
@@ -104,53 +105,73 @@ static int load(struct play *play)
     for (uint64_t first = 0; first < keys && error == 0; first += LOAD_GROUP) {
         error =
             write_keys(play, first, keys - first < LOAD_GROUP ? keys : first + LOAD_GROUP, true);
-        error = error != 0 ? error : step(play);
+        error = error != 0 ? error : step(play, first);
     }
     return error != 0 ? error : tiers_flush(play->tiers);
 }
 
-/* The counters so far, in the fields of a row. */
-static struct placement_row totals(const struct play *play)
+/* The counters so far. */
+static struct placement_figures totals(const struct play *play)
 {
     struct tiers_stats stats;
     struct process_usage usage;
 
     tiers_stats(play->tiers, &stats);
     process_usage(&usage);
-    return (struct placement_row){
+    return (struct placement_figures){
         .hot_reads = stats.hits_hot,
         .warm_reads = stats.hits_warm,
         .cold_reads = stats.hits_cold,
+        .duration_ms = play->now_ms,
         .seeks = play->traffic.seeks,
         .promoted_bytes = stats.promoted_warm_bytes,
         .demoted_bytes = stats.demoted_bytes,
         .warm_written_bytes =
             usage.io_known ? usage.written_bytes - play->traffic.written_bytes : 0,
-        .cold_written_bytes = play->traffic.written_bytes};
+        .cold_written_bytes = play->traffic.written_bytes,
+        .warm_commits = stats.warm_commits,
+#define X(cause, word, title) stats.warm_pages_##cause,
+        .warm_pages = {PLACEMENT_CAUSES(X)}};
+#undef X
 }
 
-static void row_fill(struct placement_row *row, struct placement_row before,
-                     struct placement_row after)
+static struct placement_figures totals_since(const struct play *play,
+                                             const struct placement_figures *before)
 {
-    row->engine = true;
-    row->hot_reads = after.hot_reads - before.hot_reads;
-    row->warm_reads = after.warm_reads - before.warm_reads;
-    row->cold_reads = after.cold_reads - before.cold_reads;
-    row->seeks = after.seeks - before.seeks;
-    row->promoted_bytes = after.promoted_bytes - before.promoted_bytes;
-    row->demoted_bytes = after.demoted_bytes - before.demoted_bytes;
-    row->warm_written_bytes = after.warm_written_bytes - before.warm_written_bytes;
-    row->cold_written_bytes = after.cold_written_bytes - before.cold_written_bytes;
+    struct placement_figures figures = totals(play);
+
+#define X(name) figures.name -= before->name;
+    X(hot_reads)
+    X(warm_reads)
+    X(cold_reads)
+    X(duration_ms)
+    PLACEMENT_COUNTERS(X)
+#undef X
+    for (size_t i = 0; i < PLACEMENT_CAUSES_N; i++) {
+        figures.warm_pages[i] -= before->warm_pages[i];
+    }
+    return figures;
 }
 
-static int measure(struct play *play, struct placement_row *row)
+static void sizes_add(const struct play *play, struct placement_figures *sums)
 {
-    const double rate = play->options->rate;
+    struct tiers_stats stats;
+
+    tiers_stats(play->tiers, &stats);
+    sums->warm_values += stats.warm_keys - stats.cold_keys;
+    sums->hot_used_bytes += stats.hot_bytes;
+    sums->warm_used_bytes += stats.warm_used_bytes;
+    sums->cold_used_bytes += stats.cold_bytes;
+}
+
+static int measure(struct play *play, struct placement_figures *figures)
+{
+    const double rate = play->of->trace->rate;
     const uint64_t half = play->source->requests_max / 2, stride = half / SIZE_SAMPLES + 1;
-    struct placement_row before = {0};
+    struct placement_figures before = {0}, sums = {0};
     struct source_cursor cursor;
     struct source_request request;
-    uint64_t values = 0, samples = 0;
+    uint64_t samples = 0;
     int error = 0;
 
     source_rewind(play->source);
@@ -158,14 +179,12 @@ static int measure(struct play *play, struct placement_row *row)
     for (uint64_t i = 0; error == 0 && source_next(play->source, &cursor, &request); i++) {
         play->now_ms = CLOCK_START_MS +
                        (rate > 0 ? (uint64_t)((double)i * 1000 / rate) : request.time_us / 1000);
-        error = step(play);
+        error = step(play, play->source->keys + i);
         if (i == half) {
             before = totals(play);
         }
         if (i >= half && (i - half) % stride == 0) {
-            struct tiers_stats stats;
-            tiers_stats(play->tiers, &stats);
-            values += stats.warm_keys - stats.cold_keys;
+            sizes_add(play, &sums);
             samples++;
         }
         if (error == 0) {
@@ -174,12 +193,18 @@ static int measure(struct play *play, struct placement_row *row)
                         : write_keys(play, request.key, request.key + 1, request.op == 'w');
         }
     }
-    row_fill(row, before, totals(play));
-    row->warm_values = samples > 0 ? values / samples : 0;
+    if (error == 0 && samples > 0) {
+        *figures = totals_since(play, &before);
+        figures->warm_values = sums.warm_values / samples;
+        figures->hot_used_bytes = sums.hot_used_bytes / samples;
+        figures->warm_used_bytes = sums.warm_used_bytes / samples;
+        figures->cold_used_bytes = sums.cold_used_bytes / samples;
+    }
     return error;
 }
 
-static int play_in(struct play *play, const char *dir, struct placement_row *row)
+static int play_in(struct play *play, const struct placement_row *row, const char *dir,
+                   struct placement_figures *figures)
 {
     struct tiers_options engine;
     char text[512] = "";
@@ -187,10 +212,11 @@ static int play_in(struct play *play, const char *dir, struct placement_row *row
     tiers_options_init(&engine);
     engine.warm_dir = dir;
     engine.cold_dir = dir;
-    engine.hot_bytes = play->options->hot_bytes;
-    engine.warm_bytes = play->options->warm_bytes;
-    engine.placement = strcmp(row->placement, PLACEMENT_DEFAULT) != 0 ? row->placement : NULL;
-    engine.curve_off = true;
+    engine.hot_bytes = play->of->hot_bytes;
+    engine.warm_bytes = play->of->warm_bytes;
+    engine.policy = row->policy;
+    engine.placement_rule = row->rule;
+    engine.curve_off = strcmp(row->policy, "auto") != 0;
     engine.context = play;
     engine.on_event = on_event;
     engine.on_failed = on_failed;
@@ -203,36 +229,31 @@ static int play_in(struct play *play, const char *dir, struct placement_row *row
     error = tiers_reader_open(play->tiers, &play->reader);
     if (error == 0) {
         error = load(play);
-        error = error != 0 ? error : measure(play, row);
+        error = error != 0 ? error : measure(play, figures);
         tiers_reader_close(play->reader);
     }
     (void)tiers_close(play->tiers); /* The data is not needed again */
-    if (error != 0 && ending_signal() == 0) {
-        fprintf(stderr, "tierbench: %s: %s\n", row->placement, tiers_strerror(error));
+    if (error != 0) {
+        fprintf(stderr, "tierbench: %s: %s\n", row->name, tiers_strerror(error));
     }
     return error != 0 ? -1 : 0;
 }
 
-int placement_play(const struct placement_options *options, struct source *source,
-                   struct placement_row *row)
+int placement_play(const struct placement_case *of, const struct placement_row *row,
+                   const char *dir, _Atomic uint64_t *steps, struct placement_figures *ret_figures)
 {
-    struct play play = {.options = options, .source = source, .now_ms = CLOCK_START_MS};
-    char dir[PATH_MAX];
+    struct play play = {.of = of, .source = &of->trace->source, .now_ms = CLOCK_START_MS};
 
-    if (scratch_make(options->dir, "", dir) != 0) {
-        return -1;
-    }
-    int error = -1;
+    play.steps = steps;
     workload_random_init(&play.random, 1);
-    play.value = malloc(source_value_bytes_max(source) + sizeof(uint64_t));
+    play.value = malloc(source_value_bytes_max(play.source) + sizeof(uint64_t));
     if (play.value == NULL) {
         fputs("tierbench: out of memory\n", stderr);
-    } else {
-        tiers_cold_traffic_count(&play.traffic);
-        error = play_in(&play, dir, row);
-        tiers_cold_traffic_count(NULL);
+        return -1;
     }
+    tiers_cold_traffic_count(&play.traffic);
+    int error = play_in(&play, row, dir, ret_figures);
+    tiers_cold_traffic_count(NULL);
     free(play.value);
-    scratch_remove(dir);
     return error;
 }

@@ -4,9 +4,9 @@
 
 #include "tierbench/tiers/result.h"
 
-/* Writes all keys to a new engine, plays the requests, and fills in the row, which has its name.
- * Removes the data. Returns 0, or -1 after a message on stderr or a signal (base/ending.h). */
-int placement_play(const struct placement_options *options, struct source *source,
-                   struct placement_row *row);
+/* Writes all keys to a new engine in the empty folder `dir`, and plays the requests. Counts both in
+ * `steps`. No other engine may work in the process. Returns 0, or -1 after a message on stderr. */
+int placement_play(const struct placement_case *of, const struct placement_row *row,
+                   const char *dir, _Atomic uint64_t *steps, struct placement_figures *ret_figures);
 
 #endif

@@ -1,35 +1,71 @@
-/* The options and results of `tierbench tiers`. All figures count the second half of the trace. */
+/* What `tierbench tiers` measures. A case is one trace with one size of each tier. It has a row for
+ * each rule and policy, and then the rows of LRU and Belady. All figures count the second half of the
+ * trace. */
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_RESULT_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_RESULT_H
 
-#include "tierbench/load/source.h"
+#include "tierbench/tiers/options.h"
+#include "tierbench/tiers/saved.h"
 
-#define PLACEMENT_ROWS_MAX 16
-#define PLACEMENT_DEFAULT  "default" /* The row in which the engine chooses the rule */
+#define PLACEMENT_NAME_BYTES 256
 
-struct placement_options {
-    struct source_options source;
+struct placement_trace {
+    const char *name;
+    struct source_options options;
+    struct source source;
     double rate; /* Requests per second; 0: by the trace's times */
-    uint64_t hot_bytes, warm_bytes;
-    const char *placement, *dir, *format, *output, *report, *plot;
 };
 
-struct placement_row {
-    const char *placement; /* A constant string */
-    bool engine;           /* False: an ideal cache, which has only the next four figures */
+/* X(member of a row in JSON): totals that only the engine has, beside the pages of each cause. */
+#define PLACEMENT_COUNTERS(X)                                                                      \
+    X(seeks)                                                                                       \
+    X(promoted_bytes)                                                                              \
+    X(demoted_bytes)                                                                               \
+    X(warm_written_bytes) /* 0 if the kernel does not count them */                                \
+    X(cold_written_bytes)                                                                          \
+    X(warm_commits)
+
+/* An ideal cache has only the reads and `warm_values`. */
+struct placement_figures {
     uint64_t hot_reads, warm_reads, cold_reads;
-    uint64_t warm_values; /* Values on the SSD, on average */
-    uint64_t seeks;       /* Of the hard disk, for reads and moves */
-    uint64_t promoted_bytes, demoted_bytes;
-    uint64_t warm_written_bytes; /* 0 if the kernel does not count them */
-    uint64_t cold_written_bytes;
+    uint64_t warm_values;                                     /* On average, like the next three */
+    uint64_t hot_used_bytes, warm_used_bytes, cold_used_bytes;
+    uint64_t duration_ms;
+#define X(name) uint64_t name;
+    PLACEMENT_COUNTERS(X)
+#undef X
+    uint64_t warm_pages[PLACEMENT_CAUSES_N];
+};
+
+enum placement_kind { PLACEMENT_ENGINE, PLACEMENT_LRU, PLACEMENT_BELADY };
+
+/* A row goes from waiting through running to done or failed. */
+enum placement_state { PLACEMENT_WAITING, PLACEMENT_RUNNING, PLACEMENT_DONE, PLACEMENT_FAILED };
+
+struct placement_row {
+    char name[PLACEMENT_NAME_BYTES]; /* The placement; with the policy, if there are several */
+    enum placement_kind kind;
+    const char *placement;
+    const struct tiers_rule *rule; /* NULL: the engine's default */
+    const char *policy;            /* NULL for an ideal cache */
+    enum placement_state state;
+    struct placement_figures figures; /* Once it is done */
+};
+
+struct placement_case {
+    struct placement_trace *trace;
+    uint64_t hot_bytes, warm_bytes;
+    struct placement_row *rows;
 };
 
 struct placement_result {
     const struct placement_options *options;
-    const struct source *source;
-    struct placement_row rows[PLACEMENT_ROWS_MAX];
-    size_t n_rows;
+    struct placement_trace *traces;
+    size_t n_traces;
+    struct placement_case *cases; /* By trace, then by rising hot_bytes, then by rising warm_bytes */
+    size_t n_cases;
+    struct placement_row *rows; /* Of all cases */
+    size_t n_rows_each;
 };
 
 #endif

@@ -1,0 +1,225 @@
+/* See export.h. The model of latency is that of tiers/cost.h: each read takes the time of the device
+ * that answers it, and does not wait for other work. */
+#include "tierbench/tiers/export.h"
+
+#include "tierbench/base/results.h"
+#include "tierbench/tiers/league.h"
+
+#include <math.h>
+#include <string.h>
+
+#define LOAD_BYTES 1024
+#define GB_BYTES   1e9
+#define GAP_MIN    0.001 /* Of the reads. A share of a smaller gap would be mostly luck */
+
+static uint64_t reads_of(const struct placement_figures *figures)
+{
+    return figures->hot_reads + figures->warm_reads + figures->cold_reads;
+}
+
+static double share_of(const struct placement_figures *figures, uint64_t reads)
+{
+    return reads > 0 ? (double)reads / (double)reads_of(figures) : 0;
+}
+
+static double cold_share_of(const struct placement_row *row)
+{
+    return row->state == PLACEMENT_DONE ? share_of(&row->figures, row->figures.cold_reads) : NAN;
+}
+
+static double gap_closed(const struct placement_result *result, const struct placement_case *of,
+                         const struct placement_row *row)
+{
+    double lru = cold_share_of(&of->rows[result->n_rows_each - 2]);
+    double gap = lru - cold_share_of(&of->rows[result->n_rows_each - 1]);
+
+    return gap >= GAP_MIN ? (lru - cold_share_of(row)) / gap : NAN;
+}
+
+static double read_mean_us(const struct placement_figures *figures,
+                           const struct tiers_cost_tiers *us)
+{
+    if (reads_of(figures) == 0) {
+        return NAN;
+    }
+    return share_of(figures, figures->hot_reads) * us->memory +
+           share_of(figures, figures->warm_reads) * us->ssd +
+           share_of(figures, figures->cold_reads) * us->hdd;
+}
+
+static double read_p99_us(const struct placement_figures *figures,
+                          const struct tiers_cost_tiers *us)
+{
+    uint64_t slower = reads_of(figures) / 100;
+
+    if (figures->cold_reads > slower) {
+        return us->hdd;
+    }
+    if (figures->cold_reads + figures->warm_reads > slower) {
+        return us->ssd;
+    }
+    return reads_of(figures) > 0 ? us->memory : NAN;
+}
+
+static int set_count(json_t *object, const char *name, uint64_t count)
+{
+    return json_object_set_new(object, name, json_integer((json_int_t)count));
+}
+
+static int set_engine_members(json_t *object, const struct placement_options *options,
+                              const struct placement_row *row)
+{
+    const struct placement_figures *figures = &row->figures;
+    const struct tiers_cost_tiers *prices = &options->prices_each;
+    double cost = ((double)figures->hot_used_bytes * prices->memory +
+                   (double)figures->warm_used_bytes * prices->ssd +
+                   (double)figures->cold_used_bytes * prices->hdd) /
+                  GB_BYTES;
+    double busy = figures->duration_ms > 0 ? (double)figures->seeks * options->latencies_us.hdd /
+                                                 ((double)figures->duration_ms * 1000)
+                                           : NAN;
+    int error = json_object_update_new(object, json_pack("{so so sf}", "policy",
+                                                         results_text(row->policy), "hdd_busy",
+                                                         results_number(busy), "cost", cost));
+
+#define X(name) error |= set_count(object, #name, figures->name);
+    X(hot_used_bytes)
+    X(warm_used_bytes)
+    X(cold_used_bytes)
+    PLACEMENT_COUNTERS(X)
+#undef X
+    for (size_t i = 0; i < PLACEMENT_CAUSES_N; i++) {
+        error |= set_count(object, placement_causes[i].member, figures->warm_pages[i]);
+    }
+    return error;
+}
+
+static json_t *row_json(const struct placement_result *result, const struct placement_case *of,
+                        const struct placement_row *row)
+{
+    const struct placement_figures *figures = &row->figures;
+    const struct tiers_cost_tiers *us = &result->options->latencies_us;
+    json_t *object = json_pack(
+        "{sI so sI sI so so sI sf sf sf sI so so so}", "case", (json_int_t)(of - result->cases),
+        "trace", results_text(of->trace->name), "hot_bytes", (json_int_t)of->hot_bytes,
+        "warm_bytes", (json_int_t)of->warm_bytes, "name", results_text(row->name), "placement",
+        results_text(row->placement), "reads", (json_int_t)reads_of(figures), "hot_share",
+        share_of(figures, figures->hot_reads), "warm_share", share_of(figures, figures->warm_reads),
+        "cold_share", cold_share_of(row), "warm_values", (json_int_t)figures->warm_values,
+        "gap_closed", results_number(gap_closed(result, of, row)), "read_mean_us",
+        results_number(read_mean_us(figures, us)), "read_p99_us",
+        results_number(read_p99_us(figures, us)));
+
+    return row->kind == PLACEMENT_ENGINE
+               ? results_unless(set_engine_members(object, result->options, row), object)
+               : object;
+}
+
+static json_t *case_json(const struct placement_case *of)
+{
+    const struct placement_trace *trace = of->trace;
+    char load[LOAD_BYTES];
+
+    source_describe(&trace->source, &trace->options, load, sizeof(load));
+    return json_pack("{so so sI sI sf sI sI}", "trace", results_text(trace->name), "load",
+                     results_text(load), "keys", (json_int_t)trace->source.keys, "requests",
+                     (json_int_t)trace->source.requests_max, "rate", trace->rate, "hot_bytes",
+                     (json_int_t)of->hot_bytes, "warm_bytes", (json_int_t)of->warm_bytes);
+}
+
+static json_t *devices_json(const struct tiers_cost_tiers *each)
+{
+    return json_pack("{sf sf sf}", "memory", each->memory, "ssd", each->ssd, "hdd", each->hdd);
+}
+
+static json_t *notes_json(const struct placement_result *result)
+{
+    const struct tiers_cost_tiers *us = &result->options->latencies_us;
+    const struct tiers_cost_tiers *prices = &result->options->prices_each;
+    json_t *notes = json_array();
+
+    results_say(notes,
+                "The gap is that between the cold reads of lru and belady. In the model a read "
+                "takes %g us from memory, %g us from the SSD and %g us from the hard disk, without "
+                "waiting for other work. The cost is that of the used space for a month, at %g, %g "
+                "and %g for a GB.",
+                us->memory, us->ssd, us->hdd, prices->memory, prices->ssd, prices->hdd);
+    for (size_t i = 0; i < result->n_traces; i++) {
+        const struct source *source = &result->traces[i].source;
+        if (source->requests_max > source->trace.n_requests) {
+            results_say(notes,
+                        "%s has fewer requests than --requests asks for, so it was repeated.",
+                        result->traces[i].name);
+        }
+    }
+    return notes;
+}
+
+/* The members of the first case stand at the top, too. */
+json_t *placement_json(const struct placement_result *result)
+{
+    const struct placement_options *options = result->options;
+    const struct placement_trace *last = &result->traces[result->n_traces - 1];
+    json_t *cases = json_array(), *rows = json_array();
+    json_t *results = json_pack(
+        "{so}", "about",
+        results_about_rounds("tiers", last->options.trace == NULL, last->source.trace.seed, 1));
+    int error = json_object_update_new(results, case_json(result->cases));
+
+    for (size_t i = 0; i < result->n_cases; i++) {
+        const struct placement_case *of = &result->cases[i];
+        error |= json_array_append_new(cases, case_json(of));
+        for (const struct placement_row *row = of->rows; row < of->rows + result->n_rows_each;
+             row++) {
+            if (row->state == PLACEMENT_DONE) {
+                error |= json_array_append_new(rows, row_json(result, of, row));
+            }
+        }
+    }
+    error |= json_object_update_new(
+        results, json_pack("{so so so so so}", "latencies_us", devices_json(&options->latencies_us),
+                           "prices", devices_json(&options->prices_each), "cases", cases, "rows",
+                           rows, "notes", notes_json(result)));
+    return results_unless(error != 0 ? error : placement_league_add(results), results);
+}
+
+/* Quotes as in RFC 4180. A member that is missing or null is an empty field. */
+static void write_field(const json_t *value, FILE *out)
+{
+    const char *text = json_string_value(value);
+
+    if (json_is_integer(value)) {
+        fprintf(out, "%" JSON_INTEGER_FORMAT, json_integer_value(value));
+    } else if (json_is_real(value)) {
+        fprintf(out, "%.9g", json_real_value(value));
+    } else if (text != NULL && strpbrk(text, ",\"\r\n") == NULL) {
+        fputs(text, out);
+    } else if (text != NULL) {
+        fputc('"', out);
+        for (; *text != '\0'; text++) {
+            fprintf(out, *text == '"' ? "\"%c" : "%c", *text);
+        }
+        fputc('"', out);
+    }
+}
+
+/* The first row is one of the engine, and so has all members. */
+int placement_csv(const void *results, FILE *out)
+{
+    const json_t *rows = json_object_get(results, "rows");
+    json_t *first = json_array_get(rows, 0);
+
+    for (size_t line = 0; line <= json_array_size(rows); line++) {
+        for (void *column = json_object_iter(first); column != NULL;) {
+            const char *name = json_object_iter_key(column);
+            if (line == 0) {
+                fputs(name, out);
+            } else {
+                write_field(json_object_get(json_array_get(rows, line - 1), name), out);
+            }
+            column = json_object_iter_next(first, column);
+            fputc(column != NULL ? ',' : '\n', out);
+        }
+    }
+    return 0;
+}

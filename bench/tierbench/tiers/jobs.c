@@ -1,0 +1,231 @@
+/* See jobs.h. Each row has its own process and folder: the counters of the disks belong to a process,
+ * and a user's library must not take other rows with it. The figures come back through shared
+ * memory. The ideal caches of a case wait for its first row, which gives them their size. */
+#include "tierbench/tiers/jobs.h"
+
+#include "tierbench/base/clock.h"
+#include "tierbench/base/ending.h"
+#include "tierbench/base/progress.h"
+#include "tierbench/base/scratch.h"
+#include "tierbench/tiers/ideal.h"
+#include "tierbench/tiers/play.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define POLL_US      5000
+#define BAR_SECONDS  0.1
+#define LINE_SECONDS 10
+
+/* In shared memory. The process of the row writes the first three fields. */
+struct job {
+    _Atomic uint64_t steps; /* Keys written and requests played */
+    struct placement_figures figures;
+    bool complete;
+    pid_t process; /* 0: the job is free */
+    const struct placement_case *of;
+    struct placement_row *row;
+    char dir[PATH_MAX];
+};
+
+struct pool {
+    struct placement_result *result;
+    struct job *jobs;
+    size_t n_jobs, n_running, n_done;
+    uint64_t steps_ended, steps_all;
+    bool terminal;
+    double told_seconds;
+};
+
+/* The ideal caches take little time. */
+static uint64_t steps_of(const struct placement_case *of, const struct placement_row *row)
+{
+    const struct source *source = &of->trace->source;
+
+    return row->kind == PLACEMENT_ENGINE ? source->keys + source->requests_max : 0;
+}
+
+/* The first row of the engine that has not failed, or NULL. */
+static const struct placement_row *first_row(const struct placement_case *of)
+{
+    for (const struct placement_row *row = of->rows; row->kind == PLACEMENT_ENGINE; row++) {
+        if (row->state != PLACEMENT_FAILED) {
+            return row;
+        }
+    }
+    return NULL;
+}
+
+static int job_measure(struct job *job)
+{
+    if (job->row->kind == PLACEMENT_ENGINE) {
+        return placement_play(job->of, job->row, job->dir, &job->steps, &job->figures);
+    }
+    const struct placement_row *first = first_row(job->of);
+    struct source *source = &job->of->trace->source;
+    uint64_t values = first != NULL ? first->figures.warm_values : 0;
+    int error = job->row->kind == PLACEMENT_LRU ? placement_lru(source, values, &job->figures)
+                                                : placement_belady(source, values, &job->figures);
+    if (error != 0) {
+        fprintf(stderr, "tierbench: the ideal caches: %s\n", strerror(-error));
+    }
+    return error;
+}
+
+static void job_begin(struct pool *pool, struct job *job, const struct placement_case *of,
+                      struct placement_row *row)
+{
+    atomic_store(&job->steps, 0);
+    job->complete = false;
+    job->of = of;
+    job->row = row;
+    row->state = PLACEMENT_FAILED;
+    if (scratch_make(pool->result->options->dir, "", job->dir) != 0) {
+        return;
+    }
+    pid_t parent = getpid(), child = fork();
+    if (child == 0) {
+        prctl(PR_SET_PDEATHSIG, SIGKILL);
+        job->complete = getppid() == parent && job_measure(job) == 0;
+        _exit(job->complete ? 0 : 1);
+    }
+    if (child < 0) {
+        fprintf(stderr, "tierbench: cannot start a process for %s: %s\n", row->name,
+                strerror(errno));
+        scratch_remove(job->dir);
+        return;
+    }
+    job->process = child;
+    row->state = PLACEMENT_RUNNING;
+    pool->n_running++;
+}
+
+/* Begins the first row that can begin. Returns false if there is none, or if the machine refuses. */
+static bool job_begin_next(struct pool *pool, struct job *job)
+{
+    const struct placement_result *result = pool->result;
+
+    for (size_t i = 0; i < result->n_cases * result->n_rows_each; i++) {
+        const struct placement_case *of = &result->cases[i / result->n_rows_each];
+        const struct placement_row *first = first_row(of);
+        struct placement_row *row = &result->rows[i];
+        if (row->state == PLACEMENT_WAITING &&
+            (row->kind == PLACEMENT_ENGINE || (first != NULL && first->state == PLACEMENT_DONE))) {
+            job_begin(pool, job, of, row);
+            return row->state == PLACEMENT_RUNNING;
+        }
+    }
+    return false;
+}
+
+static void tell_failure(const struct job *job, int status)
+{
+    fprintf(stderr, "tierbench: %s failed on %s", job->row->name, job->of->trace->name);
+    if (WIFSIGNALED(status)) {
+        fprintf(stderr, ": ended by signal %d (%s)%s", WTERMSIG(status),
+                strsignal(WTERMSIG(status)),
+                WTERMSIG(status) == SIGKILL ? "; the machine may be out of memory" : "");
+    }
+    fputc('\n', stderr);
+}
+
+/* Takes the result of the job, if its process has ended. */
+static void job_collect(struct pool *pool, struct job *job)
+{
+    int status = 0;
+
+    if (ending_signal() != 0) {
+        kill(job->process, SIGKILL);
+    }
+    if (waitpid(job->process, &status, WNOHANG) == 0) {
+        return;
+    }
+    scratch_remove(job->dir);
+    job->process = 0;
+    job->row->figures = job->figures;
+    job->row->state = job->complete ? PLACEMENT_DONE : PLACEMENT_FAILED;
+    pool->n_running--;
+    pool->n_done += job->complete;
+    pool->steps_ended += steps_of(job->of, job->row);
+    if (!job->complete && ending_signal() == 0) {
+        tell_failure(job, status);
+    }
+}
+
+/* A terminal gets a bar. A log gets a line now and then, if there are several cases. */
+static void tell_progress(struct pool *pool)
+{
+    const struct placement_result *result = pool->result;
+    double now = clock_seconds(CLOCK_MONOTONIC);
+    uint64_t steps = pool->steps_ended;
+
+    if (now < pool->told_seconds + (pool->terminal ? BAR_SECONDS : LINE_SECONDS)) {
+        return;
+    }
+    pool->told_seconds = now;
+    for (const struct job *job = pool->jobs; job < pool->jobs + pool->n_jobs; job++) {
+        steps += job->process != 0 ? atomic_load(&job->steps) : 0;
+    }
+    if (pool->terminal) {
+        progress_draw(steps, pool->steps_all);
+        fputc('\r', stderr); /* A message of a row overwrites the bar */
+    } else if (result->n_cases > 1) {
+        fprintf(stderr, "tierbench: %.0f %%, %zu of %zu rows\n",
+                100 * (double)steps / (double)pool->steps_all, pool->n_done,
+                result->n_cases * result->n_rows_each);
+    }
+}
+
+static void pool_run(struct pool *pool)
+{
+    struct job *end = pool->jobs + pool->n_jobs;
+
+    for (;;) {
+        for (struct job *job = pool->jobs; job < end; job++) {
+            if (job->process != 0) {
+                job_collect(pool, job);
+            }
+        }
+        for (struct job *job = pool->jobs; job < end && ending_signal() == 0; job++) {
+            if (job->process == 0 && !job_begin_next(pool, job)) {
+                break;
+            }
+        }
+        if (pool->n_running == 0) {
+            return;
+        }
+        tell_progress(pool);
+        usleep(POLL_US);
+    }
+}
+
+size_t placement_jobs_run(struct placement_result *result)
+{
+    struct pool pool = {.result = result,
+                        .n_jobs = result->options->threads,
+                        .terminal = isatty(STDERR_FILENO) != 0,
+                        .told_seconds = clock_seconds(CLOCK_MONOTONIC)};
+    size_t bytes = pool.n_jobs * sizeof(*pool.jobs);
+
+    pool.jobs = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (pool.jobs == MAP_FAILED) {
+        fprintf(stderr, "tierbench: no memory for the results: %s\n", strerror(errno));
+        return 0;
+    }
+    for (size_t i = 0; i < result->n_cases * result->n_rows_each; i++) {
+        pool.steps_all += steps_of(&result->cases[i / result->n_rows_each], &result->rows[i]);
+    }
+    signal(SIGCHLD, SIG_DFL); /* If it were ignored, the status of a child would be lost */
+    pool_run(&pool);
+    if (pool.terminal) {
+        progress_clear();
+    }
+    munmap(pool.jobs, bytes);
+    return pool.n_done;
+}

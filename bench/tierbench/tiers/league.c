@@ -1,0 +1,136 @@
+/* See league.h. Each case counts alike, however long its trace is. A figure of the league is the mean
+ * of the cases that have it. */
+#include "tierbench/tiers/league.h"
+
+#include "tierbench/base/results.h"
+#include "tierbench/page/member.h"
+#include "tierbench/tiers/saved.h"
+
+#include <math.h>
+#include <string.h>
+
+static const char *const averaged[] = {
+    "gap_closed", "cold_share",         "read_mean_us",       "read_p99_us",
+    "cost",       "warm_written_bytes", "cold_written_bytes", "promoted_bytes"};
+
+static double mean_of(const json_t *rows, const char *member)
+{
+    double sum = 0, n = 0;
+
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        double value = member_number(json_array_get(rows, i), member);
+        if (!isnan(value)) {
+            sum += value;
+            n++;
+        }
+    }
+    return n > 0 ? sum / n : NAN;
+}
+
+/* `rows` has the rows of one name. */
+static json_t *entry_of(const json_t *rows)
+{
+    json_t *entry = json_pack("{ss}", "name", placement_row_name(json_array_get(rows, 0)));
+    double least = NAN;
+    int error = 0;
+
+    for (size_t i = 0; i < sizeof(averaged) / sizeof(*averaged); i++) {
+        error |=
+            json_object_set_new(entry, averaged[i], results_number(mean_of(rows, averaged[i])));
+    }
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        least = fmin(least, member_number(json_array_get(rows, i), "gap_closed"));
+    }
+    error |= json_object_set_new(entry, "gap_closed_min", results_number(least));
+    return results_unless(error, entry);
+}
+
+/* Without a gap, fewer cold reads are better. */
+static double score_of(const json_t *entry)
+{
+    double gap = member_number(entry, "gap_closed");
+
+    return isnan(gap) ? -member_number(entry, "cold_share") : gap;
+}
+
+/* Takes the entry, which may be NULL. */
+static int league_insert(json_t *league, json_t *entry)
+{
+    size_t at = json_array_size(league);
+
+    while (at > 0 && score_of(entry) > score_of(json_array_get(league, at - 1))) {
+        at--;
+    }
+    return json_array_insert_new(league, at, entry);
+}
+
+static json_t *league_of(const json_t *results)
+{
+    const json_t *rows = json_object_get(results, "rows");
+    json_t *by_name = json_object(), *league = json_array();
+    int error = 0;
+
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_t *row = json_array_get(rows, i);
+        const char *name = placement_row_name(row);
+        if (json_object_get(by_name, name) == NULL) {
+            error |= json_object_set_new(by_name, name, json_array());
+        }
+        error |= json_array_append(json_object_get(by_name, name), row);
+    }
+    for (void *at = json_object_iter(by_name); at != NULL;
+         at = json_object_iter_next(by_name, at)) {
+        const json_t *of_name = json_object_iter_value(at);
+        if (json_array_size(of_name) == placement_n_cases(results)) {
+            error |= league_insert(league, entry_of(of_name));
+        }
+    }
+    json_decref(by_name);
+    return results_unless(error, league);
+}
+
+static void tell_leader(const json_t *results, json_t *findings)
+{
+    const json_t *league = json_object_get(results, "league"), *best[2] = {NULL, NULL};
+    size_t n = 0;
+
+    for (size_t i = 0; i < json_array_size(league) && n < 2; i++) {
+        const json_t *entry = json_array_get(league, i);
+        if (!isnan(member_number(entry, "cost") + member_number(entry, "gap_closed"))) {
+            best[n++] = entry;
+        }
+    }
+    if (n == 2) {
+        results_say(findings,
+                    "%s comes first: it closes %.1f %% of the gap from LRU to Belady%s. "
+                    "%s follows with %.1f %%.",
+                    member_text(best[0], "name"), 100 * member_number(best[0], "gap_closed"),
+                    placement_n_cases(results) > 1 ? ", on average" : "",
+                    member_text(best[1], "name"), 100 * member_number(best[1], "gap_closed"));
+    }
+}
+
+static void tell_overload(const json_t *rows, json_t *findings)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        n += member_number(json_array_get(rows, i), "hdd_busy") > 1;
+    }
+    if (n > 0) {
+        results_say(findings,
+                    "In %zu of the rows one hard disk could not keep up with this rate of "
+                    "requests. Real reads would take longer than the model says.",
+                    n);
+    }
+}
+
+int placement_league_add(json_t *results)
+{
+    json_t *findings = json_array();
+    int error = json_object_set_new(results, "league", league_of(results));
+
+    tell_leader(results, findings);
+    tell_overload(json_object_get(results, "rows"), findings);
+    return json_object_set_new(results, "findings", findings) | error;
+}

@@ -1,0 +1,12 @@
+/* Ranks the rules and policies of `tierbench tiers` over all cases. */
+#ifndef TIERKV_BENCH_TIERBENCH_TIERS_LEAGUE_H
+#define TIERKV_BENCH_TIERBENCH_TIERS_LEAGUE_H
+
+#include <jansson.h>
+
+/* Adds the members "league" and "findings" to results that have their cases and rows. The league has
+ * an entry for each name that has a row in every case, the best first. Returns 0, or -1 if out of
+ * memory. */
+int placement_league_add(json_t *results);
+
+#endif
