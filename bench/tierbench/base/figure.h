@@ -23,6 +23,8 @@
     X(write_p50_us, "write p50", QUANTILE_US, LOWER)                                               \
     X(write_p99_us, "write p99", QUANTILE_US, LOWER)                                               \
     X(write_amplification, "write amplification", NUMBER, LOWER)                                   \
+    X(warm_written_bytes, "written to the SSD", BYTES, LOWER) \
+    X(cold_written_bytes, "written to the HDD", BYTES, LOWER) \
     X(cost, "cost", NUMBER, LOWER)
 
 enum figure_id {
@@ -32,7 +34,7 @@ enum figure_id {
         FIGURES_N
 };
 
-enum figure_unit { UNIT_SHARE, UNIT_RATE, UNIT_MEAN_US, UNIT_QUANTILE_US, UNIT_NUMBER };
+enum figure_unit { UNIT_SHARE, UNIT_RATE, UNIT_MEAN_US, UNIT_QUANTILE_US, UNIT_NUMBER, UNIT_BYTES };
 enum figure_better { BETTER_LOWER, BETTER_HIGHER, BETTER_NEITHER };
 
 struct figure {

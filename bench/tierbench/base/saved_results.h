@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#define SAVED_RESULTS_HINT "give the output of simulate, run or replay with --format json"
+#define SAVED_RESULTS_HINT "give the output of simulate, tiers, run or replay with --format json"
 
 /* The path - is standard input. A byte-order mark is skipped. Returns NULL after a message on
  * stderr, also for a file of more than `bytes_max`. */

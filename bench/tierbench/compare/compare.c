@@ -37,9 +37,9 @@ static const struct option_table table = {
     .usage = "Usage: tierbench compare [--OPTION VALUE]... A.json B.json\n"
              "\n"
              "Tells where B is better or worse than A, and where a difference is noise. Both\n"
-             "files come from the same command, simulate, run or replay, with --format json.\n"
-             "Measurements need --rounds 2 or more. If each file has only one policy, these\n"
-             "two are compared.\n",
+             "files come from the same command, simulate, tiers, run or replay, with\n"
+             "--format json. run and replay need --rounds 2 or more. If each file has only\n"
+             "one policy, these two are compared; for tiers, also one rule or one size.\n",
     .entries = entries,
     .n = sizeof(entries) / sizeof(entries[0]),
 };

@@ -30,6 +30,13 @@ static const struct condition settings[] = {
     {"speed", "speed"},
 };
 
+static const struct condition tiers_settings[] = {
+    {"requests", "number of requests"},
+    {"rate", "rate of requests"},
+    {"hot_bytes", "hot tier's size in bytes"},
+    {"warm_bytes", "warm tier's size in bytes"},
+};
+
 static const struct condition machine_parts[] = {
     {"processor", "machine's processor"},
     {"cores", "machine's number of cores"},
@@ -123,20 +130,36 @@ static const char *version_of(const struct compare_side *side)
     return version != NULL ? version : "0.1.0";
 }
 
+static bool member_differs(const struct comparison *comparison, const char *name)
+{
+    const json_t *a = json_object_get(comparison->a->root, name);
+    const json_t *b = json_object_get(comparison->b->root, name);
+
+    return a != NULL && b != NULL && !json_equal(a, b);
+}
+
 static void warn(const struct comparison *comparison, json_t *findings)
 {
     const struct compare_side *a = comparison->a, *b = comparison->b;
+    const struct compare_entry *first_a = comparison->first_a, *first_b = comparison->first_b;
 
-    if (!compare_side_same_load(a, b)) {
+    if (!compare_same_load(first_a->load, first_b->load)) {
         results_say(findings, "Warning: the load differs: \"%.400s\" in A, \"%.400s\" in B.",
-                    a->load, b->load);
+                    first_a->load, first_b->load);
     }
-    warn_of(a->root, b->root, settings, sizeof(settings) / sizeof(settings[0]), findings);
-    if (!json_equal(json_object_get(a->root, "prices"), json_object_get(b->root, "prices")) &&
-        json_object_get(a->root, "prices") != NULL && json_object_get(b->root, "prices") != NULL) {
+    warn_of(first_a->conditions, first_b->conditions, settings, sizeof(settings) / sizeof(settings[0]), findings);
+    if (a->command == COMPARE_TIERS) {
+        warn_of(first_a->conditions, first_b->conditions, tiers_settings,
+                sizeof(tiers_settings) / sizeof(tiers_settings[0]), findings);
+        if (member_differs(comparison, "latencies_us")) {
+            results_say(findings, "Warning: the devices differ, and with them the latencies.");
+        }
+    }
+    if (member_differs(comparison, "prices")) {
         results_say(findings, "Warning: the prices differ, and with them the costs.");
     }
-    if (a->command != COMPARE_SIMULATE) { /* A simulation does not depend on the machine */
+    /* A simulation does not depend on the machine. */
+    if (a->command == COMPARE_RUN || a->command == COMPARE_REPLAY) {
         warn_of(json_object_get(a->about, "machine"), json_object_get(b->about, "machine"),
                 machine_parts, sizeof(machine_parts) / sizeof(machine_parts[0]), findings);
     }
@@ -207,7 +230,10 @@ void compare_notes(const struct comparison *comparison, json_t *notes)
     size_t only_a = comparison->a->n_entries - comparison->n_matched;
     size_t only_b = comparison->b->n_entries - comparison->n_matched;
 
-    if (comparison->a->exact && comparison->b->exact) {
+    if (comparison->a->command == COMPARE_TIERS) {
+        results_say(notes, "Each difference is exact for these traces. But any small change of a "
+                           "size or a trace can move a share by a few tenths of a point.");
+    } else if (comparison->a->exact && comparison->b->exact) {
         results_say(notes, "Nothing in these simulations was random, so that each difference is "
                            "exact for these traces.");
         if (counts_by_hash(comparison->a) || counts_by_hash(comparison->b)) {

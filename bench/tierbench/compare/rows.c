@@ -3,6 +3,7 @@
 #include "tierbench/compare/rows.h"
 
 #include "tierbench/base/text.h"
+#include "tierbench/compare/placements.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -20,6 +21,7 @@ const char *const compare_outcome_names[OUTCOMES] = {"worse", "better", "differs
 struct matching {
     bool any_policy; /* Each side has only one */
     bool by_share;
+    unsigned varied; /* For tiers */
     size_t n;
     size_t partners[COMPARE_ENTRIES_MAX]; /* For each entry of A */
 };
@@ -42,6 +44,19 @@ static bool has_one_policy(const struct compare_side *side)
     return true;
 }
 
+static bool entries_match(const struct compare_side *side, const struct matching *matching,
+                          const struct compare_entry *left, const struct compare_entry *right)
+{
+    if (side->command == COMPARE_TIERS) {
+        return compare_placements_match(left, right, matching->varied);
+    }
+    bool size = matching->by_share
+                    ? fabs(left->share - right->share) <= left->share * SHARE_TOLERANCE
+                    : left->capacity == right->capacity;
+    return size &&
+           (matching->any_policy || strcmp(policy_of(side, left), policy_of(side, right)) == 0);
+}
+
 static void match(const struct compare_side *a, const struct compare_side *b,
                   struct matching *matching)
 {
@@ -49,15 +64,9 @@ static void match(const struct compare_side *a, const struct compare_side *b,
 
     matching->n = 0;
     for (size_t i = 0; i < a->n_entries; i++) {
-        const struct compare_entry *left = &a->entries[i];
         matching->partners[i] = NO_PARTNER;
         for (size_t j = 0; j < b->n_entries; j++) {
-            const struct compare_entry *right = &b->entries[j];
-            bool size = matching->by_share
-                            ? fabs(left->share - right->share) <= left->share * SHARE_TOLERANCE
-                            : left->capacity == right->capacity;
-            if (size && !taken[j] &&
-                (matching->any_policy || strcmp(policy_of(a, left), policy_of(b, right)) == 0)) {
+            if (!taken[j] && entries_match(a, matching, &a->entries[i], &b->entries[j])) {
                 taken[j] = true;
                 matching->partners[i] = j;
                 matching->n++;
@@ -78,6 +87,9 @@ static void match_best(const struct compare_side *a, const struct compare_side *
     size_t n_by_share = 0;
 
     matching->any_policy = has_one_policy(a) && has_one_policy(b);
+    matching->varied = a->command == COMPARE_TIERS
+                           ? compare_placements_varied(a) | compare_placements_varied(b)
+                           : 0;
     if (a->command == COMPARE_SIMULATE &&
         !(same_member(a->root, b->root, "keys") && same_member(a->root, b->root, "unique_bytes"))) {
         matching->by_share = true;
@@ -117,6 +129,10 @@ static void name_subject(const struct comparison *comparison, const struct compa
 {
     char policy[96], capacity_a[NUMBER_BYTES], capacity_b[NUMBER_BYTES];
 
+    if (comparison->a->command == COMPARE_TIERS) {
+        compare_placements_name(a, b, comparison->varied, row->subject, sizeof(row->subject));
+        return;
+    }
     if (strcmp(policy_of(comparison->a, a), policy_of(comparison->b, b)) == 0) {
         text_format(policy, sizeof(policy), "%s", b->policy);
     } else {
@@ -143,6 +159,10 @@ static void name_subject(const struct comparison *comparison, const struct compa
 static int add_rows(struct comparison *comparison, const struct compare_entry *a,
                     const struct compare_entry *b)
 {
+    if (comparison->first_a == NULL) {
+        comparison->first_a = a;
+        comparison->first_b = b;
+    }
     for (enum figure_id id = 0; id < FIGURES_N; id++) {
         struct compare_row row = {.figure = id};
         compare_side_values(comparison->a, a, id, &row.a);
@@ -240,10 +260,13 @@ int compare_rows(const struct compare_side *a, const struct compare_side *b,
     }
     match_best(a, b, &matching);
     if (matching.n == 0) {
+        const char *why = a->command == COMPARE_TIERS
+                              ? "no row is in both with the same trace, sizes, rule and policy"
+                              : "no policy is in both";
         return refuse_unmatched(a, b,
-                                simulated ? "no policy is in both with the same capacity"
-                                          : "no policy is in both");
+                                simulated ? "no policy is in both with the same capacity" : why);
     }
+    comparison.varied = matching.varied;
     for (size_t i = 0; i < a->n_entries; i++) {
         if (matching.partners[i] != NO_PARTNER &&
             add_rows(&comparison, &a->entries[i], &b->entries[matching.partners[i]]) != 0) {
@@ -257,7 +280,7 @@ int compare_rows(const struct compare_side *a, const struct compare_side *b,
     }
     comparison.n_matched = matching.n;
     comparison.paired =
-        simulated && compare_side_same_load(a, b) && same_member(a->about, b->about, "seeds");
+        simulated && compare_same_load(a->load, b->load) && same_member(a->about, b->about, "seeds");
     for (size_t i = 0; i < comparison.n_rows; i++) {
         comparison.n_tests += is_test(&comparison, &comparison.rows[i]);
     }

@@ -4,6 +4,8 @@
 
 #include "tierbench/base/saved_results.h"
 #include "tierbench/base/text.h"
+#include "tierbench/page/member.h"
+#include "tierbench/tiers/saved.h"
 
 #include <errno.h>
 #include <math.h>
@@ -13,7 +15,7 @@
 #define FILE_BYTES_MAX ((size_t)256 << 20)
 #define VALUE_MAX      1e30 /* Beyond any measurement, and its square is finite */
 
-const char *const compare_command_names[] = {"simulate", "run", "replay"};
+const char *const compare_command_names[] = {"simulate", "run", "replay", "tiers"};
 
 static int refuse(const struct compare_side *side, const char *why)
 {
@@ -64,6 +66,9 @@ static int recognize(struct compare_side *side)
         side->command = COMPARE_RUN;
     } else if (side->load != NULL && json_is_object(json_object_get(root, "read"))) {
         side->command = COMPARE_REPLAY;
+    } else if (side->load != NULL && strcmp(member_text(about, "command"), "tiers") == 0) {
+        side->command = COMPARE_TIERS;
+        side->exact = true;
     } else if (text_of(root, "compared") != NULL) {
         return refuse(side, "this is already a comparison; " SAVED_RESULTS_HINT);
     } else {
@@ -100,10 +105,33 @@ static bool rounds_valid(const json_t *entry)
     return true;
 }
 
+static struct compare_entry entry_of(const struct compare_side *side, const json_t *json)
+{
+    struct compare_entry entry = {.json = json,
+                                  .conditions = side->root,
+                                  .load = side->load,
+                                  .policy = text_of(json, "policy")};
+
+    if (side->command == COMPARE_SIMULATE) {
+        entry.capacity = number_of(json, "capacity");
+        entry.share = number_of(json, "share");
+    } else if (side->command == COMPARE_REPLAY) {
+        entry.policy = "the cluster";
+    } else if (side->command == COMPARE_TIERS) {
+        entry.conditions =
+            placement_case_at(side->root, (size_t)json_integer_value(json_object_get(json, "case")));
+        entry.load = member_text(entry.conditions, "load");
+        entry.policy = text_of(json, "placement");
+    }
+    return entry;
+}
+
 static int find_entries(struct compare_side *side)
 {
-    bool simulated = side->command == COMPARE_SIMULATE, cluster = side->command == COMPARE_REPLAY;
-    const json_t *list = json_object_get(side->root, simulated ? "results" : "policies");
+    static const char *const lists[] = {[COMPARE_SIMULATE] = "results", [COMPARE_RUN] = "policies",
+        [COMPARE_REPLAY] = "", [COMPARE_TIERS] = "rows"};
+    bool cluster = side->command == COMPARE_REPLAY;
+    const json_t *list = json_object_get(side->root, lists[side->command]);
     size_t n = cluster ? 1 : json_array_size(list);
 
     if (n == 0 || n > COMPARE_ENTRIES_MAX) {
@@ -115,10 +143,7 @@ static int find_entries(struct compare_side *side)
     }
     for (size_t i = 0; i < n; i++) {
         const json_t *json = cluster ? side->root : json_array_get(list, i);
-        struct compare_entry entry = {.json = json,
-                                      .policy = cluster ? "the cluster" : text_of(json, "policy"),
-                                      .capacity = simulated ? number_of(json, "capacity") : 0,
-                                      .share = simulated ? number_of(json, "share") : 0};
+        struct compare_entry entry = entry_of(side, json);
         if (entry.policy == NULL || !(entry.capacity >= 0 && entry.capacity < 0x1p63) ||
             !rounds_valid(json)) {
             char why[128];
@@ -218,6 +243,20 @@ static double single_of_replay(const json_t *root, enum figure_id id)
     }
 }
 
+static double single_of_tiers(const json_t *row, enum figure_id id)
+{
+    switch (id) {
+    case FIGURE_share_hot:
+        return placement_row_of_engine(row) ? number_of(row, "hot_share") : NAN;
+    case FIGURE_share_warm:
+        return number_of(row, "warm_share");
+    case FIGURE_share_cold:
+        return number_of(row, "cold_share");
+    default:
+        return number_of(row, figures[id].name);
+    }
+}
+
 void compare_side_values(const struct compare_side *side, const struct compare_entry *entry,
                          enum figure_id id, struct figure_values *ret_values)
 {
@@ -232,6 +271,7 @@ void compare_side_values(const struct compare_side *side, const struct compare_e
     }
     double single = side->command == COMPARE_RUN      ? single_of_run(entry->json, id)
                     : side->command == COMPARE_REPLAY ? single_of_replay(entry->json, id)
+  : side->command == COMPARE_TIERS ? single_of_tiers(entry->json, id)
                                                       : number_of(entry->json, figures[id].name);
     if (value_valid(id, single)) {
         figure_add(ret_values, single);
@@ -246,9 +286,9 @@ static size_t length_before_seed(const char *load)
                                                                             : strlen(load);
 }
 
-bool compare_side_same_load(const struct compare_side *a, const struct compare_side *b)
+bool compare_same_load(const char *a, const char *b)
 {
-    size_t length = length_before_seed(a->load);
+    size_t length = length_before_seed(a);
 
-    return length == length_before_seed(b->load) && strncmp(a->load, b->load, length) == 0;
+    return length == length_before_seed(b) && strncmp(a, b, length) == 0;
 }

@@ -1,4 +1,4 @@
-/* One file of a comparison: the JSON results of simulate, run or replay, of any release. */
+/* One file of a comparison: the JSON results of simulate, tiers, run or replay, of any release. */
 #ifndef TIERKV_BENCH_TIERBENCH_COMPARE_SIDE_H
 #define TIERKV_BENCH_TIERBENCH_COMPARE_SIDE_H
 
@@ -6,13 +6,15 @@
 
 #define COMPARE_ENTRIES_MAX 4096
 
-enum compare_command { COMPARE_SIMULATE, COMPARE_RUN, COMPARE_REPLAY };
+enum compare_command { COMPARE_SIMULATE, COMPARE_RUN, COMPARE_REPLAY, COMPARE_TIERS };
 
 extern const char *const compare_command_names[];
 
-/* A policy at a capacity (simulate), a policy (run), or the cluster (replay). */
+/* A policy at a capacity (simulate), a row (tiers), a policy (run), or the cluster (replay). */
 struct compare_entry {
     const json_t *json;
+    const json_t *conditions; /* Has its load and settings: its case (tiers), or the root */
+    const char *load;
     const char *policy;
     double capacity, share; /* 0 except for simulate */
 };
@@ -37,7 +39,7 @@ void compare_side_close(struct compare_side *side);
 void compare_side_values(const struct compare_side *side, const struct compare_entry *entry,
                          enum figure_id id, struct figure_values *ret_values);
 
-/* Whether both had the same load, apart from its seed. */
-bool compare_side_same_load(const struct compare_side *a, const struct compare_side *b);
+/* Whether two loads are the same, apart from their seeds. */
+bool compare_same_load(const char *a, const char *b);
 
 #endif

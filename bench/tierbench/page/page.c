@@ -121,6 +121,11 @@ static void write_document(struct page *page, const struct command *command, con
                 member_text(json_object_get(results, "a"), "file"),
                 member_text(json_object_get(results, "b"), "file"));
     const char *subject = command->subject != NULL ? member_text(results, command->subject) : files;
+    size_t cases = json_array_size(json_object_get(results, "cases"));
+    if (cases > 1) {
+        text_format(files, sizeof(files), "%zu cases of a trace with one size of each tier", cases);
+        subject = files;
+    }
     write_head(page, command, subject);
     fprintf(page->out, "<body><main><header><p class=\"origin\">tierbench %s</p><h1>%s</h1>\n",
             command->name, command->title);

@@ -1,4 +1,5 @@
-/* The chart of `tierbench tiers`: a bar for each row, divided by the tiers that answered its reads. */
+/* The chart of `tierbench tiers`: a bar for each row, divided by the tiers that answered its reads.
+ * With several sizes of the SSD, it has curves of the cold reads over that size. */
 #ifndef TIERKV_BENCH_TIERBENCH_TIERS_PLOT_H
 #define TIERKV_BENCH_TIERBENCH_TIERS_PLOT_H
 

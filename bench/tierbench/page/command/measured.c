@@ -36,6 +36,8 @@ enum number_unit measured_unit(enum figure_id id)
     case UNIT_MEAN_US:
     case UNIT_QUANTILE_US:
         return NUMBER_MICROSECONDS;
+    case UNIT_BYTES:
+        return NUMBER_BYTES;
     default:
         return NUMBER_PLAIN;
     }

@@ -1,19 +1,23 @@
 /* The page of `tierbench tiers`: which tier answered the reads under each placement rule, and what
- * the rule cost the disks. */
+ * the rule cost the disks. Several cases begin with their league. */
 #include "tierbench/page/command/command.h"
 
 #include "tierbench/base/text.h"
 #include "tierbench/page/chart/dots.h"
+#include "tierbench/page/chart/lines.h"
 #include "tierbench/page/member.h"
 #include "tierbench/page/table.h"
+#include "tierbench/tiers/saved.h"
 
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define ROWS_MAX   32 /* In a figure; the table has all */
+#define CASES_MAX 32 /* Likewise */
 #define TIERS      3
 #define ROW_HEIGHT 30
-#define NAME_WIDTH 90
+#define NAME_WIDTH 90 /* At least */
 #define NOTE_WIDTH 70
 #define LEGEND     30
 
@@ -35,6 +39,19 @@ static const struct column {
 
 #define COLUMNS (sizeof(columns) / sizeof(columns[0]))
 
+/* Of a row, and of an entry of the league. */
+static const struct column outcomes[] = {
+    {"gap_closed", "Gap closed", NUMBER_SHARE, false},
+    {"cold_share", "Reads from the hard disk", NUMBER_SHARE, false},
+    {"read_mean_us", "Mean read", NUMBER_MICROSECONDS, false},
+    {"read_p99_us", "Read p99", NUMBER_MICROSECONDS, false},
+    {"warm_written_bytes", "Written to the SSD", NUMBER_BYTES, false},
+    {"cold_written_bytes", "Written to the hard disk", NUMBER_BYTES, false},
+    {"cost", "Cost", NUMBER_PLAIN, false},
+};
+
+#define OUTCOMES (sizeof(outcomes) / sizeof(outcomes[0]))
+
 static const char *const tier_classes[TIERS] = {"hot", "warm", "cold"};
 
 static size_t rows_drawn(const json_t *rows)
@@ -45,7 +62,7 @@ static size_t rows_drawn(const json_t *rows)
 static double cold_share_of(const json_t *rows, const char *placement)
 {
     for (size_t i = 0; i < json_array_size(rows); i++) {
-        if (strcmp(member_text(json_array_get(rows, i), "placement"), placement) == 0) {
+        if (strcmp(placement_row_name(json_array_get(rows, i)), placement) == 0) {
             return member_number(json_array_get(rows, i), "cold_share");
         }
     }
@@ -103,11 +120,15 @@ static void draw_shares(struct page *page, const json_t *rows, enum svg_size siz
 {
     struct axis axis = axis_make("Share of the reads", NUMBER_SHARE, false);
     double width = svg_width(size), bottom = LEGEND + (double)rows_drawn(rows) * ROW_HEIGHT;
-    double x = NAME_WIDTH;
+    double names = NAME_WIDTH, x = NAME_WIDTH;
 
+    for (size_t i = 0; i < rows_drawn(rows); i++) {
+        names = fmax(names, svg_text_width(placement_row_name(json_array_get(rows, i))) + 8);
+    }
+    names = fmin(names, width / 3);
     axis_include(&axis, 0);
     axis_include(&axis, 1);
-    axis_fit(&axis, NAME_WIDTH, width - NOTE_WIDTH);
+    axis_fit(&axis, names, width - NOTE_WIDTH);
     svg_begin(page, size, bottom + AXIS_BELOW, "Reads by tier");
     axis_draw_horizontal(page, &axis, LEGEND, bottom, width);
     for (size_t tier = 0; tier < TIERS; tier++) {
@@ -120,7 +141,7 @@ static void draw_shares(struct page *page, const json_t *rows, enum svg_size siz
     for (size_t i = 0; i < rows_drawn(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         double y = LEGEND + ((double)i + 0.5) * ROW_HEIGHT;
-        svg_text(page, 0, y, SVG_START, "name", member_text(row, "placement"), NAME_WIDTH - 8);
+        svg_text(page, 0, y, SVG_START, "name", placement_row_name(row), names - 8);
         draw_stack(page, row, &axis, y);
         svg_text(page, width - 1, y, SVG_END, "note",
                  number_text(member_number(row, "cold_share"), NUMBER_SHARE).text, NOTE_WIDTH);
@@ -139,7 +160,7 @@ static void draw_work(struct page *page, const json_t *rows, const struct column
         const json_t *row = json_array_get(rows, i);
         double value = member_number(row, column->member);
         if (!isnan(value)) {
-            bars[chart.n++] = dots_row(member_text(row, "placement"), svg_style_of(1),
+            bars[chart.n++] = dots_row(placement_row_name(row), svg_style_of(1),
                                        estimate_exact(value), column->unit);
         }
     }
@@ -165,7 +186,7 @@ static void end_figure(struct page *page, const json_t *rows, size_t from, size_
             continue;
         }
         table_row(&table);
-        table_text(&table, member_text(row, "placement"));
+        table_text(&table, placement_row_name(row));
         for (size_t c = from; c < to; c++) {
             table_number(&table, member_number(row, columns[c].member), columns[c].unit);
         }
@@ -174,18 +195,66 @@ static void end_figure(struct page *page, const json_t *rows, size_t from, size_
     html_figure_end(page);
 }
 
-void page_of_tiers(struct page *page, const json_t *results)
+/* With `cases`, each line also names its case. */
+static void write_outcomes(struct table table, const json_t *rows, bool cases)
 {
-    const json_t *rows = json_object_get(results, "rows");
-    double rate = member_number(results, "rate");
+    table_text_column(&table, "Placement");
+    if (cases) {
+        table_text_column(&table, "Trace");
+        table_column(&table, "Memory", NUMBER_BYTES);
+        table_column(&table, "SSD", NUMBER_BYTES);
+    }
+    for (size_t c = 0; c < OUTCOMES; c++) {
+        table_column(&table, outcomes[c].title, outcomes[c].unit);
+    }
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        table_row(&table);
+        table_text(&table, placement_row_name(row));
+        if (cases) {
+            table_text(&table, placement_trace_name(row));
+            table_number(&table, member_number(row, "hot_bytes"), NUMBER_BYTES);
+            table_number(&table, member_number(row, "warm_bytes"), NUMBER_BYTES);
+        }
+        for (size_t c = 0; c < OUTCOMES; c++) {
+            table_number(&table, member_number(row, outcomes[c].member), outcomes[c].unit);
+        }
+    }
+    table_end(&table);
+}
+
+static void write_causes(struct page *page, const json_t *rows)
+{
+    if (isnan(member_number(json_array_get(rows, 0), placement_causes[0].member))) {
+        return;
+    }
+    struct table table = table_begin(page, "Pages written to the SSD, by cause", true);
+    table_text_column(&table, "Placement");
+    for (size_t c = 0; c < PLACEMENT_CAUSES_N; c++) {
+        table_column(&table, placement_causes[c].title, NUMBER_COUNT);
+    }
+    for (size_t i = 0; placement_row_of_engine(json_array_get(rows, i)); i++) {
+        const json_t *row = json_array_get(rows, i);
+        table_row(&table);
+        table_text(&table, placement_row_name(row));
+        for (size_t c = 0; c < PLACEMENT_CAUSES_N; c++) {
+            table_number(&table, member_number(row, placement_causes[c].member), NUMBER_COUNT);
+        }
+    }
+    table_end(&table);
+}
+
+static void write_case(struct page *page, const json_t *one, const json_t *rows)
+{
+    double rate = member_number(one, "rate");
 
     write_answer(page, rows);
     html_facts_begin(page);
-    member_fact(page, "Keys", results, "keys", NUMBER_COUNT);
-    member_fact(page, "Requests", results, "requests", NUMBER_COUNT);
+    member_fact(page, "Keys", one, "keys", NUMBER_COUNT);
+    member_fact(page, "Requests", one, "requests", NUMBER_COUNT);
     html_fact(page, "Rate", rate == 0 ? "by the trace" : number_text(rate, NUMBER_RATE).text);
-    member_fact(page, "Memory", results, "hot_bytes", NUMBER_BYTES);
-    member_fact(page, "SSD", results, "warm_bytes", NUMBER_BYTES);
+    member_fact(page, "Memory", one, "hot_bytes", NUMBER_BYTES);
+    member_fact(page, "SSD", one, "warm_bytes", NUMBER_BYTES);
     html_facts_end(page);
     if (!has_reads(rows)) {
         html_remark(page, "No tier answered a read.");
@@ -209,4 +278,82 @@ void page_of_tiers(struct page *page, const json_t *results)
     }
     html_panels_end(page);
     end_figure(page, rows, TIERS + 1, COLUMNS);
+    write_causes(page, rows);
+}
+
+static void draw_league(struct page *page, const json_t *league)
+{
+    struct dot_row marks[ROWS_MAX];
+    struct dots chart = {.axis = axis_make("Gap closed", NUMBER_CHANGE, false),
+                         .rows = marks,
+                         .n = rows_drawn(league)};
+
+    for (size_t i = 0; i < chart.n; i++) {
+        const json_t *entry = json_array_get(league, i);
+        marks[i] = dots_row(placement_row_name(entry), svg_style_of(1),
+                            estimate_exact(member_number(entry, "gap_closed")), NUMBER_SHARE);
+    }
+    html_figure_begin(page, "The league",
+                      "The share of the gap from LRU to Belady that each closes in the reads from "
+                      "the hard disk; higher is better. All figures are means of the cases.");
+    if (!isnan(member_number(json_array_get(league, 0), "gap_closed"))) {
+        dots_draw(page, &chart, false);
+    }
+    write_outcomes(table_begin(page, "Means of all cases", false), league, false);
+    html_figure_end(page);
+}
+
+/* A curve for each entry of the league, over the cases [first, end). */
+static void draw_curves(struct page *page, const json_t *results, size_t first, size_t end)
+{
+    const json_t *league = json_object_get(results, "league");
+    struct lines *chart = lines_make(page, axis_make("SSD", NUMBER_BYTES, true),
+                                     axis_make("Reads from the hard disk", NUMBER_SHARE, false));
+
+    if (chart == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(league) && i < LINES_MAX; i++) {
+        const char *name = placement_row_name(json_array_get(league, i));
+        lines_add(chart, name, svg_style_of(i));
+        for (size_t c = first; c < end && c < first + LINES_POINTS_MAX; c++) {
+            const json_t *row = placement_row_find(results, c, name);
+            lines_add_point(chart, member_number(row, "warm_bytes"),
+                            estimate_exact(member_number(row, "cold_share")));
+        }
+    }
+    lines_figure(page, chart, placement_case_title(placement_case_at(results, first), false).text,
+                 "Reads from the hard disk by the size of the SSD; lower is better.");
+    free(chart);
+}
+
+void page_of_tiers(struct page *page, const json_t *results)
+{
+    const json_t *league = json_object_get(results, "league");
+    size_t n = placement_n_cases(results);
+
+    if (n > 1) {
+        draw_league(page, league);
+        write_outcomes(table_begin(page, "All rows", true), json_object_get(results, "rows"), true);
+    }
+    for (size_t first = 0, end = 0, drawn = 0; first < n && drawn < CASES_MAX; first = end) {
+        end = placement_curve_end(results, first);
+        if (end > first + 1) {
+            draw_curves(page, results, first, end);
+            drawn++;
+        }
+    }
+    for (size_t i = 0; i < n && i < CASES_MAX; i++) {
+        const json_t *one = placement_case_at(results, i);
+        json_t *rows = placement_case_rows(results, i);
+        page->out_of_memory |= rows == NULL;
+        if (n > 1) {
+            html_element(page, "h2", placement_case_title(one, true).text);
+        }
+        write_case(page, one, rows);
+        json_decref(rows);
+    }
+    if (n == 1 && league != NULL) {
+        write_outcomes(table_begin(page, "Gap, latency and cost", false), league, false);
+    }
 }
