@@ -29,7 +29,9 @@ static const struct command {
 
 static void print_usage(FILE *out)
 {
-    fputs("Usage: tierbench COMMAND [OPTION]...\n\nCommands:\n", out);
+    fputs("Usage: tierbench COMMAND [OPTION]...\n"
+          "Compare the policies and sizes of TierKV's tiers on your own load.\n\nCommands:\n",
+          out);
     for (size_t i = 0; i < N_COMMANDS; i++) {
         fprintf(out, "  %-9s %s\n", commands[i].name, commands[i].help);
     }

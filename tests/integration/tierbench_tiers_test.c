@@ -176,6 +176,182 @@ static void the_table_has_the_rows_and_a_missing_trace_is_refused(void **state)
     process_result_free(&result);
 }
 
+#define TWO_LOADS                                                                                  \
+    "--generate=zipf:keys=600,requests=3000,scan:keys=500,requests=3000,period=1000,scan=300"
+
+static double number(const json_t *object, const char *name)
+{
+    assert_true(json_is_number(json_object_get(object, name)));
+    return json_number_value(json_object_get(object, name));
+}
+
+static const char *string(const json_t *object, const char *name)
+{
+    assert_true(json_is_string(json_object_get(object, name)));
+    return json_string_value(json_object_get(object, name));
+}
+
+static const json_t *element(const json_t *results, const char *array, size_t i)
+{
+    const json_t *found = json_array_get(json_object_get(results, array), i);
+
+    assert_non_null(found);
+    return found;
+}
+
+static json_t *parsed(struct process_result result)
+{
+    assert_int_equal(result.status, 0);
+    json_t *results = json_loads(result.output, 0, NULL);
+    assert_non_null(results);
+    process_result_free(&result);
+    return results;
+}
+
+static void assert_near(double value, double expected)
+{
+    if (fabs(value - expected) > 1e-6 * fmax(fabs(expected), 1e-2)) {
+        fail_msg("%.9g is not %.9g", value, expected);
+    }
+}
+
+static void each_combination_has_the_figures_of_a_run_of_its_own(void **state)
+{
+    json_t *all = parsed(tiers(TWO_LOADS, "--value-bytes=8000", "--warm-bytes=3MiB,2MiB",
+                               "--placement=default,recency", "--policy=lru,s3fifo", "--threads=3",
+                               "--format=json", NULL));
+    json_t *one = parsed(tiers("--generate=scan:keys=500,requests=3000,period=1000,scan=300",
+                               "--value-bytes=8000", "--warm-bytes=3MiB", "--placement=recency",
+                               "--policy=s3fifo", "--format=json", NULL));
+    const json_t *row = element(all, "rows", 3 * 6 + 3), *alone = element(one, "rows", 0);
+
+    assert_int_equal(json_array_size(json_object_get(all, "rows")), 4 * 6);
+    assert_string_equal(string(row, "name"), "recency/s3fifo");
+    assert_true(number(row, "cold_share") == number(alone, "cold_share"));
+    assert_true(number(row, "seeks") == number(alone, "seeks"));
+    assert_true(number(row, "hot_share") != number(element(all, "rows", 3 * 6 + 2), "hot_share"));
+    assert_true(number(row, "cold_share") < number(element(all, "rows", 2 * 6 + 3), "cold_share"));
+    for (size_t i = 0; i < 6; i++) {
+        const json_t *entry = element(all, "league", i);
+        double sum = 0;
+        for (size_t r = 0; r < (size_t)4 * 6; r++) {
+            row = element(all, "rows", r);
+            sum += strcmp(string(row, "name"), string(entry, "name")) == 0
+                       ? number(row, "gap_closed")
+                       : 0;
+        }
+        assert_near(number(entry, "gap_closed"), sum / 4);
+        assert_true(i == 0 || number(entry, "gap_closed") <=
+                                  number(element(all, "league", i - 1), "gap_closed"));
+    }
+    json_decref(one);
+    json_decref(all);
+}
+
+static void gap_latency_and_cost_follow_from_the_stated_devices(void **state)
+{
+    json_t *results =
+        parsed(tiers("--generate=zipf:keys=600,requests=3000", "--value-bytes=8000",
+                     "--warm-bytes=40%", "--placement=default", "--rate=100",
+                     "--latencies=2,50,4000", "--prices=1000,100,10", "--format=json", NULL));
+    const json_t *row = element(results, "rows", 0);
+    double cold = number(row, "cold_share"), lru = figure(results, "lru", "cold_share");
+
+    assert_in_range(number(row, "warm_values"), number(results, "keys") * 0.25,
+                    number(results, "keys") * 0.41);
+    assert_near(number(row, "gap_closed"),
+                (lru - cold) / (lru - figure(results, "belady", "cold_share")));
+    assert_near(number(row, "read_mean_us"),
+                2 * number(row, "hot_share") + 50 * number(row, "warm_share") + 4000 * cold);
+    assert_near(number(row, "read_p99_us"), 4000);
+    assert_near(number(row, "hdd_busy"), number(row, "seeks") * 4 / 14990);
+    assert_near(number(row, "cost"),
+                (1000 * number(row, "hot_used_bytes") + 100 * number(row, "warm_used_bytes") +
+                 10 * number(row, "cold_used_bytes")) /
+                    1e9);
+    assert_in_range(number(row, "hot_used_bytes"), 1 << 19, 1 << 20);
+    assert_true(number(row, "warm_pages_promotion") > 0 && number(row, "warm_pages_commit") > 0);
+    json_decref(results);
+}
+
+static void csv_has_a_line_for_each_row_and_quotes_commas(void **state)
+{
+    struct process_result result = tiers("--generate=zipf:keys=100,requests=1000",
+                                         "--placement=recency", "--format=csv", NULL);
+
+    assert_int_equal(result.status, 0);
+    assert_ptr_equal(strstr(result.output, "case,trace,hot_bytes,warm_bytes,name,placement,reads,"),
+                     result.output);
+    assert_non_null(
+        strstr(result.output,
+               "\n0,\"zipf:keys=100,requests=1000\",1048576,16777216,recency,recency,500,1,0,0,"));
+    /* Nothing is cold: there is no gap, and the SSD answers the slowest read. */
+    assert_non_null(strstr(result.output, ",,100,100,,"));
+    process_result_free(&result);
+}
+
+static void save(const char *path, const char *sizes)
+{
+    struct process_result result =
+        tiers(TWO_LOADS, "--value-bytes=8000", "--placement=recency", "--warm-bytes", sizes,
+              "--format=json", "--output", path, NULL);
+
+    assert_int_equal(result.status, 0);
+    process_result_free(&result);
+}
+
+static const char *verdict(const json_t *comparison, const char *subject)
+{
+    for (size_t i = 0;; i++) {
+        const json_t *row = element(comparison, "rows", i);
+        if (strcmp(string(row, "figure"), "share_cold") == 0 &&
+            strstr(string(row, "subject"), subject) == string(row, "subject")) {
+            return string(row, "verdict");
+        }
+    }
+}
+
+static void compare_and_report_take_a_league(void **state)
+{
+    char small[PATH_BYTES], large[PATH_BYTES], both[PATH_BYTES], page[PATH_BYTES];
+
+    snprintf(small, sizeof(small), "%s/small.json", temp_folder);
+    snprintf(large, sizeof(large), "%s/large.json", temp_folder);
+    snprintf(both, sizeof(both), "%s/both.json", temp_folder);
+    snprintf(page, sizeof(page), "%s/page.html", temp_folder);
+    save(small, "30%");
+    save(large, "70%");
+    save(both, "30%,70%");
+    json_t *sizes = parsed(process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "compare", small, large,
+                                            "--format=json", NULL));
+    assert_string_equal(verdict(sizes, "recency on zipf"), "better");
+    assert_string_equal(verdict(sizes, "recency on scan"), "better");
+    json_t *same = parsed(process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "compare", both, large,
+                                           "--format=json", NULL));
+    assert_string_equal(verdict(same, "recency on scan"), "equal");
+    json_decref(same);
+    json_decref(sizes);
+    struct process_result result =
+        process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "report", both, "--report", page, NULL);
+    assert_int_equal(result.status, 0);
+    process_result_free(&result);
+    assert_file_has(page, "The league");
+    assert_file_has(page, "by the size of the SSD");
+}
+
+static void a_wrong_word_of_a_list_is_named(void **state)
+{
+    static const char *const options[] = {"--warm-bytes=2MiB,odd", "--policy=lru,odd",
+                                          "--placement=default,odd", "--latencies=1,odd,3"};
+
+    for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++) {
+        struct process_result result = tiers("--generate=zipf:keys=9,requests=9", options[i], NULL);
+        assert_int_equal(result.status, 2);
+        assert_non_null(strstr(result.errors, "odd"));
+        process_result_free(&result);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +361,11 @@ int main(void)
         TEST(writes_and_deletes_count_alike_in_all_rows_and_runs),
         TEST(keys_that_are_popular_briefly_miss_as_under_lru_at_any_rate),
         TEST(the_table_has_the_rows_and_a_missing_trace_is_refused),
+        TEST(each_combination_has_the_figures_of_a_run_of_its_own),
+        TEST(gap_latency_and_cost_follow_from_the_stated_devices),
+        TEST(csv_has_a_line_for_each_row_and_quotes_commas),
+        TEST(compare_and_report_take_a_league),
+        TEST(a_wrong_word_of_a_list_is_named),
 #undef TEST
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

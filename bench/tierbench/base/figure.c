@@ -23,7 +23,7 @@ static const struct {
 } units[] = {
     [UNIT_SHARE] = {100, 2, " %", " points"}, [UNIT_RATE] = {1, 0, "/s", "/s"},
     [UNIT_MEAN_US] = {1, 1, " us", " us"},    [UNIT_QUANTILE_US] = {1, 1, " us", " us"},
-    [UNIT_NUMBER] = {1, 2, "", ""}, [UNIT_BYTES] = {0x1p-20, 1, " MiB", " MiB"},
+    [UNIT_NUMBER] = {1, 2, "", ""},           [UNIT_BYTES] = {0x1p-20, 1, " MiB", " MiB"},
 };
 
 void figure_add(struct figure_values *values, double value)

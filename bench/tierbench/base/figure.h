@@ -23,8 +23,8 @@
     X(write_p50_us, "write p50", QUANTILE_US, LOWER)                                               \
     X(write_p99_us, "write p99", QUANTILE_US, LOWER)                                               \
     X(write_amplification, "write amplification", NUMBER, LOWER)                                   \
-    X(warm_written_bytes, "written to the SSD", BYTES, LOWER) \
-    X(cold_written_bytes, "written to the HDD", BYTES, LOWER) \
+    X(warm_written_bytes, "written to the SSD", BYTES, LOWER)                                      \
+    X(cold_written_bytes, "written to the HDD", BYTES, LOWER)                                      \
     X(cost, "cost", NUMBER, LOWER)
 
 enum figure_id {

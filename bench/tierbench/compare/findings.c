@@ -147,7 +147,8 @@ static void warn(const struct comparison *comparison, json_t *findings)
         results_say(findings, "Warning: the load differs: \"%.400s\" in A, \"%.400s\" in B.",
                     first_a->load, first_b->load);
     }
-    warn_of(first_a->conditions, first_b->conditions, settings, sizeof(settings) / sizeof(settings[0]), findings);
+    warn_of(first_a->conditions, first_b->conditions, settings,
+            sizeof(settings) / sizeof(settings[0]), findings);
     if (a->command == COMPARE_TIERS) {
         warn_of(first_a->conditions, first_b->conditions, tiers_settings,
                 sizeof(tiers_settings) / sizeof(tiers_settings[0]), findings);

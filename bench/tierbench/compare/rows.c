@@ -279,8 +279,8 @@ int compare_rows(const struct compare_side *a, const struct compare_side *b,
         return refuse_unmatched(a, b, "no figure is in both");
     }
     comparison.n_matched = matching.n;
-    comparison.paired =
-        simulated && compare_same_load(a->load, b->load) && same_member(a->about, b->about, "seeds");
+    comparison.paired = simulated && compare_same_load(a->load, b->load) &&
+                        same_member(a->about, b->about, "seeds");
     for (size_t i = 0; i < comparison.n_rows; i++) {
         comparison.n_tests += is_test(&comparison, &comparison.rows[i]);
     }

@@ -28,8 +28,8 @@ struct compare_row {
 struct comparison {
     const struct compare_side *a, *b;
     const struct compare_entry *first_a, *first_b; /* The first pair */
-    unsigned varied; /* For tiers: see placements.h */
-    struct compare_row *rows; /* Free it */
+    unsigned varied;                               /* For tiers: see placements.h */
+    struct compare_row *rows;                      /* Free it */
     size_t n_rows;
     size_t n_matched; /* Entries of each side that have a partner */
     size_t n_tests;   /* Rows in which chance could raise a false alarm */

@@ -118,8 +118,8 @@ static struct compare_entry entry_of(const struct compare_side *side, const json
     } else if (side->command == COMPARE_REPLAY) {
         entry.policy = "the cluster";
     } else if (side->command == COMPARE_TIERS) {
-        entry.conditions =
-            placement_case_at(side->root, (size_t)json_integer_value(json_object_get(json, "case")));
+        entry.conditions = placement_case_at(
+            side->root, (size_t)json_integer_value(json_object_get(json, "case")));
         entry.load = member_text(entry.conditions, "load");
         entry.policy = text_of(json, "placement");
     }
@@ -128,8 +128,10 @@ static struct compare_entry entry_of(const struct compare_side *side, const json
 
 static int find_entries(struct compare_side *side)
 {
-    static const char *const lists[] = {[COMPARE_SIMULATE] = "results", [COMPARE_RUN] = "policies",
-        [COMPARE_REPLAY] = "", [COMPARE_TIERS] = "rows"};
+    static const char *const lists[] = {[COMPARE_SIMULATE] = "results",
+                                        [COMPARE_RUN] = "policies",
+                                        [COMPARE_REPLAY] = "",
+                                        [COMPARE_TIERS] = "rows"};
     bool cluster = side->command == COMPARE_REPLAY;
     const json_t *list = json_object_get(side->root, lists[side->command]);
     size_t n = cluster ? 1 : json_array_size(list);
@@ -271,7 +273,7 @@ void compare_side_values(const struct compare_side *side, const struct compare_e
     }
     double single = side->command == COMPARE_RUN      ? single_of_run(entry->json, id)
                     : side->command == COMPARE_REPLAY ? single_of_replay(entry->json, id)
-  : side->command == COMPARE_TIERS ? single_of_tiers(entry->json, id)
+                    : side->command == COMPARE_TIERS  ? single_of_tiers(entry->json, id)
                                                       : number_of(entry->json, figures[id].name);
     if (value_valid(id, single)) {
         figure_add(ret_values, single);

@@ -78,9 +78,9 @@ static int set_engine_members(json_t *object, const struct placement_options *op
     double busy = figures->duration_ms > 0 ? (double)figures->seeks * options->latencies_us.hdd /
                                                  ((double)figures->duration_ms * 1000)
                                            : NAN;
-    int error = json_object_update_new(object, json_pack("{so so sf}", "policy",
-                                                         results_text(row->policy), "hdd_busy",
-                                                         results_number(busy), "cost", cost));
+    int error =
+        json_object_update_new(object, json_pack("{so so sf}", "policy", results_text(row->policy),
+                                                 "hdd_busy", results_number(busy), "cost", cost));
 
 #define X(name) error |= set_count(object, #name, figures->name);
     X(hot_used_bytes)

@@ -119,10 +119,9 @@ int placement_belady(struct source *source, uint64_t values, struct placement_fi
     }
     error = belady_misses(objects, n, source->keys, values, &misses);
     if (error == 0) {
-        *ret_figures = (struct placement_figures){
-                                          .warm_values = values,
-                                          .warm_reads = n - source->keys - misses,
-                                          .cold_reads = misses - writes};
+        *ret_figures = (struct placement_figures){.warm_values = values,
+                                                  .warm_reads = n - source->keys - misses,
+                                                  .cold_reads = misses - writes};
     }
 
 done:

@@ -6,11 +6,11 @@
 #include "tierbench/tiers/saved.h"
 
 #define LABEL_PERCENT_MIN 5 /* A narrower part has no room for its number */
-#define BARS_MAX 400
-#define PANELS_MAX 16
-#define PANEL_HEIGHT 380
-#define COLOURS 8 /* Of gnuplot's lines */
-#define MIB 1048576.0
+#define BARS_MAX          400
+#define PANELS_MAX        16
+#define PANEL_HEIGHT      380
+#define COLOURS           8 /* Of gnuplot's lines */
+#define MIB               1048576.0
 
 static const struct {
     const char *member, *title, *colour;

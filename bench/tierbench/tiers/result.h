@@ -28,7 +28,7 @@ struct placement_trace {
 /* An ideal cache has only the reads and `warm_values`. */
 struct placement_figures {
     uint64_t hot_reads, warm_reads, cold_reads;
-    uint64_t warm_values;                                     /* On average, like the next three */
+    uint64_t warm_values; /* On average, like the next three */
     uint64_t hot_used_bytes, warm_used_bytes, cold_used_bytes;
     uint64_t duration_ms;
 #define X(name) uint64_t name;
@@ -62,7 +62,8 @@ struct placement_result {
     const struct placement_options *options;
     struct placement_trace *traces;
     size_t n_traces;
-    struct placement_case *cases; /* By trace, then by rising hot_bytes, then by rising warm_bytes */
+    struct placement_case
+        *cases; /* By trace, then by rising hot_bytes, then by rising warm_bytes */
     size_t n_cases;
     struct placement_row *rows; /* Of all cases */
     size_t n_rows_each;

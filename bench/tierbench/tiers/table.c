@@ -99,10 +99,11 @@ static void print_causes(const json_t *row, FILE *out)
 
 static void print_modelled(const json_t *rows, int width, FILE *out)
 {
-    fprintf(out,
-            "\n%*s   %% of gap     us of a read  %% HDD    cost a  %% of the SSD's writes, by cause\n"
-            "%*s     closed     mean     p99   busy     month ",
-            width, "", width, "");
+    fprintf(
+        out,
+        "\n%*s   %% of gap     us of a read  %% HDD    cost a  %% of the SSD's writes, by cause\n"
+        "%*s     closed     mean     p99   busy     month ",
+        width, "", width, "");
     for (size_t i = 0; i < PLACEMENT_CAUSES_N; i++) {
         fprintf(out, " %3s", placement_causes[i].word);
     }

@@ -168,6 +168,17 @@ class ReportTest(unittest.TestCase):
             self.draw(samples.with_numbers(results, number))
             self.assert_layout()
 
+    def test_tiers_begins_several_cases_with_their_league(self) -> None:
+        results = json.loads(self.show("tiers", "--generate", "zipf:keys=1000,requests=4000", "--format", "json",
+                                       "--value-bytes", "4000", "--warm-bytes", "1MiB,2MiB",
+                                       "--placement", "recency", "--policy", "lru,wtinylfu"))
+        self.assertEqual(self.figures()[0], "The league")
+        self.assertEqual(self.texts("#figure-1 .wide .name"), [entry["name"] for entry in results["league"]])
+        self.assert_layout()
+        for number in (0.0, 1e30, None):
+            self.draw(samples.with_numbers(results, number))
+            self.assert_layout()
+
     def test_run_compares_policies_in_rounds(self) -> None:
         self.measure(*RUN, "--policy", "lru,sieve", "--rounds", "2", "--interval", "0.01")
         for title in ("The policies side by side", "Reads by tier over time", "Data by tier over time",

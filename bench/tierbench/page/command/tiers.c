@@ -14,7 +14,7 @@
 #include <string.h>
 
 #define ROWS_MAX   32 /* In a figure; the table has all */
-#define CASES_MAX 32 /* Likewise */
+#define CASES_MAX  32 /* Likewise */
 #define TIERS      3
 #define ROW_HEIGHT 30
 #define NAME_WIDTH 90 /* At least */
