@@ -1,4 +1,4 @@
-/* bin/tierkv and bin/tierkvd of the tarball. The kernel finds a program's loader only by an absolute path, and the
+/* Each program in bin of the tarball. The kernel finds a program's loader only by an absolute path, and the
  * tarball may lie anywhere. So this static program replaces itself with the bundled loader, which runs the real one.
  *
  * It sets no variable, so children use the system's libraries. It calls the loader by a link with the program's name,
