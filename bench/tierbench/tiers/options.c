@@ -110,6 +110,9 @@ static int add_policy(struct placement_options *options, const char *word)
         for (size_t i = 0; error == 0 && policy_at(i) != NULL; i++) {
             error = keep_policy(options, policy_at(i)->name);
         }
+        for (size_t i = 0; error == 0 && tiers_policy_extra_at(i) != NULL; i++) {
+            error = keep_policy(options, tiers_policy_extra_at(i)->name);
+        }
         return error;
     }
     if (strcmp(word, "auto") == 0) {

@@ -169,8 +169,8 @@ class ReportTest(unittest.TestCase):
             self.assert_layout()
 
     def test_tiers_begins_several_cases_with_their_league(self) -> None:
-        results = json.loads(self.show("tiers", "--generate", "zipf:keys=1000,requests=4000", "--format", "json",
-                                       "--value-bytes", "4000", "--warm-bytes", "1MiB,2MiB",
+        results = json.loads(self.show("tiers", "--generate", "zipf:keys=1000,requests=4000", "--format",
+                                       "json", "--value-bytes", "4000", "--warm-bytes", "1MiB,2MiB",
                                        "--placement", "recency", "--policy", "lru,wtinylfu"))
         self.assertEqual(self.figures()[0], "The league")
         self.assertEqual(self.texts("#figure-1 .wide .name"), [entry["name"] for entry in results["league"]])
