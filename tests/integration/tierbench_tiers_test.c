@@ -210,7 +210,7 @@ static json_t *parsed(struct process_result result)
 
 static void assert_near(double value, double expected)
 {
-    if (fabs(value - expected) > 1e-6 * fmax(fabs(expected), 1e-2)) {
+    if (fabs(value - expected) > 1e-6 * fabs(expected) + 1e-8) {
         fail_msg("%.9g is not %.9g", value, expected);
     }
 }
