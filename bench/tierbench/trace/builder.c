@@ -82,7 +82,7 @@ static struct trace_builder *builder_new(const struct trace_options *options,
 struct trace_builder *trace_builder_new(const struct trace_options *options)
 {
     static const struct trace_traits traits = {
-        .format = "generated", .generated = true, .sizes = true, .ops = true, .sample_share = 1};
+        .format = "generated", .sizes = true, .ops = true, .sample_share = 1};
 
     return builder_new(options, &traits);
 }

@@ -11,13 +11,13 @@
 #define FEW_KEYS_REQUESTS 1000
 #define KEY_ADVICE        "--columns names the column of the key, as in --columns key=2."
 
-/* Judges the whole trace by what its keys do, whatever its format. Its first lines prove nothing: a
+/* Judges the whole trace by what its keys do. Its first lines prove nothing: a
  * true trace may begin with a scan. */
 static void tell_misread(const struct trace *trace, json_t *sentences)
 {
     uint64_t n_repeats = trace->n_requests - trace->n_keys_all;
 
-    if (trace->traits.generated || trace->n_requests < REQUESTS_JUDGED) {
+    if (!trace->traits.free_columns || trace->n_requests < REQUESTS_JUDGED) {
         return;
     }
     if (trace->n_keys_all <= FEW_KEYS && trace->n_requests >= FEW_KEYS_REQUESTS) {

@@ -130,6 +130,7 @@ static int reader_start(struct trace_reader *reader, const struct trace_reader_o
     }
     parser->traits = reader->format->traits;
     parser->traits.format = reader->format->name;
+    parser->traits.free_columns = reader->format == &format_plain || reader->format == &format_csv;
     parser->traits.sample_share = 1;
     parser->state = calloc(1, reader->format->state_bytes + 1); /* Never 0 bytes */
     if (parser->state == NULL) {

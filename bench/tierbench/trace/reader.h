@@ -25,7 +25,7 @@ struct trace_traits {
     const char *format; /* Its name, a constant */
     bool plain;         /* The format of release 0.1.0: KEY [SIZE [OP]], or a header with `key` */
     bool guessed;       /* Neither a header nor the user has said what its columns are */
-    bool generated;     /* It comes from no file */
+    bool free_columns;  /* The format does not fix which column has the key */
     bool sizes, ops, times, ttls;
     double sample_share; /* Share of all keys that the trace follows; 1 unless it says so */
     uint64_t n_gaps;     /* Places where it says that requests are missing; grows while reading */
