@@ -9,7 +9,7 @@ foreach(variant ${variants})
 endforeach()
 list(TRANSFORM variants PREPEND policy_)
 
-foreach(name example guard plugin watch)
+foreach(name example guard plugin rule variant watch)
   set(program bench_tierbench_plugin_${name}_test)
   target_compile_definitions(${program} PRIVATE POLICIES_FOLDER="${CMAKE_CURRENT_BINARY_DIR}"
                              SOURCE_FOLDER="${PROJECT_SOURCE_DIR}" TIERBENCH_PATH="$<TARGET_FILE:tierbench>")

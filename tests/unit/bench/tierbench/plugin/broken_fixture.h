@@ -5,7 +5,9 @@
 #include "lib/test.h"
 
 #include "lib/process.h"
+#include "lib/whole_file.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,6 +49,37 @@ static inline void assert_failed(struct process_result result, int status, const
                  result.errors);
     }
     process_result_free(&result);
+}
+
+/* Builds NAME.so in the current folder, as a user does. */
+static inline void library_build(const char *name, const char *source)
+{
+    char input[64], output[64];
+
+    snprintf(input, sizeof(input), "%s.c", name);
+    snprintf(output, sizeof(output), "%s.so", name);
+    whole_file_write_text(input, source);
+    struct process_result result =
+        process_run_list(TIMEOUT_MS, "/usr/bin/env", "cc", "-shared", "-fPIC",
+                         "-I" SOURCE_FOLDER "/include", "-o", output, input, NULL);
+    assert_succeeded(&result);
+    process_result_free(&result);
+}
+
+/* A number in the first row of a rule, in the JSON of `tierbench tiers`. */
+static inline double placement_number(const char *json, const char *rule, const char *field)
+{
+    json_t *root = json_loads(json, 0, NULL), *rows = json_object_get(root, "rows"), *found = NULL;
+
+    for (size_t i = 0; i < json_array_size(rows) && found == NULL; i++) {
+        json_t *row = json_array_get(rows, i);
+        const char *name = json_string_value(json_object_get(row, "placement"));
+        found = name != NULL && strcmp(name, rule) == 0 ? json_object_get(row, field) : NULL;
+    }
+    assert_true(json_is_number(found));
+    double number = json_number_value(found);
+    json_decref(root);
+    return number;
 }
 
 /* With this defect, the message must name file and policy, and go on with `words`. */

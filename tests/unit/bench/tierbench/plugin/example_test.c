@@ -1,4 +1,4 @@
-/* The example of docs/guides/own-policy.md, taken from the page and built with its command. */
+/* The examples of docs/guides/own-policy.md, taken from the page and built with its commands. */
 #include "broken_fixture.h"
 
 #include "lib/random.h"
@@ -15,10 +15,11 @@
 
 static char *page;
 
-/* The text of the page between two marks. The caller frees it. */
-static char *page_part(const char *after, const char *before)
+/* The text between two marks in a section of the page. The caller frees it. */
+static char *page_part(const char *heading, const char *after, const char *before)
 {
-    const char *begin = strstr(page, after);
+    assert_non_null(strstr(page, heading));
+    const char *begin = strstr(strstr(page, heading), after);
 
     assert_non_null(begin);
     begin += strlen(after);
@@ -36,6 +37,17 @@ static void shell(const char *command, const char *more)
     process_result_free(&result);
 }
 
+static void section_build(const char *heading, const char *file)
+{
+    char *source = page_part(heading, "```c\n", "```"),
+         *command = page_part(heading, "```sh\n", "\n");
+
+    whole_file_write_text(file, source);
+    shell(command, " -Iinclude" STRICT);
+    free(source);
+    free(command);
+}
+
 /* The temporary folder stands for a checkout. */
 static int example_build(void **state)
 {
@@ -43,11 +55,8 @@ static int example_build(void **state)
     assert_int_equal(chdir(temp_folder), 0);
     assert_int_equal(symlink(SOURCE_FOLDER "/include", "include"), 0);
     page = whole_file_read(SOURCE_FOLDER "/docs/guides/own-policy.md", NULL);
-    char *source = page_part("```c\n", "```"), *command = page_part("```sh\n", "# in a checkout");
-    whole_file_write_text("bip.c", source);
-    shell(command, STRICT);
-    free(source);
-    free(command);
+    section_build("## A placement rule", "twice.c");
+    section_build("## An eviction policy", "bip.c");
     return 0;
 }
 
@@ -200,6 +209,21 @@ static void in_the_engine_it_keeps_a_part_of_a_loop_that_lru_loses(void **state)
     process_result_free(&result);
 }
 
+static void the_rule_beats_recency_on_steady_popularity(void **state)
+{
+    struct process_result result = process_run_list(
+        TIMEOUT_MS, TIERBENCH_PATH, "tiers", "--generate=zipf:requests=40000,keys=20000,theta=0.8",
+        "--value-bytes=1500", "--warm-bytes=20%", "--placement=recency,./twice.so", "--format=json",
+        NULL);
+
+    assert_succeeded(&result);
+    double recency = placement_number(result.output, "recency", "cold_share");
+    double twice = placement_number(result.output, "twice", "cold_share");
+    print_message("reads from the hard disk: recency %.3f, twice %.3f\n", recency, twice);
+    assert_true(twice < recency);
+    process_result_free(&result);
+}
+
 static void a_policy_in_cpp_with_hidden_symbols_can_build_on_a_built_in_one(void **state)
 {
     whole_file_write_text("twin.cpp", "#define TIERS_POLICY_PREFIXED\n"
@@ -224,6 +248,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(in_the_simulator_it_misses_exactly_as_a_model_of_bip),
         cmocka_unit_test(in_the_engine_it_keeps_a_part_of_a_loop_that_lru_loses),
+        cmocka_unit_test(the_rule_beats_recency_on_steady_popularity),
         cmocka_unit_test(a_policy_in_cpp_with_hidden_symbols_can_build_on_a_built_in_one),
     };
     return cmocka_run_group_tests(tests, example_build, example_remove);

@@ -1,0 +1,112 @@
+/* Placement rules that the real tierbench must load or refuse. One library has all the defects. */
+#include "broken_fixture.h"
+
+#include "lib/temp_folder.h"
+
+#include <unistd.h>
+
+static const char source[] =
+    "#include <stdlib.h>\n"
+    "#include <string.h>\n"
+    "#include <tiers/placement.h>\n"
+    "static const char *defect;\n"
+    "static int is(const char *name) { return strcmp(defect, name) == 0; }\n"
+    "static unsigned rank(const struct tiers_key_use *use) {\n"
+    "    static _Thread_local unsigned calls;\n"
+    "    if (is(\"crashes\")) abort();\n"
+    "    while (is(\"hangs\")) {}\n"
+    "    if (is(\"writes\")) ((struct tiers_key_use *)use)->count = 99;\n"
+    "    if (is(\"counts\")) return calls++ % 16;\n"
+    "    return is(\"negative\") ? -3u : tiers_rule_find(\"balanced\")->rank(use);\n"
+    "}\n"
+    "static struct tiers_rule mine;\n"
+    "struct tiers_rule_export tiers_rule_exported = {TIERS_RULE_INTERFACE_VERSION, &mine};\n"
+    "__attribute__((constructor)) static void make(void) {\n"
+    "    defect = getenv(\"DEFECT\");\n"
+    "    mine = *tiers_rule_find(\"balanced\");\n"
+    "    mine.name = strncmp(defect, \"name:\", 5) == 0 ? defect + 5 : \"mine\";\n"
+    "    mine.rank = is(\"no rank\") ? NULL : rank;\n"
+    "    tiers_rule_exported.interface_version += is(\"version\");\n"
+    "}\n";
+
+static int folder_enter(void **state)
+{
+    temp_folder_set_up(state);
+    assert_int_equal(chdir(temp_folder), 0);
+    library_build("mine", source);
+    return 0;
+}
+
+static int folder_leave(void **state)
+{
+    return chdir("/") | temp_folder_tear_down(state);
+}
+
+static struct process_result tiers_with(const char *defect, const char *rules)
+{
+    setenv("DEFECT", defect, 1);
+    return process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "tiers",
+                            "--generate=zipf:requests=8000,keys=4000", "--value-bytes=1500",
+                            "--warm-bytes=30%", "--format=json", "--placement", rules, NULL);
+}
+
+static void a_copy_of_a_built_in_rule_gives_its_figures(void **state)
+{
+    struct process_result result = tiers_with("none", "balanced,mine.so,./mine.so");
+
+    assert_succeeded(&result);
+    double built_in = placement_number(result.output, "balanced", "cold_share");
+    assert_true(built_in > 0);
+    assert_float_equal(placement_number(result.output, "mine", "cold_share"), built_in, 1e-6);
+    process_result_free(&result);
+}
+
+static void wrong_words_and_files_are_refused(void **state)
+{
+    static const char *const mistakes[][3] = {
+        {"none", "mine", "mine: no such rule; give a file such as ./mine.so, or one of: "},
+        {"none", "./mine.so:x=1", "a rule takes no parameters"},
+        {"none", "./absent.so", "./absent.so: No such file"},
+        {"none", "mine.c", "mine.c: not a shared library"},
+        {"none", BROKEN_PATH, "exports an eviction policy, not a placement rule"},
+        {"none", POLICIES_FOLDER "/unexported.so", "add the line `TIERS_RULE_EXPORT(mine);`"},
+        {"version", "mine.so", "mine.so: built for version 2 of the rule interface"},
+        {"no rank", "mine.so", "mine.so: rule mine: rank is NULL"},
+        {"name:", "mine.so", "mine.so: the rule has no name"},
+        {"name:a,b", "mine.so", "mine.so: rule a,b: a name begins with"},
+        {"name:balanced", "mine.so", "rule balanced: the name is taken by tierbench"},
+        {"name:belady", "mine.so", "rule belady: the name is taken by tierbench"},
+        {"none", "mine.so,twin.so", "twin.so: rule mine: the name is taken by mine.so"}};
+
+    library_build("twin", source);
+    for (size_t i = 0; i < sizeof(mistakes) / sizeof(mistakes[0]); i++) {
+        assert_failed(tiers_with(mistakes[i][0], mistakes[i][1]), 2, mistakes[i][2]);
+    }
+    assert_failed(tierbench_with(SIMULATE, "mine.so"), 2, "exports a placement rule, not an evic");
+}
+
+static void a_rule_that_breaks_the_contract_is_named(void **state)
+{
+    static const char *const defects[][2] = {
+        {"crashes", "mine.so: rule mine: rank crashed with SIGABRT"},
+        {"writes", "mine.so: rule mine: rank changed the history"},
+        {"counts", "mine.so: rule mine: rank returned 0 and then 1 for the same history"},
+        {"negative", "mine.so: rule mine: rank returned -3 for count "}};
+
+    for (size_t i = 0; i < sizeof(defects) / sizeof(defects[0]); i++) {
+        assert_failed(tiers_with(defects[i][0], "mine.so"), 1, defects[i][1]);
+    }
+    setenv("TIERBENCH_POLICY_SECONDS", "0.5", 1);
+    assert_failed(tiers_with("hangs", "mine.so"), 1, "mine.so: rule mine: rank has not returned");
+    unsetenv("TIERBENCH_POLICY_SECONDS");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_copy_of_a_built_in_rule_gives_its_figures),
+        cmocka_unit_test(wrong_words_and_files_are_refused),
+        cmocka_unit_test(a_rule_that_breaks_the_contract_is_named),
+    };
+    return cmocka_run_group_tests(tests, folder_enter, folder_leave);
+}
