@@ -1,5 +1,5 @@
 /* Reads the requests of a trace file, as a stream and in constant memory. It recognises compression
- * and format by the content; docs/guides/tierbench.md lists the formats. One thread for each
+ * and format by the content; docs/reference/traces.md lists the formats. One thread for each
  * reader. */
 #ifndef TIERKV_BENCH_TIERBENCH_TRACE_READER_H
 #define TIERKV_BENCH_TIERBENCH_TRACE_READER_H
