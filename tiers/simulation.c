@@ -1,8 +1,9 @@
-/* An engine under a virtual clock: see tiers/testing.h. The caller's thread does the mover's work,
- * and the reads and writes of cold segments. */
+/* An engine under a virtual clock: see tiers/testing.h. The caller's thread does the work of the mover and the
+ * profiler, and the reads and writes of cold segments. */
 #include "engine.h"
 
 #include "mover/mover.h"
+#include "profiler/profiler.h"
 #include "uring/uring_model.h"
 
 #include <errno.h>
@@ -25,6 +26,7 @@ int tiers_simulation_open(const struct tiers_options *options, struct tiers **re
 
 void tiers_simulation_step(struct tiers *tiers)
 {
+    profiler_simulate(tiers->profiler);
     mover_simulate(tiers->mover);
 }
 

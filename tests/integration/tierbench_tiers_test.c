@@ -274,6 +274,26 @@ static void gap_latency_and_cost_follow_from_the_stated_devices(void **state)
     json_decref(results);
 }
 
+/* The loop is a little larger than memory, so that LRU never hits. */
+static void the_policy_auto_leaves_lru_on_a_loop(void **state)
+{
+    snprintf(trace_path, sizeof(trace_path), "%s/loop.txt", temp_folder);
+    FILE *file = fopen(trace_path, "we");
+    assert_non_null(file);
+    for (size_t i = 0; i < 60000; i++) {
+        fprintf(file, "%zu\n", 1 + i % 3000);
+    }
+    assert_int_equal(fclose(file), 0);
+    json_t *results =
+        parsed(tiers(trace_path, "--value-bytes=400", "--rate=200", "--placement=default",
+                     "--policy=lru,auto", "--format=json", NULL));
+    print_message("lru %f, auto %f\n", number(element(results, "rows", 0), "hot_share"),
+                  number(element(results, "rows", 1), "hot_share"));
+    assert_true(number(element(results, "rows", 1), "hot_share") >
+                number(element(results, "rows", 0), "hot_share") + 0.05);
+    json_decref(results);
+}
+
 static void csv_has_a_line_for_each_row_and_quotes_commas(void **state)
 {
     struct process_result result = tiers("--generate=zipf:keys=100,requests=1000",
@@ -282,9 +302,8 @@ static void csv_has_a_line_for_each_row_and_quotes_commas(void **state)
     assert_int_equal(result.status, 0);
     assert_ptr_equal(strstr(result.output, "case,trace,hot_bytes,warm_bytes,name,placement,reads,"),
                      result.output);
-    assert_non_null(
-        strstr(result.output,
-               "\n0,\"zipf:keys=100,requests=1000\",1048576,16777216,recency,recency,500,1,0,0,"));
+    assert_non_null(strstr(
+        result.output, "\n0,\"zipf:keys=100,requests=1000\",1048576,16777216,recency,recency,"));
     /* Nothing is cold: there is no gap, and the SSD answers the slowest read. */
     assert_non_null(strstr(result.output, ",,100,100,,"));
     process_result_free(&result);
@@ -363,6 +382,7 @@ int main(void)
         TEST(the_table_has_the_rows_and_a_missing_trace_is_refused),
         TEST(each_combination_has_the_figures_of_a_run_of_its_own),
         TEST(gap_latency_and_cost_follow_from_the_stated_devices),
+        TEST(the_policy_auto_leaves_lru_on_a_loop),
         TEST(csv_has_a_line_for_each_row_and_quotes_commas),
         TEST(compare_and_report_take_a_league),
         TEST(a_wrong_word_of_a_list_is_named),

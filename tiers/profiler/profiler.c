@@ -27,6 +27,7 @@ struct profiler {
     uint64_t samples_before; /* Those of earlier models */
     uint64_t reads_seen;
     uint64_t dropped_seen;
+    uint64_t due_ms; /* Of the next step of a simulation */
 
     struct thread thread; /* Its lock guards the rest */
     struct tiers_curve curve;
@@ -207,6 +208,16 @@ void profiler_step(struct profiler *profiler)
 {
     assert(!profiler->thread.started);
     (void)profiler_update(profiler);
+}
+
+void profiler_simulate(struct profiler *profiler)
+{
+    uint64_t now_ms = engine_now_ms(profiler->tiers);
+
+    if (profiler->model != NULL && now_ms >= profiler->due_ms) {
+        profiler->due_ms = now_ms + BUSY_SLEEP_MS;
+        profiler_step(profiler);
+    }
 }
 
 /* ---- The thread ---- */

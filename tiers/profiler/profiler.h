@@ -30,6 +30,8 @@ void profiler_close(struct profiler *profiler);
 
 /* Profiler thread, or a test without one. */
 void profiler_step(struct profiler *profiler);
+/* For a simulation without the thread: takes a step if one is due by the clock. */
+void profiler_simulate(struct profiler *profiler);
 
 /* Any thread. */
 void profiler_curve(struct profiler *profiler, struct tiers_curve *ret_curve);

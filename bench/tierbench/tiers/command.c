@@ -52,6 +52,9 @@ static int trace_open(const struct placement_options *options, size_t i,
     trace->options = options->source;
     trace->options.trace = i < options->n_files ? trace->name : NULL;
     trace->options.generate = i < options->n_files ? "" : trace->name;
+    if (options->n_files > 1 && i < options->n_files) { /* Warnings do not name their trace */
+        fprintf(stderr, "tierbench: reading %s\n", trace->name);
+    }
     if (source_open(source, &trace->options, text, sizeof(text)) != 0) {
         fprintf(stderr, "tierbench: %s\n", text);
         return -1;
