@@ -287,8 +287,6 @@ static void the_policy_auto_leaves_lru_on_a_loop(void **state)
     json_t *results =
         parsed(tiers(trace_path, "--value-bytes=400", "--rate=200", "--placement=default",
                      "--policy=lru,auto", "--format=json", NULL));
-    print_message("lru %f, auto %f\n", number(element(results, "rows", 0), "hot_share"),
-                  number(element(results, "rows", 1), "hot_share"));
     assert_true(number(element(results, "rows", 1), "hot_share") >
                 number(element(results, "rows", 0), "hot_share") + 0.05);
     json_decref(results);
