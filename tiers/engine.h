@@ -24,6 +24,7 @@
 #include "placement/shadows.h"
 #include "profiler/sampler.h"
 #include "reader/residency.h"
+#include "reader/vacancies.h"
 #include "record/record.h"
 #include "tiers/replaced.h"
 #include "tiers/sizes.h"
@@ -142,6 +143,7 @@ struct tiers {
     size_t n_preloaded;             /* Keys and ranges in all of them */
     uint64_t written_ms; /* When the last group ended, if the active generation has keys */
     uint64_t flush_interval_busy_ms;
+    struct vacancies vacancies;
     bool apply_group;
     int apply_error; /* A group failed half-way: its generation must never be flushed */
     /* See tiers_apply_observe. NULL: nobody observes */

@@ -472,6 +472,9 @@ static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_s
     }
     if (error == 0) {
         tiers->may_have_runs = !options->runs_deferred;
+        if (!options->runs_deferred) {
+ tiers_wide_begin(tiers);
+}
         if (!options->compression_deferred) {
             tiers_compression_begin(tiers);
         }
@@ -563,6 +566,11 @@ void tiers_compression_begin(struct tiers *tiers)
     if (atomic_load(&tiers->may_have_runs)) {
         warm_runs_begin(tiers->warm);
     }
+}
+
+void tiers_wide_begin(struct tiers *tiers)
+{
+    warm_wide_begin(tiers->warm);
 }
 
 void tiers_runs_begin(struct tiers *tiers)

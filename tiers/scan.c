@@ -11,15 +11,13 @@
 #include "hot/dirty_view.h"
 #include "reader/rows.h"
 
-static int rows_visit(struct tiers *tiers, struct rows *rows, const void *to, size_t to_len,
-                      bool values, int (*visit)(void *context, const struct tiers_row *row),
-                      void *context)
+static int rows_visit(struct tiers *tiers, struct rows *rows, struct tiers_key from,
+                      const struct vacancy_start *start, bool values,
+                      int (*visit)(void *context, const struct tiers_row *row), void *context)
 {
     const struct row *row = NULL;
-    int error = 0;
-    rows->to = to;
-    rows->to_len = to_len;
-    while ((error = rows_next(rows, &row)) == 0 && !rows_is_past(row, to, to_len)) {
+    int error = rows_begin_first(rows, tiers, tiers->apply_group, from, start, &row);
+    for (; error == 0; error = rows_next(rows, &row)) {
         struct tiers_row found;
         rows_describe(row, &found);
         if (!values) {
@@ -48,7 +46,8 @@ static int keys_scan(struct tiers *tiers, enum tiers_space space, const void *fr
 {
     struct dirty_view *view = NULL;
     struct warm_read *snapshot = NULL;
-    struct rows rows;
+    struct vacancy_start start;
+    const struct tiers_key first = {from, from_len};
     if ((space != TIERS_SPACE_USER && space != TIERS_SPACE_SYSTEM) ||
         !engine_key_fits(tiers, from_len) || !engine_key_fits(tiers, to_len)) {
         return TIERS_INVALID;
@@ -58,6 +57,7 @@ static int keys_scan(struct tiers *tiers, enum tiers_space space, const void *fr
     if (is_outside) {
         pthread_mutex_lock(&tiers->apply_mutex);
     }
+    vacancies_pass(&tiers->vacancies, space, first, &start);
     int error = dirty_view_open(tiers->dirty, &view);
     if (is_outside) {
         pthread_mutex_unlock(&tiers->apply_mutex);
@@ -70,10 +70,8 @@ static int keys_scan(struct tiers *tiers, enum tiers_space space, const void *fr
         error = warm_read_begin(snapshot);
     }
     if (error == 0) {
-        error = rows_begin(&rows, view, snapshot, space, from, from_len);
-        if (error == 0) {
-            error = rows_visit(tiers, &rows, to, to_len, values, visit, context);
-        }
+        struct rows rows = {.view = view, .snapshot = snapshot, .space = space, .to = {to, to_len}};
+        error = rows_visit(tiers, &rows, first, &start, values, visit, context);
         warm_read_end(snapshot);
     }
     if (snapshot != NULL) {

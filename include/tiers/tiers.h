@@ -311,6 +311,9 @@ void tiers_compression_begin(struct tiers *tiers);
 /* Ends both compression_deferred and runs_deferred, for good. Stored keys move in the background. Any
  * thread. */
 void tiers_runs_begin(struct tiers *tiers);
+/* With runs_deferred, values of 2 to 8 KiB take whole pages of the warm tier until this call. Once they share pages,
+ * releases up to 0.4 refuse the tier and its checkpoints. Any thread. */
+void tiers_wide_begin(struct tiers *tiers);
 
 /* ---------------------------------------------------------------------------- applier functions */
 

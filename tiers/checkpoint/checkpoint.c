@@ -209,7 +209,7 @@ static int table_write(struct tiers_checkpoint *checkpoint, enum warm_copy_table
 static int tables_write(struct tiers_checkpoint *checkpoint)
 {
     const unsigned first =
-        warm_copy_needs(checkpoint->copy) == WARM_COPY_RUNS ? WARM_COPY_DICTIONARIES : 0;
+        warm_copy_needs(checkpoint->copy) >= WARM_COPY_RUNS ? WARM_COPY_DICTIONARIES : 0;
     int error = 0;
     for (unsigned i = 0; i < WARM_COPY_TABLES && error == 0; i++) {
         error = table_write(checkpoint, (enum warm_copy_table)((first + i) % WARM_COPY_TABLES));

@@ -167,7 +167,7 @@ static int folder_leave(struct rows *rows, const unsigned char *name, size_t len
     }
     memmove(room, name, len);
     room[len - 1]++;
-    return rows_begin(rows, rows->view, rows->snapshot, rows->space, room, len);
+    return rows_begin(rows, (struct tiers_key){room, len});
 }
 
 /* ---- Rows ---- */
@@ -309,17 +309,20 @@ static int row_add(struct page *page, const struct page_query *query, struct war
 }
 
 static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
-                     const struct page_query *query, const atomic_bool *cancelled,
-                     struct page *page)
+                     const struct page_query *query, const struct vacancy_start *start,
+                     const atomic_bool *cancelled, struct page *page)
 {
     const struct tiers_range_options *options = &query->options;
     unsigned char bound[TIERS_LONG_KEY_BYTES_MAX];
     const struct row *found = NULL;
     size_t bytes_left = query->bytes_max;
-    struct rows rows;
-    int error = rows_begin(&rows, view, snapshot, query->space, query->from, query->from_len);
-    while (error == 0 && (error = rows_next(&rows, &found)) == 0 &&
-           !rows_is_past(found, query->to, query->to_len)) {
+    struct rows rows = {.view = view,
+                        .snapshot = snapshot,
+                        .space = query->space,
+                        .to = {query->to, query->to_len}};
+    int error = rows_begin_first(&rows, query->tiers, false,
+                                 (struct tiers_key){query->from, query->from_len}, start, &found);
+    while (error == 0) {
         struct tiers_row row;
         rows_describe(found, &row);
         if (options->details || options->skips_cold) {
@@ -341,6 +344,7 @@ static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
         if (atomic_load_explicit(cancelled, memory_order_relaxed)) {
             return TIERS_STOPPED;
         }
+        error = error ? error : rows_next(&rows, &found);
     }
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
@@ -349,10 +353,14 @@ static int rows_copy(struct dirty_view *view, struct warm_read *snapshot,
 
 /* Takes the dirty records and a snapshot of the index at the end of a group. The mover may flush
  * between the two. Then the snapshot has some records that the view has, too. */
-static int state_begin(struct tiers *tiers, struct warm_read *snapshot,
-                       struct dirty_view **ret_view, struct tiers_position *ret_position)
+static int state_begin(const struct page_query *query, struct warm_read *snapshot,
+                       struct dirty_view **ret_view, struct vacancy_start *ret_start,
+                       struct tiers_position *ret_position)
 {
+    struct tiers *tiers = query->tiers;
     pthread_mutex_lock(&tiers->apply_mutex);
+    vacancies_pass(&tiers->vacancies, query->space,
+                   (struct tiers_key){query->from, query->from_len}, ret_start);
     int error = tiers->apply_error != 0 ? TIERS_STOPPED : dirty_view_open(tiers->dirty, ret_view);
     if (error == 0) {
         error = warm_read_begin(snapshot);
@@ -369,11 +377,12 @@ int page_fill(struct warm_read *snapshot, const struct page_query *query,
               const atomic_bool *cancelled, struct page *page)
 {
     struct dirty_view *view = NULL;
-    int error = state_begin(query->tiers, snapshot, &view, &page->position);
+    struct vacancy_start start;
+    int error = state_begin(query, snapshot, &view, &start, &page->position);
     if (error) {
         return error;
     }
-    error = rows_copy(view, snapshot, query, cancelled, page);
+    error = rows_copy(view, snapshot, query, &start, cancelled, page);
     warm_read_end(snapshot);
     dirty_view_close(view);
     return error;

@@ -16,23 +16,29 @@ static int warm_advance(struct rows *rows, const void *after, size_t after_len)
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
 
-int rows_begin(struct rows *rows, struct dirty_view *view, struct warm_read *snapshot,
-               enum tiers_space space, const void *from, size_t from_len)
+int rows_begin(struct rows *rows, struct tiers_key from)
 {
-    *rows = (struct rows){.view = view, .snapshot = snapshot, .space = space};
-    dirty_view_seek(view, space, from, from_len);
-    rows->dirty = dirty_view_next(view);
-    if (from_len == 0) {
+    rows->is_warm_used = false;
+    warm_next_limit(rows->snapshot, rows->to.bytes, rows->to.len);
+    dirty_view_seek(rows->view, rows->space, from.bytes, from.len);
+    rows->dirty = dirty_view_next(rows->view);
+    if (from.len == 0) {
         return warm_advance(rows, NULL, 0);
     }
-    int error = warm_get(snapshot, space, from, from_len, &rows->warm.item);
+    const int error = warm_get(rows->snapshot, rows->space, from.bytes, from.len, &rows->warm.item);
     if (error == TIERS_NOT_FOUND) {
-        return warm_advance(rows, from, from_len);
+        return warm_advance(rows, from.bytes, from.len);
     }
-    rows->warm.key = from;
-    rows->warm.key_len = from_len;
+    rows->warm.key = from.bytes;
+    rows->warm.key_len = from.len;
     rows->is_warm = error == 0;
     return error;
+}
+
+static bool is_past(const struct rows *rows, const struct row *row)
+{
+    return rows->to.len > 0 &&
+           key_compare(row->key, row->key_len, rows->to.bytes, rows->to.len) >= 0;
 }
 
 int rows_next(struct rows *rows, const struct row **ret_row)
@@ -50,22 +56,23 @@ int rows_next(struct rows *rows, const struct row **ret_row)
         if (order > 0) {
             break;
         }
+        rows->dirty_row.key = tiers_record_key(record);
+        rows->dirty_row.key_len = record->key_len;
+        if (is_past(rows, &rows->dirty_row)) {
+            return TIERS_NOT_FOUND;
+        }
         rows->dirty = dirty_view_next(rows->view);
         if (order == 0) {
             error = warm_advance(rows, rows->warm.key, rows->warm.key_len);
         }
-        rows->dirty_row.key = tiers_record_key(record);
-        rows->dirty_row.key_len = record->key_len;
         if (!record->tombstone && error == 0) {
             rows->dirty_row.record = record;
             *ret_row = &rows->dirty_row;
             return 0;
         }
-        if (error == 0 && rows_is_past(&rows->dirty_row, rows->to, rows->to_len)) {
-            return TIERS_NOT_FOUND;
-        }
+        rows->passed++;
     }
-    if (error == 0 && !rows->is_warm) {
+    if (error == 0 && (!rows->is_warm || is_past(rows, &rows->warm))) {
         error = TIERS_NOT_FOUND;
     }
     if (error == 0) {
@@ -75,9 +82,24 @@ int rows_next(struct rows *rows, const struct row **ret_row)
     return error;
 }
 
-bool rows_is_past(const struct row *row, const void *to, size_t to_len)
+int rows_begin_first(struct rows *rows, struct tiers *tiers, bool is_applier, struct tiers_key from,
+                     const struct vacancy_start *start, const struct row **ret_row)
 {
-    return to_len > 0 && key_compare(row->key, row->key_len, to, to_len) >= 0;
+    int error = rows_begin(rows, start->key);
+    error = error ? error : rows_next(rows, ret_row);
+    const struct tiers_key first =
+        error == 0 ? (struct tiers_key){(*ret_row)->key, (*ret_row)->key_len} : rows->to;
+    if ((error == 0 || error == TIERS_NOT_FOUND) && first.len > 0 &&
+        rows->passed + warm_next_passed(rows->snapshot) >= VACANCY_DELETES_MIN) {
+        if (!is_applier) {
+            pthread_mutex_lock(&tiers->apply_mutex);
+        }
+        vacancies_note(&tiers->vacancies, rows->space, from, rows->to, start, first);
+        if (!is_applier) {
+            pthread_mutex_unlock(&tiers->apply_mutex);
+        }
+    }
+    return error;
 }
 
 void rows_describe(const struct row *row, struct tiers_row *ret_row)

@@ -20,9 +20,8 @@ struct rows {
     struct dirty_view *view; /* Both are borrowed */
     struct warm_read *snapshot;
     enum tiers_space space;
-    /* May be set after rows_begin: the keys then may end at a deleted key from `to` on */
-    const void *to;
-    size_t to_len;
+    struct tiers_key to;              /* Borrowed. Empty: no end */
+    size_t passed;                    /* Deletes in the view */
     const struct tiers_record *dirty; /* The next one; NULL: none */
     bool is_warm;                     /* `warm` is the next row of the index, or was the last */
     bool is_warm_used;                /* It was the last */
@@ -30,17 +29,18 @@ struct rows {
     struct row dirty_row;
 };
 
-/* Begins at the first key that is not below `from` (from_len 0: the first of all). The snapshot must
- * have every change that the view lacks, and none that is newer than the view. Errors as for
+/* Set the first four fields, then call this. It goes to the first key that is not below `from` (empty: the first of all), which
+ * it borrows. The snapshot must have every change that the view lacks, and none that is newer than the view. Errors as for
  * warm_next, without TIERS_NOT_FOUND. */
-int rows_begin(struct rows *rows, struct dirty_view *view, struct warm_read *snapshot,
-               enum tiers_space space, const void *from, size_t from_len);
-/* TIERS_NOT_FOUND: there are no more keys. */
+int rows_begin(struct rows *rows, struct tiers_key from);
+/* TIERS_NOT_FOUND: there are no more keys below `to`. */
 int rows_next(struct rows *rows, const struct row **ret_row);
+/* Both calls, for a list from `from` that begins at `start`. It notes a vacancy before the first row. `is_applier`: the caller has
+ * the applier's mutex. */
+int rows_begin_first(struct rows *rows, struct tiers *tiers, bool is_applier, struct tiers_key from,
+                     const struct vacancy_start *start, const struct row **ret_row);
 /* Fills in the row as callers of the engine see it. Its pointers are those of `row`. A value that
  * is cold or compressed is NULL. */
 void rows_describe(const struct row *row, struct tiers_row *ret_row);
-/* Whether the row lies at the end of the range or behind it. to_len 0: there is no end. */
-bool rows_is_past(const struct row *row, const void *to, size_t to_len);
 
 #endif

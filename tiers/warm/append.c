@@ -2,6 +2,7 @@
 #include "warm/append.h"
 
 #include "base/bytes.h"
+#include "base/number.h"
 #include "warm/find.h"
 #include "warm/private.h"
 #include "warm/scrub.h"
@@ -39,7 +40,8 @@ int warm_append_end(struct warm_write *write, struct warm_appender *appender)
     MDB_val data = {.mv_size = warm_builder_size(builder)};
     const int rc = warm_table_reserve(&write->view, WARM_TREE_BLOCKS, &name, &data);
     if (rc == 0) {
-        write->changed_bytes += WARM_BLOCK_BYTES_MAX;
+        write->changed_bytes += number_most(data.mv_size, WARM_BLOCK_BYTES_MAX);
+        write->format = builder->has_large ? WARM_FORMAT_WIDE : write->format;
         warm_sum_add(write, WARM_TREE_BLOCKS, &name, warm_builder_end(builder, data.mv_data));
     }
     return warm_write_error(write, rc);

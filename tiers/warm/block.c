@@ -11,6 +11,9 @@ enum { ITEM_CHECKS_AT = 8, DIRECTORY_BYTES_AT = 12, HEADER_BYTES = 14 };
 enum { IS_ELSEWHERE = 1, IS_FIRST = 2, FLAG_BITS = 2 };
 
 #define VARINTS_BYTES_MAX 6
+#define ITEM_LEN_SPLIT 8191 /* From here on a length takes a second varint */
+/* A wide block ends when the empty rest of its last page is at most this part of it. */
+#define WIDE_REST_DIVISOR 6
 
 _Static_assert(HEADER_BYTES + VARINTS_BYTES_MAX + WARM_NAME_BYTES_MAX + WARM_BLOCK_ITEM_BYTES_MAX <=
                    WARM_BLOCK_BYTES_MAX,
@@ -30,7 +33,7 @@ int warm_block_open(const MDB_val *name, const MDB_val *data, struct warm_block 
 {
     const unsigned char *in = data->mv_data;
     const size_t size = data->mv_size;
-    const size_t n = size > HEADER_BYTES && size <= WARM_BLOCK_BYTES_MAX
+    const size_t n = size > HEADER_BYTES && size <= WARM_WIDE_BYTES_MAX
                          ? little_endian_get(in + DIRECTORY_BYTES_AT, 2)
                          : 0;
     if (n == 0 || n > size - HEADER_BYTES ||
@@ -64,7 +67,8 @@ struct line {
     const unsigned char *rest;
     size_t rest_len;
     const unsigned char *item;
-    size_t flagged_len;
+    size_t item_len;
+    unsigned flags;
 };
 
 static inline bool line_get(struct warm_block *block, struct line *line)
@@ -76,9 +80,14 @@ static inline bool line_get(struct warm_block *block, struct line *line)
         return false;
     }
     block->at += line->rest_len;
-    line->flagged_len = length_get(&block->at, block->directory_end);
-    const size_t item_len = line->flagged_len >> FLAG_BITS;
-    if ((line->flagged_len & IS_ELSEWHERE) != 0) {
+    const size_t flagged_len = length_get(&block->at, block->directory_end);
+    size_t item_len = flagged_len >> FLAG_BITS;
+    if (__builtin_expect(item_len == ITEM_LEN_SPLIT, 0)) {
+        item_len += length_get(&block->at, block->directory_end);
+    }
+    line->item_len = item_len;
+    line->flags = (unsigned)flagged_len;
+    if ((flagged_len & IS_ELSEWHERE) != 0) {
         line->item = block->at;
         if (item_len > (size_t)(block->directory_end - block->at)) {
             return false;
@@ -97,22 +106,26 @@ static inline bool line_get(struct warm_block *block, struct line *line)
 static inline struct warm_entry entry_of(const struct line *line, MDB_val key)
 {
     return (struct warm_entry){.key = key,
-                               .item = warm_val(line->item, line->flagged_len >> FLAG_BITS),
-                               .is_elsewhere = (line->flagged_len & IS_ELSEWHERE) != 0,
-                               .is_first = (line->flagged_len & IS_FIRST) != 0};
+                               .item = warm_val(line->item, line->item_len),
+                               .is_elsewhere = (line->flags & IS_ELSEWHERE) != 0,
+                               .is_first = (line->flags & IS_FIRST) != 0};
+}
+
+static inline int entry_take(const struct line *line, struct warm_name *name, struct warm_entry *ret_entry)
+{
+    if (line->shared + line->rest_len < 2 || line->shared + line->rest_len >= WARM_NAME_BYTES_MAX) {
+        return TIERS_CORRUPT;
+    }
+    memcpy(name->bytes + 1 + line->shared, line->rest, line->rest_len);
+    name->len = 1 + line->shared + line->rest_len;
+    *ret_entry = entry_of(line, warm_name_key(name));
+    return 0;
 }
 
 int warm_block_next(struct warm_block *block, struct warm_name *name, struct warm_entry *ret_entry)
 {
     struct line line;
-    if (!line_get(block, &line) || line.shared + line.rest_len < 2 ||
-        line.shared + line.rest_len >= WARM_NAME_BYTES_MAX) {
-        return TIERS_CORRUPT;
-    }
-    memcpy(name->bytes + 1 + line.shared, line.rest, line.rest_len);
-    name->len = 1 + line.shared + line.rest_len;
-    *ret_entry = entry_of(&line, warm_name_key(name));
-    return 0;
+    return line_get(block, &line) ? entry_take(&line, name, ret_entry) : TIERS_CORRUPT;
 }
 
 bool warm_block_is_misnamed(const MDB_val *data)
@@ -150,36 +163,64 @@ bool warm_block_spans(const struct warm_block *block, const MDB_val *name, const
            warm_val_compare(key, &last) < 0;
 }
 
-/* It puts no key together. The entry before is below the key, and has `matched` bytes of it. An entry that
- * shares more with that one is below the key, too; one that shares less is above it. */
-int warm_block_find(struct warm_block *block, const MDB_val *key, struct warm_entry *ret_entry)
+/* Goes to the first entry that is not below the key, and puts no key together. The entry before is below the key, and
+ * has `matched` bytes of it. An entry that shares more with that one is below the key, too; one that shares less is above it.
+ * So the entry that it finds shares bytes only with the key. */
+static inline int line_find(struct warm_block *block, const MDB_val *key, struct line *line, bool *ret_is_equal)
 {
     const unsigned char *wanted = key->mv_data;
     size_t matched = 0;
+    *ret_is_equal = false;
     while (!warm_block_is_at_end(block)) {
-        struct line line;
-        if (!line_get(block, &line)) {
+        if (!line_get(block, line)) {
             return TIERS_CORRUPT;
         }
-        if (line.shared > matched) {
+        if (line->shared > matched) {
             continue;
         }
-        if (line.shared < matched) {
-            break;
+        if (line->shared < matched) {
+            return 0;
         }
         const size_t left = key->mv_size - matched;
         const size_t n =
-            key_shared(line.rest, wanted + matched, left < line.rest_len ? left : line.rest_len);
-        if (n == left && n == line.rest_len) {
-            *ret_entry = entry_of(&line, *key);
+            key_shared(line->rest, wanted + matched, left < line->rest_len ? left : line->rest_len);
+        if (n == left || (n < line->rest_len && line->rest[n] > wanted[matched + n])) {
+            *ret_is_equal = n == line->rest_len;
             return 0;
-        }
-        if (n == left || (n < line.rest_len && line.rest[n] > wanted[matched + n])) {
-            break;
         }
         matched += n;
     }
     return TIERS_NOT_FOUND;
+}
+
+int warm_block_find(const struct warm_block *block, const MDB_val *key, struct warm_entry *ret_entry)
+{
+    struct warm_block rest = *block; /* In registers */
+    struct line line;
+    bool is_equal;
+    const int error = line_find(&rest, key, &line, &is_equal);
+    if (error || !is_equal) {
+        return error ? error : TIERS_NOT_FOUND;
+    }
+    *ret_entry = entry_of(&line, *key);
+    return 0;
+}
+
+int warm_block_seek(struct warm_block *block, const MDB_val *key, struct warm_name *name,
+                    struct warm_entry *ret_entry)
+{
+    struct warm_block rest = *block;
+    struct line line;
+    bool is_equal;
+    const int error = line_find(&rest, key, &line, &is_equal);
+    *block = rest;
+    if (error) {
+        return error;
+    }
+    warm_name_key_set(name, key);
+    return !is_equal                      ? entry_take(&line, name, ret_entry)
+           : warm_block_is_at_end(block) ? TIERS_NOT_FOUND
+                                         : warm_block_next(block, name, ret_entry);
 }
 
 /* ---- Making ---- */
@@ -191,6 +232,7 @@ void warm_builder_begin(struct warm_builder *builder, uint8_t run)
     builder->item_checks = 0;
     builder->directory_bytes = 0;
     builder->item_bytes = 0;
+    builder->has_large = false;
 }
 
 static inline unsigned char *length_put(unsigned char *out, size_t length)
@@ -216,6 +258,21 @@ static size_t size_max(size_t name_len)
                : WARM_BLOCK_BYTES_MAX;
 }
 
+/* Whether the block takes so many more bytes, of which `line_bytes` are for its directory. */
+static bool has_room(const struct warm_builder *builder, size_t name_len, size_t line_bytes,
+                     size_t bytes, bool is_large)
+{
+    const size_t size = warm_builder_size(builder), first = size_max(name_len);
+    if (!is_large && !builder->has_large) {
+        return size + bytes <= first;
+    }
+    const size_t rest = size <= first ? first - size
+                                      : (WARM_BLOCK_PAGE_BYTES - 1) - (size - first - 1) % WARM_BLOCK_PAGE_BYTES;
+    return HEADER_BYTES + builder->directory_bytes + line_bytes <= first &&
+           size + bytes <= first + (WARM_WIDE_BYTES_MAX - WARM_BLOCK_BYTES_MAX) &&
+           (bytes <= rest || rest > size / WIDE_REST_DIVISOR);
+}
+
 bool warm_builder_add(struct warm_builder *builder, const struct warm_entry *entry)
 {
     struct warm_name *name = &builder->name;
@@ -224,15 +281,21 @@ bool warm_builder_add(struct warm_builder *builder, const struct warm_entry *ent
     const size_t shared =
         key_shared(name->bytes + 1, key, key_len < name->len ? key_len : name->len - 1);
     const size_t rest_len = key_len - shared;
+    const bool is_large = item_len > WARM_BLOCK_ITEM_BYTES_MAX;
+    const size_t line_bytes = VARINTS_BYTES_MAX + rest_len + (is_large ? 2 : 0);
     if (builder->directory_bytes > 0 &&
-        warm_builder_size(builder) + VARINTS_BYTES_MAX + rest_len + item_len >
-            size_max(1 + key_len)) {
+        !has_room(builder, 1 + key_len, line_bytes + (entry->is_elsewhere ? item_len : 0), line_bytes + item_len, is_large)) {
         return false;
     }
+    builder->has_large |= is_large;
+    const size_t first_len = item_len < ITEM_LEN_SPLIT ? item_len : ITEM_LEN_SPLIT;
     unsigned char *out = builder->directory + builder->directory_bytes;
     out = mempcpy(length_put(length_put(out, shared), rest_len), key + shared, rest_len);
-    out = length_put(out, item_len << FLAG_BITS | (entry->is_first ? IS_FIRST : 0u) |
+    out = length_put(out, first_len << FLAG_BITS | (entry->is_first ? IS_FIRST : 0u) |
                               (entry->is_elsewhere ? IS_ELSEWHERE : 0u));
+    if (first_len == ITEM_LEN_SPLIT) {
+        out = length_put(out, item_len - first_len);
+    }
     if (entry->is_elsewhere) {
         out = mempcpy(out, entry->item.mv_data, item_len);
     }

@@ -11,11 +11,15 @@
  *     varint  bytes that the key shares with the one before
  *     varint  bytes of the rest of the key
  *             the rest
- *     varint  4 * bytes of the item + 2 * is_first + is_elsewhere
+ *     varint  4 * bytes of the item, up to 8191, + 2 * is_first + is_elsewhere
+ *     varint  only after 8191: further bytes of the item
  *             if it is elsewhere: the key of its row, which has no check of its own
  *   the other items (warm/item.h), in the same order
  *
  * So a look-up reads and checks a few hundred bytes, and then one item. A varint has one or two bytes.
+ *
+ * A block has one page, unless it has a *large* item: alone, that would leave much of its pages empty. Such a *wide* block
+ * grows until its last page is nearly full. Its directory still ends within the first.
  */
 #ifndef TIERS_WARM_BLOCK_H
 #define TIERS_WARM_BLOCK_H
@@ -26,8 +30,12 @@
 
 /* LMDB keeps this much on one page of 4 KiB, so that it never looks for adjacent free pages. */
 #define WARM_BLOCK_BYTES_MAX 4080
-/* A larger item lies elsewhere. This one fits beside the longest key. */
+#define WARM_BLOCK_PAGE_BYTES 4096
+#define WARM_WIDE_BYTES_MAX (WARM_BLOCK_BYTES_MAX + 7 * WARM_BLOCK_PAGE_BYTES)
+/* Above this an item is large, or lies elsewhere. This one fits on a page beside the longest key. */
 #define WARM_BLOCK_ITEM_BYTES_MAX 2000
+/* That of a value of 8 KiB. */
+#define WARM_WIDE_ITEM_BYTES_MAX 8400
 
 /* The id of a run, a space and a key. */
 struct warm_name {
@@ -105,10 +113,13 @@ static inline bool warm_block_is_at_end(const struct warm_block *block)
 /* Call it before the end. `name` has the key of the entry before, and gets that of this one. 0 or
  * TIERS_CORRUPT. */
 int warm_block_next(struct warm_block *block, struct warm_name *name, struct warm_entry *ret_entry);
+/* Call it at the first entry, in place of warm_block_next: goes to the first one above the key. TIERS_NOT_FOUND: none is. */
+int warm_block_seek(struct warm_block *block, const MDB_val *key, struct warm_name *name,
+                    struct warm_entry *ret_entry);
 /* Call it at the first entry. Whether the key lies from that on and below the last one, which `name` has. */
 bool warm_block_spans(const struct warm_block *block, const MDB_val *name, const MDB_val *key);
 /* Call it at the first entry. 0, TIERS_NOT_FOUND or TIERS_CORRUPT. */
-int warm_block_find(struct warm_block *block, const MDB_val *key, struct warm_entry *ret_entry);
+int warm_block_find(const struct warm_block *block, const MDB_val *key, struct warm_entry *ret_entry);
 
 /* A block that is being made. */
 struct warm_builder {
@@ -116,8 +127,9 @@ struct warm_builder {
     uint32_t item_checks;
     size_t directory_bytes; /* 0: it is empty */
     size_t item_bytes;
+    bool has_large;
     unsigned char directory[WARM_BLOCK_BYTES_MAX];
-    unsigned char items[WARM_BLOCK_BYTES_MAX];
+    unsigned char items[WARM_WIDE_BYTES_MAX];
 };
 
 void warm_builder_begin(struct warm_builder *builder, uint8_t run);

@@ -112,7 +112,7 @@ enum warm_copy_needs warm_copy_needs(const struct warm_copy *copy)
 {
     _Static_assert(WARM_FORMAT + WARM_COPY_RUNS == WARM_FORMAT_RUNS, "a step for each format");
     return (enum warm_copy_needs)(copy->format < WARM_FORMAT_RUNS ? copy->format - WARM_FORMAT
-                                                                  : WARM_COPY_RUNS);
+ : copy->format < WARM_FORMAT_WIDE ? WARM_COPY_RUNS : WARM_COPY_WIDE);
 }
 
 /* The place of the first share whose id is not lower. */
@@ -261,8 +261,11 @@ int warm_fill_open(const char *directory, enum warm_copy_needs needs, struct war
         return error;
     }
     warm_sync_skip(fill->warm);
-    if (needs == WARM_COPY_RUNS) {
+    if (needs >= WARM_COPY_RUNS) {
         warm_runs_begin(fill->warm);
+    }
+    if (needs >= WARM_COPY_WIDE) {
+        warm_wide_begin(fill->warm);
     }
     warm_name_set(&fill->last, TIERS_SPACE_USER, NULL, 0);
     *ret_fill = fill;

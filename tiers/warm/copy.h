@@ -41,7 +41,9 @@ enum warm_copy_needs {
     WARM_COPY_CLAIMS,
     WARM_COPY_FRAMES,
     WARM_COPY_LONG_KEYS,
-    WARM_COPY_RUNS /* The rows are the same, but no earlier release will open the new index */
+    /* The rows stay the same, but no earlier release will open the new index: */
+    WARM_COPY_RUNS,
+    WARM_COPY_WIDE
 };
 enum warm_copy_needs warm_copy_needs(const struct warm_copy *copy);
 /* Moves to the first row of a table. */

@@ -35,13 +35,10 @@ int warm_find_in_block(const struct warm_name *name, const MDB_val *block_name, 
                        struct warm_entry *ret_entry, bool *ret_is_in_gap)
 {
     const MDB_val key = warm_name_key(name);
-    struct warm_block first;
-    int error = warm_block_open(block_name, data, &first);
-    if (error == 0) {
-        struct warm_block block = first;
-        error = warm_block_find(&block, &key, ret_entry);
-    }
-    *ret_is_in_gap = error == TIERS_NOT_FOUND && !warm_block_spans(&first, block_name, &key);
+    struct warm_block block;
+    int error = warm_block_open(block_name, data, &block);
+    error = error ? error : warm_block_find(&block, &key, ret_entry);
+    *ret_is_in_gap = error == TIERS_NOT_FOUND && !warm_block_spans(&block, block_name, &key);
     return error;
 }
 

@@ -153,7 +153,7 @@ static int name_check(const struct warm_gap_row *row, bool *doubts)
     }
     *doubts = true;
     return ((const char *)row->name.mv_data)[row->name.mv_size - 1] == 0 ||
-                   row->data.mv_size > WARM_BLOCK_BYTES_MAX || warm_block_is_misnamed(&row->data)
+                   row->data.mv_size > WARM_WIDE_BYTES_MAX || warm_block_is_misnamed(&row->data)
                ? TIERS_CORRUPT
                : 0;
 }

@@ -23,7 +23,7 @@ void warm_kept_lose(struct warm_write *write, uint64_t until)
 {
     if (until > write->kept.lost_until && write->view.runs->n > 0) {
         write->kept.lost_until = until;
-        write->format = WARM_FORMAT_KEPT;
+        write->format = number_most(write->format, WARM_FORMAT_KEPT);
     }
 }
 
@@ -36,7 +36,7 @@ void warm_kept_count(struct warm_write *write, size_t key_len, const struct warm
     kept->bytes += (uint64_t)sign * (item->cold ? item->location.bytes : warm_stored_len(item));
     kept->index_bytes += (uint64_t)sign * (key_len + warm_item_size(item));
     kept->until_max = number_most(kept->until_max, item->until);
-    write->format = WARM_FORMAT_KEPT;
+    write->format = number_most(write->format, WARM_FORMAT_KEPT);
 }
 
 int warm_kept_put(const struct warm_write *write)

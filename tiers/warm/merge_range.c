@@ -6,6 +6,7 @@
  * Items are copied as they are, and only those of rows are decoded. A damaged one stays damaged. */
 #include "warm/merge_range.h"
 
+#include "base/number.h"
 #include "warm/filter.h"
 #include "warm/item.h"
 #include "warm/private.h"
@@ -18,7 +19,7 @@
 
 struct side {
     struct warm_appender appender;
-    unsigned char block[WARM_BLOCK_BYTES_MAX];
+    unsigned char block[WARM_WIDE_BYTES_MAX];
 };
 
 /* The sources, oldest first. The newer runs follow. */
@@ -40,7 +41,7 @@ static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool 
     if (error || source->is_done || i == ROWS) {
         return error;
     }
-    merge->bytes += WARM_BLOCK_BYTES_MAX;
+    merge->bytes += number_most((uint64_t)(source->block.end - source->copy), WARM_BLOCK_BYTES_MAX);
     return warm_row_delete(merge->write, WARM_TREE_BLOCKS, &source->block_name,
                            source->block.check);
 }

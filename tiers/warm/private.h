@@ -16,7 +16,7 @@
 #define WARM_PATH_BYTES 4096
 
 /* The index has a higher format from its first item with claims on, from its first frame or
- * dictionary on, from its first long key on, once it may have runs, and from its first kept version on. Each format includes those below. An older program
+ * dictionary on, from its first long key on, once it may have runs, from its first kept version on, and from its first wide block on. Each format includes those below. An older program
  * refuses it, instead of taking the item for damage. */
 #define WARM_FORMAT           2
 #define WARM_FORMAT_CLAIMS    3
@@ -24,6 +24,7 @@
 #define WARM_FORMAT_LONG_KEYS 5
 #define WARM_FORMAT_RUNS      6
 #define WARM_FORMAT_KEPT      7
+#define WARM_FORMAT_WIDE      8
 
 #define WARM_NOT_OPENED (-2)
 #define WARM_MOVES      (1u << 18)
@@ -50,6 +51,7 @@ struct warm {
     _Atomic uint64_t commits;              /* See warm_read_refresh */
     atomic_bool compresses;                /* See warm_compression_begin */
     atomic_bool may_have_runs;             /* See warm_runs_begin */
+    atomic_bool may_be_wide; /* See warm_wide_begin */
     atomic_bool is_cached;                 /* See warm_cached_set */
     atomic_bool has_long_keys[WARM_TREES]; /* Set before the commit of the first one, for good */
     struct warm_dictionaries dictionaries;

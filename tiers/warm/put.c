@@ -21,16 +21,36 @@
 /* Of a row in the tree "values": its key and head, and LMDB's. */
 #define ROW_OVERHEAD_BYTES 32
 
+/* Of a row in the tree "values". */
+static uint64_t row_bytes(const struct warm *warm, size_t key_len, size_t size)
+{
+    const uint64_t row = ROW_OVERHEAD_BYTES + key_len + size;
+    return row < warm->page_bytes / 2 ? row : (row / warm->page_bytes + 1) * warm->page_bytes;
+}
+
+/* Merges copy what lies in a block. So a large item lies there only if its own row would be a fifth larger. */
+static bool goes_elsewhere(const struct warm *warm, size_t key_len, size_t size)
+{
+    return size > WARM_BLOCK_ITEM_BYTES_MAX &&
+           (size > WARM_WIDE_ITEM_BYTES_MAX || !atomic_load(&warm->may_be_wide) ||
+            row_bytes(warm, key_len, size) <= size + size / 5);
+}
+
 /* A page takes whole items only. Without its unused rest, demotion would free up to twice what it has to. */
+static uint64_t entry_bytes(const struct warm_entry *entry)
+{
+    const uint64_t weight = warm_entry_weight(entry);
+    return entry->item.mv_size > WARM_BLOCK_ITEM_BYTES_MAX
+               ? weight + weight / 8
+               : WARM_BLOCK_BYTES_MAX / (WARM_BLOCK_BYTES_MAX / weight);
+}
+
 uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct warm_item *item)
 {
     const size_t size = warm_item_size(item);
-    const struct warm_entry entry = {.key.mv_size = 1 + key_len, .item.mv_size = size};
-    if (size <= WARM_BLOCK_ITEM_BYTES_MAX) {
-        return WARM_BLOCK_BYTES_MAX / (WARM_BLOCK_BYTES_MAX / warm_entry_weight(&entry));
-    }
-    const uint64_t row = ROW_OVERHEAD_BYTES + key_len + size;
-    return row < warm->page_bytes / 2 ? row : (row / warm->page_bytes + 1) * warm->page_bytes;
+    return goes_elsewhere(warm, key_len, size)
+               ? row_bytes(warm, key_len, size)
+               : entry_bytes(&(struct warm_entry){.key.mv_size = 1 + key_len, .item.mv_size = size});
 }
 
 void warm_live_count(struct warm_write *write, const struct warm_entry *entry,
@@ -40,10 +60,10 @@ void warm_live_count(struct warm_write *write, const struct warm_entry *entry,
     totals->live_weight += (uint64_t)sign * warm_entry_weight(entry);
     if (!item->cold && warm_key_space(&entry->key) == TIERS_SPACE_USER &&
         warm_stored_len(item) >= WARM_MOVABLE_BYTES_MIN) {
-        const uint64_t bytes = warm_item_bytes(write->view.warm, entry->key.mv_size - 1, item);
-        const uint64_t staying =
-            entry->is_elsewhere ? 0 : warm_entry_weight(entry) - warm_stored_len(item);
-        totals->movable_bytes += (uint64_t)sign * (bytes - staying);
+        const uint64_t bytes =
+            entry->is_elsewhere ? row_bytes(write->view.warm, entry->key.mv_size - 1, warm_item_size(item))
+                                : entry_bytes(entry) - (warm_entry_weight(entry) - warm_stored_len(item));
+        totals->movable_bytes += (uint64_t)sign * bytes;
     }
 }
 
@@ -194,13 +214,13 @@ static int old_leave(struct warm_write *write, const struct old *old)
 static int entry_change(struct warm_write *write, const MDB_val *key, const struct old *old,
                         const struct warm_item *item)
 {
-    unsigned char room[WARM_BLOCK_ITEM_BYTES_MAX];
+    unsigned char room[WARM_WIDE_ITEM_BYTES_MAX];
     void *place = room;
     struct warm_entry entry = {.key = *key,
                                .item = warm_val(room, item != NULL ? warm_item_size(item) : 0),
                                .is_first = !old->has_entry};
     int error = old->has_item && !old->entry.is_row ? old_leave(write, old) : 0;
-    if (error == 0 && entry.item.mv_size > sizeof(room)) {
+    if (error == 0 && goes_elsewhere(write->view.warm, key->mv_size - 1, entry.item.mv_size)) {
         error = warm_append_value(write, &entry, room, &place);
     }
     if (error == 0 && item != NULL) {

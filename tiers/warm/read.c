@@ -90,6 +90,7 @@ int warm_read_begin(struct warm_read *read)
         if ((view->runs = runs_take(view->warm, mdb_txn_id(view->txn))) != NULL) {
             memset(view->is_fresh, 0, sizeof(view->is_fresh));
             read->walk.present = 0;
+            warm_next_limit(read, NULL, 0);
             read->begun = true;
             return 0;
         }
@@ -284,6 +285,17 @@ int warm_next(struct warm_read *read, enum tiers_space space, const void *after,
     *ret_key = key.mv_data;
     *ret_key_len = key.mv_size;
     return 0;
+}
+
+void warm_next_limit(struct warm_read *read, const void *to, size_t to_len)
+{
+    read->walk.to = warm_val(to, to_len);
+    read->walk.passed = 0;
+}
+
+size_t warm_next_passed(const struct warm_read *read)
+{
+    return read->walk.passed;
 }
 
 int warm_next_readable(struct warm_read *read, enum tiers_space space, const void *after,

@@ -8,6 +8,7 @@
  * The answer is a guess: a page may leave memory before its use. Pages of unknown form count as
  * absent. The real look-up is always LMDB's.
  */
+#include "base/number.h"
 #include "warm/find.h"
 #include "warm/gaps.h"
 #include "warm/layout.h"
@@ -131,6 +132,11 @@ static bool data_resident(const struct lookup *lookup, const MDB_val *data)
                : pages_are_there(lookup, at / lookup->page_bytes, n);
 }
 
+static bool directory_resident(const struct lookup *lookup, const MDB_val *block)
+{
+    return data_resident(lookup, &(MDB_val){number_least(block->mv_size, WARM_BLOCK_BYTES_MAX), block->mv_data});
+}
+
 static bool row_resident(struct warm_view *view, struct lookup *lookup, enum warm_tree tree,
                          const MDB_val *key)
 {
@@ -143,8 +149,8 @@ static bool gap_resident(struct warm_view *view, const struct lookup *lookup, co
 {
     struct warm_gap gap;
     return warm_gap_find(view, from, false, &gap) != 0 ||
-           ((gap.before.data.mv_size == 0 || data_resident(lookup, &gap.before.data)) &&
-            (gap.after.data.mv_size == 0 || data_resident(lookup, &gap.after.data)));
+           ((gap.before.data.mv_size == 0 || directory_resident(lookup, &gap.before.data)) &&
+            (gap.after.data.mv_size == 0 || directory_resident(lookup, &gap.after.data)));
 }
 
 /* Looks a key up in one run, as far as the pages are in memory. TIERS_PENDING: one is not. */
@@ -156,17 +162,19 @@ static int run_probe(struct warm_view *view, struct lookup *lookup, const struct
     int error = key_resident(view, lookup, WARM_TREE_BLOCKS, &block_name)
                     ? warm_find_block(view, false, &block_name, &data)
                     : TIERS_PENDING;
-    if (error == 0 && !data_resident(lookup, &data)) {
+    if (error == 0 && !directory_resident(lookup, &data)) {
         lookup->residency->is_block_missing = true;
         return TIERS_PENDING;
     }
     bool is_in_gap = error == TIERS_NOT_FOUND;
     error = error ? error : warm_find_in_block(name, &block_name, &data, &entry, &is_in_gap);
-    return (is_in_gap && !gap_resident(view, lookup, &from)) ||
-                   (error == 0 && entry.is_elsewhere &&
-                    !row_resident(view, lookup, WARM_TREE_VALUES, &entry.item))
-               ? TIERS_PENDING
-               : error;
+    bool is_there = !is_in_gap || gap_resident(view, lookup, &from);
+    if (error == 0 && entry.is_elsewhere) {
+        is_there = row_resident(view, lookup, WARM_TREE_VALUES, &entry.item);
+    } else if (error == 0 && data.mv_size > WARM_BLOCK_BYTES_MAX && entry.item.mv_size > 0) {
+        is_there = data_resident(lookup, &entry.item);
+    }
+    return is_there ? error : TIERS_PENDING;
 }
 
 bool warm_resident(struct warm_read *read, struct warm_residency *residency, enum tiers_space space,

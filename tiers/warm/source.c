@@ -45,7 +45,7 @@ static void blocks_fetch(struct warm_source *source, struct warm_view *view)
             pages_fetch(from, to);
             from = page;
         }
-        to = page + page_bytes;
+        to = ((uintptr_t)data.mv_data + data.mv_size + page_bytes - 1) & ~(page_bytes - 1);
     }
     pages_fetch(from, to);
     source->blocks_fetched = source->blocks + n;
@@ -66,14 +66,18 @@ static int block_enter(struct warm_source *source, struct warm_view *view, bool 
     if (++source->blocks >= source->blocks_fetched && !atomic_load(&view->warm->is_cached)) {
         blocks_fetch(source, view);
     }
-    if (source->copy != NULL && data.mv_size <= WARM_BLOCK_BYTES_MAX) {
+    if (source->copy != NULL && data.mv_size <= WARM_WIDE_BYTES_MAX) {
         data.mv_data = memcpy(source->copy, data.mv_data, data.mv_size);
     }
     error = warm_block_open(&source->block_name, &data, &source->block);
     if (error == 0 && !warm_block_spans(&source->block, &source->block_name, &key)) {
         error = warm_gap_check(view, &from, behind, &source->block_name);
     }
-    return error ? error : warm_block_next(&source->block, &source->name, &source->entry);
+    if (error || !behind) {
+        return error ? error : warm_block_next(&source->block, &source->name, &source->entry);
+    }
+    error = warm_block_seek(&source->block, &key, &source->name, &source->entry);
+    return error == TIERS_NOT_FOUND ? TIERS_CORRUPT : error; /* Its name lies behind the key */
 }
 
 static int row_enter(struct warm_source *source, struct warm_view *view, bool behind)

@@ -20,8 +20,8 @@ struct warm_source {
 };
 
 void warm_source_begin(struct warm_source *source, uint8_t run);
-/* Goes to the first block that has a key from `key` on, or behind it; to its first entry, which may lie
- * before the key. Among rows it goes to the first such row. */
+/* Goes to the first block that has a key from `key` on, and there to its first entry, which may lie
+ * before the key. With `behind`, and among rows, it goes to the first entry behind the key, or from it on. */
 int warm_source_enter(struct warm_source *source, struct warm_view *view, const MDB_val *key,
                       bool behind);
 

@@ -30,10 +30,6 @@ static int sources_seek(struct warm_walk *walk, struct warm_view *view)
         struct warm_source *source = &walk->sources[i];
         warm_source_begin(source, i < n_rows ? WARM_SOURCE_ROWS : runs->runs[i - n_rows].id);
         error = warm_source_enter(source, view, &after, true);
-        while (error == 0 && !source->is_done &&
-               warm_val_compare(&source->entry.key, &after) <= 0) {
-            error = warm_source_next(source, view);
-        }
         walk->failed = error ? source : NULL;
     }
     return error;
@@ -85,11 +81,17 @@ int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_sp
     const struct warm_entry *entry = NULL;
     uint64_t least = 0;
     size_t deleted = 0;
+    bool is_over = false;
     while (error == 0) {
         least = warm_sources_least(walk->sources, walk->n);
         entry = least != 0 ? &walk->sources[63 - __builtin_clzll(least)].entry : NULL;
         if (entry == NULL || warm_key_space(&entry->key) != space || entry->item.mv_size > 0 ||
             entry->is_row) {
+            break;
+        }
+        const MDB_val key = warm_key_plain(&entry->key);
+        if (walk->to.mv_size > 0 && warm_val_compare(&key, &walk->to) >= 0) {
+            is_over = true;
             break;
         }
         deleted++;
@@ -98,10 +100,11 @@ int warm_walk_next(struct warm_walk *walk, struct warm_view *view, enum tiers_sp
     if (error) {
         return error;
     }
+    walk->passed += deleted;
     if (deleted >= LITTER_KEYS) {
         warm_litter_note(view->warm, name, entry != NULL ? &entry->key : NULL);
     }
-    if (entry == NULL || warm_key_space(&entry->key) != space) {
+    if (is_over || entry == NULL || warm_key_space(&entry->key) != space) {
         return TIERS_NOT_FOUND;
     }
     warm_name_key_set(name, &entry->key);

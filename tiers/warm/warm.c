@@ -390,7 +390,7 @@ int warm_format_get(const struct warm *warm, MDB_txn *txn, uint64_t *ret_format)
         return TIERS_CORRUPT;
     }
     uint64_t format = little_endian_get(row + 8, 8);
-    if (format < WARM_FORMAT || format > WARM_FORMAT_KEPT) {
+    if (format < WARM_FORMAT || format > WARM_FORMAT_WIDE) {
         return TIERS_VERSION;
     }
     *ret_format = format;
@@ -754,6 +754,11 @@ uint64_t warm_segment_next_id(struct warm *warm)
 void warm_runs_begin(struct warm *warm)
 {
     atomic_store(&warm->may_have_runs, true);
+}
+
+void warm_wide_begin(struct warm *warm)
+{
+    atomic_store(&warm->may_be_wide, true);
 }
 
 bool warm_runs_due(struct warm *warm)

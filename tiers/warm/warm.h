@@ -140,6 +140,8 @@ uint64_t warm_disk_free_bytes(const struct warm *warm);
 /* Any thread. Later transactions write runs, also those after the next opening. Releases up to 0.3 then
  * refuse the index. Major merges move the rows into the runs: see warm/merge.h. */
 void warm_runs_begin(struct warm *warm);
+/* Any thread. Later runs may have wide blocks (warm/block.h). From the first on, releases up to 0.4 refuse the index. */
+void warm_wide_begin(struct warm *warm);
 /* Any thread. Whether warm_runs_begin waits for a transaction. */
 bool warm_runs_due(struct warm *warm);
 /* Any thread. Whether the pages seem to be in memory, so that nobody has to read ahead. */
@@ -219,7 +221,13 @@ uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct w
 int warm_next(struct warm_read *read, enum tiers_space space, const void *after, size_t after_len,
               const void **ret_key, size_t *ret_key_len, struct warm_item *ret_item);
 
-/* The same, but it passes the keys that a damaged block or item makes unreadable. */
+/* Until the snapshot ends, warm_next may give TIERS_NOT_FOUND in place of a key from `to` on. So it passes no deleted keys
+ * there. `to` is borrowed; empty: no end. */
+void warm_next_limit(struct warm_read *read, const void *to, size_t to_len);
+/* The deleted keys that warm_next has passed since then. */
+size_t warm_next_passed(const struct warm_read *read);
+
+/* The same as warm_next, but it passes the keys that a damaged block or item makes unreadable. */
 int warm_next_readable(struct warm_read *read, enum tiers_space space, const void *after,
                        size_t after_len, const void **ret_key, size_t *ret_key_len,
                        struct warm_item *ret_item);

@@ -109,6 +109,9 @@ static void cluster_version_follow(struct state *state)
     state->store.has_limits = state->cluster_version >= VERSION_OF_LIMITS;
     state->once.is_strict = state->cluster_version >= COMMAND_VERSION_OF_STRICT_IDS;
     state->effects.with_expiry = state->cluster_version >= VERSION_OF_KEEP;
+    if (state->cluster_version >= COMMAND_VERSION_OF_REPAIR) {
+        tiers_wide_begin(state->store.tiers);
+    }
     if (state->cluster_version >= VERSION_OF_RUNS) {
         tiers_runs_begin(state->store.tiers);
     } else if (state->cluster_version >= VERSION_OF_COMPRESSION) {

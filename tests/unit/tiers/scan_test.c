@@ -105,6 +105,32 @@ static void a_scan_shows_what_a_sorted_model_holds(void **state)
     model_expect_all(model, f->tiers);
 }
 
+/* Now and then an item is put back. */
+static void the_head_of_a_queue_is_found_behind_its_deletes(void **state)
+{
+    struct fixture *f = *state;
+    struct model *model = fixture_model(f, KEYS);
+    struct vacancy_start start;
+    char first[32], head[32];
+    fixture_fill(f, model, 0, KEYS, 10);
+    fixture_settle(f);
+    for (size_t i = 0; i < KEYS - 1; i++) {
+        for (int step = 0; step < (i % 200 == 100 ? 3 : 1); step++) {
+            const size_t number = step == 0 ? i : i - 50;
+            tiers_apply_begin(f->tiers, ++model->index);
+            assert_int_equal(step == 1 ? model_put(f->tiers, model, number, 10)
+                                       : model_delete(f->tiers, model, number),
+                             0);
+            tiers_apply_end(f->tiers);
+            range_expect(f, 0, KEYS);
+        }
+    }
+    vacancies_pass(&f->tiers->vacancies, TIERS_SPACE_USER,
+                   (struct tiers_key){first, model_key_text(0, first)}, &start);
+    assert_int_equal(start.key.len, model_key_text(KEYS - 1 - VACANCY_DELETES_MIN, head));
+    assert_true(memcmp(start.key.bytes, head, start.key.len) >= 0);
+}
+
 /* ---- Edges ---- */
 
 struct found {
@@ -201,6 +227,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, fixture_tear_down)
     const struct CMUnitTest tests[] = {
         TEST(a_scan_shows_what_a_sorted_model_holds),
+        TEST(the_head_of_a_queue_is_found_behind_its_deletes),
         TEST(the_first_key_is_in_the_range_and_its_end_is_not),
         TEST(rows_have_the_claims_of_their_keys),
         TEST(a_visitor_ends_the_scan),

@@ -46,6 +46,7 @@ static void index_open(struct fixture *f)
     assert_int_equal(warm_open(f->folder, 1u << 30, 1u << 30, &f->warm, f->text, sizeof(f->text)),
                      0);
     warm_sync_skip(f->warm);
+    warm_wide_begin(f->warm);
 }
 
 static enum tiers_space space_of(size_t number)
@@ -70,7 +71,7 @@ static uint64_t digest_of(size_t number, const struct version *version)
 
 static void key_write(struct story *story, struct warm_write *write, size_t number, bool deletes)
 {
-    static const uint32_t lengths[] = {1, 20, 20, 100, 100, 100, 300, 2100, VALUE_BYTES_MAX};
+    static const uint32_t lengths[] = {1, 20, 20, 100, 100, 100, 300, 2100, 4300, VALUE_BYTES_MAX};
     static unsigned char value[VALUE_BYTES_MAX];
     char key[TIERS_LONG_KEY_BYTES_MAX + 1];
     const size_t key_len = key_make(number, key);
@@ -412,6 +413,60 @@ static int rows_set_up(void **state)
     return 0;
 }
 
+static void keys_put(struct fixture *f, const char *prefix, size_t n, size_t value_len,
+                     bool deletes)
+{
+    static unsigned char value[VALUE_BYTES_MAX];
+    struct warm_write *write = begin(f);
+    for (size_t i = 0; i < n; i++) {
+        char key[32];
+        const size_t len = (size_t)snprintf(key, sizeof(key), "%s/%05zu", prefix, i);
+        assert_int_equal(deletes ? warm_delete(write, TIERS_SPACE_USER, key, len)
+                                 : warm_put_inline(write, TIERS_SPACE_USER, key, len, &some_meta,
+                                                   77, value, value_len),
+                         0);
+    }
+    assert_int_equal(warm_write_commit(write), 0);
+}
+
+static void values_of_2_to_8_kib_share_pages(void **state)
+{
+    enum { N = 100 };
+    struct fixture *f = *state;
+    index_open(f);
+    for (size_t len = 2048; len <= 8192; len += 128) {
+        char prefix[16];
+        const uint64_t before = usage(f).used_bytes;
+        snprintf(prefix, sizeof(prefix), "%zu", len);
+        keys_put(f, prefix, N, len, false);
+        assert_in_range(usage(f).used_bytes - before, N * len, N * len * 5 / 4 + 4 * 4096);
+        while (warm_minor_due(f->warm, 8)) {
+            assert_int_equal(warm_minor_step(f->warm, 8, WARM_MERGE_BYTES), 0);
+        }
+    }
+}
+
+static void a_walk_passes_no_deleted_key_behind_its_limit(void **state)
+{
+    struct fixture *f = *state;
+    struct warm_read *read = NULL;
+    struct warm_item item;
+    const void *key = NULL;
+    size_t len = 0;
+    keys_put(f, "q", 500, 1, false);
+    keys_put(f, "q", 499, 1, true);
+    assert_int_equal(warm_read_open(f->warm, &read), 0);
+    assert_int_equal(warm_read_begin(read), 0);
+    warm_next_limit(read, "q/00010", 7);
+    assert_int_equal(warm_next(read, TIERS_SPACE_USER, "a", 1, &key, &len, &item), TIERS_NOT_FOUND);
+    assert_int_equal(warm_next_passed(read), 10);
+    warm_read_end(read);
+    assert_int_equal(warm_read_begin(read), 0);
+    assert_int_equal(warm_next(read, TIERS_SPACE_USER, "a", 1, &key, &len, &item), 0);
+    assert_memory_equal(key, "q/00499", len);
+    warm_read_close(read);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, rows_set_up, tear_down)
@@ -422,6 +477,8 @@ int main(void)
         TEST(keys_out_of_order_are_refused),
         TEST(keys_that_the_base_never_had_leave_no_trace_in_a_minor_merge),
         TEST(a_snapshot_has_the_runs_and_filters_of_its_own_commit),
+        IN_RUNS(values_of_2_to_8_kib_share_pages),
+        IN_RUNS(a_walk_passes_no_deleted_key_behind_its_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
