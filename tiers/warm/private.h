@@ -8,6 +8,7 @@
 #include "warm/long_keys.h"
 #include "warm/row.h"
 #include "warm/warm.h"
+#include "warm/written.h"
 
 #include <lmdb.h>
 #include <pthread.h>
@@ -74,6 +75,7 @@ struct warm {
     struct warm_kept kept;
     uint64_t next_segment;
     uint64_t format;
+    struct warm_written written;
     struct {
         bool is_noted;
         struct warm_span span;
@@ -107,6 +109,8 @@ struct warm_write {
     struct warm_census census;
     uint64_t passed_sum;    /* Growth of the sum in the part that the scrubber has passed */
     uint64_t changed_bytes; /* Since the last spill, estimated */
+    uint64_t spilled_bytes; /* The same, before it */
+    enum warm_cause cause;
     bool disk_short; /* At the beginning. By the time of a failure, space may be free again */
 };
 
