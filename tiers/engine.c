@@ -373,7 +373,7 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
     }
     /* A key that is rewritten often should stay in the warm tier. */
     if (error == 0 && old.exists) {
-        engine_touch(tiers, hash, SHADOW_WRITE);
+        heat_touch_written(tiers->heat, hash);
     }
     tiers->apply_error = error;
     return error;

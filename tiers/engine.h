@@ -21,7 +21,7 @@
 #include "heat/heat.h"
 #include "hot/dirty.h"
 #include "hot/hot.h"
-#include "placement/shadows.h"
+#include "placement/rules.h"
 #include "profiler/sampler.h"
 #include "reader/residency.h"
 #include "reader/vacancies.h"
@@ -127,8 +127,6 @@ struct tiers {
     struct hints *hints;
     struct keep_warm *keep_warm;
     struct sampler *sampler;
-    struct sampler
-        *placement_sampler; /* The mover's. The size of a sample is its enum shadow_access */
     struct profiler *profiler;
     struct reader_pool *reader_pool;
     struct reader_pool *preload_pool;
@@ -177,7 +175,7 @@ struct tiers {
     _Atomic unsigned demote_heat_max;  /* For tiers_placement, as of the last decision */
     atomic_bool demoting;
     _Atomic unsigned deserving_rank; /* Rank that a cold value needs to push out any other */
-    _Atomic(const struct tiers_rule *) placement_rule;
+    const struct tiers_rule *placement_rule;
 
     /* Held while the row of a cold segment is deleted, and while a checkpoint takes its snapshot. An open
      * checkpoint still reads all segments that its snapshot names. */
@@ -240,22 +238,6 @@ static inline void engine_sample(const struct tiers *tiers, uint64_t key_hash, u
     if (sampler_wants(tiers->sampler, key_hash)) {
         sampler_push(tiers->sampler, key_hash, charge + HOT_KEY_OVERHEAD_BYTES, kind);
     }
-}
-
-/* Counts an access for placement. Returns
- * the key's heat. Any thread. */
-static inline unsigned engine_touch(const struct tiers *tiers, uint64_t key_hash,
-                                    enum shadow_access access)
-{
-    if (sampler_wants(tiers->placement_sampler, key_hash)) {
-        sampler_push(tiers->placement_sampler, key_hash, access, SAMPLE_READ);
-    }
-    return heat_touch(tiers->heat, key_hash);
-}
-
-static inline const struct tiers_rule *engine_rule(const struct tiers *tiers)
-{
-    return atomic_load_explicit(&tiers->placement_rule, memory_order_relaxed);
 }
 
 /* Whether keys of this heat are read too seldom to push others out of the hot tier. Any thread. */

@@ -24,14 +24,19 @@ extern "C" {
 /* The highest rank, and the highest value of each number in a key's history. */
 #define TIERS_RANK_MAX 15
 
-/* The history of a key. Reads and overwrites are its accesses. All is 0 for a key that was never used,
- * or that the engine has forgotten. Later releases may add fields at the end.
+/* The history of a key. Reads and overwrites are its accesses. All but `density` is 0 for a key that was
+ * never used, or that the engine has forgotten. Later releases may add fields at the end.
  *
  * Time passes in ticks. A tick is the time in which a twelfth of the SSD's values could have been
  * replaced. So a rule works alike at any request rate and size. */
 struct tiers_key_use {
     uint8_t count;   /* Accesses, older ones counting less */
     uint8_t recency; /* TIERS_RANK_MAX, less the ticks since the last access */
+    uint8_t gap;     /* Ticks between the last two accesses; TIERS_RANK_MAX after the first one */
+    bool written;    /* The last access was an overwrite */
+    /* The reads to expect of such a key, as the engine has learned from all keys with a like history. 10 is
+     * one read in twelve ticks, and each doubling adds 2. The default rule ranks by this alone. */
+    uint8_t density;
 };
 
 struct tiers_rule {
@@ -41,6 +46,8 @@ struct tiers_rule {
     /* True: a cold read promotes its value, unless the rank is 0. False: the value must clearly outrank
      * those that leave. */
     bool eager;
+    /* Without `eager`: one rank more is enough. False suits counts, which differ by chance. */
+    bool exact;
 };
 
 /* The built-in rule of this name, or NULL. tiers_placement_rule_at lists the names. */

@@ -136,7 +136,7 @@ static void the_placement_tells_bytes_hits_and_the_policy(void **state)
     assert_true(json_string_length(json_object_get(controller, "reason")) > 0);
     assert_true(json_string_length(json_object_get(controller, "admit_reason")) > 0);
     const json_t *placement = json_object_get(tiers, "placement");
-    assert_string_equal(json_string_value(json_object_get(placement, "rule")), "frequency");
+    assert_string_equal(json_string_value(json_object_get(placement, "rule")), "density");
     assert_true(json_string_length(json_object_get(placement, "reason")) > 0);
     assert_true(json_is_object(json_object_get(placement, "predicted_cold_share")));
     json_decref(tiers);

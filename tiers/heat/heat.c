@@ -60,6 +60,11 @@ struct heat {
     _Atomic size_t n_tallies; /* At most n_blocks, so that no block is halved twice in a round */
     struct block *blocks;
     struct tracker tracker;
+    _Atomic uint8_t densities[DENSITY_STATES];
+    /* Of the tracker's sample, by the state that they have met */
+    _Atomic uint64_t reads[DENSITY_STATES], writes[DENSITY_STATES];
+    struct density_census census; /* Only for heat_learn, as is `density` */
+    struct density density;
 };
 
 /* One counter: its word, and its position there. */
@@ -93,6 +98,7 @@ struct heat *heat_new(size_t counters)
         .blocks = mapped,
         .tracker = {.words = (_Atomic uint64_t *)mapped + HEAT_SKETCH_BYTES_MAX / sizeof(uint64_t),
                     .n_words = WORDS_PER_BLOCK}};
+    heat_learn(heat, 0, 0);
     return heat;
 }
 
@@ -268,9 +274,13 @@ static void tally_count(struct heat *heat, uint64_t key_hash)
     }
 }
 
-unsigned heat_touch(struct heat *heat, uint64_t key_hash)
+static unsigned access_count(struct heat *heat, uint64_t key_hash, bool written)
 {
-    tracker_touch(&heat->tracker, key_hash);
+    const struct tiers_key_use before = tracker_touch(&heat->tracker, key_hash, written);
+    if (tracker_word_of(&heat->tracker, key_hash) < TRACKER_SAMPLE_WORDS) {
+        _Atomic uint64_t *accesses = written ? heat->writes : heat->reads;
+        atomic_fetch_add_explicit(&accesses[density_state(before)], 1, memory_order_relaxed);
+    }
     tally_count(heat, key_hash);
     struct counter counters[ROWS];
     find_counters(heat, key_hash, counters);
@@ -289,6 +299,40 @@ unsigned heat_touch(struct heat *heat, uint64_t key_hash)
                                                       memory_order_relaxed, memory_order_relaxed);
     }
     return lowest + 1;
+}
+
+unsigned heat_touch(struct heat *heat, uint64_t key_hash)
+{
+    return access_count(heat, key_hash, false);
+}
+
+unsigned heat_touch_written(struct heat *heat, uint64_t key_hash)
+{
+    return access_count(heat, key_hash, true);
+}
+
+struct tiers_key_use heat_use(const struct heat *heat, uint64_t key_hash)
+{
+    struct tiers_key_use use = tracker_get(&heat->tracker, key_hash);
+    use.density = atomic_load_explicit(&heat->densities[density_state(use)], memory_order_relaxed);
+    return use;
+}
+
+void heat_learn(struct heat *heat, uint64_t keys, double ticks)
+{
+    struct density_census *census = &heat->census;
+    uint8_t ranks[DENSITY_STATES];
+
+    tracker_census(&heat->tracker, keys, census->keys);
+    for (size_t i = 0; i < DENSITY_STATES; i++) {
+        census->reads[i] = atomic_exchange_explicit(&heat->reads[i], 0, memory_order_relaxed);
+        census->writes[i] = atomic_exchange_explicit(&heat->writes[i], 0, memory_order_relaxed);
+    }
+    density_learn(&heat->density, census, ticks);
+    density_ranks(&heat->density, ranks);
+    for (size_t i = 0; i < DENSITY_STATES; i++) {
+        atomic_store_explicit(&heat->densities[i], ranks[i], memory_order_relaxed);
+    }
 }
 
 size_t heat_words(const struct heat *heat)

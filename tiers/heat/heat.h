@@ -7,7 +7,8 @@
  * evenly over the accesses. heat_age can make them come sooner.
  *
  * The sketch decides which keys enter the hot tier. The warm tier is far larger, and needs a longer
- * memory: each access also counts in a tracker (heat/tracker.h).
+ * memory: each access also counts in a tracker (heat/tracker.h). The accesses of the tracker's sample tell
+ * what to expect of each history (placement/density.h).
  *
  * Between two halvings an estimate is never too low, up to HEAT_MAX, unless threads race for a
  * counter. Any thread may call any function; a lost increment does no harm.
@@ -37,8 +38,16 @@ void heat_free(struct heat *heat);
 void heat_resize(struct heat *heat, size_t sketch_bytes, size_t tracker_bytes);
 const struct tracker *heat_tracker(const struct heat *heat);
 
-/* Counts one access. Returns the new estimate, 1 to HEAT_MAX. */
+/* Count one read, or one overwrite. Return the new estimate, 1 to HEAT_MAX. */
 unsigned heat_touch(struct heat *heat, uint64_t key_hash);
+unsigned heat_touch_written(struct heat *heat, uint64_t key_hash);
+
+/* The history of a key, with its density. */
+struct tiers_key_use heat_use(const struct heat *heat, uint64_t key_hash);
+
+/* Updates the densities by the accesses since the last call, which was so many ticks ago. `keys`: of the
+ * store. One thread at a time. */
+void heat_learn(struct heat *heat, uint64_t keys, double ticks);
 
 /* Makes the processor fetch the memory that an estimate reads. */
 void heat_prefetch(const struct heat *heat, uint64_t key_hash);

@@ -80,7 +80,8 @@ static void hashes_read(int fd, struct heat *heat)
     for (uint64_t at = hashes_offset(heat); (n = file_read(fd, bytes, sizeof(bytes), at)) >= 8;
          at += (uint64_t)n) {
         for (size_t i = 0; i < (size_t)n / 8 * UNCOUNTED_HITS; i++) {
-            tracker_touch(heat_tracker(heat), little_endian_get(bytes + i / UNCOUNTED_HITS * 8, 8));
+            tracker_touch(heat_tracker(heat), little_endian_get(bytes + i / UNCOUNTED_HITS * 8, 8),
+                          false);
         }
     }
 }

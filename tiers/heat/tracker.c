@@ -1,5 +1,9 @@
-/* The tracker: see tracker.h. A bucket has two words, and a word has four entries. An entry has 8
+/* The tracker: see tracker.h. A bucket has two words, and a word has three entries. An entry has 8
  * bits of the key's hash that are never all zero, 4 bits of count and 4 of recency. 0 is a free entry.
+ * The highest 16 bits of a word have 5 more for each entry: the gap, and whether the key was written.
+ *
+ * Releases 0.3 and 0.4 have a fourth entry in these bits. Either layout can be read as the other: the
+ * wrong bits mislead only until the next access.
  *
  * The entries of the hottest keys are not written, so that threads can share their cache lines.
  */
@@ -8,23 +12,28 @@
 #include "base/prefetch.h"
 
 #include <stdatomic.h>
+#include <string.h>
 
-#define BUCKET_WORDS 2
-#define WORD_BITS    64
-#define ENTRY_BITS   16
-#define ENTRY_MASK   UINT64_C(0xFFFF)
-#define EACH_ENTRY   UINT64_C(0x0001000100010001)
+#define ENTRY_BITS  16
+#define ENTRY_MASK  UINT64_C(0xFFFF)
+#define EACH_ENTRY  UINT64_C(0x000100010001)
+#define EXTRA_SHIFT (TRACKER_KEYS_PER_WORD * ENTRY_BITS)
+#define EXTRA_BITS  5
+#define EXTRA_MASK  UINT64_C(0x1F)
+
+/* The table also has deleted keys. So at least this part of a store's keys counts as unused. */
+#define UNUSED_SHARE_MIN 50
 
 /* The place of an entry, and its word as it was read. */
 struct slot {
     _Atomic uint64_t *place;
     uint64_t word;
-    unsigned shift;
+    unsigned i;
 };
 
 static _Atomic uint64_t *bucket_of(const struct tracker *tracker, uint64_t key_hash)
 {
-    return &tracker->words[key_hash * BUCKET_WORDS & (tracker->n_words - 1)];
+    return &tracker->words[tracker_word_of(tracker, key_hash)];
 }
 
 /* The low bits of a hash choose the bucket, and samplers choose by the high ones. */
@@ -34,35 +43,50 @@ static uint64_t tag_of(uint64_t key_hash)
     return tag + (tag == 0);
 }
 
-static struct tiers_key_use use_of(uint64_t word, unsigned shift)
+static uint64_t tag_at(uint64_t word, unsigned i)
 {
-    return (struct tiers_key_use){.count = word >> (shift + 4) & USE_MAX,
-                                  .recency = word >> shift & USE_MAX};
+    return word >> (i * ENTRY_BITS + 8) & 0xFF;
 }
 
-static uint64_t entry_of(uint64_t tag, struct tiers_key_use use)
+static inline struct tiers_key_use use_at(uint64_t word, unsigned i)
 {
-    return use.count + use.recency > 0 ? tag << 8 | (uint64_t)use.count << 4 | use.recency : 0;
+    const uint64_t entry = word >> i * ENTRY_BITS, extra = word >> (EXTRA_SHIFT + i * EXTRA_BITS);
+    return (struct tiers_key_use){.count = entry >> 4 & USE_MAX,
+                                  .recency = entry & USE_MAX,
+                                  .gap = extra & USE_MAX,
+                                  .written = (extra >> 4 & 1) != 0};
+}
+
+/* The word with another entry. An unused key leaves it free. */
+static inline uint64_t word_with(uint64_t word, unsigned i, uint64_t tag, struct tiers_key_use use)
+{
+    const unsigned shift = i * ENTRY_BITS, extra_shift = EXTRA_SHIFT + i * EXTRA_BITS;
+    word &= ~(ENTRY_MASK << shift | EXTRA_MASK << extra_shift);
+    return use.count + use.recency == 0
+               ? word
+               : word | (tag << 8 | (uint64_t)use.count << 4 | use.recency) << shift |
+                     ((uint64_t)use.written << 4 | use.gap) << extra_shift;
 }
 
 static inline bool slot_find(_Atomic uint64_t *bucket, uint64_t tag, struct slot *ret_slot)
 {
-    for (unsigned i = 0; i < BUCKET_WORDS; i++) {
+    for (unsigned i = 0; i < TRACKER_BUCKET_WORDS; i++) {
         uint64_t word = atomic_load_explicit(&bucket[i], memory_order_relaxed);
         /* Adding 255 to the difference of two tags carries into the next byte, unless it is 0. */
         uint64_t differences = (word >> 8 & 0xFF * EACH_ENTRY) ^ tag * EACH_ENTRY;
         uint64_t equal = ~(differences + 0xFF * EACH_ENTRY) >> 8 & EACH_ENTRY;
         if (equal != 0) {
-            *ret_slot = (struct slot){&bucket[i], word, (unsigned)__builtin_ctzll(equal)};
+            *ret_slot =
+                (struct slot){&bucket[i], word, (unsigned)__builtin_ctzll(equal) / ENTRY_BITS};
             return true;
         }
     }
     return false;
 }
 
-static unsigned worth_of(uint64_t word, unsigned shift)
+static unsigned worth_at(uint64_t word, unsigned i)
 {
-    struct tiers_key_use use = use_of(word, shift);
+    struct tiers_key_use use = use_at(word, i);
     return 2u * use.count + use.recency;
 }
 
@@ -70,42 +94,46 @@ static struct slot slot_least_used(_Atomic uint64_t *bucket)
 {
     struct slot least = {.place = bucket};
     unsigned lowest = UINT8_MAX;
-    for (unsigned i = 0; i < BUCKET_WORDS; i++) {
-        uint64_t word = atomic_load_explicit(&bucket[i], memory_order_relaxed);
-        for (unsigned shift = 0; shift < WORD_BITS; shift += ENTRY_BITS) {
-            unsigned worth = worth_of(word, shift);
+    for (unsigned at = 0; at < TRACKER_BUCKET_WORDS; at++) {
+        uint64_t word = atomic_load_explicit(&bucket[at], memory_order_relaxed);
+        for (unsigned i = 0; i < TRACKER_KEYS_PER_WORD; i++) {
+            unsigned worth = worth_at(word, i);
             if (worth < lowest) {
                 lowest = worth;
-                least = (struct slot){&bucket[i], word, shift};
+                least = (struct slot){&bucket[at], word, i};
             }
         }
     }
     return least;
 }
 
-void tracker_touch(const struct tracker *tracker, uint64_t key_hash)
+struct tiers_key_use tracker_touch(const struct tracker *tracker, uint64_t key_hash, bool written)
 {
     _Atomic uint64_t *bucket = bucket_of(tracker, key_hash);
     uint64_t tag = tag_of(key_hash);
-    struct tiers_key_use use = {0};
+    struct tiers_key_use before = {0};
     struct slot slot;
     if (slot_find(bucket, tag, &slot)) {
-        use = use_of(slot.word, slot.shift);
+        before = use_at(slot.word, slot.i);
     } else {
         slot = slot_least_used(bucket);
     }
-    uint64_t word = (slot.word & ~(ENTRY_MASK << slot.shift)) | entry_of(tag, key_use_touched(use))
-                                                                    << slot.shift;
+    const struct tiers_key_use use = {.count = (uint8_t)(before.count + (before.count < USE_MAX)),
+                                      .recency = USE_MAX,
+                                      .gap = (uint8_t)(USE_MAX - before.recency),
+                                      .written = written};
+    uint64_t word = word_with(slot.word, slot.i, tag, use);
     if (word != slot.word) {
         atomic_store_explicit(slot.place, word, memory_order_relaxed);
     }
+    return before;
 }
 
 struct tiers_key_use tracker_get(const struct tracker *tracker, uint64_t key_hash)
 {
     struct slot slot;
     return slot_find(bucket_of(tracker, key_hash), tag_of(key_hash), &slot)
-               ? use_of(slot.word, slot.shift)
+               ? use_at(slot.word, slot.i)
                : (struct tiers_key_use){0};
 }
 
@@ -114,20 +142,39 @@ void tracker_prefetch(const struct tracker *tracker, uint64_t key_hash)
     prefetch_line(bucket_of(tracker, key_hash));
 }
 
+void tracker_census(const struct tracker *tracker, uint64_t keys, uint32_t ret_keys[DENSITY_STATES])
+{
+    const size_t n_words = tracker->n_words;
+    const size_t n = n_words < TRACKER_SAMPLE_WORDS ? n_words : TRACKER_SAMPLE_WORDS;
+    uint64_t known = 0;
+    memset(ret_keys, 0, DENSITY_STATES * sizeof(*ret_keys));
+    for (size_t at = 0; at < n; at++) {
+        const uint64_t word = atomic_load_explicit(&tracker->words[at], memory_order_relaxed);
+        for (unsigned i = 0; i < TRACKER_KEYS_PER_WORD && word != 0; i++) {
+            const unsigned state = density_state(use_at(word, i));
+            ret_keys[state]++;
+            known += state != DENSITY_UNUSED;
+        }
+    }
+    const uint64_t all = keys / (n_words / n), least = all / UNUSED_SHARE_MIN;
+    const uint64_t unused = all > known + least ? all - known : least;
+    ret_keys[DENSITY_UNUSED] = unused < UINT32_MAX ? (uint32_t)unused : UINT32_MAX;
+}
+
 uint64_t tracker_words_merged(uint64_t a, uint64_t b)
 {
-    for (; b != 0; b >>= ENTRY_BITS) {
+    for (unsigned from = 0; from < TRACKER_KEYS_PER_WORD; from++) {
         /* A table that has grown has copies of a key. Else the least used one gives way. */
         unsigned place = 0;
-        for (unsigned shift = 0; shift < WORD_BITS; shift += ENTRY_BITS) {
-            if (((a >> shift ^ b) & 0xFF00) == 0) {
-                place = shift;
+        for (unsigned i = 0; i < TRACKER_KEYS_PER_WORD; i++) {
+            if (tag_at(a, i) == tag_at(b, from)) {
+                place = i;
                 break;
             }
-            place = worth_of(a, shift) < worth_of(a, place) ? shift : place;
+            place = worth_at(a, i) < worth_at(a, place) ? i : place;
         }
-        if (worth_of(b, 0) > worth_of(a, place)) {
-            a = (a & ~(ENTRY_MASK << place)) | (b & ENTRY_MASK) << place;
+        if (worth_at(b, from) > worth_at(a, place)) {
+            a = word_with(a, place, tag_at(b, from), use_at(b, from));
         }
     }
     return a;
@@ -135,14 +182,16 @@ uint64_t tracker_words_merged(uint64_t a, uint64_t b)
 
 void tracker_age(const struct tracker *tracker, struct use_aging aging)
 {
-    for (size_t i = 0; i < tracker->n_words; i++) {
-        uint64_t word = atomic_load_explicit(&tracker->words[i], memory_order_relaxed), aged = 0;
-        for (unsigned shift = 0; shift < WORD_BITS && word >> shift != 0; shift += ENTRY_BITS) {
-            aged |= entry_of(word >> (shift + 8) & 0xFF, key_use_aged(use_of(word, shift), aging))
-                    << shift;
+    for (size_t at = 0; at < tracker->n_words; at++) {
+        uint64_t word = atomic_load_explicit(&tracker->words[at], memory_order_relaxed), aged = 0;
+        for (unsigned i = 0; i < TRACKER_KEYS_PER_WORD && word != 0; i++) {
+            struct tiers_key_use use = use_at(word, i);
+            use.count = (uint8_t)(use.count >> aging.halve);
+            use.recency = (uint8_t)(use.recency > aging.ticks ? use.recency - aging.ticks : 0);
+            aged = word_with(aged, i, tag_at(word, i), use);
         }
         if (aged != word) {
-            atomic_store_explicit(&tracker->words[i], aged, memory_order_relaxed);
+            atomic_store_explicit(&tracker->words[at], aged, memory_order_relaxed);
         }
     }
 }

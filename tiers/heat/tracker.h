@@ -1,15 +1,15 @@
 /* The tracker: how often and how recently keys were used, for the placement of their values.
  *
- * It is a table of fixed size with two bytes for each key. A new key replaces the least used of
- * eight. So in a large store it knows the most used keys, and the others count as unused. In a full
- * table, about 3 % of the unknown keys are taken for a known one.
+ * It is a table of fixed size with three keys in eight bytes. A new key replaces the least used of
+ * six. So in a large store it knows the most used keys, and the others count as unused. In a full
+ * table, about 2 % of the unknown keys are taken for a known one.
  *
  * It has no clock: the owner ages it. Any thread may call any function; a lost update does no harm.
  */
 #ifndef TIERS_HEAT_TRACKER_H
 #define TIERS_HEAT_TRACKER_H
 
-#include "tiers/placement.h"
+#include "placement/density.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,30 +22,31 @@ struct use_aging {
     bool halve; /* The counts */
 };
 
-static inline struct tiers_key_use key_use_touched(struct tiers_key_use use)
-{
-    return (struct tiers_key_use){.count = use.count + (use.count < USE_MAX), .recency = USE_MAX};
-}
-
-static inline struct tiers_key_use key_use_aged(struct tiers_key_use use, struct use_aging aging)
-{
-    return (struct tiers_key_use){.count = use.count >> aging.halve,
-                                  .recency =
-                                      use.recency > aging.ticks ? use.recency - aging.ticks : 0};
-}
-
-#define TRACKER_KEYS_PER_WORD 4
+#define TRACKER_KEYS_PER_WORD 3
 
 struct tracker {
     _Atomic uint64_t *words; /* Owned by the caller; zeros at first */
     _Atomic size_t n_words;  /* A power of two, at least 2 */
 };
 
-/* Counts one access. */
-void tracker_touch(const struct tracker *tracker, uint64_t key_hash);
+/* Counts one access. Returns the history before it. The tracker leaves `density` at 0. */
+struct tiers_key_use tracker_touch(const struct tracker *tracker, uint64_t key_hash, bool written);
 struct tiers_key_use tracker_get(const struct tracker *tracker, uint64_t key_hash);
 /* Makes the processor fetch the memory that the functions above read. */
 void tracker_prefetch(const struct tracker *tracker, uint64_t key_hash);
+
+/* A large table has a sample of the keys in its first words. */
+#define TRACKER_SAMPLE_WORDS ((size_t)32768)
+#define TRACKER_BUCKET_WORDS 2
+
+static inline size_t tracker_word_of(const struct tracker *tracker, uint64_t key_hash)
+{
+    return key_hash * TRACKER_BUCKET_WORDS & (tracker->n_words - 1);
+}
+
+/* Counts the sample's keys by their state, for a store of so many keys. */
+void tracker_census(const struct tracker *tracker, uint64_t keys,
+                    uint32_t ret_keys[DENSITY_STATES]);
 
 /* The most used keys of two words, for a table that is folded up to a smaller one. */
 uint64_t tracker_words_merged(uint64_t a, uint64_t b);

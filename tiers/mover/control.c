@@ -21,7 +21,8 @@ void mover_control_open(struct mover *mover)
 {
     struct mover_control *control = &mover->control;
     struct controller_thresholds thresholds;
-    struct controller_window window = {.eager = engine_rule(mover->tiers)->eager};
+    struct controller_window window = {.eager = mover->tiers->placement_rule->eager,
+                                       .exact = mover->tiers->placement_rule->exact};
     /* A step with an empty window returns the first thresholds. */
     controller_step(&control->state, &window, &thresholds);
     control->window_ms = engine_now_ms(mover->tiers);
@@ -58,11 +59,12 @@ static void window_measure(struct mover *mover, const struct hot_stats *in_hot,
         .demoted = mover_demote_window_next(mover),
         .demote_heat_max = mover->demotion.rank_taken,
         .warm_has_room = mover_warm_load(mover, &in_warm) < budget - budget / 4,
-        .halved = mover->placer.halved,
-        .eager = engine_rule(mover->tiers)->eager,
+        .aged = mover->placer.aged,
+        .eager = mover->tiers->placement_rule->eager,
+        .exact = mover->tiers->placement_rule->exact,
         .warm_values = in_warm.keys - in_warm.cold_keys,
     };
-    mover->placer.halved = false;
+    mover->placer.aged = false;
     control->admitted_seen = stats->promoted_hot_keys;
     control->reads_seen = reads;
     control->reads_cold_seen = stats->hits_cold;
@@ -172,8 +174,8 @@ static void window_end(struct mover *mover, const struct hot_stats *in_hot,
 static void rank_raise(struct mover *mover)
 {
     unsigned before = atomic_load(&mover->tiers->deserving_rank);
-    unsigned needed =
-        placement_rank_needed(engine_rule(mover->tiers)->eager, mover->demotion.rank_taken);
+    const struct tiers_rule *rule = mover->tiers->placement_rule;
+    unsigned needed = placement_rank_needed(rule->eager, rule->exact, mover->demotion.rank_taken);
     if (mover->demotion.in_window && before > 0 && needed > before) {
         atomic_store(&mover->tiers->deserving_rank, needed);
     }
@@ -193,12 +195,7 @@ void mover_control_step(struct mover *mover)
     atomic_store(&tiers->demoting, mover->demotion.active && mover->demotion.exhausted_bytes == 0);
     struct tiers_stats stats = {0};
     engine_counters_sum(tiers, &stats);
-    if (mover_placer_step(mover, &stats, in_hot.keys)) {
-        /* The ranks of the old rule mean nothing to the new one. */
-        control->state.cut_heat = mover_placer_cut(mover);
-        mover->hand.histogram = (struct controller_histogram){0};
-        (void)mover_demote_window_next(mover);
-    }
+    mover_placer_step(mover, &stats, in_hot.keys);
     if (now_ms - control->window_ms >= CONTROLLER_WINDOW_MS) {
         window_end(mover, &in_hot, &stats, now_ms);
     }
@@ -217,7 +214,5 @@ void mover_placement(struct mover *mover, struct tiers_placement *placement)
         .admit_heat_min = atomic_load(&mover->tiers->admit_heat_min),
         .promote_us_max = atomic_load(&control->promote_us_max),
     };
-    thread_lock(&mover->thread);
     placement->rule = mover->placer.told;
-    thread_unlock(&mover->thread);
 }

@@ -178,7 +178,7 @@ static void cut_follow(struct controller_state *state, const struct controller_w
         state->cut_heat = window->demote_heat_max > aged ? window->demote_heat_max : aged;
     } else if (window->warm_has_room) {
         state->cut_heat = 0;
-    } else if (window->halved) {
+    } else if (window->aged) {
         state->cut_heat = placement_cut_aged(state->cut_heat);
     }
 }
@@ -237,12 +237,15 @@ void controller_step(struct controller_state *state, const struct controller_win
     enum controller_admission admission = admission_follow(state, window);
     enum controller_reason reason = extra_heat_follow(state, window);
 
-    unsigned floor = placement_rank_needed(window->eager, state->cut_heat);
+    unsigned floor = placement_rank_needed(window->eager, window->exact, state->cut_heat);
     if (floor > PROMOTE_HEAT_MIN && reason == CONTROLLER_COLD_SHARE_HIGH &&
         state->extra_heat == 0) {
         reason = CONTROLLER_WARM_HOTTER;
     }
-    unsigned heat = floor + (window->eager ? 0 : state->extra_heat);
+    /* Exact ranks leave no doubt which of two values is better. So only useless values are held back. */
+    unsigned heat =
+        window->eager ? floor : (window->exact ? PROMOTE_HEAT_MIN : floor) + state->extra_heat;
+    heat = heat > floor ? heat : floor;
     floor = floor < HEAT_MAX ? floor : HEAT_MAX;
     /* The cold reads of one window: the faded sum has about three. */
     double us = state->reads_cold * (1 - FADING) * READ_SAVED_US / 2;

@@ -139,8 +139,8 @@ struct controller_window {
     uint64_t hot_admitted;    /* By reads, in this window */
     bool demoted;             /* Demotion took values in this window, */
     unsigned demote_heat_max; /* up to this rank */
-    bool halved;              /* The counts of all keys were halved */
-    bool eager;               /* See placement_rule */
+    bool aged;                /* The ranks of the values that stay may have fallen */
+    bool eager, exact;        /* See tiers_rule */
     bool warm_has_room;       /* It is far below its budget */
     uint64_t warm_values;
 };

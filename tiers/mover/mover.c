@@ -33,12 +33,7 @@ int mover_open(struct tiers *tiers, struct mover **ret_mover)
         return TIERS_NO_MEMORY;
     }
     mover->tiers = tiers;
-    int error = mover_placer_open(mover);
-    if (error) {
-        mover_placer_close(mover);
-        free(mover);
-        return error;
-    }
+    mover_placer_open(mover);
     pthread_mutex_init(&mover->deputy.turn, NULL);
     mover_flush_open(mover);
     mover_copies_open(mover);
@@ -57,7 +52,6 @@ void mover_close(struct mover *mover)
     mover_deputy_stop(mover);
     thread_stop(&mover->thread);
     mover_promote_close(mover);
-    mover_placer_close(mover);
     mover_compact_abandon(mover);
     mover_purge_close(mover);
     mover_scrub_close(mover);

@@ -1,14 +1,10 @@
 /* See placer.h. Only accesses age the evidence, never time. So placement is the same whether a key is
  * read every millisecond or every hour.
- *
- * Readers and the applier queue the accesses of sampled keys. If the queue is full, the shadows miss
- * some. Only opening can fail.
  */
 #include "mover/private.h"
 
-/* A tick of recency passes when this part of the warm tier's values could have been replaced. So the
- * ticks cover a little more than the life of a value that is not read again. */
-#define TICKS_PER_TURNOVER 12
+#include <limits.h>
+
 /* Accesses that halve the tracker's counts, for each value in the warm tier. */
 #define ACCESSES_PER_HALVING 32
 /* Accesses that halve the heat, for each record in the hot tier. */
@@ -16,43 +12,30 @@
 /* Aging reads the whole tracker. With few values in the warm tier, it counts one for this many words. */
 #define WORDS_PER_VALUE_MAX 64
 
-#define BATCH_SAMPLES 64
-/* Fewer reads tell nothing. */
-#define READS_MIN 100
+/* The densities are learned twice in a tick, and in a large store after this many cold accesses. */
+#define LEARNING_ACCESSES_MAX 4096
+
+/* What a value loses for being in memory, too, if such copies would leave the SSD no room for others. */
+#define COPY_RANK_LOSS 4
 
 _Static_assert(USE_MAX == HEAT_MAX, "ranks and heat have one scale");
-_Static_assert(PLACEMENT_RULES <= TIERS_PLACEMENT_RULES_MAX, "tiers_placement has all rules");
 
-int mover_placer_open(struct mover *mover)
+void mover_placer_open(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
     struct mover_placer *placer = &mover->placer;
     const char *name = tiers->options.placement;
-    const struct tiers_rule *rule = tiers->options.placement_rule;
-    if (rule != NULL) {
-        name = rule->name;
-    } else {
-        rule = name != NULL ? tiers_rule_find(name) : placement_rules;
-    }
-    atomic_store(&tiers->placement_rule, rule);
+    const struct tiers_rule *named =
+        name != NULL ? tiers_rule_find(name) : tiers->options.placement_rule;
+    tiers->placement_rule = named != NULL ? named : placement_rule_default;
     placer->told = (struct tiers_placement_rule){
-        .name = rule->name,
-        .automatic = name == NULL,
-        .reason = name != NULL ? "the options name this rule" : "too few reads for a comparison"};
+        .name = tiers->placement_rule->name,
+        .automatic = named == NULL,
+        .reason = named != NULL ? "the options name this rule"
+                                : "it learns from the load which keys are read again"};
     struct warm_usage usage;
     warm_usage(tiers->warm, &usage);
-    placer->ticked_at = -usage.cold_keys;
-    tiers->placement_sampler = sampler_new();
-    placer->shadows = name == NULL ? shadows_new() : NULL;
-    return tiers->placement_sampler == NULL || (name == NULL && placer->shadows == NULL)
-               ? TIERS_NO_MEMORY
-               : 0;
-}
-
-void mover_placer_close(struct mover *mover)
-{
-    sampler_free(mover->tiers->placement_sampler);
-    shadows_free(mover->placer.shadows);
+    placer->ticked_at = placer->learned_at = placer->cut_aged_at = -usage.cold_keys;
 }
 
 /* Returns the whole periods from *at to `total`, at most `most`, and moves *at behind all of them. The
@@ -64,33 +47,49 @@ static unsigned periods_take(uint64_t *at, uint64_t total, uint64_t period, unsi
     return n < most ? (unsigned)n : most;
 }
 
-static void evidence_age(struct mover *mover, const struct warm_usage *usage,
-                         const struct tiers_stats *counters, uint64_t hot_keys)
+/* `wanted`: the accesses to cold values so far. `tick`: those of one tick. */
+static void densities_learn(struct mover *mover, uint64_t keys, uint64_t wanted, uint64_t tick)
+{
+    const uint64_t period = tick / 2 < LEARNING_ACCESSES_MAX ? tick / 2 + 1 : LEARNING_ACCESSES_MAX;
+    const unsigned n = periods_take(&mover->placer.learned_at, wanted, period, UINT_MAX);
+    if (n > 0) {
+        heat_learn(mover->tiers->heat, keys, (double)n * (double)period / (double)tick);
+    }
+}
+
+void mover_placer_step(struct mover *mover, const struct tiers_stats *counters, uint64_t hot_keys)
 {
     struct tiers *tiers = mover->tiers;
     struct mover_placer *placer = &mover->placer;
     const struct tracker *tracker = heat_tracker(tiers->heat);
+    struct warm_usage usage;
+    warm_usage(tiers->warm, &usage);
     uint64_t accesses = counters->hits_hot + counters->hits_warm + counters->hits_cold +
                         counters->flushed_keys + atomic_load(&tiers->hinted_reads);
     /* A cold value that was neither promoted nor is still cold was overwritten or deleted. */
     uint64_t wanted = counters->hits_cold + atomic_load(&tiers->hinted_cold_reads) +
-                      counters->demoted_keys - counters->promoted_warm_keys - usage->cold_keys;
-    uint64_t values = usage->keys - usage->cold_keys;
+                      counters->demoted_keys - counters->promoted_warm_keys - usage.cold_keys;
+    uint64_t values = usage.keys - usage.cold_keys;
+    atomic_store(&placer->memory_rivals,
+                 hot_keys >= values - values / 4 &&
+                     tiers->budgets.hot_bytes >= tiers->budgets.warm_bytes / 2);
     uint64_t least = tracker->n_words / WORDS_PER_VALUE_MAX;
     uint64_t most = tracker->n_words * TRACKER_KEYS_PER_WORD;
     values = values < least ? least : values > most ? most : values;
 
+    /* The ticks of recency cover a little more than the life of a value that is not read again. */
+    const uint64_t tick = values / TICKS_PER_TURNOVER + 1;
+    densities_learn(mover, usage.keys, wanted, tick);
     const struct use_aging aging = {
-        .ticks = periods_take(&placer->ticked_at, wanted, values / TICKS_PER_TURNOVER + 1,
-                              TICKS_PER_TURNOVER / 2),
+        .ticks = periods_take(&placer->ticked_at, wanted, tick, TICKS_PER_TURNOVER / 2),
         .halve = periods_take(&placer->halved_at, accesses, values * ACCESSES_PER_HALVING + 1, 1)};
     if (aging.ticks > 0 || aging.halve) {
         tracker_age(tracker, aging);
-        if (placer->shadows != NULL) {
-            shadows_age(placer->shadows, aging);
-        }
-        placer->halved |= aging.halve;
     }
+    /* Counts fall when they are halved. Other ranks may fall with any tick. */
+    placer->aged |= aging.halve || (tiers->placement_rule->exact &&
+                                    periods_take(&placer->cut_aged_at, wanted,
+                                                 tick * TICKS_PER_TURNOVER / 2, 1) > 0);
     /* While the hot tier has room, it admits keys of any heat. */
     if (!atomic_load(&tiers->hot_has_room)) {
         heat_age(tiers->heat, accesses - placer->cooled_at, (hot_keys + 1) * ACCESSES_PER_COOLING);
@@ -98,90 +97,23 @@ static void evidence_age(struct mover *mover, const struct warm_usage *usage,
     placer->cooled_at = accesses;
 }
 
-/* Returns whether there were samples. */
-static bool shadows_feed(struct mover *mover, const struct warm_usage *usage, uint64_t hot_keys)
-{
-    struct shadows *shadows = mover->placer.shadows;
-    struct sampler *sampler = mover->tiers->placement_sampler;
-    uint64_t threshold =
-        shadows_resize(shadows, usage->keys, usage->keys - usage->cold_keys, hot_keys);
-    /* Without cold values all rules are equal, and accesses need not pay for samples. */
-    sampler_threshold_set(sampler, usage->cold_keys > 0 ? threshold : 0);
-    struct sample samples[BATCH_SAMPLES];
-    size_t n = 0, all = 0;
-    do {
-        n = sampler_pop(sampler, samples, BATCH_SAMPLES);
-        for (size_t i = 0; i < n; i++) {
-            shadows_access(shadows, samples[i].key_hash, (enum shadow_access)samples[i].size);
-        }
-        all += n;
-    } while (n == BATCH_SAMPLES && all < SAMPLER_SLOTS);
-    return all > 0;
-}
-
-/* True: another rule is in use now. */
-static bool rule_choose(struct mover *mover)
-{
-    struct mover_placer *placer = &mover->placer;
-    struct tiers_placement_rule told = placer->told;
-    unsigned before = (unsigned)(atomic_load(&mover->tiers->placement_rule) - placement_rules);
-    if (shadows_reads(placer->shadows) < READS_MIN) {
-        return false;
-    }
-    unsigned now = shadows_choose(placer->shadows, before);
-    told.name = placement_rules[now].name;
-    told.switches += now != before;
-    told.reason = "it is predicted to send the fewest reads to the cold tier";
-    told.n_predicted = PLACEMENT_RULES;
-    for (unsigned rule = 0; rule < PLACEMENT_RULES; rule++) {
-        told.cold_shares[rule] = shadows_cold_share(placer->shadows, rule);
-        if (told.cold_shares[rule] < shadows_cold_share(placer->shadows, now)) {
-            told.reason = "another rule is predicted to save too few cold reads for its moves";
-        }
-    }
-    thread_lock(&mover->thread);
-    placer->told = told;
-    thread_unlock(&mover->thread);
-    if (now != before) {
-        atomic_store(&mover->tiers->placement_rule, &placement_rules[now]);
-        engine_event(
-            mover->tiers, TIERS_EVENT_INFO, "placement_switched",
-            "values are placed by the rule %s now: of the reads that memory does not answer, "
-            "%.1f %% are predicted to reach the cold tier, against %.1f %% with %s",
-            told.name, 100 * told.cold_shares[now], 100 * told.cold_shares[before],
-            placement_rules[before].name);
-    }
-    return now != before;
-}
-
-bool mover_placer_step(struct mover *mover, const struct tiers_stats *counters, uint64_t hot_keys)
-{
-    struct warm_usage usage;
-    warm_usage(mover->tiers->warm, &usage);
-    bool fed = mover->placer.shadows != NULL && shadows_feed(mover, &usage, hot_keys);
-    evidence_age(mover, &usage, counters, hot_keys);
-    return fed && rule_choose(mover);
-}
-
-unsigned mover_placer_cut(const struct mover *mover)
-{
-    return shadows_cut(mover->placer.shadows,
-                       (unsigned)(engine_rule(mover->tiers) - placement_rules));
-}
-
 unsigned placer_rank(struct tiers *tiers, uint64_t key_hash, const void *key, size_t key_len,
                      const struct warm_item *item)
 {
-    struct tiers_key_use use = tracker_get(heat_tracker(tiers->heat), key_hash);
+    struct tiers_key_use use = heat_use(tiers->heat, key_hash);
     const struct tiers_record *record = NULL;
-    /* What is used and in memory stays on the SSD, for a restart. Few of its reads were counted. */
+    unsigned rank = placement_rank(tiers->placement_rule, use);
     if (use.count + use.recency > 0 &&
         hot_peek(tiers->hot, key_hash, TIERS_SPACE_USER, key, key_len, &record) != HOT_MISS) {
         bool same = tiers_record_digest(record) == item->digest;
         tiers_record_release(record);
-        if (same) {
+        /* What is used and in memory stays on the SSD, for a restart. Few of its reads were counted. */
+        if (same && !atomic_load(&tiers->mover->placer.memory_rivals)) {
             return HEAT_MAX;
         }
+        if (same) {
+            rank = rank > COPY_RANK_LOSS ? rank - COPY_RANK_LOSS : 0;
+        }
     }
-    return controller_rank(placement_rank(engine_rule(tiers), use), item->value_len);
+    return controller_rank(rank, item->value_len);
 }

@@ -37,29 +37,36 @@ static unsigned recency_rank(const struct tiers_key_use *use)
     return use->recency;
 }
 
-const struct tiers_rule placement_rules[PLACEMENT_RULES] = {
+/* As LHD: for any load. See density.h. */
+static unsigned density_rank(const struct tiers_key_use *use)
+{
+    return use->density;
+}
+
+static const struct tiers_rule rules[] = {
     {.name = "frequency", .rank = frequency_rank},
     {.name = "scan", .rank = scan_rank},
     {.name = "balanced", .rank = balanced_rank, .eager = true},
     {.name = "recency", .rank = recency_rank, .eager = true},
+    {.name = "density", .rank = density_rank, .exact = true},
 };
+#define N_RULES (sizeof(rules) / sizeof(*rules))
 
-unsigned placement_rule_find(const char *name)
-{
-    unsigned i = 0;
-    while (i < PLACEMENT_RULES && strcmp(placement_rules[i].name, name) != 0) {
-        i++;
-    }
-    return i;
-}
+_Static_assert(N_RULES <= TIERS_PLACEMENT_RULES_MAX, "callers have room for all rules");
+
+const struct tiers_rule *const placement_rule_default = &rules[N_RULES - 1];
 
 const struct tiers_rule *tiers_rule_find(const char *name)
 {
-    const unsigned i = placement_rule_find(name);
-    return i < PLACEMENT_RULES ? &placement_rules[i] : NULL;
+    for (size_t i = 0; i < N_RULES; i++) {
+        if (strcmp(rules[i].name, name) == 0) {
+            return &rules[i];
+        }
+    }
+    return NULL;
 }
 
 const char *tiers_placement_rule_at(size_t i)
 {
-    return i < PLACEMENT_RULES ? placement_rules[i].name : NULL;
+    return i < N_RULES ? rules[i].name : NULL;
 }

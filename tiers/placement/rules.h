@@ -4,28 +4,28 @@
 
 #include "heat/tracker.h"
 
-#define PLACEMENT_RULES 4
-
 static inline unsigned placement_rank(const struct tiers_rule *rule, struct tiers_key_use use)
 {
     const unsigned rank = rule->rank(&use);
     return rank < USE_MAX ? rank : USE_MAX;
 }
 
-/* An engine that chooses by itself begins with the first one. */
-extern const struct tiers_rule placement_rules[PLACEMENT_RULES];
-
-/* Returns the number of the rule, or PLACEMENT_RULES if none has this name. */
-unsigned placement_rule_find(const char *name);
+extern const struct tiers_rule *const placement_rule_default;
 
 /* The rank that a cold value needs to return, if demotion takes the ranks up to `cut`. */
-static inline unsigned placement_rank_needed(bool eager, unsigned cut)
+static inline unsigned placement_rank_needed(bool eager, bool exact, unsigned cut)
 {
+    if (eager) {
+        return 1;
+    }
+    if (exact) {
+        return cut > 0 ? cut + 1 : 2;
+    }
     /* The counts of equally popular values differ by chance, and higher ones differ more. Such values must not replace each other. */
-    return eager ? 1 : cut + 2 + cut / 3;
+    return cut + 2 + cut / 3;
 }
 
-/* The cut after the counts were halved. Those of keys that are still used come back soon, so it falls
+/* The cut after the ranks have aged. Those of keys that are still used come back soon, so it falls
  * slowly. */
 static inline unsigned placement_cut_aged(unsigned cut)
 {

@@ -12,7 +12,7 @@
 
 /* One hit in hot out of this many, on average, counts as heat. They are selected at random. All
  * threads share the heat counters, so that counting each hit would slow them down. */
-#define HEAT_SAMPLE_MEAN SHADOW_HIT_SHARE
+#define HEAT_SAMPLE_MEAN 8
 
 int reader_damage_meet(struct tiers_reader *reader, const struct query *query,
                        const struct warm_item *item, const struct tiers_record **ret_record)
@@ -54,7 +54,7 @@ static unsigned access_note(struct tiers_reader *reader, const struct query *que
     if (reader->unlisted) {
         engine_count(&reader->tiers->hinted_reads, 1);
     }
-    return engine_touch(reader->tiers, query->hash, SHADOW_READ);
+    return heat_touch(reader->tiers->heat, query->hash);
 }
 
 /* True: the record has entered the hot tier. */
@@ -83,8 +83,7 @@ static bool cold_place(struct tiers_reader *reader, const struct query *query,
 {
     struct tiers *tiers = reader->tiers;
     unsigned heat = access_note(reader, query, &reader->counters.hits_cold);
-    unsigned rank =
-        placement_rank(engine_rule(tiers), tracker_get(heat_tracker(tiers->heat), query->hash));
+    unsigned rank = placement_rank(tiers->placement_rule, heat_use(tiers->heat, query->hash));
     bool deserves = rank >= atomic_load_explicit(&tiers->deserving_rank, memory_order_relaxed);
     /* A hint names a value that is warm on another node. */
     if (reader->unlisted) {
@@ -214,7 +213,7 @@ void reader_cold_answered(struct tiers_reader *reader, const struct query *query
 void reader_heat_tell(struct tiers_reader *reader)
 {
     for (unsigned i = 0; i < reader->n_heat_hits; i++) {
-        engine_touch(reader->tiers, reader->heat_hits[i], SHADOW_HIT);
+        heat_touch(reader->tiers->heat, reader->heat_hits[i]);
     }
     reader->n_heat_hits = 0;
 }

@@ -22,7 +22,7 @@ struct monitor {
     struct thread thread;
     /* What the events have told so far */
     uint64_t term;
-    const char *policy, *rule;
+    const char *policy;
     struct replica_status cluster; /* Has no members until the node has caught up */
     /* The current step of the series: what it began with, and its end */
     struct totals totals;
@@ -85,12 +85,12 @@ static void members_look(struct monitor *monitor, const struct replica_status *s
     monitor->cluster = *status;
 }
 
-static void choice_look(const char *what, const char **told, const char *name)
+static void policy_look(struct monitor *monitor, const char *name)
 {
-    if (*told != NULL && strcmp(*told, name) != 0) {
-        events_add("policy", "The %s switched from %s to %s", what, *told, name);
+    if (monitor->policy != NULL && strcmp(monitor->policy, name) != 0) {
+        events_add("policy", "The eviction policy switched from %s to %s", monitor->policy, name);
     }
-    *told = name;
+    monitor->policy = name;
 }
 
 /* ---- The series ---- */
@@ -150,8 +150,7 @@ static void look(struct monitor *monitor)
     tiers_placement(monitor->tiers, &placement);
     leader_look(monitor, &status);
     members_look(monitor, &status);
-    choice_look("eviction policy", &monitor->policy, placement.policy.name);
-    choice_look("placement rule", &monitor->rule, placement.rule.name);
+    policy_look(monitor, placement.policy.name);
     totals_keep(&totals);
     if (totals.of[TOTAL_MS] >= monitor->step_due_ms) {
         step_end(monitor, &totals, &status);

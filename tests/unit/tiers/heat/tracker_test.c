@@ -21,7 +21,7 @@ static int set_up(void **state)
 static void touch(unsigned number, unsigned times)
 {
     for (unsigned i = 0; i < times; i++) {
-        tracker_touch(&tracker, numbered_key(number).hash);
+        tracker_touch(&tracker, numbered_key(number).hash, false);
     }
 }
 
@@ -56,6 +56,40 @@ static void touches_count_and_age_until_the_key_is_forgotten(void **state)
     }
 }
 
+/* Six keys fill a bucket. */
+static uint64_t packed_hash(uint64_t i)
+{
+    return (i + 1) << 32 | i / 6;
+}
+
+static void a_key_keeps_the_gap_and_the_kind_of_its_last_access(void **state)
+{
+    enum { KEYS = 200 };
+    for (unsigned i = 0; i < KEYS; i++) {
+        (void)tracker_touch(&tracker, packed_hash(i), false);
+        assert_int_equal(tracker_get(&tracker, packed_hash(i)).gap, USE_MAX);
+    }
+    for (unsigned i = 0; i < KEYS; i++) {
+        tracker_age(&tracker, (struct use_aging){.ticks = i % 20 == 19});
+        assert_int_equal(tracker_touch(&tracker, packed_hash(i), i % 2 == 1).count, 1);
+    }
+    tracker_age(&tracker, (struct use_aging){.ticks = 1, .halve = true});
+    for (unsigned i = 0; i < KEYS; i++) {
+        assert_int_equal(tracker_get(&tracker, packed_hash(i)).gap, (i + 1) / 20);
+        assert_int_equal(tracker_get(&tracker, packed_hash(i)).written, i % 2);
+    }
+}
+
+/* Release 0.4 has saved such words: four entries of tag, count and recency. */
+static void the_words_of_an_older_release_keep_three_keys_of_four(void **state)
+{
+    words[0] = UINT64_C(0x04FF035502A9013C);
+    assert_int_equal(tracker_get(&tracker, UINT64_C(1) << 32).count, 3);
+    assert_int_equal(tracker_get(&tracker, UINT64_C(2) << 32).recency, 9);
+    assert_int_equal(tracker_get(&tracker, UINT64_C(3) << 32).count, 5);
+    assert_int_equal(tracker_get(&tracker, UINT64_C(4) << 32).count, 0);
+}
+
 static void a_flood_of_new_keys_replaces_no_popular_one(void **state)
 {
     enum { POPULAR = ENTRIES / 8, FLOOD = 10 * ENTRIES };
@@ -78,6 +112,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(touches_count_and_age_until_the_key_is_forgotten, set_up),
+        cmocka_unit_test_setup(a_key_keeps_the_gap_and_the_kind_of_its_last_access, set_up),
+        cmocka_unit_test_setup(the_words_of_an_older_release_keep_three_keys_of_four, set_up),
         cmocka_unit_test_setup(a_flood_of_new_keys_replaces_no_popular_one, set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -63,6 +63,7 @@ static struct controller_window window_random(struct random *random)
         .cold_read_permille_max = (uint32_t)(1 + random_next(random) % 1000),
         .hot_keys = random_next(random) % 1000,
         .hot_admitted = random_next(random) % 200,
+        .exact = random_next(random) % 2 == 0,
         .demoted = random_next(random) % 3 == 0,
         .demote_heat_max = (unsigned)(random_next(random) % (HEAT_MAX + 1)),
     };

@@ -420,29 +420,70 @@ static void a_value_that_waits_for_promotion_hides_no_write(void **state)
     model_expect_all(load->model, load->f->tiers);
 }
 
-/* Each key is read twice, a short time apart. */
-static void placement_tells_the_rule_that_the_reads_have_chosen(void **state)
+/* Reads each key twice, 200 keys apart. Returns the cold reads. */
+static uint64_t read_twice(struct load *load, size_t from, size_t to)
 {
-    struct load *load = *state;
-    struct tiers_placement placement;
-    tiers_placement(load->f->tiers, &placement);
-    assert_string_equal(placement.rule.name, "frequency");
-    assert_int_equal(placement.rule.n_predicted, 0);
-    for (size_t i = 0; i < KEYS; i++) {
-        read_key(load, (i + 20) * 1579 % KEYS);
+    const uint64_t before = fixture_stats(load->f).hits_cold;
+    for (size_t i = from; i < to; i++) {
+        read_key(load, (i + 200) * 1579 % KEYS);
         read_key(load, i * 1579 % KEYS);
-        if (i % 200 == 199) {
+        if (i % 50 == 49) {
             load->f->clock_ms += CONTROLLER_WINDOW_MS;
             fixture_settle(load->f);
         }
     }
+    return fixture_stats(load->f).hits_cold - before;
+}
+
+static void the_default_rule_learns_that_a_first_read_foretells_a_second(void **state)
+{
+    struct load *load = *state;
+    (void)read_twice(load, 0, KEYS / 4);
+    const uint64_t cold = read_twice(load, KEYS / 4, KEYS / 2);
+    print_message("%llu cold reads of %d keys\n", (unsigned long long)cold, KEYS / 4);
+    assert_in_range(cold, 1, KEYS / 4);
+    struct tiers_placement placement;
     tiers_placement(load->f->tiers, &placement);
-    print_message("%s: %s\n", placement.rule.name, placement.rule.reason);
-    unsigned rule = placement_rule_find(placement.rule.name);
-    assert_true(placement.rule.automatic && placement_rules[rule].eager);
-    assert_int_equal(placement.promote_heat_min, 1);
-    assert_int_equal(placement.rule.n_predicted, PLACEMENT_RULES);
-    assert_true(placement.rule.cold_shares[rule] < placement.rule.cold_shares[0] - 0.1);
+    assert_string_equal(placement.rule.name, "density");
+    assert_true(placement.rule.automatic);
+    assert_int_equal(placement.rule.switches, 0);
+}
+
+static unsigned first_read_rank(const struct tiers_key_use *use)
+{
+    return use->count == 1 && use->gap == TIERS_RANK_MAX ? 1000 : 0;
+}
+
+static unsigned lowest_rank(const struct tiers_key_use *use)
+{
+    return 0;
+}
+
+/* Returns the values that a rule promotes while each key is read once. */
+static uint64_t promoted_under(struct load *load, const struct tiers_rule *rule)
+{
+    load->f->options.placement_rule = rule;
+    reopen(load, NULL);
+    (void)poll_keys(load, KEYS, CONTROLLER_WINDOW_MS);
+    struct tiers_placement placement;
+    tiers_placement(load->f->tiers, &placement);
+    assert_string_equal(placement.rule.name, rule->name);
+    assert_false(placement.rule.automatic);
+    model_expect_all(load->model, load->f->tiers);
+    return fixture_stats(load->f).promoted_warm_keys;
+}
+
+static void a_rule_of_ones_own_may_promote_and_rank_too_high(void **state)
+{
+    static const struct tiers_rule rule = {.name = "first", .rank = first_read_rank, .eager = true};
+    assert_true(promoted_under(*state, &rule) > KEYS / 2);
+}
+
+/* Values that enter the empty memory return under any rule. */
+static void a_rule_of_ones_own_may_refuse_promotions(void **state)
+{
+    static const struct tiers_rule rule = {.name = "none", .rank = lowest_rank, .eager = true};
+    assert_true(promoted_under(*state, &rule) < KEYS / 4);
 }
 
 static void an_unknown_rule_is_refused(void **state)
@@ -454,6 +495,15 @@ static void an_unknown_rule_is_refused(void **state)
     assert_int_equal(tiers_open(&options, &tiers, load->f->text, sizeof(load->f->text)),
                      TIERS_INVALID);
     assert_string_equal(load->f->text, "no placement rule has the given name");
+    options.placement_rule = tiers_rule_find("scan");
+    assert_int_equal(tiers_open(&options, &tiers, load->f->text, sizeof(load->f->text)),
+                     TIERS_INVALID);
+    assert_string_equal(load->f->text, "set placement or placement_rule, not both");
+    options.placement = NULL;
+    options.placement_rule = &(const struct tiers_rule){.name = "empty"};
+    assert_int_equal(tiers_open(&options, &tiers, load->f->text, sizeof(load->f->text)),
+                     TIERS_INVALID);
+    assert_string_equal(load->f->text, "placement_rule needs a name and a rank function");
 }
 
 int main(void)
@@ -474,7 +524,9 @@ int main(void)
         TEST(what_is_read_from_memory_is_on_the_ssd_after_a_restart),
         TEST(under_an_eager_rule_one_seek_serves_each_value_of_a_burst),
         TEST(a_value_that_waits_for_promotion_hides_no_write),
-        TEST(placement_tells_the_rule_that_the_reads_have_chosen),
+        TEST(the_default_rule_learns_that_a_first_read_foretells_a_second),
+        TEST(a_rule_of_ones_own_may_promote_and_rank_too_high),
+        TEST(a_rule_of_ones_own_may_refuse_promotions),
         TEST(an_unknown_rule_is_refused),
 #undef TEST
     };

@@ -1,0 +1,119 @@
+/* Hit density: each kind of load gets the order of ranks that suits it. */
+#include "lib/test.h"
+
+#include "tiers/heat/heat.h"
+#include "unit/tiers/numbered.h"
+
+#define SKETCH_BYTES (1u << 15)
+#define TICK_READS   500u
+
+struct store {
+    struct heat *heat;
+    unsigned keys;
+    unsigned accesses;
+};
+
+static struct store store_new(unsigned keys, size_t tracker_bytes)
+{
+    struct store store = {.heat = heat_new(0), .keys = keys};
+    assert_non_null(store.heat);
+    heat_resize(store.heat, SKETCH_BYTES, tracker_bytes);
+    return store;
+}
+
+static void access_key(struct store *store, unsigned number, bool written)
+{
+    (written ? heat_touch_written : heat_touch)(store->heat, numbered_key(number).hash);
+    if (++store->accesses % TICK_READS == 0) {
+        heat_learn(store->heat, store->keys, 1);
+        tracker_age(heat_tracker(store->heat), (struct use_aging){.ticks = 1});
+    }
+}
+
+/* The mean of a hundred keys, since the tracker takes a few for others. */
+static double density_from(const struct store *store, unsigned first)
+{
+    unsigned sum = 0;
+    for (unsigned i = first; i < first + 100; i++) {
+        sum += heat_use(store->heat, numbered_key(i).hash).density;
+    }
+    return sum / 100.0;
+}
+
+static void at_first_a_key_ranks_by_its_count(void **state)
+{
+    struct store store = store_new(1000, 1u << 16);
+    for (unsigned i = 0; i < 400; i++) {
+        access_key(&store, i < 100 ? i : 100 + i % 100, false);
+    }
+    assert_true(density_from(&store, 500) < density_from(&store, 0));
+    assert_true(density_from(&store, 0) < 2);
+    assert_true(density_from(&store, 100) > 4);
+    heat_free(store.heat);
+}
+
+static void in_a_loop_the_keys_that_come_next_rank_highest(void **state)
+{
+    const unsigned keys = 12 * TICK_READS;
+    struct store store = store_new(keys, 1u << 18);
+    for (unsigned i = 0; i < 20 * keys; i++) {
+        access_key(&store, i % keys, false);
+    }
+    assert_true(density_from(&store, 0) > density_from(&store, keys - 100) + 2);
+    heat_free(store.heat);
+}
+
+/* Each key is read twice, four ticks apart. */
+static void a_key_whose_time_is_over_ranks_below_one_with_fewer_reads(void **state)
+{
+    const unsigned apart = 2 * TICK_READS, n = 20 * apart;
+    struct store store = store_new(100 * n, 1u << 18);
+    for (unsigned i = 0; i < n; i++) {
+        access_key(&store, i + apart, false);
+        access_key(&store, i, false);
+    }
+    assert_true(density_from(&store, n + apart - 100) > density_from(&store, n - 100) + 4);
+    heat_free(store.heat);
+}
+
+/* The larger table learns from a sample. */
+static void in_a_scan_the_unread_keys_rank_highest_in_a_table_of_any_size(void **state)
+{
+    const unsigned keys = 24 * TICK_READS;
+    for (size_t bytes = 1u << 18; bytes <= 1u << 20; bytes *= 4) {
+        struct store store = store_new(keys, bytes);
+        for (unsigned i = 0; i < keys / 2; i++) {
+            access_key(&store, i, false);
+        }
+        /* Each unread key is read within the next twelve ticks. */
+        assert_in_range((unsigned)density_from(&store, keys - 100), 8, 10);
+        assert_true(density_from(&store, keys / 2 - 100) < 2);
+        heat_free(store.heat);
+    }
+}
+
+/* Two sets of keys are accessed equally often. */
+static void keys_that_are_only_overwritten_rank_below_those_that_are_read(void **state)
+{
+    const unsigned n = 2 * TICK_READS;
+    struct store store = store_new(2 * n, 1u << 16);
+    for (unsigned i = 0; i < 40 * n; i++) {
+        access_key(&store, i % n, false);
+        access_key(&store, n + i % n, true);
+    }
+    print_message("read %.1f, written %.1f\n", density_from(&store, 0), density_from(&store, n));
+    assert_true(density_from(&store, 0) > density_from(&store, n) + 4);
+    heat_free(store.heat);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(at_first_a_key_ranks_by_its_count),
+        cmocka_unit_test(in_a_loop_the_keys_that_come_next_rank_highest),
+        cmocka_unit_test(a_key_whose_time_is_over_ranks_below_one_with_fewer_reads),
+        cmocka_unit_test(in_a_scan_the_unread_keys_rank_highest_in_a_table_of_any_size),
+        cmocka_unit_test(keys_that_are_only_overwritten_rank_below_those_that_are_read),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
