@@ -79,13 +79,14 @@ struct stay {
 /* The rate over the best time for which to keep a value of this age. */
 static double rate_best(const struct stay stays[DENSITY_AGES], size_t age)
 {
-    double reads = 0, ticks = 0, best = 0;
-    double left = 1, part = 0.5; /* Half of its present age has passed */
+    double reads = 0, ticks = 0, best = 0, left = 1;
     for (size_t i = age; i < DENSITY_AGES; i++) {
-        reads += left * part * stays[i].ticks * stays[i].rate;
-        ticks += left * part * stays[i].ticks;
-        left *= 1 - part * (1 - stays[i].left);
-        part = 1;
+        /* Half of its present age has passed. */
+        const double passes = i == age ? sqrt(stays[i].left) : stays[i].left;
+        const double stay = left * stays[i].ticks / (i == age ? 1 + passes : 1);
+        reads += stay * stays[i].rate;
+        ticks += stay;
+        left *= passes;
         if (i >= age + STAY_TICKS_MIN || i == DENSITY_AGES - 1) {
             best = fmax(best, reads / ticks);
         }

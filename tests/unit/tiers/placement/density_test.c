@@ -101,8 +101,7 @@ static void keys_that_are_only_overwritten_rank_below_those_that_are_read(void *
         access_key(&store, i % n, false);
         access_key(&store, n + i % n, true);
     }
-    print_message("read %.1f, written %.1f\n", density_from(&store, 0), density_from(&store, n));
-    assert_true(density_from(&store, 0) > density_from(&store, n) + 4);
+    assert_true(density_from(&store, n / 2) > density_from(&store, n + n / 2) + 4);
     heat_free(store.heat);
 }
 
