@@ -230,5 +230,6 @@ int compact_batch_point(const struct compact_batch *batch)
         error =
             batch->moved[i].is_pointed ? 0 : moved_point(write, WARM_SPACE_KEPT, &batch->moved[i]);
     }
+    mover_merge_follow(mover, batch->moved[batch->n - 1].key, batch->moved[batch->n - 1].key_len);
     return mover_copies_commit(mover, write, error);
 }

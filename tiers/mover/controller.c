@@ -11,6 +11,7 @@
 #include "warm/warm.h"
 
 #include <assert.h>
+#include <math.h>
 
 #define DEMOTE_BYTES_MAX (16u << 20)
 #define DEMOTE_BYTES_MIN (32u << 10)
@@ -25,6 +26,9 @@
 
 /* The cut takes at least this part of the values under the hand. So one round frees enough. */
 #define CUT_SHARE_MIN (1.0 / 12)
+/* If garbage may not pile up, each round makes merges write the whole warm tier anew. A round then frees this part
+ * of the tier, but no more than half of the values. */
+#define ROUND_SHARE_MIN (1.0 / 5)
 
 /* The model of costs and savings: see controller.h. */
 #define MOVE_US           50
@@ -93,7 +97,11 @@ void controller_decide(const struct controller_input *input,
                                 ? input->warm_used_bytes - input->warm_index_bytes
                                 : excess;
     double share = excess > 0 ? (double)excess / (double)values : 0;
-    share = share > CUT_SHARE_MIN ? share : CUT_SHARE_MIN;
+    share = fmax(share, CUT_SHARE_MIN);
+    if (input->merges_at_once && excess > 0) {
+        share = fmax(share,
+                     fmin(ROUND_SHARE_MIN * (double)input->warm_used_bytes / (double)values, 0.5));
+    }
     const bool knows_ranks =
         !input->first_round || histogram_total(&input->histogram) >= values / 2;
     unsigned heat = excess > 0 && knows_ranks ? heat_cut(&input->histogram, share) : 0;
@@ -118,7 +126,7 @@ void controller_decide(const struct controller_input *input,
         .demote_heat_max = heat,
         .demote_value_len_min = input->rounds_in_vain > 0 ? WARM_MOVABLE_BYTES_MIN : VALUE_LEN_MIN,
         .demote_batch_bytes = batch,
-        /* Equally cold keys all leave with their batch. So the batch has no more keys than
+        /* Equally cold keys all leave with their batch. So the batch has no more of them than
          * necessary. */
         .demote_room_bytes = excess > DEMOTE_BYTES_MIN ? excess : DEMOTE_BYTES_MIN,
     };

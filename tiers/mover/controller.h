@@ -53,6 +53,7 @@ struct controller_input {
     uint64_t warm_free_bytes; /* The file can still grow by this */
     struct controller_histogram histogram;
     bool first_round;              /* Since the start: the histogram may have only the first keys */
+    bool merges_at_once;           /* The tier keeps its budget, garbage included */
     unsigned rounds_in_vain;       /* Rounds of the hand that did not reach the budget */
     uint64_t bytes_per_second_max; /* Limit of writing to the cold tier; 0: none */
 };
@@ -60,8 +61,8 @@ struct controller_input {
 struct controller_decision {
     unsigned demote_heat_max;      /* Keys up to this rank leave */
     uint32_t demote_value_len_min; /* Shorter values stay: a pointer would save nothing */
-    /* Limits for the items of one transaction: bytes of their values, and bytes that they take in
-     * the file. */
+    /* Limits for the items of one transaction: bytes of their values, and bytes of the file that
+     * those which leave free. */
     uint64_t demote_batch_bytes;
     uint64_t demote_room_bytes;
 };

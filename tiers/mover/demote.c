@@ -77,7 +77,7 @@ bool mover_demote_due(struct mover *mover)
     if (mover_copies_paused(mover, engine_now_ms(mover->tiers)) || mover_merge_goes_first(mover)) {
         return false;
     }
-    if (load > budget && !demotion->active) {
+    if (load + mover_promote_waiting_bytes(mover) > budget && !demotion->active) {
         demotion->active = true;
         /* The first round after a start learns the ranks. */
         demotion->joined_round = mover->hand.key_len > 0 || demotion->rounds == 0;
@@ -177,6 +177,8 @@ static bool values_point(struct mover *mover, const struct demote_batch *batch)
         return false;
     }
     if (batch->chosen_keys > 0) {
+        const struct demote_candidate *last = &batch->candidates[batch->n - 1];
+        mover_merge_follow(mover, last->key, last->key_len);
         demotion->in_window = true;
         demotion->rank_taken = rank_highest(batch);
     }

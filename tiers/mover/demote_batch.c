@@ -5,6 +5,7 @@
  */
 #include "mover/demote_batch.h"
 
+#include "base/number.h"
 #include "base/prefetch.h"
 #include "damage.h"
 #include "fetcher/keep_warm.h"
@@ -110,6 +111,20 @@ static uint64_t room_of(const struct warm *warm, const struct demote_candidate *
     return before > after ? before - after : 0;
 }
 
+static bool candidate_is_cold(const struct controller_decision *decision,
+                              const struct demote_candidate *candidate)
+{
+    return !candidate->item.cold && !candidate->kept &&
+           candidate->rank <= decision->demote_heat_max &&
+           warm_stored_len(&candidate->item) >= decision->demote_value_len_min;
+}
+
+static uint64_t room_freed(const struct controller_decision *decision,
+                           const struct demote_candidate *candidate)
+{
+    return candidate_is_cold(decision, candidate) ? candidate->room : 0;
+}
+
 /* Takes up to RANKED_AT_ONCE further items. Prefetches their heat before it looks at it.
  * TIERS_NOT_FOUND: there are no more; the items before the end are taken. */
 static int candidates_take(struct demote_batch *batch)
@@ -140,11 +155,13 @@ static int candidates_take(struct demote_batch *batch)
             hashes[batch->n - from] = hash;
             candidate->room = room_of(batch->mover->tiers->warm, candidate);
             batch->bytes += candidate->item.value_len;
-            batch->room += candidate->room;
         }
         batch->n++;
     }
     candidates_rank(batch, from, hashes);
+    for (size_t i = from; i < batch->n; i++) {
+        batch->room += room_freed(&hand->decision, &batch->candidates[i]);
+    }
     return error;
 }
 
@@ -154,7 +171,12 @@ static void hand_decide(const struct demote_batch *batch)
     struct warm_usage usage;
     warm_usage(mover->tiers->warm, &usage);
     uint64_t budget = mover_warm_budget(mover);
-    const uint64_t load = mover_warm_load(mover, &usage), index_room = engine_index_room(budget);
+    /* The first values that leave only fill up the garbage that counts as load. */
+    const uint64_t tolerated = mover_garbage_tolerated(&usage);
+    struct warm_usage filled = usage;
+    filled.garbage_bytes = number_most(usage.garbage_bytes, tolerated);
+    filled.used_bytes += filled.garbage_bytes - usage.garbage_bytes;
+    const uint64_t load = mover_warm_load(mover, &filled), index_room = engine_index_room(budget);
     uint64_t leaving = batch->leaving_bytes < load ? batch->leaving_bytes : 0;
     struct controller_input input = {
         .warm_used_bytes = load - leaving,
@@ -163,6 +185,7 @@ static void hand_decide(const struct demote_batch *batch)
         .warm_free_bytes = usage.map_bytes - usage.used_bytes,
         .histogram = mover->hand.histogram,
         .first_round = mover->demotion.rounds == 0,
+        .merges_at_once = mover->merges.is_calm && mover_promote_is_busy(mover),
         .rounds_in_vain = mover->demotion.rounds_in_vain,
         .bytes_per_second_max =
             mover_demote_urgent(mover, 0) ? 0 : mover->copies.rate.bytes_per_second_max,
@@ -207,15 +230,6 @@ static void collect_up_to(struct demote_batch *batch, size_t n_max)
     }
 }
 
-static bool candidate_is_cold(const struct demote_batch *batch,
-                              const struct demote_candidate *candidate)
-{
-    const struct controller_decision *decision = &batch->decision;
-    return !candidate->item.cold && !candidate->kept &&
-           candidate->rank <= decision->demote_heat_max &&
-           warm_stored_len(&candidate->item) >= decision->demote_value_len_min;
-}
-
 /* TIERS_NOT_FOUND: the value is damaged, and stays. In a new record it would get a valid checksum. */
 static int candidate_append(struct demote_batch *batch, struct demote_candidate *candidate)
 {
@@ -253,11 +267,11 @@ static int batch_append(struct demote_batch *batch, struct demote_batch *ahead)
         struct demote_candidate *candidate = &batch->candidates[i];
         const struct warm_item *item = &candidate->item;
         if (i + VALUES_AHEAD < batch->n &&
-            candidate_is_cold(batch, &batch->candidates[i + VALUES_AHEAD])) {
+            candidate_is_cold(&batch->decision, &batch->candidates[i + VALUES_AHEAD])) {
             const struct warm_item *soon = &batch->candidates[i + VALUES_AHEAD].item;
             prefetch_bytes(warm_stored_bytes(soon), warm_stored_len(soon));
         }
-        if (!candidate_is_cold(batch, candidate)) {
+        if (!candidate_is_cold(&batch->decision, candidate)) {
             batch->can_leave +=
                 !item->cold && !candidate->kept && warm_stored_len(item) >= WARM_MOVABLE_BYTES_MIN;
             continue;
@@ -326,7 +340,7 @@ static void batch_cut(struct demote_batch *batch)
         const struct demote_candidate *candidate = &batch->candidates[n++];
         if (!candidate->item.cold) {
             bytes += candidate->item.value_len;
-            room += candidate->room;
+            room += room_freed(&batch->decision, candidate);
         }
     }
     if (n < batch->n) {

@@ -50,7 +50,7 @@ struct demote_batch {
     unsigned char *keys; /* Of the candidates */
     size_t keys_used;
     uint64_t bytes; /* Of inline values */
-    uint64_t room;  /* Bytes that these values take in the file */
+    uint64_t room;  /* Bytes of the file that those of them free which are to leave */
     uint64_t chosen_keys;
     uint64_t chosen_bytes;
     uint64_t chosen_room;

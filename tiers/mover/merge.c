@@ -4,6 +4,8 @@
  * share. With a fifth of garbage, each overwritten byte makes it write two. Less garbage costs more writes.
  * So the limit is low only while few writes come, or while the budget has no room.
  *
+ * Moves leave their garbage in key order. So at rest the hand follows them, and meets all that a round of demotion frees.
+ *
  * Failures: without space or memory the merges rest, and go on with smaller steps. If the engine endures damage, it
  * goes on with minor merges of newer runs. Any other failure stops the engine.
  */
@@ -12,6 +14,8 @@
 #include "damage.h"
 #include "mover/private.h"
 #include "warm/holes.h"
+
+#include <string.h>
 
 #define RETRY_MS     1000
 #define HALVINGS_MAX 8
@@ -84,7 +88,8 @@ bool mover_merge_goes_first(const struct mover *mover)
 static uint64_t garbage_max(struct mover *mover, const struct warm_usage *usage, bool calm)
 {
     const uint64_t live = usage->block_bytes - usage->garbage_bytes;
-    const uint64_t budget = mover_warm_budget(mover), load = mover_warm_load(mover, usage);
+    const uint64_t budget = mover_warm_budget(mover);
+    const uint64_t load = mover_warm_load(mover, usage) + mover_promote_waiting_bytes(mover);
     const uint64_t tolerated = mover_garbage_tolerated(usage);
     const uint64_t room = budget > load ? budget - load : 0;
     return most(tolerated, calm ? number_least(live / 8, room)
@@ -159,11 +164,21 @@ static bool majors_wait(struct mover *mover)
     return mover->merges.has_met_damage || warm_is_pinned(mover->tiers->warm);
 }
 
+void mover_merge_follow(struct mover *mover, const void *key, size_t key_len)
+{
+    memcpy(mover->merges.moved_key, key, key_len);
+    mover->merges.moved_key_len = key_len;
+}
+
 static bool major_step(struct mover *mover, const struct warm_usage *usage)
 {
+    struct mover_merges *merges = &mover->merges;
+    const bool follows = merges->is_calm && merges->rounds_asked == 0;
     bool is_last = false;
-    const int error = warm_major_step(mover->tiers->warm, step_bytes(mover, usage), &is_last);
-    mover->merges.rounds_asked -= is_last && mover->merges.rounds_asked > 0;
+    const int error =
+        warm_major_step_to(mover->tiers->warm, merges->moved_key,
+                           follows ? merges->moved_key_len : 0, step_bytes(mover, usage), &is_last);
+    merges->rounds_asked -= is_last && merges->rounds_asked > 0;
     return step_end(mover, error);
 }
 
@@ -185,7 +200,7 @@ static void migration_tell(struct mover *mover, const struct warm_usage *usage)
 static bool runs_step(struct mover *mover, const struct warm_usage *usage, bool calm)
 {
     struct warm *warm = mover->tiers->warm;
-    const size_t runs_max = calm ? RUNS_CALM : RUNS_BUSY;
+    const size_t runs_max = calm && !mover_promote_is_busy(mover) ? RUNS_CALM : RUNS_BUSY;
     if (warm_filters_due(warm)) {
         return minor_end(mover, warm_filters_step(warm, WARM_MERGE_BYTES));
     }
@@ -242,6 +257,7 @@ bool mover_merge_step(struct mover *mover)
 {
     struct warm_usage usage;
     const bool calm = is_calm(mover);
+    mover->merges.is_calm = calm;
     warm_usage(mover->tiers->warm, &usage);
     migration_tell(mover, &usage);
     /* Punching that has begun, or was asked for, does not wait for the end of the merges. */

@@ -3,6 +3,8 @@
 #ifndef TIERS_MOVER_MERGE_H
 #define TIERS_MOVER_MERGE_H
 
+#include "tiers/tiers.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -15,12 +17,15 @@ struct mover_merges {
     unsigned halvings;      /* Of a step, since the disk has refused larger ones */
     uint64_t busy_until_ms; /* Flushes move it ahead */
     uint64_t flushed_seen;
+    bool is_calm;        /* Few writes came at the last step */
     unsigned steps;      /* So that minor and major merges take turns */
     bool has_met_damage; /* No major merge runs any more */
     bool is_migrating;
     bool is_punching;
     uint64_t holes_hand;
     uint64_t free_bytes_left; /* What the last punching could not give back */
+    unsigned char moved_key[TIERS_LONG_KEY_BYTES_MAX]; /* See mover_merge_follow */
+    size_t moved_key_len;
     /* See mover_merge_all. */
     unsigned rounds_asked;
     bool are_holes_asked;
@@ -30,6 +35,9 @@ struct mover_merges {
 
 /* The garbage that no merge is worth. Demotion leaves room for it. */
 uint64_t mover_garbage_tolerated(const struct warm_usage *usage);
+
+/* Moves have left garbage up to this user key. At rest, a step of the major merge ends there. */
+void mover_merge_follow(struct mover *mover, const void *key, size_t key_len);
 
 /* One step, if any is due. True: it has done one. */
 bool mover_merge_step(struct mover *mover);

@@ -4,22 +4,29 @@
  * Readers offer records, with the places where they read them. One transaction writes a batch of
  * offers. It skips items that have changed or moved since, and those that cost more than the
  * controller allows in this window. Each cold read adds to that allowance, so that a burst of small values
- * is not refused. Until its transaction, an offer answers the reads of its value. While nothing can leave a warm tier that is over its budget, nothing
- * returns: it would have to leave again.
+ * is not refused. Until its transaction, an offer answers the reads of its value. While nothing can
+ * leave a warm tier that is over its budget, nothing returns: it would have to leave again.
  *
  * A failure drops the batch. If the values are still read, readers offer them again.
  */
+#include "base/number.h"
 #include "mover/private.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* A transaction costs an fsync. It needs this many keys, or offers of this age. */
-#define BATCH_FULL   64
-#define BATCH_AGE_MS 500
+#include <stdlib.h>
+#define KNOB(n, d) (getenv(n) ? atof(getenv(n)) : (d))
+/* Each transaction writes about ten pages of its own, and adds a run that merges must copy. So offers wait for
+ * others, until they have this part of the warm tier's budget or this age. */
+#define BATCH_SHARE 16
+#define AGE_CALM_MS 500
+#define AGE_BUSY_MS 16000
+/* Promotion is busy from a batch on, until no offer has come for this long. */
+#define PAUSE_MS 3000
 
 /* An offer wakes the mover when the queue has reached this part of a limit. */
-#define WAKE_SHARE 8
+#define WAKE_SHARE 4
 
 /* Needs the mutex. */
 static const struct tiers_record *offer_find(const struct mover_promotion *promotion,
@@ -53,8 +60,12 @@ void mover_offer(struct mover *mover, const struct tiers_record *record,
     if (promotion->n_offers < MOVER_OFFERS_MAX &&
         promotion->offers_bytes + record->charge <= MOVER_OFFER_BYTES_MAX &&
         offer_find(promotion, digest, location) == NULL) {
+        const uint64_t now_ms = engine_now_ms(mover->tiers);
         if (promotion->n_offers == 0) {
-            promotion->offers_since_ms = engine_now_ms(mover->tiers);
+            promotion->offers_since_ms = now_ms;
+        }
+        if (now_ms < promotion->busy_until_ms) {
+            promotion->busy_until_ms = now_ms + PAUSE_MS;
         }
         uint16_t *chain = &promotion->chains[digest % MOVER_OFFER_CHAINS];
         tiers_record_retain(record);
@@ -62,6 +73,8 @@ void mover_offer(struct mover *mover, const struct tiers_record *record,
             (struct mover_offer){.record = record, .location = *location, .next = *chain};
         *chain = (uint16_t)promotion->n_offers;
         promotion->offers_bytes += record->charge;
+        promotion->stored_bytes += location->bytes;
+        promotion->offers_us += controller_promotion_us(record->value_len);
     }
     bool wakes = !pressed && offers_press(promotion);
     thread_unlock(&mover->thread);
@@ -96,6 +109,23 @@ void mover_promote_close(struct mover *mover)
     offers_release(mover->promotion.offers, mover->promotion.n_offers);
 }
 
+uint64_t mover_promote_waiting_bytes(struct mover *mover)
+{
+    thread_lock(&mover->thread);
+    const uint64_t bytes = mover->promotion.stored_bytes;
+    thread_unlock(&mover->thread);
+    return bytes;
+}
+
+bool mover_promote_is_busy(struct mover *mover)
+{
+    const uint64_t now_ms = engine_now_ms(mover->tiers);
+    thread_lock(&mover->thread);
+    const bool is_busy = now_ms < mover->promotion.busy_until_ms;
+    thread_unlock(&mover->thread);
+    return is_busy;
+}
+
 void mover_promote_allow(struct mover *mover, uint64_t us)
 {
     mover->promotion.allowed_us = us;
@@ -110,15 +140,24 @@ void mover_promote_earn(struct mover *mover, uint64_t cold_reads_total)
     promotion->cold_reads_seen = cold_reads_total;
     promotion->allowed_us += us;
     promotion->granted_us += us;
+    /* Offers may wait for longer than this window. */
+    thread_lock(&mover->thread);
+    us = number_least(promotion->offers_us - promotion->reserved_us, promotion->allowed_us);
+    thread_unlock(&mover->thread);
+    promotion->allowed_us -= us;
+    promotion->reserved_us += us;
 }
 
 bool mover_promote_due(struct mover *mover)
 {
     const struct mover_promotion *promotion = &mover->promotion;
-    uint64_t now_ms = engine_now_ms(mover->tiers);
+    const uint64_t now_ms = engine_now_ms(mover->tiers);
+    const uint64_t full_bytes = mover_warm_budget(mover) / BATCH_SHARE;
     thread_lock(&mover->thread);
-    bool due = promotion->n_offers >= BATCH_FULL || offers_press(promotion) ||
-               (promotion->n_offers > 0 && now_ms - promotion->offers_since_ms >= BATCH_AGE_MS);
+    const uint64_t age_ms = now_ms < promotion->busy_until_ms ? AGE_BUSY_MS : AGE_CALM_MS;
+    const bool due = promotion->n_offers > 0 &&
+                     (offers_press(promotion) || promotion->stored_bytes >= full_bytes ||
+                      now_ms >= promotion->offers_since_ms + age_ms);
     thread_unlock(&mover->thread);
     return due;
 }
@@ -205,9 +244,14 @@ void mover_promote_batch(struct mover *mover)
     memcpy(offers, promotion->offers, n * sizeof(*offers));
     promotion->n_offers = 0;
     promotion->offers_bytes = 0;
+    promotion->stored_bytes = 0;
+    promotion->offers_us = 0;
+    promotion->busy_until_ms = engine_now_ms(mover->tiers) + PAUSE_MS;
     memset(promotion->chains, 0, sizeof(promotion->chains));
     thread_unlock(&mover->thread);
 
+    promotion->allowed_us += promotion->reserved_us;
+    promotion->reserved_us = 0;
     int error = 0;
     if (mover->demotion.exhausted_bytes != 0) {
         engine_count(&mover->tiers->counters.promotions_refused, n);

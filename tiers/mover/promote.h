@@ -22,15 +22,19 @@ struct mover_offer {
 };
 
 struct mover_promotion {
-    uint64_t allowed_us; /* Disk time that promotions may still take. Mover thread */
-    uint64_t granted_us; /* All that they were allowed in this window. Mover thread */
+    uint64_t allowed_us;  /* Disk time that promotions may still take. Mover thread */
+    uint64_t granted_us;  /* All that they were allowed in this window. Mover thread */
+    uint64_t reserved_us; /* Taken from that for the offers that wait. Mover thread */
     uint64_t cold_reads_seen;
     /* From readers. The mover's mutex guards the rest. */
     struct mover_offer offers[MOVER_OFFERS_MAX];
     uint16_t chains[MOVER_OFFER_CHAINS]; /* By the record's digest; as `next` */
     size_t n_offers;
-    size_t offers_bytes;
+    size_t offers_bytes;   /* In memory */
+    uint64_t stored_bytes; /* Of their cold records */
+    uint64_t offers_us;    /* Disk time that they will take */
     uint64_t offers_since_ms;
+    uint64_t busy_until_ms;
 };
 
 /* Drops the offers. */
@@ -38,6 +42,10 @@ void mover_promote_close(struct mover *mover);
 
 /* The rest is for the mover thread. Readers call mover_offer. */
 
+/* About the room that the waiting offers will take in the warm tier. Demotion and merges make it beforehand. */
+uint64_t mover_promote_waiting_bytes(struct mover *mover);
+/* Whether offers have kept coming since the last batch. */
+bool mover_promote_is_busy(struct mover *mover);
 bool mover_promote_due(struct mover *mover);
 void mover_promote_batch(struct mover *mover);
 /* Sets the disk time that promotions may take from now on. */

@@ -140,12 +140,23 @@ static int major_step(struct warm *warm, struct warm_range *range)
 
 int warm_major_step(struct warm *warm, uint64_t bytes, bool *ret_is_last)
 {
-    struct warm_name hand = warm->major_hand;
-    struct warm_range range = {.bytes = bytes, .hand = &hand};
+    return warm_major_step_to(warm, NULL, 0, bytes, ret_is_last);
+}
+
+int warm_major_step_to(struct warm *warm, const void *key, size_t key_len, uint64_t bytes,
+                       bool *ret_is_last)
+{
+    struct warm_name hand = warm->major_hand, name;
+    warm_name_set(&name, TIERS_SPACE_USER, key, key_len);
+    const MDB_val first = warm_name_key(&hand), pause = warm_name_key(&name);
+    struct warm_range range = {.bytes = bytes,
+                               .pause = warm_val_compare(&first, &pause) < 0 ? &pause : NULL,
+                               .hand = &hand};
     const int error = major_step(warm, &range);
     if (error == 0) {
-        warm->major_hand = hand;
-        *ret_is_last = range.is_done;
+        const bool stays = range.is_done && range.pause != NULL;
+        warm->major_hand = stays ? name : hand;
+        *ret_is_last = range.is_done && !stays;
     }
     return error;
 }

@@ -26,6 +26,9 @@ bool warm_runs_freeze(struct warm *warm);
 /* A *major* merge moves the entries of all runs, and the rows of an earlier format, into the base. Its hand
  * goes round the keys, and skips ranges that only the base has. *ret_is_last: the round has ended. */
 int warm_major_step(struct warm *warm, uint64_t bytes, bool *ret_is_last);
+/* The same, but a step that begins before this user key ends right behind it. `key_len` 0: none. */
+int warm_major_step_to(struct warm *warm, const void *key, size_t key_len, uint64_t bytes,
+                       bool *ret_is_last);
 
 /* A *span* is a range of user keys that a major merge has yet to pass. The caller frees it. NULL: out of memory. */
 struct key_range;

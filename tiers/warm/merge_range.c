@@ -179,7 +179,8 @@ static int keys_move(struct merge *merge, struct warm_range *range)
             warm_name_set(range->hand, TIERS_SPACE_USER, NULL, 0);
             break;
         }
-        if (merge->bytes >= range->bytes) {
+        if (merge->bytes >= range->bytes ||
+            (range->pause != NULL && warm_val_compare(key, range->pause) > 0)) {
             warm_name_key_set(range->hand, key);
             break;
         }

@@ -9,7 +9,8 @@ struct warm_range {
     size_t target;  /* The place of the run that gets the entries. The base also gets the rows */
     size_t end;     /* The runs between the two give theirs */
     uint64_t bytes; /* It stops after this many, even within the range */
-    const MDB_val *last; /* The last key, with its space; NULL: there is no end */
+    const MDB_val *pause; /* It also stops behind this key, with its space. May be NULL */
+    const MDB_val *last;  /* The last key, with its space; NULL: there is no end */
     /* The first key. It becomes the first one that was not merged, or the very first after the range */
     struct warm_name *hand;
     bool is_done; /* Result: nothing is left in the range */
