@@ -21,6 +21,7 @@
 #include "mover/trouble.h"
 #include "profiler/profiler.h"
 #include "tiers/backlog.h"
+#include "warm/written.h"
 
 #include <assert.h>
 #include <stdarg.h>
@@ -625,6 +626,7 @@ void tiers_stats(struct tiers *tiers, struct tiers_stats *ret_stats)
     hot_stats(tiers->hot, &in_hot);
     struct warm_usage in_warm;
     warm_usage(tiers->warm, &in_warm);
+    const struct warm_written written = warm_written(tiers->warm);
     *ret_stats = (struct tiers_stats){
         .hot_bytes = in_hot.bytes,
         .hot_keys = in_hot.keys,
@@ -645,6 +647,16 @@ void tiers_stats(struct tiers *tiers, struct tiers_stats *ret_stats)
         .cold_segments = cold_segments(tiers->cold),
         .warm_free_bytes = warm_free_bytes(tiers->warm),
         .io_uring = cold_io_uring_refusal(tiers->cold) == NULL,
+        .warm_commits = written.commits,
+        .warm_written_bytes = written.bytes,
+        .warm_pages_flush = written.pages[WARM_CAUSE_FLUSH],
+        .warm_pages_promotion = written.pages[WARM_CAUSE_PROMOTION],
+        .warm_pages_demotion = written.pages[WARM_CAUSE_DEMOTION],
+        .warm_pages_minor_merge = written.pages[WARM_CAUSE_MINOR_MERGE],
+        .warm_pages_major_merge = written.pages[WARM_CAUSE_MAJOR_MERGE],
+        .warm_pages_compaction = written.pages[WARM_CAUSE_COMPACTION],
+        .warm_pages_other = written.pages[WARM_CAUSE_OTHER],
+        .warm_pages_commit = written.pages[WARM_CAUSE_COMMIT],
     };
     ret_stats->warm_budget_bytes = tiers->budgets.warm_bytes;
     ret_stats->warm_index_over_budget =

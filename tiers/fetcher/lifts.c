@@ -80,6 +80,7 @@ static int records_write(struct tiers *tiers, const struct tiers_record *const *
     if (error) {
         return error;
     }
+    warm_write_cause_set(write, WARM_CAUSE_PROMOTION);
     for (size_t i = 0; i < n && error == 0; i++) {
         const bool is_repeated =
             written != NULL && record_key_equals(records[i], written->space,

@@ -222,6 +222,7 @@ int compact_batch_point(const struct compact_batch *batch)
     if (error) {
         return error;
     }
+    warm_write_cause_set(write, WARM_CAUSE_COMPACTION);
     for (size_t i = 0; i < batch->n && error == 0; i++) {
         error = moved_point(write, batch->moved[i].space, &batch->moved[i]);
     }

@@ -423,6 +423,7 @@ int demote_batch_point(const struct demote_batch *batch)
     if (error) {
         return error;
     }
+    warm_write_cause_set(write, WARM_CAUSE_DEMOTION);
     for (size_t i = 0; i < batch->n && error == 0; i++) {
         error = batch->candidates[i].chosen ? candidate_point(write, &batch->candidates[i]) : 0;
     }

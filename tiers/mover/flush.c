@@ -84,6 +84,7 @@ static int generation_write(struct tiers *tiers, struct dirty_generation *genera
     if (error) {
         return error;
     }
+    warm_write_cause_set(write, WARM_CAUSE_FLUSH);
     error = records_flush(write, generation, !residency_assumed(&tiers->residency), flushed);
     if (error == 0) {
         error = mover_kept_flush(tiers, write, generation->position.index, &flushed->kept_lost);

@@ -26,6 +26,7 @@
 #include "mover/scrub.h"
 #include "mover/scrub_warm.h"
 #include "mover/trouble.h"
+#include "warm/written.h"
 
 struct mover {
     struct tiers *tiers;

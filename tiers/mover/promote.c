@@ -214,6 +214,7 @@ static int offers_write(struct mover *mover, const struct mover_offer *offers, s
     if (error) {
         return error;
     }
+    warm_write_cause_set(write, WARM_CAUSE_PROMOTION);
     for (size_t i = 0; i < n && error == 0; i++) {
         if (i == 0 || offers_compare(&offers[i - 1], &offers[i]) != 0) {
             error = offer_write(write, &offers[i], &mover->promotion.allowed_us, &outcome);

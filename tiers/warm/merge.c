@@ -23,6 +23,7 @@
 
 static int range_step(struct warm_write *write, struct warm_range *range)
 {
+    write->cause = range->target == 0 ? WARM_CAUSE_MAJOR_MERGE : WARM_CAUSE_MINOR_MERGE;
     const int error = warm_merge_range(write, range);
     if (error) {
         warm_write_abort(write);

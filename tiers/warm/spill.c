@@ -49,6 +49,7 @@ int warm_spill_if_due(struct warm_write *write)
     if (write->changed_bytes < WARM_SPILL_BYTES) {
         return 0;
     }
+    write->spilled_bytes += write->changed_bytes;
     write->changed_bytes = 0;
     return pages_spill(write);
 }

@@ -194,6 +194,7 @@ int warm_write_commit(struct warm_write *write)
 {
     struct warm *warm = write->view.warm;
     struct warm_runs *runs = write->view.runs;
+    const uint64_t used_bytes = warm->usage.used_bytes;
     int error = warm_run_end(write);
     error = error ? error : warm_segment_changes_put(write);
     error = error ? error : meta_rows_put(write);
@@ -226,6 +227,7 @@ int warm_write_commit(struct warm_write *write)
         warm->census = write->census;
         warm->dictionaries_due = false;
         atomic_fetch_add(&warm->commits, 1);
+        warm_written_count(write, used_bytes);
         if (warm->scrub != NULL) {
             warm_scrub_adjust(warm->scrub, write->passed_sum);
         }
