@@ -2,6 +2,7 @@
  * no threads, and only the test moves its clock. */
 #include "unit/tiers/engine_fixture.h"
 
+#include "base/number.h"
 #include "lib/faults/libc_faults.h"
 #include "mover/private.h"
 #include "tiers/checkpoint.h"
@@ -376,6 +377,87 @@ static uint64_t keys_read(struct fixture *f, size_t n)
     return fixture_stats(f).hits_cold - before;
 }
 
+/* Reads random keys, 100 in a second. Returns the most bytes that the warm tier has used. */
+static uint64_t values_churn(struct fixture *f, unsigned seconds)
+{
+    struct tiers_reader *reader = NULL;
+    uint64_t used_bytes = 0;
+    assert_int_equal(tiers_reader_open(f->tiers, &reader), 0);
+    for (unsigned i = 0; i < 4 * seconds; i++) {
+        for (unsigned k = 0; k < 25; k++) {
+            model_expect(f->model, reader, random_next(&keys_random) % f->model->n);
+        }
+        f->clock_ms += 250;
+        for (unsigned steps = 0; mover_step(f->tiers->mover); steps++) {
+            assert_true(steps < 1000);
+            used_bytes = number_most(used_bytes, fixture_stats(f).warm_used_bytes);
+        }
+    }
+    tiers_reader_close(reader);
+    return used_bytes;
+}
+
+static void churn_begin(struct fixture *f)
+{
+    f->options.hot_bytes = MIB;
+    f->options.warm_bytes = 4 * MIB;
+    f->options.placement = "recency";
+    store_fill(f, 30000, 400);
+}
+
+static void a_promoted_byte_writes_at_most_eight_within_the_budget(void **state)
+{
+    struct fixture *f = *state;
+    churn_begin(f);
+    (void)values_churn(f, 60);
+    const uint64_t promoted_before = fixture_stats(f).promoted_warm_bytes;
+    disk.written_bytes = 0;
+    const uint64_t used_bytes = values_churn(f, 120);
+    const uint64_t promoted = fixture_stats(f).promoted_warm_bytes - promoted_before;
+    print_message("%llu bytes promoted, %llu written, %llu used\n", (unsigned long long)promoted,
+                  (unsigned long long)disk.written_bytes, (unsigned long long)used_bytes);
+    assert_true(promoted > 2 * MIB);
+    assert_in_range(disk.written_bytes, promoted, 8 * promoted);
+    assert_in_range(used_bytes, 0, f->options.warm_bytes + f->options.warm_bytes / 32);
+}
+
+static void offers_that_wait_for_others_are_promoted_when_no_more_come(void **state)
+{
+    struct fixture *f = *state;
+    churn_begin(f);
+    (void)values_churn(f, 4);
+    assert_true(mover_promote_waiting_bytes(f->tiers->mover) > 0);
+    rest(f);
+    const struct tiers_stats stats = fixture_stats(f);
+    assert_int_equal(stats.promoted_warm_keys, stats.hits_cold);
+    assert_in_range(stats.warm_used_bytes, 0, f->options.warm_bytes);
+}
+
+static void the_pages_of_all_causes_add_up_to_the_writes_of_the_file(void **state)
+{
+    struct fixture *f = *state;
+    const uint64_t page_bytes = (uint64_t)sysconf(_SC_PAGESIZE);
+    disk.fd = -1;
+    disk.written_bytes = 0;
+    churn_begin(f);
+    (void)values_churn(f, 20);
+    const struct tiers_stats stats = fixture_stats(f);
+    const uint64_t pages[] = {stats.warm_pages_flush,       stats.warm_pages_promotion,
+                              stats.warm_pages_demotion,    stats.warm_pages_minor_merge,
+                              stats.warm_pages_major_merge, stats.warm_pages_commit};
+    uint64_t sum = stats.warm_pages_compaction + stats.warm_pages_other;
+    for (size_t i = 0; i < sizeof(pages) / sizeof(*pages); i++) {
+        assert_true(pages[i] > 0);
+        sum += pages[i];
+    }
+    assert_int_equal(sum * page_bytes, stats.warm_written_bytes);
+    assert_in_range(stats.warm_written_bytes, disk.written_bytes / 100 * 97,
+                    disk.written_bytes / 100 * 103);
+    assert_in_range(stats.warm_pages_flush * page_bytes, stats.flushed_bytes,
+                    stats.flushed_bytes / 4 * 5);
+    assert_true(stats.warm_pages_commit >= 3 * stats.warm_commits);
+}
+
 static void the_unused_rest_of_a_block_is_no_index(void **state)
 {
     struct fixture *f = *state;
@@ -550,6 +632,9 @@ int main(void)
         TEST(filters_are_made_again_after_a_restart),
         TEST(overwrites_push_no_value_out_of_a_tier_that_is_nearly_full),
         TEST(a_full_tier_keeps_its_values_under_overwrites_and_its_budget_at_rest),
+        TEST(a_promoted_byte_writes_at_most_eight_within_the_budget),
+        TEST(offers_that_wait_for_others_are_promoted_when_no_more_come),
+        TEST(the_pages_of_all_causes_add_up_to_the_writes_of_the_file),
         TEST(the_unused_rest_of_a_block_is_no_index),
         TEST(an_index_above_the_budget_leaves_a_quarter_for_values_and_warns),
         TEST(an_index_of_many_times_the_budget_leaves_the_same_room),
