@@ -292,6 +292,19 @@ static void the_policy_auto_leaves_lru_on_a_loop(void **state)
     json_decref(results);
 }
 
+static void the_row_default_is_the_rule_density(void **state)
+{
+    loop_write("r");
+    json_t *results =
+        parsed(tiers(trace_path, "--value-bytes=8000", "--warm-bytes=40%", "--requests=1600",
+                     "--placement=default,density", "--format=json", NULL));
+
+    assert_true(figure(results, "density", "seeks") == figure(results, "default", "seeks"));
+    assert_true(figure(results, "density", "cold_share") ==
+                figure(results, "default", "cold_share"));
+    json_decref(results);
+}
+
 static void csv_has_a_line_for_each_row_and_quotes_commas(void **state)
 {
     struct process_result result = tiers("--generate=zipf:keys=100,requests=1000",
@@ -381,6 +394,7 @@ int main(void)
         TEST(each_combination_has_the_figures_of_a_run_of_its_own),
         TEST(gap_latency_and_cost_follow_from_the_stated_devices),
         TEST(the_policy_auto_leaves_lru_on_a_loop),
+        TEST(the_row_default_is_the_rule_density),
         TEST(csv_has_a_line_for_each_row_and_quotes_commas),
         TEST(compare_and_report_take_a_league),
         TEST(a_wrong_word_of_a_list_is_named),

@@ -123,7 +123,7 @@ static void write_document(struct page *page, const struct command *command, con
     const char *subject = command->subject != NULL ? member_text(results, command->subject) : files;
     size_t cases = json_array_size(json_object_get(results, "cases"));
     if (cases > 1) {
-        text_format(files, sizeof(files), "%zu cases of a trace with one size of each tier", cases);
+        text_format(files, sizeof(files), "%zu combinations of trace and sizes", cases);
         subject = files;
     }
     write_head(page, command, subject);

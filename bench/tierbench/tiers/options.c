@@ -9,7 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BYTES_MAX 1e15
+#define BYTES_MAX    1e15
+#define RULE_DEFAULT "density" /* `all` has it as the row PLACEMENT_DEFAULT */
 
 #define OPTION(type, name, field, text_default, least, most, help)                                 \
     {                                                                                              \
@@ -19,8 +20,8 @@
 
 static const struct option_entry entries[] = {
     OPTION(list, "placement", placement, "all", 0, 0,
-           "Placement rules: default, a built-in rule such as balanced, all of these, or a library "
-           "such as ./mine.so."),
+           "Placement rules: default (density), frequency, scan, balanced, recency, all of these, "
+           "or a library such as ./mine.so."),
     OPTION(list, "policy", policy, "lru", 0, 0,
            "Eviction policies of the hot tier: a name such as sieve, all, or a library such as "
            "./mine.so."),
@@ -141,7 +142,8 @@ static int add_rule(struct placement_options *options, const char *word)
     if (strcmp(word, "all") == 0) {
         int error = keep_rule(options, NULL);
         for (size_t i = 0; error == 0 && tiers_placement_rule_at(i) != NULL; i++) {
-            error = keep_rule(options, tiers_rule_find(tiers_placement_rule_at(i)));
+            const char *name = tiers_placement_rule_at(i);
+            error = strcmp(name, RULE_DEFAULT) != 0 ? keep_rule(options, tiers_rule_find(name)) : 0;
         }
         return error;
     }

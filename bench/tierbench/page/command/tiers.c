@@ -288,6 +288,10 @@ static void draw_league(struct page *page, const json_t *league)
                          .rows = marks,
                          .n = rows_drawn(league)};
 
+    if (isnan(member_number(json_array_get(league, 0), "gap_closed"))) {
+        write_outcomes(table_begin(page, "Means of all cases", false), league, false);
+        return;
+    }
     for (size_t i = 0; i < chart.n; i++) {
         const json_t *entry = json_array_get(league, i);
         marks[i] = dots_row(placement_row_name(entry), svg_style_of(1),
@@ -296,9 +300,7 @@ static void draw_league(struct page *page, const json_t *league)
     html_figure_begin(page, "The league",
                       "The share of the gap from LRU to Belady that each closes in the reads from "
                       "the hard disk; higher is better. All figures are means of the cases.");
-    if (!isnan(member_number(json_array_get(league, 0), "gap_closed"))) {
-        dots_draw(page, &chart, false);
-    }
+    dots_draw(page, &chart, false);
     write_outcomes(table_begin(page, "Means of all cases", false), league, false);
     html_figure_end(page);
 }
