@@ -48,7 +48,7 @@
 #define HEAT_BYTES_MIN (32ull << 10)
 /* The sketch has a byte for this many of hot_bytes, and the tracker one for this many of warm_bytes. */
 #define SKETCH_SHARE  128
-#define TRACKER_SHARE 32
+#define TRACKER_SHARE 16
 /* Sketch and tracker may take this much beside hot_bytes. The rest counts as hot bytes, of which they
  * take at most a tenth. */
 #define HEAT_BYTES_FREE (4ull << 20)

@@ -10,7 +10,7 @@
 /* Accesses that halve the heat, for each record in the hot tier. */
 #define ACCESSES_PER_COOLING 8
 /* Aging reads the whole tracker. With few values in the warm tier, it counts one for this many words. */
-#define WORDS_PER_VALUE_MAX 64
+#define WORDS_PER_VALUE_MAX 128
 
 /* The densities are learned twice in a tick, and in a large store after this many cold accesses. */
 #define LEARNING_ACCESSES_MAX 4096
