@@ -123,5 +123,6 @@ void density_ranks(const struct density *density, uint8_t ret_ranks[DENSITY_STAT
         }
     }
     const struct density_sums *unused = &density->of[DENSITY_UNUSED];
-    ret_ranks[DENSITY_UNUSED] = rank_of(unused->reads / (unused->key_ticks + 1));
+    /* If first reads go on at their pace, a key waits for half the time in which all are read. */
+    ret_ranks[DENSITY_UNUSED] = rank_of(2 * unused->reads / (unused->key_ticks + 1));
 }

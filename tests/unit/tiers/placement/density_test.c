@@ -86,7 +86,7 @@ static void in_a_scan_the_unread_keys_rank_highest_in_a_table_of_any_size(void *
             access_key(&store, i, false);
         }
         /* Each unread key is read within the next twelve ticks. */
-        assert_in_range((unsigned)density_from(&store, keys - 100), 8, 10);
+        assert_in_range((unsigned)density_from(&store, keys - 100), 10, 12);
         assert_true(density_from(&store, keys / 2 - 100) < 2);
         heat_free(store.heat);
     }
