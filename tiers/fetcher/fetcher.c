@@ -377,7 +377,7 @@ uint64_t fetcher_step(struct fetcher *fetcher)
     const uint64_t now_ms = engine_now_ms(tiers);
     const uint64_t unsaved_ms = now_ms - fetcher->heat_saved_ms;
     if (unsaved_ms >= HEAT_SAVE_MS_MIN &&
-        unsaved_ms >= heat_bytes(tiers->heat) / HEAT_BYTES_PER_MS &&
+        unsaved_ms >= heat_words(tiers->heat) * sizeof(uint64_t) / HEAT_BYTES_PER_MS &&
         unsaved_ms >= fetcher->heat_saved_bytes / HEAT_BYTES_PER_MS) {
         heat_keep(fetcher);
     }
