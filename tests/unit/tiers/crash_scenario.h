@@ -131,7 +131,7 @@ static inline struct scenario_change scenario_change(enum scenario_kind kind, ui
     struct scenario_change change = {
         .number = random % SCENARIO_KEYS,
         .deletes = (random >> 32) % 5 == 0,
-        .value_len = (uint32_t)((random >> 40) % 9000),
+        .value_len = (uint32_t)((random >> 40) % 11000),
     };
     /* Small values: the warm tier stays in its budget, so that nothing but dying happens. */
     if (kind == SCENARIO_COMPACTION || kind == SCENARIO_FLUSH || kind == SCENARIO_SCRUB) {
