@@ -142,6 +142,11 @@ int reader_warm_get(struct warm_read *snapshot, const struct query *query, bool 
     if (ret_item->cold) {
         return TIERS_PENDING;
     }
+    const struct tiers_access *known = query->access;
+    if (known != NULL && known->value != NULL && known->value_len == ret_item->value_len &&
+        reader_record_make(query, ret_item, known->value, known->value_len, ret_record) == 0) {
+        return 0;
+    }
     if (prefetch) {
         warm_value_prefetch(ret_item);
     }
@@ -171,7 +176,7 @@ static int warm_lookup(struct tiers_reader *reader, const struct query *query, b
                        struct tiers_record **ret_record, struct warm_item *ret_item,
                        enum stage *ret_stage)
 {
-    int error = warm_read_begin(reader->warm_read);
+    int error = warm_read_refresh(reader->warm_read);
     if (error) {
         *ret_item = (struct warm_item){0};
         return error;
@@ -183,7 +188,9 @@ static int warm_lookup(struct tiers_reader *reader, const struct query *query, b
         error = TIERS_PENDING;
         *ret_stage = STAGE_WARM;
     }
-    warm_read_end(reader->warm_read);
+    if (query->access == NULL) {
+        warm_read_end(reader->warm_read);
+    }
     return error;
 }
 

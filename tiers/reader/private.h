@@ -18,6 +18,8 @@ struct query {
     uint64_t ticket; /* From the miss in hot: see hot_admit */
     bool skips_hot;  /* Only for a quiet reader */
     bool awaits_repair;
+    /* Only within a touch, whose look-ups share a snapshot. Its value may be of another version */
+    const struct tiers_access *access;
 };
 
 /* What an operation waits for: a look-up in the warm tier, cold_segment_prepare, the cold disk, or a repair. */

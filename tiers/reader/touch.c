@@ -119,16 +119,19 @@ static void key_touch(struct tiers_reader *reader, enum tiers_space space,
     struct query query = {.space = space,
                           .key = access->key,
                           .key_len = access->key_len,
-                          .hash = record_key_hash(space, access->key, access->key_len)};
+                          .hash = record_key_hash(space, access->key, access->key_len),
+                          .access = access};
     const struct tiers_record *record = NULL;
     struct warm_item item;
     enum stage stage = STAGE_WARM;
     int status = reader_lookup(reader, &query, false, &record, &item, &stage);
     const bool is_cold = stage == STAGE_COLD;
+    query.access = NULL;
 
     if (status == TIERS_PENDING && is_cold && access->value != NULL) {
         cold_touch(reader, &query, &item, access);
     } else if (status == TIERS_PENDING) {
+        warm_read_rest(reader->warm_read);
         /* Half of the places stay free for reads that somebody waits for. */
         const bool has_room = (is_cold ? reader->n_cold : reader->n_warm) <
                               (reader->tiers->options.read_depth_max + 1) / 2;
@@ -157,6 +160,7 @@ void tiers_reader_touch(struct tiers_reader *reader, enum tiers_space space,
             key_touch(reader, space, &accesses[i]);
         }
     }
+    warm_read_rest(reader->warm_read);
     if (reader->n_cold > n_cold) {
         cold_reader_flush(reader->cold_reader);
     }
