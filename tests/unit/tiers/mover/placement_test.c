@@ -333,6 +333,7 @@ static void the_log_tells_every_change_of_a_threshold_in_a_line_each_ten_seconds
 static void a_load_too_large_for_the_tiers_moves_little(void **state)
 {
     struct load *load = *state;
+    random_init(&load->random, SCAN_SEED);
     windows_pass(load, 0, KEYS, 30);
     uint64_t moves = 0;
     for (int i = 0; i < 20; i++) {
