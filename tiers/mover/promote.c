@@ -15,8 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <stdlib.h>
-#define KNOB(n, d) (getenv(n) ? atof(getenv(n)) : (d))
 /* Each transaction writes about ten pages of its own, and adds a run that merges must copy. So offers wait for
  * others, until they have this part of the warm tier's budget or this age. */
 #define BATCH_SHARE 16
