@@ -228,7 +228,8 @@ static int record_apply(struct tiers *tiers, uint64_t hash, struct tiers_record 
     if (error == 0) {
         hot_write(tiers->hot, hash, record);
         if (tiers->vacancies.n > 0 && !old->exists) {
-            vacancies_fill(&tiers->vacancies, record->space, (struct tiers_key){tiers_record_key(record), record->key_len});
+            vacancies_fill(&tiers->vacancies, record->space,
+                           (struct tiers_key){tiers_record_key(record), record->key_len});
         }
         if (tiers->n_preloaded > 0) {
             engine_preloaded_written(tiers, hash, record);

@@ -473,8 +473,8 @@ static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_s
     if (error == 0) {
         tiers->may_have_runs = !options->runs_deferred;
         if (!options->runs_deferred) {
- tiers_wide_begin(tiers);
-}
+            tiers_wide_begin(tiers);
+        }
         if (!options->compression_deferred) {
             tiers_compression_begin(tiers);
         }

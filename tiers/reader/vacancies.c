@@ -34,15 +34,16 @@ static size_t vacancy_find(const struct vacancies *vacancies, enum tiers_space s
     return i;
 }
 
-void vacancies_pass(const struct vacancies *vacancies, enum tiers_space space, struct tiers_key from,
-                    struct vacancy_start *ret_start)
+void vacancies_pass(const struct vacancies *vacancies, enum tiers_space space,
+                    struct tiers_key from, struct vacancy_start *ret_start)
 {
     const size_t i = vacancy_find(vacancies, space, from);
     ret_start->serial = vacancies->serial;
     ret_start->key = from;
     if (i < vacancies->n) {
         const struct vacancy_bound *until = &vacancies->all[i].until;
-        ret_start->key = (struct tiers_key){memcpy(ret_start->room, until->bytes, until->len), until->len};
+        ret_start->key =
+            (struct tiers_key){memcpy(ret_start->room, until->bytes, until->len), until->len};
     }
 }
 

@@ -27,7 +27,8 @@ struct vacancy {
     enum tiers_space space;
     uint64_t noted;                   /* The serial of its last note */
     struct vacancy_bound from, until; /* No key lies from the first up to the second */
-    struct vacancy_bound limit; /* Nor has one been created up to this since the note. Empty: no end */
+    struct vacancy_bound
+        limit; /* Nor has one been created up to this since the note. Empty: no end */
 };
 
 /* Begins as zeros. */
@@ -45,8 +46,8 @@ struct vacancy_start {
 };
 
 /* Call it when the list takes its view. */
-void vacancies_pass(const struct vacancies *vacancies, enum tiers_space space, struct tiers_key from,
-                    struct vacancy_start *ret_start);
+void vacancies_pass(const struct vacancies *vacancies, enum tiers_space space,
+                    struct tiers_key from, struct vacancy_start *ret_start);
 /* That list, which ends at `to`, has found no key below `first`. */
 void vacancies_note(struct vacancies *vacancies, enum tiers_space space, struct tiers_key from,
                     struct tiers_key to, const struct vacancy_start *start, struct tiers_key first);

@@ -11,7 +11,7 @@ enum { ITEM_CHECKS_AT = 8, DIRECTORY_BYTES_AT = 12, HEADER_BYTES = 14 };
 enum { IS_ELSEWHERE = 1, IS_FIRST = 2, FLAG_BITS = 2 };
 
 #define VARINTS_BYTES_MAX 6
-#define ITEM_LEN_SPLIT 8191 /* From here on a length takes a second varint */
+#define ITEM_LEN_SPLIT    8191 /* From here on a length takes a second varint */
 /* A wide block ends when the empty rest of its last page is at most this part of it. */
 #define WIDE_REST_DIVISOR 6
 
@@ -111,7 +111,8 @@ static inline struct warm_entry entry_of(const struct line *line, MDB_val key)
                                .is_first = (line->flags & IS_FIRST) != 0};
 }
 
-static inline int entry_take(const struct line *line, struct warm_name *name, struct warm_entry *ret_entry)
+static inline int entry_take(const struct line *line, struct warm_name *name,
+                             struct warm_entry *ret_entry)
 {
     if (line->shared + line->rest_len < 2 || line->shared + line->rest_len >= WARM_NAME_BYTES_MAX) {
         return TIERS_CORRUPT;
@@ -166,7 +167,8 @@ bool warm_block_spans(const struct warm_block *block, const MDB_val *name, const
 /* Goes to the first entry that is not below the key, and puts no key together. The entry before is below the key, and
  * has `matched` bytes of it. An entry that shares more with that one is below the key, too; one that shares less is above it.
  * So the entry that it finds shares bytes only with the key. */
-static inline int line_find(struct warm_block *block, const MDB_val *key, struct line *line, bool *ret_is_equal)
+static inline int line_find(struct warm_block *block, const MDB_val *key, struct line *line,
+                            bool *ret_is_equal)
 {
     const unsigned char *wanted = key->mv_data;
     size_t matched = 0;
@@ -193,7 +195,8 @@ static inline int line_find(struct warm_block *block, const MDB_val *key, struct
     return TIERS_NOT_FOUND;
 }
 
-int warm_block_find(const struct warm_block *block, const MDB_val *key, struct warm_entry *ret_entry)
+int warm_block_find(const struct warm_block *block, const MDB_val *key,
+                    struct warm_entry *ret_entry)
 {
     struct warm_block rest = *block; /* In registers */
     struct line line;
@@ -218,7 +221,7 @@ int warm_block_seek(struct warm_block *block, const MDB_val *key, struct warm_na
         return error;
     }
     warm_name_key_set(name, key);
-    return !is_equal                      ? entry_take(&line, name, ret_entry)
+    return !is_equal                     ? entry_take(&line, name, ret_entry)
            : warm_block_is_at_end(block) ? TIERS_NOT_FOUND
                                          : warm_block_next(block, name, ret_entry);
 }
@@ -266,8 +269,9 @@ static bool has_room(const struct warm_builder *builder, size_t name_len, size_t
     if (!is_large && !builder->has_large) {
         return size + bytes <= first;
     }
-    const size_t rest = size <= first ? first - size
-                                      : (WARM_BLOCK_PAGE_BYTES - 1) - (size - first - 1) % WARM_BLOCK_PAGE_BYTES;
+    const size_t rest =
+        size <= first ? first - size
+                      : (WARM_BLOCK_PAGE_BYTES - 1) - (size - first - 1) % WARM_BLOCK_PAGE_BYTES;
     return HEADER_BYTES + builder->directory_bytes + line_bytes <= first &&
            size + bytes <= first + (WARM_WIDE_BYTES_MAX - WARM_BLOCK_BYTES_MAX) &&
            (bytes <= rest || rest > size / WIDE_REST_DIVISOR);
@@ -284,7 +288,8 @@ bool warm_builder_add(struct warm_builder *builder, const struct warm_entry *ent
     const bool is_large = item_len > WARM_BLOCK_ITEM_BYTES_MAX;
     const size_t line_bytes = VARINTS_BYTES_MAX + rest_len + (is_large ? 2 : 0);
     if (builder->directory_bytes > 0 &&
-        !has_room(builder, 1 + key_len, line_bytes + (entry->is_elsewhere ? item_len : 0), line_bytes + item_len, is_large)) {
+        !has_room(builder, 1 + key_len, line_bytes + (entry->is_elsewhere ? item_len : 0),
+                  line_bytes + item_len, is_large)) {
         return false;
     }
     builder->has_large |= is_large;

@@ -29,9 +29,9 @@
 #include <string.h>
 
 /* LMDB keeps this much on one page of 4 KiB, so that it never looks for adjacent free pages. */
-#define WARM_BLOCK_BYTES_MAX 4080
+#define WARM_BLOCK_BYTES_MAX  4080
 #define WARM_BLOCK_PAGE_BYTES 4096
-#define WARM_WIDE_BYTES_MAX (WARM_BLOCK_BYTES_MAX + 7 * WARM_BLOCK_PAGE_BYTES)
+#define WARM_WIDE_BYTES_MAX   (WARM_BLOCK_BYTES_MAX + 7 * WARM_BLOCK_PAGE_BYTES)
 /* Above this an item is large, or lies elsewhere. This one fits on a page beside the longest key. */
 #define WARM_BLOCK_ITEM_BYTES_MAX 2000
 /* That of a value of 8 KiB. */
@@ -119,7 +119,8 @@ int warm_block_seek(struct warm_block *block, const MDB_val *key, struct warm_na
 /* Call it at the first entry. Whether the key lies from that on and below the last one, which `name` has. */
 bool warm_block_spans(const struct warm_block *block, const MDB_val *name, const MDB_val *key);
 /* Call it at the first entry. 0, TIERS_NOT_FOUND or TIERS_CORRUPT. */
-int warm_block_find(const struct warm_block *block, const MDB_val *key, struct warm_entry *ret_entry);
+int warm_block_find(const struct warm_block *block, const MDB_val *key,
+                    struct warm_entry *ret_entry);
 
 /* A block that is being made. */
 struct warm_builder {

@@ -111,8 +111,9 @@ void warm_copy_position(const struct warm_copy *copy, struct tiers_position *ret
 enum warm_copy_needs warm_copy_needs(const struct warm_copy *copy)
 {
     _Static_assert(WARM_FORMAT + WARM_COPY_RUNS == WARM_FORMAT_RUNS, "a step for each format");
-    return (enum warm_copy_needs)(copy->format < WARM_FORMAT_RUNS ? copy->format - WARM_FORMAT
- : copy->format < WARM_FORMAT_WIDE ? WARM_COPY_RUNS : WARM_COPY_WIDE);
+    return (enum warm_copy_needs)(copy->format < WARM_FORMAT_RUNS   ? copy->format - WARM_FORMAT
+                                  : copy->format < WARM_FORMAT_WIDE ? WARM_COPY_RUNS
+                                                                    : WARM_COPY_WIDE);
 }
 
 /* The place of the first share whose id is not lower. */

@@ -50,7 +50,8 @@ uint64_t warm_item_bytes(const struct warm *warm, size_t key_len, const struct w
     const size_t size = warm_item_size(item);
     return goes_elsewhere(warm, key_len, size)
                ? row_bytes(warm, key_len, size)
-               : entry_bytes(&(struct warm_entry){.key.mv_size = 1 + key_len, .item.mv_size = size});
+               : entry_bytes(
+                     &(struct warm_entry){.key.mv_size = 1 + key_len, .item.mv_size = size});
 }
 
 void warm_live_count(struct warm_write *write, const struct warm_entry *entry,
@@ -61,8 +62,9 @@ void warm_live_count(struct warm_write *write, const struct warm_entry *entry,
     if (!item->cold && warm_key_space(&entry->key) == TIERS_SPACE_USER &&
         warm_stored_len(item) >= WARM_MOVABLE_BYTES_MIN) {
         const uint64_t bytes =
-            entry->is_elsewhere ? row_bytes(write->view.warm, entry->key.mv_size - 1, warm_item_size(item))
-                                : entry_bytes(entry) - (warm_entry_weight(entry) - warm_stored_len(item));
+            entry->is_elsewhere
+                ? row_bytes(write->view.warm, entry->key.mv_size - 1, warm_item_size(item))
+                : entry_bytes(entry) - (warm_entry_weight(entry) - warm_stored_len(item));
         totals->movable_bytes += (uint64_t)sign * bytes;
     }
 }

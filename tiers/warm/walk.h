@@ -12,8 +12,8 @@ struct warm_walk {
     uint64_t present;      /* The sources that are at `name`, a bit for each. 0: it must seek */
     struct warm_name name; /* The last key that it has returned */
     const struct warm_source *failed; /* In the last call; NULL: none */
-    MDB_val to; /* See warm_next_limit */
-    size_t passed; /* Deleted keys */
+    MDB_val to;                       /* See warm_next_limit */
+    size_t passed;                    /* Deleted keys */
 };
 
 void warm_walk_free(struct warm_walk *walk);

@@ -179,7 +179,8 @@ static int meta_rows_put(struct warm_write *write)
     if (rc == 0 && write->format == WARM_FORMAT_LONG_KEYS) {
         rc = warm_long_count_put(warm, txn, write->view.runs->totals.long_keys);
     }
-    if (rc == 0 && write->format >= WARM_FORMAT_KEPT && (is_new || memcmp(&write->kept, &warm->kept, sizeof(warm->kept)) != 0)) {
+    if (rc == 0 && write->format >= WARM_FORMAT_KEPT &&
+        (is_new || memcmp(&write->kept, &warm->kept, sizeof(warm->kept)) != 0)) {
         rc = warm_kept_put(write);
     }
     if (rc == 0 && write->format >= WARM_FORMAT_RUNS) {
