@@ -430,6 +430,11 @@ static void goal_turn(struct sim_members *members)
         rest(members);
     } else if (hopeless) {
         goal_give_up(members);
+    } else if (request->answered && request->status == REPLICA_CONFLICT &&
+               members->goal == GOAL_DISK && members->comes->old) {
+        /* An interrupted replacement has removed it, and the others have raised the cluster's version. */
+        upgrade(members, members->comes);
+        members->comes->joins = request->answered = false;
     } else {
         goal_ask(members);
     }
