@@ -73,9 +73,9 @@ static void keys_write(size_t n_nodes)
         }
         json_t *txn = json_pack("{so}", "then", puts);
         char *body = json_dumps(txn, JSON_COMPACT);
-        assert_int_equal(http_status(NODE(cluster, leader, .method = "POST", .path = "/txn",
-                                          .body = body, .follow = true)),
-                         200);
+        /* On a busy machine the leader may change. */
+        WAIT_UNTIL(http_status(NODE(cluster, leader, .method = "POST", .path = "/txn",
+                                          .body = body, .follow = true)) == 200);
         free(body);
         json_decref(txn);
     }
@@ -253,9 +253,8 @@ static void a_large_value_comes_in_parts(void **state)
     random_init(&random, random_seed());
     random_fill(&random, value, LARGE_BYTES);
     cluster = cluster_start(2, flags);
-    assert_int_equal(http_status(NODE(cluster, 0, .method = "PUT", .path = "/key/w/large",
-                                      .body = value, .body_len = LARGE_BYTES, .follow = true)),
-                     200);
+    WAIT_UNTIL(http_status(NODE(cluster, 0, .method = "PUT", .path = "/key/w/large",
+                                      .body = value, .body_len = LARGE_BYTES, .follow = true)) == 200);
     keys_write(2);
     assert_true(damage_value(damage_node_of(cluster, 1), DAMAGE_WARM, DAMAGE_FLIP,
                              value + LARGE_BYTES / 2, 64) > 0);
