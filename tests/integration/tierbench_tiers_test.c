@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define TIMEOUT_MS 300000
@@ -369,6 +370,55 @@ static void compare_and_report_take_a_league(void **state)
     assert_file_has(page, "by the size of the SSD");
 }
 
+static void a_share_goes_by_the_played_requests_and_says_when_it_is_raised(void **state)
+{
+    loop_write("r");
+    json_t *results =
+        parsed(tiers(trace_path, "--requests=100", "--value-bytes=20000", "--warm-bytes=100%",
+                     "--placement=default", "--format=json", NULL));
+    assert_in_range(number(results, "warm_bytes"), 2000000, 2100000);
+    json_decref(results);
+    struct process_result result =
+        tiers(trace_path, "--requests=100", "--warm-bytes=10%", "--placement=default", NULL);
+    assert_non_null(strstr(result.errors, "--warm-bytes 10% of loop.txt is less than 1MiB"));
+    process_result_free(&result);
+}
+
+static void neither_the_order_of_traces_nor_that_of_rules_changes_a_figure(void **state)
+{
+    char other[PATH_BYTES], saved[2][PATH_BYTES];
+    const char *traces[] = {trace_path, other};
+
+    snprintf(other, sizeof(other), "%s/other", temp_folder);
+    assert_int_equal(mkdir(other, 0700), 0);
+    snprintf(other, sizeof(other), "%s/other/loop.txt", temp_folder);
+    loop_write("rw");
+    assert_int_equal(rename(trace_path, other), 0);
+    loop_write("r");
+    for (int i = 0; i < 2; i++) {
+        snprintf(saved[i], sizeof(saved[i]), "%s/%d.json", temp_folder, i);
+        struct process_result result =
+            tiers(traces[i], traces[1 - i], "--requests=2000", "--value-bytes=8000",
+                  "--warm-bytes=1700KiB", "--placement", i == 0 ? "default,scan" : "scan,default",
+                  "--format=json", "--output", saved[i], NULL);
+        assert_int_equal(result.status, 0);
+        process_result_free(&result);
+    }
+    json_t *comparison = parsed(process_run_list(TIMEOUT_MS, TIERBENCH_PATH, "compare", saved[0],
+                                                 saved[1], "--format=json", NULL));
+    const json_t *rows = json_object_get(comparison, "rows");
+    size_t n = 0;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (strcmp(string(row, "figure"), "share_cold") == 0) {
+            assert_string_equal(string(row, "verdict"), "equal");
+            n++;
+        }
+    }
+    assert_int_equal(n, 8);
+    json_decref(comparison);
+}
+
 static void a_wrong_word_of_a_list_is_named(void **state)
 {
     static const char *const options[] = {"--warm-bytes=2MiB,odd", "--policy=lru,odd",
@@ -397,6 +447,8 @@ int main(void)
         TEST(the_row_default_is_the_rule_density),
         TEST(csv_has_a_line_for_each_row_and_quotes_commas),
         TEST(compare_and_report_take_a_league),
+        TEST(a_share_goes_by_the_played_requests_and_says_when_it_is_raised),
+        TEST(neither_the_order_of_traces_nor_that_of_rules_changes_a_figure),
         TEST(a_wrong_word_of_a_list_is_named),
 #undef TEST
     };

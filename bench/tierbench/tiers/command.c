@@ -42,6 +42,18 @@ static int files_check(const struct placement_options *options)
                : 0;
 }
 
+static const char *title_of(const struct placement_options *options, size_t i)
+{
+    const char *name = basename(options->traces[i]);
+
+    for (size_t other = 0; other < options->n_traces; other++) {
+        if (other != i && strcmp(basename(options->traces[other]), name) == 0) {
+            return options->traces[i];
+        }
+    }
+    return name;
+}
+
 static int trace_open(const struct placement_options *options, size_t i,
                       struct placement_trace *trace)
 {
@@ -49,6 +61,7 @@ static int trace_open(const struct placement_options *options, size_t i,
     char text[512];
 
     trace->name = options->traces[i];
+    trace->title = title_of(options, i);
     trace->options = options->source;
     trace->options.trace = i < options->n_files ? trace->name : NULL;
     trace->options.generate = i < options->n_files ? "" : trace->name;
@@ -84,6 +97,44 @@ static uint64_t size_above(const struct placement_sizes *sizes, uint64_t value_b
     return least;
 }
 
+/* Of the keys that the played requests name. All other keys are stored too, but nobody misses them. */
+static uint64_t played_value_bytes(struct source *source)
+{
+    bool *is_met = source->requests_max < source->trace.n_requests
+                       ? calloc(source->keys, sizeof(*is_met))
+                       : NULL;
+    struct source_cursor cursor;
+    struct source_request request;
+    uint64_t bytes = 0;
+
+    if (is_met == NULL) {
+        return source_value_bytes_all(source);
+    }
+    source_cursor_init(&cursor, 0);
+    while (source_next(source, &cursor, &request)) {
+        bytes += is_met[request.key] ? 0 : source_value_bytes(source, request.key);
+        is_met[request.key] = true;
+    }
+    source_rewind(source);
+    free(is_met);
+    return bytes;
+}
+
+static void raised_tell(const struct placement_trace *trace, const char *option,
+                        const struct placement_sizes *sizes, uint64_t value_bytes,
+                        uint64_t fixed_bytes)
+{
+    for (const struct placement_size *size = sizes->sizes; size < sizes->sizes + sizes->n; size++) {
+        if (size->bytes == 0 &&
+            (double)fixed_bytes + size->share * (double)value_bytes < PLACEMENT_BYTES_MIN) {
+            fprintf(stderr,
+                    "tierbench: --%s %g%% of %s is less than 1MiB, so that is used; a larger "
+                    "--value-bytes helps\n",
+                    option, 100 * size->share, trace->title);
+        }
+    }
+}
+
 static void rows_lay_out(const struct placement_options *options, struct placement_row *row)
 {
     for (size_t r = 0; r < options->n_rules; r++) {
@@ -103,9 +154,11 @@ static void rows_lay_out(const struct placement_options *options, struct placeme
 static void cases_add(struct placement_result *result, struct placement_trace *trace)
 {
     const struct placement_options *options = result->options;
-    uint64_t values = source_value_bytes_all(&trace->source);
+    uint64_t values = played_value_bytes(&trace->source);
     uint64_t index = trace->source.keys * INDEX_BYTES_PER_KEY;
 
+    raised_tell(trace, "hot-bytes", &options->hot, values, 0);
+    raised_tell(trace, "warm-bytes", &options->warm, values, index);
     for (uint64_t hot = 0; (hot = size_above(&options->hot, values, 0, hot)) != 0;) {
         for (uint64_t warm = 0; (warm = size_above(&options->warm, values, index, warm)) != 0;) {
             struct placement_row *rows = &result->rows[result->n_cases * result->n_rows_each];

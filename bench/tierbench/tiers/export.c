@@ -101,13 +101,14 @@ static json_t *row_json(const struct placement_result *result, const struct plac
     const struct placement_figures *figures = &row->figures;
     const struct tiers_cost_tiers *us = &result->options->latencies_us;
     json_t *object = json_pack(
-        "{sI so sI sI so so sI sf sf sf sI so so so}", "case", (json_int_t)(of - result->cases),
-        "trace", results_text(of->trace->name), "hot_bytes", (json_int_t)of->hot_bytes,
-        "warm_bytes", (json_int_t)of->warm_bytes, "name", results_text(row->name), "placement",
-        results_text(row->placement), "reads", (json_int_t)reads_of(figures), "hot_share",
-        share_of(figures, figures->hot_reads), "warm_share", share_of(figures, figures->warm_reads),
-        "cold_share", cold_share_of(row), "warm_values", (json_int_t)figures->warm_values,
-        "gap_closed", results_number(gap_closed(result, of, row)), "read_mean_us",
+        "{sI so so sI sI so so sI sf sf sf sI so so so}", "case", (json_int_t)(of - result->cases),
+        "trace", results_text(of->trace->name), "trace_title", results_text(of->trace->title),
+        "hot_bytes", (json_int_t)of->hot_bytes, "warm_bytes", (json_int_t)of->warm_bytes, "name",
+        results_text(row->name), "placement", results_text(row->placement), "reads",
+        (json_int_t)reads_of(figures), "hot_share", share_of(figures, figures->hot_reads),
+        "warm_share", share_of(figures, figures->warm_reads), "cold_share", cold_share_of(row),
+        "warm_values", (json_int_t)figures->warm_values, "gap_closed",
+        results_number(gap_closed(result, of, row)), "read_mean_us",
         results_number(read_mean_us(figures, us)), "read_p99_us",
         results_number(read_p99_us(figures, us)));
 
@@ -122,8 +123,9 @@ static json_t *case_json(const struct placement_case *of)
     char load[LOAD_BYTES];
 
     source_describe(&trace->source, &trace->options, load, sizeof(load));
-    return json_pack("{so so sI sI sf sI sI}", "trace", results_text(trace->name), "load",
-                     results_text(load), "keys", (json_int_t)trace->source.keys, "requests",
+    return json_pack("{so so so sI sI sf sI sI}", "trace", results_text(trace->name), "trace_title",
+                     results_text(trace->title), "load", results_text(load), "keys",
+                     (json_int_t)trace->source.keys, "requests",
                      (json_int_t)trace->source.requests_max, "rate", trace->rate, "hot_bytes",
                      (json_int_t)of->hot_bytes, "warm_bytes", (json_int_t)of->warm_bytes);
 }

@@ -1,6 +1,6 @@
 /* See jobs.h. Each row has its own process and folder: the counters of the disks belong to a process,
  * and a user's library must not take other rows with it. The figures come back through shared
- * memory. The ideal caches of a case wait for its first row, which gives them their size. */
+ * memory. The ideal caches of a case wait for the row that gives them their size. */
 #include "tierbench/tiers/jobs.h"
 
 #include "tierbench/base/clock.h"
@@ -51,15 +51,18 @@ static uint64_t steps_of(const struct placement_case *of, const struct placement
     return row->kind == PLACEMENT_ENGINE ? source->keys + source->requests_max : 0;
 }
 
-/* The first row of the engine that has not failed, or NULL. */
+/* Of the engine's rows that have not failed: the first of the default rule, or else the first. May be NULL. */
 static const struct placement_row *first_row(const struct placement_case *of)
 {
+    const struct placement_row *first = NULL;
+
     for (const struct placement_row *row = of->rows; row->kind == PLACEMENT_ENGINE; row++) {
-        if (row->state != PLACEMENT_FAILED) {
-            return row;
+        if (row->state != PLACEMENT_FAILED &&
+            (first == NULL || (first->rule != NULL && row->rule == NULL))) {
+            first = row;
         }
     }
-    return NULL;
+    return first;
 }
 
 static int job_measure(struct job *job)

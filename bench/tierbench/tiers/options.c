@@ -23,8 +23,8 @@ static const struct option_entry entries[] = {
            "Placement rules: default (density), frequency, scan, balanced, recency, all of these, "
            "or a library such as ./mine.so."),
     OPTION(list, "policy", policy, "lru", 0, 0,
-           "Eviction policies of the hot tier: a name such as sieve, all, or a library such as "
-           "./mine.so."),
+           "Eviction policies of the hot tier: lru, fifo, lfu, lirs, clock, sieve, slru, twoq, "
+           "arc, s3fifo, wtinylfu, all of these, auto, or a library such as ./mine.so."),
     OPTION(text, "hot_bytes", hot_bytes, "1MiB", 0, 0,
            "Sizes of the hot tier. 1% is that share of a trace's values."),
     OPTION(text, "warm_bytes", warm_bytes, "16MiB", 0, 0,
@@ -60,7 +60,8 @@ static const struct option_table table = {
              "Plays traces through the tier engine under a virtual clock, and tells which\n"
              "tiers answer the reads of their second half. Rules, policies and sizes are lists\n"
              "with commas, and each combination gets a row. The rows lru and belady show one\n"
-             "cache of as many values as the SSD held in the first row. See\n"
+             "cache of as many values as the SSD held in the row default, or else in\n"
+             "the first row. See "
              "`tierbench simulate --help` for traces and policies.\n",
     .entries = entries,
     .n = sizeof(entries) / sizeof(entries[0]),

@@ -11,6 +11,7 @@
 
 struct placement_trace {
     const char *name;
+    const char *title; /* Without the folder, unless another trace then has the same */
     struct source_options options;
     struct source source;
     double rate; /* Requests per second; 0: by the trace's times */

@@ -50,7 +50,9 @@ const char *placement_trace_name(const json_t *owner)
 {
     const char *path = member_text(owner, "trace"), *slash = strrchr(path, '/');
 
-    return slash != NULL ? slash + 1 : path;
+    return json_object_get(owner, "trace_title") != NULL ? member_text(owner, "trace_title")
+           : slash != NULL                               ? slash + 1
+                                                         : path;
 }
 
 struct number placement_case_title(const json_t *one, bool warm)
