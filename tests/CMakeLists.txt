@@ -274,7 +274,7 @@ add_library(simulation_of_nodes OBJECT ${sim_sources} lib/log_disk/log_disk.c
 target_link_libraries(simulation_of_nodes PUBLIC testlib faultlib tierkv_node tierkv_kv tierkv_watch tierkv_replica
                       tierkv_state tierkv_command ${libs_tiers} tierkv_runtime)
 target_link_options(simulation_of_nodes INTERFACE
-                    LINKER:--wrap=driver_init,--wrap=driver_read_witnessed,--wrap=driver_submit
+                    LINKER:--wrap=driver_init,--wrap=driver_read_witnessed,--wrap=driver_submit,--wrap=driver_confirm
                     LINKER:--wrap=state_apply_entry,--wrap=state_apply_empty
                     LINKER:--wrap=command_view_next,--wrap=requests_find,--wrap=store_look,--wrap=store_delete
                     LINKER:--wrap=cluster_version_check,--wrap=warm_resident,--wrap=reader_pool_submit

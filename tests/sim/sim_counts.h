@@ -94,7 +94,7 @@
     X(TRIALS_ONE_FOLLOWER, "trials with one rejected follower")                                    \
     X(TRIALS_FAR, "trials with a round trip of 100 ms")                                            \
     X(TRIALS_OF_FIVE, "trials with five voters")                                                   \
-    X(RENEWED_BY_DEPOSED, "renewals by a leader that has a successor")                             \
+    X(RENEWALS_AT_DEPOSED, "renewals that a deposed leader has refused")                           \
     X(CHANGES_REFUSED, "membership changes refused")                                               \
     X(DAMAGED_WARM, "warm values damaged")                                                         \
     X(DAMAGED_COLD, "cold values damaged")                                                         \

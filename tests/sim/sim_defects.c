@@ -19,6 +19,10 @@ int read_really(struct driver *driver, struct driver_witness witness, driver_rea
                 void *owner) __asm__("__real_driver_read_witnessed");
 int read_maybe(struct driver *driver, struct driver_witness witness, driver_read_done done,
                void *owner) __asm__("__wrap_driver_read_witnessed");
+int confirm_really(struct driver *driver, driver_read_done done,
+                   void *owner) __asm__("__real_driver_confirm");
+int confirm_maybe(struct driver *driver, driver_read_done done,
+                  void *owner) __asm__("__wrap_driver_confirm");
 int submit_really(struct driver *driver, enum raft_entry_type type, struct raft_buffer payload,
                   raft_index *ret_index) __asm__("__real_driver_submit");
 int submit_and_tell(struct driver *driver, enum raft_entry_type type, struct raft_buffer payload,
@@ -342,4 +346,15 @@ int submit_and_tell(struct driver *driver, enum raft_entry_type type, struct raf
         batch_acknowledge(driver->context);
     }
     return rv;
+}
+
+int confirm_maybe(struct driver *driver, driver_read_done done, void *owner)
+{
+    const enum sim_defect defect = sim_world->story->defect;
+    if ((defect == SIM_DEFECT_RENEWAL_UNCONFIRMED || defect == SIM_DEFECT_LEASES_NOT_EXTENDED) &&
+        leadership_has_lease(sim_node_current->replica)) {
+        done(owner, 0, driver->applied);
+        return 0;
+    }
+    return confirm_really(driver, done, owner);
 }

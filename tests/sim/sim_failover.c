@@ -95,8 +95,14 @@ static void replies_take(struct sim_failover *trial)
         if (reply->status == 0) {
             trial->safe_until_ms = trial->renewal.sent_ms + trial->ttl_ms;
         }
-        if (reply->status == 0 && trial->replaced_ms != 0) {
-            sim_count(SIM_COUNT_RENEWED_BY_DEPOSED);
+        if (trial->fault < FAULT_PROXY && trial->replaced_ms != 0 &&
+            trial->renewal.sent_ms > trial->replaced_ms) {
+            sim_count(SIM_COUNT_RENEWALS_AT_DEPOSED);
+            if (reply->status == 0 &&
+                trial->world->story->defect != SIM_DEFECT_LEASES_NOT_EXTENDED) {
+                sim_fail("after %s, the deposed leader confirms a renewal",
+                         fault_texts[trial->fault]);
+            }
         }
         replica_operation_free(reply);
     }
@@ -410,6 +416,7 @@ static void rival_await(struct sim_failover *trial)
 static enum fault fault_of(const struct sim_story *story)
 {
     switch (story->defect) {
+    case SIM_DEFECT_RENEWAL_UNCONFIRMED:
     case SIM_DEFECT_LEASES_NOT_EXTENDED:
         return FAULT_FIREWALL_UNNOTICED;
     case SIM_DEFECT_END_IS_PROOF:

@@ -46,6 +46,7 @@ static const char *const defects[SIM_DEFECTS] = {[SIM_DEFECT_NONE] = "none",
                                                  [SIM_DEFECT_IN_FLIGHT_NOT_COUNTED] = "quota",
                                                  [SIM_DEFECT_ERASED_WATCHED] = "erased",
                                                  [SIM_DEFECT_PURGE_OF_ONE_KEY] = "purge",
+                                                 [SIM_DEFECT_RENEWAL_UNCONFIRMED] = "renewal",
                                                  [SIM_DEFECT_LEASES_NOT_EXTENDED] = "extend",
                                                  [SIM_DEFECT_END_IS_PROOF] = "proof",
                                                  [SIM_DEFECT_REFUSAL_IGNORED] = "refusal"};

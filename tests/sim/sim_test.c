@@ -183,6 +183,11 @@ static void an_erased_value_that_stays_in_a_file_is_found(void **unused)
     is_found(SIM_DEFECT_PURGE_OF_ONE_KEY, SIM_MOOD_CALM, 100, "has the erased value");
 }
 
+static void a_renewal_without_a_majority_is_found(void **unused)
+{
+    is_found(SIM_DEFECT_RENEWAL_UNCONFIRMED, SIM_MOOD_CALM, 50, "confirms a renewal");
+}
+
 static void a_new_leader_that_adds_no_time_to_leases_is_found(void **unused)
 {
     is_found(SIM_DEFECT_LEASES_NOT_EXTENDED, SIM_MOOD_CALM, 50, "a lease has ended");
@@ -227,6 +232,7 @@ int main(void)
         cmocka_unit_test(a_quota_that_overlooks_writes_in_flight_is_found),
         cmocka_unit_test(a_watcher_that_gets_an_erased_version_is_found),
         cmocka_unit_test(an_erased_value_that_stays_in_a_file_is_found),
+        cmocka_unit_test(a_renewal_without_a_majority_is_found),
         cmocka_unit_test(a_new_leader_that_adds_no_time_to_leases_is_found),
         cmocka_unit_test(an_ended_connection_that_counts_as_proof_is_found),
         cmocka_unit_test(a_failover_that_waits_for_the_timeout_is_found),

@@ -98,6 +98,7 @@ bool sim_story_has(const struct sim_story *story, enum sim_part part)
     case SIM_DEFECT_ERASED_WATCHED:
     case SIM_DEFECT_PURGE_OF_ONE_KEY:
         return part == SIM_PART_ERASURES;
+    case SIM_DEFECT_RENEWAL_UNCONFIRMED:
     case SIM_DEFECT_LEASES_NOT_EXTENDED:
     case SIM_DEFECT_END_IS_PROOF:
     case SIM_DEFECT_REFUSAL_IGNORED:

@@ -45,8 +45,9 @@ enum sim_defect {
     SIM_DEFECT_IN_FLIGHT_NOT_COUNTED, /* A quota overlooks the writes that are not yet applied */
     SIM_DEFECT_ERASED_WATCHED,        /* A hub gives watchers its recent changes, erased or not */
     SIM_DEFECT_PURGE_OF_ONE_KEY,      /* The engine purges only the first key of an erased range */
-    SIM_DEFECT_LEASES_NOT_EXTENDED, /* A new leader adds no time to the leases that it takes over */
-    SIM_DEFECT_END_IS_PROOF,        /* An ended connection counts as a closed port */
+    SIM_DEFECT_RENEWAL_UNCONFIRMED,   /* A leader renews by its own lease, as earlier releases do */
+    SIM_DEFECT_LEASES_NOT_EXTENDED,   /* That, and its successor adds no time to the leases */
+    SIM_DEFECT_END_IS_PROOF,          /* An ended connection counts as a closed port */
     SIM_DEFECT_REFUSAL_IGNORED, /* Followers wait for their timeout although the port is closed */
     SIM_DEFECTS
 };
