@@ -263,9 +263,12 @@ static void short_and_long_keys_stay_in_order_in_all_tiers(void **state)
     }
     assert_true(demoted > 0);
 
-    assert_int_equal(state_copy(f, copy),
-                     CHECKPOINT_VERSION +
-                         (f->options.runs_deferred ? WARM_COPY_LONG_KEYS : WARM_COPY_RUNS));
+    const uint64_t needs = state_copy(f, copy) - CHECKPOINT_VERSION;
+    if (f->options.runs_deferred) {
+        assert_int_equal(needs, WARM_COPY_LONG_KEYS);
+    } else {
+        assert_in_range(needs, WARM_COPY_RUNS, WARM_COPY_WIDE); /* By the sizes of the values */
+    }
     copy->options.long_keys = true;
     fixture_open(copy, false);
     ranges_expect(copy->tiers, f->model);
@@ -460,10 +463,27 @@ static void a_program_without_the_option_never_sees_a_long_key(void **state)
     assert_int_equal(tiers_lookup_meta(f->tiers, TIERS_SPACE_USER, key, 512, &meta), TIERS_INVALID);
 }
 
+static void a_copy_of_wide_blocks_takes_no_more_room(void **state)
+{
+    enum { N = 200, BYTES = 2100 };
+    struct fixture *f = *state, *copy = fixture_new();
+    f->options.warm_bytes = copy->options.warm_bytes = 16u << 20;
+    fixture_model(f, N);
+    fixture_open(f, false);
+    fixture_fill(f, f->model, 0, N, BYTES);
+    fixture_settle(f);
+    assert_int_equal(state_copy(f, copy), CHECKPOINT_VERSION + WARM_COPY_WIDE);
+    fixture_open(copy, false);
+    assert_in_range(usage_of(copy).used_bytes, N * BYTES, N * BYTES * 3 / 2);
+    model_expect_all(f->model, copy->tiers);
+    fixture_free(copy);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         IN_BOTH(short_and_long_keys_stay_in_order_in_all_tiers),
+        TEST(a_copy_of_wide_blocks_takes_no_more_room),
         IN_BOTH(deleted_keys_leave_no_rows),
         TEST(demotion_frees_the_pages_of_keys_that_begin_alike),
         IN_BOTH(the_sweep_compresses_their_values),

@@ -378,9 +378,9 @@ static void format_1_item_write(MDB_txn *txn)
     row_put(txn, "user", "apple", item, sizeof(item));
 }
 
-static void format_8_write(MDB_txn *txn)
+static void format_9_write(MDB_txn *txn)
 {
-    static const unsigned char format[16] = {'T', 'K', 'V', 'W', 'A', 'R', 'M', 0, 8};
+    static const unsigned char format[16] = {'T', 'K', 'V', 'W', 'A', 'R', 'M', 0, 9};
     row_put(txn, "meta", "format", format, sizeof(format));
 }
 
@@ -401,7 +401,7 @@ static void an_item_of_an_older_format_is_refused(void **state)
 
 static void a_later_format_is_refused(void **state)
 {
-    assert_format_refused(*state, format_8_write);
+    assert_format_refused(*state, format_9_write);
 }
 
 static void row_delete(MDB_txn *txn, const char *database, const char *key)
