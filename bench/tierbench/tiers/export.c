@@ -218,12 +218,15 @@ int placement_csv(const void *results, FILE *out)
     for (size_t line = 0; line <= json_array_size(rows); line++) {
         for (void *column = json_object_iter(first); column != NULL;) {
             const char *name = json_object_iter_key(column);
+            column = json_object_iter_next(first, column);
+            if (strcmp(name, "trace_title") == 0) { /* Only for charts; never the last */
+                continue;
+            }
             if (line == 0) {
                 fputs(name, out);
             } else {
                 write_field(json_object_get(json_array_get(rows, line - 1), name), out);
             }
-            column = json_object_iter_next(first, column);
             fputc(column != NULL ? ',' : '\n', out);
         }
     }
