@@ -28,7 +28,7 @@ static unsigned scan_rank(const struct tiers_key_use *use)
 static unsigned balanced_rank(const struct tiers_key_use *use)
 {
     static const uint8_t bonus[USE_MAX + 1] = {0, 1, 3, 4, 5, 5, 6, 6, 7, 7, 7, 7, 8, 8, 8, 8};
-    return use->recency / 2u + bonus[use->count];
+    return use->recency / 2u + bonus[use->count < USE_MAX ? use->count : USE_MAX];
 }
 
 /* As LRU: for keys that are popular for a short time. */
