@@ -156,7 +156,8 @@ void tracker_census(const struct tracker *tracker, uint64_t keys, uint32_t ret_k
             known += state != DENSITY_UNUSED;
         }
     }
-    const uint64_t all = keys / (n_words / n), least = all / UNUSED_SHARE_MIN;
+    const uint64_t all = n < n_words ? keys / (n_words / TRACKER_SAMPLE_WORDS) : keys,
+                   least = all / UNUSED_SHARE_MIN;
     const uint64_t unused = all > known + least ? all - known : least;
     ret_keys[DENSITY_UNUSED] = unused < UINT32_MAX ? (uint32_t)unused : UINT32_MAX;
 }
