@@ -13,7 +13,7 @@
 #include <string.h>
 
 #define KEYS        12
-#define VALUE_BYTES 3000
+#define VALUE_BYTES 3600 /* Each value has a page of its own */
 #define REBUILT     "state rebuilt"
 #define WAITS       "~rebuilding: this node`s state is damaged, and it waits"
 

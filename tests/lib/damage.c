@@ -2,6 +2,7 @@
 #include "lib/damage.h"
 
 #include "lib/cluster.h"
+#include "lib/http.h"
 #include "lib/test.h"
 #include "lib/whole_file.h"
 
@@ -119,10 +120,37 @@ static size_t copies_visit(struct damage_node node, enum damage_kind kind,
     return hits;
 }
 
+/* LMDB's lock file has the writer's mutex there. Its first word is 0 while it is free. */
+static bool is_in_transaction(struct damage_node node)
+{
+    enum { WRITER_MUTEX_AT = 64 };
+    char pattern[PATH_MAX];
+    glob_t files = {0};
+    uint32_t word = 0;
+
+    snprintf(pattern, sizeof(pattern), "%s/state/*/warm/lock.mdb", node.directory);
+    const int fd =
+        glob(pattern, 0, NULL, &files) == 0 ? open(files.gl_pathv[0], O_RDONLY | O_CLOEXEC) : -1;
+    globfree(&files);
+    const bool is_held =
+        fd >= 0 && pread(fd, &word, sizeof(word), WRITER_MUTEX_AT) == sizeof(word) && word != 0;
+    if (fd >= 0) {
+        close(fd);
+    }
+    return is_held;
+}
+
 size_t damage_value(struct damage_node node, enum damage_kind kind, enum damage_way way,
                     const void *value, size_t length)
 {
     damage_pause(node);
+    /* A merge that is under way may have a good copy in memory, which its commit would bring back. */
+    for (int i = 0; i < 500 && kind == DAMAGE_WARM && node.pid != 0 && is_in_transaction(node);
+         i++) {
+        damage_resume(node);
+        test_sleep_ms(5);
+        damage_pause(node);
+    }
     size_t hits = copies_visit(node, kind, &way, value, length);
     damage_resume(node);
     return hits;

@@ -117,8 +117,8 @@ static bool damage_try(struct fixture *f, int fd, off_t at, const unsigned char 
     assert_int_equal(pwrite(fd, damaged, PAGE_BYTES, at), PAGE_BYTES);
     const enum verdict verdict = keys_read_apart(f);
     assert_int_equal(pwrite(fd, page, PAGE_BYTES, at), PAGE_BYTES);
-    for (size_t i = 0; verdict != RIGHT && verdict != NOTICED; i++) {
-        if (page[i] != damaged[i]) {
+    for (size_t i = 0; i < PAGE_BYTES; i++) {
+        if (page[i] != damaged[i] && verdict != RIGHT && verdict != NOTICED) {
             fail_msg("verdict %d: page %zu of kind %d has %#x for %#x at %zu", verdict,
                      (size_t)at / PAGE_BYTES, page[PAGE_FLAGS_AT], damaged[i], page[i], i);
         }
