@@ -290,7 +290,8 @@ static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_spac
                       const MDB_val *key, const MDB_val *data, uint64_t *sum)
 {
     struct warm_item item;
-    if (warm_item_decode(key, data, &item) != 0) {
+    /* No check covers the space in a row of the tree "values". */
+    if (warm_item_decode(key, data, &item) != 0 || (space == WARM_SPACE_KEPT && item.until == 0)) {
         return damage_pass(
             scrub, warm_pages_damaged(&scrub->pages, number, "has an item that fails its check"));
     }
