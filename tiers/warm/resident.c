@@ -134,8 +134,9 @@ static bool data_resident(const struct lookup *lookup, const MDB_val *data)
 
 static bool directory_resident(const struct lookup *lookup, const MDB_val *block)
 {
-    return data_resident(
-        lookup, &(MDB_val){number_least(block->mv_size, WARM_BLOCK_BYTES_MAX), block->mv_data});
+    const MDB_val first =
+        warm_val(block->mv_data, number_least(block->mv_size, WARM_BLOCK_BYTES_MAX));
+    return data_resident(lookup, &first);
 }
 
 static bool row_resident(struct warm_view *view, struct lookup *lookup, enum warm_tree tree,

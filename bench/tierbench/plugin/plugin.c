@@ -259,9 +259,11 @@ const struct policy_type *plugin_policy(const char *word)
     return base == NULL || *parameters == '\0' ? base : variant_find(word, base, parameters);
 }
 
+typedef const struct policy_type *policy_lister(size_t i);
+
 void plugin_policies_help(const char *other, FILE *out)
 {
-    const struct policy_type *(*const lists[])(size_t) = {policy_at, tiers_policy_extra_at};
+    policy_lister *const lists[] = {policy_at, tiers_policy_extra_at};
 
     fputs("Policies:", out);
     for (size_t list = 0; list < 2; list++) {
