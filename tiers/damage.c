@@ -50,6 +50,8 @@ struct damage {
     uint64_t n_found, n_repaired;
     bool has_missed;
     atomic_bool in_index;
+    struct tiers_hidden hidden[TIERS_HIDDEN_MAX];
+    size_t n_hidden;
 };
 
 struct damage *damage_new(void)
@@ -253,6 +255,20 @@ void damage_index_note(struct tiers *tiers)
     pthread_mutex_unlock(&damage->mutex);
 }
 
+void damage_hidden_note(struct damage *damage, const struct tiers_hidden *hidden)
+{
+    size_t i = 0;
+    pthread_mutex_lock(&damage->mutex);
+    while (i < damage->n_hidden && key_compare(damage->hidden[i].last, damage->hidden[i].last_len,
+                                               hidden->last, hidden->last_len) != 0) {
+        i++;
+    }
+    if (i == damage->n_hidden && i < TIERS_HIDDEN_MAX) {
+        damage->hidden[damage->n_hidden++] = *hidden;
+    }
+    pthread_mutex_unlock(&damage->mutex);
+}
+
 bool damage_endure(struct tiers *tiers, int error)
 {
     struct warm_usage usage;
@@ -440,6 +456,21 @@ size_t damage_failing(struct damage *damage, struct tiers_damaged *ret_damaged, 
 bool tiers_index_is_damaged(const struct tiers *tiers)
 {
     return atomic_load(&tiers->damage->in_index);
+}
+
+void tiers_index_allow_overwrites(struct tiers *tiers, bool are_allowed)
+{
+    warm_overwrite_allow(tiers->warm, are_allowed && tiers->options.repairs);
+}
+
+size_t tiers_index_hidden(struct tiers *tiers, struct tiers_hidden ret_hidden[TIERS_HIDDEN_MAX])
+{
+    struct damage *damage = tiers->damage;
+    pthread_mutex_lock(&damage->mutex);
+    const size_t n = damage->n_hidden;
+    memcpy(ret_hidden, damage->hidden, n * sizeof(*ret_hidden));
+    pthread_mutex_unlock(&damage->mutex);
+    return n;
 }
 
 bool tiers_index_hides(struct tiers *tiers, const void *from, size_t from_len, const void *to,

@@ -101,6 +101,9 @@ static int current_from_warm(struct tiers *tiers, enum tiers_space space, const 
         ret_current->item = &tiers->apply_item;
         return 0;
     }
+    if (error == TIERS_CORRUPT) {
+        damage_index_note(tiers);
+    }
     *ret_current = (struct engine_current){.exists = false};
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
@@ -362,7 +365,7 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
     dirty_prefetch(tiers->dirty, hash);
     struct engine_current old;
     error = current_get(tiers, hash, space, key, key_len, &old);
-    if (error == 0) {
+    if (error == 0 || warm_overwrites(tiers->warm, space, error)) {
         if (old.exists) {
             heat_prefetch(tiers->heat, hash);
         }
@@ -424,7 +427,8 @@ int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, s
     uint64_t hash = record_key_hash(space, key, key_len);
     struct engine_current old;
     error = current_get(tiers, hash, space, key, key_len, &old);
-    if (error == 0 && old.exists) {
+    const bool may_exist = error == 0 ? old.exists : warm_overwrites(tiers->warm, space, error);
+    if (may_exist) {
         if (space == TIERS_SPACE_USER) {
             atomic_store(&tiers->deletion, tiers->applying.revision);
         }
@@ -433,7 +437,7 @@ int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, s
     }
     tiers->apply_error = error;
     if (error == 0) {
-        *ret_existed = old.exists;
+        *ret_existed = may_exist;
     }
     return error;
 }

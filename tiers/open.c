@@ -484,7 +484,7 @@ static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_s
     if (error == 0) {
         error = memory_open(tiers, error_text, error_text_size);
     }
-    if (error == 0 && is_endured) {
+    if (error == 0 && (is_endured || warm_is_inexact(tiers->warm))) {
         engine_event(tiers, TIERS_EVENT_ERROR, "warm_index_damaged",
                      "%s/data.mdb has a block or an item that fails its check", options->warm_dir);
         damage_index_note(tiers);

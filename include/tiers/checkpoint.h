@@ -12,6 +12,7 @@
 #define TIERS_CHECKPOINT_H
 
 #include "tiers/repair.h"
+#include "tiers/salvage.h"
 #include "tiers/tiers.h"
 
 #ifdef __cplusplus
@@ -37,6 +38,12 @@ void tiers_checkpoint_position(const struct tiers_checkpoint *checkpoint,
  *
  * tiers_checkpoint_write treats a value that waits as a lost one, since its receiver can still repair it. */
 void tiers_checkpoint_allow_lost(struct tiers_checkpoint *checkpoint);
+
+/* For a damaged index: the stream has the state that tiers_salvage would leave, and its state hash. The engine's own stays
+ * as it is. Call it before the first writing. It reads the whole index, reports each loss, and borrows the options.
+ * The results are those of tiers_salvage. */
+int tiers_checkpoint_skip_hidden(struct tiers_checkpoint *checkpoint,
+                                 const struct tiers_salvage_options *options);
 
 /* Learns of one value that the state lacks. Returns 0, or a negative code that ends the work. */
 typedef int (*tiers_checkpoint_report)(void *context, const struct tiers_damaged *damaged);

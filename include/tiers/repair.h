@@ -69,9 +69,25 @@ size_t tiers_repair_lost(struct tiers *tiers, struct tiers_damaged *ret_lost, si
 /* Whether the index itself is damaged. Only a new state mends that, or tiers/salvage.h.
  *
  * With tiers_options.repairs the engine *endures* blocks and items that fail their checks. It opens, serves the other
- * keys, flushes, demotes, and merges newer runs. Purges wait. A change of a key that the damage hides still fails
- * its group or its flush. Other damage stops the engine when the mover meets it. */
+ * keys, flushes, demotes, and merges newer runs. Purges wait. A change of a key that the damage hides fails its group
+ * or its flush, unless it is allowed below. Other damage stops the engine when the mover meets it. */
 bool tiers_index_is_damaged(const struct tiers *tiers);
+/* For a program without other copies: a put or a delete of a user key then succeeds although damage hides the key. A put
+ * creates it anew. The state hash still includes the hidden version, so the index counts as damaged until a salvage. */
+void tiers_index_allow_overwrites(struct tiers *tiers, bool are_allowed);
+
+#define TIERS_HIDDEN_MAX       16
+#define TIERS_HIDDEN_KEY_BYTES 256
+
+/* User keys that damage in the index may hide. Longer keys are cut. */
+struct tiers_hidden {
+    bool is_range;              /* Else only `last` */
+    size_t after_len, last_len; /* 0: no bound */
+    unsigned char after[TIERS_HIDDEN_KEY_BYTES], last[TIERS_HIDDEN_KEY_BYTES];
+};
+
+/* Copies the first places that the scrubber has found, and returns their number. It hurries once the index is damaged. */
+size_t tiers_index_hidden(struct tiers *tiers, struct tiers_hidden ret_hidden[TIERS_HIDDEN_MAX]);
 /* Whether damage in the index hides the user key `from`, or one of the next `keys_max` keys before `to`. An empty `to`
  * is no bound. It waits for the SSD, so ask only if the index is damaged. */
 bool tiers_index_hides(struct tiers *tiers, const void *from, size_t from_len, const void *to,

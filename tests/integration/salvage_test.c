@@ -104,12 +104,10 @@ static void a_damaged_block_fails_only_its_keys(void **state)
     cluster_node_run(cluster, 0);
     const size_t n_hidden = keys_expect(cluster, 500);
     assert_in_range(n_hidden, 1, 10);
-    expect(NODE(cluster, 0), "PUT /key/k100 new", 500, "~salvage");
-    expect(NODE(cluster, 0), "DELETE /key/k100", 500, "~salvage");
-    TIERKV(3, "salvage", cluster, "put", "k100", "new");
+    expect(NODE(cluster, 0, .headers = {"If-None-Match: *"}), "PUT /key/k100 new", 500, "~salvage");
     TIERKV(3, "salvage", cluster, "del", "--prefix", "k");
     TIERKV(3, "the list is incomplete\n", cluster, "list", "k", "--keys");
-    TIERKV(3, "salvage", cluster, "backup", file);
+    TIERKV(3, "--skip-damaged", cluster, "backup", file);
     TIERKV(3, "salvage", cluster, "list", "k");
     TIERKV(0, "k001", cluster, "list", "k00");
     /* More flushes than the index has room for runs, on both sides of the block. */
@@ -118,6 +116,12 @@ static void a_damaged_block_fails_only_its_keys(void **state)
     WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.cold_bytes") >= 25u << 20);
     assert_int_equal(keys_expect(cluster, 500), n_hidden);
     cluster_wait_logged(cluster, 0, "has a block that fails its check", 1);
+    TIERKV(1, "keys after \"k09", cluster, "health");
+    TIERKV(0, "lacks what the damaged index hides", cluster, "backup", file, "--skip-damaged");
+    TIERKV(0, "intact, but lacks", cluster, "backup", "--check", file);
+    struct cluster *restored = cluster_restore(1);
+    assert_int_equal(keys_expect(restored, 404), n_hidden);
+    cluster_stop(restored);
     cluster_node_stop(cluster, 0);
 
     salvage_set(cluster, "preview");
@@ -137,6 +141,8 @@ static void a_damaged_item_becomes_a_lost_value(void **state)
     harm(cluster, value_of(100), VALUE_BYTES, -1, DAMAGE_FLIP);
     cluster_node_run(cluster, 0);
     assert_int_equal(keys_expect(cluster, 500), 1);
+    eventually(NODE(cluster, 0), "GET /status", 200, "{'damage':{'hidden':[{'key':'k100'}]}}");
+    TIERKV(0, "lacks the value of k100", cluster, "backup", file, "--skip-damaged");
     cluster_node_stop(cluster, 0);
     salvage_set(cluster, "on");
     cluster_node_run(cluster, 0);
@@ -145,6 +151,93 @@ static void a_damaged_item_becomes_a_lost_value(void **state)
     TIERKV(0, "lacks the value of k100", cluster, "backup", file, "--skip-damaged");
     expect(NODE(cluster, 0), "PUT /key/k100 %s", 200, "", value_of(100));
     assert_int_equal(keys_expect(cluster, 500), 0);
+    cluster_stop(cluster);
+}
+
+/* The node runs, so it does not know of the damage. One key is in the hot tier, and only its flush meets it. */
+static void a_write_that_meets_the_damage_first_clears_its_key(void **state)
+{
+    (void)state;
+    for (int first = 0; first < 3; first++) {
+        struct cluster *cluster = filled();
+        cluster_node_run(cluster, 0);
+        WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.warm_scrubs") > 0);
+        if (first == 1) {
+            expect(NODE(cluster, 0), "GET /key/k100", 200, "");
+        }
+        harm(cluster, value_of(100), VALUE_BYTES, 0, DAMAGE_ZERO);
+        if (first == 2) {
+            expect(NODE(cluster, 0, .headers = {"If-None-Match: *"}), "PUT /key/k100 x", 500, "");
+        }
+        expect(NODE(cluster, 0), "PUT /key/k100 %s", 200, "", value_of(100));
+        eventually(NODE(cluster, 0), "GET /status", 200, "{'damage':{'index':true}}");
+        for (int i = 0; i < KEYS; i++) {
+            if (ask(NODE(cluster, 0), "GET /key/k%03d?raw", i) == 500) {
+                expect(NODE(cluster, 0), "DELETE /key/k%03d", 200, "", i);
+                expect(NODE(cluster, 0), "GET /key/k%03d", 404, "", i);
+            }
+        }
+        const size_t n_deleted = keys_expect(cluster, 404);
+        assert_in_range(n_deleted, 1, 10);
+        if (first == 0) {
+            cluster_node_kill(cluster, 0);
+        } else {
+            cluster_node_stop(cluster, 0);
+        }
+        cluster_node_run(cluster, 0);
+        assert_int_equal(keys_expect(cluster, 404), n_deleted);
+        cluster_node_stop(cluster, 0);
+        salvage_set(cluster, "on");
+        cluster_node_run(cluster, 0);
+        assert_int_equal(keys_expect(cluster, 404), n_deleted);
+        TIERKV(0, "revision", cluster, "backup", file);
+        cluster_stop(cluster);
+    }
+}
+
+/* Merges remove the damaged item, so only the state hash is wrong in the end. */
+static void an_overwritten_item_can_still_be_salvaged(void **state)
+{
+    struct cluster *cluster = filled();
+    (void)state;
+    harm(cluster, value_of(100), VALUE_BYTES, -1, DAMAGE_FLIP);
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "PUT /key/k100 %s", 200, "", value_of(100));
+    WAIT_UNTIL(neighbours_write(cluster) >= 60);
+    cluster_node_stop(cluster, 0);
+    cluster_node_run(cluster, 0);
+    TIERKV(0, "revision", cluster, "backup", file, "--skip-damaged");
+    TIERKV(0, "complete", cluster, "backup", "--check", file);
+    cluster_node_stop(cluster, 0);
+    salvage_set(cluster, "on");
+    cluster_node_run(cluster, 0);
+    assert_int_equal(keys_expect(cluster, 500), 0);
+    expect(NODE(cluster, 0), "GET /status", 200, "{'damage':{'index':false}}");
+    cluster_stop(cluster);
+}
+
+static void hidden_keys_do_not_stop_leases_and_expiry(void **state)
+{
+    struct cluster *cluster = cluster_start(1, flags);
+    (void)state;
+    expect(NODE(cluster, 0), "POST /lease {'lease':'7','ttl':'1h'}", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/leased?lease=7 %s", 200, "", value_of(1));
+    expect(NODE(cluster, 0), "PUT /key/also-leased?lease=7 x", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/rewritten?ttl=8s %s", 200, "", value_of(2));
+    expect(NODE(cluster, 0), "PUT /key/ends?ttl=8s %s", 200, "", value_of(3));
+    expect(NODE(cluster, 0), "PUT /key/last?ttl=9s x", 200, "");
+    cluster_node_stop(cluster, 0);
+    for (int i = 1; i <= 3; i++) {
+        harm(cluster, value_of(i), VALUE_BYTES, -1, DAMAGE_FLIP);
+    }
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "PUT /key/rewritten stays", 200, "");
+    expect(NODE(cluster, 0), "DELETE /lease/7", 200, "");
+    expect(NODE(cluster, 0), "GET /key/also-leased", 404, "");
+    expect(NODE(cluster, 0), "GET /key/leased", 500, "");
+    eventually(NODE(cluster, 0), "GET /key/last", 404, "");
+    eventually(NODE(cluster, 0), "GET /key/ends", 404, "");
+    expect(NODE(cluster, 0), "GET /key/rewritten?raw", 200, "=stays");
     cluster_stop(cluster);
 }
 
@@ -233,6 +326,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_damaged_block_fails_only_its_keys),
         TEST(a_damaged_item_becomes_a_lost_value),
+        TEST(a_write_that_meets_the_damage_first_clears_its_key),
+        TEST(an_overwritten_item_can_still_be_salvaged),
+        TEST(hidden_keys_do_not_stop_leases_and_expiry),
         TEST(damaged_records_are_named_and_given_up),
         TEST(a_damaged_key_of_a_lease_leads_to_the_salvage),
         TEST(root_replaces_a_lost_administrator),

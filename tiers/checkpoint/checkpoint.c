@@ -10,6 +10,7 @@
 #include "base/number.h"
 #include "checkpoint/private.h"
 #include "damage.h"
+#include "warm/item.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -54,6 +55,7 @@ int tiers_checkpoint_open(struct tiers *tiers, struct tiers_checkpoint **ret_che
 
 void tiers_checkpoint_close(struct tiers_checkpoint *checkpoint)
 {
+    warm_readable_close(checkpoint->readable);
     warm_copy_close(checkpoint->copy);
     atomic_fetch_sub(&checkpoint->tiers->exports, 1);
     checkpoint_free(checkpoint);
@@ -68,6 +70,25 @@ void tiers_checkpoint_position(const struct tiers_checkpoint *checkpoint,
 void tiers_checkpoint_allow_lost(struct tiers_checkpoint *checkpoint)
 {
     checkpoint->allows_lost = true;
+}
+
+static int item_ignore(void *context, enum tiers_space space, const MDB_val *key,
+                       const struct warm_item *item)
+{
+    (void)context, (void)space, (void)key, (void)item;
+    return 0;
+}
+
+int tiers_checkpoint_skip_hidden(struct tiers_checkpoint *checkpoint,
+                                 const struct tiers_salvage_options *options)
+{
+    bool lacks_vital;
+    const int error =
+        warm_readable_open(checkpoint->copy, options, &checkpoint->readable, &lacks_vital);
+    checkpoint->allows_lost = true;
+    return error ? error
+                 : warm_readable_pass(checkpoint->readable, item_ignore, NULL,
+                                      &checkpoint->position.state_hash);
 }
 
 void tiers_checkpoint_observe_lost(struct tiers_checkpoint *checkpoint,
@@ -182,7 +203,9 @@ static int row_take(struct tiers_checkpoint *checkpoint, enum warm_copy_table ta
         return 0;
     }
     if (table < WARM_COPY_SEGMENTS) {
-        const int error = checkpoint_row_mend(checkpoint, (enum tiers_space)table, row);
+        const int error = row->bytes != NULL
+                              ? checkpoint_row_mend(checkpoint, (enum tiers_space)table, row)
+                              : checkpoint_row_encode(&checkpoint->mending, row, &row->item);
         if (error) {
             return error;
         }
@@ -194,9 +217,39 @@ static int row_take(struct tiers_checkpoint *checkpoint, enum warm_copy_table ta
                : row_write(checkpoint, table, row->key, row->key_len, row->bytes, row->len);
 }
 
+static int readable_take(void *context, enum tiers_space space, const MDB_val *key,
+                         const struct warm_item *item)
+{
+    struct tiers_checkpoint *checkpoint = context;
+    struct warm_copy_row row = {.key = key->mv_data,
+                                .key_len = key->mv_size,
+                                .bytes = item->stored,
+                                .len = warm_item_size(item),
+                                .item = *item};
+    const bool is_next_table =
+        checkpoint->n > 0 &&
+        little_endian_get(checkpoint->payload, CHECKPOINT_ROWS_PREFIX_BYTES) != space;
+    const int error = is_next_table ? rows_flush(checkpoint) : 0;
+    return error || space == WARM_SPACE_KEPT
+               ? error
+               : row_take(checkpoint, (enum warm_copy_table)space, &row);
+}
+
+/* One pass gives the keys of both tables. */
+static int readable_write(struct tiers_checkpoint *checkpoint)
+{
+    uint64_t state_hash;
+    const int error =
+        warm_readable_pass(checkpoint->readable, readable_take, checkpoint, &state_hash);
+    return error ? error : rows_flush(checkpoint);
+}
+
 static int table_write(struct tiers_checkpoint *checkpoint, enum warm_copy_table table)
 {
     struct warm_copy_row row;
+    if (checkpoint->readable != NULL && table < WARM_COPY_SEGMENTS) {
+        return table == WARM_COPY_USER ? readable_write(checkpoint) : 0;
+    }
     int error = warm_copy_table(checkpoint->copy, table);
     while (error == 0 && (error = checkpoint_index_result(
                               checkpoint, warm_copy_next(checkpoint->copy, &row))) == 0) {

@@ -189,24 +189,30 @@ int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space sp
 
 /* ---- Rows ---- */
 
+int checkpoint_row_encode(struct checkpoint_mending *mending, struct warm_copy_row *row,
+                          const struct warm_item *item)
+{
+    const MDB_val key = warm_val(row->key, row->key_len);
+    row->len = warm_item_size(item);
+    if (!array_reserve(&mending->row, &mending->row_capacity, row->len)) {
+        return TIERS_NO_MEMORY;
+    }
+    warm_item_encode(item, &key, mending->row);
+    row->bytes = mending->row;
+    return 0;
+}
+
 /* `copy` NULL: a marker. */
 static int row_replace(struct checkpoint_mending *mending, struct warm_copy_row *row,
                        const struct tiers_record *copy)
 {
-    const MDB_val key = warm_val(row->key, row->key_len);
     struct warm_item item = row->item;
     warm_item_lose(&item);
     if (copy != NULL) {
         item.frame = NULL;
         item.value = tiers_record_value(copy);
     }
-    row->len = warm_item_size(&item);
-    if (!array_reserve(&mending->row, &mending->row_capacity, row->len)) {
-        return TIERS_NO_MEMORY;
-    }
-    warm_item_encode(&item, &key, mending->row);
-    row->bytes = mending->row;
-    return 0;
+    return checkpoint_row_encode(mending, row, &item);
 }
 
 static int patch_add(struct checkpoint_mending *mending, uint64_t row, bool is_marker)

@@ -5,7 +5,7 @@
 #include "checkpoint/frame.h"
 #include "engine.h"
 #include "mover/trouble.h"
-#include "warm/copy.h"
+#include "warm/readable.h"
 
 /* Rows that go in place of damaged values: see mend.c. */
 struct checkpoint_mending {
@@ -25,6 +25,7 @@ struct checkpoint_mending {
 struct tiers_checkpoint {
     struct tiers *tiers;
     struct warm_copy *copy;
+    struct warm_readable *readable; /* See tiers_checkpoint_skip_hidden; else NULL */
     struct tiers_position position;
     uint64_t free_bytes; /* Of the warm tier's disk, at opening */
     bool allows_lost;
@@ -61,6 +62,9 @@ bool checkpoint_replaces(const struct tiers_checkpoint *checkpoint, const struct
  * now, or the repair takes long. */
 int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space space,
                         const struct warm_copy_row *row, const struct tiers_record **ret_record);
+/* Gives the row the bytes of this item, valid until the next call. */
+int checkpoint_row_encode(struct checkpoint_mending *mending, struct warm_copy_row *row,
+                          const struct warm_item *item);
 /* Checks the next row, which is an item. If its value is damaged, changes the row to a good copy or a marker, valid until the
  * next call. TIERS_BUSY: there is neither. */
 int checkpoint_row_mend(struct tiers_checkpoint *checkpoint, enum tiers_space space,

@@ -14,6 +14,7 @@
 #include "checkpoint/remake.h"
 #include "damage.h"
 #include "mover/mover.h"
+#include "warm/row.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -41,6 +42,10 @@ struct sending {
 static int item_find(void *context, const struct cold_item *record, struct warm_item *ret_item)
 {
     struct tiers_checkpoint *checkpoint = ((struct sending *)context)->checkpoint;
+    if (checkpoint->readable != NULL) {
+        const MDB_val key = warm_val(record->key, record->key_len);
+        return warm_readable_get(checkpoint->readable, record->space, &key, ret_item);
+    }
     return checkpoint_index_result(checkpoint,
                                    warm_get(warm_copy_read(checkpoint->copy), record->space,
                                             record->key, record->key_len, ret_item));
@@ -107,7 +112,8 @@ static int window_advance(struct sending *sending, uint64_t from, uint64_t to)
     error =
         cold_stream_take(stream, window_at(sending, stream->offset), end - stream->offset, is_end);
     sending->is_damaged = stream->is_damaged || (is_remade && stream->offset != end) ||
-                          (is_end && sending->audit.live_bytes != sending->segment.live_bytes);
+                          (is_end && sending->checkpoint->readable == NULL &&
+                           sending->audit.live_bytes != sending->segment.live_bytes);
     return error;
 }
 

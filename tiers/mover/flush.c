@@ -8,6 +8,7 @@
  * stops the engine.
  */
 #include "base/prefetch.h"
+#include "damage.h"
 #include "mover/private.h"
 
 #define RETRY_MS 250
@@ -133,6 +134,9 @@ static void generation_done(struct tiers *tiers, struct dirty_generation *genera
     mover_kept_flushed(tiers, position.index, flushed->kept_lost);
     generation_clean(tiers, generation);
     dirty_done(tiers->dirty, generation);
+    if (warm_is_inexact(tiers->warm)) {
+        damage_index_note(tiers);
+    }
     engine_count(&tiers->counters.flushes, 1);
     engine_count(&tiers->counters.flushed_keys, flushed->keys);
     engine_count(&tiers->counters.flushed_bytes, flushed->bytes);

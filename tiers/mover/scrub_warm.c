@@ -67,6 +67,11 @@ static void value_found(void *context, enum tiers_space space, const void *key, 
     damage_note(context, space, key, key_len, item);
 }
 
+static void hidden_found(void *context, const struct tiers_hidden *hidden)
+{
+    damage_hidden_note(((struct tiers *)context)->damage, hidden);
+}
+
 bool mover_scrub_warm_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
@@ -91,7 +96,7 @@ bool mover_scrub_warm_step(struct mover *mover)
     struct warm_scrub_piece pages;
     warm_scrub_observe(scrub->pass, value_found, tiers);
     if (tiers->options.repairs) {
-        warm_scrub_endure(scrub->pass);
+        warm_scrub_endure(scrub->pass, hidden_found);
     }
     error = warm_scrub_step(scrub->pass, STEP_BYTES, &pages);
     pages_tell(mover, &pages);

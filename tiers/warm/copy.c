@@ -158,7 +158,8 @@ static int shares_count(struct warm_copy *copy)
                                             &key_len, &item)) == 0) {
         error = item.cold ? share_add(copy, &item.location) : 0;
     }
-    copy->has_shares = error == TIERS_NOT_FOUND;
+    copy->has_shares = error == TIERS_NOT_FOUND ||
+                       (error == TIERS_CORRUPT && warm_read_view(copy->read)->passes_damage);
     return copy->has_shares ? 0 : error;
 }
 

@@ -71,6 +71,7 @@ int warm_find_entry(struct warm_view *view, struct warm_name *name, struct warm_
         if ((selected >> i & 1) != 0) {
             name->bytes[0] = runs->runs[i].id;
             error = run_find(view, name, ret_entry);
+            error = error == TIERS_CORRUPT && view->passes_damage ? TIERS_NOT_FOUND : error;
         }
     }
     if (error != TIERS_NOT_FOUND || runs->totals.rows == 0 ||

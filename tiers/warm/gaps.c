@@ -231,7 +231,7 @@ static int rows_check(struct warm_view *view, const MDB_val *from, bool behind,
 
 int warm_gap_check(struct warm_view *view, const MDB_val *from, bool behind, const MDB_val *found)
 {
-    if (view->trusts_gaps) {
+    if (view->passes_damage) {
         return 0;
     }
     int error = found->mv_size > 0 && warm_val_compare(found, from) < behind

@@ -53,6 +53,8 @@ struct warm {
     atomic_bool compresses;                /* See warm_compression_begin */
     atomic_bool may_have_runs;             /* See warm_runs_begin */
     atomic_bool may_be_wide;               /* See warm_wide_begin */
+    atomic_bool may_overwrite;             /* See warm_overwrite_allow */
+    atomic_bool is_inexact;                /* See warm_is_inexact */
     atomic_bool is_cached;                 /* See warm_cached_set */
     atomic_bool has_long_keys[WARM_TREES]; /* Set before the commit of the first one, for good */
     struct warm_dictionaries dictionaries;

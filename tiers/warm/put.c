@@ -257,7 +257,9 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
     } else if (error == 0) {
         error = old_find(write, name, &old);
     }
-    if (error || (item == NULL && !old.has_item)) {
+    if (error && flushed != NULL && warm_overwrites(write->view.warm, space, error)) {
+        old = (struct old){.has_entry = true};
+    } else if (error || (item == NULL && !old.has_item)) {
         return error;
     }
     if (space == WARM_SPACE_KEPT && old.has_item && item != NULL && item->until != old.item.until) {

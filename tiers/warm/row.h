@@ -16,6 +16,7 @@
 #define WARM_META_FORMAT       "format"
 #define WARM_META_POSITION     "position"
 #define WARM_META_NEXT_SEGMENT "next_segment"
+#define WARM_META_INEXACT      "inexact"   /* Empty. See warm_is_inexact */
 #define WARM_META_LONG_KEYS    "long_keys" /* Their number */
 
 #define WARM_NUMBER_ROW_BYTES       16

@@ -8,6 +8,7 @@
 #include "warm/scrub.h"
 
 #include "base/file.h"
+#include "base/number.h"
 #include "record/record.h"
 #include "warm/find.h"
 #include "warm/item.h"
@@ -50,9 +51,11 @@ struct warm_scrub {
     uint64_t decoded_bytes; /* In this step, beyond those that were read */
     struct warm_scrub_piece piece;
     warm_scrub_damaged damaged; /* May be NULL */
+    warm_scrub_hidden hidden;   /* May be NULL */
     void *context;
     bool endures, has_endured; /* The second: in this pass, so that it has no sum */
     unsigned char run;         /* Of the block that is being checked */
+    struct warm_name passed;   /* The name of the last sound block */
 
     unsigned tree;                           /* The current tree */
     unsigned char hand[TIERS_KEY_BYTES_MAX]; /* The hand: the last key that was checked */
@@ -254,9 +257,38 @@ void warm_scrub_observe(struct warm_scrub *scrub, warm_scrub_damaged damaged, vo
     scrub->context = context;
 }
 
-void warm_scrub_endure(struct warm_scrub *scrub)
+void warm_scrub_endure(struct warm_scrub *scrub, warm_scrub_hidden hidden)
 {
     scrub->endures = true;
+    scrub->hidden = hidden;
+}
+
+/* `after` NULL: only the key `last`. */
+static void hidden_tell(const struct warm_scrub *scrub, const MDB_val *after, const MDB_val *last)
+{
+    struct tiers_hidden hidden = {.is_range = after != NULL,
+                                  .last_len = number_least(last->mv_size, TIERS_HIDDEN_KEY_BYTES)};
+    memcpy(hidden.last, last->mv_data, hidden.last_len);
+    if (after != NULL) {
+        hidden.after_len = number_least(after->mv_size, TIERS_HIDDEN_KEY_BYTES);
+        memcpy(hidden.after, after->mv_data, hidden.after_len);
+    }
+    if (scrub->hidden != NULL) {
+        scrub->hidden(scrub->context, &hidden);
+    }
+}
+
+/* A block has the keys of its run behind the block before it, up to its name. */
+static void block_hidden_tell(const struct warm_scrub *scrub, const MDB_val *name)
+{
+    const unsigned char *bytes = name->mv_data, *passed = scrub->passed.bytes;
+    const bool is_first = scrub->passed.len == 0 || passed[0] != bytes[0];
+    if (name->mv_size > 2 && (is_first || passed[1] == TIERS_SPACE_USER)) {
+        const MDB_val after = warm_val(passed + 2, is_first ? 0 : scrub->passed.len - 2),
+                      last =
+                          warm_val(bytes + 2, bytes[1] == TIERS_SPACE_USER ? name->mv_size - 2 : 0);
+        hidden_tell(scrub, &after, &last);
+    }
 }
 
 /* For a block or an item that fails its check, after its sentence. Everyone who needs it notices that. */
@@ -292,6 +324,9 @@ static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_spac
     struct warm_item item;
     /* No check covers the space in a row of the tree "values". */
     if (warm_item_decode(key, data, &item) != 0 || (space == WARM_SPACE_KEPT && item.until == 0)) {
+        if (scrub->hidden != NULL && space == TIERS_SPACE_USER && !is_garbage(scrub, space, key)) {
+            hidden_tell(scrub, NULL, key);
+        }
         return damage_pass(
             scrub, warm_pages_damaged(&scrub->pages, number, "has an item that fails its check"));
     }
@@ -350,8 +385,14 @@ static int scrubbed_block_check(struct warm_scrub *scrub, uint64_t number, const
     }
     if (!is_intact) {
         error = warm_pages_damaged(&scrub->pages, number, "has a block that fails its check");
-        return warm_block_is_misnamed(data) ? error : damage_pass(scrub, error);
+        if (warm_block_is_misnamed(data)) {
+            return error;
+        }
+        block_hidden_tell(scrub, name);
+        return damage_pass(scrub, error);
     }
+    scrub->passed.len = number_least(name->mv_size, sizeof(scrub->passed.bytes));
+    memcpy(scrub->passed.bytes, name->mv_data, scrub->passed.len);
     *sum += block.check;
     return error;
 }
@@ -657,6 +698,7 @@ static int scrub_pass_end(struct warm_scrub *scrub)
 {
     uint64_t sum = scrub->sum;
     scrub->tree = 0;
+    scrub->passed.len = 0;
     scrub->sum = 0;
     if (scrub->wipes || scrub->has_endured || sum == scrub->warm->runs->totals.sum) {
         return TIERS_NOT_FOUND;

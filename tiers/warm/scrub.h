@@ -22,6 +22,7 @@
 #ifndef TIERS_WARM_SCRUB_H
 #define TIERS_WARM_SCRUB_H
 
+#include "tiers/repair.h"
 #include "warm/table.h"
 #include "warm/warm.h"
 
@@ -48,8 +49,10 @@ typedef void (*warm_scrub_damaged)(void *context, enum tiers_space space, const 
                                    size_t key_len, const struct warm_item *item);
 void warm_scrub_observe(struct warm_scrub *scrub, warm_scrub_damaged damaged, void *context);
 void warm_scrub_close(struct warm_scrub *scrub); /* NULL is ignored */
-/* From now on blocks and their items that fail a check are no error. warm_scrub_error_text names the last one. */
-void warm_scrub_endure(struct warm_scrub *scrub);
+/* From now on blocks and their items that fail a check are no error. warm_scrub_error_text names the last one.
+ * `hidden` gets the user keys of each, with the context of warm_scrub_observe. It may be NULL. */
+typedef void (*warm_scrub_hidden)(void *context, const struct tiers_hidden *hidden);
+void warm_scrub_endure(struct warm_scrub *scrub, warm_scrub_hidden hidden);
 
 /* Checks about `bytes` more. 0: there is more. TIERS_NOT_FOUND: the pass is complete, and the next
  * call begins another. TIERS_CORRUPT, TIERS_IO: see warm_scrub_error_text; the scrubber cannot

@@ -21,8 +21,8 @@ struct warm_view {
     MDB_cursor *cursors[WARM_TREES]; /* Opened on demand */
     bool is_fresh[WARM_TREES];       /* The cursor belongs to the present snapshot */
     struct warm_leaves *leaves;      /* NULL: none were read */
-    /* See warm/gaps.h. A salvage counts the entries of each run instead. */
-    bool trusts_gaps;
+    /* See warm/gaps.h. For warm/readable.h, which counts the entries of each run instead. Look-ups pass damaged blocks. */
+    bool passes_damage;
     uint64_t leaves_checked[WARM_LEAVES_CHECKED]; /* Hashes of two leaves and the transaction */
 };
 

@@ -461,6 +461,8 @@ static int meta_load(struct warm *warm, MDB_txn *txn)
     if (warm->format < WARM_FORMAT_RUNS) {
         warm->runs->totals.sum = warm->position.state_hash;
     }
+    key = warm_val(WARM_META_INEXACT, strlen(WARM_META_INEXACT));
+    warm->is_inexact = mdb_get(txn, warm->meta, &key, &found) == 0;
     warm->next_segment = 1;
     key = warm_val(WARM_META_NEXT_SEGMENT, strlen(WARM_META_NEXT_SEGMENT));
     rc = mdb_get(txn, warm->meta, &key, &found);
@@ -602,7 +604,7 @@ static int items_load(struct warm *warm, const char *directory, char *error_text
         error = error ? error : digests_add(read, TIERS_SPACE_SYSTEM, &digests);
         warm_read_close(read);
     }
-    warm->adds_up = !warm->is_checked || digests == warm->position.state_hash;
+    warm->adds_up = !warm->is_checked || warm->is_inexact || digests == warm->position.state_hash;
     if (error) {
         error_text_print(error_text, error_text_size, "cannot read the keys of %s/data.mdb: %s",
                          directory, tiers_strerror(error));
@@ -686,6 +688,31 @@ int warm_open_endured(const char *directory, uint64_t map_bytes, uint64_t check_
 bool warm_adds_up(const struct warm *warm)
 {
     return warm->adds_up;
+}
+
+void warm_overwrite_allow(struct warm *warm, bool is_allowed)
+{
+    warm->may_overwrite = is_allowed;
+}
+
+/* Only a new run can cover the damage. */
+bool warm_overwrites(struct warm *warm, enum tiers_space space, int error)
+{
+    struct warm_usage usage;
+    if (error != TIERS_CORRUPT || space != TIERS_SPACE_USER || !warm->may_overwrite) {
+        return false;
+    }
+    warm_usage(warm, &usage);
+    if (usage.rows > 0) {
+        return false;
+    }
+    warm->is_inexact = true;
+    return true;
+}
+
+bool warm_is_inexact(const struct warm *warm)
+{
+    return warm->is_inexact;
 }
 
 bool warm_checked(const struct warm *warm)

@@ -124,6 +124,12 @@ void warm_close(struct warm *warm);
 /* Whether the digests of all items added up to the state hash at opening. If not, keys are lost.
  * True if the file was too large to check. */
 bool warm_adds_up(const struct warm *warm);
+/* Any thread. Whether a user key may be changed although damage hides its old item. */
+void warm_overwrite_allow(struct warm *warm, bool is_allowed);
+/* Any thread. After a look-up has failed with `error`: whether the change goes on. The index is then inexact. */
+bool warm_overwrites(struct warm *warm, enum tiers_space space, int error);
+/* Whether the state hash and the counts still include such an item. That is stored, and only a salvage ends it. */
+bool warm_is_inexact(const struct warm *warm);
 /* Whether the whole file was checked at opening, or was new. */
 bool warm_checked(const struct warm *warm);
 

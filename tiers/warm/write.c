@@ -183,6 +183,10 @@ static int meta_rows_put(struct warm_write *write)
         (is_new || memcmp(&write->kept, &warm->kept, sizeof(warm->kept)) != 0)) {
         rc = warm_kept_put(write);
     }
+    if (rc == 0 && warm->is_inexact) {
+        MDB_val key = warm_val(WARM_META_INEXACT, strlen(WARM_META_INEXACT)), row = warm_val("", 0);
+        rc = mdb_put(txn, warm->meta, &key, &row, 0);
+    }
     if (rc == 0 && write->format >= WARM_FORMAT_RUNS) {
         warm_runs_tidy(write->view.runs);
         rc = warm_runs_put(write->view.runs, txn, warm->meta);

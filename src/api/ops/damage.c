@@ -8,23 +8,58 @@
 #include "state/damage/salvage.h"
 #include "tiers/repair.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define LOST_KEYS_MAX 100
 
 /* Many parsers refuse a NUL in a string. */
+static void key_set(json_t *object, const char *name, const unsigned char *bytes, size_t n)
+{
+    char base64[BASE64_BYTES(TIERS_LONG_KEY_BYTES_MAX)], other_name[16];
+    const char *key = (const char *)bytes;
+
+    snprintf(other_name, sizeof(other_name), "%s_base64", name);
+    if (utf8_prefix(key, n) != n || memchr(key, '\0', n) != NULL) {
+        json_object_set_new(object, other_name,
+                            json_stringn(base64, base64_encode(base64, key, n)));
+    } else if (n > 0) {
+        json_object_set_new(object, name, json_stringn(key, n));
+    }
+}
+
 static json_t *lost_json(const struct tiers_damaged *lost)
 {
-    char base64[BASE64_BYTES(TIERS_LONG_KEY_BYTES_MAX)];
-    const char *key = (const char *)lost->key;
-    const size_t n = lost->key_len;
-    const bool is_text = utf8_prefix(key, n) == n && memchr(key, '\0', n) == NULL;
+    json_t *object = json_object();
 
-    return json_pack("{so sI}", is_text ? "key" : "key_base64",
-                     is_text ? json_stringn(key, n)
-                             : json_stringn(base64, base64_encode(base64, key, n)),
-                     "revision", (json_int_t)lost->revision);
+    key_set(object, "key", lost->key, lost->key_len);
+    json_object_set_new(object, "revision", json_integer((json_int_t)lost->revision));
+    return object;
+}
+
+static bool may_read(const struct report *report, const unsigned char *key, size_t key_len)
+{
+    return key_len == 0 ||
+           caller_has(report->loop, report->caller, RIGHT_READ, scope_key(key, key_len));
+}
+
+static json_t *hidden_json(const struct report *report)
+{
+    struct tiers_hidden hidden[TIERS_HIDDEN_MAX];
+    const size_t n = tiers_index_hidden(report->loop->server->options.tiers, hidden);
+    json_t *places = json_array();
+
+    for (const struct tiers_hidden *at = hidden; at < hidden + n; at++) {
+        if (may_read(report, at->after, at->after_len) &&
+            may_read(report, at->last, at->last_len)) {
+            json_t *place = json_object();
+            key_set(place, "after", at->after, at->after_len);
+            key_set(place, at->is_range ? "last" : "key", at->last, at->last_len);
+            json_array_append_new(places, place);
+        }
+    }
+    return places;
 }
 
 /* Records of the node's own are named only by their kind, which needs no right. */
@@ -39,8 +74,7 @@ static void lost_add(json_t *object, const struct report *report, bool has_any)
         if (lost[i].space != TIERS_SPACE_USER) {
             json_array_append_new(records,
                                   json_string(salvage_row_kind(lost[i].key, lost[i].key_len)));
-        } else if (caller_has(report->loop, report->caller, RIGHT_READ,
-                              scope_key(lost[i].key, lost[i].key_len))) {
+        } else if (may_read(report, lost[i].key, lost[i].key_len)) {
             json_array_append_new(keys, lost_json(&lost[i]));
         }
     }
@@ -64,6 +98,7 @@ json_t *damage_json(const struct report *report, const struct replica_status *st
     json_object_set_new(object, "segments", json_integer(stats->damaged_segments));
     json_object_set_new(object, "index",
                         json_boolean(tiers_index_is_damaged(report->loop->server->options.tiers)));
+    json_object_set_new(object, "hidden", hidden_json(report));
     json_object_set_new(object, "history_files", json_integer(status->history_damaged_files));
     json_object_set_new(object, "repaired_values", json_integer(stats->repaired_values));
     json_object_set_new(object, "history_damages", json_integer(status->history_damages));
@@ -77,6 +112,9 @@ void damage_render(struct text *text, const struct tiers *tiers,
     metrics_render_one(text, "tierkv_index_damaged", "gauge",
                        "1 if a read has met damage in this node's index",
                        tiers_index_is_damaged(tiers));
+    metrics_render_one(text, "tierkv_repair_waiting_values", "gauge",
+                       "Damaged values whose repair waits for a member that does not answer",
+                       (double)tiers_repair_waiting(tiers, NULL));
     metrics_render_one(text, "tierkv_rebuilds_total", "counter",
                        "Times that this process has replaced a damaged state with a member's",
                        (double)status->rebuilds);

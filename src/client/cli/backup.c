@@ -395,7 +395,7 @@ static int partial_verify(struct backup *backup, const char *partial)
     if (code != CLI_OK) {
         return code;
     }
-    backup->head.may_lack_values = n_lost > 0;
+    backup->head.may_lack_values = n_lost > 0 || backup->head.lacks_hidden;
     backup_head_encode(&backup->head, head);
     return file_write(backup->fd, head, sizeof(head), 0) == 0 ? CLI_OK : cli_report_errno(partial);
 }

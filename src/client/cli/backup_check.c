@@ -136,13 +136,19 @@ static int verdict_print(const struct cli *cli, const struct check *check)
     const struct backup_head *head = &check->reader.head;
     const uint64_t revision = head->as_of != 0 ? head->as_of : head->revision;
     const time_t seconds = (time_t)(head->time_ms / 1000);
-    char when[32] = "", lacks[64] = "";
+    char when[32] = "", lacks[96] = "";
     struct tm local;
     if (check->n_lost > 0) {
         snprintf(lacks, sizeof(lacks),
                  cli->json ? ",\"lost_values\":%" PRIu64
                            : "intact, but lacks lost values: %" PRIu64,
                  check->n_lost);
+    }
+    if (head->lacks_hidden) {
+        snprintf(lacks + strlen(lacks), sizeof(lacks) - strlen(lacks), "%s",
+                 cli->json        ? ",\"lacks_hidden\":true"
+                 : *lacks != '\0' ? ", and what a damaged index hid"
+                                  : "intact, but lacks what a damaged index hid");
     }
     if (cli->json) {
         printf("{\"revision\":%" PRIu64 ",\"bytes\":%" PRIu64 ",\"time_ms\":%" PRIu64
@@ -155,7 +161,7 @@ static int verdict_print(const struct cli *cli, const struct check *check)
         strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &local);
     }
     printf("revision %" PRIu64 " of %s, made by %s (%s): %s%s\n", revision, when, head->node,
-           head->version, check->n_lost > 0 ? lacks : "complete",
+           head->version, *lacks != '\0' ? lacks : "complete",
            head->has_history ? ", with the history" : "");
     return cli_print_finish();
 }
@@ -179,6 +185,12 @@ int backup_check_new(int fd, const char *path, uint64_t *ret_n_lost)
 {
     struct check check = {.name = path};
     const int code = backup_check(&check, fd);
+    if (code == CLI_OK && check.reader.head.lacks_hidden) {
+        fprintf(stderr,
+                "tierkv: %s lacks what the damaged index hides: see tierkv health, and the node's "
+                "log\n",
+                path);
+    }
     *ret_n_lost = check.n_lost;
     return code;
 }

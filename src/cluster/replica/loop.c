@@ -192,6 +192,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
     /* A later leader may have put another entry in the place of one that the log had. */
     replica->loop.replays =
         index <= replica->loop.replayed_index && term <= replica->loop.replayed_term;
+    state_replay_set(replica->state, replica->loop.replays);
     history_feed_begin(replica, index);
     quotas_applying(&replica->quotas, index);
     int rv = type == RAFT_COMMAND ? batcher_apply(replica, index, term, payload, &effects)

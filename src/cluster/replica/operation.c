@@ -370,6 +370,8 @@ static int status_of(int state_status)
         return REPLICA_FORGOTTEN;
     case STATE_TOO_MANY_IDS:
         return REPLICA_TOO_MANY_IDS;
+    case STATE_HIDDEN:
+        return REPLICA_DAMAGED;
     case STATE_IMPORTING:
         return REPLICA_IMPORTING;
     default:

@@ -42,7 +42,7 @@
     X(REPLICA_BREAKS_RULE, -50, "a value breaks a rule")                                           \
     X(REPLICA_OVER_QUOTA, -51, "a rule's quota is used up")                                        \
     X(REPLICA_IMPORTING, -60, "an import is filling this cluster: try again when it has ended")    \
-    X(REPLICA_DAMAGED, -70, "a record of the node's own is damaged, and has no good copy")         \
+    X(REPLICA_DAMAGED, -70, "a part of the index is damaged, and has no good copy")                \
     X(REPLICA_KEY_TOO_EARLY, -21,                                                                  \
       "keys of more than 511 bytes need version 0.3 on all members of the cluster")                \
     X(REPLICA_TOO_EARLY, -20,                                                                      \

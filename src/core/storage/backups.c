@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/thread.h"
+#include "core/storage/salvage.h"
 #include "runtime/events.h"
 #include "runtime/log.h"
 #include "state/backup/packer.h"
@@ -66,6 +67,8 @@ struct snapshot {
     struct backups *backups;
     struct snapshot *next;
     struct backup_head head;
+    struct salvage_losses losses;
+    bool skips_hidden;
     struct tiers_checkpoint *checkpoint; /* Only the thread uses it */
     struct backup_stream *stream;        /* NULL: nobody fetches it */
     uint64_t began_ms, left_ms;          /* left_ms: when the last stream went */
@@ -234,7 +237,10 @@ static bool waiting_tell(struct tiers *tiers, char text[TEXT_BYTES])
 static struct failure failure_of(const struct turn *turn, int error)
 {
     struct failure failure = {.kind = BACKUP_PIECE_FAILED};
-    if (error == TIERS_BUSY) {
+    const bool needs_all = !turn->snapshot->head.may_lack_values;
+    /* The next snapshot knows that the index is damaged. */
+    if (error == TIERS_BUSY ||
+        (error == TIERS_CORRUPT && !needs_all && !turn->snapshot->skips_hidden)) {
         failure = (struct failure){BACKUP_PIECE_REPAIRS,
                                    "the backup has met damage, which the node now repairs"};
         (void)waiting_tell(turn->snapshot->backups->options.tiers, failure.text);
@@ -245,7 +251,6 @@ static struct failure failure_of(const struct turn *turn, int error)
                                 "the backup was given up, since it would fill the SSD and writes "
                                 "need the room: use a faster link, a quieter time or a larger SSD"};
     }
-    const bool needs_all = !turn->snapshot->head.may_lack_values;
     if (error == TIERS_CORRUPT && turn->lost_record != NULL && needs_all) {
         failure.kind = BACKUP_PIECE_DAMAGED;
         snprintf(failure.text, sizeof(failure.text),
@@ -260,11 +265,12 @@ static struct failure failure_of(const struct turn *turn, int error)
                  turn->n_lost, turn->n_lost > 1 ? "values" : "value", turn->names,
                  turn->n_named < turn->n_lost ? " and more" : "");
     } else if (error == TIERS_CORRUPT) {
-        return (struct failure){
-            BACKUP_PIECE_DAMAGED,
-            "the index of this node is damaged. A single node needs a restart with "
-            "--salvage=preview. "
-            "In a cluster, try again later, or back up another member with --stale"};
+        failure.kind = BACKUP_PIECE_DAMAGED;
+        snprintf(failure.text, sizeof(failure.text),
+                 "the index of this node is damaged. %s. In a cluster, try again later, or back up "
+                 "another member with --stale",
+                 needs_all ? "On a single node, --skip-damaged backs up all the rest"
+                           : "Its log and --salvage=preview tell why no part can be saved");
     } else {
         snprintf(failure.text, sizeof(failure.text), "%s",
                  error == BACKUP_PACKER_NO_MEMORY ? tiers_strerror(TIERS_NO_MEMORY)
@@ -294,6 +300,15 @@ static int snapshot_take(struct snapshot *snapshot)
     }
     if (snapshot->head.may_lack_values) {
         tiers_checkpoint_allow_lost(snapshot->checkpoint);
+    }
+    snapshot->skips_hidden = snapshot->head.may_lack_values && tiers_index_is_damaged(tiers);
+    if (snapshot->skips_hidden) {
+        if ((error = salvage_checkpoint(snapshot->checkpoint, &snapshot->losses)) != 0) {
+            tiers_checkpoint_close(snapshot->checkpoint);
+            snapshot->checkpoint = NULL;
+            return error;
+        }
+        snapshot->head.lacks_hidden = snapshot->losses.ranges + snapshot->losses.records > 0;
     }
     tiers_checkpoint_position(snapshot->checkpoint, &position);
     tiers_stats(tiers, &stats);

@@ -516,7 +516,7 @@ void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool w
         break;
     case REPLICA_DAMAGED:
         respond_error(req, loop, 500, "corrupt",
-                      "a record of the node's own is damaged: see tierkv health. A single node "
+                      "a part of the index is damaged: see tierkv health. A single node "
                       "needs a backup, or a restart with --salvage=preview",
                       not_applied);
         break;

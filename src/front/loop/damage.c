@@ -32,7 +32,8 @@ const char *damage_cause_text(enum damage_cause cause)
             "roll it back. tierkv health names such keys",
         [DAMAGE_CAUSE_INDEX] =
             "the index of this node is damaged, and there is no other member to "
-            "heal it from: restore a backup, or restart it with --salvage=preview",
+            "heal it from. tierkv health names the keys: write or delete them without a condition, "
+            "restore a backup, or restart with --salvage=preview",
         [DAMAGE_CAUSE_REBUILDS] = "the index of this node is damaged, and the node is about to "
                                   "fetch the whole state: ask another member"};
 

@@ -13,12 +13,11 @@ bool hidden_keys_are_needed(struct tiers *tiers, const void *command, size_t byt
         return false;
     }
     struct command_view view = command_view_of(command, bytes);
-    const bool has_keys = view.type == COMMAND_WRITE || view.type == COMMAND_TXN;
-    for (size_t i = 0; i < view.n_ops && has_keys; i++) {
+    for (size_t i = 0; i < view.n_ops && view.type == COMMAND_TXN; i++) {
         struct command_op op;
         command_view_next(&view, &op);
-        if (op.type != COMMAND_OP_REQUEST && op.type != COMMAND_OP_AUTHOR &&
-            op.type != COMMAND_OP_NOTE &&
+        if ((op.type == COMMAND_OP_GUARD || op.type == COMMAND_OP_LOCK ||
+             op.type == COMMAND_OP_UNLOCK || ranges_has(&op)) &&
             tiers_index_hides(tiers, op.key, op.key_len, op.value, op.value_len,
                               ranges_has(&op) ? RANGE_KEYS_MAX : 0)) {
             return true;

@@ -24,6 +24,7 @@
 #include "state/machine/state.h"
 #include "state/machine/store.h"
 #include "state/machine/txn.h"
+#include "tiers/repair.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -119,6 +120,13 @@ static void cluster_version_follow(struct state *state)
     }
 }
 
+/* With others, a member must reach their results, so it stops at damage and gets their state. */
+static void members_follow(struct state *state)
+{
+    state->store.is_alone = state->cluster.members.n == 1;
+    tiers_index_allow_overwrites(state->store.tiers, state->store.is_alone);
+}
+
 static void erasure_count(void *context, const struct state_erasure *erasure)
 {
     ((struct state *)context)->erasures = erasure->serial;
@@ -138,6 +146,7 @@ int state_open(struct tiers *tiers, struct state **ret_state)
                     ? tiers_scan(tiers, TIERS_SPACE_SYSTEM, "a", 1, NULL, 0, row_load, state)
                     : TIERS_NO_MEMORY;
     cluster_version_follow(state);
+    members_follow(state);
     error = error == 0 ? preload_open(&state->preload, &state->store) : error;
     error = error == 0 ? preload_open(&state->leases, &state->store) : error;
     error = error == 0 ? preload_open(&state->expiring, &state->store) : error;
@@ -601,6 +610,7 @@ static int apply_command(struct state *state, struct command_view *command,
         state->cluster.members_max = state_members_max(state);
         error = cluster_apply(&state->cluster, command, cluster_change, state, &ret_result->status);
         error = error == 0 ? names_members_changed(&state->names, &state->cluster.members) : error;
+        members_follow(state);
         break;
     }
     ret_result->revision = state->store.revision;
@@ -797,6 +807,11 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
     ret_effects->members_changed = state->members_changed;
     ret_effects->import_changed = state->import_changed;
     return names_publish(&state->names);
+}
+
+void state_replay_set(struct state *state, bool replays)
+{
+    state->store.replays = replays;
 }
 
 void state_effects_release(struct state *state)

@@ -256,6 +256,10 @@ static int key_end(struct store *store, const struct state_lease *lease, const v
     struct tiers_claims claims = {0};
     int error = tiers_lookup(store->tiers, TIERS_SPACE_USER, key, key_len, &meta, &claims);
     bool holds = claims.holder == lease->id;
+    if (store_endures(store, error)) { /* It may only have been locked, so it stays hidden */
+        (void)store_revision(store);
+        error = TIERS_NOT_FOUND;
+    }
     if (error == 0 && holds && lease->delay_ms > 0) {
         error = session_delay_begin(store, key, key_len, lease->delay_ms);
     }
@@ -317,6 +321,9 @@ int lease_end(struct store *store, uint64_t id, struct state_lease *ret_lease, i
 
 /* ---- Keys that end at a time ---- */
 
+/* For a key that damage hides, or that was overwritten while it was hidden. That has left its row behind. */
+#define REVISION_UNKNOWN UINT64_MAX
+
 struct expiring {
     struct store_keys keys; /* By twos: the time, then the key */
     size_t n_max;
@@ -358,7 +365,11 @@ int lease_expiring(struct store *store, uint64_t until_ms, size_t n_max, state_e
         memcpy(&expires_ms, store_keys_next(&expiring.keys, &at, &key_len), sizeof(expires_ms));
         const void *key = store_keys_next(&expiring.keys, &at, &key_len);
         error = tiers_lookup_meta(store->tiers, TIERS_SPACE_USER, key, key_len, &meta);
-        error = error == 0 ? visit(context, key, key_len, meta.mod_revision, expires_ms) : error;
+        if (error == 0 && meta.expires_ms == expires_ms) {
+            error = visit(context, key, key_len, meta.mod_revision, expires_ms);
+        } else if (error == 0 || error == TIERS_NOT_FOUND || store_endures(store, error)) {
+            error = visit(context, key, key_len, REVISION_UNKNOWN, expires_ms);
+        }
     }
     store_keys_free(&expiring.keys);
     return error;
@@ -369,14 +380,21 @@ int lease_expire(struct store *store, struct command_view *command)
     int error = 0;
     for (size_t i = 0; i < command->n_ops && error == 0; i++) {
         struct command_op op;
-        struct tiers_meta meta;
+        struct tiers_meta meta = {0};
         command_view_next(command, &op);
         error = tiers_lookup_meta(store->tiers, TIERS_SPACE_USER, op.key, op.key_len, &meta);
         bool existed;
-        if (error == TIERS_NOT_FOUND || (error == 0 && meta.mod_revision != op.flags)) {
-            error = 0; /* It was written again, and has another end */
-        } else if (error == 0) {
+        const bool is_hidden = store_endures(store, error);
+        if (is_hidden || (error == 0 && meta.mod_revision == op.flags)) {
             error = store_delete(store, op.key, op.key_len, &existed);
+        }
+        /* Else it was written again, and has another end. */
+        error = error == TIERS_NOT_FOUND ? 0 : error;
+        if (error == 0 &&
+            (is_hidden || (op.flags == REVISION_UNKNOWN && meta.expires_ms != op.expires_ms))) {
+            unsigned char row[STORE_ROW_KEY_BYTES];
+            store_row_key(STORE_ROW_EXPIRES, op.expires_ms, op.key, op.key_len, row);
+            error = store_row_delete(store, row, sizeof(row));
         }
     }
     return error;

@@ -32,6 +32,7 @@ enum state_status {
     STATE_FORGOTTEN,    /* An earlier command with its id may have been carried out: see once.h */
     STATE_TOO_MANY_IDS, /* Its id could not be remembered */
     STATE_IMPORTING,    /* Only the import may write keys: see state_import */
+    STATE_HIDDEN,       /* Its condition needs a key that damage hides: see state_replay_set */
 };
 
 struct state_result {
@@ -167,6 +168,11 @@ struct state_effects {
 int state_apply_entry(struct state *state, uint64_t index, const void *entry, size_t bytes,
                       struct state_result *results, size_t n_results,
                       struct state_effects *ret_effects);
+/* Tells whether the next entries may have been answered before a restart.
+ *
+ * A sole member goes on beside damage in its index: it puts and deletes the keys that this hides, and refuses conditions on
+ * them. In a replay such a refusal could take back an acknowledged write, so the condition is TIERS_CORRUPT. */
+void state_replay_set(struct state *state, bool replays);
 /* Raft loop, but not while an entry is applied. These keep applying from waiting for the SSD: see preload.h.
  * They change no result.
  *

@@ -175,6 +175,7 @@ int store_look(struct store *store, const void *key, size_t key_len, struct stor
     int error =
         tiers_lookup(store->tiers, TIERS_SPACE_USER, key, key_len, &found.meta, &found.claims);
     found.exists = error == 0;
+    found.is_hidden = store_endures(store, error);
     if (error == 0 && found.claims.holder != 0) {
         bool holds;
         error = key_is_claimed(store, found.claims.holder, key, key_len, &holds);
@@ -184,7 +185,7 @@ int store_look(struct store *store, const void *key, size_t key_len, struct stor
         }
     }
     *ret_key = found;
-    return error == TIERS_NOT_FOUND ? 0 : error;
+    return error == TIERS_NOT_FOUND || found.is_hidden ? 0 : error;
 }
 
 static int key_bind(struct store *store, const struct command_op *op, const struct bonds *old,
@@ -224,7 +225,7 @@ int store_delete(struct store *store, const void *key, size_t key_len, bool *ret
     struct store_key old = {0};
     int error = store_look(store, key, key_len, &old);
     *ret_existed = old.exists;
-    if (error != 0 || !old.exists) {
+    if (error != 0 || (!old.exists && !old.is_hidden)) {
         return error;
     }
     uint64_t revision = store_revision(store);

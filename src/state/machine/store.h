@@ -29,10 +29,11 @@ struct store {
     bool taken;                /* The present command has taken it */
     uint64_t expires_first_ms; /* No key ends before */
     struct state_clock clock;
-    bool bound;        /* Some key may have claims or an end. Before, no row has to be looked for */
-    bool has_limits;   /* The cluster version is 2 or higher */
-    bool has_swept;    /* The present entry has removed the lock delays that are over */
-    size_t entry_work; /* Of the present entry */
+    bool bound;      /* Some key may have claims or an end. Before, no row has to be looked for */
+    bool has_limits; /* The cluster version is 2 or higher */
+    bool is_alone, replays;      /* See state_replay_set */
+    bool has_swept;              /* The present entry has removed the lock delays that are over */
+    size_t entry_work;           /* Of the present entry */
     size_t n_ended, ended_bytes; /* Keys that leases have given up in the present command */
 };
 
@@ -78,9 +79,16 @@ static inline void store_command(struct store *store)
 }
 uint64_t store_revision(struct store *store);
 
+/* Whether a command goes on after this result of a look-up of a user key. */
+static inline bool store_endures(const struct store *store, int error)
+{
+    return error == TIERS_CORRUPT && store->is_alone;
+}
+
 /* A key with the claims that hold: a lease that is over holds no lock. */
 struct store_key {
     bool exists;
+    bool is_hidden; /* By damage, so nothing else is known */
     struct tiers_meta meta;
     struct tiers_claims claims;
     uint64_t former_holder; /* Its record names this lease, which is over; or 0 */

@@ -75,6 +75,9 @@ static int check_key(struct store *store, const struct command_op *op, struct st
     struct store_key key;
     int error = store_look(store, op->key, op->key_len, &key);
     bool holds = true;
+    if (key.is_hidden) {
+        return TIERS_CORRUPT;
+    }
     result->present = key.meta.mod_revision;
     if (op->type == COMMAND_OP_GUARD) {
         holds = compares(field_of(&key, (enum command_field)(op->options & 15)),
@@ -209,7 +212,9 @@ static int check_and_change(struct store *store, struct ranges *ranges, struct c
             error = ranges_open(ranges, command);
         }
         error = error == 0 ? check(store, ranges, &op, ret_result) : error;
-        if (error != 0) {
+        if (store_endures(store, error) && !store->replays) {
+            ret_result->status = STATE_HIDDEN;
+        } else if (error != 0) {
             return error;
         }
         if (ret_result->status != 0) {

@@ -71,8 +71,8 @@
       "Check the disk. With other members the node keeps asking them. A single node needs a "      \
       "backup, or tierkvd --salvage=preview.")                                                     \
     X(INDEX_CORRUPT, "disk_corrupt", false,                                                        \
-      "Check the disk. With other members the node fetches their state. A single node needs a "    \
-      "backup, or tierkvd --salvage=preview.")                                                     \
+      "Check the disk. With other members the node fetches their state. On a single node, run "    \
+      "tierkv backup --skip-damaged, then restart it with tierkvd --salvage=preview.")             \
     X(HISTORY_CORRUPT, "history_damaged", false,                                                   \
       "Wait while it copies them from another member, and check the disk of cold-dir. Without a "  \
       "copy, those changes are gone.")                                                             \
@@ -301,7 +301,48 @@ static const char *plural(uint64_t n)
     return n == 1 ? "" : "s";
 }
 
-/* Keys are quoted as in JSON, so that each stays on the line. */
+/* Keys are quoted as in JSON, so that each stays on the line. False: the row has no such key. */
+static bool key_write(FILE *out, const char *before, const json_t *row, const char *name)
+{
+    char other_name[16];
+    snprintf(other_name, sizeof(other_name), "%s_base64", name);
+    if (json_object_get(row, name) != NULL) {
+        fputs(before, out);
+        json_dumpf(json_object_get(row, name), out, JSON_ENCODE_ANY);
+    } else if (json_object_get(row, other_name) != NULL) {
+        fprintf(out, "%s%s (Base64)", before, row_text(row, other_name));
+    } else {
+        return false;
+    }
+    return true;
+}
+
+static void hidden_judge(struct judge *judge, const json_t *places)
+{
+    char *names = NULL;
+    size_t bytes = 0;
+    FILE *out = open_memstream(&names, &bytes);
+    if (out == NULL) {
+        judge->no_memory = true;
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(places); i++) {
+        const json_t *row = json_array_get(places, i);
+        fputs(i == 0 ? ": " : "; ", out);
+        if (!key_write(out, "", row, "key")) {
+            fputs("keys", out);
+            const bool has_after = key_write(out, " after ", row, "after");
+            if (!key_write(out, " up to ", row, "last") && !has_after) {
+                fputs(" of any name", out);
+            }
+        }
+    }
+    judge->no_memory |= fclose(out) != 0;
+    note(judge, FINDING_INDEX_CORRUPT, "its index is damaged, so some keys cannot be read%s",
+         names != NULL ? names : "");
+    free(names);
+}
+
 static void lost_judge(struct judge *judge, uint64_t n_lost, const json_t *keys)
 {
     char *names = NULL;
@@ -313,13 +354,7 @@ static void lost_judge(struct judge *judge, uint64_t n_lost, const json_t *keys)
     }
     const size_t n = json_array_size(keys);
     for (size_t i = 0; i < n; i++) {
-        const json_t *row = json_array_get(keys, i), *key = json_object_get(row, "key");
-        fputs(i == 0 ? ": " : ", ", out);
-        if (key != NULL) {
-            json_dumpf(key, out, JSON_ENCODE_ANY);
-        } else {
-            fprintf(out, "%s (Base64)", row_text(row, "key_base64"));
-        }
+        (void)key_write(out, i == 0 ? ": " : ", ", json_array_get(keys, i), "key");
     }
     if (n < n_lost) {
         fprintf(out, " (%" PRIu64 " not named: beyond 100, internal, or not yours to read)",
@@ -340,7 +375,7 @@ static void damage_judge(struct judge *judge, const json_t *damage)
                    n_segments = row_number(damage, "segments"),
                    n_files = row_number(damage, "history_files");
     if (json_is_true(json_object_get(damage, "index"))) {
-        note(judge, FINDING_INDEX_CORRUPT, "its index is damaged, so some keys cannot be read");
+        hidden_judge(judge, json_object_get(damage, "hidden"));
     }
     const json_t *records = json_object_get(damage, "lost_records");
     const size_t n_records = json_array_size(records);

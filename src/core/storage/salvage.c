@@ -1,18 +1,15 @@
 /* See salvage.h. */
-#include "node/salvage.h"
+#include "core/storage/salvage.h"
 
 #include "runtime/log.h"
 #include "state/damage/salvage.h"
+#include "tiers/checkpoint.h"
 
 #include <stdio.h>
 
 /* Further keys of users are only counted. `tierkv health` names them later. */
 #define KEYS_LOGGED_MAX 100
 #define TEXT_BYTES      (3 * TIERS_LONG_KEY_BYTES_MAX + 1)
-
-struct losses {
-    uint64_t keys, ranges, records;
-};
 
 /* As in a URL. */
 static const char *text_of(struct tiers_key key, char text[static TEXT_BYTES])
@@ -30,7 +27,7 @@ static const char *text_of(struct tiers_key key, char text[static TEXT_BYTES])
 
 static void on_loss(void *context, const struct tiers_loss *loss)
 {
-    struct losses *losses = context;
+    struct salvage_losses *losses = context;
     char key[TEXT_BYTES], before[TEXT_BYTES], digits[SALVAGE_DIGITS_BYTES];
     const bool is_user = loss->space == TIERS_SPACE_USER;
     const enum log_level level = loss->is_vital ? LOG_LEVEL_ERROR : LOG_LEVEL_WARNING;
@@ -49,22 +46,42 @@ static void on_loss(void *context, const struct tiers_loss *loss)
     }
 }
 
-int salvage_run(const char *warm_path, bool is_preview, char *error_text, size_t error_text_size)
+static void losses_begin(struct salvage_losses *losses)
 {
-    struct losses losses = {0};
-    const struct tiers_salvage_options salvage = {.warm_dir = warm_path,
-                                                  .is_preview = is_preview,
-                                                  .role = salvage_role,
+    *losses = (struct salvage_losses){.options = {.role = salvage_role,
                                                   .stand_in = salvage_stand_in,
                                                   .on_loss = on_loss,
-                                                  .context = &losses};
-    const int error = tiers_salvage(&salvage, error_text, error_text_size);
+                                                  .context = losses}};
+}
+
+static void losses_log(const struct salvage_losses *losses, const char *message)
+{
+    log_warning(message, LOG_U64("keys", losses->keys), LOG_U64("ranges", losses->ranges),
+                LOG_U64("records", losses->records));
+}
+
+int salvage_run(const char *warm_path, bool is_preview, char *error_text, size_t error_text_size)
+{
+    struct salvage_losses losses;
+    losses_begin(&losses);
+    losses.options.warm_dir = warm_path;
+    losses.options.is_preview = is_preview;
+    const int error = tiers_salvage(&losses.options, error_text, error_text_size);
     if (error == TIERS_NOT_FOUND) {
         log_info("nothing to salvage: the index is sound");
     } else if (error == 0) {
-        log_warning(is_preview ? "the index can be salvaged with these losses" : "index salvaged",
-                    LOG_U64("keys", losses.keys), LOG_U64("ranges", losses.ranges),
-                    LOG_U64("records", losses.records));
+        losses_log(&losses,
+                   is_preview ? "the index can be salvaged with these losses" : "index salvaged");
     }
     return error == 0 || error == TIERS_NOT_FOUND ? 0 : -1;
+}
+
+int salvage_checkpoint(struct tiers_checkpoint *checkpoint, struct salvage_losses *losses)
+{
+    losses_begin(losses);
+    const int error = tiers_checkpoint_skip_hidden(checkpoint, &losses->options);
+    if (error == 0) {
+        losses_log(losses, "the backup has these losses, but the node keeps its state");
+    }
+    return error == TIERS_NOT_FOUND ? 0 : error;
 }

@@ -1,0 +1,19 @@
+/* Gives up the damaged parts of the index (tiers/salvage.h), and logs them: for good, or only in a backup. Blocks. */
+#ifndef TIERKV_CORE_STORAGE_SALVAGE_H
+#define TIERKV_CORE_STORAGE_SALVAGE_H
+
+#include "tiers/salvage.h"
+
+struct tiers_checkpoint;
+
+struct salvage_losses {
+    uint64_t keys, ranges, records;
+    struct tiers_salvage_options options;
+};
+
+/* The setting `salvage`, before the engine opens. 0, also if nothing is damaged; or -1 with error_text. A preview changes nothing. */
+int salvage_run(const char *warm_path, bool is_preview, char *error_text, size_t error_text_size);
+/* `losses` must outlast the checkpoint. 0, also if nothing is damaged; or a TIERS_ code. */
+int salvage_checkpoint(struct tiers_checkpoint *checkpoint, struct salvage_losses *losses);
+
+#endif

@@ -1,0 +1,391 @@
+/* See warm/readable.h.
+ *
+ * First each run is read alone, to find its *holes*: the keys between the neighbours of a damaged block. The name of
+ * that block may be damaged itself, so it bounds nothing. Then up to three passes go through the newest entries of
+ * all keys. The first tells whether the holes hide anything, the second reports, and the third gives the items. */
+#include "warm/readable.h"
+
+#include "base/array.h"
+#include "base/key.h"
+#include "base/number.h"
+#include "record/record.h"
+#include "warm/find.h"
+#include "warm/item.h"
+#include "warm/private.h"
+#include "warm/source.h"
+
+#include <stdlib.h>
+
+/* Each takes 8 KiB, and each key is compared with all of them. */
+#define HOLES_MAX 1024
+
+struct hole {
+    size_t run; /* Its place in the list */
+    struct warm_name after, before;
+};
+
+struct warm_readable {
+    const struct tiers_salvage_options *options;
+    struct warm_copy *copy;
+    struct warm_view *view;
+    struct tiers_position position;
+    struct warm_source sources[1 + WARM_RUNS_MAX]; /* The rows, then the runs */
+    struct hole *holes;
+    size_t n_holes, holes_capacity;
+    bool is_damaged, holes_hide_keys, lacks_kept, lacks_vital;
+    bool is_inexact, reports;
+    warm_readable_keep keep; /* NULL: the pass only weighs the losses */
+    void *context;
+    uint64_t state_hash; /* Of the pass */
+    uint64_t n_unknown;  /* Keys of the pass whose digest is unknown */
+};
+
+/* Goes to the next entry, or with `begins` to the first, and passes damaged blocks. */
+static int source_step(struct warm_source *source, struct warm_view *view, bool begins,
+                       bool *ret_has_passed)
+{
+    static const unsigned char first = TIERS_SPACE_USER;
+    MDB_val key = warm_val(&first, 1);
+    int error =
+        begins ? warm_source_enter(source, view, &key, true) : warm_source_next(source, view);
+    *ret_has_passed = error == TIERS_CORRUPT;
+    while (error == TIERS_CORRUPT && source->name.bytes[0] != WARM_SOURCE_ROWS) {
+        const MDB_val last = warm_name_key(&source->name);
+        key = warm_key_plain(&source->block_name);
+        if (key.mv_size >= WARM_NAME_BYTES_MAX || warm_val_compare(&key, &last) <= 0) {
+            break;
+        }
+        error = warm_source_enter(source, view, &key, true);
+    }
+    return error;
+}
+
+/* ---- Holes ---- */
+
+static int hole_add(struct warm_readable *readable, struct hole *hole,
+                    const struct warm_source *source)
+{
+    if (readable->n_holes == HOLES_MAX) {
+        return TIERS_CORRUPT;
+    }
+    if (!array_reserve(&readable->holes, &readable->holes_capacity, readable->n_holes + 1)) {
+        return TIERS_NO_MEMORY;
+    }
+    hole->before = source->name;
+    if (source->is_done) {
+        warm_name_set(&hole->before, (enum tiers_space)(WARM_SPACE_KEPT + 1), NULL, 0);
+    }
+    readable->holes[readable->n_holes++] = *hole;
+    readable->is_damaged = true;
+    readable->lacks_kept |= hole->before.bytes[1] >= WARM_SPACE_KEPT;
+    return 0;
+}
+
+static int holes_find(struct warm_readable *readable, size_t place)
+{
+    const struct warm_run *run = &readable->view->runs->runs[place];
+    struct warm_source *source = &readable->sources[0];
+    struct hole hole = {.run = place};
+    const size_t n_holes = readable->n_holes;
+    warm_name_set(&hole.after, TIERS_SPACE_USER, NULL, 0);
+    warm_source_begin(source, run->id);
+    for (uint64_t entries = 0;; entries++) {
+        struct warm_item item;
+        bool has_passed;
+        int error = source_step(source, readable->view, entries == 0, &has_passed);
+        error = error == 0 && has_passed ? hole_add(readable, &hole, source) : error;
+        if (error || source->is_done) {
+            return error == 0 && readable->n_holes == n_holes && entries != run->entries
+                       ? TIERS_CORRUPT
+                       : error;
+        }
+        warm_name_key_set(&hole.after, &source->entry.key);
+        /* Also garbage, which no pass meets. */
+        readable->is_damaged |=
+            !source->entry.is_elsewhere &&
+            warm_find_item(readable->view, &source->entry, &item) == TIERS_CORRUPT;
+    }
+}
+
+/* Whether a hole in a newer run may hide a later version. */
+static bool is_doubtful(const struct warm_readable *readable, size_t source, const MDB_val *key)
+{
+    for (size_t i = 0; i < readable->n_holes; i++) {
+        const struct hole *hole = &readable->holes[i];
+        const MDB_val after = warm_name_key(&hole->after), before = warm_name_key(&hole->before);
+        if (hole->run >= source && warm_val_compare(key, &after) > 0 &&
+            warm_val_compare(key, &before) < 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void loss_report(struct warm_readable *readable, const struct tiers_loss *loss)
+{
+    if (readable->reports) {
+        readable->lacks_vital |= loss->is_vital;
+        readable->options->on_loss(readable->options->context, loss);
+    }
+}
+
+static struct tiers_key bound_in(const struct warm_name *name, enum tiers_space space)
+{
+    return (struct tiers_key){name->bytes + 2, name->bytes[1] == space ? name->len - 2 : 0};
+}
+
+static void hole_report(struct warm_readable *readable, const struct hole *hole,
+                        enum tiers_space space)
+{
+    struct tiers_loss loss = {.space = space,
+                              .is_range = true,
+                              .key = bound_in(&hole->after, space),
+                              .before = bound_in(&hole->before, space)};
+    if (space < hole->after.bytes[1] || space > hole->before.bytes[1]) {
+        return;
+    }
+    if (space == TIERS_SPACE_SYSTEM) {
+        const enum tiers_salvage_role role = readable->options->role(
+            loss.key.bytes, key_shared(loss.key.bytes, loss.before.bytes,
+                                       number_least(loss.key.len, loss.before.len)));
+        loss.is_vital = role == TIERS_SALVAGE_VITAL || role == TIERS_SALVAGE_REPLACED;
+    }
+    loss_report(readable, &loss);
+}
+
+/* ---- Keys ---- */
+
+static int item_keep(struct warm_readable *readable, enum tiers_space space, const MDB_val *key,
+                     const struct warm_item *item)
+{
+    readable->state_hash += space != WARM_SPACE_KEPT ? item->digest : 0;
+    return readable->keep != NULL ? readable->keep(readable->context, space, key, item) : 0;
+}
+
+/* A user key gets the digest of an empty value and the length 1, so that no copy ever fits. */
+static struct warm_item item_new(const struct warm_readable *readable, enum tiers_space space,
+                                 const MDB_val *key, const void *value, size_t value_len)
+{
+    const uint64_t revision = readable->position.revision;
+    struct warm_item item = {
+        .meta = {.create_revision = revision, .mod_revision = revision, .version = 1},
+        .value = value,
+        .value_len = space == TIERS_SPACE_USER ? 1 : (uint32_t)value_len};
+    item.digest = record_digest(space, key->mv_data, key->mv_size, value, value_len, &item.meta,
+                                &item.claims);
+    if (space == TIERS_SPACE_USER) {
+        warm_item_lose(&item);
+    }
+    return item;
+}
+
+static int key_give_up(struct warm_readable *readable, enum tiers_space space, const MDB_val *key)
+{
+    const struct tiers_salvage_options *options = readable->options;
+    unsigned char value[TIERS_STAND_IN_BYTES_MAX] = {0};
+    readable->is_damaged = true;
+    if (space == WARM_SPACE_KEPT) {
+        readable->lacks_kept = true;
+        return 0;
+    }
+    const enum tiers_salvage_role role = space == TIERS_SPACE_USER
+                                             ? TIERS_SALVAGE_REPLACED
+                                             : options->role(key->mv_data, key->mv_size);
+    loss_report(readable, &(struct tiers_loss){.space = space,
+                                               .is_vital = role == TIERS_SALVAGE_VITAL,
+                                               .key = {key->mv_data, key->mv_size}});
+    if (role != TIERS_SALVAGE_REPLACED || readable->keep == NULL) {
+        return 0;
+    }
+    const size_t n =
+        space == TIERS_SPACE_USER
+            ? 0
+            : options->stand_in(key->mv_data, key->mv_size, readable->position.revision, value);
+    const struct warm_item item = item_new(readable, space, key, value, n);
+    return item_keep(readable, space, key, &item);
+}
+
+int warm_readable_get(struct warm_readable *readable, enum tiers_space space, const MDB_val *key,
+                      struct warm_item *ret_item)
+{
+    const struct warm_runs *runs = readable->view->runs;
+    struct warm_name name;
+    struct warm_entry entry;
+    if (key->mv_size > TIERS_LONG_KEY_BYTES_MAX) {
+        return TIERS_NOT_FOUND;
+    }
+    warm_name_set(&name, space, key->mv_data, key->mv_size);
+    int error = warm_find_entry(readable->view, &name, &entry);
+    size_t source = error == 0 && !entry.is_row ? runs->n : 0;
+    while (source > 0 && runs->runs[source - 1].id != name.bytes[0]) {
+        source--;
+    }
+    const MDB_val spaced = warm_name_key(&name);
+    error = error ? error : warm_find_item(readable->view, &entry, ret_item);
+    return error == TIERS_CORRUPT || (error == 0 && is_doubtful(readable, source, &spaced))
+               ? TIERS_NOT_FOUND
+               : error;
+}
+
+static int system_take(struct warm_readable *readable, const MDB_val *key,
+                       const struct warm_item *item)
+{
+    const void *value = NULL;
+    int error = item->cold ? 0
+                           : warm_value_checked(warm_copy_read(readable->copy), TIERS_SPACE_SYSTEM,
+                                                key->mv_data, key->mv_size, item, &value);
+    if (error == TIERS_CORRUPT) {
+        readable->state_hash += readable->keep == NULL ? item->digest : 0;
+        return key_give_up(readable, TIERS_SPACE_SYSTEM, key);
+    }
+    if (error == 0 && value != NULL && readable->keep != NULL &&
+        readable->options->role(key->mv_data, key->mv_size) == TIERS_SALVAGE_REFERS) {
+        const MDB_val referred = warm_val(value, item->value_len);
+        struct warm_item found;
+        error = warm_readable_get(readable, TIERS_SPACE_USER, &referred, &found);
+    }
+    return error == 0                 ? item_keep(readable, TIERS_SPACE_SYSTEM, key, item)
+           : error == TIERS_NOT_FOUND ? 0
+                                      : error;
+}
+
+static int entry_take(struct warm_readable *readable, size_t source)
+{
+    const struct warm_entry *entry = &readable->sources[source].entry;
+    const enum tiers_space space = warm_key_space(&entry->key);
+    const MDB_val key = warm_key_plain(&entry->key);
+    struct warm_item item;
+    const int error = warm_find_item(readable->view, entry, &item);
+    /* Nothing but its item vouches for the key of a row. */
+    if ((error == TIERS_CORRUPT && !entry->is_row) ||
+        (error == 0 && is_doubtful(readable, source, &entry->key))) {
+        readable->n_unknown += space != WARM_SPACE_KEPT;
+        return key_give_up(readable, space, &key);
+    }
+    if (error) {
+        return error == TIERS_NOT_FOUND ? 0 : error;
+    }
+    return space == TIERS_SPACE_SYSTEM ? system_take(readable, &key, &item)
+                                       : item_keep(readable, space, &key, &item);
+}
+
+static int keys_pass(struct warm_readable *readable)
+{
+    const struct warm_runs *runs = readable->view->runs;
+    struct warm_source *sources = readable->sources;
+    bool has_passed;
+    int error = 0;
+    readable->state_hash = readable->n_unknown = 0;
+    for (size_t i = 0; i <= runs->n && error == 0; i++) {
+        warm_source_begin(&sources[i], i == 0 ? WARM_SOURCE_ROWS : runs->runs[i - 1].id);
+        if (i > 0 || runs->totals.rows > 0) {
+            error = source_step(&sources[i], readable->view, true, &has_passed);
+        }
+    }
+    for (uint64_t least; error == 0 && (least = warm_sources_least(sources, 1 + runs->n)) != 0;) {
+        error = entry_take(readable, (size_t)(63 - __builtin_clzll(least)));
+        for (; least != 0 && error == 0; least &= least - 1) {
+            error =
+                source_step(&sources[__builtin_ctzll(least)], readable->view, false, &has_passed);
+        }
+    }
+    return error;
+}
+
+static bool adds_up(const struct warm_readable *readable)
+{
+    return readable->n_unknown == 0 && readable->state_hash == readable->position.state_hash;
+}
+
+/* If the keys add up without the holes, these had only garbage, or kept versions. */
+static int holes_weigh(struct warm_readable *readable)
+{
+    const size_t n_holes = readable->n_holes;
+    readable->n_holes = 0;
+    const int error = keys_pass(readable);
+    const bool are_harmless = adds_up(readable);
+    for (size_t i = 0; i < n_holes; i++) {
+        struct hole *hole = &readable->holes[i];
+        if (are_harmless && hole->after.bytes[1] < WARM_SPACE_KEPT) {
+            warm_name_set(&hole->after, WARM_SPACE_KEPT, NULL, 0);
+        }
+        if (!are_harmless || hole->before.bytes[1] >= WARM_SPACE_KEPT) {
+            memmove(&readable->holes[readable->n_holes++], hole, sizeof(*hole));
+        }
+    }
+    readable->holes_hide_keys = !are_harmless;
+    return error;
+}
+
+static int losses_report(struct warm_readable *readable)
+{
+    int error = 0;
+    for (size_t i = 0; i < readable->view->runs->n && error == 0; i++) {
+        error = holes_find(readable, i);
+    }
+    error = error == 0 && readable->n_holes > 0 ? holes_weigh(readable) : error;
+    readable->reports = true;
+    for (size_t i = 0; i < readable->n_holes && error == 0; i++) {
+        hole_report(readable, &readable->holes[i], TIERS_SPACE_USER);
+        hole_report(readable, &readable->holes[i], TIERS_SPACE_SYSTEM);
+    }
+    error = error ? error : keys_pass(readable);
+    readable->reports = false;
+    /* Keys are wrong or missing, and nothing tells which. */
+    return error == 0 && !readable->holes_hide_keys && readable->n_unknown == 0 &&
+                   !readable->is_inexact && !adds_up(readable)
+               ? TIERS_CORRUPT
+               : error;
+}
+
+int warm_readable_open(struct warm_copy *copy, const struct tiers_salvage_options *options,
+                       struct warm_readable **ret_readable, bool *ret_lacks_vital)
+{
+    struct warm_readable *readable = calloc(1, sizeof(*readable));
+    if (readable == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    readable->options = options;
+    readable->copy = copy;
+    readable->view = warm_read_view(warm_copy_read(copy));
+    readable->view->passes_damage = true;
+    readable->is_inexact = warm_is_inexact(readable->view->warm);
+    readable->is_damaged = readable->view->warm->has_damaged_pages || readable->is_inexact;
+    warm_copy_position(copy, &readable->position);
+    int error = losses_report(readable);
+    error = error                   ? error
+            : readable->lacks_vital ? TIERS_CORRUPT
+            : readable->is_damaged  ? 0
+                                    : TIERS_NOT_FOUND;
+    *ret_lacks_vital = readable->lacks_vital;
+    if (error) {
+        readable->view->passes_damage = false;
+        warm_readable_close(readable);
+        return error;
+    }
+    *ret_readable = readable;
+    return 0;
+}
+
+void warm_readable_close(struct warm_readable *readable)
+{
+    if (readable != NULL) {
+        free(readable->holes);
+        free(readable);
+    }
+}
+
+int warm_readable_pass(struct warm_readable *readable, warm_readable_keep keep, void *context,
+                       uint64_t *ret_state_hash)
+{
+    readable->keep = keep;
+    readable->context = context;
+    const int error = keys_pass(readable);
+    *ret_state_hash = readable->state_hash;
+    return error;
+}
+
+bool warm_readable_lacks_kept(const struct warm_readable *readable)
+{
+    return readable->lacks_kept;
+}
