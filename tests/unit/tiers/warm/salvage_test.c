@@ -7,6 +7,8 @@
 #include "tiers/salvage.h"
 #include "tiers/warm/item.h"
 #include "tiers/warm/merge.h"
+#include "tiers/warm/private.h"
+#include "tiers/warm/readable.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -168,6 +170,42 @@ static void on_loss(void *context, const struct tiers_loss *loss)
     }
 }
 
+static int digest_note(void *context, enum tiers_space space, const MDB_val *key,
+                       const struct warm_item *item)
+{
+    char number[5] = "";
+    if (space == TIERS_SPACE_USER && !warm_item_is_lost(item)) {
+        memcpy(number, (const char *)key->mv_data + 1, 4);
+        ((uint64_t *)context)[strtoul(number, NULL, 10)] = item->digest;
+    }
+    return 0;
+}
+
+/* A checkpoint sends the rows of a pass, and the cold records that a look-up finds. */
+static void lookups_expect(const struct tiers_salvage_options *options)
+{
+    uint64_t digests[KEYS] = {0}, state_hash;
+    struct warm_readable *readable = NULL;
+    struct warm_copy *copy = NULL;
+    struct warm *warm = NULL;
+    bool lacks_vital;
+    char text[256];
+    assert_int_equal(warm_open_damaged(options->warm_dir, &warm, text, sizeof(text)), 0);
+    assert_int_equal(warm_copy_open(warm, &copy), 0);
+    if (warm_readable_open(copy, options, &readable, &lacks_vital) == 0) {
+        assert_int_equal(warm_readable_pass(readable, digest_note, digests, &state_hash), 0);
+        for (size_t i = 0; i < KEYS; i++) {
+            const MDB_val key = warm_val(key_of(i), 5);
+            struct warm_item item;
+            const int error = warm_readable_get(readable, TIERS_SPACE_USER, &key, &item);
+            assert_int_equal(error == 0 && !warm_item_is_lost(&item) ? item.digest : 0, digests[i]);
+        }
+    }
+    warm_readable_close(readable);
+    warm_copy_close(copy);
+    warm_close(warm);
+}
+
 static int salvage(struct fixture *f, bool is_preview)
 {
     const struct tiers_salvage_options options = {f->folder, is_preview, role_of,
@@ -176,6 +214,7 @@ static int salvage(struct fixture *f, bool is_preview)
         warm_close(f->warm);
         f->warm = NULL;
     }
+    lookups_expect(&options);
     story.n_keys_lost = story.n_ranges = story.n_records = 0;
     return tiers_salvage(&options, f->text, sizeof(f->text));
 }
