@@ -50,6 +50,7 @@ struct damage {
     uint64_t n_found, n_repaired;
     bool has_missed;
     atomic_bool in_index;
+    _Atomic uint64_t index_findings;
     struct tiers_hidden hidden[TIERS_HIDDEN_MAX];
     size_t n_hidden;
 };
@@ -249,10 +250,16 @@ void damage_index_note(struct tiers *tiers)
 {
     struct damage *damage = tiers->damage;
     pthread_mutex_lock(&damage->mutex);
+    damage->index_findings++;
     if (!atomic_exchange(&damage->in_index, true) && damage->found != NULL) {
         damage->found(damage->context);
     }
     pthread_mutex_unlock(&damage->mutex);
+}
+
+uint64_t damage_index_findings(const struct damage *damage)
+{
+    return damage->index_findings;
 }
 
 void damage_hidden_note(struct damage *damage, const struct tiers_hidden *hidden)

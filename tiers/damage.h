@@ -34,6 +34,8 @@ size_t damage_failing(struct damage *damage, struct tiers_damaged *ret_damaged, 
 
 /* See tiers_index_is_damaged. */
 void damage_index_note(struct tiers *tiers);
+/* Counts the calls of that function. */
+uint64_t damage_index_findings(const struct damage *damage);
 /* See tiers_index_hidden. */
 void damage_hidden_note(struct damage *damage, const struct tiers_hidden *hidden);
 /* Whether the mover goes on after this error of the index. If so, the damage is noted. */

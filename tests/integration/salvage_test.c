@@ -292,12 +292,48 @@ static void a_damaged_key_of_a_lease_leads_to_the_salvage(void **state)
     TIERKV(1, "--salvage", cluster, "health");
     TIERKV(3, "--salvage", cluster, "backup", file);
     cluster_wait_logged(cluster, 0, "an internal record", 1);
+    TIERKV(0, "lacks what", cluster, "backup", file, "--skip-damaged");
+    struct cluster *restored = cluster_restore(1);
+    expect(NODE(restored, 0), "GET /lease/7", 200, "");
+    cluster_stop(restored);
     cluster_node_stop(cluster, 0);
 
     salvage_set(cluster, "on");
     cluster_node_run(cluster, 0);
-    assert_int_equal(cluster_logged(cluster, 0, "name=7"), 1);
+    assert_int_equal(cluster_logged(cluster, 0, "name=7"), 2); /* By the backup, too */
     expect(NODE(cluster, 0), "GET /lease/7", 200, "");
+    cluster_stop(cluster);
+}
+
+static void a_lease_ends_without_its_damaged_record(void **state)
+{
+    struct cluster *cluster = cluster_start(1, (const char *const[]){"--flush-interval=1m", NULL});
+    (void)state;
+    expect(NODE(cluster, 0), "POST /lease {'lease':'7','ttl':'1h'}", 200, "");
+    for (int i = 0; i < 10; i++) {
+        expect(NODE(cluster, 0), "PUT /key/leased-key-number-%d?lease=7 x", 200, "", i);
+    }
+    cluster_node_stop(cluster, 0);
+    harm(cluster, "leased-key-number-5", 19, 0, DAMAGE_FLIP);
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "DELETE /lease/7", 200, "");
+    for (int i = 0; i < 10; i++) {
+        expect(NODE(cluster, 0), "GET /key/leased-key-number-%d", i == 5 ? 200 : 404, "", i);
+    }
+    cluster_stop(cluster);
+}
+
+static void later_damage_is_named_too(void **state)
+{
+    struct cluster *cluster = filled();
+    (void)state;
+    harm(cluster, value_of(50), VALUE_BYTES, -1, DAMAGE_FLIP);
+    cluster_node_run(cluster, 0);
+    WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.warm_scrubs") > 0);
+    harm(cluster, value_of(150), VALUE_BYTES, -1, DAMAGE_FLIP);
+    assert_int_equal(keys_expect(cluster, 500), 2);
+    eventually(NODE(cluster, 0), "GET /status", 200,
+               "{'damage':{'hidden':[{'key':'k050'},{'key':'k150'}]}}");
     cluster_stop(cluster);
 }
 
@@ -331,6 +367,8 @@ int main(void)
         TEST(hidden_keys_do_not_stop_leases_and_expiry),
         TEST(damaged_records_are_named_and_given_up),
         TEST(a_damaged_key_of_a_lease_leads_to_the_salvage),
+        TEST(a_lease_ends_without_its_damaged_record),
+        TEST(later_damage_is_named_too),
         TEST(root_replaces_a_lost_administrator),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -134,7 +134,7 @@ static void generation_done(struct tiers *tiers, struct dirty_generation *genera
     mover_kept_flushed(tiers, position.index, flushed->kept_lost);
     generation_clean(tiers, generation);
     dirty_done(tiers->dirty, generation);
-    if (warm_is_inexact(tiers->warm)) {
+    if (warm_is_inexact(tiers->warm) && !tiers_index_is_damaged(tiers)) {
         damage_index_note(tiers);
     }
     engine_count(&tiers->counters.flushes, 1);

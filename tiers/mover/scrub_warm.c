@@ -6,12 +6,16 @@
  * Failures: damage in the structure may hide keys, and writes may spread it. So the engine stops,
  * and names the page. It may endure a damaged block or item. A damaged value is listed for repair. The pass pauses while many wait for that.
  */
+#include "base/number.h"
 #include "damage.h"
 #include "mover/private.h"
 #include "warm/scrub.h"
 
 /* Bytes read in one step, page by page. */
 #define STEP_BYTES (256u << 10)
+/* Between early passes. It grows, because readers meet the same damage again and again. */
+#define HURRY_PAUSE_MS     1000
+#define HURRY_PAUSE_MS_MAX 600000
 
 void mover_scrub_warm_open(struct mover *mover)
 {
@@ -30,6 +34,7 @@ void mover_scrub_warm_close(struct mover *mover)
 static void warm_pass_end(struct mover *mover)
 {
     mover->scrub_warm.pass_ms = mover_scrub_next_ms(mover, mover->scrub_warm.pass_ms);
+    mover->scrub_warm.hurry_ms = engine_now_ms(mover->tiers) + mover->scrub_warm.hurry_pause_ms;
     engine_count(&mover->tiers->counters.warm_scrubs, 1);
     mover_scrub_warm_close(mover);
 }
@@ -49,6 +54,8 @@ static void pages_tell(struct mover *mover, const struct warm_scrub_piece *pages
         engine_count(&tiers->counters.checksum_errors, 1);
         engine_event(tiers, TIERS_EVENT_ERROR, "warm_index_damaged", "%s",
                      warm_scrub_error_text(mover->scrub_warm.pass));
+    }
+    if (pages->index_damaged && !tiers_index_is_damaged(tiers)) {
         damage_index_note(tiers);
     }
     const uint64_t n_live = pages->values_damaged - pages->values_hidden;
@@ -76,9 +83,12 @@ bool mover_scrub_warm_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
     struct mover_scrub_warm *scrub = &mover->scrub_warm;
-    /* Only the scrubber can tell whether damage that others have met can be endured. */
-    if (!scrub->has_hurried && tiers->options.repairs && tiers_index_is_damaged(tiers)) {
-        scrub->has_hurried = true;
+    /* Only the scrubber can tell whether damage that others have met can be endured, and which keys it hides. */
+    if (scrub->pass == NULL && tiers->options.repairs && engine_now_ms(tiers) >= scrub->hurry_ms &&
+        scrub->findings_seen != damage_index_findings(tiers->damage)) {
+        scrub->findings_seen = damage_index_findings(tiers->damage);
+        scrub->hurry_pause_ms =
+            number_least(2 * scrub->hurry_pause_ms + HURRY_PAUSE_MS, HURRY_PAUSE_MS_MAX);
         scrub->pass_ms = engine_now_ms(tiers);
     }
     if (engine_now_ms(tiers) < scrub->pass_ms ||

@@ -11,7 +11,8 @@ struct warm_scrub;
 struct mover_scrub_warm {
     struct warm_scrub *pass; /* NULL: none is active */
     uint64_t pass_ms;        /* Start of the current or next one */
-    bool has_hurried;
+    /* Passes that come early, because others have met damage */
+    uint64_t findings_seen, hurry_ms, hurry_pause_ms;
 };
 
 void mover_scrub_warm_open(struct mover *mover);

@@ -92,7 +92,7 @@
       "etcdserver: the stored value is damaged, and its repair waits for a member that does not "  \
       "answer: try again")                                                                         \
     X(ETCD_INDEX_DAMAGED, 14,                                                                      \
-      "etcdserver: the index of this member is damaged: ask another member, or restore a backup "  \
+      "etcdserver: the index of this member is damaged: ask another member, or see tierkv health " \
       "if there is none")                                                                          \
     X(ETCD_STOPPED, 14, "etcdserver: server stopped")                                              \
     X(ETCD_UNAVAILABLE, 14, "etcdserver: not capable")

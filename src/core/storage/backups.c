@@ -190,7 +190,8 @@ static int lost_note(void *context, const struct tiers_damaged *lost)
     size_t at = strlen(turn->names);
     if (lost->space != TIERS_SPACE_USER) {
         turn->lost_record = salvage_row_kind(lost->key, lost->key_len);
-        return 0;
+        /* A restored node could not clear it. The next snapshot gives it up. */
+        return turn->snapshot->head.may_lack_values ? TIERS_CORRUPT : 0;
     }
     if (turn->n_lost++ > 0 && at + lost->key_len + 2 >= NAMES_BYTES) {
         return 0;
@@ -253,10 +254,11 @@ static struct failure failure_of(const struct turn *turn, int error)
     }
     if (error == TIERS_CORRUPT && turn->lost_record != NULL && needs_all) {
         failure.kind = BACKUP_PIECE_DAMAGED;
-        snprintf(failure.text, sizeof(failure.text),
-                 "no good copy of a damaged record of the node's own (%s): a single node needs a "
-                 "restart with --salvage=preview",
-                 turn->lost_record);
+        snprintf(
+            failure.text, sizeof(failure.text),
+            "no good copy of a damaged record of the node's own (%s): --skip-damaged backs up all "
+            "the rest, and a single node needs a restart with --salvage=preview",
+            turn->lost_record);
     } else if (error == TIERS_CORRUPT && turn->n_lost > 0 && needs_all) {
         failure.kind = BACKUP_PIECE_DAMAGED;
         snprintf(failure.text, sizeof(failure.text),
@@ -280,6 +282,20 @@ static struct failure failure_of(const struct turn *turn, int error)
     return failure;
 }
 
+static bool needs_salvage(struct tiers *tiers)
+{
+    struct tiers_stats stats;
+    tiers_stats(tiers, &stats);
+    struct tiers_damaged *lost = calloc(stats.lost_values + 1, sizeof(*lost));
+    bool is_needed = tiers_index_is_damaged(tiers);
+    for (size_t i = lost != NULL ? tiers_repair_lost(tiers, lost, stats.lost_values) : 0; i > 0;
+         i--) {
+        is_needed |= lost[i - 1].space != TIERS_SPACE_USER;
+    }
+    free(lost);
+    return is_needed;
+}
+
 /* Everything that was acknowledged before the request is in the snapshot. */
 static int snapshot_take(struct snapshot *snapshot)
 {
@@ -301,7 +317,7 @@ static int snapshot_take(struct snapshot *snapshot)
     if (snapshot->head.may_lack_values) {
         tiers_checkpoint_allow_lost(snapshot->checkpoint);
     }
-    snapshot->skips_hidden = snapshot->head.may_lack_values && tiers_index_is_damaged(tiers);
+    snapshot->skips_hidden = snapshot->head.may_lack_values && needs_salvage(tiers);
     if (snapshot->skips_hidden) {
         if ((error = salvage_checkpoint(snapshot->checkpoint, &snapshot->losses)) != 0) {
             tiers_checkpoint_close(snapshot->checkpoint);

@@ -56,7 +56,8 @@ static void losses_begin(struct salvage_losses *losses)
 
 static void losses_log(const struct salvage_losses *losses, const char *message)
 {
-    log_warning(message, LOG_U64("keys", losses->keys), LOG_U64("ranges", losses->ranges),
+    log_warning(message, LOG_U64("keys", losses->keys),
+                LOG_U64("ranges_of_unknown_keys", losses->ranges),
                 LOG_U64("records", losses->records));
 }
 

@@ -2,6 +2,7 @@
 #include "state/machine/lease.h"
 
 #include "base/bytes.h"
+#include "base/number.h"
 #include "state/machine/session.h"
 
 #include <assert.h>
@@ -35,6 +36,47 @@ static int rows_scan(struct store *store, enum store_row row, uint64_t first, ui
     struct row_key to = row_key(end != 0 ? row : (enum store_row)(row + 1), end);
     return tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, from.bytes, sizeof(from.bytes), to.bytes,
                       end != 0 ? sizeof(to.bytes) : 1, visit, context);
+}
+
+struct key_rows {
+    int (*visit)(void *context, const struct tiers_row *row); /* NULL: it only passes one row */
+    void *context;
+    unsigned char from[STORE_ROW_KEY_BYTES + 1]; /* Behind the last row */
+    size_t from_len;
+};
+
+static int key_row_visit(void *context, const struct tiers_row *row)
+{
+    struct key_rows *scan = context;
+    memset(scan->from, 0, sizeof(scan->from));
+    memcpy(scan->from, row->key, number_least(row->key_len, STORE_ROW_KEY_BYTES));
+    scan->from_len = sizeof(scan->from);
+    return scan->visit != NULL ? scan->visit(scan->context, row) : 1;
+}
+
+/* As rows_scan, for rows that name a key. A sole member passes those whose value is damaged, so their keys stay. */
+static int key_rows_scan(struct store *store, enum store_row row, uint64_t first, uint64_t end,
+                         int (*visit)(void *context, const struct tiers_row *row), void *context,
+                         bool *ret_has_passed)
+{
+    const struct row_key from = row_key(row, first),
+                         to = row_key(end != 0 ? row : (enum store_row)(row + 1), end);
+    const size_t to_len = end != 0 ? sizeof(to.bytes) : 1;
+    struct key_rows scan = {.context = context, .from_len = sizeof(from.bytes)};
+    memcpy(scan.from, from.bytes, sizeof(from.bytes));
+    for (*ret_has_passed = false;; *ret_has_passed = true) {
+        const struct key_rows start = scan;
+        scan.visit = visit;
+        const int error = tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, start.from, start.from_len,
+                                     to.bytes, to_len, key_row_visit, &scan);
+        const struct key_rows last = scan;
+        scan.visit = NULL;
+        if (!store_endures(store, error) ||
+            tiers_scan_keys(store->tiers, TIERS_SPACE_SYSTEM, last.from, last.from_len, to.bytes,
+                            to_len, key_row_visit, &scan) != 1) {
+            return error;
+        }
+    }
 }
 
 /* ---- Leases ---- */
@@ -224,7 +266,13 @@ static int keys_collect_up_to(struct store *store, uint64_t id, size_t bytes_max
         ret_ending->n_max -= store->n_ended;
         ret_ending->bytes_max = bytes_max > store->ended_bytes ? bytes_max - store->ended_bytes : 0;
     }
-    return lease_keys(store, id, key_collect, ret_ending);
+    bool has_passed;
+    const int more = key_rows_scan(store, STORE_ROW_LEASE_KEY, id, id + 1, visit_key,
+                                   &(struct key_each){key_collect, ret_ending}, &has_passed);
+    if (has_passed) {
+        (void)store_revision(store); /* As the deletion has, if this is a replay */
+    }
+    return more;
 }
 
 /* The keys that the present command ends. 1: the lease has more. */
@@ -352,7 +400,9 @@ int lease_expiring(struct store *store, uint64_t until_ms, size_t n_max, state_e
                    void *context)
 {
     struct expiring expiring = {.n_max = n_max, .until_ms = until_ms, .first_ms = UINT64_MAX};
-    int error = rows_scan(store, STORE_ROW_EXPIRES, 0, 0, visit_expiring, &expiring);
+    bool has_passed;
+    int error =
+        key_rows_scan(store, STORE_ROW_EXPIRES, 0, 0, visit_expiring, &expiring, &has_passed);
     error = error > 0 ? 0 : error;
     assert(error != 0 || expiring.keys.n % 2 == 0);
     if (error == 0) {

@@ -72,7 +72,7 @@
       "backup, or tierkvd --salvage=preview.")                                                     \
     X(INDEX_CORRUPT, "disk_corrupt", false,                                                        \
       "Check the disk. With other members the node fetches their state. On a single node, run "    \
-      "tierkv backup --skip-damaged, then restart it with tierkvd --salvage=preview.")             \
+      "tierkv backup --skip-damaged at once, then restart it with tierkvd --salvage=preview.")     \
     X(HISTORY_CORRUPT, "history_damaged", false,                                                   \
       "Wait while it copies them from another member, and check the disk of cold-dir. Without a "  \
       "copy, those changes are gone.")                                                             \
@@ -337,6 +337,7 @@ static void hidden_judge(struct judge *judge, const json_t *places)
             }
         }
     }
+    fputs(json_array_size(places) > 0 ? "; the scrubber may find more" : "", out);
     judge->no_memory |= fclose(out) != 0;
     note(judge, FINDING_INDEX_CORRUPT, "its index is damaged, so some keys cannot be read%s",
          names != NULL ? names : "");
