@@ -1,6 +1,7 @@
 /* tierkv history: one line for each version of a key. */
 #include "client/cli/options.h"
 #include "client/cli/rules/rulebook.h"
+#include "client/library/call.h"
 #include "client/library/row.h"
 
 #include <inttypes.h>
@@ -8,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+
+#define VALUE_COLUMNS_MIN 12
 
 /* Widths of the columns of who made a change, from where, and why. 0: no version knows it. */
 struct widths {
@@ -29,6 +32,40 @@ static int width_for(int width, const char *text)
     return characters_count(text) > width ? characters_count(text) : width;
 }
 
+/* The mark by which a copy from etcd or Consul knows its own writes. It names no person. */
+static bool is_mark_of_copy(const char *author)
+{
+    int n = 0;
+    return sscanf(author, "import %*s %*16[0-9a-f]%n", &n) == 0 && n > 16 && author[n] == '\0' &&
+           author[n - 17] == ' ';
+}
+
+/* Escaped; a byte takes at most four. */
+struct reason {
+    char text[4 * (CALL_BY_BYTES_MAX + CALL_NOTE_BYTES_MAX) + sizeof("by : ")];
+};
+
+/* The author shares the column of the note, so that scripts find the other columns in their places. */
+static struct reason reason_of(const json_t *root, size_t i)
+{
+    const json_t *version = json_array_get(json_object_get(root, "versions"), i);
+    const char *author = row_text(version, "by"), *note = row_text(version, "note");
+    struct reason reason = {""};
+    FILE *out = fmemopen(reason.text, sizeof(reason.text) - 1, "w");
+
+    if (out == NULL) {
+        return reason;
+    }
+    if (*author != '\0' && !is_mark_of_copy(author)) {
+        fputs("by ", out);
+        cli_write_line(out, author, strlen(author), SIZE_MAX);
+        fputs(*note != '\0' ? ": " : "", out);
+    }
+    cli_write_line(out, note, strlen(note), SIZE_MAX);
+    fclose(out);
+    return reason;
+}
+
 /* Returns the number of columns. */
 static int cell_print(const char *text, int width)
 {
@@ -41,8 +78,8 @@ static int cell_print(const char *text, int width)
     return width + 2;
 }
 
-static void version_print(const struct tierkv_key_version *version, struct widths widths,
-                          size_t columns, bool is_hidden)
+static void version_print(const struct tierkv_key_version *version, const char *reason,
+                          struct widths widths, size_t columns, bool is_hidden)
 {
     char when[32] = "-";
     time_t seconds = (time_t)(version->time_ms / 1000);
@@ -54,7 +91,13 @@ static void version_print(const struct tierkv_key_version *version, struct width
     int used = printf("%-10" PRIu64 "  %-19s  ", version->revision, when);
     used += cell_print(version->user, widths.user);
     used += cell_print(version->from, widths.from);
-    used += cell_print(version->note, widths.note);
+    if (widths.note > 0) {
+        reason = *reason != '\0' ? reason : "-";
+        printf("%s%*s  ", reason, widths.note - characters_count(reason), "");
+        used += widths.note + 2;
+        /* After a long note, a line that wraps is better than one without the value. */
+        used = columns < (size_t)used + VALUE_COLUMNS_MIN ? 0 : used;
+    }
     if (version->deleted) {
         puts("(deleted)");
     } else if (is_hidden || version->secret) {
@@ -64,17 +107,6 @@ static void version_print(const struct tierkv_key_version *version, struct width
                        columns > (size_t)used ? columns - (size_t)used : 1);
         putchar('\n');
     }
-}
-
-static void missed_delete_tell(const struct tierkv_versions *versions)
-{
-    json_t *root = json_loads(versions->json, JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, NULL);
-
-    if (json_is_true(json_object_get(root, "deleted"))) {
-        fputs("tierkv: the key was deleted after these versions; the history lacks that change\n",
-              stderr);
-    }
-    json_decref(root);
 }
 
 /* As the server lists versions that it withholds. */
@@ -116,17 +148,24 @@ int cli_run_history(struct cli *cli, char **arguments, int n)
     if (cli->json) {
         code = is_hidden ? masked_print(versions->json) : cli_print_text(versions->json);
     } else {
+        json_t *root = row_json_load(versions->json, strlen(versions->json));
         struct widths widths = {0};
         for (size_t i = 0; i < versions->n; i++) {
             widths.user = width_for(widths.user, versions->versions[i].user);
             widths.from = width_for(widths.from, versions->versions[i].from);
-            widths.note = width_for(widths.note, versions->versions[i].note);
+            widths.note = width_for(widths.note, reason_of(root, i).text);
         }
         for (size_t i = 0; i < versions->n; i++) {
-            version_print(&versions->versions[i], widths, columns, is_hidden);
+            version_print(&versions->versions[i], reason_of(root, i).text, widths, columns,
+                          is_hidden);
         }
         code = cli_print_finish();
-        missed_delete_tell(versions);
+        if (json_is_true(json_object_get(root, "deleted"))) {
+            fputs(
+                "tierkv: the key was deleted after these versions; the history lacks that change\n",
+                stderr);
+        }
+        json_decref(root);
         if (versions->next != 0) {
             fprintf(stderr, "tierkv: there are older versions: --before %" PRIu64 "\n",
                     versions->next);

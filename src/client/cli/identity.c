@@ -3,10 +3,12 @@
 #include "client/cli/identity.h"
 
 #include "base/progress.h"
+#include "base/utf8.h"
 #include "client/cli/options.h"
 #include "client/cli/secret.h"
 #include "client/library/call.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -68,10 +70,59 @@ static int password_complete(struct cli *cli, bool may_ask)
     return code;
 }
 
+/* The server would refuse it too, but only at the first write, and not in a dry run. */
+static bool remark_check(const struct cli *cli, const char *option, size_t bytes_max,
+                         const char *advice)
+{
+    const char *text = cli_item(cli, option);
+    const size_t n = text != NULL ? strlen(text) : 0;
+    if (n > bytes_max) {
+        fprintf(stderr, "tierkv: --%s has %zu bytes, but the history keeps at most %zu%s\n", option,
+                n, bytes_max, advice);
+        return false;
+    }
+    if (n > 0 && utf8_prefix(text, n) < n) {
+        fprintf(stderr, "tierkv: --%s is not UTF-8\n", option);
+        return false;
+    }
+    return true;
+}
+
+static int remarks_check(const struct cli *cli)
+{
+    if (cli_item(cli, "by") != NULL && (cli->from_etcd != NULL || cli->from_consul != NULL)) {
+        return cli_usage_error("a copy from etcd or Consul records its source as the author; use "
+                               "--note instead of --by",
+                               "");
+    }
+    return remark_check(cli, "by", CALL_BY_BYTES_MAX, "") &&
+                   remark_check(cli, "note", CALL_NOTE_BYTES_MAX,
+                                ". For a commit, try git log -1 --format='%h %s'")
+               ? CLI_OK
+               : CLI_USAGE;
+}
+
+/* Percent-encoding lets any text pass as one header, also one with line breaks. */
+static void remark_encode(const struct cli *cli, const char *option, char *header, size_t size)
+{
+    const char *text = cli_item(cli, option);
+    if (text == NULL || *text == '\0') {
+        return;
+    }
+    size_t n = (size_t)snprintf(header, size, "tierkv-%s: ", option);
+    for (const unsigned char *at = (const void *)text; *at != '\0' && n + 3 < size; at++) {
+        n += (size_t)snprintf(header + n, size - n, *at < 0x80 && isalnum(*at) ? "%c" : "%%%02X",
+                              *at);
+    }
+}
+
 int identity_read(struct cli *cli, bool may_ask)
 {
     struct tierkv_security *security = &cli->security;
     security->size = sizeof(*security);
+    if (remarks_check(cli) != CLI_OK) {
+        return CLI_USAGE;
+    }
     if ((security->token != NULL) + (cli->token_file != NULL) + (security->user != NULL) > 1) {
         return cli_usage_error("give only one of --token, --token-file and --user", "");
     }
@@ -129,6 +180,8 @@ int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t 
     if (status == 0) {
         const bool has_password = cli->password_file != NULL;
         (*ret_client)->wait_tell = wait_tell;
+        remark_encode(cli, "by", (*ret_client)->by, sizeof((*ret_client)->by));
+        remark_encode(cli, "note", (*ret_client)->note, sizeof((*ret_client)->note));
         rotation_begin(*ret_client,
                        (struct rotation){
                            .secret_path = has_password ? cli->password_file : cli->token_file,

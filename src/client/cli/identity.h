@@ -12,8 +12,8 @@ void identity_close(struct cli *cli);
 /* identity_read(), and then opens cli->client. An exit code; failures are reported. */
 int identity_connect(struct cli *cli);
 
-/* Another client with the identity of the command line. It reads replaced files of credentials again. Returns 0 or
- * a TIERKV_ code. */
+/* Another client with the identity of the command line, and its --by and --note. It reads replaced files of
+ * credentials again. Returns 0 or a TIERKV_ code. */
 int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t timeout_ms,
                          struct tierkv_client **ret_client);
 

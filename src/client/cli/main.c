@@ -128,7 +128,7 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
     }
     const struct cli_verb *verb = at < argc ? cli_verb_find(argv[at]) : NULL;
     bool all_read = at > 0 && strcmp(argv[at - 1], "--") == 0;
-    const bool has_items = cli->n_items > 0;
+    const size_t n_early = cli->n_items;
     *ret_verb = verb;
     *ret_first = at + 1;
     if (verb != NULL && !all_read) {
@@ -157,9 +157,13 @@ static int command_line_read(struct cli *cli, int argc, char **argv,
         return cli_usage_error("unknown command ", argv[at]);
     }
     /* Before the verb, nobody knew whose option it was. */
-    if (has_items && strcmp(verb->name, "user") != 0 && strcmp(verb->name, "role") != 0 &&
-        strcmp(verb->name, "rule") != 0) {
-        return cli_usage_error("only user and role take --", cli->items[0].option);
+    for (size_t i = 0; i < n_early; i++) {
+        const char *option = cli->items[i].option;
+        if (strcmp(option, "note") != 0 && strcmp(option, "by") != 0 &&
+            strcmp(verb->name, "user") != 0 && strcmp(verb->name, "role") != 0 &&
+            strcmp(verb->name, "rule") != 0) {
+            return cli_usage_error("only user and role take --", option);
+        }
     }
     if (!cli_options_hold(cli, verb)) {
         return CLI_USAGE;

@@ -11,6 +11,10 @@
 /* Of a client without `long_keys`. */
 #define CALL_SHORT_KEY_BYTES_MAX 511
 
+/* The server's limits, which count before the percent-encoding. */
+#define CALL_BY_BYTES_MAX   ((size_t)64)
+#define CALL_NOTE_BYTES_MAX ((size_t)200)
+
 struct tierkv_client {
     struct exchange *exchange;
     struct endpoints endpoints;
@@ -31,7 +35,9 @@ struct tierkv_client {
      * once more, and the server carries it out once. */
     char once[64];
     bool repeat;
-    char by[80]; /* A header that names the author of all writes in the history; empty: none */
+    /* The headers that give all writes an author and a reason in the history; empty: none */
+    char by[sizeof("tierkv-by: ") + 3 * CALL_BY_BYTES_MAX];
+    char note[sizeof("tierkv-note: ") + 3 * CALL_NOTE_BYTES_MAX];
     char error_text[1536];
     /* Is told the reason of the first wait at a rate limit. May be NULL */
     void (*wait_tell)(const char *reason);

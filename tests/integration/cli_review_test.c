@@ -1,0 +1,82 @@
+/* What a reviewer and an operator read: authors and notes, changed lines, and layers of settings. Each case is a
+ * shell script in a common folder. */
+#include "lib/cluster.h"
+#include "lib/http.h"
+#include "lib/process.h"
+#include "lib/temp_folder.h"
+#include "lib/test.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+static struct cluster *cluster;
+static char folder[TEMP_FOLDER_PATH_BYTES];
+
+/* The script must end with the status, and have the text in its output or its errors. `t` runs tierkv. */
+static void expect(const char *script, int status, const char *text)
+{
+    struct process_result result =
+        process_run_list(300000, "/bin/bash", "-ec",
+                         "exec 2>&1; t() { \"$0\" -t 60s \"$@\"; }; cd \"$1\"; eval \"$2\"",
+                         TIERKV_PATH, folder, script, NULL);
+    if (result.status != status || strstr(result.output, text) == NULL) {
+        fail_msg("%s: status %d: %s", script, result.status, result.output);
+    }
+    process_result_free(&result);
+}
+
+static void each_write_records_author_and_note(void **state)
+{
+    expect(
+        "w() { t \"$@\" --by Zoë --note \"$1\"; t history n/a --limit 1 | grep \"by Zoë: $1 \"; };"
+        "w put n/a '{}'; w patch n/a '{\"b\":1}'; EDITOR='sed -i s/1/2/' w edit n/a; w del n/a;"
+        "r=$(t put n/a 1 | tr -dc 0-9); echo a=2 >n.env; w import n.env --into n;"
+        "w rollback n/a $r; w del n/ --prefix; w rollback n/ $r --prefix;"
+        "echo '{\"then\":[{\"put\":\"n/a\",\"value\":\"3\"}]}' | w txn -",
+        0, "");
+    expect("seq -f K%g=1 4200 >n.env; t --note steps import n.env --into s --in-steps;"
+           "t history s/K1 | grep steps; t history s/K999 | grep steps",
+           0, "");
+    expect("t put n/b 1; t put n/b 2 --by ann --note ''; t history n/b", 0, "  by ann  2\n");
+    expect("t put n/c 1 --by 'import etcd 0123456789abcdef'; t history n/c | grep -c import", 1,
+           "0");
+}
+
+static void a_note_is_any_text_or_is_refused(void **state)
+{
+    expect("t put o/a 1 --note $' \"a+b\" %41\\r\\ntierkv-by: x\\n'; t history o/a --json", 0,
+           "\"note\":\" \\\"a+b\\\" %41");
+    expect("t history o/a", 0, "   \"a+b\" %41\\x0d\\ntierkv-by: x\\n  1\n");
+    expect(
+        "n=$(printf 'é%.0s' {1..100}) b=$(printf 'é%.0s' {1..32}); t put o/a 2 --note $n --by $b;"
+        "t history o/a | grep \"by $b: $n  2\"",
+        0, "");
+    expect("t put o/b 1 --note $(printf %0201d 0)", 2, "--note has 201 bytes");
+    expect("t put o/b 1 --by $(printf %065d 0)", 2, "--by has 65 bytes");
+    expect("t put o/b 1 --by $'Zo\\xeb'", 2, "--by is not UTF-8");
+    expect("t import --from-etcd 127.0.0.1:1 --by ann", 2, "use --note");
+    expect("t get o/b", 1, "");
+}
+
+static int start(void **state)
+{
+    cluster = cluster_start(1, (const char *const[]){NULL});
+    temp_folder_make(folder);
+    return setenv("TIERKV_ENDPOINTS", cluster_endpoints(cluster), 1);
+}
+
+static int stop(void **state)
+{
+    cluster_stop(cluster);
+    temp_folder_remove(folder);
+    return 0;
+}
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_write_records_author_and_note),
+        cmocka_unit_test(a_note_is_any_text_or_is_refused),
+    };
+    return cmocka_run_group_tests(tests, start, stop);
+}
