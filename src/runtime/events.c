@@ -5,10 +5,29 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
-static struct event ring[EVENTS_MAX];
-static size_t n_added;
+static struct event events[EVENTS_MAX]; /* Newest first */
+static size_t n_events;
+
+/* The oldest event of the most frequent type. */
+static size_t dispensable_find(void)
+{
+    size_t found = 0, n_most = 0;
+
+    for (size_t i = 0; i < n_events; i++) {
+        size_t n = 0;
+        for (size_t newer = 0; newer <= i; newer++) {
+            n += strcmp(events[newer].type, events[i].type) == 0;
+        }
+        if (n >= n_most) {
+            found = i;
+            n_most = n;
+        }
+    }
+    return found;
+}
 
 void events_add(const char *type, const char *format, ...)
 {
@@ -20,18 +39,17 @@ void events_add(const char *type, const char *format, ...)
     va_end(arguments);
     pthread_mutex_lock(&mutex);
     event.time_ms = clock_wall_ms();
-    ring[n_added++ % EVENTS_MAX] = event;
+    const size_t n_moved = n_events < EVENTS_MAX ? n_events++ : dispensable_find();
+    memmove(events + 1, events, n_moved * sizeof(event));
+    events[0] = event;
     pthread_mutex_unlock(&mutex);
 }
 
 size_t events_copy(struct event ret_events[static EVENTS_MAX])
 {
-    size_t n = 0;
-
     pthread_mutex_lock(&mutex);
-    for (; n < n_added && n < EVENTS_MAX; n++) {
-        ret_events[n] = ring[(n_added - 1 - n) % EVENTS_MAX];
-    }
+    const size_t n = n_events;
+    memcpy(ret_events, events, n * sizeof(*events));
     pthread_mutex_unlock(&mutex);
     return n;
 }

@@ -1,5 +1,6 @@
 /* The latest events of this process that an operator wants to see at a glance. They are kept in
- * memory only; beyond EVENTS_MAX the oldest goes. Any thread. */
+ * memory only; beyond EVENTS_MAX the oldest of the most frequent type goes, so that switches of a
+ * policy do not push out elections. Any thread. */
 #ifndef TIERKV_RUNTIME_EVENTS_H
 #define TIERKV_RUNTIME_EVENTS_H
 

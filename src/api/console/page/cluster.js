@@ -17,7 +17,6 @@ import {card, icon, table} from './widgets.js';
 
 const NODES_EVERY_MS = 2000;
 const EVENTS_EVERY_MS = 10000;
-const EVENTS_MAX = 200;
 const ECHO_MS_MAX = 5000;
 const LINE_KINDS = ['ink', 'dashed', 'dotted'];
 
@@ -35,8 +34,7 @@ async function loadEvents(signal) {
   const reports = await Promise.all(members.map(member => ask('status/events', member, signal)));
   return reports.flatMap((report, i) => report?.events.map(event => ({...event, node: members[i].id})) ?? [])
     .sort((a, b) => b.time_ms - a.time_ms)
-    .filter((event, i, all) => !all.some((other, j) => j > i && echoes(event, other)))
-    .slice(0, EVENTS_MAX);
+    .filter((event, i, all) => !all.some((other, j) => j > i && echoes(event, other)));
 }
 
 /** @param {Event[]} events */

@@ -67,6 +67,23 @@ static void the_latest_events_stay(void **state)
     assert_string_equal(events[EVENTS_MAX - 1].message, "51");
 }
 
+static void frequent_events_do_not_push_out_rare_ones(void **state)
+{
+    struct event events[EVENTS_MAX];
+    size_t n_elections = 0;
+
+    events_add("election", "node1 leads");
+    for (int i = 1; i <= 2 * EVENTS_MAX; i++) {
+        events_add("policy", "%d", i);
+    }
+    assert_int_equal(events_copy(events), EVENTS_MAX);
+    assert_string_equal(events[0].message, "400");
+    for (size_t i = 0; i < EVENTS_MAX; i++) {
+        n_elections += strcmp(events[i].type, "election") == 0;
+    }
+    assert_int_equal(n_elections, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -74,6 +91,7 @@ int main(void)
         cmocka_unit_test(totals_reach_back_five_minutes),
         cmocka_unit_test(a_quantile_covers_only_its_step),
         cmocka_unit_test(the_latest_events_stay),
+        cmocka_unit_test(frequent_events_do_not_push_out_rare_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
