@@ -299,6 +299,7 @@ static void secret_values_are_masked(void **state)
            "'history j/s/key' 'history j/s/key --json'; do "
            "t $line | grep secret; t $line --show-secrets | grep -q hunter2; done; t get j/open",
            0, "\n2");
+    expect("t put .rollout/j/s/key hunter2; t history .rollout/j/s/key", 0, "(secret)");
     expect("as reader history j/s/key --show-secrets | tail -1", 0, "(secret)");
     expect("as reader diff j/ --revision $(<first)", 1,
            "+ j/open\t2\n- j/s/key\t(secret)\n+ j/s/key\t(secret)\n");

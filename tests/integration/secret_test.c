@@ -305,6 +305,28 @@ static void no_excerpt_report_or_log_has_a_value(void **state)
     cluster_stop(cluster);
 }
 
+static void a_candidate_of_a_rollout_is_as_secret_as_its_key(void **state)
+{
+    eventually(AS(rights.root, 0), "PUT /rules/web {'prefix':'web/','secret':true}", 200, "");
+    eventually(AS(rights.root, 0), "PUT /rules/all {'prefix':'','format':'json'}", 200, "");
+    const uint64_t at = write_text("PUT /key/.rollout/web/pw " LEAKED);
+    write_text("DELETE /key/.rollout/web/pw");
+    write_text("PUT /key/.rollout/web/end last");
+    eventually(AS(rights.root, 0), "DELETE /rules/all", 200, "");
+    for (size_t i = 0; i < NODES; i++) {
+        expect_withheld(i, "GET /key/.rollout/web/pw?revision=@", at, 403, "");
+        expect_withheld(i, "GET /key?prefix=.rollout/&revision=@", at, 410, "");
+        expect_withheld(i, "GET /history/.rollout/web/pw?limit=@", 9, 200, "~'secret':true");
+        expect_withheld(i, "GET /history?prefix=.rollout/&before=@", at + 1, 200, "~'secret':true");
+        expect_withheld(i, "GET /watch?prefix=.rollout/&after=@", at - 1, 200, "");
+        /* The range from . to / */
+        expect_withheld(i, "POST /v3/kv/range {'key':'Lg==','range_end':'Lw==','revision':@}", at,
+                        400, "~compacted");
+        eventually(WEB(i), "GET /v1/kv/.rollout/?recurse&index=%" PRIu64, 200, "", at - 1);
+        assert_false(has_leak(answer.body));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -312,6 +334,7 @@ int main(void)
         cmocka_unit_test(a_list_in_pages_ends_only_at_a_replaced_secret),
         cmocka_unit_test(a_watch_gets_each_value_of_its_time_but_no_earlier_one),
         cmocka_unit_test(a_long_replay_leaves_out_what_a_later_page_replaces),
+        cmocka_unit_test(a_candidate_of_a_rollout_is_as_secret_as_its_key),
         cmocka_unit_test(no_excerpt_report_or_log_has_a_value),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);

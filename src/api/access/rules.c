@@ -55,14 +55,21 @@ static void etag_add(h2o_req_t *req, uint64_t version)
 
 /* ---- Reading ---- */
 
-/* Whether the caller may read or write a key with the rule's prefix. */
-static bool is_visible(h2o_req_t *req, struct loop *loop, const struct rule *rule)
+static bool may_use(h2o_req_t *req, struct loop *loop, const char *prefix, size_t n)
 {
-    unsigned char end[RULE_PREFIX_BYTES_MAX];
-    struct scope scope = scope_keys(rule->prefix, rule->prefix_len, end,
-                                    grants_prefix_end(rule->prefix, rule->prefix_len, end));
+    unsigned char end[FORM_STAGE_BYTES + RULE_PREFIX_BYTES_MAX];
+    struct scope scope = scope_keys(prefix, n, end, grants_prefix_end(prefix, n, end));
     return authorize_part(loop_grants(loop), &caller_of(req)->identity, RIGHT_READ | RIGHT_WRITE,
                           &scope);
+}
+
+/* Whether the caller may read or write a key with the rule's prefix, or a candidate that it makes secret. */
+static bool is_visible(h2o_req_t *req, struct loop *loop, const struct rule *rule)
+{
+    char staged[FORM_STAGE_BYTES + RULE_PREFIX_BYTES_MAX];
+    memcpy(mempcpy(staged, FORM_STAGE, FORM_STAGE_BYTES), rule->prefix, rule->prefix_len);
+    return may_use(req, loop, rule->prefix, rule->prefix_len) ||
+           (rule->is_secret && may_use(req, loop, staged, FORM_STAGE_BYTES + rule->prefix_len));
 }
 
 /* Adds nothing until this node has counted the keys of this version of the rule. */

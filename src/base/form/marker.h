@@ -7,6 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 
+/* A rollout keeps the candidate for KEY in this folder, under the same name. */
+#define FORM_STAGE       ".rollout/"
+#define FORM_STAGE_BYTES (sizeof(FORM_STAGE) - 1)
+
 struct form_key {
     const char *key; /* Not empty */
     size_t key_len, value_len;

@@ -1,7 +1,9 @@
 /* See secret.h. */
 #include "core/kv/secret.h"
 
-#include "state/rules/rules.h"
+#include "state/rules/change.h"
+
+#include <string.h>
 
 static const struct scope cluster = {.shape = SCOPE_CLUSTER};
 
@@ -11,13 +13,22 @@ bool secret_hides(struct kv_call *call, struct kv_bytes key)
            !kv_has(call, RIGHT_ADMIN, cluster);
 }
 
-static bool overlaps(const struct rule *rule, const struct kv_span *span)
+static bool prefix_overlaps(struct kv_bytes prefix, const struct kv_span *span)
 {
-    const struct kv_bytes prefix = {rule->prefix, rule->prefix_len};
     const struct kv_bytes head = {span->from.at, span->from.n < prefix.n ? span->from.n : prefix.n};
 
     return bytes_compare(head, prefix) <= 0 &&
            (span->to.n == 0 || bytes_compare(prefix, span->to) < 0);
+}
+
+/* With the rule's keys, or with their candidates in a rollout. */
+static bool overlaps(const struct rule *rule, const struct kv_span *span)
+{
+    char staged[FORM_STAGE_BYTES + RULE_PREFIX_BYTES_MAX];
+
+    memcpy(mempcpy(staged, FORM_STAGE, FORM_STAGE_BYTES), rule->prefix, rule->prefix_len);
+    return prefix_overlaps((struct kv_bytes){rule->prefix, rule->prefix_len}, span) ||
+           prefix_overlaps((struct kv_bytes){staged, FORM_STAGE_BYTES + rule->prefix_len}, span);
 }
 
 bool secret_hides_some(struct kv_call *call, const struct kv_span *span)

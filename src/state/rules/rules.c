@@ -5,6 +5,7 @@
 #include "state/rules/rules.h"
 
 #include "base/key.h"
+#include "base/text.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -157,22 +158,35 @@ static bool has_suffix(const struct rule *rule, const char *key, size_t key_len)
                       memcmp(key + key_len - n, rule->suffix, n) == 0);
 }
 
-size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, size_t key_len,
-                   const struct rule *ret_matches[static RULES_MAX])
+static bool is_among(const struct rule *rule, const struct rule *const *rules, size_t n)
+{
+    while (n > 0 && rules[n - 1] != rule) {
+        n--;
+    }
+    return n > 0;
+}
+
+/* Adds to the `n_known` matches, and returns their new number. */
+static size_t matches_add(const struct rules *rules, unsigned kinds, const void *key,
+                          size_t key_len, const struct rule **matches, size_t n_known)
 {
     const unsigned char *bytes = key;
-    size_t n = 0;
+    const bool is_staged = text_begins(key, key_len, FORM_STAGE);
+    size_t n = n_known;
     if ((rules->kinds & kinds) == 0) {
-        return 0;
+        return n;
     }
     for (const struct rules_node *node = rules->nodes; node->depth <= key_len;) {
         struct rule *const *items = rules->items + node->first;
         if (node->n > 0 && node->depth > 0 && memcmp(key, items[0]->prefix, node->depth) != 0) {
             break;
         }
+        const unsigned wanted =
+            is_staged && node->depth < FORM_STAGE_BYTES ? kinds & (RULE_ROOM | RULE_SECRET) : kinds;
         for (size_t i = 0; i < node->n; i++) {
-            if ((items[i]->kinds & kinds) != 0 && has_suffix(items[i], key, key_len)) {
-                ret_matches[n++] = items[i];
+            if ((items[i]->kinds & wanted) != 0 && has_suffix(items[i], key, key_len) &&
+                !is_among(items[i], matches, n_known)) {
+                matches[n++] = items[i];
             }
         }
         const size_t next = node->depth < key_len ? node->next[bytes[node->depth]] : 0;
@@ -182,6 +196,16 @@ size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, s
         node = &rules->nodes[next];
     }
     return n;
+}
+
+size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, size_t key_len,
+                   const struct rule *ret_matches[static RULES_MAX])
+{
+    const size_t n = matches_add(rules, kinds, key, key_len, ret_matches, 0);
+    return text_begins(key, key_len, FORM_STAGE)
+               ? matches_add(rules, kinds & RULE_SECRET, (const char *)key + FORM_STAGE_BYTES,
+                             key_len - FORM_STAGE_BYTES, ret_matches, n)
+               : n;
 }
 
 bool rules_is_secret(const struct rules *rules, const void *key, size_t key_len)

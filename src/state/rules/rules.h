@@ -6,6 +6,7 @@
 #define TIERKV_STATE_RULES_RULES_H
 
 #include "base/form/form.h"
+#include "base/form/marker.h"
 #include "base/published.h"
 
 #include <stdatomic.h>
@@ -78,7 +79,9 @@ static inline const struct rules *rules_renew(struct published *published, const
 /* NULL: there is none. Rules are valid as long as `rules`. */
 const struct rule *rules_find(const struct rules *rules, const char *name);
 
-/* Returns how many rules of these kinds match the key. For a key without one it costs one look-up. */
+/* Returns how many rules of these kinds match the key. For a key without one it costs one look-up.
+ * A candidate of a rollout is as secret as its key. It has a form only by a rule within FORM_STAGE, because a plan is
+ * no document, and the real keys are checked. */
 size_t rules_match(const struct rules *rules, unsigned kinds, const void *key, size_t key_len,
                    const struct rule *ret_matches[static RULES_MAX]);
 bool rules_is_secret(const struct rules *rules, const void *key, size_t key_len);

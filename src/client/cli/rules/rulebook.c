@@ -1,6 +1,8 @@
 /* See rulebook.h. */
 #include "client/cli/rules/rulebook.h"
 
+#include "base/form/marker.h"
+#include "base/text.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -33,11 +35,13 @@ bool rulebook_hides(struct cli *cli, const void *key, size_t key_len)
         return false;
     }
     const json_t *rules = rulebook_read(cli);
+    const size_t staged = text_begins(key, key_len, FORM_STAGE) ? FORM_STAGE_BYTES : 0;
     bool hides = rules == NULL;
     for (size_t i = 0; i < json_array_size(rules) && !hides; i++) {
         const json_t *rule = json_array_get(rules, i);
-        hides =
-            json_is_true(json_object_get(rule, "secret")) && rulebook_matches(rule, key, key_len);
+        hides = json_is_true(json_object_get(rule, "secret")) &&
+                (rulebook_matches(rule, key, key_len) ||
+                 rulebook_matches(rule, (const char *)key + staged, key_len - staged));
     }
     return hides;
 }

@@ -52,6 +52,10 @@ static void a_list_of_the_past_is_shared_unless_it_may_have_a_secret(void **stat
     assert_false(shares("ann", "b", revision));
     assert_false(shares("ann", "b/s", revision));
     assert_false(shares("ann", "b/s1", revision));
+    allow("bob", RIGHT_READ, ".");
+    assert_false(shares("bob", ".rollout/", revision));
+    assert_false(shares("bob", ".rollout/b/s1", revision));
+    assert_true(shares("bob", ".rollout/b/t", revision));
     assert_true(shares("ann", "b/r", revision));
     assert_true(shares("ann", "b/t", revision));
     assert_true(shares("ann", "b", 0));
