@@ -58,6 +58,25 @@ static void a_note_is_any_text_or_is_refused(void **state)
     expect("t get o/b", 1, "");
 }
 
+static void a_review_shows_the_changed_lines(void **state)
+{
+    expect("mkdir d; seq 200 >d/f; t import d --into d | tr -dc 0-9 | cut -c2- >good;"
+           "sed -i s/^120$/x/ d/f; t import d --into d --dry-run",
+           0,
+           "- d/f\t(200 lines)\n+ d/f\t(200 lines)\n    @@ -117 +117 @@\n      117\n      118\n"
+           "      119\n    - 120\n    + x\n      121\n      122\n      123\n");
+    expect("t diff d --into d", 1, "    - x\n    + 120\n");
+    expect("t import d --into d; t rollback d/f $(<good) --dry-run", 0, "    - x\n    + 120\n");
+    expect("t rollback d/ $(<good) --prefix --dry-run", 0, "    - x\n    + 120\n");
+    expect("t diff d/ --revision $(<good)", 1, "    - 120\n    + x\n");
+    expect("t put d/g $'a\\nb\\n'; t import d --into d --delete --dry-run", 0,
+           "- d/g\t(2 lines)\n    - a\n    - b\n");
+    expect("echo a >d/h; t import d --into d --dry-run", 0, "+ d/h\ta\\n\n");
+    expect(
+        "t rule set d/ --secret; t diff d/ --revision $(<good) >out || grep -c '^ ' out || cat out",
+        0, "0\n- d/f\t(secret)\n+ d/f\t(secret)\n");
+}
+
 static int start(void **state)
 {
     cluster = cluster_start(1, (const char *const[]){NULL});
@@ -77,6 +96,7 @@ int main(void)
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_write_records_author_and_note),
         cmocka_unit_test(a_note_is_any_text_or_is_refused),
+        cmocka_unit_test(a_review_shows_the_changed_lines),
     };
     return cmocka_run_group_tests(tests, start, stop);
 }

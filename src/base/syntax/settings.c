@@ -25,6 +25,20 @@ struct setting *settings_add(struct settings *settings, const void *name, size_t
     return setting;
 }
 
+struct setting *settings_copy(struct settings *settings, const struct setting *from)
+{
+    struct setting *copy =
+        settings_add(settings, from->name, from->name_len, from->value, from->value_len);
+    if (copy != NULL) {
+        copy->line = from->line;
+        copy->shape = from->shape;
+        copy->place = from->place;
+        copy->loss = from->loss;
+        copy->revision = from->revision;
+    }
+    return copy;
+}
+
 static int by_name(const void *left, const void *right)
 {
     const struct setting *a = left, *b = right;

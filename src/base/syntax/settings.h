@@ -24,10 +24,11 @@ struct setting {
     char *name,
         *value; /* Any bytes, each followed by a NUL. One block, which begins with the name */
     size_t name_len, value_len;
-    size_t line;      /* In its file, from 1 on; 0: none */
-    uint32_t shape;   /* SHAPE_QUOTED and so on */
-    uint32_t place;   /* Lower ones come first in a file; 0: none. A reader counts from 1 on */
-    const char *loss; /* From a reader, static: what a key cannot keep of it. Or NULL */
+    size_t line;       /* In its file, from 1 on; 0: none */
+    uint32_t shape;    /* SHAPE_QUOTED and so on */
+    uint32_t place;    /* Lower ones come first in a file; 0: none. A reader counts from 1 on */
+    const char *loss;  /* From a reader, static: what a key cannot keep of it. Or NULL */
+    uint64_t revision; /* Of its key; 0: none */
 };
 
 /* Begins as zeros. */
@@ -45,6 +46,8 @@ struct format_error {
 /* Copies name and value. The result is valid until the next change. NULL: out of memory. */
 struct setting *settings_add(struct settings *settings, const void *name, size_t name_len,
                              const void *value, size_t value_len);
+/* The same, with all that is known about the setting. */
+struct setting *settings_copy(struct settings *settings, const struct setting *from);
 /* Sorts by name, as keys are, and then by line. Returns the first one that repeats the name before it, or NULL. */
 const struct setting *settings_sort(struct settings *settings);
 /* They must be sorted. NULL: there is none. */

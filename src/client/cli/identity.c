@@ -103,17 +103,23 @@ static int remarks_check(const struct cli *cli)
 }
 
 /* Percent-encoding lets any text pass as one header, also one with line breaks. */
-static void remark_encode(const struct cli *cli, const char *option, char *header, size_t size)
+static void remark_encode(char *header, const char *name, const char *text, size_t bytes_max)
 {
-    const char *text = cli_item(cli, option);
     if (text == NULL || *text == '\0') {
         return;
     }
-    size_t n = (size_t)snprintf(header, size, "tierkv-%s: ", option);
-    for (const unsigned char *at = (const void *)text; *at != '\0' && n + 3 < size; at++) {
-        n += (size_t)snprintf(header + n, size - n, *at < 0x80 && isalnum(*at) ? "%c" : "%%%02X",
-                              *at);
+    const size_t n = utf8_prefix(text, strnlen(text, bytes_max));
+    header = stpcpy(header, name);
+    for (size_t i = 0; i < n; i++) {
+        const unsigned char byte = (unsigned char)text[i];
+        header += snprintf(header, 4, byte < 0x80 && isalnum(byte) ? "%c" : "%%%02X", byte);
     }
+}
+
+void identity_remarks_set(struct tierkv_client *client, const char *by, const char *note)
+{
+    remark_encode(client->by, "tierkv-by: ", by, CALL_BY_BYTES_MAX);
+    remark_encode(client->note, "tierkv-note: ", note, CALL_NOTE_BYTES_MAX);
 }
 
 int identity_read(struct cli *cli, bool may_ask)
@@ -180,8 +186,7 @@ int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t 
     if (status == 0) {
         const bool has_password = cli->password_file != NULL;
         (*ret_client)->wait_tell = wait_tell;
-        remark_encode(cli, "by", (*ret_client)->by, sizeof((*ret_client)->by));
-        remark_encode(cli, "note", (*ret_client)->note, sizeof((*ret_client)->note));
+        identity_remarks_set(*ret_client, cli_item(cli, "by"), cli_item(cli, "note"));
         rotation_begin(*ret_client,
                        (struct rotation){
                            .secret_path = has_password ? cli->password_file : cli->token_file,

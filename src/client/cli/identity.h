@@ -17,4 +17,8 @@ int identity_connect(struct cli *cli);
 int identity_client_open(const struct cli *cli, const char *endpoints, uint64_t timeout_ms,
                          struct tierkv_client **ret_client);
 
+/* Gives all further writes of the client this author and note. NULL or "" changes nothing. A text beyond the
+ * server's limit is cut. */
+void identity_remarks_set(struct tierkv_client *client, const char *by, const char *note);
+
 #endif

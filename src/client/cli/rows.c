@@ -4,6 +4,7 @@
 #include "base/array.h"
 #include "base/key.h"
 #include "client/cli/formats/shape.h"
+#include "client/cli/lines.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
@@ -78,6 +79,7 @@ bool row_to_setting(const struct tierkv_row *row, size_t skip, struct settings *
     struct setting *setting =
         settings_add(settings, row->key + skip, row->key_len - skip, row->value, row->value_len);
     if (setting != NULL) {
+        setting->revision = row->revision;
         setting->shape = shape_of_key(row->flags, setting->name, setting->name_len);
         setting->place = shape_place_of_flags(row->flags);
         /* With a note, an array is a list in any spacing. Release 0.3 knows only those without blanks. */
@@ -183,17 +185,18 @@ int cli_file_read(const char *path, size_t bytes_max, char **ret_text, size_t *r
 
 /* ---- Printing ---- */
 
-static void side_print(struct cli *cli, char sign, const struct tierkv_row *row)
+static void side_print(char sign, const struct tierkv_row *row, bool is_hidden, bool is_summed_up)
 {
     if (row == NULL) {
         return;
     }
-    const bool is_hidden = rulebook_hides(cli, row->key, row->key_len);
     printf("%c ", sign);
     cli_print_line(row->key, row->key_len, SIZE_MAX);
     putchar('\t');
     if (is_hidden) {
         fputs(RULEBOOK_MASK, stdout);
+    } else if (is_summed_up) {
+        lines_summary_write(stdout, row->value, row->value_len);
     } else {
         cli_print_line(row->value, row->value_len, SIZE_MAX);
     }
@@ -203,8 +206,19 @@ static void side_print(struct cli *cli, char sign, const struct tierkv_row *row)
 void row_difference_print(struct cli *cli, const struct tierkv_row *before,
                           const struct tierkv_row *after)
 {
-    side_print(cli, '-', before);
-    side_print(cli, '+', after);
+    static const struct tierkv_row absent;
+    const struct tierkv_row *old = before != NULL ? before : &absent;
+    const struct tierkv_row *new = after != NULL ? after : &absent;
+    const struct tierkv_row *named = before != NULL ? old : new;
+    const bool is_hidden = named != &absent && rulebook_hides(cli, named->key, named->key_len);
+    const bool has_lines = !is_hidden && (lines_are_several(old->value, old->value_len) ||
+                                          lines_are_several(new->value, new->value_len));
+    side_print('-', before, is_hidden, has_lines);
+    side_print('+', after, is_hidden, has_lines);
+    if (has_lines &&
+        !lines_difference_write(stdout, old->value, old->value_len, new->value, new->value_len)) {
+        fputs("tierkv: warning: there is no memory to compare these lines\n", stderr);
+    }
 }
 
 static void number_print(FILE *out, const char *name, uint64_t number)

@@ -51,7 +51,8 @@ int row_compare(const struct tierkv_row *a, const struct tierkv_row *b);
 /* Whether they have the same value. */
 bool row_equal(const struct tierkv_row *a, const struct tierkv_row *b, bool with_flags);
 
-/* Prints a line with - and one with +. Either row may be NULL. Secret values are masked. */
+/* Prints a line with - and one with +, and below them the changed lines of a value that has several. The rows have the
+ * same key; either may be NULL. Secret values are masked. */
 void row_difference_print(struct cli *cli, const struct tierkv_row *before,
                           const struct tierkv_row *after);
 /* Prints a row as a JSON object, with `type` before all else if it is not NULL. False: out of memory. */
