@@ -1,5 +1,6 @@
 /* tierkv list and tierkv export: keys in order. */
 #include "client/cli/files/export.h"
+#include "client/cli/formats/formats.h"
 #include "client/cli/import/import.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
@@ -164,6 +165,10 @@ int cli_run_export(struct cli *cli, char **arguments, int n)
 {
     if (cli->only_permanent && cli->format == NULL && cli->to == NULL) {
         return cli_usage_error("--only-permanent needs --format or --to", "");
+    }
+    if (cli_item(cli, "dotted") != NULL &&
+        (cli->format == NULL || format_named(cli->format) != format_named("properties"))) {
+        return cli_usage_error("--dotted needs --format properties", "");
     }
     if (cli->to_etcd != NULL || cli->follow || cli->only != NULL || cli->delete || cli->skip ||
         cli->overwrite || cli->force || cli->dry_run || cli->etcd_user != NULL ||

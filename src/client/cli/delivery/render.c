@@ -4,7 +4,9 @@
 #include "client/cli/delivery/disk.h"
 #include "client/cli/delivery/template.h"
 #include "client/cli/delivery/variables.h"
+#include "client/cli/formats/dotted.h"
 #include "client/cli/formats/formats.h"
+#include "client/cli/formats/overlay.h"
 #include "client/cli/options.h"
 
 #include <stdlib.h>
@@ -14,35 +16,62 @@
 
 struct render {
     struct output output;
-    const struct format *format;
+    const struct format *format; /* NULL with a template */
     char
         *template; /* Or NULL. Only SIGHUP reads it again, so that a half-saved one is never delivered */
     struct stat old; /* Of the file when it was last seen; zeros: never */
+    bool has_advised_dots;
 };
 
-static int text_make(const struct render *render, const struct snapshot *snapshot, char **ret_text,
-                     size_t *ret_n)
+/* Fills empty `settings`; later layers win. Free them in any case. */
+static int layers_join(const struct render *render, const struct snapshot *snapshot,
+                       struct settings *settings)
 {
     const struct cli *cli = render->output.cli;
-    if (render->template != NULL) {
-        return template_fill(cli->template, render->template, &snapshot->layers[0], ret_text,
-                             ret_n);
+    if (render->format == format_named("env")) {
+        return variables_make(cli, snapshot, settings);
     }
-    const bool is_env = render->format == format_named("env");
-    struct settings variables = {0};
+    const bool is_dotted = cli_item(cli, "dotted") != NULL;
+    const enum overlay_kind kind = render->format == NULL                         ? OVERLAY_FLAT
+                                   : render->format == format_named("properties") ? OVERLAY_INDEXED
+                                                                                  : OVERLAY_NESTED;
+    int code = CLI_OK;
+    for (size_t i = 0; i < PREFIXES_MAX && code == CLI_OK; i++) {
+        struct settings dotted = {0};
+        struct format_error error;
+        /* Dots come first, so that server.port in one layer replaces server/port in another. */
+        if (is_dotted && !dotted_make(&snapshot->layers[i], &dotted, &error)) {
+            fprintf(stderr, "tierkv: %s: %s\n", cli->to, error.message);
+            code = CLI_NO;
+        } else if (!overlay_add(settings, is_dotted ? &dotted : &snapshot->layers[i], kind)) {
+            code = cli_no_memory();
+        }
+        settings_free(&dotted);
+    }
+    return code;
+}
+
+static int text_write(struct render *render, const struct settings *settings, char **ret_text,
+                      size_t *ret_n)
+{
+    const struct cli *cli = render->output.cli;
     struct format_error error;
-    int code = is_env ? variables_make(cli, snapshot, &variables) : CLI_OK;
-    if (code == CLI_OK && !format_write(render->format, is_env ? &variables : &snapshot->layers[0],
-                                        ret_text, ret_n, &error)) {
-        fprintf(stderr, "tierkv: %s: %s\n", cli->to, error.message);
-        code = CLI_NO;
+    if (render->template != NULL) {
+        return template_fill(cli->template, render->template, settings, ret_text, ret_n);
     }
-    if (code == CLI_OK &&
-        !format_keeps_all(render->format, is_env ? &variables : &snapshot->layers[0], &error)) {
+    if (!format_write(render->format, settings, ret_text, ret_n, &error)) {
+        fprintf(stderr, "tierkv: %s: %s\n", cli->to, error.message);
+        return CLI_NO;
+    }
+    if (!format_keeps_all(render->format, settings, &error)) {
         fprintf(stderr, "tierkv: warning: %s: %s\n", cli->to, error.message);
     }
-    settings_free(&variables);
-    return code;
+    if (!render->has_advised_dots && render->format == format_named("properties") &&
+        cli_item(cli, "dotted") == NULL && dotted_is_advised(settings, &error)) {
+        fprintf(stderr, "tierkv: warning: %s: %s\n", cli->to, error.message);
+        render->has_advised_dots = true;
+    }
+    return CLI_OK;
 }
 
 /* The service that reads the file may depend on its owner, group and mode. */
@@ -66,7 +95,10 @@ static int render_prepare(struct output *output, const struct snapshot *snapshot
     delivery_mode_warn(output, render->old.st_mode);
     char *text = NULL;
     size_t n = 0;
-    int code = text_make(render, snapshot, &text, &n);
+    struct settings settings = {0};
+    int code = layers_join(render, snapshot, &settings);
+    code = code == CLI_OK ? text_write(render, &settings, &text, &n) : code;
+    settings_free(&settings);
     *ret_differs = code == CLI_OK && !disk_file_is(AT_FDCWD, output->path, text, n,
                                                    output->cli->mode != NULL ? output->mode : 0);
     if (*ret_differs && !candidate_write(render, text, n)) {
@@ -120,10 +152,14 @@ int cli_run_render(struct cli *cli, char **arguments, int n)
                                        .command = "render",
                                        .path = cli->to,
                                        .has_state = lstat(cli->to, &status) == 0},
-                            .format = cli->format != NULL ? format_named(cli->format)
-                                                          : format_of_path(cli->to)};
+                            .format = cli->format != NULL     ? format_named(cli->format)
+                                      : cli->template == NULL ? format_of_path(cli->to)
+                                                              : NULL};
     if (cli->template != NULL ? cli->format != NULL : render.format == NULL) {
         return cli_usage_error("render needs either --template FILE or --format ", FORMAT_NAMES);
+    }
+    if (cli_item(cli, "dotted") != NULL && render.format != format_named("properties")) {
+        return cli_usage_error("--dotted needs the format properties", "");
     }
     if (render.output.has_state && !S_ISREG(status.st_mode)) {
         return cli_usage_error("--to replaces a regular file, not a link, folder or device: ",

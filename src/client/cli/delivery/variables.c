@@ -1,8 +1,10 @@
 /* See variables.h. */
 #include "client/cli/delivery/variables.h"
 
+#include "base/syntax/syntax.h"
 #include "client/cli/delivery/obeyed.h"
 #include "client/cli/formats/formats.h"
+#include "client/cli/formats/overlay.h"
 #include "client/cli/formats/shape.h"
 #include "client/cli/options.h"
 
@@ -12,6 +14,8 @@
 
 /* Linux starts no program with a longer NAME=VALUE. */
 #define VARIABLE_BYTES_MAX ((128u << 10) - 1)
+/* A longer chain of references may stay out of order. */
+#define REFERENCES_DEPTH_MAX 1000
 
 static bool is_allowed(const struct cli *cli, const struct setting *variable)
 {
@@ -98,19 +102,6 @@ static bool references_rename(const struct settings *layer, const struct setting
     return true;
 }
 
-/* NULL: out of memory. */
-static struct setting *variable_add(struct settings *variables, const struct setting *one)
-{
-    struct setting *copy =
-        settings_add(variables, one->name, one->name_len, one->value, one->value_len);
-    if (copy != NULL) {
-        copy->line = one->line;
-        copy->shape = one->shape;
-        copy->place = one->place;
-    }
-    return copy;
-}
-
 /* Adds those of `lower` that `variables` lacks. Both are sorted, and of equal names the first counts. */
 static int underlay(struct settings *variables, const struct settings *lower)
 {
@@ -120,7 +111,7 @@ static int underlay(struct settings *variables, const struct settings *lower)
         const struct setting *one = &lower->list[i];
         if (settings_find(&sorted, one->name, one->name_len) == NULL &&
             (i == 0 || strcmp(one[-1].name, one->name) != 0) &&
-            variable_add(variables, one) == NULL) {
+            settings_copy(variables, one) == NULL) {
             return cli_no_memory();
         }
     }
@@ -134,7 +125,7 @@ static int capitals_add(struct settings *variables)
     struct settings capitals = {0};
     int code = CLI_OK;
     for (size_t i = 0; i < variables->n && code == CLI_OK; i++) {
-        struct setting *copy = variable_add(&capitals, &variables->list[i]);
+        struct setting *copy = settings_copy(&capitals, &variables->list[i]);
         code = copy != NULL ? CLI_OK : cli_no_memory();
         for (size_t k = 0; copy != NULL && k < copy->name_len; k++) {
             copy->name[k] = letter_convert(copy->name[k]);
@@ -151,7 +142,7 @@ static int layer_convert(const struct cli *cli, const struct settings *layer,
 {
     for (size_t i = 0; i < layer->n; i++) {
         const struct setting *key = &layer->list[i];
-        struct setting *variable = variable_add(variables, key);
+        struct setting *variable = settings_copy(variables, key);
         if (variable == NULL) {
             return cli_no_memory();
         }
@@ -181,15 +172,60 @@ static int layer_convert(const struct cli *cli, const struct settings *layer,
     return cli_item(cli, "keep-case") == NULL ? capitals_add(variables) : CLI_OK;
 }
 
+/* Gives the next places to the variables that this one refers to, and then to itself. */
+static void place_give(struct settings *variables, const struct setting *found, uint32_t *last,
+                       size_t depth)
+{
+    struct setting *variable = &variables->list[found - variables->list];
+    if (variable->place != 0 || depth == REFERENCES_DEPTH_MAX) {
+        return;
+    }
+    variable->place = UINT32_MAX; /* Ends a circle */
+    for (const char *at = format_has_references(variable) ? variable->value : "";
+         (at = strchr(at, '$')) != NULL;) {
+        at += at[1] == '{' ? 2 : 1;
+        const struct setting *target =
+            settings_find(variables, at, strspn(at, SYNTAX_LETTERS SYNTAX_DIGITS "_"));
+        if (target != NULL) {
+            place_give(variables, target, last, depth + 1);
+        }
+    }
+    variable->place = ++*last;
+}
+
+/* A shell expands a reference only after its variable is set, and that may be in another layer. */
+static int references_order(struct settings *variables)
+{
+    struct turn *turns = calloc(variables->n + 1, sizeof(*turns));
+    uint32_t last = 0;
+    if (turns == NULL) {
+        return cli_no_memory();
+    }
+    for (size_t i = 0; i < variables->n; i++) {
+        turns[i] = (struct turn){&variables->list[i], 1, 0, variables->list[i].place};
+        variables->list[i].place = 0;
+    }
+    syntax_turns_sort(turns, variables->n);
+    for (size_t i = 0; i < variables->n; i++) {
+        place_give(variables, turns[i].first, &last, 0);
+    }
+    free(turns);
+    return CLI_OK;
+}
+
 int variables_make(const struct cli *cli, const struct snapshot *snapshot,
                    struct settings *variables)
 {
     int code = CLI_OK;
-    for (size_t i = PREFIXES_MAX; i > 0 && code == CLI_OK; i--) {
-        struct settings lower = {0};
-        code = layer_convert(cli, &snapshot->layers[i - 1], &lower);
-        code = code == CLI_OK ? underlay(variables, &lower) : code;
-        settings_free(&lower);
+    size_t n_layers = 0;
+    for (size_t i = 0; i < PREFIXES_MAX && code == CLI_OK; i++) {
+        struct settings upper = {0};
+        code = layer_convert(cli, &snapshot->layers[i], &upper);
+        if (code == CLI_OK && !overlay_add(variables, &upper, OVERLAY_FLAT)) {
+            code = cli_no_memory();
+        }
+        n_layers += upper.n > 0;
+        settings_free(&upper);
     }
-    return code;
+    return code == CLI_OK && n_layers > 1 ? references_order(variables) : code;
 }

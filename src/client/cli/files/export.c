@@ -3,6 +3,7 @@
 
 #include "base/file.h"
 #include "client/cli/files/tree.h"
+#include "client/cli/formats/dotted.h"
 #include "client/cli/formats/formats.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
@@ -30,6 +31,26 @@ static int text_print(const struct format *format, const struct settings *settin
     }
     const int code = cli_print_bytes(text, n);
     free(text);
+    return code;
+}
+
+static int properties_print(const struct cli *cli, const struct format *format,
+                            const struct settings *settings)
+{
+    struct settings dotted = {0};
+    struct format_error error;
+    int code = CLI_FAILED;
+    if (cli_item(cli, "dotted") == NULL) {
+        if (dotted_is_advised(settings, &error)) {
+            fprintf(stderr, "tierkv: warning: %s\n", error.message);
+        }
+        code = text_print(format, settings);
+    } else if (dotted_make(settings, &dotted, &error)) {
+        code = text_print(format, &dotted);
+    } else {
+        fprintf(stderr, "tierkv: %s\n", error.message);
+    }
+    settings_free(&dotted);
     return code;
 }
 
@@ -166,8 +187,9 @@ int export_files(struct cli *cli, const char *prefix)
         fprintf(stderr, "tierkv: warning: there is no key below \"%s\"\n", folder);
     }
     if (code == CLI_OK) {
-        code =
-            cli->to != NULL ? directory_write(cli->to, &settings) : text_print(format, &settings);
+        code = cli->to != NULL                        ? directory_write(cli->to, &settings)
+               : format == format_named("properties") ? properties_print(cli, format, &settings)
+                                                      : text_print(format, &settings);
     }
     settings_free(&settings);
     free(folder);

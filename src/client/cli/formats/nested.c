@@ -158,6 +158,21 @@ static bool is_array(const char *text, size_t n)
     return is_parsed;
 }
 
+const struct outline_node *outline_list_parse(struct outline *outline,
+                                              const struct setting *setting)
+{
+    const bool may_be_list = *setting->value == '[' && (setting->shape & SHAPE_QUOTED) == 0 &&
+                             ((setting->shape & SHAPE_BARE) != 0 ||
+                              reads_back_unquoted(false, setting->value, setting->value_len));
+    return may_be_list ? array_parse(outline, setting->value_len) : NULL;
+}
+
+bool outline_is_empty_map(const struct setting *setting)
+{
+    return (setting->shape & SHAPE_QUOTED) == 0 && setting->value_len == 2 &&
+           memcmp(setting->value, "{}", 2) == 0;
+}
+
 bool outline_has_marks(const char *text, size_t n)
 {
     struct format_error ignored;
@@ -308,7 +323,7 @@ static void value_write(const struct writer *writer, const struct setting *setti
 }
 
 /* Follows the bits of SHAPE_NAME from the name's end. Puts INNER_SLASH into the name if `marks`. Returns whether
- * the part that begins at `offset` is bare. */
+ * the part that begins at `offset` is bare, or the slash there opens no level. */
 static bool name_bits_follow(const struct setting *setting, size_t offset, bool marks)
 {
     uint32_t bits = setting->shape / SHAPE_NAME;
@@ -329,11 +344,19 @@ static bool name_bits_follow(const struct setting *setting, size_t offset, bool 
             break;
         }
         end = begin - 1;
+        if (end == offset) {
+            return (bits & 1) != 0;
+        }
         if (marks && (bits & 1) != 0) {
             name[end] = INNER_SLASH;
         }
     }
     return false;
+}
+
+bool outline_opens_level(const struct setting *setting, size_t offset)
+{
+    return setting->name[offset] == '/' && !name_bits_follow(setting, offset, false);
 }
 
 /* Where the name that begins at `folder_len` ends: at a slash, or with the setting's name. */
@@ -431,14 +454,10 @@ static bool folder_write(const struct writer *writer, const struct turn *folder,
 static bool slashes_mark(const struct settings *settings, struct settings *marked)
 {
     for (size_t i = 0; i < settings->n; i++) {
-        const struct setting *from = &settings->list[i];
-        struct setting *to =
-            settings_add(marked, from->name, from->name_len, from->value, from->value_len);
+        struct setting *to = settings_copy(marked, &settings->list[i]);
         if (to == NULL) {
             return false;
         }
-        to->shape = from->shape;
-        to->place = from->place;
         name_bits_follow(to, SIZE_MAX, true);
     }
     settings_sort(marked);

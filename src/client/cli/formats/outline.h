@@ -86,6 +86,12 @@ bool outline_has_marks(const char *text, size_t n);
 uint32_t outline_shape(const struct outline_node *value);
 /* Those of these two bits that release 0.3 gives the value, too. */
 uint32_t outline_former_type(const struct setting *setting);
+/* These three tell how the writers take a setting. The outline's cursor is at its value. NULL: it is no list. */
+const struct outline_node *outline_list_parse(struct outline *outline,
+                                              const struct setting *setting);
+bool outline_is_empty_map(const struct setting *setting);
+/* Whether this byte of the name is a slash between two levels. */
+bool outline_opens_level(const struct setting *setting, size_t offset);
 /* Parses a file and adds its settings. */
 bool outline_read(outline_parser *parse, struct cursor *cursor, struct settings *settings);
 

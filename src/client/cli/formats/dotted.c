@@ -1,0 +1,149 @@
+/* See dotted.h. */
+#include "client/cli/formats/dotted.h"
+
+#include "client/cli/formats/outline.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Each item of a list repeats the list's name. A larger result is refused. */
+#define NAMES_BYTES_MAX (64u << 20)
+
+struct dotter {
+    struct settings *dotted;
+    struct text name;
+    size_t names_bytes;
+    size_t source; /* The index of the setting at hand; its properties keep it as their line */
+    struct format_error *error;
+};
+
+/* The folder of a further document stays, for the writer. */
+static bool joins_levels(const struct setting *setting, size_t at)
+{
+    return outline_opens_level(setting, at) &&
+           (syntax_document_of(setting) == 0 || at != strcspn(setting->name, "/"));
+}
+
+static bool property_add(struct dotter *dotter, const char *value, size_t n, uint32_t shape)
+{
+    dotter->names_bytes += dotter->name.n;
+    if (dotter->dotted->n == SETTINGS_NAMES_MAX || dotter->names_bytes > NAMES_BYTES_MAX) {
+        return syntax_fail(dotter->error, 0,
+                           "--dotted would write more than %d names, or %u MiB of them",
+                           SETTINGS_NAMES_MAX, NAMES_BYTES_MAX >> 20);
+    }
+    struct setting *property =
+        dotter->name.failed
+            ? NULL
+            : settings_add(dotter->dotted, dotter->name.bytes, dotter->name.n, value, n);
+    if (property == NULL) {
+        return syntax_fail_memory(dotter->error);
+    }
+    property->shape = shape & SHAPE_REFERENCES;
+    property->place = (uint32_t)dotter->dotted->n;
+    property->line = dotter->source;
+    return true;
+}
+
+static bool is_null(const char *text, size_t n)
+{
+    const char *word = outline_word(text, n);
+    return (word != NULL && strcmp(word, "null") == 0) || (n == 4 && memcmp(text, "null", n) == 0);
+}
+
+/* As in Spring, null and an empty list are an empty value, and an empty map is nothing. */
+static bool node_add(struct dotter *dotter, const struct outline_node *node)
+{
+    if (node->n_members == 0 && node->kind != OUTLINE_OBJECT) {
+        const bool is_empty = node->kind == OUTLINE_LITERAL && is_null(node->text, node->text_len);
+        return property_add(dotter, node->text, is_empty ? 0 : node->text_len, 0);
+    }
+    const size_t n = dotter->name.n;
+    bool ok = true;
+    for (size_t i = 0; ok && i < node->n_members; i++) {
+        const struct outline_node *name = node->members[i].name;
+        if (name != NULL) {
+            text_add_string(&dotter->name, name->text[0] == '[' ? "" : ".");
+            text_add(&dotter->name, name->text, name->text_len);
+        } else {
+            char index[32];
+            snprintf(index, sizeof(index), "[%zu]", i);
+            text_add_string(&dotter->name, index);
+        }
+        ok = node_add(dotter, node->members[i].value);
+        dotter->name.n = n;
+    }
+    return ok;
+}
+
+static bool setting_add(struct dotter *dotter, const struct setting *setting)
+{
+    dotter->name.n = 0;
+    for (size_t i = 0; i < setting->name_len; i++) {
+        if (!joins_levels(setting, i)) {
+            text_add(&dotter->name, &setting->name[i], 1);
+        } else if (setting->name[i + 1] != '[') {
+            text_add(&dotter->name, ".", 1);
+        }
+    }
+    struct format_error ignored;
+    struct cursor cursor = {setting->value, 1, &ignored};
+    struct outline outline = outline_begin(&cursor);
+    const struct outline_node *list = outline_list_parse(&outline, setting);
+    /* Without a hint that it was bare, ~ may well be a folder. */
+    const bool is_empty = (setting->shape & SHAPE_QUOTED) == 0 &&
+                          is_null(setting->value, setting->value_len) &&
+                          ((setting->shape & SHAPE_BARE) != 0 || *setting->value == 'n');
+    const bool ok = list != NULL
+                        ? node_add(dotter, list)
+                        : outline_is_empty_map(setting) ||
+                              property_add(dotter, setting->value,
+                                           is_empty ? 0 : setting->value_len, setting->shape);
+    outline_free(&outline);
+    return ok;
+}
+
+bool dotted_make(const struct settings *settings, struct settings *dotted,
+                 struct format_error *ret_error)
+{
+    struct dotter dotter = {.dotted = dotted, .error = ret_error};
+    struct turn *turns = calloc(settings->n + 1, sizeof(*turns));
+    bool ok = true;
+
+    if (turns == NULL) {
+        return syntax_fail_memory(ret_error);
+    }
+    for (size_t i = 0; i < settings->n; i++) {
+        turns[i] = (struct turn){&settings->list[i], 1, 0, syntax_rank(&settings->list[i])};
+    }
+    syntax_turns_sort(turns, settings->n);
+    for (size_t i = 0; ok && i < settings->n; i++) {
+        dotter.source = (size_t)(turns[i].first - settings->list);
+        ok = setting_add(&dotter, turns[i].first);
+    }
+    free(turns);
+    free(dotter.name.bytes);
+    const struct setting *twin = ok ? settings_sort(dotted) : NULL;
+    return twin == NULL
+               ? ok
+               : syntax_fail(ret_error, 0, "\"%.150s\" and \"%.150s\" collide: both become %.150s",
+                             settings->list[twin[-1].line].name, settings->list[twin->line].name,
+                             twin->name);
+}
+
+bool dotted_is_advised(const struct settings *settings, struct format_error *ret_warning)
+{
+    for (size_t i = 0; i < settings->n; i++) {
+        const struct setting *setting = &settings->list[i];
+        for (size_t at = 0; at < setting->name_len; at++) {
+            if (joins_levels(setting, at)) {
+                syntax_fail(
+                    ret_warning, 0,
+                    "names such as \"%.300s\" keep their slashes; --dotted joins them with dots",
+                    setting->name);
+                return true;
+            }
+        }
+    }
+    return false;
+}
