@@ -211,8 +211,10 @@ void row_difference_print(struct cli *cli, const struct tierkv_row *before,
     const struct tierkv_row *new = after != NULL ? after : &absent;
     const struct tierkv_row *named = before != NULL ? old : new;
     const bool is_hidden = named != &absent && rulebook_hides(cli, named->key, named->key_len);
-    const bool has_lines = !is_hidden && (lines_are_several(old->value, old->value_len) ||
-                                          lines_are_several(new->value, new->value_len));
+    /* --json is for scripts, which get whole values. */
+    const bool has_lines = !is_hidden && !cli->json &&
+                           (lines_are_several(old->value, old->value_len) ||
+                            lines_are_several(new->value, new->value_len));
     side_print('-', before, is_hidden, has_lines);
     side_print('+', after, is_hidden, has_lines);
     if (has_lines &&
