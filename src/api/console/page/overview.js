@@ -10,6 +10,7 @@ import {nodeChoice} from './ops/node_choice.js';
 import {finding, keysOf, ribbons, stack} from './ops/tiers.js';
 import {whatIf} from './ops/what_if.js';
 import {empty, panel, Source} from './panel.js';
+import {rolloutNotice} from './rollouts/plans.js';
 import {quotaWarnings} from './rules/quotas.js';
 import {keyLink, link, may, route, session} from './session.js';
 import {card, MEDIUM, segments, split, table, TIERS, visible} from './widgets.js';
@@ -72,6 +73,7 @@ export default function overview(signal) {
   });
   return h('main.page.ops', null,
     lead('Overview', tiers, data => finding(data, span), select, spans),
+    rolloutNotice('', signal),
     tightQuotas(signal),
     h('section.card.hero', {'aria-label': 'Tiers'}, panel(tiers, 'monitor', data => [
       stack(data, span),

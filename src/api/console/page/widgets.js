@@ -1,7 +1,7 @@
 // The small parts that all screens use.
 import {HIDDEN, spell} from './bytes.js';
 import {h, update} from './dom.js';
-import {percent, sentence} from './format.js';
+import {count, percent, sentence} from './format.js';
 
 /** @typedef {import('./dom.js').Child} Child */
 /** @typedef {'hot' | 'warm' | 'cold'} Tier */
@@ -58,6 +58,21 @@ export function split(amounts) {
   const label = amounts.map((amount, i) => `${MEDIUM[TIERS[i]]} ${percent(amount / total)}`).join(', ');
   return h('span.split', {role: 'img', 'aria-label': label, title: label},
     amounts.map((amount, i) => amount > 0 && h(`i.${TIERS[i]}`, {'--w': amount / total})));
+}
+
+/** A bar that is divided among states, with their numbers. @param {{kind: string, label: string, n: number}[]} all */
+export function tally(all) {
+  const parts = all.filter(({n}) => n > 0);
+  return h('div.tally', null,
+    h('span.split', {'aria-hidden': true}, parts.map(({kind, n}) => h(`i.${kind}`, {'--w': n}))),
+    parts.map(({kind, label, n}) => h(`span.part.${kind}`, null, h('b', null, count(n)), ` ${label}`)));
+}
+
+/** A field that narrows a list by names. @param {string} label @param {() => unknown} input */
+export function nameFilter(label, input) {
+  const element = h('input.filter',
+    {type: 'search', placeholder: label, 'aria-label': label, spellcheck: 'false', input});
+  return {element, matches: (/** @type {string} */ name) => name.toLowerCase().includes(element.value.toLowerCase())};
 }
 
 /** @param {RegExp} hidden with one group @returns {(text: string) => Child} */

@@ -6,6 +6,7 @@ import {spelled, visible, warning} from '../widgets.js';
 
 /**
  * @typedef {{command: string, host?: string, applied?: number,
+ *   rollout?: {candidate?: string, rejected?: string, health?: string},
  *   failure?: {revision?: number, message?: string, time?: string}}} Delivery
  */
 

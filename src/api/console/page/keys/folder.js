@@ -1,15 +1,17 @@
-// A folder: where its data lies, its history, and who watches it.
+// A folder: its values, where its data lies, its history, and who watches it.
 import {get} from '../api.js';
 import {encode} from '../bytes.js';
 import {h} from '../dom.js';
 import {bytes, count, plural} from '../format.js';
 import {Source, empty, panel} from '../panel.js';
+import {rolloutNotice} from '../rollouts/plans.js';
 import {rulesCard} from '../rules/parts.js';
 import {link} from '../session.js';
 import {MEDIUM, TIERS, card, copy, icon, mark, menu, split} from '../widgets.js';
 import {drafts} from './drafts.js';
 import {act, curl, firstWrite, title} from './parts.js';
 import {Revisions} from './revisions.js';
+import {valuesCard} from './values.js';
 import {watchersCard} from './watchers.js';
 
 /** @typedef {import('./store.js').Usage} Usage */
@@ -71,6 +73,8 @@ export function folderView(prefix, signal) {
   return {
     middle: [
       h('div.row.top', null, title(prefix), tools),
+      rolloutNotice(prefix, signal),
+      valuesCard(prefix, signal),
       card('sheet.recent', 'History', h('a.push', {href: link('changes', prefix)}, 'Follow live'), revisions.element),
     ],
     right: [rulesCard({prefix}, signal), usageCard(prefix, signal), watchersCard({prefix}, signal)],

@@ -3,6 +3,7 @@ import {encode} from '../bytes.js';
 import {h, update} from '../dom.js';
 import {bytes, count, duration} from '../format.js';
 import {Source} from '../panel.js';
+import {rolloutNotice} from '../rollouts/plans.js';
 import {rulesCard} from '../rules/parts.js';
 import {mayWrite} from '../session.js';
 import {MEDIUM, copy, fact, icon, mark, menu} from '../widgets.js';
@@ -28,6 +29,9 @@ async function loadEntry(key, known) {
   return row.revision === known?.revision ? {...row, value: known.value} : {...row, ...await readKey(key)};
 }
 
+/** The marks are those of src/client/cli/formats/shape.h. @param {bigint} flags */
+const isFormatHint = flags => flags >> 46n === 0x6bn || flags >> 32n === 0x544bn;
+
 /** @param {Entry} entry */
 function facts({tier, heat = 0, size = 0, revision, flags, lease, lock, expires_ms}) {
   return revision > 0 && [
@@ -35,7 +39,9 @@ function facts({tier, heat = 0, size = 0, revision, flags, lease, lock, expires_
     fact('Heat', h('span', {title: 'Rises with reads, and falls with time'}, `${heat} of 15`)),
     fact('Size', bytes(size)),
     fact('Revision', count(revision)),
-    flags && fact('Flags', flags),
+    flags && (isFormatHint(BigInt(flags))
+      ? fact('Flags', h('span', {title: `Its place and type in the imported file (${flags})`}, 'Format hint'))
+      : fact('Flags', flags)),
     lease && fact(lock ? 'Locked by lease' : 'Lease', lease),
     expires_ms && fact('Expires', `in ${duration(expires_ms - Date.now())}`),
   ];
@@ -67,7 +73,8 @@ export function keyView(key, signal) {
   });
   drafts.addEventListener('published', () => source.reset(), {signal});
   return {
-    middle: [h('div.row.top', null, title(key), tools), about, new ValueCard(source).element],
+    middle: [h('div.row.top', null, title(key), tools), about, rolloutNotice(key, signal),
+      new ValueCard(source).element],
     right: [rulesCard({key}, signal), watchersCard({key}, signal, history.source), history.element],
   };
 }

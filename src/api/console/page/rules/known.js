@@ -9,6 +9,8 @@ import {session} from '../session.js';
  *   usage?: {bytes: number, keys: number, share: number}}} Rule
  */
 
+/** A rollout keeps the candidate value of KEY in this folder, as secret as KEY. */
+export const STAGED = '.rollout/';
 /** A response serves all reads within this time. */
 const FRESH_MS = 2000;
 
@@ -59,9 +61,10 @@ class Rules extends EventTarget {
     return (this.all ?? []).filter(({prefix = '', suffix = ''}) => key.startsWith(prefix) && key.endsWith(suffix));
   }
 
-  /** The rule that makes a key secret, if one is known. @param {string} key */
+  /** The rule that makes a key secret, if one is known. @param {string} key @returns {Rule | undefined} */
   secretOf(key) {
-    return this.matching(key).find(rule => rule.secret);
+    return this.matching(key).find(rule => rule.secret)
+      ?? (key.startsWith(STAGED) ? this.secretOf(key.slice(STAGED.length)) : undefined);
   }
 }
 

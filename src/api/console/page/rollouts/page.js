@@ -1,0 +1,62 @@
+// The screen Rollouts: the running and the latest ones, or the one whose prefix the address names.
+import {fieldOf} from '../bytes.js';
+import {h, stylesheet} from '../dom.js';
+import {count, moment, plural} from '../format.js';
+import {lead, subjectPage} from '../ops/lead.js';
+import {Source, empty, panel} from '../panel.js';
+import {STAGED} from '../rules/known.js';
+import {link} from '../session.js';
+import {card, success, table, visible, warning} from '../widgets.js';
+import {loadEnds} from './ends.js';
+import {loadPlans, stageOf} from './plans.js';
+import {rolloutView} from './rollout.js';
+
+// It has the styles of diffs.
+await stylesheet('keys/keys.css');
+
+const EVERY_MS = 3000;
+
+/** @param {string} prefix */
+const rolloutLink = prefix => h('a', {href: link('rollouts', prefix)}, h('code', null, visible(prefix)));
+
+/** @param {import('./plans.js').Plan[]} plans */
+const finding = ({length}) => [
+  h('h1', null, length ? plural(length, 'rollout is', 'rollouts are') : 'No rollout is', ' running'),
+  h('p', null, 'A rollout gives a change to a few hosts first, and takes it back if they fail.'),
+];
+
+/** @param {import('./plans.js').Plan[]} plans */
+function planTable(plans) {
+  if (!plans.length) {
+    return empty('Start one from the command line:', 'tierkv import web.yaml --into web/ --rollout 1,10%,100%');
+  }
+  return table(['Prefix', 'Stage', '>Keys', 'Note'], plans.map(plan =>
+    [rolloutLink(plan.prefix), stageOf(plan), count(plan.changes.length), visible(String(fieldOf(plan, 'note')))]),
+  plans.map(({prefix}) => prefix));
+}
+
+/** @param {import('./ends.js').End[]} ends */
+function endTable(ends) {
+  if (!ends.length) return empty('The recent history has no rollout.');
+  return table(['Prefix', 'Result', 'Ended'], ends.map(({prefix, outcome, time}) => [
+    rolloutLink(prefix), {promoted: success, aborted: warning, ended: String}[outcome](outcome), time && moment(time),
+  ]), ends.map(({revision}) => String(revision)));
+}
+
+/** @param {AbortSignal} signal */
+function allRollouts(signal) {
+  const plans = new Source(signal, until => loadPlans('', until), EVERY_MS);
+  /** @type {Source<import('./ends.js').End[]>} */
+  const ends = new Source(signal, until => loadEnds('', ends.data ?? [], until), EVERY_MS);
+  return [
+    lead('Rollouts', plans, finding),
+    card('two-thirds.prose', 'Running', null, panel(plans, `read on ${STAGED}`, planTable)),
+    card('third.prose', 'Earlier', null, panel(ends, `read on ${STAGED}`, endTable)),
+  ];
+}
+
+/** @param {AbortSignal} signal */
+export default function rolloutsPage(signal) {
+  return subjectPage('rollouts', signal, (prefix, until) =>
+    prefix ? rolloutView(prefix.replace(/\/?$/, '/'), until) : allRollouts(until));
+}
