@@ -317,6 +317,8 @@ static bool key_write(FILE *out, const char *before, const json_t *row, const ch
     return true;
 }
 
+#define HIDDEN_LISTED_MAX 16 /* By /status */
+
 static void hidden_judge(struct judge *judge, const json_t *places)
 {
     char *names = NULL;
@@ -337,7 +339,9 @@ static void hidden_judge(struct judge *judge, const json_t *places)
             }
         }
     }
-    fputs(json_array_size(places) > 0 ? "; the scrubber may find more" : "", out);
+    fputs(json_array_size(places) < HIDDEN_LISTED_MAX ? "; the scrubber may find more"
+                                                      : "; further places are not listed",
+          out);
     judge->no_memory |= fclose(out) != 0;
     note(judge, FINDING_INDEX_CORRUPT, "its index is damaged, so some keys cannot be read%s",
          names != NULL ? names : "");
