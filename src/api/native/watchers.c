@@ -4,16 +4,30 @@
 #include "api/native/history_text.h"
 #include "base/clock.h"
 #include "base/json/writer.h"
+#include "cluster/replica/status.h"
 #include "front/loop/subscriber.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <xxhash.h>
 
 #define LISTED_MAX 1000
+#define PARTS_MAX  1024
 
 struct watcher_list {
     struct text text;
     size_t total;
+    unsigned long part, n_parts; /* The part counts from 1 */
 };
+
+static void word_write(struct text *text, const char *name, const char *word)
+{
+    if (*word != '\0') {
+        json_put_string(text, name, word);
+    }
+}
 
 static void delivery_write(struct text *text, const struct delivery_report *delivery)
 {
@@ -21,6 +35,21 @@ static void delivery_write(struct text *text, const struct delivery_report *deli
     json_put_string(text, "command", delivery->command);
     json_put_string(text, "host", delivery->host);
     json_put_u64(text, "applied", delivery->applied);
+    if (delivery->run != 0) {
+        char run[17];
+        snprintf(run, sizeof(run), "%016" PRIx64, delivery->run);
+        json_put_string(text, "run", run);
+    }
+    if (delivery->read != 0) {
+        json_put_u64(text, "read", delivery->read);
+    }
+    if (delivery->in_rollouts) {
+        json_object_begin(text, "rollout");
+        word_write(text, "candidate", delivery->candidate);
+        word_write(text, "rejected", delivery->rejected);
+        word_write(text, "health", delivery->health);
+        json_object_end(text);
+    }
     if (delivery->failure[0] != '\0') {
         json_object_begin(text, "failure");
         json_put_u64(text, "revision", delivery->failed);
@@ -31,6 +60,17 @@ static void delivery_write(struct text *text, const struct delivery_report *deli
     json_object_end(text);
 }
 
+/* A host stays in its part from poll to poll. Other watchers may all look alike, so the address of the seat decides. */
+static bool is_in_part(const struct watcher_list *list, const struct spectator *spectator)
+{
+    const struct delivery_report *delivery = spectator->delivery;
+    const uint64_t hash =
+        delivery != NULL
+            ? XXH3_64bits_withSeed(delivery->host, strlen(delivery->host), delivery->run)
+            : XXH3_64bits(&spectator->client, sizeof(spectator->client));
+    return hash % list->n_parts + 1 == list->part;
+}
+
 static void watcher_write(void *context, const struct spectator *spectator, uint64_t revision)
 {
     static const char *const apis[] = {
@@ -39,7 +79,7 @@ static void watcher_write(void *context, const struct spectator *spectator, uint
     struct text *text = &list->text;
     char from[SOURCE_TEXT_BYTES];
 
-    if (++list->total > LISTED_MAX) {
+    if (!is_in_part(list, spectator) || ++list->total > LISTED_MAX) {
         return;
     }
     json_object_begin(text, NULL);
@@ -58,34 +98,71 @@ static void watcher_write(void *context, const struct spectator *spectator, uint
     json_object_end(text);
 }
 
-static void list_send(struct report *report, const struct range_keys *keys)
+/* Whoever may list watchers may ask each member, and needs their ids for that. A spare has only asked to join. */
+static void members_write(struct text *text, const struct replica *replica)
 {
-    struct watcher_list list = {0};
+    struct replica_status status;
 
+    replica_status(replica, &status);
+    json_array_begin(text, "members");
+    for (size_t i = 0; i < status.n_members; i++) {
+        if (status.members[i].role != REPLICA_MEMBER_SPARE) {
+            json_put_string(text, NULL, status.members[i].name);
+        }
+    }
+    json_array_end(text);
+}
+
+static bool part_read(struct parameter_text given, struct watcher_list *list)
+{
+    char text[16], *end;
+
+    snprintf(text, sizeof(text), "%.*s", (int)given.n, given.bytes);
+    list->part = strtoul(text, &end, 10);
+    list->n_parts = *end == '/' ? strtoul(end + 1, &end, 10) : 0;
+    return end == text + given.n && list->part >= 1 && list->part <= list->n_parts &&
+           list->n_parts <= PARTS_MAX;
+}
+
+static void list_send(struct report *report, const struct range_keys *keys,
+                      struct watcher_list list)
+{
     json_object_begin(&list.text, NULL);
     json_put_u64(&list.text, "revision", subscriber_applied(report->loop));
     json_array_begin(&list.text, "watchers");
     audience_visit(report->loop->server->audience, keys, watcher_write, &list);
     json_array_end(&list.text);
     json_put_u64(&list.text, "total", list.total);
+    members_write(&list.text, report->loop->server->options.replica);
     json_object_end(&list.text);
     report_text(report, &list.text);
 }
 
 void watchers_report(struct report *report)
 {
-    enum { GIVEN_KEY = 1, GIVEN_PREFIX = 2 };
+    enum { GIVEN_KEY = 1, GIVEN_PREFIX = 2, GIVEN_PART = 4 };
+    struct query {
+        struct parameter_text name, part;
+    } query = {0};
     static const struct parameter known[] = {
         {"key", PARAMETER_TEXT, 0, 1, TIERS_LONG_KEY_BYTES_MAX, NULL},
-        {"prefix", PARAMETER_TEXT, 0, 0, TIERS_LONG_KEY_BYTES_MAX, NULL}};
-    static const struct parameter_list parameters = {"key, prefix and node", known, 2};
+        {"prefix", PARAMETER_TEXT, 0, 0, TIERS_LONG_KEY_BYTES_MAX, NULL},
+        {"part", PARAMETER_TEXT, offsetof(struct query, part), 0, 15, NULL}};
+    static const struct parameter_list parameters = {"key, prefix, part and node", known, 3};
     unsigned char end[TIERS_LONG_KEY_BYTES_MAX + 1];
-    struct parameter_text name = {0};
+    struct watcher_list list = {.part = 1, .n_parts = 1};
     uint64_t given = 0;
 
-    if (!report_query_read(report, &parameters, &name, sizeof(name), &given)) {
+    if (!report_query_read(report, &parameters, &query, sizeof(query), &given)) {
         return;
     }
+    if ((given & GIVEN_PART) != 0 && !part_read(query.part, &list)) {
+        report_error(report, 400, "invalid_query",
+                     "part must be I/N, such as 2/8: I from 1 to N, and N at most 1024");
+        return;
+    }
+    const struct parameter_text name = query.name;
+    given &= GIVEN_KEY | GIVEN_PREFIX;
     if (given != GIVEN_KEY && given != GIVEN_PREFIX) {
         report_error(report, 400, "invalid_query",
                      "name either a key or a prefix: /watchers?key=K or /watchers?prefix=P");
@@ -98,7 +175,7 @@ void watchers_report(struct report *report)
     const enum verdict verdict =
         caller_check(report->loop, report->caller, RIGHT_WRITE, subscriber_scope(&keys));
     if (verdict == VERDICT_ALLOWED) {
-        list_send(report, &keys);
+        list_send(report, &keys, list);
     } else {
         report_refuse(report, verdict, RIGHT_WRITE);
     }

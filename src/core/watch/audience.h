@@ -20,17 +20,21 @@ enum audience_api { AUDIENCE_NATIVE, AUDIENCE_ETCD, AUDIENCE_CONSUL };
 
 #define AUDIENCE_HOST_BYTES_MAX    64
 #define AUDIENCE_FAILURE_BYTES_MAX 120
+#define AUDIENCE_WORD_BYTES_MAX    16
 
 /* What `tierkv sync`, `render` or `exec` says about itself. The texts are UTF-8. */
 struct delivery_report {
     const char *command; /* A static string */
     uint64_t
         run; /* The same in all reports of one process. A later one replaces the earlier; 0: unknown */
-    uint64_t serial;          /* Grows with each change within a run */
-    uint64_t applied, failed; /* Revisions */
-    uint64_t failed_ms;       /* Unix time, by the clock of its host */
+    uint64_t serial;                /* Grows with each change within a run */
+    uint64_t read, applied, failed; /* Revisions */
+    uint64_t failed_ms;             /* Unix time, by the clock of its host */
     char host[AUDIENCE_HOST_BYTES_MAX + 1];
     char failure[AUDIENCE_FAILURE_BYTES_MAX + 1]; /* Empty: there was none */
+    bool in_rollouts; /* It takes part in them. Each of the next three may be empty */
+    char candidate[AUDIENCE_WORD_BYTES_MAX + 1], rejected[AUDIENCE_WORD_BYTES_MAX + 1],
+        health[AUDIENCE_WORD_BYTES_MAX + 1];
 };
 
 struct spectator {

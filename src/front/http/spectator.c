@@ -89,11 +89,18 @@ const struct delivery_report *spectator_delivery(h2o_req_t *req)
     *report = (struct delivery_report){.command = *command,
                                        .run = number_read(header, "run", UINT64_MAX),
                                        .serial = number_read(header, "serial", UINT64_MAX),
+                                       .read = number_read(header, "read", INT64_MAX),
+                                       .in_rollouts = number_read(header, "rollout", 1) != 0,
                                        .applied = number_read(header, "applied", INT64_MAX),
                                        .failed = number_read(header, "failed", INT64_MAX),
                                        .failed_ms = number_read(header, "failed_ms", TIME_MS_MAX)};
     part_read(header, "host", report->host, AUDIENCE_HOST_BYTES_MAX);
     part_read(header, "failure", report->failure, AUDIENCE_FAILURE_BYTES_MAX);
+    if (report->in_rollouts) {
+        part_read(header, "candidate", report->candidate, AUDIENCE_WORD_BYTES_MAX);
+        part_read(header, "rejected", report->rejected, AUDIENCE_WORD_BYTES_MAX);
+        part_read(header, "health", report->health, AUDIENCE_WORD_BYTES_MAX);
+    }
     return report;
 }
 
