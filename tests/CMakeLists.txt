@@ -324,6 +324,7 @@ if(NOT TIERKV_SANITIZE)
     tierkv_test(clients/${story} clients 1 ${system}/clients/run --short --server ${server} ${story})
   endforeach()
   tierkv_test(clients/guide clients 1 ${system}/guide/run $<TARGET_FILE:tierkv> ${server})
+  tierkv_test(clients/rollout clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server})
   tierkv_test(clients/tutorial clients 1 ${system}/tutorial/run $<TARGET_FILE:tierkv> ${server})
   tierkv_test(clients/references clients 1 ${system}/references/run --check $<TARGET_FILE:tierkv> ${server}
               $<TARGET_FILE:settings_page>)

@@ -3,6 +3,7 @@
 #include "client/cli/cluster/survey.h"
 #include "client/cli/neighbours.h"
 #include "client/cli/options.h"
+#include "client/cli/rollout/stage.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -163,6 +164,31 @@ static int members_wait(const struct cli *cli, uint64_t serial)
     }
 }
 
+/* A rollout has written its values there, too. Most keys have had none, and a user may lack the rights. */
+static int staged_erase(struct cli *cli, const char *key)
+{
+    char *staged = stage_key(key);
+    char *target = staged != NULL
+                       ? endpoint_key_target("/history?prefix=", staged, strlen(staged), "&limit=1")
+                       : NULL;
+    struct tierkv_erasure *erasure = NULL;
+    json_t *root = NULL;
+    int code = target != NULL ? CLI_OK : cli_no_memory();
+    if (code == CLI_OK &&
+        call_write(cli->client, &(struct call){.method = "GET", .target = target}, &root) == 0 &&
+        json_array_size(json_object_get(root, "revisions")) > 0 &&
+        (cli->prefix ? tierkv_erase_prefix : tierkv_erase)(cli->client, staged, strlen(staged),
+                                                           &erasure) != 0) {
+        fprintf(stderr, "tierkv: warning: rollouts may have left values in %s: %s\n", staged,
+                tierkv_client_error_text(cli->client));
+    }
+    tierkv_erasure_free(erasure);
+    json_decref(root);
+    free(target);
+    free(staged);
+    return code;
+}
+
 int cli_run_erase(struct cli *cli, char **arguments, int n)
 {
     const char *key = arguments[0];
@@ -174,7 +200,7 @@ int cli_run_erase(struct cli *cli, char **arguments, int n)
     }
     struct neighbours neighbours = {.cli = cli, .prefix = key, .includes_past = true};
     int code = cli->prefix ? neighbours_confirm(&neighbours, true) : CLI_OK;
-    if (code != CLI_OK) {
+    if (code != CLI_OK || (code = staged_erase(cli, key)) != CLI_OK) {
         return code;
     }
     const int status = cli->prefix ? tierkv_erase_prefix(cli->client, key, strlen(key), &erasure)

@@ -249,9 +249,9 @@ static const struct cli_option options[] = {
     {"dotted", 0, NULL, KIND_ITEM, 0, "render export",
      "For properties: join nested names with dots, such as server.port."},
     {"note", 0, "TEXT", KIND_ITEM, 0, "put patch del edit txn import rollback rollout",
-     "Why the change is made, such as its commit. history shows it."},
+     "Why the change is made, such as its commit (200 bytes). history shows it."},
     {"by", 0, "NAME", KIND_ITEM, 0, "put patch del edit txn import rollback rollout",
-     "The author of the change. history shows it beside the user."},
+     "The author of the change (64 bytes). history shows it beside the user."},
     {"rollout", 0, "STEPS", KIND_ITEM, 0, "import put",
      "Give the change to more and more hosts, such as 1,10%,100%, and write it only if they stay "
      "healthy."},
@@ -273,8 +273,10 @@ static const struct cli_option options[] = {
     {"rollout", 0, NULL, KIND_ITEM, 0, "sync render exec",
      "With --follow: take part in staged rollouts."},
     {"health", 0, "COMMAND", KIND_ITEM, 0, "sync render exec",
-     "With --rollout: run this every 5s. After three failures in a row, the host drops a "
+     "With --rollout: run this regularly. After three failures in a row, the host drops a "
      "candidate."},
+    {"health-interval", 0, "TIME", KIND_ITEM, 0, "sync render exec",
+     "The pause between two runs of --health (5s)."},
     {"health-start", 0, "TIME", KIND_ITEM, 0, "sync render exec",
      "After a switch, ignore failures of --health for so long, until it first succeeds (30s)."},
     {"pointer", 0, "POINTER", KIND_TEXT, AT(pointer), "get",

@@ -1,5 +1,6 @@
 /* The table of all commands, with their help. */
 #include "client/cli/cli.h"
+#include "client/cli/rollout/rollout.h"
 
 #include <limits.h>
 
@@ -127,13 +128,25 @@ static const char sync_details[] =
 
 static const char render_details[] =
     "Replaces the file of --to atomically if the result differs. In a template, {{key}} is a name\n"
-    "below PREFIX. The format env names variables as exec does. With --follow, SIGHUP reads the\n"
-    "template again, and restores the file.\n" DELIVERY_DETAILS;
+    "below PREFIX. Later prefixes win. The format env names variables as exec does. With "
+    "--follow,\n"
+    "SIGHUP reads the template again, and restores the file.\n" DELIVERY_DETAILS;
 
 static const char exec_details[] =
     "The key db/host below PREFIX becomes DB_HOST. Later prefixes win. The command gets tierkv's\n"
     "signals, and tierkv exits with its code. --check gets the new variables, "
     "too.\n" DELIVERY_DETAILS;
+
+static const char rollout_details[] =
+    "import and put start a rollout with --rollout or --hosts. Hosts take part if their sync, "
+    "render\n"
+    "or exec has --follow --rollout. The real keys change only at the promotion.\n"
+    "\n"
+    "  status    Print the step, and the hosts that have the change or have failed with it.\n"
+    "  promote   Write the real keys now, in one revision.\n"
+    "  abort     Take the change back from all hosts.\n"
+    "\n"
+    "The exit code is 1 if PREFIX has no rollout.\n";
 
 static const char txn_details[] =
     "Reads a transaction as JSON from FILE or standard input, and prints the server's answer:\n"
@@ -361,8 +374,8 @@ const struct cli_verb cli_verbs[] = {
          .details = watch_details),
     VERB("sync", "PREFIX DIR", 2, 2, cli_run_sync, "Keep a directory with one file for each key.",
          .details = sync_details),
-    VERB("render", "PREFIX", 1, 1, cli_run_render, "Keep one file, in a format or by a template.",
-         .details = render_details),
+    VERB("render", "PREFIX...", 1, INT_MAX, cli_run_render,
+         "Keep one file, in a format or by a template.", .details = render_details),
     VERB("exec", "PREFIX... -- CMD", 1, INT_MAX, cli_run_exec,
          "Run a command with keys as environment variables.", .details = exec_details),
     VERB("txn", "[FILE]", 0, 1, cli_run_txn, "Change several keys at once if conditions hold.",
@@ -376,6 +389,9 @@ const struct cli_verb cli_verbs[] = {
     VERB("history", "KEY", 1, 1, cli_run_history, "Print the versions of a key, the newest first."),
     VERB("rollback", "KEY REVISION", 2, 2, cli_run_rollback, "Set a key to the value that it had.",
          .details = rollback_details),
+    VERB("rollout", "ACTION PREFIX", 2, 2, cli_run_rollout,
+         "Show, promote or abort a staged change.", .details = rollout_details,
+         .actions = "status promote abort"),
     VERB("erase", "KEY", 1, 1, cli_run_erase, "Erase the earlier versions of a key for good.",
          .details = erase_details),
     VERB("export", "[PREFIX]", 0, 1, cli_run_export,

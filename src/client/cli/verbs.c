@@ -4,6 +4,7 @@
 #include "client/cli/identity.h"
 #include "client/cli/key.h"
 #include "client/cli/options.h"
+#include "client/cli/rollout/rollout.h"
 #include "client/cli/rows.h"
 
 #include "client/library/call.h"
@@ -109,7 +110,18 @@ static int write_run(struct cli *cli, char **arguments, int n, bool is_patch)
     if (code == CLI_OK && !is_patch && is_permanent) {
         code = cli_key_shape_keep(cli, &write, query, sizeof(query));
     }
-    if (code == CLI_OK) {
+    if (code == CLI_OK && rollout_is_asked(cli)) {
+        const struct tierkv_operation put = {
+            .key = write.key,
+            .key_len = strlen(write.key),
+            .value = write.body,
+            .value_len = write.body_len,
+            .flags =
+                is_permanent && *query != '\0' ? strtoull(query + strlen("?flags="), NULL, 10) : 0,
+            .ttl_ms = cli->ttl_ms,
+            .lease = cli->lease};
+        code = rollout_put(cli, put, write.is_conditional ? &write.revision : NULL);
+    } else if (code == CLI_OK) {
         code = is_patch || write.is_conditional || (is_permanent && *query != '\0')
                    ? cli_key_write(cli, &write)
                    : put_plain(cli, &write);

@@ -86,6 +86,12 @@ void cache_trial_judge(struct cache *cache)
     }
 }
 
+void cache_trial_end(struct cache *cache)
+{
+    cache_trial_judge(cache);
+    snapshot_free(&cache->pending);
+}
+
 void cache_close(struct cache *cache)
 {
     if (supervisor_has_succeeded()) {

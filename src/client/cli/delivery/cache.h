@@ -27,6 +27,8 @@ void cache_drop(struct cache *cache);
 void cache_prepare(struct cache *cache, const struct snapshot *snapshot, bool differs);
 /* Call it after that switch. May take the layers of the snapshot. */
 void cache_trial_begin(struct cache *cache, struct snapshot *snapshot, bool differs);
+/* The command gets a state that is not for the cache, so the one on trial cannot prove itself. */
+void cache_trial_end(struct cache *cache);
 /* Saves the state on trial if its time has come. Call it often. */
 void cache_trial_judge(struct cache *cache);
 /* Ends a trial by the way in which the command has ended. */

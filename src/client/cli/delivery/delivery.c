@@ -5,11 +5,16 @@
  *
  * A stamp file beside the output holds its position, and whether a reload is owed. Its lock keeps a second tierkv
  * out. Cache and stamp are written before the switch: after kill -9 neither is older than the output.
- * Only the cache of a command waits: see cache.h. */
+ * Only the cache of a command waits: see cache.h.
+ *
+ * In a rollout the host gets the base with a candidate laid over it (canary.h). It keeps the base in memory, so that it can
+ * return without the cluster. The cache gets only the base. */
 #include "client/cli/delivery/delivery.h"
 
 #include "base/file.h"
+#include "base/number.h"
 #include "client/cli/delivery/cache.h"
+#include "client/cli/delivery/canary.h"
 #include "client/cli/delivery/disk.h"
 #include "client/cli/delivery/lookout.h"
 #include "client/cli/delivery/supervisor.h"
@@ -35,7 +40,11 @@ struct delivery {
     struct cli *cli;
     struct output *output;
     struct prefixes prefixes;
-    struct lookout *lookouts[PREFIXES_MAX];
+    struct lookout *lookouts[2 * PREFIXES_MAX]; /* Of the prefixes, then of their plans */
+    size_t n_lookouts;
+    struct canary canary;
+    bool has_candidate; /* The output has, even if its reload has failed */
+    uint64_t read_ms;   /* When the keys were last read */
     struct cache cache;
     struct standing standing;
     int renewals;             /* Of the supervisor, as far as they are served */
@@ -44,7 +53,8 @@ struct delivery {
     bool owes_reload;
     bool is_rejected;        /* By the last check, which may depend on more than the keys */
     uint64_t revision_read;  /* By the last reading; 0: it has failed */
-    uint64_t revision_tried; /* By the last attempt to deliver */
+    uint64_t revision_tried; /* The change that the last attempt was to deliver */
+    uint64_t revision_used;  /* The same for the last one that has succeeded */
     int failure_told;        /* TIERKV_ code: an outage is reported once */
 };
 
@@ -96,7 +106,8 @@ void delivery_mode_warn(struct output *output, mode_t mode)
 
 static int keys_read(struct delivery *delivery, struct snapshot *snapshot)
 {
-    int status = snapshot_read(delivery->cli, &delivery->prefixes, snapshot);
+    int status =
+        snapshot_read(delivery->cli, &delivery->prefixes, canary_read, &delivery->canary, snapshot);
     if (status == 0 && position_is_before(snapshot->position, delivery->position)) {
         status = TIERKV_UNAVAILABLE;
         if (status != delivery->failure_told) {
@@ -111,9 +122,13 @@ static int keys_read(struct delivery *delivery, struct snapshot *snapshot)
         cli_report(delivery->cli, status);
     }
     const long refusal = status == TIERKV_REFUSED ? tierkv_client_status(delivery->cli->client) : 0;
-    if (refusal == 401 || refusal == 403) {
+    if (refusal == 403 && delivery->canary.is_refused) {
+        fprintf(stderr, "tierkv: --rollout needs the rights read and watch on " STAGE_FOLDER
+                        "PREFIX, too\n");
+    } else if (refusal == 401 || refusal == 403) {
         cache_drop(&delivery->cache);
     }
+    delivery->read_ms = status == 0 ? cli_now_ms(CLOCK_MONOTONIC) : delivery->read_ms;
     delivery->failure_told = status;
     delivery->revision_read = status == 0 ? snapshot->position.revision : 0;
     return status == 0 ? CLI_OK : cli_exit_of(status);
@@ -122,12 +137,9 @@ static int keys_read(struct delivery *delivery, struct snapshot *snapshot)
 static int hook_run(struct delivery *delivery, const struct hook *hook)
 {
     const int verdict = supervisor_hook(hook);
-    if (verdict == CLI_NO) {
-        standing_fail(&delivery->standing, delivery->revision_tried, "%s failed with exit code %d",
-                      hook->option, supervisor_hook_code());
-    } else if (verdict != CLI_OK) {
-        standing_fail(&delivery->standing, delivery->revision_tried,
-                      "%s did not finish in time, or could not start", hook->option);
+    if (verdict != CLI_OK) {
+        standing_hook_fail(&delivery->standing, delivery->revision_tried, hook->option,
+                           verdict == CLI_NO ? supervisor_hook_code() : 0);
     }
     return verdict;
 }
@@ -164,7 +176,8 @@ static int candidate_make(struct delivery *delivery, const struct snapshot *snap
                                .command = delivery->cli->check_command,
                                .candidate = has_path ? path : output->candidate,
                                .variables = output->variables,
-                               .timeout_ms = output->command_timeout_ms};
+                               .timeout_ms = output->command_timeout_ms,
+                               .limit = "--command-timeout"};
     if (code != CLI_OK || !*ret_differs || check.command == NULL) {
         return code;
     }
@@ -177,7 +190,8 @@ static int reload_run(struct delivery *delivery)
 {
     const struct hook reload = {.option = "--reload",
                                 .command = delivery->cli->reload,
-                                .timeout_ms = delivery->output->command_timeout_ms};
+                                .timeout_ms = delivery->output->command_timeout_ms,
+                                .limit = "--command-timeout"};
     if (!delivery->owes_reload || reload.command == NULL) {
         return CLI_OK;
     }
@@ -185,16 +199,50 @@ static int reload_run(struct delivery *delivery)
     return delivery->owes_reload ? CLI_FAILED : output_judge(delivery, stamp_write(delivery));
 }
 
-static int deliver(struct delivery *delivery, struct snapshot *snapshot)
+/* The last change of the host's own keys. If that is applied already, the cause lies on the host, or in a deletion that no
+ * lookout has seen. A retry must not name another writer's revision then, either. */
+static uint64_t cause_of(const struct delivery *delivery, const struct snapshot *snapshot)
+{
+    const struct standing *standing = &delivery->standing;
+    uint64_t newest = 0;
+    for (size_t i = 0; i < delivery->prefixes.n; i++) {
+        const uint64_t seen = i < delivery->n_lookouts ? lookout_change(delivery->lookouts[i]) : 0;
+        newest = seen <= snapshot->position.revision ? number_most(newest, seen) : newest;
+        for (size_t k = 0; k < snapshot->layers[i].n; k++) {
+            newest = number_most(newest, snapshot->layers[i].list[k].revision);
+        }
+    }
+    return newest > standing->applied             ? newest
+           : standing->failed > standing->applied ? standing->failed
+                                                  : snapshot->position.revision;
+}
+
+static int output_switch(struct delivery *delivery, bool differs, bool is_candidate)
+{
+    if (is_candidate) {
+        supervisor_trial_set(true);
+    }
+    const int code =
+        differs ? output_judge(delivery, delivery->output->commit(delivery->output)) : CLI_OK;
+    delivery->has_candidate = code == CLI_OK ? is_candidate : delivery->has_candidate;
+    supervisor_trial_set(delivery->has_candidate);
+    if (code == CLI_OK && !is_candidate) {
+        canary_delivered(&delivery->canary, false, differs);
+    }
+    return code;
+}
+
+static int deliver(struct delivery *delivery, struct snapshot *snapshot, bool is_candidate)
 {
     const struct cli *cli = delivery->cli;
     struct output *output = delivery->output;
     bool differs = false;
-    delivery->revision_tried = snapshot->position.revision;
+    delivery->revision_tried =
+        is_candidate ? delivery->canary.offered.revision : cause_of(delivery, snapshot);
     int code = candidate_make(delivery, snapshot, &differs);
     /* A command that only gets --signal never lives with a later state. */
     const bool may_cache =
-        delivery->revision_read != 0 &&
+        delivery->revision_read != 0 && !is_candidate &&
         (cli->signal == NULL || !output->has_state || delivery->cache.trial_ms == 0);
     if (code == CLI_OK && may_cache) {
         cache_prepare(&delivery->cache, snapshot, differs);
@@ -205,8 +253,9 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot)
         delivery->owes_reload |= differs && !is_first_start && cli->reload != NULL;
         code = output_judge(delivery, stamp_write(delivery));
     }
-    if (code == CLI_OK && differs) {
-        code = output_judge(delivery, output->commit(output));
+    code = code == CLI_OK ? output_switch(delivery, differs, is_candidate) : code;
+    if (code == CLI_OK && !is_candidate) {
+        canary_base_keep(&delivery->canary, CANARY_BASE_CHECKED, snapshot);
     }
     if (code == CLI_OK && may_cache) {
         cache_trial_begin(&delivery->cache, snapshot, differs);
@@ -218,13 +267,55 @@ static int deliver(struct delivery *delivery, struct snapshot *snapshot)
             cli_print_revision(snapshot->position.revision, cli->json);
         }
     } else {
-        fprintf(stderr, "tierkv: revision %" PRIu64 " is not delivered%s\n",
-                snapshot->position.revision, output->has_state ? "; the old state stays" : "");
+        fprintf(stderr, "tierkv: %srevision %" PRIu64 " is not delivered%s\n",
+                is_candidate ? "the candidate of " : "", delivery->revision_tried,
+                output->has_state ? "; the old state stays" : "");
+    }
+    if (code == CLI_OK && is_candidate) {
+        canary_delivered(&delivery->canary, true, differs);
     }
     if (code == CLI_OK) {
+        delivery->revision_used = differs || delivery->revision_used == 0 ? delivery->revision_tried
+                                                                          : delivery->revision_used;
         standing_apply(&delivery->standing, snapshot->position.revision);
     }
     output->clean(output);
+    return code;
+}
+
+/* The newest base may fail its check. The host must lose the candidate anyway. */
+static void base_return(struct delivery *delivery, enum canary_base first)
+{
+    for (enum canary_base base = first; base < CANARY_BASES && delivery->has_candidate; base++) {
+        struct snapshot kept = {0};
+        if (canary_base_get(&delivery->canary, base, &kept)) {
+            (void)deliver(delivery, &kept, false);
+        }
+        snapshot_free(&kept);
+    }
+}
+
+static int live_deliver(struct delivery *delivery, struct snapshot *live)
+{
+    struct canary *canary = &delivery->canary;
+    struct snapshot merged = {0};
+    const bool is_offered = canary_merge(canary, live, &merged);
+    int code = CLI_NO;
+    if (is_offered) {
+        canary_base_keep(canary, CANARY_BASE_NEWEST, live);
+        if (delivery->cache.trial_ms == 0 || !delivery->cache.is_filled) {
+            cache_prepare(&delivery->cache, live, false);
+        }
+        cache_trial_end(&delivery->cache);
+        code = deliver(delivery, &merged, true);
+    }
+    snapshot_free(&merged);
+    if (is_offered && code != CLI_OK && supervisor_end() < 0) {
+        canary_reject(canary, &canary->offered);
+    }
+    if (code != CLI_OK && (code = deliver(delivery, live, false)) != CLI_OK) {
+        base_return(delivery, CANARY_BASE_CHECKED);
+    }
     return code;
 }
 
@@ -241,7 +332,7 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
     }
     int code = keys_read(delivery, &live);
     if (code == CLI_OK) {
-        code = deliver(delivery, &live);
+        code = live_deliver(delivery, &live);
     }
     /* A bad value must not keep a service from starting again. */
     const bool lacks_start =
@@ -250,7 +341,7 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
         delivery->revision_read = 0; /* So that the keys are read again */
         fprintf(stderr, "tierkv: warning: using revision %" PRIu64 " from the cache %s\n",
                 cached.position.revision, cache);
-        code = deliver(delivery, &cached);
+        code = deliver(delivery, &cached, false);
     }
     snapshot_free(&live);
     snapshot_free(&cached);
@@ -259,29 +350,69 @@ static int round_run(struct delivery *delivery, bool may_use_cache)
 
 /* ---- Following ---- */
 
+static bool is_cut_off(const struct delivery *delivery)
+{
+    uint64_t answered_ms = delivery->read_ms;
+    for (size_t i = 0; i < delivery->n_lookouts; i++) {
+        answered_ms = number_most(answered_ms, lookout_answered_ms(delivery->lookouts[i]));
+    }
+    return *delivery->canary.taken.id != '\0' &&
+           cli_now_ms(CLOCK_MONOTONIC) - answered_ms >= delivery->canary.taken.ttl_ms;
+}
+
+/* What is due between two rounds, and a sleep. True: the next round is due. */
+static bool chores_run(struct delivery *delivery, uint64_t until_ms)
+{
+    struct canary *canary = &delivery->canary;
+    const int death = supervisor_death_take();
+    const enum canary_health health = death < 0 ? canary_health_run(canary) : CANARY_SAME;
+    cache_trial_judge(&delivery->cache);
+    if (death >= 0) {
+        delivery->output->has_state = false; /* So that the command is started again */
+        standing_fail(&delivery->standing, canary->taken.revision,
+                      "the command ended with exit code %d", death);
+    } else if (health == CANARY_SAME && is_cut_off(delivery)) {
+        standing_fail(&delivery->standing, canary->taken.revision,
+                      "no node has answered for too long");
+    } else if (health != CANARY_FAILED) {
+        if (health == CANARY_SAME) {
+            supervisor_sleep(canary->health_due_ms != 0
+                                 ? number_least(until_ms, canary->health_due_ms)
+                                 : until_ms);
+        }
+        return health == CANARY_RECOVERED;
+    }
+    fprintf(stderr, "tierkv: returning to the base: %s\n", delivery->standing.failure);
+    canary_reject(canary, &canary->taken);
+    base_return(delivery, CANARY_BASE_NEWEST);
+    return true;
+}
+
 static void pause_until(struct delivery *delivery, uint64_t until_ms)
 {
     while (supervisor_end() < 0 && cli_now_ms(CLOCK_MONOTONIC) < until_ms) {
-        cache_trial_judge(&delivery->cache);
-        supervisor_sleep(until_ms);
+        (void)chores_run(delivery, until_ms);
     }
 }
 
 /* Returns after a change or SIGHUP, at that time, or with the failure of a watch. */
 static int change_await(struct delivery *delivery, uint64_t until_ms)
 {
-    for (size_t i = 0; i < delivery->prefixes.n; i++) {
-        lookout_arm(delivery->lookouts[i], delivery->revision_read);
+    const size_t n = delivery->prefixes.n;
+    for (size_t i = 0; i < delivery->n_lookouts; i++) {
+        lookout_arm(delivery->lookouts[i],
+                    i < n ? delivery->revision_read : delivery->canary.read[i - n]);
     }
     while (supervisor_end() < 0 && delivery->renewals == supervisor_renewals() &&
            cli_now_ms(CLOCK_MONOTONIC) < until_ms) {
-        cache_trial_judge(&delivery->cache);
-        for (size_t i = 0; i < delivery->prefixes.n; i++) {
+        for (size_t i = 0; i < delivery->n_lookouts; i++) {
             if (lookout_rests(delivery->lookouts[i])) {
                 return lookout_report(delivery->lookouts[i]);
             }
         }
-        supervisor_sleep(until_ms);
+        if (chores_run(delivery, until_ms)) {
+            break;
+        }
     }
     return CLI_OK;
 }
@@ -310,9 +441,11 @@ static bool renewal_take(struct delivery *delivery)
 /* `code`: of the first round. */
 static int follow(struct delivery *delivery, int code)
 {
-    for (size_t i = 0; i < delivery->prefixes.n; i++) {
-        delivery->lookouts[i] =
-            lookout_open(delivery->cli, delivery->prefixes.texts[i], &delivery->standing);
+    const size_t n = delivery->prefixes.n;
+    for (size_t i = 0; i < (delivery->canary.is_on ? 2 * n : n); i = ++delivery->n_lookouts) {
+        delivery->lookouts[i] = lookout_open(
+            delivery->cli, i < n ? delivery->prefixes.texts[i] : delivery->canary.keys[i - n],
+            i >= n, &delivery->standing);
         if (delivery->lookouts[i] == NULL) {
             return cli_no_memory();
         }
@@ -331,6 +464,7 @@ static int follow(struct delivery *delivery, int code)
         pause_until(delivery, is_served && code == CLI_OK
                                   ? cli_now_ms(CLOCK_MONOTONIC) + delivery->cli->settle_ms
                                   : began_ms + OUTAGE_RETRY_MS);
+        (void)chores_run(delivery, 0); /* Also if the rounds leave no pause */
         code = is_over(delivery, code) ? code : round_run(delivery, renewal_take(delivery));
     }
     if (code == CLI_REFUSED) { /* If it was a watch, the cache goes only with the right to read */
@@ -389,7 +523,7 @@ static int cache_options_read(struct delivery *delivery)
 static void failure_leave(struct delivery *delivery)
 {
     if (supervisor_has_failed()) {
-        standing_fail(&delivery->standing, delivery->position.revision,
+        standing_fail(&delivery->standing, delivery->revision_used,
                       "the command ended with exit code %d", supervisor_end());
         standing_apply(&delivery->standing, 0);
     } else if (supervisor_end() >= 0 || delivery->output->has_state ||
@@ -416,7 +550,13 @@ static int supervised_run(struct delivery *delivery)
     if (supervisor_end() >= 0) { /* A signal is the normal end of sync and render with --follow */
         code = cli->follow && delivery->output->path != NULL ? CLI_OK : supervisor_end();
     }
-    for (size_t i = 0; i < delivery->prefixes.n; i++) {
+    if (delivery->output->path != NULL &&
+        delivery->has_candidate) { /* Nobody would take it back later */
+        fputs("tierkv: returning to the base before the end\n", stderr);
+        supervisor_linger();
+        base_return(delivery, CANARY_BASE_NEWEST);
+    }
+    for (size_t i = 0; i < delivery->n_lookouts; i++) {
         lookout_close(delivery->lookouts[i]);
     }
     cache_close(&delivery->cache);
@@ -440,6 +580,9 @@ int delivery_run(struct output *output, char **prefixes, size_t n)
         delivery.prefixes.texts[delivery.prefixes.n++] = cli_folder(prefixes[i]);
         code = delivery.prefixes.texts[i] != NULL ? CLI_OK : cli_no_memory();
     }
+    delivery.canary = (struct canary){
+        .cli = output->cli, .prefixes = &delivery.prefixes, .standing = &delivery.standing};
+    code = code == CLI_OK ? canary_open(&delivery.canary) : code;
     if (code == CLI_OK && output->path != NULL) {
         code = stamp_open(&delivery);
     }
@@ -452,6 +595,7 @@ int delivery_run(struct output *output, char **prefixes, size_t n)
     for (size_t i = 0; i < delivery.prefixes.n; i++) {
         free(delivery.prefixes.texts[i]);
     }
+    canary_close(&delivery.canary);
     standing_close(&delivery.standing);
     return code;
 }

@@ -19,9 +19,11 @@
 struct lookout {
     struct tierkv_client *client;
     const char *prefix;
+    bool is_key;
     struct standing *standing;
     struct thread thread;
     atomic_bool is_armed;
+    _Atomic uint64_t change, answered_ms; /* Any thread may read these */
     uint64_t after;
     int status;
 };
@@ -30,8 +32,9 @@ struct lookout {
 static int poll_run(struct lookout *lookout, const char *query, uint64_t wait_ms, json_t **ret_root)
 {
     char *target =
-        endpoint_key_target("/watch?prefix=", lookout->prefix, strlen(lookout->prefix), query);
-    char *header = standing_header(lookout->standing);
+        endpoint_key_target(lookout->is_key ? "/watch?key=" : "/watch?prefix=", lookout->prefix,
+                            strlen(lookout->prefix), query);
+    char *header = standing_header(lookout->standing, lookout->after);
     const struct call call = {
         .method = "GET", .target = target, .header = header, .wait_ms = wait_ms};
     const int status = target != NULL && header != NULL
@@ -52,6 +55,13 @@ static bool poll_is_quiet(struct lookout *lookout)
     lookout->after = row_number(root, "revision");
     const json_t *events = json_object_get(root, "events");
     const bool is_quiet = json_is_array(events) && json_array_size(events) == 0;
+    if (json_array_size(events) > 0) {
+        lookout->change =
+            row_number(json_array_get(events, json_array_size(events) - 1), "revision");
+    }
+    if (lookout->status == 0) {
+        lookout->answered_ms = cli_now_ms(CLOCK_MONOTONIC);
+    }
     json_decref(root);
     return is_quiet;
 }
@@ -81,13 +91,15 @@ static void lookout_run(void *argument)
     }
 }
 
-struct lookout *lookout_open(const struct cli *cli, const char *prefix, struct standing *standing)
+struct lookout *lookout_open(const struct cli *cli, const char *prefix, bool is_key,
+                             struct standing *standing)
 {
     struct lookout *lookout = calloc(1, sizeof(*lookout));
     if (lookout == NULL) {
         return NULL;
     }
     lookout->prefix = prefix;
+    lookout->is_key = is_key;
     lookout->standing = standing;
     lookout->thread.blocks_signals = true; /* They are for the main thread */
     if (identity_client_open(cli, cli->endpoints, cli->timeout_ms, &lookout->client) != 0 ||
@@ -121,6 +133,16 @@ void lookout_arm(struct lookout *lookout, uint64_t revision)
 bool lookout_rests(const struct lookout *lookout)
 {
     return !lookout->is_armed;
+}
+
+uint64_t lookout_change(const struct lookout *lookout)
+{
+    return lookout->change;
+}
+
+uint64_t lookout_answered_ms(const struct lookout *lookout)
+{
+    return lookout->answered_ms;
 }
 
 int lookout_report(struct lookout *lookout)

@@ -58,12 +58,16 @@ static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, struct
     return status;
 }
 
-int snapshot_read(struct cli *cli, const struct prefixes *prefixes, struct snapshot *snapshot)
+int snapshot_read(struct cli *cli, const struct prefixes *prefixes, snapshot_prelude prelude,
+                  void *context, struct snapshot *snapshot)
 {
     const uint64_t until_ms = exchange_now_ms() + cli->timeout_ms;
     for (;;) {
         snapshot_free(snapshot);
-        const int status = snapshot_try(cli, prefixes, snapshot);
+        uint64_t least = 0;
+        int status = prelude(context, &least);
+        status = status != 0 ? status : snapshot_try(cli, prefixes, snapshot);
+        status = status == 0 && snapshot->position.revision < least ? TIERKV_GONE : status;
         /* The history may drop the revision between two pages. At boot, the nodes may not listen yet. */
         const bool may_pass =
             status == TIERKV_GONE || (status == TIERKV_UNREACHABLE && !cli->client->met);

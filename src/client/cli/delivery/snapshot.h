@@ -27,8 +27,11 @@ struct snapshot {
 /* In doubt, both are of the same cluster. */
 bool position_is_before(struct position a, struct position b);
 
+/* Runs before each reading of the keys, which must then be at least at *ret_revision. Returns 0 or a TIERKV_ code. */
+typedef int (*snapshot_prelude)(void *context, uint64_t *ret_revision);
 /* Returns 0 or a TIERKV_ code, and reports nothing. */
-int snapshot_read(struct cli *cli, const struct prefixes *prefixes, struct snapshot *snapshot);
+int snapshot_read(struct cli *cli, const struct prefixes *prefixes, snapshot_prelude prelude,
+                  void *context, struct snapshot *snapshot);
 /* False: the file is absent, or it is unusable, which is reported. */
 bool snapshot_load(const char *path, const struct prefixes *prefixes, struct snapshot *snapshot);
 /* Replaces the file durably. An exit code; failures are reported. */

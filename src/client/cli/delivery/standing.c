@@ -71,17 +71,43 @@ void standing_fail(struct standing *standing, uint64_t revision, const char *for
     pthread_mutex_unlock(&standing->mutex);
 }
 
-char *standing_header(struct standing *standing)
+void standing_hook_fail(struct standing *standing, uint64_t revision, const char *option, int code)
+{
+    if (code != 0) {
+        standing_fail(standing, revision, "%s failed with exit code %d", option, code);
+    } else {
+        standing_fail(standing, revision, "%s did not finish in time, or could not start", option);
+    }
+}
+
+void standing_word_set(struct standing *standing, char *word, const char *text)
+{
+    pthread_mutex_lock(&standing->mutex);
+    standing->serial++;
+    snprintf(word, STANDING_WORD_BYTES, "%s", text);
+    pthread_mutex_unlock(&standing->mutex);
+}
+
+char *standing_header(struct standing *standing, uint64_t read)
 {
     char start[256];
     pthread_mutex_lock(&standing->mutex);
     snprintf(start, sizeof(start),
              "tierkv-delivery: command=%s&run=%" PRIu64 "&serial=%" PRIu64 "&applied=%" PRIu64
-             "&failed=%" PRIu64 "&failed_ms=%" PRIu64,
+             "&failed=%" PRIu64 "&failed_ms=%" PRIu64 "&read=%" PRIu64 "%s",
              standing->command, standing->run, standing->serial, standing->applied,
-             standing->failed, standing->failed_ms);
+             standing->failed, standing->failed_ms, read,
+             standing->in_rollouts ? "&rollout=1" : "");
     char *header = endpoint_parameter_add(strdup(start), "failure", standing->failure,
                                           strlen(standing->failure));
+    if (standing->in_rollouts) {
+        header = endpoint_parameter_add(header, "candidate", standing->candidate,
+                                        strlen(standing->candidate));
+        header = endpoint_parameter_add(header, "rejected", standing->rejected,
+                                        strlen(standing->rejected));
+        header =
+            endpoint_parameter_add(header, "health", standing->health, strlen(standing->health));
+    }
     pthread_mutex_unlock(&standing->mutex);
     return endpoint_parameter_add(header, "host", standing->host, strlen(standing->host));
 }

@@ -8,16 +8,20 @@
 #include <pthread.h>
 
 #define STANDING_HOST_BYTES_MAX 64
+#define STANDING_WORD_BYTES     17
 
 struct standing {
     const char *command;
     char host[STANDING_HOST_BYTES_MAX + 1];
-    uint64_t run;          /* Random: tells this process from others of its host */
+    uint64_t run; /* Random: tells this process from others of its host */
+    bool in_rollouts;
     pthread_mutex_t mutex; /* For the rest */
     uint64_t serial;       /* Counts the changes */
     uint64_t applied;      /* 0: nothing yet */
     uint64_t failed, failed_ms;
     char failure[80]; /* Empty: there was none */
+    char candidate[STANDING_WORD_BYTES], rejected[STANDING_WORD_BYTES],
+        health[STANDING_WORD_BYTES]; /* See canary.h */
 };
 
 /* Follows --instance. An exit code. Close it after a failure, too. */
@@ -29,7 +33,12 @@ void standing_apply(struct standing *standing, uint64_t revision);
 void standing_fail(struct standing *standing, uint64_t revision, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* The header, from malloc. NULL: out of memory. */
-char *standing_header(struct standing *standing);
+/* `code`: its exit code; 0: it gave none. */
+void standing_hook_fail(struct standing *standing, uint64_t revision, const char *option, int code);
+/* `word` is one of the standing's three. */
+void standing_word_set(struct standing *standing, char *word, const char *text);
+
+/* The header of a poll after the revision `read`, from malloc. NULL: out of memory. */
+char *standing_header(struct standing *standing, uint64_t read);
 
 #endif

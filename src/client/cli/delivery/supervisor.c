@@ -33,6 +33,7 @@ static struct {
     volatile sig_atomic_t hook_code, end_code;
     volatile sig_atomic_t is_leaving; /* The command was asked to end: it must not be restarted */
     volatile sig_atomic_t has_failed, was_signalled;
+    volatile sig_atomic_t is_on_trial, death_code;
     bool renews;
     volatile sig_atomic_t n_renewals;
 } self;
@@ -55,6 +56,9 @@ static void children_reap(void)
         if (pid == self.hook) {
             self.hook_code = code;
             self.hook = 0;
+        } else if (pid == self.command && self.is_on_trial && !self.is_leaving) {
+            self.command = 0;
+            self.death_code = code;
         } else if (pid == self.command) {
             self.command = 0;
             self.has_failed = code != 0 && !self.is_leaving;
@@ -96,7 +100,7 @@ bool supervisor_open(struct tierkv_client *client, bool renews)
 {
     self.renews = renews;
     self.client = client;
-    self.end_code = -1;
+    self.end_code = self.death_code = -1;
     self.bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (self.bell < 0) {
         return false;
@@ -135,6 +139,30 @@ bool supervisor_has_succeeded(void)
 bool supervisor_is_leaving(void)
 {
     return self.is_leaving;
+}
+
+int supervisor_death_take(void)
+{
+    const int code = self.death_code;
+    if (code >= 0) {
+        self.death_code = -1;
+    }
+    return code;
+}
+
+void supervisor_trial_set(bool is_on_trial)
+{
+    self.is_on_trial = is_on_trial;
+    const int code = is_on_trial ? -1 : supervisor_death_take();
+    if (code >= 0) {
+        self.has_failed = code != 0;
+        end_with(code);
+    }
+}
+
+void supervisor_linger(void)
+{
+    self.end_code = -1;
 }
 
 int supervisor_renewals(void)
@@ -250,11 +278,14 @@ int supervisor_hook(const struct hook *hook)
     }
     if (self.hook != 0) {
         kill(-pid, SIGKILL);
-        fprintf(stderr, "tierkv: %s was killed: %s\n", hook->option,
-                self.end_code < 0 ? "it took longer than --command-timeout" : "tierkv ends");
+        if (!hook->is_quiet) {
+            fprintf(stderr, "tierkv: %s was killed: %s%s\n", hook->option,
+                    self.end_code < 0 ? "it took longer than " : "tierkv ends",
+                    self.end_code < 0 ? hook->limit : "");
+        }
         return CLI_FAILED;
     }
-    if (self.hook_code != 0) {
+    if (self.hook_code != 0 && !hook->is_quiet) {
         fprintf(stderr, "tierkv: %s failed with exit code %d\n", hook->option, self.hook_code);
     }
     return self.hook_code == 0 ? CLI_OK : CLI_NO;
@@ -296,6 +327,7 @@ int supervisor_restart(char **arguments, const struct settings *variables, uint6
     }
     self.grace_ms = grace_ms;
     self.was_signalled = false;
+    self.death_code = -1;
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     char **environment = environment_make(variables, NULL);
     const pid_t pid = child_fork(&self.command, SIGTERM);

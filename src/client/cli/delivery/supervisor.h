@@ -20,6 +20,12 @@ bool supervisor_has_failed(void);
 bool supervisor_has_succeeded(void);
 /* Whether a signal has asked it to end. */
 bool supervisor_is_leaving(void);
+/* While the command is on trial, its end does not end the delivery. One that nobody has taken does so afterwards. */
+void supervisor_trial_set(bool is_on_trial);
+/* The exit code of a command that has ended on trial, once. -1: none has. */
+int supervisor_death_take(void);
+/* After the end, lets hooks run until another signal comes. supervisor_end() is -1 again. */
+void supervisor_linger(void);
 /* Changes with each SIGHUP. */
 int supervisor_renewals(void);
 
@@ -32,6 +38,8 @@ struct hook {
     const char *candidate;            /* May be NULL */
     const struct settings *variables; /* May be NULL */
     uint64_t timeout_ms;              /* Then its process group is killed */
+    const char *limit;                /* That time, for a message */
+    bool is_quiet;                    /* Its failure is not reported */
 };
 /* Runs the hook with the shell. CLI_NO: it has failed. CLI_FAILED: it gave no verdict. Both are reported. */
 int supervisor_hook(const struct hook *hook);

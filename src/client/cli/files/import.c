@@ -7,6 +7,7 @@
 #include "client/cli/options.h"
 #include "client/cli/plan.h"
 #include "client/cli/rehearsal.h"
+#include "client/cli/rollout/rollout.h"
 #include "client/cli/rules/document.h"
 #include "client/library/call.h"
 
@@ -98,7 +99,7 @@ static int differences_write(struct cli *cli, const char *path, const struct inp
                : code;
     code =
         code == CLI_OK ? cli_print_finish() : code; /* The differences stand before the refusals */
-    code = code == CLI_OK ? plan_write(&plan) : code;
+    code = code == CLI_OK ? rollout_write(&plan, input->prefix) : code;
     if (changes->breaks_rule) {
         document_explain(input);
     }
@@ -171,7 +172,7 @@ static int all_write(const struct input *input, struct changes *changes)
 static bool has_file_options(const struct cli *cli)
 {
     return cli->into != NULL || cli->format != NULL || cli->dry_run || cli->in_steps ||
-           cli->allow_empty;
+           cli->allow_empty || rollout_is_asked(cli);
 }
 
 static int file_import(struct cli *cli, const char *path)
@@ -191,7 +192,7 @@ static int file_import(struct cli *cli, const char *path)
         transients_report(&changes.transients);
         return cli_print_finish();
     }
-    return code == CLI_OK ? changes_report(&changes) : code;
+    return code == CLI_OK ? rollout_report(&changes) : code;
 }
 
 int cli_run_import(struct cli *cli, char **arguments, int n)
@@ -228,7 +229,11 @@ int cli_run_import(struct cli *cli, char **arguments, int n)
     if (n == 0 && (cli->keep_ttl || cli->include_transient || cli->need_write)) {
         return cli_usage_error("--keep-ttl, --include-transient and --need-write need a file", "");
     }
-    if (transients_options_check(cli) != CLI_OK) {
+    if (n == 0 && rollout_is_asked(cli)) {
+        return cli_usage_error("a rollout and --wait need a file", "");
+    }
+    if (transients_options_check(cli) != CLI_OK ||
+        rollout_options_read(cli, &(struct rollout_options){0}) != CLI_OK) {
         return CLI_USAGE;
     }
     return n == 0 ? import_copy(cli) : file_import(cli, arguments[0]);

@@ -1,0 +1,236 @@
+/* See canary.h. */
+#include "client/cli/delivery/canary.h"
+
+#include "client/cli/delivery/supervisor.h"
+#include "client/cli/options.h"
+#include "client/cli/rows.h"
+#include "client/library/row.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define HEALTH_INTERVAL_MS 5000
+#define HEALTH_START_MS    30000
+/* Meanwhile the host notices no abort. */
+#define HEALTH_TIMEOUT_MS   5000
+#define HEALTH_FAILURES_MAX 3
+
+static int health_options_read(struct canary *canary)
+{
+    const char *interval = cli_item(canary->cli, "health-interval"),
+               *start = cli_item(canary->cli, "health-start");
+    canary->health = cli_item(canary->cli, "health");
+    canary->health_interval_ms = HEALTH_INTERVAL_MS;
+    canary->health_start_ms = HEALTH_START_MS;
+    if (canary->health != NULL ? !canary->is_on : interval != NULL || start != NULL) {
+        return cli_usage_error(canary->health != NULL
+                                   ? "--health needs --rollout"
+                                   : "--health-interval and --health-start need --health",
+                               "");
+    }
+    if (interval != NULL && !cli_time_read(interval, CLI_DAY_MS, &canary->health_interval_ms)) {
+        return cli_usage_error("--health-interval must be a time such as 5s, at most a day, not ",
+                               interval);
+    }
+    if (start != NULL && (strcmp(start, "0") == 0 || strcmp(start, "0s") == 0)) {
+        canary->health_start_ms = 0;
+    } else if (start != NULL && !cli_time_read(start, CLI_DAY_MS, &canary->health_start_ms)) {
+        return cli_usage_error(
+            "--health-start must be 0 or a time such as 30s, at most a day, not ", start);
+    }
+    return CLI_OK;
+}
+
+int canary_open(struct canary *canary)
+{
+    canary->is_on = canary->standing->in_rollouts = cli_item(canary->cli, "rollout") != NULL;
+    if (canary->is_on && !canary->cli->follow) {
+        return cli_usage_error("--rollout needs --follow", "");
+    }
+    for (size_t i = 0; canary->is_on && i < canary->prefixes->n; i++) {
+        if (*canary->prefixes->texts[i] == '\0') {
+            return cli_usage_error("--rollout needs a prefix that is not empty", "");
+        }
+        if ((canary->keys[i] = stage_key(canary->prefixes->texts[i])) == NULL) {
+            return cli_no_memory();
+        }
+    }
+    return health_options_read(canary);
+}
+
+void canary_close(struct canary *canary)
+{
+    for (size_t i = 0; i < PREFIXES_MAX; i++) {
+        free(canary->keys[i]);
+    }
+    for (size_t i = 0; i < CANARY_BASES; i++) {
+        snapshot_free(&canary->bases[i]);
+    }
+    plan_free(&canary->changes);
+}
+
+/* ---- Candidates ---- */
+
+void canary_reject(struct canary *canary, const struct offer *offer)
+{
+    memcpy(canary->rejected[offer->layer], offer->id, STAGE_ID_BYTES);
+    standing_word_set(canary->standing, canary->standing->rejected, offer->id);
+    *canary->offered.id = '\0';
+}
+
+static int stage_weigh(struct canary *canary, size_t layer, const struct stage *stage)
+{
+    struct offer offer = {
+        .layer = layer, .revision = stage->revision, .ttl_ms = row_number(stage->plan, "ttl_ms")};
+    snprintf(offer.id, sizeof(offer.id), "%s", row_text(stage->plan, "id"));
+    if (*offer.id == '\0' || strcmp(offer.id, canary->rejected[layer]) == 0) {
+        return 0;
+    }
+    if (row_number(stage->plan, "format") != STAGE_FORMAT) {
+        fprintf(stderr, "tierkv: warning: the rollout of %s needs a later tierkv\n",
+                canary->prefixes->texts[layer]);
+        standing_fail(canary->standing, offer.revision,
+                      "the rollout needs a later tierkv on this host");
+        canary_reject(canary, &offer);
+        return 0;
+    }
+    const bool is_taken = strcmp(offer.id, canary->taken.id) == 0;
+    if (!is_taken && (*canary->offered.id != '\0' || canary->n_failures > 0 ||
+                      !stage_selects(stage->plan, canary->standing->host))) {
+        return 0;
+    }
+    plan_free(&canary->changes);
+    canary->changes = (struct plan){.copies_values = true};
+    const int status =
+        stage_changes(canary->cli, canary->prefixes->texts[layer], stage, &canary->changes);
+    canary->offered = status == 0 ? offer : (struct offer){0};
+    return status == TIERKV_CHANGED ? 0 : status;
+}
+
+int canary_read(void *context, uint64_t *ret_revision)
+{
+    struct canary *canary = context;
+    struct stage stage = {0};
+    int status = 0;
+    *canary->offered.id = '\0';
+    for (size_t i = 0; canary->is_on && i < canary->prefixes->n && status == 0; i++) {
+        status = stage_read(canary->cli->client, canary->prefixes->texts[i], &stage);
+        *ret_revision = canary->read[i] = stage.read;
+        status = status == 0 ? stage_weigh(canary, i, &stage) : status;
+    }
+    canary->is_refused = status == TIERKV_REFUSED;
+    stage_free(&stage);
+    return status;
+}
+
+/* Both are in the order of their keys. */
+static bool layer_merge(const struct settings *base, const struct plan *changes, size_t skip,
+                        struct settings *merged)
+{
+    const struct setting *next = base->list;
+    bool is_good = true;
+    for (size_t i = 0; i < changes->n && is_good; i++) {
+        const struct tierkv_operation *change = &changes->operations[i];
+        const struct setting *old =
+            settings_find(base, (const char *)change->key + skip, change->key_len - skip);
+        const struct tierkv_row row = {.key = (char *)(uintptr_t)change->key,
+                                       .key_len = change->key_len,
+                                       .value = (char *)(uintptr_t)change->value,
+                                       .value_len = change->value_len,
+                                       .flags = change->flags};
+        const bool is_marker =
+            old == NULL && row.key[row.key_len - 1] == '/'; /* Of a folder, which no snapshot has */
+        is_good = is_marker || (old != NULL ? old->revision : 0) == changes->conditions[i].number;
+        for (; is_good && old != NULL && next <= old; next++) {
+            is_good = next == old || settings_copy(merged, next) != NULL;
+        }
+        is_good =
+            is_good && (change->change != TIERKV_CHANGE_PUT || row_to_setting(&row, skip, merged));
+    }
+    for (size_t i = (size_t)(next - base->list); i < base->n && is_good; i++) {
+        is_good = settings_copy(merged, &base->list[i]) != NULL;
+    }
+    return is_good && settings_sort(merged) == NULL;
+}
+
+/* `layer`: the one that gets the offered changes, or SIZE_MAX. */
+static bool snapshot_merge(const struct canary *canary, size_t layer, const struct snapshot *base,
+                           struct snapshot *merged)
+{
+    static const struct plan none;
+    bool is_good = true;
+    snapshot_free(merged);
+    for (size_t i = 0; i < canary->prefixes->n && is_good; i++) {
+        is_good = layer_merge(&base->layers[i], i == layer ? &canary->changes : &none,
+                              strlen(canary->prefixes->texts[i]), &merged->layers[i]);
+    }
+    merged->position = is_good ? base->position : merged->position;
+    merged->is_cached = base->is_cached;
+    return is_good;
+}
+
+bool canary_merge(const struct canary *canary, const struct snapshot *base, struct snapshot *merged)
+{
+    return *canary->offered.id != '\0' &&
+           snapshot_merge(canary, canary->offered.layer, base, merged);
+}
+
+void canary_base_keep(struct canary *canary, enum canary_base base, const struct snapshot *snapshot)
+{
+    if (canary->is_on) {
+        (void)snapshot_merge(canary, SIZE_MAX, snapshot, &canary->bases[base]);
+    }
+}
+
+bool canary_base_get(const struct canary *canary, enum canary_base base, struct snapshot *snapshot)
+{
+    return canary->bases[base].position.revision != 0 &&
+           snapshot_merge(canary, SIZE_MAX, &canary->bases[base], snapshot);
+}
+
+void canary_delivered(struct canary *canary, bool is_candidate, bool differs)
+{
+    canary->taken = is_candidate ? canary->offered : (struct offer){0};
+    if (canary->health != NULL && (differs || canary->health_due_ms == 0)) {
+        const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
+        canary->health_due_ms = now_ms + canary->health_interval_ms;
+        canary->starting_until_ms = now_ms + canary->health_start_ms;
+        canary->n_failures = 0;
+        standing_word_set(canary->standing, canary->standing->health, "starting");
+    }
+    standing_word_set(canary->standing, canary->standing->candidate, canary->taken.id);
+}
+
+/* ---- Health ---- */
+
+enum canary_health canary_health_run(struct canary *canary)
+{
+    const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
+    if (canary->health_due_ms == 0 || now_ms < canary->health_due_ms) {
+        return CANARY_SAME;
+    }
+    const struct hook hook = {.option = "--health",
+                              .command = canary->health,
+                              .timeout_ms = HEALTH_TIMEOUT_MS,
+                              .limit = "5 s",
+                              .is_quiet = canary->n_failures >= HEALTH_FAILURES_MAX};
+    const bool was_failing = canary->n_failures > 0;
+    const int verdict = supervisor_hook(&hook);
+    canary->health_due_ms = cli_now_ms(CLOCK_MONOTONIC) + canary->health_interval_ms;
+    if (verdict != CLI_OK && now_ms < canary->starting_until_ms) {
+        return CANARY_SAME;
+    }
+    canary->starting_until_ms = 0;
+    canary->n_failures = verdict == CLI_OK ? 0 : canary->n_failures + 1;
+    standing_word_set(canary->standing, canary->standing->health,
+                      verdict == CLI_OK ? "passing" : "failing");
+    if (*canary->taken.id == '\0') {
+        return was_failing && verdict == CLI_OK ? CANARY_RECOVERED : CANARY_SAME;
+    }
+    if (canary->n_failures < HEALTH_FAILURES_MAX) {
+        return CANARY_SAME;
+    }
+    standing_hook_fail(canary->standing, canary->taken.revision, hook.option,
+                       verdict == CLI_NO ? supervisor_hook_code() : 0);
+    return CANARY_FAILED;
+}

@@ -1,0 +1,67 @@
+/* A host's part in rollouts (client/cli/rollout/stage.h): which candidate it takes, and whether it is healthy. Main thread.
+ *
+ * A host has one candidate at most. It never tries a candidate again that it has given up. */
+#ifndef TIERKV_CLIENT_CLI_DELIVERY_CANARY_H
+#define TIERKV_CLIENT_CLI_DELIVERY_CANARY_H
+
+#include "client/cli/delivery/snapshot.h"
+#include "client/cli/delivery/standing.h"
+#include "client/cli/rollout/stage.h"
+
+/* A candidate that selects this host. */
+struct offer {
+    char id[STAGE_ID_BYTES]; /* Empty: there is none */
+    size_t layer;
+    uint64_t revision, ttl_ms; /* Of its plan */
+};
+
+/* To which the host can return without the cluster. */
+enum canary_base { CANARY_BASE_NEWEST, CANARY_BASE_CHECKED, CANARY_BASES };
+
+/* Set the first three; the others begin as zeros. */
+struct canary {
+    struct cli *cli;
+    const struct prefixes *prefixes;
+    struct standing *standing;
+    bool is_on;
+    bool is_refused; /* The last reading of the plans */
+    struct snapshot bases[CANARY_BASES];
+    char *keys[PREFIXES_MAX];    /* Of the plans */
+    uint64_t read[PREFIXES_MAX]; /* The revisions at which they were read */
+    char rejected[PREFIXES_MAX][STAGE_ID_BYTES];
+    struct offer offered, taken;
+    struct plan changes; /* Of the offered one */
+
+    const char *health; /* The command; NULL: none */
+    uint64_t health_interval_ms, health_start_ms;
+    uint64_t health_due_ms, starting_until_ms; /* The second is 0 after a success */
+    unsigned n_failures;
+};
+
+/* Follows --rollout and --health. An exit code. Close it after a failure, too. */
+int canary_open(struct canary *canary);
+void canary_close(struct canary *canary);
+
+/* Reads the plans. Call it before the keys are read: a promotion between the two then shows in the base revisions, and the
+ * host never falls back to the old value. A snapshot_prelude. */
+int canary_read(void *canary, uint64_t *ret_revision);
+/* Makes the base with the offered changes. False: there is no offer, or a hotfix has overtaken it. */
+bool canary_merge(const struct canary *canary, const struct snapshot *base,
+                  struct snapshot *merged);
+/* Both copy the snapshot. False: there is none. */
+void canary_base_keep(struct canary *canary, enum canary_base base,
+                      const struct snapshot *snapshot);
+bool canary_base_get(const struct canary *canary, enum canary_base base, struct snapshot *snapshot);
+/* The host has the offered candidate now, or the base. `differs`: it has switched. */
+void canary_delivered(struct canary *canary, bool is_candidate, bool differs);
+void canary_reject(struct canary *canary, const struct offer *offer);
+
+enum canary_health {
+    CANARY_SAME,
+    CANARY_FAILED,   /* With the candidate; the standing says why */
+    CANARY_RECOVERED /* With the base, so that it may take a candidate now */
+};
+/* Runs --health if it is due. */
+enum canary_health canary_health_run(struct canary *canary);
+
+#endif

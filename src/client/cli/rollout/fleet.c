@@ -1,0 +1,207 @@
+/* See fleet.h. After a failover two members may list a host, and with several prefixes one lists it twice. The report of its
+ * latest poll counts. */
+#include "client/cli/rollout/fleet.h"
+
+#include "base/array.h"
+#include "base/number.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* A member that is down must not hold up the look at the others. */
+#define MEMBER_MS 1500
+#define PARTS_MAX 1024
+
+static int hosts_compare(const void *a, const void *b)
+{
+    const struct fleet_host *first = a, *second = b;
+    const int order = strcmp(first->name, second->name);
+    return order != 0 ? order : strcmp(first->run, second->run);
+}
+
+static bool host_add(struct fleet *fleet, const struct fleet_host *host)
+{
+    if (!array_reserve(&fleet->hosts, &fleet->capacity, fleet->n + 1)) {
+        return false;
+    }
+    fleet->hosts[fleet->n++] = *host;
+    return true;
+}
+
+#define TEXT_TAKE(member, object, name)                                                            \
+    snprintf(member, sizeof(member), "%s", row_text(object, name))
+
+static bool watcher_add(struct fleet *fleet, const json_t *watcher)
+{
+    const json_t *delivery = json_object_get(watcher, "delivery"),
+                 *failure = json_object_get(delivery, "failure"),
+                 *rollout = json_object_get(delivery, "rollout");
+    struct fleet_host host = {.read = row_number(delivery, "read"),
+                              .applied = row_number(delivery, "applied"),
+                              .failed = row_number(failure, "revision"),
+                              .idle_ms = row_number(watcher, "idle_ms"),
+                              .in_rollouts = rollout != NULL};
+    TEXT_TAKE(host.name, delivery, "host");
+    TEXT_TAKE(host.run, delivery, "run");
+    TEXT_TAKE(host.failure, failure, "message");
+    TEXT_TAKE(host.candidate, rollout, "candidate");
+    TEXT_TAKE(host.rejected, rollout, "rejected");
+    TEXT_TAKE(host.health, rollout, "health");
+    fleet->n_others += rollout == NULL;
+    return delivery == NULL || host_add(fleet, &host);
+}
+
+/* `member` NULL: any node. */
+static int part_ask(struct tierkv_client *client, const char *key, bool is_prefix,
+                    const char *member, unsigned part, unsigned n_parts, json_t **ret_root)
+{
+    char query[32];
+    snprintf(query, sizeof(query), "&part=%u/%u", part, n_parts);
+    char *target = endpoint_key_target(is_prefix ? "/watchers?prefix=" : "/watchers?key=", key,
+                                       strlen(key), query);
+    if (member != NULL) {
+        target = endpoint_parameter_add(target, "node", member, strlen(member));
+    }
+    const struct call call = {.method = "GET",
+                              .target = target,
+                              .anywhere = true,
+                              .until_ms = member != NULL ? exchange_now_ms() + MEMBER_MS : 0};
+    int status = target != NULL ? call_write(client, &call, ret_root)
+                                : call_fail(client, TIERKV_NO_MEMORY, "");
+    free(target);
+    if (status != 0 &&
+        (strcmp(client->code, "invalid_query") == 0 || strcmp(client->code, "no_such_path") == 0)) {
+        char text[256];
+        snprintf(text, sizeof(text),
+                 "%s runs a release before 0.5, which cannot list all hosts: upgrade it first",
+                 member != NULL ? member : client->endpoints.texts[client->cursor]);
+        status = call_fail(client, TIERKV_REFUSED, text);
+    }
+    return status;
+}
+
+/* Begins again with more parts if one is cut. */
+static int member_look(struct fleet *fleet, const char *key, bool is_prefix, const char *member)
+{
+    const size_t n = fleet->n, n_others = fleet->n_others;
+    int status = 0;
+    for (unsigned part = 1; part <= fleet->n_parts && status == 0; part++) {
+        json_t *root = NULL;
+        status = part_ask(fleet->client, key, is_prefix, member, part, fleet->n_parts, &root);
+        const json_t *watchers = json_object_get(root, "watchers");
+        const uint64_t total = row_number(root, "total");
+        for (size_t i = 0; i < json_array_size(watchers) && status == 0; i++) {
+            status = watcher_add(fleet, json_array_get(watchers, i)) ? 0 : TIERKV_NO_MEMORY;
+        }
+        if (total > json_array_size(watchers) && fleet->n_parts < PARTS_MAX) {
+            fleet->n_parts = (unsigned)number_least(fleet->n_parts * (total / 750 + 1), PARTS_MAX);
+            fleet->n = n;
+            fleet->n_others = n_others;
+            part = 0;
+        }
+        json_decref(root);
+    }
+    return status;
+}
+
+/* The latest report of each host gets the notes of the earlier look. Its `read` is the least of all its prefixes. */
+static void reports_merge(struct fleet *fresh, const struct fleet *old)
+{
+    size_t n = 0;
+    if (fresh->n > 0) {
+        qsort(fresh->hosts, fresh->n, sizeof(*fresh->hosts), hosts_compare);
+    }
+    for (size_t i = 0; i < fresh->n; i++) {
+        struct fleet_host host = fresh->hosts[i];
+        if (n > 0 && hosts_compare(&fresh->hosts[n - 1], &host) == 0) {
+            const struct fleet_host *other = &fresh->hosts[--n];
+            const uint64_t read = number_least(host.read, other->read),
+                           applied = number_most(host.applied, other->applied);
+            host = other->idle_ms < host.idle_ms ||
+                           (other->idle_ms == host.idle_ms && other->read > host.read)
+                       ? *other
+                       : host;
+            host.read = read;
+            host.applied = applied;
+        }
+        const struct fleet_host *known =
+            old->n > 0 ? bsearch(&host, old->hosts, old->n, sizeof(host), hosts_compare) : NULL;
+        host.notes = known != NULL ? known->notes : host.notes;
+        fresh->hosts[n++] = host;
+    }
+    fresh->n = n;
+}
+
+int fleet_look(struct fleet *fleet, const char *key, bool is_prefix)
+{
+    struct fleet fresh = {.client = fleet->client, .n_parts = number_most(fleet->n_parts, 1)};
+    json_t *root = NULL;
+    int status = part_ask(fleet->client, key, is_prefix, NULL, PARTS_MAX, PARTS_MAX, &root);
+    const json_t *members = json_object_get(root, "members");
+    for (size_t i = 0; i < json_array_size(members) && status == 0; i++) {
+        const char *member = json_string_value(json_array_get(members, i));
+        status = member_look(&fresh, key, is_prefix, member);
+        if (cli_exit_of(status) == CLI_UNAVAILABLE || status == TIERKV_NOT_FOUND) {
+            snprintf(fresh.silent, sizeof(fresh.silent), "%s", member != NULL ? member : "?");
+            status = 0;
+        }
+    }
+    json_decref(root);
+    for (size_t i = 0; i < fleet->n && status == 0; i++) {
+        struct fleet_host gone = fleet->hosts[i];
+        gone.idle_ms = gone.read = UINT64_MAX; /* So that any report comes first */
+        status = !gone.notes.is_followed || host_add(&fresh, &gone) ? 0 : TIERKV_NO_MEMORY;
+    }
+    if (status == 0) {
+        reports_merge(&fresh, fleet);
+    }
+    fleet_free(status == 0 ? fleet : &fresh);
+    *fleet = status == 0 ? fresh : *fleet;
+    return status;
+}
+
+int fleet_look_staged(struct fleet *fleet, const char *prefix)
+{
+    char *key = stage_key(prefix);
+    const int status = key != NULL ? fleet_look(fleet, key, false) : TIERKV_NO_MEMORY;
+    size_t n = 0;
+    for (size_t i = 0; i < fleet->n; i++) {
+        if (fleet->hosts[i].in_rollouts) {
+            fleet->hosts[n++] = fleet->hosts[i];
+        }
+    }
+    fleet->n = n;
+    free(key);
+    return status;
+}
+
+void fleet_free(struct fleet *fleet)
+{
+    free(fleet->hosts);
+    *fleet = (struct fleet){.client = fleet->client};
+}
+
+bool fleet_host_is_replaced(const struct fleet *fleet, const struct fleet_host *host)
+{
+    const struct fleet_host *other = host, *end = fleet->hosts + fleet->n;
+    if (!fleet_host_is_silent(host)) {
+        return false;
+    }
+    while (other > fleet->hosts && strcmp(other[-1].name, host->name) == 0) {
+        other--;
+    }
+    while (other < end && strcmp(other->name, host->name) == 0 && fleet_host_is_silent(other)) {
+        other++;
+    }
+    return other < end && strcmp(other->name, host->name) == 0;
+}
+
+void fleet_host_print(FILE *out, const struct fleet_host *host, const char *text)
+{
+    cli_write_line(out, host->name, strlen(host->name), SIZE_MAX);
+    fputs(": ", out);
+    cli_write_line(out, text, strlen(text), SIZE_MAX);
+    fputc('\n', out);
+}

@@ -1,0 +1,53 @@
+/* The hosts that follow some keys, by what they report to all members (/watchers). A host is one process of sync, render or exec. */
+#ifndef TIERKV_CLIENT_CLI_ROLLOUT_FLEET_H
+#define TIERKV_CLIENT_CLI_ROLLOUT_FLEET_H
+
+#include "client/cli/delivery/standing.h"
+#include "client/cli/rollout/stage.h"
+
+/* A host that has not polled for so long is silent. */
+#define FLEET_SILENCE_MS 10000
+
+struct fleet_host {
+    char name[STANDING_HOST_BYTES_MAX + 1], run[17];
+    uint64_t read, applied, failed, idle_ms;
+    char failure[128];
+    bool in_rollouts;
+    char candidate[STAGE_ID_BYTES], rejected[STAGE_ID_BYTES], health[16];
+
+    /* The caller's. A host that it follows stays in the list, with its last report, when no member knows it. */
+    struct fleet_notes {
+        bool is_followed, has_applied;
+        uint64_t since_ms, silent_ms;
+        const char *verdict; /* Why it has failed, static; else NULL */
+    } notes;
+};
+
+/* Set the first; the others begin as zeros. */
+struct fleet {
+    struct tierkv_client *client;
+    struct fleet_host *hosts; /* By name and run */
+    size_t n, capacity;
+    size_t n_others; /* Watchers that take no part in rollouts */
+    char silent[80]; /* A member that has not answered; empty: all have */
+    unsigned n_parts;
+};
+
+/* Asks for the watchers of a prefix, or of one key. 0, also if only some members answer; or a TIERKV_ code, which the
+ * client explains. The list then stays as it was. */
+int fleet_look(struct fleet *fleet, const char *key, bool is_prefix);
+/* The same for the hosts that take part in rollouts of the prefix. */
+int fleet_look_staged(struct fleet *fleet, const char *prefix);
+void fleet_free(struct fleet *fleet);
+
+static inline bool fleet_host_is_silent(const struct fleet_host *host)
+{
+    return host->idle_ms >= FLEET_SILENCE_MS;
+}
+
+/* Whether the host is silent, and another process reports under its name. */
+bool fleet_host_is_replaced(const struct fleet *fleet, const struct fleet_host *host);
+/* Prints "NAME: TEXT" as a line. Both come from the host. */
+void fleet_host_print(FILE *out, const struct fleet_host *host, const char *text);
+
+#endif

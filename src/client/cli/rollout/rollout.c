@@ -1,0 +1,323 @@
+/* The options of rollouts, and tierkv rollout: see rollout.h. The command needs no driver, and a driver notices what it has done. */
+#include "client/cli/rollout/rollout.h"
+
+#include "base/key.h"
+#include "base/number.h"
+#include "client/cli/identity.h"
+#include "client/cli/options.h"
+#include "client/cli/rollout/fleet.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define BAKE_MS         60000
+#define STEP_TIMEOUT_MS 120000
+#define HOLD_MS         3600000
+#define HOLD_MS_MIN     5000
+
+/* ---- Options ---- */
+
+bool rollout_is_asked(const struct cli *cli)
+{
+    static const char *const names[] = {"rollout",  "hosts", "bake",        "gate",
+                                        "tolerate", "hold",  "step-timeout"};
+    bool is_asked = cli->wait;
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        is_asked |= cli_item(cli, names[i]) != NULL;
+    }
+    return is_asked;
+}
+
+/* Returns what follows it. NULL: there is none. */
+static const char *share_read(const char *text, struct rollout_share *ret_share)
+{
+    text += strspn(text, " ");
+    const size_t n = strspn(text, "0123456789");
+    *ret_share = (struct rollout_share){strtoull(text, NULL, 10), text[n] == '%'};
+    text += n + ret_share->is_percent;
+    return n > 0 && n < 10 && (!ret_share->is_percent || ret_share->number <= 100)
+               ? text + strspn(text, " ")
+               : NULL;
+}
+
+/* Numbers must grow, and shares too. */
+static bool steps_read(const char *text, struct rollout_options *options)
+{
+    uint64_t last[2] = {0};
+    for (;; text++) {
+        struct rollout_share step;
+        if (options->n_steps == ROLLOUT_STEPS_MAX || (text = share_read(text, &step)) == NULL ||
+            step.number <= last[step.is_percent] || last[true] == 100) {
+            return false;
+        }
+        last[step.is_percent] = step.number;
+        options->steps[options->n_steps++] = step;
+        if (*text != ',') {
+            return *text == '\0';
+        }
+    }
+}
+
+static bool time_read(const struct cli *cli, const char *name, uint64_t most_ms, uint64_t *ms)
+{
+    const char *text = cli_item(cli, name);
+    if (text != NULL && strcmp(name, "bake") == 0 &&
+        (strcmp(text, "0") == 0 || strcmp(text, "0s") == 0)) {
+        *ms = 0;
+    } else if (text != NULL && !cli_time_read(text, most_ms, ms)) {
+        fprintf(stderr,
+                "tierkv: --%s must be a time such as 30s or 5m, at most %s, not %s; see tierkv "
+                "--help\n",
+                name, most_ms == CLI_DAY_MS ? "a day" : "a year", text);
+        return false;
+    }
+    return true;
+}
+
+int rollout_options_read(const struct cli *cli, struct rollout_options *ret_options)
+{
+    struct rollout_options options = {.steps_text = cli_item(cli, "rollout"),
+                                      .hosts = cli_item(cli, "hosts"),
+                                      .gate = cli_item(cli, "gate"),
+                                      .bake_ms = BAKE_MS,
+                                      .step_timeout_ms = STEP_TIMEOUT_MS,
+                                      .hold_ms = HOLD_MS};
+    const char *tolerate = cli_item(cli, "tolerate"),
+               *rest = tolerate != NULL ? share_read(tolerate, &options.tolerated) : "";
+    const bool has_steps = options.steps_text != NULL, has_hosts = options.hosts != NULL;
+    if (has_steps + has_hosts + cli->wait > 1) {
+        return cli_usage_error("give only one of --rollout, --hosts and --wait", "");
+    }
+    if (!has_steps && (options.gate != NULL || tolerate != NULL || cli_item(cli, "bake") != NULL)) {
+        return cli_usage_error("--bake, --gate and --tolerate need --rollout", "");
+    }
+    if (cli_item(cli, "hold") != NULL && !has_hosts) {
+        return cli_usage_error("--hold needs --hosts", "");
+    }
+    if (cli_item(cli, "step-timeout") != NULL && !has_steps && !cli->wait) {
+        return cli_usage_error("--step-timeout needs --rollout or --wait", "");
+    }
+    if ((has_steps || has_hosts) && (cli->in_steps || cli->ttl_ms != 0 || cli->lease != 0)) {
+        return cli_usage_error("a rollout writes permanent keys in one transaction: it takes no "
+                               "--in-steps, --ttl or --lease",
+                               "");
+    }
+    if (has_steps && !steps_read(options.steps_text, &options)) {
+        return cli_usage_error(
+            "--rollout takes up to 32 growing numbers or shares of hosts, such as 1,10%,100%, not ",
+            options.steps_text);
+    }
+    if (rest == NULL || *rest != '\0') {
+        return cli_usage_error(
+            "--tolerate takes a number or a share of hosts, such as 2 or 5%, not ", tolerate);
+    }
+    if (!time_read(cli, "bake", CLI_DAY_MS, &options.bake_ms) ||
+        !time_read(cli, "step-timeout", CLI_DAY_MS, &options.step_timeout_ms) ||
+        !time_read(cli, "hold", CLI_YEAR_MS, &options.hold_ms)) {
+        return CLI_USAGE;
+    }
+    if (options.hold_ms < HOLD_MS_MIN) {
+        return cli_usage_error("--hold must be at least 5s", "");
+    }
+    *ret_options = options;
+    return CLI_OK;
+}
+
+int rollout_write(const struct plan *plan, const char *into)
+{
+    struct cli *cli = plan->changes->cli;
+    struct rollout_options options;
+    if (!rollout_is_asked(cli)) {
+        return plan_write(plan);
+    }
+    int code = rollout_options_read(cli, &options);
+    const char *first = plan->n > 0 ? plan->operations[0].key : into != NULL ? into : "";
+    size_t n = strlen(first);
+    for (size_t i = 1; i < plan->n; i++) {
+        n = key_shared(first, plan->operations[i].key,
+                       number_least(n, plan->operations[i].key_len));
+    }
+    char *common = strndup(first, n);
+    code = code != CLI_OK   ? code
+           : common == NULL ? cli_no_memory()
+           : cli->wait      ? rollout_wait(plan, &options, common)
+           : plan->n > 0    ? rollout_drive(plan, &options, into, common)
+                            : CLI_OK;
+    free(common);
+    return code;
+}
+
+int rollout_report(const struct changes *changes)
+{
+    return changes->total == 0 && changes->revision != 0 && cli_item(changes->cli, "hosts") != NULL
+               ? changes->cli->json ? cli_print_text("{\"held\":true}") : cli_print_finish()
+               : changes_report(changes);
+}
+
+int rollout_put(struct cli *cli, struct tierkv_operation operation, const uint64_t *present)
+{
+    static struct changes changes;
+    struct plan plan = {.changes = &changes};
+    struct tierkv_row *row = NULL;
+    changes.cli = cli;
+    const int status = tierkv_get_row(cli->client, operation.key, operation.key_len,
+                                      TIERKV_LEVEL_CONSISTENT, 0, &row);
+    int code = status != 0 && status != TIERKV_NOT_FOUND ? cli_report(cli, status)
+                                                         : plan_add(&plan, operation,
+                                                                    present != NULL ? *present
+                                                                    : row != NULL   ? row->revision
+                                                                                    : 0);
+    code = code == CLI_OK ? rollout_write(&plan, NULL) : code;
+    tierkv_row_free(row);
+    plan_free(&plan);
+    return code != CLI_OK       ? code
+           : changes.total == 0 ? rollout_report(&changes)
+                                : cli_print_revision(changes.revision, cli->json);
+}
+
+/* ---- The command ---- */
+
+static const char *state_of(const struct fleet_host *host, const json_t *plan)
+{
+    return row_says(plan, "id", host->candidate)  ? "candidate"
+           : row_says(plan, "id", host->rejected) ? "failed"
+           : stage_selects(plan, host->name)      ? "waiting"
+                                                  : "base";
+}
+
+static void status_print(const char *prefix, const json_t *plan, const struct fleet *fleet)
+{
+    const json_t *steps = json_object_get(plan, "steps"),
+                 *changes = json_object_get(plan, "changes");
+    size_t n_base = 0;
+    cli_print_line(prefix, strlen(prefix), SIZE_MAX);
+    printf(steps != NULL ? ": step %" PRIu64 " of %zu" : ": held", row_number(plan, "step"),
+           json_array_size(steps));
+    printf(", %zu key%s", json_array_size(changes), json_array_size(changes) == 1 ? "" : "s");
+    for (const char *const *name = (const char *const[]){"by", "note", NULL}; *name != NULL;
+         name++) {
+        if (json_object_get(plan, *name) != NULL) {
+            printf(", %s ", *name);
+            cli_print_line(row_text(plan, *name), strlen(row_text(plan, *name)), SIZE_MAX);
+        }
+    }
+    putchar('\n');
+    for (const struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
+        const char *state = state_of(host, plan),
+                   *detail = strcmp(state, "failed") == 0 ? host->failure : host->health;
+        char text[256];
+        snprintf(text, sizeof(text), "%s%s%s%s", state, *detail != '\0' ? ", " : "", detail,
+                 fleet_host_is_silent(host) ? ", silent" : "");
+        if (strcmp(state, "base") == 0) {
+            n_base++;
+        } else {
+            fleet_host_print(stdout, host, text);
+        }
+    }
+    printf("%zu other host%s the base\n", n_base, n_base == 1 ? " has" : "s have");
+}
+
+static int status_json_print(json_t *plan, const struct fleet *fleet)
+{
+    json_t *hosts = json_array();
+    for (const struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
+        json_array_append_new(hosts,
+                              json_pack("{ss ss ss* ss* sb}", "host", host->name, "state",
+                                        state_of(host, plan), "health",
+                                        *host->health != '\0' ? host->health : NULL, "failure",
+                                        row_says(plan, "id", host->rejected) ? host->failure : NULL,
+                                        "silent", fleet_host_is_silent(host)));
+    }
+    json_t *root = json_pack("{sO so}", "plan", plan, "hosts", hosts);
+    char *text = root != NULL ? cli_json_text(root) : NULL;
+    const int code = text != NULL ? cli_print_text(text) : cli_no_memory();
+    free(text);
+    json_decref(root);
+    return code;
+}
+
+static int status_run(struct cli *cli, const char *prefix, const struct stage *stage)
+{
+    struct fleet fleet = {.client = cli->client};
+    const int status = fleet_look_staged(&fleet, prefix);
+    if (*fleet.silent != '\0') {
+        fprintf(stderr, "tierkv: warning: %s does not answer, so hosts may be missing\n",
+                fleet.silent);
+    }
+    if (status == 0 && !cli->json) {
+        status_print(prefix, stage->plan, &fleet);
+    }
+    const int code = status != 0 ? cli_report(cli, status)
+                     : cli->json ? status_json_print(stage->plan, &fleet)
+                                 : cli_print_finish();
+    fleet_free(&fleet);
+    return code;
+}
+
+static int promote_run(struct cli *cli, const char *prefix, const struct stage *stage)
+{
+    static struct changes changes;
+    struct plan plan = {.changes = &changes, .copies_values = true};
+    if (row_number(stage->plan, "format") != STAGE_FORMAT) {
+        fputs("tierkv: this tierkv does not know the format of that rollout\n", stderr);
+        return CLI_FAILED;
+    }
+    identity_remarks_set(cli->client, row_text(stage->plan, "by"), row_text(stage->plan, "note"));
+    identity_remarks_set(cli->client, cli_item(cli, "by"), cli_item(cli, "note"));
+    int status = stage_changes(cli, prefix, stage, &plan);
+    status =
+        status != 0 ? status : stage_promote(cli->client, prefix, stage, &plan, &changes.revision);
+    changes.cli = cli;
+    changes.total = plan.n;
+    plan_free(&plan);
+    if (status == TIERKV_CHANGED) {
+        fputs("tierkv: not promoted: a key has been changed since the start, or the rollout has "
+              "moved on. See tierkv rollout status\n",
+              stderr);
+        return CLI_NO;
+    }
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    (void)tierkv_lease_end(cli->client, stage->lease); /* It has no keys left */
+    return changes_report(&changes);
+}
+
+static int abort_run(struct cli *cli, const char *prefix, const struct stage *stage)
+{
+    (void)prefix;
+    const int status = tierkv_lease_end(cli->client, stage->lease);
+    return status != 0 ? cli_report(cli, status)
+                       : cli_print_text(cli->json ? "{\"aborted\":true}" : "aborted");
+}
+
+int cli_run_rollout(struct cli *cli, char **arguments, int n)
+{
+    int (*const run)(struct cli *, const char *, const struct stage *) =
+        strcmp(arguments[0], "status") == 0    ? status_run
+        : strcmp(arguments[0], "promote") == 0 ? promote_run
+        : strcmp(arguments[0], "abort") == 0   ? abort_run
+                                               : NULL;
+    struct stage stage = {0};
+    (void)n;
+    if (run == NULL) {
+        return cli_usage_error("rollout takes status, promote or abort, not ", arguments[0]);
+    }
+    char *prefix = cli_folder(arguments[1]);
+    if (prefix == NULL) {
+        return cli_no_memory();
+    }
+    const int status = stage_read(cli->client, prefix, &stage);
+    if (status == 0 && stage.plan == NULL) {
+        fprintf(stderr, "tierkv: %s has no rollout\n", prefix);
+    }
+    const int code = status != 0          ? cli_report(cli, status)
+                     : stage.plan == NULL ? CLI_NO
+                                          : run(cli, prefix, &stage);
+    stage_free(&stage);
+    free(prefix);
+    return code;
+}

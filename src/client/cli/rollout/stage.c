@@ -1,0 +1,234 @@
+/* See stage.h. */
+#include "client/cli/rollout/stage.h"
+
+#include "client/cli/rows.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <openssl/sha.h>
+#include <stdlib.h>
+#include <string.h>
+
+char *stage_key(const char *prefix)
+{
+    char *key;
+    return asprintf(&key, STAGE_FOLDER "%s", prefix) >= 0 ? key : NULL;
+}
+
+static int no_memory(struct tierkv_client *client)
+{
+    return call_fail(client, TIERKV_NO_MEMORY, "");
+}
+
+/* A list tells the revision even if there is no plan. The plan comes before its candidates. */
+int stage_read(struct tierkv_client *client, const char *prefix, struct stage *stage)
+{
+    char *key = stage_key(prefix);
+    struct tierkv_rows *page = NULL;
+    stage_free(stage);
+    if (key == NULL) {
+        return no_memory(client);
+    }
+    const struct tierkv_list_options options = {
+        .prefix = key, .prefix_len = strlen(key), .limit = 1, .peek = 1};
+    const int status = tierkv_list(client, &options, &page);
+    const struct tierkv_row *row = status == 0 && page->n > 0 ? page->rows : NULL;
+    if (row != NULL && row->key_len == options.prefix_len) {
+        json_t *plan = row_json_load(row->value, row->value_len);
+        *stage = (struct stage){plan != NULL ? plan : json_null(), row->revision, row->lease, 0};
+    }
+    stage->read = status == 0 ? page->revision : 0;
+    tierkv_rows_free(page);
+    free(key);
+    return status;
+}
+
+void stage_free(struct stage *stage)
+{
+    json_decref(stage->plan);
+    *stage = (struct stage){0};
+}
+
+/* ---- Selection ---- */
+
+void stage_rank(const char *id, const char *host, char ret_rank[static STAGE_RANK_BYTES])
+{
+    unsigned char hash[SHA256_DIGEST_LENGTH];
+    char text[256];
+    snprintf(text, sizeof(text), "%.16s%s", id, host);
+    SHA256((const unsigned char *)text, strlen(text), hash);
+    for (size_t i = 0; i < sizeof(hash); i++) {
+        snprintf(ret_rank + 2 * i, 3, "%02x", hash[i]);
+    }
+}
+
+bool stage_selects(const json_t *plan, const char *host)
+{
+    const json_t *hosts = json_object_get(plan, "hosts");
+    char rank[STAGE_RANK_BYTES];
+    for (size_t i = 0; i < json_array_size(hosts); i++) {
+        const char *name = json_string_value(json_array_get(hosts, i));
+        if (name != NULL && strcmp(name, host) == 0) {
+            return true;
+        }
+    }
+    stage_rank(row_text(plan, "id"), host, rank);
+    return strcmp(rank, row_text(plan, "threshold")) <= 0;
+}
+
+/* ---- The changes ---- */
+
+/* Names and candidates are in the same order. A rollout of a subfolder may have keys among them. */
+static int change_add(struct rows *candidates, const struct stage *stage, const json_t *change,
+                      struct plan *changes)
+{
+    const size_t skip = strlen(STAGE_FOLDER);
+    const struct tierkv_row *row = NULL;
+    const bool is_deleted = json_is_true(json_object_get(change, "deleted"));
+    char *name = NULL, *key = NULL;
+    size_t n = 0;
+    int status = row_bytes_read(change, "name", &name, &n);
+    const size_t key_len = candidates->options.prefix_len + n;
+    if (status == 0 && (name == NULL || (key = malloc(key_len)) == NULL)) {
+        status = name == NULL ? TIERKV_PROTOCOL : TIERKV_NO_MEMORY;
+    } else if (status == 0) {
+        memcpy(mempcpy(key, candidates->options.prefix, candidates->options.prefix_len), name, n);
+    }
+    while (status == 0 && !is_deleted &&
+           (row == NULL || row->lease != stage->lease || row->key_len != key_len ||
+            memcmp(row->key, key, key_len) != 0)) {
+        status = rows_next(candidates, &row) != CLI_OK ? candidates->status
+                 : row == NULL                         ? TIERKV_CHANGED
+                                                       : 0;
+    }
+    if (status == 0) {
+        const struct tierkv_operation operation = {.change = is_deleted ? TIERKV_CHANGE_DELETE
+                                                                        : TIERKV_CHANGE_PUT,
+                                                   .key = key + skip,
+                                                   .key_len = key_len - skip,
+                                                   .value = row != NULL ? row->value : NULL,
+                                                   .value_len = row != NULL ? row->value_len : 0,
+                                                   .flags = row != NULL ? row->flags : 0};
+        status = plan_add(changes, operation, row_number(change, "base")) == CLI_OK
+                     ? 0
+                     : TIERKV_NO_MEMORY;
+    }
+    free(key);
+    free(name);
+    return status;
+}
+
+int stage_changes(struct cli *cli, const char *prefix, const struct stage *stage,
+                  struct plan *changes)
+{
+    const json_t *list = json_object_get(stage->plan, "changes");
+    char *key = stage_key(prefix);
+    struct rows candidates;
+    int status = 0;
+    if (key == NULL) {
+        return no_memory(cli->client);
+    }
+    rows_open(&candidates, cli, key, strlen(key), 0);
+    candidates.silent = true;
+    for (size_t i = 0; i < json_array_size(list) && status == 0; i++) {
+        status = change_add(&candidates, stage, json_array_get(list, i), changes);
+    }
+    rows_close(&candidates);
+    free(key);
+    return status;
+}
+
+/* ---- Transactions ---- */
+
+/* The same operation below STAGE_FOLDER, on the condition that its key has this revision. */
+static bool staged_add(struct plan *txn, struct tierkv_operation operation, uint64_t present)
+{
+    char key[sizeof(STAGE_FOLDER) + TIERKV_LONG_KEY_BYTES_MAX] = STAGE_FOLDER;
+    if (operation.key_len > TIERKV_LONG_KEY_BYTES_MAX) {
+        return false;
+    }
+    memcpy(key + strlen(STAGE_FOLDER), operation.key, operation.key_len);
+    operation.key = key;
+    operation.key_len += strlen(STAGE_FOLDER);
+    return plan_add(txn, operation, present) == CLI_OK;
+}
+
+static bool plan_put_add(struct plan *txn, const char *prefix, const struct stage *stage)
+{
+    char *text = json_dumps(stage->plan, JSON_COMPACT);
+    const bool is_added =
+        text != NULL && staged_add(txn,
+                                   (struct tierkv_operation){.key = prefix,
+                                                             .key_len = strlen(prefix),
+                                                             .value = text,
+                                                             .value_len = strlen(text),
+                                                             .lease = stage->lease},
+                                   stage->revision);
+    free(text);
+    return is_added;
+}
+
+/* Sends the first so many conditions and operations, and frees all. */
+static int txn_send(struct tierkv_client *client, struct plan *txn, bool is_complete,
+                    size_t n_conditions, size_t n_operations, unsigned options,
+                    uint64_t *ret_revision)
+{
+    const int status = is_complete ? call_txn(client, txn->conditions, n_conditions,
+                                              txn->operations, n_operations, options, ret_revision)
+                                   : no_memory(client);
+    plan_free(txn);
+    return status;
+}
+
+static bool real_add(struct plan *txn, const struct plan *changes)
+{
+    bool is_added = true;
+    for (size_t i = 0; i < changes->n && is_added; i++) {
+        is_added = plan_add(txn, changes->operations[i], changes->conditions[i].number) == CLI_OK;
+    }
+    return is_added;
+}
+
+static bool candidates_add(struct plan *txn, const struct plan *changes, enum tierkv_change change,
+                           uint64_t lease)
+{
+    bool is_added = true;
+    for (size_t i = 0; i < changes->n && is_added; i++) {
+        struct tierkv_operation operation = changes->operations[i];
+        if (operation.change == TIERKV_CHANGE_PUT) {
+            operation.change = change;
+            operation.lease = lease;
+            operation.ttl_ms = 0;
+            is_added = staged_add(txn, operation, 0);
+        }
+    }
+    return is_added;
+}
+
+int stage_begin(struct tierkv_client *client, const char *prefix, struct stage *stage,
+                const struct plan *changes, unsigned options)
+{
+    struct plan txn = {.copies_values = true};
+    bool is_complete = plan_put_add(&txn, prefix, stage) &&
+                       candidates_add(&txn, changes, TIERKV_CHANGE_PUT, stage->lease);
+    const size_t n_staged = txn.n;
+    is_complete = is_complete && real_add(&txn, changes);
+    return txn_send(client, &txn, is_complete, txn.n, n_staged, options, &stage->revision);
+}
+
+int stage_update(struct tierkv_client *client, const char *prefix, struct stage *stage)
+{
+    struct plan txn = {.copies_values = true};
+    return txn_send(client, &txn, plan_put_add(&txn, prefix, stage), 1, 1, 0, &stage->revision);
+}
+
+int stage_promote(struct tierkv_client *client, const char *prefix, const struct stage *stage,
+                  const struct plan *changes, uint64_t *ret_revision)
+{
+    const struct tierkv_operation end = {
+        .change = TIERKV_CHANGE_DELETE, .key = prefix, .key_len = strlen(prefix)};
+    struct plan txn = {0};
+    const bool is_complete = real_add(&txn, changes) && staged_add(&txn, end, stage->revision) &&
+                             candidates_add(&txn, changes, TIERKV_CHANGE_DELETE, 0);
+    return txn_send(client, &txn, is_complete, changes->n + 1, txn.n, 0, ret_revision);
+}

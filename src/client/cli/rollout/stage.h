@@ -1,0 +1,48 @@
+/* A rollout as the cluster has it: a plan, and beside it the candidate values, all on one lease. So a rollout ends without a
+ * trace when nobody renews it. docs/reference/config-files.md has the format.
+ *
+ * Functions return 0 or a TIERKV_ code, and report nothing. */
+#ifndef TIERKV_CLIENT_CLI_ROLLOUT_STAGE_H
+#define TIERKV_CLIENT_CLI_ROLLOUT_STAGE_H
+
+#include "client/cli/plan.h"
+
+#include <jansson.h>
+
+#define STAGE_FOLDER     ".rollout/"
+#define STAGE_FORMAT     1
+#define STAGE_ID_BYTES   17 /* With the NUL */
+#define STAGE_RANK_BYTES 65
+/* Start and promotion each have two operations or conditions for a key. */
+#define STAGE_KEYS_MAX 2000
+
+/* Begins as zeros. Free it after a failure, too. */
+struct stage {
+    json_t *plan;             /* NULL: there is no rollout */
+    uint64_t revision, lease; /* Of the plan's key */
+    uint64_t read;            /* The store's revision at the reading */
+};
+
+/* The key of the plan, from malloc. NULL: out of memory. */
+char *stage_key(const char *prefix);
+int stage_read(struct tierkv_client *client, const char *prefix, struct stage *stage);
+void stage_free(struct stage *stage);
+
+/* Hosts get the candidate in the order of this text, which differs for each rollout. */
+void stage_rank(const char *id, const char *host, char ret_rank[static STAGE_RANK_BYTES]);
+bool stage_selects(const json_t *plan, const char *host);
+
+/* Adds the real changes, each guarded by its base revision, to an empty plan that copies values. TIERKV_CHANGED: the
+ * candidates do not fit the plan, since the rollout has ended. */
+int stage_changes(struct cli *cli, const char *prefix, const struct stage *stage,
+                  struct plan *changes);
+/* Writes plan and candidates, if none exists and all base revisions hold. `options` are those of call_txn(). */
+int stage_begin(struct tierkv_client *client, const char *prefix, struct stage *stage,
+                const struct plan *changes, unsigned options);
+/* Writes stage->plan, unless its key has changed. */
+int stage_update(struct tierkv_client *client, const char *prefix, struct stage *stage);
+/* Writes the real keys and deletes the rollout in one revision, under both conditions. */
+int stage_promote(struct tierkv_client *client, const char *prefix, const struct stage *stage,
+                  const struct plan *changes, uint64_t *ret_revision);
+
+#endif

@@ -1,0 +1,101 @@
+/* --wait: writes at once, and waits for the hosts that followed the keys before. See rollout.h. */
+#include "base/progress.h"
+#include "client/cli/rollout/fleet.h"
+#include "client/cli/rollout/rollout.h"
+#include "client/library/call.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#define LOOK_MS   200
+#define NAMED_MAX 100
+
+enum progress { PROGRESS_DONE, PROGRESS_FAILED, PROGRESS_PENDING };
+
+/* A host whose own keys have not changed applies nothing, but tells how far it has read. */
+static enum progress progress_of(const struct fleet_host *host, uint64_t revision)
+{
+    return host->applied >= revision                              ? PROGRESS_DONE
+           : host->read < revision || host->idle_ms == UINT64_MAX ? PROGRESS_PENDING
+           : host->failed > host->applied                         ? PROGRESS_FAILED
+                                                                  : PROGRESS_DONE;
+}
+
+/* A host that has restarted is judged by its new process. */
+static size_t hosts_count(struct fleet *fleet, uint64_t revision, enum progress progress)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < fleet->n; i++) {
+        struct fleet_host *host = &fleet->hosts[i];
+        host->notes.is_followed = !fleet_host_is_replaced(fleet, host);
+        host->notes.has_applied |= progress_of(host, revision) == PROGRESS_DONE;
+        n += host->notes.is_followed &&
+             (host->notes.has_applied ? PROGRESS_DONE : progress_of(host, revision)) == progress;
+    }
+    return n;
+}
+
+static int verdict_print(struct fleet *fleet, uint64_t revision)
+{
+    const size_t n_done = hosts_count(fleet, revision, PROGRESS_DONE);
+    size_t n_others = 0;
+    progress_clear();
+    for (const struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
+        if (host->notes.is_followed && !host->notes.has_applied && ++n_others <= NAMED_MAX) {
+            fputs("tierkv: ", stderr);
+            fleet_host_print(stderr, host,
+                             progress_of(host, revision) == PROGRESS_FAILED ? host->failure
+                             : fleet_host_is_silent(host)                   ? "it is silent"
+                                                          : "it has not applied the change yet");
+        }
+    }
+    fprintf(stderr, "tierkv: %zu of %zu hosts have applied revision %" PRIu64 "%s\n", n_done,
+            n_done + n_others, revision, n_others > 0 ? ", which stays written" : "");
+    return n_others == 0 ? CLI_OK : CLI_NO;
+}
+
+/* If nothing was written, the hosts must have the present state. */
+static int hosts_await(struct cli *cli, struct fleet *fleet, const char *common, uint64_t revision,
+                       uint64_t timeout_ms)
+{
+    const struct tierkv_list_options options = {
+        .prefix = common, .prefix_len = strlen(common), .limit = 1, .keys_only = 1, .peek = 1};
+    const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + timeout_ms;
+    struct tierkv_rows *page = NULL;
+    const int status = revision == 0 ? tierkv_list(cli->client, &options, &page) : 0;
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    revision = page != NULL ? page->revision : revision;
+    tierkv_rows_free(page);
+    for (size_t n; (n = hosts_count(fleet, revision, PROGRESS_PENDING)) > 0 &&
+                   cli_now_ms(CLOCK_MONOTONIC) < until_ms;) {
+        progress_show(fleet->n - n, fleet->n, "waiting for %zu of %zu hosts", n, fleet->n);
+        call_sleep(cli->client, LOOK_MS);
+        (void)fleet_look(fleet, common, true); /* An outage only takes time */
+    }
+    return verdict_print(fleet, revision);
+}
+
+int rollout_wait(const struct plan *plan, const struct rollout_options *options, const char *common)
+{
+    struct cli *cli = plan->changes->cli;
+    struct fleet fleet = {.client = cli->client};
+    const int status = fleet_look(&fleet, common, true);
+    int code = status != 0 ? cli_report(cli, status) : CLI_OK;
+    if (code == CLI_OK && *fleet.silent != '\0') {
+        fprintf(stderr, "tierkv: warning: %s does not answer, so hosts may be missing\n",
+                fleet.silent);
+    }
+    if (code == CLI_OK && fleet.n == 0) {
+        fprintf(stderr, "tierkv: --wait: no sync, render or exec follows %s; nothing was written\n",
+                common);
+        code = CLI_REFUSED;
+    }
+    code = code == CLI_OK ? plan_write(plan) : code;
+    if (code == CLI_OK && !cli->dry_run) {
+        code = hosts_await(cli, &fleet, common, plan->changes->revision, options->step_timeout_ms);
+    }
+    fleet_free(&fleet);
+    return code;
+}

@@ -1,0 +1,452 @@
+"""A change reaches a few hosts first, and is taken back if they fail. Each test has a prefix of its own."""
+import base64
+import http.server
+import json
+import os
+import select
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import time
+import unittest
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+from typing import Any
+
+from harness import HOST, ROOT_TOKEN, WAIT_S_MAX, Cluster, Stage, wait
+
+TIERKV = os.path.abspath(sys.argv.pop(1))
+TIERKVD = sys.argv.pop(1)
+QUICK_HEALTH = ("--health-interval=100ms", "--health-start=0")
+
+
+class Host:
+    """`render` to a file. Each reload adds its value and the time to a log."""
+
+    def __init__(self, test: "Rollouts", prefix: str, name: str, *options: str, endpoints: str = "") -> None:
+        self.name, self.folder = name, test.stage.folder / prefix / name
+        self.folder.mkdir(parents=True, exist_ok=True)
+        reload = 'sed -n "s/^V=\\(.*\\)/\\1 $(date +%s.%N)/p" app.env >> reloads; ! grep -q unloadable app.env'
+        self.process = test.start(
+            "render", prefix, "--to=app.env", "--follow", f"--instance={name}", "--settle=0",
+            "--check", '! grep -q unfit "$TIERKV_CANDIDATE"', "--reload", reload, *options,
+            *([f"--endpoints={endpoints}"] if endpoints else []), folder=self.folder)
+
+    def history(self) -> list[tuple[str, float]]:
+        with suppress(FileNotFoundError):
+            lines = (self.folder / "reloads").read_text().splitlines()
+            return [(line.split()[0], float(line.split()[1])) for line in lines]
+        return []
+
+    def values(self) -> list[str]:
+        return [value for value, _ in self.history()]
+
+    def has(self, value: str) -> bool:
+        return self.values()[-1:] == [value]
+
+
+@contextmanager
+def relay(stage: Stage, to: str) -> Iterator[tuple[str, threading.Event]]:
+    """An address that leads to another. While the event is set, it passes nothing on."""
+    is_cut, is_over = threading.Event(), threading.Event()
+
+    def run() -> None:
+        peers: dict[socket.socket, socket.socket] = {}
+        while not is_over.is_set():
+            for ready in select.select([listener, *peers], [], [], 0.1)[0]:
+                if ready is listener:
+                    near, far = listener.accept()[0], socket.create_connection((HOST, int(to.split(":")[1])))
+                    peers.update({near: far, far: near})
+                elif ready in peers:
+                    with suppress(OSError):
+                        if data := ready.recv(65536):
+                            peers[ready].sendall(b"" if is_cut.is_set() else data)
+                            continue
+                    for end in (ready, peers[ready]):
+                        del peers[end]
+                        end.close()
+        for end in peers:
+            end.close()
+
+    address = stage.free_address()
+    with socket.create_server((HOST, int(address.split(":")[1]))) as listener:
+        thread = threading.Thread(target=run)
+        thread.start()
+        try:
+            yield address, is_cut
+        finally:
+            is_over.set()
+            thread.join()
+
+
+class Rollouts(unittest.TestCase):
+    stage: Stage
+    cluster: Cluster
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.stage = cls.enterClassContext(Stage("rollout"))
+        cls.cluster = Cluster(cls.stage, TIERKVD, "--election-timeout=2s", "--memory-bytes=256MiB")
+        cls.cluster.add_root()
+
+    def setUp(self) -> None:
+        self.cluster.heal()
+        self.node = self.cluster.leader()
+
+    def start(self, *arguments: str, folder: Path | None = None, token: str = ROOT_TOKEN) -> subprocess.Popen[str]:
+        """The output of a host goes to a log in its folder."""
+        variables = {**self.stage.environment, "TIERKV_TOKEN": token,
+                     "TIERKV_ENDPOINTS": ",".join(node.address for node in self.cluster.nodes)}
+        with ExitStack() as files:
+            out = files.enter_context((folder / "log").open("a")) if folder else subprocess.PIPE
+            process = subprocess.Popen([TIERKV, *arguments], cwd=folder or self.stage.folder, env=variables,
+                                       stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT, text=True)
+        self.addCleanup(lambda: process.returncode is None and (process.kill(), process.communicate()))
+        return process
+
+    def finish(self, process: subprocess.Popen[str], code: int, pattern: str = "") -> str:
+        output = process.communicate(timeout=WAIT_S_MAX)[0]
+        self.assertEqual(process.returncode, code, f"{process.args!r}: {output}")
+        self.assertRegex(output, "(?s)" + pattern)
+        return output
+
+    def tierkv(self, code: int, pattern: str, *arguments: str, token: str = ROOT_TOKEN) -> str:
+        return self.finish(self.start("--timeout=60s", *arguments, token=token), code, pattern)
+
+    def reports(self, query: str) -> list[dict[str, Any]]:
+        nodes = [node for node in self.cluster.nodes if not node.killed]
+        return [watcher["delivery"] for node in nodes for watcher in node.api("GET", f"/watchers?{query}")["watchers"]
+                if "delivery" in watcher and watcher.get("idle_ms", 0) < 1000]
+
+    def await_hosts(self, prefix: str, n: int, health: str | None = None) -> None:
+        wait(lambda: n == len({report["host"] for report in self.reports(f"key=.rollout/{prefix}/")
+                               if report["rollout"].get("health") == health}), lambda: f"{n} hosts of {prefix}")
+
+    def fleet(self, prefix: str, n: int, *options: str) -> list[Host]:
+        self.tierkv(0, "", "put", f"{prefix}/v", "old")
+        hosts = [Host(self, prefix, f"h{i}", "--rollout", *options) for i in range(n)]
+        self.await_hosts(prefix, n, "passing" if "--health" in options else None)
+        return hosts
+
+    def row(self, key: str) -> Any:
+        return json.loads(self.tierkv(0, "", "get", key, "--json"))
+
+    def gate(self, prefix: str) -> str:
+        """Hangs at each call, until the test has removed the file `waits`."""
+        waits = self.stage.folder / prefix / "waits"
+        return f"--gate=touch {waits}; while [ -e {waits} ]; do sleep 0.02; done"
+
+    def gates(self, prefix: str, driver: subprocess.Popen[str]) -> Iterator[None]:
+        """Yields while the driver waits in its gate: before the start, after each step, and every 10 s."""
+        waits = self.stage.folder / prefix / "waits"
+        while wait(lambda: waits.exists() or driver.poll() is not None) and driver.poll() is None:
+            yield
+            waits.unlink()
+
+    def test_forty_hosts_get_the_change_in_steps_and_reload_once(self) -> None:
+        hosts, counts = self.fleet("forty", 40), []
+        self.tierkv(0, "", "put", "forty/gone", "x", "--wait")
+        file = self.stage.write("forty.yaml", "v: new\n")
+        driver = self.start("import", file, "--into=forty", "--delete", "--rollout=1,10%,100%", "--bake=1s",
+                            self.gate("forty"), "--by=ann", "--note=commit 4f2a")
+        for _ in self.gates("forty", driver):
+            counts.append(sum(host.has("new") for host in hosts))
+            self.assertEqual(self.row("forty/v")["value"], "old")
+        self.finish(driver, 0, "step 1: 1 of 40 .*step 2: 4 of 40 .*step 3: 40 of 40 .*2 keys, revision")
+        self.assertEqual(sorted(set(counts)), [0, 1, 4, 40])
+        revision = self.row("forty/v")["mod_revision"]
+        wait(lambda: all(report["applied"] >= revision for report in self.reports("key=.rollout/forty/")))
+        self.assertEqual({" ".join(host.values()[2:]) for host in hosts}, {"new"})
+        self.tierkv(0, f"{revision} .*ann.*4f2a", "history", "forty/gone")
+        self.assertEqual(self.tierkv(0, "", "list", ".rollout/forty/"), "")
+
+    def test_a_harmful_value_touches_one_host_which_returns(self) -> None:
+        health = "! grep -q sick app.env || { date +%s.%N > detected; exit 22; }"
+        hosts = self.fleet("harm", 3, "--health", health, *QUICK_HEALTH, "--cache=cache")
+        before = self.row("harm/v")
+        for value, cause in (("unfit", "--check failed"), ("unloadable", "--reload failed"),
+                             ("sick", "--health failed with exit code 22")):
+            with self.subTest(value):
+                self.tierkv(1, f"step 1: h.: {cause}.*aborted; 1 of 1 hosts are back",
+                            "put", "harm/v", value, "--rollout=1,100%")
+                touched = [host for host in hosts if value in host.values()]
+                self.assertEqual(len(touched), value != "unfit")
+                for host in touched:
+                    (_, harmed_s), (_, back_s) = host.history()[-2:]
+                    detected_s = float((host.folder / "detected").read_text()) if value == "sick" else harmed_s
+                    self.assertLess(back_s - detected_s, 2)
+                for host in hosts:
+                    self.assertTrue(host.has("old"))
+                    self.assertNotIn(value, (host.folder / "cache").read_text())
+        self.assertEqual(self.row("harm/v"), before)
+
+    def test_a_command_that_dies_of_the_candidate_runs_again_with_the_base(self) -> None:
+        def start() -> subprocess.Popen[str]:
+            return self.start("exec", "dies/", "--follow", "--rollout", "--instance=a", "--", "sh", "-c",
+                              'echo "$V $(date +%s.%N)" >> starts; [ "$V" != fatal ] && exec sleep 600', folder=folder)
+
+        def starts() -> list[str]:
+            return (folder / "starts").read_text().split()
+
+        folder = self.stage.folder / "dies"
+        folder.mkdir()
+        self.tierkv(0, "", "put", "dies/v", "old")
+        host = start()
+        self.await_hosts("dies", 1)
+        self.tierkv(1, "a: the command ended with exit code 1", "put", "dies/v", "fatal", "--rollout=100%")
+        self.assertEqual(starts()[::2], ["old", "fatal", "old"])
+        self.assertLess(float(starts()[5]) - float(starts()[3]), 2)
+        self.tierkv(0, "held", "put", "dies/v", "fatal", "--hosts=a")
+        wait(lambda: len(starts()) == 10)
+        host.terminate()
+        self.assertEqual(host.wait(WAIT_S_MAX), 143)
+        host = start()  # A new host meets the candidate first
+        wait(lambda: starts()[10::2] == ["fatal", "old"])
+        self.assertIsNone(host.poll())
+
+    def driver_dies(self, n_gates: int) -> None:
+        prefix = f"dead{n_gates}"
+        hosts = self.fleet(prefix, 2)
+        driver = self.start("put", f"{prefix}/v", "new", "--rollout=1,100%", "--bake=0", self.gate(prefix))
+        for number, _ in enumerate(self.gates(prefix, driver)):
+            if number == n_gates:
+                break
+        else:
+            n_gates = -1  # It has promoted
+        driver.kill()
+        driver.communicate()
+        wanted = "new" if n_gates < 0 else "old"
+        self.assertEqual(sum("new" in host.values() for host in hosts), n_gates if n_gates >= 0 else 2)
+        wait(lambda: all(host.has(wanted) for host in hosts), seconds=35)
+        self.assertEqual(self.row(f"{prefix}/v")["value"], wanted)
+
+    def canary_is_cut_off(self) -> None:
+        self.tierkv(0, "", "put", "cut/v", "old")
+        with relay(self.stage, self.node.address) as (address, is_cut):
+            host = Host(self, "cut", "far", "--rollout", "--timeout=1s", endpoints=address)
+            self.await_hosts("cut", 1)
+            driver = self.start("put", "cut/v", "new", "--rollout=1", "--bake=1h")
+            wait(lambda: host.has("new"))
+            is_cut.set()
+            self.finish(driver, 1, "far: it is silent.*0 of 1 hosts are back")
+            wait(lambda: host.has("old"))
+            self.assertIn("no node has answered", (host.folder / "log").read_text())
+
+    def canary_restarts(self) -> None:
+        host, = self.fleet("again", 1)
+        driver = self.start("put", "again/v", "new", "--rollout=1", "--bake=1h")
+        wait(lambda: any("candidate" in report["rollout"] for report in self.reports("key=.rollout/again/")))
+        wait(lambda: "candidate" in self.tierkv(0, "", "rollout", "status", "again"))
+        host.process.kill()
+        host.process.wait()
+        Host(self, "again", "h0", "--rollout")
+        self.finish(driver, 1, "h0: it has restarted")
+
+    def gate_hangs(self) -> None:
+        self.fleet("hangs", 1)
+        self.tierkv(1, "--gate was killed.*aborted", "put", "hangs/v", "new", "--rollout=1", "--bake=0",
+                    "--gate=[ ! -e gated ] && touch gated || sleep 600")
+
+    def test_silence_ends_a_rollout(self) -> None:
+        # Each of these waits for seconds, so they run side by side.
+        with ThreadPoolExecutor(8) as pool:
+            for future in [*(pool.submit(self.driver_dies, n) for n in (0, 1, 2, 99)),
+                           *map(pool.submit, (self.canary_is_cut_off, self.canary_restarts, self.gate_hangs))]:
+                future.result()
+
+    def test_a_failover_in_each_step_causes_no_abort(self) -> None:
+        hosts = self.fleet("over", 4)
+        driver = self.start("put", "over/v", "new", "--rollout=1,50%,100%", "--bake=3s")
+        for n in (1, 2, 4):
+            wait(lambda: sum(host.has("new") for host in hosts) >= n or driver.poll() is not None)
+            self.cluster.heal()
+            self.cluster.leader().kill()
+        self.finish(driver, 0, "step 3: 4 of 4")
+        self.assertEqual({" ".join(host.values()) for host in hosts}, {"old new"})
+
+    def test_a_hotfix_wins(self) -> None:
+        hosts = self.fleet("fix", 2)
+        driver = self.start("put", "fix/v", "new", "--rollout=100%", "--bake=0", self.gate("fix"))
+        for number, _ in enumerate(self.gates("fix", driver)):
+            if number == 1:  # The next request of the driver is the promotion
+                self.tierkv(0, "", "put", "fix/v", "hotfix")
+                wait(lambda: all(host.has("hotfix") for host in hosts))
+        self.finish(driver, 1, "another client has changed")
+        self.tierkv(0, "held", "put", "fix/v", "new", "--hosts=h0")
+        self.tierkv(0, "", "put", "fix/v", "later")
+        self.tierkv(1, "not promoted", "rollout", "promote", "fix")
+        self.assertEqual(self.row("fix/v")["value"], "later")
+
+    def test_other_watchers_see_nothing_until_the_promotion(self) -> None:
+        self.fleet("quiet", 1)
+        plain = Host(self, "quiet", "plain")
+        wait(lambda: plain.has("old") and len({report["host"] for report in self.reports("key=quiet/v")}) == 2)
+        after = self.row("quiet/v")["mod_revision"]
+        with ThreadPoolExecutor() as pool, socket.create_connection((HOST, int(self.node.address.split(":")[1]))) as etcd:
+            consul = pool.submit(self.node.api, "GET", f"/v1/kv/quiet/?recurse&index={after}&wait=3m")
+            keys = {"key": "quiet/", "range_end": "quiet0"}
+            body = json.dumps({"create_request": {"start_revision": after + 1, **{
+                name: base64.b64encode(key.encode()).decode() for name, key in keys.items()}}})
+            etcd.sendall(f"POST /v3/watch HTTP/1.1\r\nHost: {HOST}\r\nAuthorization: {ROOT_TOKEN}\r\n"
+                         f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
+            wait(lambda: self.node.api("GET", "/watchers?key=quiet/v")["total"] >= 2)
+            self.tierkv(1, "[1-3] other watchers.*aborted", "put", "quiet/v", "unloadable", "--rollout=1")
+            self.tierkv(0, "", "put", "quiet/v", "new", "--rollout=1", "--bake=0")
+            self.assertEqual(base64.b64decode(consul.result()[0]["Value"]), b"new")
+            events = b""
+            while b'"value"' not in events:
+                events += etcd.recv(65536) or self.fail(events)
+            self.assertIn(b'"value":"' + base64.b64encode(b"new"), events)
+            self.assertEqual(events.count(b'"value"'), 1)
+        wait(lambda: plain.values() == ["old", "new"])
+
+    def user(self, name: str, *grants: tuple[str, str]) -> str:
+        self.node.api("PUT", f"/roles/{name}", {"grants": [{"prefix": prefix, "allow": rights.split()}
+                                                           for prefix, rights in grants]})
+        self.node.api("PUT", f"/users/{name}", {"roles": [name]})
+        self.node.api("POST", f"/users/{name}/tokens", {"secret": f"{name}-{ROOT_TOKEN}", "label": "tests"})
+        return f"{name}-{ROOT_TOKEN}"
+
+    def test_rights_and_secrets(self) -> None:
+        self.fleet("safe", 1)
+        self.tierkv(0, "", "rule", "set", "safe/", "--secret")
+        narrow = self.user("narrow", ("safe/", "read write watch"))
+        wide = self.user("wide", ("safe/", "read write watch"), (".rollout/safe/", "read write watch"))
+        self.tierkv(4, "rights read and write on .rollout/safe/", "put", "safe/v", "x", "--rollout=1", token=narrow)
+        self.tierkv(4, "rights read and watch on .rollout/", "render", "safe/", "--to=safe.env", "--follow", "--rollout",
+                    token=narrow)
+        for secret in ("first-secret", "second-secret"):
+            self.tierkv(0, "revision", "put", "safe/v", secret, "--rollout=1", "--bake=0", token=wide)
+        versions = self.node.api("GET", "/history/.rollout/safe/v")["versions"]
+        for path in ("/history/.rollout/safe/v", f"/key/.rollout/safe/v?revision={versions[-1]['revision']}"):
+            self.assertIn(b"first-secret", self.node.request("GET", path)[1])
+            self.assertNotIn(b"first-secret", self.node.request("GET", path, token=wide)[1])
+        self.tierkv(0, "", "erase", "safe/v")
+        self.assertNotIn(b"first-secret", self.node.request("GET", "/history/.rollout/safe/v")[1])
+
+    def test_a_manual_canary_is_promoted_or_aborted_from_anywhere(self) -> None:
+        chosen, other = self.fleet("manual", 2)
+        self.tierkv(1, "has no rollout", "rollout", "status", "manual")
+        for value, action in (("bad", "abort"), ("good", "promote")):
+            self.tierkv(0, "held", "put", "manual/v", value, "--hosts=h0", "--hold=24h", "--note=why")
+            wait(lambda: "h0: candidate\n1 other host" in self.tierkv(0, "", "rollout", "status", "manual/"))
+            self.tierkv(4, "has a rollout already", "put", "manual/w", "x", "--rollout=1")
+            self.tierkv(0, "", "rollout", action, "manual")
+            wait(lambda: chosen.has("old") or other.has("good"))
+        self.assertEqual((chosen.values(), other.values()), (["old", "bad", "old", "good"], ["old", "good"]))
+        self.tierkv(0, "why", "history", "manual/v")
+        for value, action, code in (("a", "abort", 1), ("b", "promote", 0), ("c", "signal", 1)):
+            driver = self.start("put", "manual/v", value, "--rollout=100%", "--bake=1h")
+            wait(lambda: chosen.has(value))
+            if action == "signal":
+                driver.terminate()
+            else:
+                self.tierkv(0, "", "rollout", action, "manual")
+            self.finish(driver, code)
+        wait(lambda: chosen.has("b"), seconds=20)  # Before the lease would end
+
+    def test_a_host_that_ends_or_cannot_read_the_plan_has_the_base(self) -> None:
+        host, = self.fleet("leave", 1)
+        self.tierkv(0, "", "put", "leave/v", "new", "--hosts=h0")
+        wait(lambda: host.has("new"))
+        host.process.terminate()
+        self.assertEqual((host.process.wait(WAIT_S_MAX), host.values()), (0, ["old", "new", "old"]))
+        self.tierkv(0, "", "put", ".rollout/leave/", '{"format":2,"id":"1","hosts":["h0"]}')
+        Host(self, "leave", "h0", "--rollout")
+        wait(lambda: any("later tierkv" in str(report) for report in self.reports("key=leave/v")))
+        self.assertTrue(host.has("old"))
+
+    def test_an_abort_returns_to_the_last_good_base(self) -> None:
+        host, = self.fleet("both", 1)
+        self.tierkv(0, "", "put", "both/v", "new", "--hosts=h0")
+        wait(lambda: host.has("new"))
+        self.tierkv(0, "", "put", "both/w", "unfit")
+        wait(lambda: host.has("old"))
+        self.assertNotIn("unfit", (host.folder / "app.env").read_text())
+
+    def test_unhealthy_hosts_are_left_out_and_failures_can_be_tolerated(self) -> None:
+        hosts = self.fleet("some", 4, "--health", "! [ -e down ] && ! { [ -e weak ] && grep -q new app.env; }",
+                           *QUICK_HEALTH)
+        (hosts[0].folder / "down").touch()
+        (hosts[1].folder / "weak").touch()
+        self.await_hosts("some", 1, "failing")
+        self.tierkv(1, "3 hosts take part; 1 unhealthy.*h1: --health", "put", "some/v", "new", "--rollout=100%")
+        self.assertEqual(hosts[0].values(), ["old"])
+        self.await_hosts("some", 3, "passing")
+        self.tierkv(0, "2 of 3 hosts healthy", "put", "some/v", "new", "--rollout=100%", "--bake=1s", "--tolerate=1")
+
+    def test_wrong_options_write_nothing(self) -> None:
+        self.fleet("wrong", 1)
+        self.tierkv(0, "", "rule", "set", "wrong/", "--suffix=.json", "--format=json")
+        revision = self.node.api("GET", "/watchers?key=x")["revision"]
+        for code, pattern, *options in (
+                (2, "growing", "--rollout=50%,10%"), (2, "growing", "--rollout=0"), (2, "growing", "--rollout=101%"),
+                (2, "growing", "--rollout=1,"), (2, "need --rollout", "--bake=5m"), (2, "only one", "--rollout=1", "--wait"),
+                (2, "--bake must", "--rollout=1", "--bake=soon"), (2, "needs --hosts", "--hold=1h"),
+                (2, "--tolerate", "--rollout=1", "--tolerate=some"), (2, "--ttl", "--rollout=1", "--ttl=1h"),
+                (4, "no healthy host called h9", "--hosts=h0,h9"), (4, "--gate fails", "--rollout=1", "--gate=false")):
+            self.tierkv(int(str(code)), str(pattern), "put", "wrong/v", "new", *map(str, options))
+        self.tierkv(4, "no host follows nobody/", "put", "nobody/v", "new", "--rollout=1")
+        self.tierkv(4, "follows nobody/", "put", "nobody/v", "new", "--wait")
+        self.tierkv(4, "JSON|json", "put", "wrong/a.json", "{", "--rollout=1")
+        self.tierkv(0, "1 hosts? takes? part", "import", self.stage.write("a.env", "v=new\n"), "--into=wrong/", "--rollout=1",
+                    "--dry-run")
+        self.tierkv(2, "needs --follow", "render", "wrong/", "--to=a.json", "--rollout")
+        self.assertEqual(self.node.api("GET", "/watchers?key=x")["revision"], revision)
+        for part in ("0/2", "3/2", "1", "1/2000", "1/2x"):
+            self.assertEqual(self.node.request("GET", f"/watchers?key=x&part={part}")[0], 400)
+
+    def test_a_member_of_an_earlier_release_is_named(self) -> None:
+        class Mixed(http.server.BaseHTTPRequestHandler):
+            def do_GET(self) -> None:
+                status, body = ((400, {"error": {"code": "invalid_query", "message": "part"}}) if "node=old" in self.path
+                                else (200, {"watchers": [], "members": ["new", "old"]}) if "/watchers" in self.path
+                                else (404, {"error": {"code": "not_found", "message": ""}}))
+                self.send_response(status)
+                self.end_headers()
+                self.wfile.write(json.dumps(body).encode())
+
+            def log_message(self, *_: object) -> None:
+                pass
+
+        with http.server.HTTPServer((HOST, 0), Mixed) as server:
+            threading.Thread(target=server.serve_forever).start()
+            try:
+                self.tierkv(4, "old runs a release before 0.5", "put", "a/v", "new", "--rollout=1",
+                            f"--endpoints={HOST}:{server.server_port}")
+            finally:
+                server.shutdown()
+
+    def test_wait_names_the_hosts_that_lack_the_change(self) -> None:
+        for key in ("a/v", "b/v", "c/v"):
+            self.tierkv(0, "", "put", f"all/{key}", "old")
+        hosts = [Host(self, f"all/{name}", name) for name in "abc"]
+        wait(lambda: len({report["host"] for report in self.reports("prefix=all/")}) == 3)
+        file = self.stage.write("all.json", {"a": {"v": "new"}, "c": {"v": "new"}})
+        self.tierkv(0, "3 of 3 hosts have applied", "import", file, "--into=all/", "--wait")
+        self.assertEqual([host.values() for host in hosts], [["old", "new"], ["old"], ["old", "new"]])
+        file = self.stage.write("all.json", {"a": {"v": "unfit"}, "c": {"v": "last"}})
+        for _ in range(2):  # The second time it writes nothing
+            self.tierkv(1, "a: --check failed with exit code 1\n.*2 of 3", "import", file, "--into=all/", "--wait")
+        hosts[1].process.send_signal(signal.SIGSTOP)
+        self.tierkv(1, "b: it has not applied", "put", "all/b/v", "new", "--wait", "--step-timeout=1s")
+
+    def test_a_failure_names_its_cause_beside_other_writers(self) -> None:
+        def named() -> list[int]:
+            self.node.api("PUT", "/key/elsewhere", str(time.time()).encode())
+            return [report["failure"]["revision"] for report in self.reports("prefix=cause/") if "failure" in report]
+
+        self.tierkv(0, "", "import", self.stage.write("cause.env", "v=old\nneeded=1\n"), "--into=cause/")
+        host = Host(self, "cause", "a", "--settle=300ms", "--check", 'grep -qi needed "$TIERKV_CANDIDATE"')
+        wait(lambda: self.reports("prefix=cause/"))
+        cause = self.node.api("DELETE", "/key/cause/needed")["revision"]
+        wait(lambda: named() and (host.folder / "log").read_text().count("is not delivered") >= 3)
+        self.assertEqual(set(wait(named)), {cause})
+
+
+if __name__ == "__main__":
+    unittest.main()
