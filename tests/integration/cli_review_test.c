@@ -78,6 +78,52 @@ static void a_review_shows_the_changed_lines(void **state)
         0, "0\n- d/f\t(secret)\n+ d/f\t(secret)\n");
 }
 
+static void later_prefixes_win_in_each_format(void **state)
+{
+    expect(
+        "printf '%s\\n' 'z: 1' 'db: {port: 1, host: a}' 'tls: {cert: c}' 'log: off' 'v: \"1.10\"' "
+        "'m: {k: 1}' 'k.io/n: 1' | t import - --format yaml --into base;"
+        "printf '%s\\n' 'new: 1' 'log: {to: f, at: 2}' 'tls: [1]' 'db: {user: u, host: b}' 'm: {}' "
+        "'k.io: 2' | t import - --format yaml --into prod; t put prod/v 1.20;"
+        "t render base prod --to l.json; tr -d ' \\n\"' <l.json; grep '\"1.20\"' l.json",
+        0,
+        "{z:1,db:{port:1,host:b,user:u},tls:[1],log:{to:f,at:2},v:1.20,m:{k:1},k.io/"
+        "n:1,new:1,k.io:2}");
+    expect("t render prod base --to l.yaml; cat l.yaml", 0, "new: 1\nlog: off\ntls:\n  cert: c\n");
+    expect("echo '{{db/host}}:{{db/port}} {{log}} {{log/to}}' >tpl;"
+           "t render base prod --template tpl --to t.json; cat t.json",
+           0, "b:1 off f\n");
+    expect("printf 'HOST=a\\nURL=${HOST}/x\\nLAST=1\\n' | t import - --format env --into e1;"
+           "printf 'ZONE=z\\nHOST=db.${ZONE}\\n' | t import - --format env --into e2;"
+           "t render e1 e2 --to l.env; . ./l.env; echo $URL $(cut -d= -f1 l.env)",
+           0, "db.z/x ZONE HOST URL LAST\n");
+}
+
+static void nested_names_become_dotted_properties(void **state)
+{
+    expect(
+        "printf '%s\\n' 'server: {port: 1, \"[a.b]\": x, k.io/n: ~}' 'l: [a, {b: [1, null]}, []]' "
+        "'q: \"[1]\"' 'e: {}' 'z: [0,1,2,3,4,5,6,7,8,9,10]' --- "
+        "'spring: {config: {activate: {on-profile: p}}}' | t import - --format yaml --into j;"
+        "t export j --format properties --dotted",
+        0,
+        "server.port=1\nserver[a.b]=x\nserver.k.io/n=\nl[0]=a\nl[1].b[0]=1\nl[1].b[1]=\nl[2]=\n"
+        "q=[1]\nz[0]=0\nz[1]=1\nz[2]=2\n");
+    expect("printf 'l[0]=x\\nserver.port=2\\n' | t import - --format properties --into k;"
+           "t render j k --dotted --to j.properties; cat j.properties",
+           0, "server.port=2\nserver[a.b]=x\nserver.k.io/n=\nl[0]=x\nq=[1]\n");
+    expect("cat j.properties", 0, "z[10]=10\n#---\nspring.config.activate.on-profile=p\n");
+    expect("t export j --format properties >/dev/null", 0, "keep their slashes; --dotted");
+    expect("\"$0\" render j --to f.properties --follow --settle 1ms 2>said & trap \"kill $!\" EXIT;"
+           "has() { timeout 30 sh -c \"until grep -qs $1 f.properties; do sleep .02; done\"; };"
+           "has port=1; t put j/server/port 3; has port=3; echo warned $(grep -c slashes said)",
+           0, "warned 1\n");
+    expect("t put j/server.port 4; t render j --dotted --to j.properties", 1,
+           "both become server.port");
+    expect("t render j --dotted --to j.yaml", 2, "--dotted needs");
+    expect("t export j --dotted", 2, "--dotted needs");
+}
+
 static int start(void **state)
 {
     cluster = cluster_start(1, (const char *const[]){NULL});
@@ -98,6 +144,8 @@ int main(void)
         cmocka_unit_test(each_write_records_author_and_note),
         cmocka_unit_test(a_note_is_any_text_or_is_refused),
         cmocka_unit_test(a_review_shows_the_changed_lines),
+        cmocka_unit_test(later_prefixes_win_in_each_format),
+        cmocka_unit_test(nested_names_become_dotted_properties),
     };
     return cmocka_run_group_tests(tests, start, stop);
 }
