@@ -1,6 +1,6 @@
 /* The first line is a schema, and the rest a value in each of the four formats. jansson must agree on what is JSON.
- * No value fits both a schema and its negation. */
-#include "base/form/form.h"
+ * No value, as it is written, fits both a schema and its negation. */
+#include "base/form/rule.h"
 #include "base/text.h"
 #include "base/utf8.h"
 
@@ -72,7 +72,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     json_compare(newline + 1, n);
     for (enum form_syntax syntax = FORM_JSON; syntax <= FORM_ENV; syntax++) {
-        if (fits(form_check(syntax, schema, newline + 1, n, &fault), &fault) && negation != NULL) {
+        struct form_rule rule = {.syntax = syntax, .schema = schema, .prefix = "", .suffix = ""};
+        const struct form_key key = {.key = "a/b.c",
+                                     .key_len = 5,
+                                     .value = newline + 1,
+                                     .value_len = n,
+                                     .flags = FORM_HINT_WIDE};
+        (void)fits(form_check(syntax, schema, newline + 1, n, &fault), &fault);
+        (void)fits(form_rule_check(&rule, &key, &fault), &fault);
+        rule.is_former = true;
+        if (fits(form_rule_check(&rule, &key, &fault), &fault) && negation != NULL) {
             const enum form_result result = form_check(syntax, negation, newline + 1, n, &fault);
             assert(result != FORM_FITS);
         }

@@ -274,9 +274,87 @@ static void a_split_document_is_held_against_the_rule_for_its_file(void **state)
         1, "app.json breaks rule \"h/*.json\" at the top level");
     expect("t import - --format json --into h <app.json", 4,
            "the document on standard input breaks rule");
-    expect("echo '{\"port\":\"1\",\"host\":\"db\"}' >app.json; t import app.json --into h; t get "
-           "h/host",
-           0, "the rule does not guard those");
+    expect(
+        "echo '{\"port\":\"1\",\"host\":\"db\"}' >app.json; t import app.json --into h/deep; t get "
+        "h/deep/host",
+        0, "the rule does not guard those");
+}
+
+static void a_schema_guards_the_settings_of_a_split_file(void **state)
+{
+    expect("echo '{\"additionalProperties\":false,\"properties\":{\"name\":{},\"http\":{"
+           "\"required\":[\"port\"],\"maxProperties\":2,\"properties\":{\"port\":{\"type\":"
+           "\"integer\"}}}}}' >web.json;"
+           "t rule set sa/ --format yaml --schema web.json; t rule set 'sb/*.yaml' --format yaml "
+           "--schema web.json",
+           0, "");
+    for (int i = 0; i < 2; i++) {
+        setenv("P", i == 0 ? "sa/" : "sb/", 1);
+        expect("echo '{name: a, http: {port: 1, a: 1}}' >web.yaml; t import web.yaml --into $P; t "
+               "put ${P}http/port 2;"
+               "t put ${P}http/port hunter2",
+               4, "at /http/port: must have the type integer");
+        expect(
+            "api() { curl -s -H \"Authorization: Bearer $(<root.token)\" -X $1 "
+            "\"$TIERKV_ENDPOINTS$2\" -d \"$3\"; };"
+            "put='\"'$(printf ${P}http/port | base64)'\",\"value\":\"eA==\"';"
+            "{ api PUT /v1/kv/${P}http/port x; echo; api POST /v3/kv/put \"{\\\"key\\\":$put}\"; "
+            "echo;"
+            "api POST /v3/kv/txn \"{\\\"success\\\":[{\\\"request_put\\\":{\\\"key\\\":$put}}]}\"; "
+            "} | tee /dev/stderr | grep -c 'type integer' | grep -x 3",
+            0, "");
+        expect("echo 'http: {b: 1}' >web.yaml; no 4 t import web.yaml --into $P --dry-run", 0,
+               "web.yaml, with the stored keys that stay, breaks rule");
+        expect(
+            "echo 'name: b' >web.yaml; t import web.yaml --into $P; echo 'http: {a: 2}' >web.yaml;"
+            "t import web.yaml --into $P; as reader import web.yaml --into $P --delete --dry-run",
+            4, "at /http: the required property \"port\" is missing");
+    }
+    expect("t put sc/http/port x; t rule set 'sc/*.yaml' --format yaml --schema web.json", 1,
+           "sc/http/port at /http/port");
+}
+
+static void a_schema_keeps_its_digits_and_needs_no_room_for_annotations(void **state)
+{
+    expect("echo "
+           "'{\"items\":[{\"maximum\":18446744073709551615},{\"multipleOf\":0.10}],\"default\":0."
+           "3333333333333333}' >s;"
+           "t rule set sd/ --format json --schema s; t rule set sd/ --secret; t rule get sd/ "
+           "--json | grep -Ff s;"
+           "t put sd/a '[18446744073709551615,0.3]'; t put sd/a '[18446744073709551616]'",
+           4, "at most 18446744073709551615");
+    expect("printf "
+           "'{\"description\":\"%070000d\",\"properties\":{\"description\":{\"const\":{\"title\":1}"
+           "}}}' 0 >s;"
+           "t rule set se/ --format json --schema s",
+           0, "{\"properties\":{\"description\":{\"const\":{\"title\":1}}}}");
+}
+
+static void local_files_of_a_schema_are_bundled(void **state)
+{
+    expect("mkdir -p sf/sub; echo '{\"items\":{\"$ref\":\"sub/a.json#/definitions/port\"}}' "
+           ">sf/root.json;"
+           "echo '{\"definitions\":{\"port\":{\"$ref\":\"../b.json\"}}}' >sf/sub/a.json;"
+           "t rule set sf/ --format json --schema sf/root.json",
+           4, "the $ref \"../b.json\" names no file");
+    expect(
+        "echo '{\"$ref\":\"#/definitions/n\",\"definitions\":{\"n\":{\"maximum\":9}}}' >sf/b.json;"
+        "t rule set sf/ --format json --schema sf/root.json; t put sf/a [9]; t put sf/a [10]",
+        4, "at /0: must be at most 9");
+    expect("t rule set sf/ --schema <(echo '{\"$ref\":\"https://schemas.invalid/a.json\"}')", 4,
+           "nothing is fetched");
+}
+
+static void what_checks_nothing_or_stops_other_parsers_gets_a_warning(void **state)
+{
+    expect("t rule set 'sg/*.yaml' --format yaml --schema <(echo '{\"format\":\"uri\"}')", 0,
+           "at /format: the keyword format checks nothing");
+    expect("printf 'a: \"\\t\" #\\t\\nb: !x\\nc:\\t1' | t check sg/a.yaml - 2>&1 | cut -d: -f3 | "
+           "xargs",
+           0, "in standard input at line 2, column 4 in standard input at line 3, column 3 ok");
+    expect("mkdir sg; printf '\\xef\\xbb\\xbfa: 1' >sg/a.yaml; no 4 t put sg/a.yaml <sg/a.yaml;"
+           "t import sg --into sg; test \"$(t get sg/a.yaml)\" = 'a: 1'",
+           0, "dropped the byte-order mark of sg/a.yaml");
 }
 
 static void edit_keeps_a_refused_text(void **state)
@@ -383,6 +461,10 @@ int main(void)
         cmocka_unit_test(a_held_lock_breaks_no_new_rule_without_a_suffix),
         cmocka_unit_test(a_lock_says_why_it_waits),
         cmocka_unit_test(a_split_document_is_held_against_the_rule_for_its_file),
+        cmocka_unit_test(a_schema_guards_the_settings_of_a_split_file),
+        cmocka_unit_test(a_schema_keeps_its_digits_and_needs_no_room_for_annotations),
+        cmocka_unit_test(local_files_of_a_schema_are_bundled),
+        cmocka_unit_test(what_checks_nothing_or_stops_other_parsers_gets_a_warning),
         cmocka_unit_test(edit_keeps_a_refused_text),
         cmocka_unit_test(secret_values_are_masked),
         cmocka_unit_test(the_library_waits_only_at_a_rate_limit),

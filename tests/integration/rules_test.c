@@ -96,7 +96,7 @@ static void a_typo_is_refused_by_name(void **state)
     char *large;
     assert_true(
         asprintf(&large,
-                 "{\"prefix\":\"\",\"format\":\"json\",\"schema\":{\"title\":\"%065536d\"}}",
+                 "{\"prefix\":\"\",\"format\":\"json\",\"schema\":{\"const\":\"%065536d\"}}",
                  0) > 0);
     expect(NODE(cluster, 0, .body = large), "PUT /rules/a", 413, "~64 KiB");
     free(large);

@@ -81,6 +81,11 @@ static void body_dispose(void *pointer)
 
 json_t *form_body(h2o_req_t *req, struct loop *loop, const char *members)
 {
+    return form_body_by(req, loop, members, json_loadb);
+}
+
+json_t *form_body_by(h2o_req_t *req, struct loop *loop, const char *members, form_loader *load)
+{
     h2o_iovec_t text = req->entity;
     if (text.len > BODY_BYTES_MAX) {
         respond_error(req, loop, 413, "body_too_large", "the body may have 1 MiB",
@@ -99,7 +104,7 @@ json_t *form_body(h2o_req_t *req, struct loop *loop, const char *members)
     json_t **body = h2o_mem_alloc_shared(&req->pool, sizeof(*body), body_dispose);
     *body = text.len == 0
                 ? json_object()
-                : json_loadb(text.base, text.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+                : load(text.base, text.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
     struct body_error form;
     if (*body == NULL && (memchr(text.base, '\0', text.len < 2 ? text.len : 2) != NULL ||
                           (unsigned char)text.base[0] >= 0xfe)) {

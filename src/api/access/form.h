@@ -22,6 +22,9 @@ bool form_lacks_query(h2o_req_t *req, struct loop *loop);
 /* The body: an object with no other members than those in the list, such as "user, password". An empty
  * body is an empty object. */
 json_t *form_body(h2o_req_t *req, struct loop *loop, const char *members);
+/* The same with another parser than json_loadb(). */
+typedef json_t *form_loader(const char *text, size_t n, size_t flags, json_error_t *ret_error);
+json_t *form_body_by(h2o_req_t *req, struct loop *loop, const char *members, form_loader *load);
 /* The same check for an object within it, which is at `place`. */
 bool form_members_check(h2o_req_t *req, struct loop *loop, const json_t *object, const char *place,
                         const char *members);

@@ -2,6 +2,8 @@
 #include "api/access/rule_body.h"
 
 #include "api/access/form.h"
+#include "base/form/source.h"
+#include "base/json/exact.h"
 #include "state/rules/change.h"
 
 #include <stdlib.h>
@@ -11,6 +13,9 @@
 #define FIELDS                                                                                     \
     "prefix, suffix, format, schema, bytes, keys, write_bytes_per_second, secret, name, version, " \
     "usage"
+
+_Static_assert(FORM_SOURCE_BYTES_MAX == RULE_BYTES_MAX,
+               "a schema is shortened so that it fits a rule");
 
 struct body {
     h2o_req_t *req;
@@ -55,20 +60,6 @@ static bool limit_read(const struct body *body, const char *name, uint64_t *ret_
     return true;
 }
 
-/* With 15 digits, 0.1 stays 0.1. Other numbers need 17. From malloc; NULL: out of memory. */
-static char *schema_write(const json_t *schema)
-{
-    const size_t flags = JSON_COMPACT | JSON_ENCODE_ANY;
-    char *text = json_dumps(schema, flags | JSON_REAL_PRECISION(15));
-    json_t *again = text != NULL ? json_loads(text, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL) : NULL;
-    if (!json_equal(again, schema)) {
-        free(text);
-        text = json_dumps(schema, flags);
-    }
-    json_decref(again);
-    return text;
-}
-
 static bool schema_read(const struct body *body, struct rule *rule)
 {
     const json_t *schema = field(body, "schema");
@@ -82,7 +73,7 @@ static bool schema_read(const struct body *body, struct rule *rule)
         return form_refuse(body->req, body->loop,
                            "schema must be a JSON Schema itself: an object, true or false");
     }
-    char *text = schema_write(schema);
+    char *text = form_source_write(json_object_get(body->object, "schema"));
     if (text == NULL) {
         respond_unavailable(body->req, body->loop, "out_of_memory", "out of memory",
                             OUTCOME_NOT_APPLIED);
@@ -92,7 +83,8 @@ static bool schema_read(const struct body *body, struct rule *rule)
     free(text);
     if (copy.len > RULE_BYTES_MAX) {
         respond_error(body->req, body->loop, 413, "body_too_large",
-                      "a schema may have 64 KiB without its white space", OUTCOME_NOT_APPLIED);
+                      "a schema may have 64 KiB without its white space and annotations",
+                      OUTCOME_NOT_APPLIED);
         return false;
     }
     rule->schema = copy.base;
@@ -101,7 +93,7 @@ static bool schema_read(const struct body *body, struct rule *rule)
 
 bool rule_body_read(h2o_req_t *req, struct loop *loop, const char *name, struct rule *ret_rule)
 {
-    const struct body body = {req, loop, form_body(req, loop, FIELDS)};
+    const struct body body = {req, loop, form_body_by(req, loop, FIELDS, json_exact_load)};
     if (body.object == NULL) {
         return false;
     }

@@ -1,6 +1,7 @@
 /* See form_schema_doubt() in form.h. JSON Schema ignores unknown keywords, so a typo turns a check off. */
 #include "base/form/schema.h"
 #include "base/nearest.h"
+#include "base/text.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -16,15 +17,9 @@ static const char *keyword_meant(const struct tree_node *member)
 
     snprintf(name, sizeof(name), "%.*s", (int)member->name_len, member->name);
     for (const struct keyword_row *row = keywords; row < keywords + KEYWORD_UNKNOWN; row++) {
-        if (strcmp(name, row->name) == 0) {
-            return NULL;
-        }
         if (row->kinds != KIND_NONE || row->takes == TAKES_SCHEMA) {
             names[n++] = row->name;
         }
-    }
-    if (strncmp(name, "x-", 2) == 0) {
-        return NULL;
     }
     /* Two swapped letters count as two mistakes, which is too many for a short name. */
     const char *meant = nearest_name(name, names, n);
@@ -40,7 +35,7 @@ static const char *keyword_meant(const struct tree_node *member)
     return meant;
 }
 
-static bool is_never_flat(const struct schema *schema)
+static bool is_never_flat(const struct schema *schema, enum form_syntax syntax)
 {
     const struct tree_node *type = keyword_find(schema->spot.node, KEYWORD_TYPE);
 
@@ -48,27 +43,96 @@ static bool is_never_flat(const struct schema *schema)
            schema->spot.parent->parent->parent == NULL &&
            schema->spot.parent->node ==
                keyword_find(schema->spot.parent->parent->node, KEYWORD_PROPERTIES) &&
-           (keyword_types(type) & KIND_FLAT) == 0;
+           (keyword_types(type) & KIND_FLAT) == 0 &&
+           (syntax == FORM_ENV || clause_find(schema, KEYWORD_PROPERTIES) == NULL);
 }
 
-void form_schema_doubt(const struct form_schema *schema, enum form_syntax syntax,
-                       void (*tell)(const struct form_fault *doubt))
+/* Nobody expects a check of these. */
+static bool is_remark(const struct tree_node *member)
+{
+    static const char *const starts[] = {"x-",        "$",        "default",
+                                         "deprecat",  "example",  "markdown",
+                                         "writeOnly", "enumDesc", "errorMessage"};
+
+    for (size_t i = 0; i < sizeof(starts) / sizeof(*starts); i++) {
+        if (text_begins(member->name, member->name_len, starts[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Why a known keyword of this schema checks nothing, or NULL. */
+static const char *idleness(const struct form_schema *whole, const struct tree_node *schema,
+                            enum keyword keyword, bool is_flat)
+{
+    const struct tree_node *type = keyword_find(schema, KEYWORD_TYPE);
+    const struct tree_node *items = keyword_find(schema, KEYWORD_ITEMS);
+    const unsigned kinds = keywords[keyword].kinds;
+    unsigned types = type != NULL ? keyword_types(type) : KIND_ANY;
+
+    types |= (types & KIND_INTEGER) != 0 ? KIND(NUMBER) : 0;
+    types |= is_flat && (types & KIND_FLAT) != 0 ? KIND_FLAT : 0;
+    if (keyword >= KEYWORD_FORMAT && keyword <= KEYWORD_CONTENT_ENCODING) {
+        return "it is an annotation; use pattern";
+    }
+    if (kinds != KIND_NONE && keyword != KEYWORD_REF && !whole->ref_has_siblings &&
+        keyword_find(schema, KEYWORD_REF) != NULL) {
+        return "draft-07 ignores it beside $ref; put both into allOf";
+    }
+    if ((keyword == KEYWORD_THEN || keyword == KEYWORD_ELSE) &&
+        keyword_find(schema, KEYWORD_IF) == NULL) {
+        return "it needs if";
+    }
+    if (keyword == KEYWORD_IF && keyword_find(schema, KEYWORD_THEN) == NULL &&
+        keyword_find(schema, KEYWORD_ELSE) == NULL) {
+        return "it needs then or else";
+    }
+    if (keyword == KEYWORD_ADDITIONAL_ITEMS && (items == NULL || items->kind != TREE_ARRAY)) {
+        return "it needs an array as items";
+    }
+    return kinds != KIND_NONE && (kinds & types) == 0 ? "it is for values of another type" : NULL;
+}
+
+/* True: the walk has the doubt as its fault. */
+static bool member_doubt(struct walk *walk, const struct form_schema *whole,
+                         const struct spot *member)
+{
+    const struct tree_node *schema = member->parent->node;
+
+    for (enum keyword keyword = 0; keyword < KEYWORD_UNKNOWN; keyword++) {
+        if (keyword_find(schema, keyword) == member->node) {
+            const char *cause = idleness(whole, schema, keyword, tree_is_flat(walk->tree));
+            return cause != NULL && !walk_fail(walk, member, "the keyword %s checks nothing: %s",
+                                               keywords[keyword].name, cause);
+        }
+    }
+    if (text_begins(member->node->name, member->node->name_len, "x-")) {
+        return false;
+    }
+    const char *meant = keyword_meant(member->node);
+    if (meant != NULL) {
+        return !walk_fail(walk, member, "this unknown keyword checks nothing; did you mean %s?",
+                          meant);
+    }
+    return !is_remark(member->node) &&
+           !walk_fail(walk, member, "this unknown keyword checks nothing");
+}
+
+void form_schema_doubt(const struct form_schema *schema, enum form_syntax syntax, form_tell *tell)
 {
     struct form_fault doubt;
-    struct walk walk = {.tree = &(struct tree){.fault = &doubt}};
+    struct walk walk = {.tree = &(struct tree){.fault = &doubt, .syntax = syntax}};
 
     for (const struct schema *each = schema->root; each != NULL; each = each->next) {
         const struct tree_node *node = each->spot.node;
         for (size_t i = 0; node->kind == TREE_OBJECT && i < node->n; i++) {
             const struct spot member = spot_member(&each->spot, i);
-            const char *meant = keyword_meant(member.node);
-            if (meant != NULL) {
-                walk_fail(&walk, &member, "this unknown keyword checks nothing; did you mean %s?",
-                          meant);
+            if (member_doubt(&walk, schema, &member)) {
                 tell(&doubt);
             }
         }
-        if ((syntax == FORM_PROPERTIES || syntax == FORM_ENV) && is_never_flat(each)) {
+        if (tree_is_flat(walk.tree) && is_never_flat(each, syntax)) {
             walk_fail(&walk, &each->spot,
                       "no value of the format %s has this type; names are flat, such as a.b",
                       form_syntax_name(syntax));

@@ -6,28 +6,33 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool digits_skip(const char **at, const char *signs)
+static bool skip(const char **at, const char *end, const char *characters)
 {
-    *at += **at != '\0' && strchr(signs, **at) != NULL;
-    const size_t n = strspn(*at, SYNTAX_DIGITS);
-    *at += n;
-    return n > 0;
+    const bool is_one = *at < end && **at != '\0' && strchr(characters, **at) != NULL;
+    *at += is_one;
+    return is_one;
 }
 
-/* What else the value can be read as, or 0. A NUL follows it. */
-static uint8_t other_kind(const char *value, size_t n)
+static bool digits_skip(const char **at, const char *end, const char *signs)
 {
-    const char *at = value;
+    (void)skip(at, end, signs);
+    const char *begin = *at;
+    while (skip(at, end, SYNTAX_DIGITS)) {
+    }
+    return *at > begin;
+}
 
-    if ((n == 4 && strcmp(value, "true") == 0) || (n == 5 && strcmp(value, "false") == 0)) {
+uint8_t tree_other_kind(const char *text, size_t n)
+{
+    const char *at = text, *end = text + n;
+
+    if ((n == 4 && memcmp(text, "true", n) == 0) || (n == 5 && memcmp(text, "false", n) == 0)) {
         return TREE_BOOLEAN;
     }
-    bool is_number = digits_skip(&at, "+-") && (*at != '.' || digits_skip(&at, "."));
-    if (is_number && (*at == 'e' || *at == 'E')) {
-        at++;
-        is_number = digits_skip(&at, "+-");
-    }
-    return is_number && at == value + n ? TREE_NUMBER : 0;
+    return digits_skip(&at, end, "+-") && (!skip(&at, end, ".") || digits_skip(&at, end, "")) &&
+                   (!skip(&at, end, "eE") || digits_skip(&at, end, "+-")) && at == end
+               ? TREE_NUMBER
+               : 0;
 }
 
 /* Pushes the document that begins with the setting *i, and moves *i behind it. */
@@ -44,7 +49,7 @@ static bool document_push(struct tree *tree, const struct settings *settings, si
         const size_t skip = document != 0 ? strcspn(setting->name, "/") + 1 : 0;
         const struct tree_node node = {
             .kind = TREE_STRING,
-            .also = other_kind(setting->value, setting->value_len),
+            .also = tree_other_kind(setting->value, setting->value_len),
             .name = tree_copy(tree, setting->name + skip, setting->name_len - skip),
             .name_len = (uint32_t)(setting->name_len - skip),
             .text = tree_copy(tree, setting->value, setting->value_len),

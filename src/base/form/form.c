@@ -41,9 +41,10 @@ static bool size_check(struct tree *tree, size_t n)
     return n <= BYTES_MAX || tree_fail(tree, 0, 0, "the document has more than 1 GiB");
 }
 
-static enum form_result failure_of(const struct tree *tree)
+bool tree_read_text(struct tree *tree, const char *bytes, size_t n)
 {
-    return tree->is_out_of_memory ? FORM_NO_MEMORY : FORM_BROKEN;
+    assert(tree->syntax != FORM_NONE && tree->syntax <= FORM_ENV);
+    return size_check(tree, n) && syntaxes[tree->syntax].read(tree, n > 0 ? bytes : "", n);
 }
 
 enum form_result form_schema_new(const char *text, size_t n, struct form_schema **ret_schema,
@@ -59,7 +60,7 @@ enum form_result form_schema_new(const char *text, size_t n, struct form_schema 
     tree->fault = ret_fault;
     const char *copy = size_check(tree, n) ? tree_copy(tree, text, n) : NULL;
     if (copy == NULL || !tree_read_json(tree, copy, n) || !schema_compile(schema)) {
-        const enum form_result result = failure_of(tree);
+        const enum form_result result = tree_failure(tree);
         form_schema_free(schema);
         return result;
     }
@@ -77,18 +78,24 @@ void form_schema_free(struct form_schema *schema)
     }
 }
 
+void form_doubt(enum form_syntax syntax, const void *value, size_t n, form_tell *tell)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = syntax, .tell = tell};
+
+    (void)tree_read_text(&tree, value, n);
+    tree_free(&tree);
+}
+
 enum form_result form_check(enum form_syntax syntax, const struct form_schema *schema,
                             const void *value, size_t n, struct form_fault *ret_fault)
 {
-    struct tree tree = {.fault = ret_fault,
-                        .may_have_profiles = syntax == FORM_YAML || syntax == FORM_PROPERTIES};
+    struct tree tree = {.fault = ret_fault, .syntax = syntax};
 
-    assert(syntax <= FORM_ENV);
     if (syntax == FORM_NONE) {
         return FORM_FITS;
     }
-    const bool fits = size_check(&tree, n) && syntaxes[syntax].read(&tree, n > 0 ? value : "", n) &&
-                      (schema == NULL || schema_validate(schema, &tree));
+    const bool fits =
+        tree_read_text(&tree, value, n) && (schema == NULL || schema_validate(schema, &tree));
     tree_free(&tree);
-    return fits ? FORM_FITS : failure_of(&tree);
+    return fits ? FORM_FITS : tree_failure(&tree);
 }

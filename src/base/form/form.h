@@ -34,9 +34,11 @@ enum form_result form_schema_new(const char *text, size_t n, struct form_schema 
 /* `schema` may be NULL. */
 void form_schema_free(struct form_schema *schema);
 
-/* Calls `tell` for each place of the schema that is valid, but probably a mistake for values of that syntax. */
-void form_schema_doubt(const struct form_schema *schema, enum form_syntax syntax,
-                       void (*tell)(const struct form_fault *doubt));
+typedef void form_tell(const struct form_fault *doubt);
+/* Tells each place of the schema that is valid, but checks nothing, or is probably a mistake for that syntax. */
+void form_schema_doubt(const struct form_schema *schema, enum form_syntax syntax, form_tell *tell);
+/* Tells each place of a value that is well-formed, but that common parsers refuse or misread. */
+void form_doubt(enum form_syntax syntax, const void *value, size_t n, form_tell *tell);
 
 /* `schema` may be NULL. A value that is too deep or takes too much work is FORM_BROKEN, too. */
 enum form_result form_check(enum form_syntax syntax, const struct form_schema *schema,

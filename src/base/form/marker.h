@@ -16,7 +16,20 @@ struct form_key {
     size_t key_len, value_len;
     uint64_t lease;  /* It ends with this one; 0: with none */
     uint64_t holder; /* The lease that holds it as a lock; 0: none */
+    const char *value;
+    uint64_t flags;
 };
+
+/* An import of a file leaves a format hint in the flags of each setting. Its two layouts begin with these marks, and
+ * end with the bit of a string that looks like something else. */
+#define FORM_HINT_WIDE   (UINT64_C(0x6b) << 46)
+#define FORM_HINT_FORMER (UINT64_C(0x544b) << 32)
+#define FORM_HINT_QUOTED 1u
+
+static inline bool form_key_has_hint(const struct form_key *key)
+{
+    return key->flags >> 46 == FORM_HINT_WIDE >> 46 || key->flags >> 32 == FORM_HINT_FORMER >> 32;
+}
 
 /* As the keys of etcd's locks and elections are. Their ids have a sign. */
 static inline bool form_key_is_named_after_lease(const struct form_key *key)

@@ -40,9 +40,21 @@ struct form_schema {
         ref_has_siblings; /* Draft-07 ignores the keywords beside a $ref; later drafts apply them */
 };
 
+static inline const struct clause *clause_find(const struct schema *schema, enum keyword keyword)
+{
+    const struct clause *clause = schema->clauses;
+
+    while (clause != NULL && clause->keyword != keyword) {
+        clause = clause->next;
+    }
+    return clause;
+}
+
 /* Fills in `schema`, whose tree has been read. */
 bool schema_compile(struct form_schema *schema);
 /* Whether each document of the tree fits. */
 bool schema_validate(const struct form_schema *schema, struct tree *tree);
+/* Whether one value fits. A fault goes to the walk. */
+bool schema_fits(struct walk *walk, const struct schema *schema, const struct spot *spot);
 
 #endif

@@ -37,6 +37,7 @@ struct tree_node {
     uint32_t n_nodes;      /* Itself and all below */
     uint8_t kind, height;
     uint8_t also; /* A string of a syntax without types may also be a number or a boolean; else 0 */
+    bool is_part; /* An object that stands for one step of a path. Its other members are unknown */
     bool
         is_inherited; /* From a merge key: it yields to the object's own members, and to earlier ones */
 };
@@ -45,7 +46,9 @@ struct tree_node {
 struct tree {
     struct form_fault *fault;
     bool is_out_of_memory;
-    bool may_have_profiles; /* Spring reads this syntax */
+    enum form_syntax syntax;
+    bool is_former;         /* As in struct form_rule */
+    form_tell *tell;        /* Gets what some parsers cannot read. May be NULL */
     struct tree_node *open; /* Values without a parent so far. In the end: the documents */
     size_t n_open, open_capacity;
     size_t n_nodes;
@@ -56,6 +59,26 @@ struct tree {
 /* The tree may point into `bytes`. */
 typedef bool tree_reader(struct tree *tree, const char *bytes, size_t n);
 tree_reader tree_read_json, tree_read_yaml, tree_read_properties, tree_read_env;
+
+/* By the tree's syntax. */
+tree_reader tree_read_text;
+/* What else a text without a type can be read as: TREE_NUMBER, TREE_BOOLEAN or 0. */
+uint8_t tree_other_kind(const char *text, size_t n);
+
+static inline bool tree_is_flat(const struct tree *tree)
+{
+    return tree->syntax == FORM_PROPERTIES || tree->syntax == FORM_ENV;
+}
+
+static inline bool tree_may_be_of_spring(const struct tree *tree)
+{
+    return tree->syntax == FORM_YAML || tree->syntax == FORM_PROPERTIES;
+}
+
+static inline enum form_result tree_failure(const struct tree *tree)
+{
+    return tree->is_out_of_memory ? FORM_NO_MEMORY : FORM_BROKEN;
+}
 
 void tree_free(struct tree *tree);
 /* Memory that lives as long as the tree. */

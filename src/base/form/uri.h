@@ -1,4 +1,4 @@
-/* Resolves the references of $id and $ref (RFC 3986, section 5). Nothing is fetched. Private to this folder. */
+/* Resolves the references of $id and $ref (RFC 3986, section 5). Nothing is fetched. */
 #ifndef TIERKV_BASE_FORM_URI_H
 #define TIERKV_BASE_FORM_URI_H
 

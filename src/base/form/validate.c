@@ -1,6 +1,6 @@
 /* See schema.h. The first misfit ends the walk. Messages show what the schema asks for, and of the value only its
  * type. */
-#include "base/form/schema.h"
+#include "base/form/spelling.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -8,6 +8,9 @@
 #define SHOWN_BYTES_MAX 100
 /* The arguments of "%.*s". */
 #define SHOWN(text, n) (int)((n) < SHOWN_BYTES_MAX ? (n) : SHOWN_BYTES_MAX), (text)
+
+/* A placeholder counts as more guesses than a document can have values. */
+#define GUESS_BLIND (UINT64_C(1) << 32)
 
 static bool fits(struct walk *walk, const struct schema *schema, const struct spot *spot);
 
@@ -23,31 +26,26 @@ static bool tries(struct walk *walk, const struct schema *schema, const struct s
 /* For a condition: it asks what the document itself has, even in an overlay. */
 static bool holds_strictly(struct walk *walk, const struct schema *schema, const struct spot *spot)
 {
-    const bool is_overlay = walk->is_overlay;
+    const bool is_overlay = walk->is_overlay, is_strict = walk->is_strict;
 
     walk->is_overlay = false;
+    walk->is_strict = true;
     const bool result = tries(walk, schema, spot);
     walk->is_overlay = is_overlay;
+    walk->is_strict = is_strict;
     return result;
 }
 
 /* An overlay merges objects, but replaces an array with all that is in it. */
 static bool is_partial(const struct walk *walk, const struct spot *spot)
 {
+    if (spot->node->is_part) {
+        return true;
+    }
     while (walk->is_overlay && spot != NULL && spot->node->kind == TREE_OBJECT) {
         spot = spot->parent;
     }
     return spot == NULL;
-}
-
-static const struct clause *clause_find(const struct schema *schema, enum keyword keyword)
-{
-    const struct clause *clause = schema->clauses;
-
-    while (clause != NULL && clause->keyword != keyword) {
-        clause = clause->next;
-    }
-    return clause;
 }
 
 /* Not inlined, so that its buffer is no part of the recursion. */
@@ -56,14 +54,24 @@ __attribute__((noinline)) static bool type_fail(struct walk *walk, unsigned type
 {
     char names[96] = "";
 
-    for (size_t i = 0, n = 0; types >> i != 0; i++) {
+    for (size_t i = 0, n = 0; walk->n_trials == 0 && types >> i != 0; i++) {
         if ((types >> i & 1) != 0) {
             n += (size_t)snprintf(names + n, sizeof(names) - n, "%s%s", n > 0 ? " or " : "",
                                   keyword_type_names[i]);
         }
     }
-    return walk_fail(walk, spot, "must have the type %s, not %s", names,
-                     keyword_type_names[spot->node->kind]);
+    walk_fail(walk, spot, "must have the type %s, not %s", names,
+              keyword_type_names[spot->node->kind]);
+    walk->miss.kind = MISS_TYPE;
+    walk->miss.types = types;
+    return false;
+}
+
+static bool constant_fail(struct walk *walk, const struct spot *spot, const char *message)
+{
+    walk_fail(walk, spot, "%s", message);
+    walk->miss.kind = MISS_CONSTANT;
+    return false;
 }
 
 static bool type_fits(struct walk *walk, unsigned types, const struct spot *spot)
@@ -80,7 +88,9 @@ static bool type_fits(struct walk *walk, unsigned types, const struct spot *spot
             return true;
         }
     }
-    return walk->n_trials == 0 && type_fail(walk, types, spot);
+    /* Spring reads a.b=1,2 as a list. */
+    return (walk->is_dotted && node->kind == TREE_STRING && (types & KIND(ARRAY)) != 0) ||
+           type_fail(walk, types, spot);
 }
 
 static bool enum_fits(struct walk *walk, const struct clause *clause, const struct spot *spot)
@@ -94,7 +104,7 @@ static bool enum_fits(struct walk *walk, const struct clause *clause, const stru
         low = order > 0 ? middle + 1 : low;
         high = order < 0 ? middle : high;
     }
-    return walk_fail(walk, spot, "must be one of the values of enum");
+    return constant_fail(walk, spot, "must be one of the values of enum");
 }
 
 static bool number_fits(struct walk *walk, const struct clause *clause, const struct spot *spot)
@@ -187,6 +197,28 @@ static const struct tree_node *member_find(struct walk *walk, const struct tree_
     return walk_spend(walk, 1 + n / WALK_STEP_BYTES) ? tree_find(object, name, n) : NULL;
 }
 
+static bool has_dotted_names(const struct walk *walk)
+{
+    return tree_may_be_of_spring(walk->tree) && !walk->is_strict;
+}
+
+/* A flat document has the object `server` if it has server.port. */
+static bool has_section(struct walk *walk, const struct tree_node *object,
+                        const struct tree_node *name)
+{
+    const size_t n = has_dotted_names(walk) && tree_is_flat(walk->tree) ? object->n : 0;
+
+    for (size_t i = 0; i < n; i++) {
+        const struct tree_node *member = &object->members[i];
+        if (spelling_parts_at(member, name->n) && memcmp(member->name, name->text, name->n) == 0) {
+            walk->guesses++;
+            return walk_spend(walk, i / WALK_STEP_BYTES);
+        }
+    }
+    (void)walk_spend(walk, n / WALK_STEP_BYTES);
+    return false;
+}
+
 static bool has_names(struct walk *walk, const struct tree_node *names, const struct spot *object)
 {
     if (is_partial(walk, object)) {
@@ -194,7 +226,8 @@ static bool has_names(struct walk *walk, const struct tree_node *names, const st
     }
     for (size_t i = 0; i < names->n; i++) {
         const struct tree_node *name = &names->members[i];
-        if (member_find(walk, object->node, name->text, name->n) == NULL) {
+        if (member_find(walk, object->node, name->text, name->n) == NULL &&
+            !has_section(walk, object->node, name)) {
             return walk_fail(walk, object, "the required property \"%.*s\" is missing",
                              SHOWN(name->text, name->n));
         }
@@ -215,6 +248,34 @@ static bool names_fit(struct walk *walk, const struct schema *schema, const stru
     return true;
 }
 
+/* Checks server.port as the member port of an object server. Not inlined, so that its copies are no part of each
+ * level of the recursion. */
+__attribute__((noinline)) static bool dotted_fits(struct walk *walk, const struct clause *clause,
+                                                  const struct spot *member)
+{
+    const struct tree_node *section = spelling_section(walk, clause, member->node);
+    const bool is_overlay = walk->is_overlay, is_dotted = walk->is_dotted;
+    struct tree_node rest = *member->node;
+
+    if (section == NULL) {
+        return true;
+    }
+    rest.name += section->name_len + 1;
+    rest.name_len -= section->name_len + 1;
+    const struct tree_node object = {.kind = TREE_OBJECT,
+                                     .is_part = true,
+                                     .members = &rest,
+                                     .n = 1,
+                                     .name = section->name,
+                                     .name_len = section->name_len};
+    walk->is_overlay = walk->is_dotted = true;
+    const bool result = fits(walk, clause->schemas[section - clause->value->members],
+                             &(struct spot){&object, member->parent});
+    walk->is_overlay = is_overlay;
+    walk->is_dotted = is_dotted;
+    return result;
+}
+
 static bool properties_fit(struct walk *walk, const struct clause *clause,
                            const struct spot *object)
 {
@@ -222,8 +283,8 @@ static bool properties_fit(struct walk *walk, const struct clause *clause,
         const struct spot member = spot_member(object, i);
         const struct tree_node *known =
             member_find(walk, clause->value, member.node->name, member.node->name_len);
-        if (known != NULL &&
-            !fits(walk, clause->schemas[known - clause->value->members], &member)) {
+        if (known != NULL ? !fits(walk, clause->schemas[known - clause->value->members], &member)
+                          : has_dotted_names(walk) && !dotted_fits(walk, clause, &member)) {
             return false;
         }
     }
@@ -261,10 +322,14 @@ static bool other_properties_fit(struct walk *walk, const struct schema *schema,
 {
     const struct clause *named = clause_find(schema, KEYWORD_PROPERTIES);
     const struct clause *matched = clause_find(schema, KEYWORD_PATTERN_PROPERTIES);
+    /* Most readers of YAML know no dotted names, so there one does not stand for a known name. */
+    const bool has_sections =
+        named != NULL && has_dotted_names(walk) && (tree_is_flat(walk->tree) || walk->is_dotted);
 
     for (size_t i = 0; i < object->node->n; i++) {
         const struct spot member = spot_member(object, i);
         const bool is_known =
+            (has_sections && spelling_section(walk, named, member.node) != NULL) ||
             (named != NULL &&
              member_find(walk, named->value, member.node->name, member.node->name_len) != NULL) ||
             (matched != NULL && pattern_next(walk, matched, 0, member.node) < matched->n_schemas);
@@ -300,16 +365,63 @@ static bool all_fit(struct walk *walk, const struct clause *clause, const struct
     return true;
 }
 
+/* How far a schema of a choice has come. Another type means another schema, and so does a member such as "kind". */
+static size_t miss_rank(const struct miss *miss, size_t depth)
+{
+    return miss->kind == MISS_TYPE && miss->depth == depth           ? 0
+           : miss->kind == MISS_CONSTANT && miss->depth == depth + 1 ? 1
+                                                                     : 2 + miss->depth;
+}
+
+/* Gives the fault of the schema that has come furthest. Without one, only the type was wrong. */
+static bool choice_fail(struct walk *walk, const struct clause *clause, const struct spot *spot,
+                        const struct schema *closest, struct miss miss)
+{
+    char *message = walk->tree->fault->message;
+
+    if (closest == NULL) {
+        type_fail(walk, miss.types, spot);
+    } else if (walk->n_trials == 0) {
+        (void)fits(walk, closest, spot);
+    }
+    walk->miss = closest != NULL ? miss : walk->miss;
+    if (walk->n_trials == 0 && !walk->is_stopped &&
+        strstr(message, "none of the schemas") == NULL) {
+        const size_t n = strlen(message);
+        snprintf(message + n, sizeof(walk->tree->fault->message) - n,
+                 " (none of the schemas of %s fits)", keywords[clause->keyword].name);
+    }
+    return false;
+}
+
+/* Of the schemas of oneOf, those count that need the fewest guesses: 80 is a string before it is a number. */
 static bool choice_fits(struct walk *walk, const struct clause *clause, const struct spot *spot)
 {
-    const size_t enough = clause->keyword == KEYWORD_ONE_OF && !is_partial(walk, spot) ? 2 : 1;
+    const bool wants_one = clause->keyword == KEYWORD_ONE_OF && !is_partial(walk, spot);
+    const uint64_t guesses = walk->guesses;
+    const size_t depth = spot_depth(spot);
+    const struct schema *closest = NULL;
+    struct miss miss = {.depth = depth, .kind = MISS_TYPE};
+    uint64_t fewest = UINT64_MAX;
     size_t n = 0;
 
-    for (size_t i = 0; i < clause->n_schemas && n < enough; i++) {
-        n += tries(walk, clause->schemas[i], spot);
+    for (size_t i = 0; i < clause->n_schemas && (wants_one ? n < 2 || fewest > 0 : n == 0); i++) {
+        walk->guesses = 0;
+        if (tries(walk, clause->schemas[i], spot)) {
+            const uint64_t own = walk->is_strict ? 0 : walk->guesses;
+            n = own < fewest ? 1 : n + (own == fewest);
+            fewest = own < fewest ? own : fewest;
+        } else if (miss_rank(&walk->miss, depth) > miss_rank(&miss, depth)) {
+            closest = clause->schemas[i];
+            miss = walk->miss;
+        } else if (closest == NULL) {
+            miss.types |= walk->miss.types;
+        }
     }
-    return n == 1 || walk_fail(walk, spot, "fits %s of the schemas of %s",
-                               n == 0 ? "none" : "more than one", keywords[clause->keyword].name);
+    walk->guesses = guesses + (n > 0 ? fewest : 0);
+    return n == 0 ? choice_fail(walk, clause, spot, closest, miss)
+                  : n == 1 || fewest >= GUESS_BLIND ||
+                        walk_fail(walk, spot, "fits more than one of the schemas of oneOf");
 }
 
 static bool branch_fits(struct walk *walk, const struct schema *schema, const struct clause *clause,
@@ -330,7 +442,7 @@ static bool clause_fits(struct walk *walk, const struct schema *schema, const st
         return type_fits(walk, clause->types, spot);
     case KEYWORD_CONST:
         return walk_order(walk, spot->node, clause->value) == 0 ||
-               walk_fail(walk, spot, "must equal the value of const");
+               constant_fail(walk, spot, "must equal the value of const");
     case KEYWORD_ENUM:
         return enum_fits(walk, clause, spot);
     case KEYWORD_MINIMUM ... KEYWORD_MULTIPLE_OF:
@@ -396,7 +508,40 @@ __attribute__((noinline)) static bool untyped_fits(struct walk *walk, const stru
     walk->n_trials++;
     const bool fits_as_text = clause_fits(walk, schema, clause, spot);
     walk->n_trials--;
+    walk->guesses += !fits_as_text;
     return fits_as_text || clause_fits(walk, schema, clause, &typed);
+}
+
+static bool default_fits(struct walk *walk, const struct schema *schema, const struct spot *spot,
+                         struct tree_node *value, size_t skip)
+{
+    value->text += skip;
+    value->n -= (uint32_t)skip;
+    value->also = tree_other_kind(value->text, value->n);
+    return tries(walk, schema, &(struct spot){value, spot->parent});
+}
+
+/* Whether the value is a placeholder that may become what the schema asks for. Only its default can be judged. Not
+ * inlined, so that its copy is no part of the recursion. */
+__attribute__((noinline)) static bool
+placeholder_fits(struct walk *walk, const struct schema *schema, const struct spot *spot)
+{
+    struct tree_node value;
+
+    if (!spelling_is_placeholder(spot->node, &value) || holds_strictly(walk, schema, spot)) {
+        return false;
+    }
+    walk->guesses += GUESS_BLIND;
+    /* ${A:-1} is -1 to Spring, and 1 to a shell. */
+    return value.n == 0 || default_fits(walk, schema, spot, &value, 0) ||
+           (*value.text == '-' && (value.n == 1 || default_fits(walk, schema, spot, &value, 1)));
+}
+
+/* What a part of an object cannot decide. */
+static bool needs_whole(enum keyword keyword)
+{
+    return keyword == KEYWORD_CONST || keyword == KEYWORD_ENUM ||
+           keyword == KEYWORD_MIN_PROPERTIES || keyword == KEYWORD_NOT || keyword == KEYWORD_IF;
 }
 
 static bool fits(struct walk *walk, const struct schema *schema, const struct spot *spot)
@@ -411,8 +556,13 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct sp
         return walk_stop(walk, "more than 512 schemas apply within each other");
     }
     walk->depth++;
-    for (const struct clause *clause = schema->clauses; result && clause != NULL;
+    const bool is_open = spot->node->kind == TREE_STRING && !walk->is_strict &&
+                         walk->tree->syntax != FORM_JSON && placeholder_fits(walk, schema, spot);
+    for (const struct clause *clause = schema->clauses; result && !is_open && clause != NULL;
          clause = clause->next) {
+        if (spot->node->is_part && needs_whole(clause->keyword)) {
+            continue;
+        }
         if (spot->node->also != 0 && clause->keyword >= KEYWORD_TYPE &&
             clause->keyword <= KEYWORD_MULTIPLE_OF) {
             result = untyped_fits(walk, schema, clause, spot) && walk_spend(walk, 1);
@@ -421,50 +571,24 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct sp
         }
     }
     walk->depth--;
-    return result;
+    return result && !walk->is_stopped;
 }
 
-/* Whether the object has a value of this dotted name, however its parts are nested. */
-static bool has_setting(const struct tree_node *object, const char *name)
+bool schema_fits(struct walk *walk, const struct schema *schema, const struct spot *spot)
 {
-    for (const char *dot = strchr(name, '.'); dot != NULL; dot = strchr(dot + 1, '.')) {
-        const struct tree_node *inner = tree_find(object, name, (size_t)(dot - name));
-        if (inner != NULL && has_setting(inner, dot + 1)) {
-            return true;
-        }
-    }
-    const struct tree_node *value = tree_find(object, name, strlen(name));
-    return value != NULL && value->kind != TREE_OBJECT && value->kind != TREE_NULL;
-}
-
-/* Whether the object has a value whose dotted name goes on after `prefix`, which ends with a dot. */
-static bool has_setting_below(const struct tree_node *object, const char *prefix)
-{
-    const size_t n = strlen(prefix);
-    for (size_t i = 0; object->kind == TREE_OBJECT && i < object->n; i++) {
-        const struct tree_node *member = &object->members[i];
-        const size_t len = member->name_len;
-        if (len >= n ? memcmp(member->name, prefix, n) == 0 && member->kind != TREE_NULL
-                     : prefix[len] == '.' && memcmp(member->name, prefix, len) == 0 &&
-                           has_setting_below(member, prefix + len + 1)) {
-            return true;
-        }
-    }
-    return false;
+    return fits(walk, schema, spot);
 }
 
 static bool document_fits(struct walk *walk, const struct schema *schema,
                           const struct tree_node *document)
 {
-    walk->is_overlay =
-        walk->tree->may_have_profiles && (has_setting_below(document, "spring.config.activate.") ||
-                                          has_setting(document, "spring.profiles"));
+    walk->is_overlay = tree_may_be_of_spring(walk->tree) && spelling_is_overlay(document);
     return fits(walk, schema, &(struct spot){document, NULL});
 }
 
 bool schema_validate(const struct form_schema *schema, struct tree *tree)
 {
-    struct walk walk = {.tree = tree};
+    struct walk walk = {.tree = tree, .is_strict = tree->is_former};
     size_t i = 0;
 
     while (i < tree->n_open && document_fits(&walk, schema->root, &tree->open[i])) {

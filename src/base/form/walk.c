@@ -48,6 +48,7 @@ bool walk_fail(struct walk *walk, const struct spot *spot, const char *format, .
     char message[sizeof(fault->message)];
     va_list arguments;
 
+    walk->miss = (struct miss){.depth = spot_depth(spot)};
     if (walk->n_trials > 0 || walk->is_stopped) {
         return false;
     }

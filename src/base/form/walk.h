@@ -15,19 +15,40 @@ struct spot {
     const struct spot *parent; /* NULL at the root */
 };
 
+/* The last misfit, also within a trial. */
+struct miss {
+    size_t depth; /* Of its spot; 0 at the root */
+    enum { MISS_OTHER, MISS_TYPE, MISS_CONSTANT } kind;
+    unsigned types; /* That MISS_TYPE has asked for */
+};
+
 /* Begins as zeros, with `tree`. */
 struct walk {
     struct tree *tree; /* Takes the fault */
     size_t n_steps, depth;
     size_t n_trials; /* Above 0, a misfit is no fault yet: as within anyOf */
     bool is_stopped;
-    bool is_overlay; /* The document only changes another one, which may have what it lacks */
+    bool is_overlay;  /* The document only changes another one, which may have what it lacks */
+    bool is_strict;   /* A value counts only as it is written: as within if and not */
+    bool is_dotted;   /* Below a name such as server.port */
+    uint64_t guesses; /* Grows with each text that fits only as something else */
+    struct miss miss;
     struct matcher *matcher; /* See pattern.h */
 };
 
 static inline struct spot spot_member(const struct spot *parent, size_t i)
 {
     return (struct spot){&parent->node->members[i], parent};
+}
+
+static inline size_t spot_depth(const struct spot *spot)
+{
+    size_t depth = 0;
+
+    for (; spot != NULL && spot->parent != NULL; spot = spot->parent) {
+        depth++;
+    }
+    return depth;
 }
 
 /* These return false. */

@@ -33,11 +33,58 @@ struct reader {
     yaml_parser_t parser;
     yaml_event_t event;
     void *anchors; /* A tree of tsearch() */
+    /* How far the search for tabs has come. */
+    const char *seen;
+    size_t seen_line, seen_column;
 };
 
 static bool fail_at(const struct reader *reader, const struct tree_node *node, const char *message)
 {
     return tree_fail(reader->tree, node->line, node->column, "%s", message);
+}
+
+static void doubt_tell(const struct reader *reader, size_t line, size_t column, const char *message)
+{
+    tree_fail(reader->tree, line + 1, column + 1, "%s", message);
+    reader->tree->tell(reader->tree->fault);
+}
+
+static void tabs_search(struct reader *reader, const yaml_mark_t *until, bool are_harmless)
+{
+    bool is_comment = false;
+
+    for (char last = ' '; *reader->seen != '\0' && (reader->seen_line < until->line ||
+                                                    (reader->seen_line == until->line &&
+                                                     reader->seen_column < until->column));
+         last = *reader->seen++) {
+        const char c = *reader->seen;
+        is_comment = c != '\n' && (is_comment || (c == '#' && (unsigned char)last <= ' '));
+        if (c == '\t' && last != '\t' && !is_comment && !are_harmless) {
+            doubt_tell(reader, reader->seen_line, reader->seen_column,
+                       "PyYAML and SnakeYAML refuse a tab here; use blanks");
+        }
+        reader->seen_line += c == '\n';
+        reader->seen_column =
+            c == '\n' ? 0 : reader->seen_column + ((reader->seen[1] & 0xc0) != 0x80);
+    }
+}
+
+/* Tells what is valid YAML 1.2, but stops common parsers. */
+static void event_doubt(struct reader *reader)
+{
+    const yaml_event_t *event = &reader->event;
+
+    if (event->type == YAML_STREAM_END_EVENT) {
+        tabs_search(reader, &event->end_mark, false);
+    } else if (event->type == YAML_SCALAR_EVENT) {
+        tabs_search(reader, &event->start_mark, false);
+        if (event->data.scalar.tag != NULL && *event->data.scalar.tag == '!') {
+            doubt_tell(reader, event->start_mark.line, event->start_mark.column,
+                       "! begins a tag, which most parsers refuse or drop; quote a value that "
+                       "begins with !");
+        }
+        tabs_search(reader, &event->end_mark, event->data.scalar.style != YAML_PLAIN_SCALAR_STYLE);
+    }
 }
 
 static bool event_next(struct reader *reader)
@@ -46,6 +93,9 @@ static bool event_next(struct reader *reader)
 
     yaml_event_delete(&reader->event);
     if (yaml_parser_parse(&reader->parser, &reader->event)) {
+        if (reader->tree->tell != NULL) {
+            event_doubt(reader);
+        }
         return true;
     }
     syntax_fail_yaml(&error, &reader->parser, reader->text);
@@ -388,7 +438,7 @@ static bool directives_check(struct tree *tree, const char *text)
 
 static bool text_read(struct tree *tree, const char *text)
 {
-    struct reader reader = {.tree = tree, .text = text};
+    struct reader reader = {.tree = tree, .text = text, .seen = text};
 
     if (!yaml_parser_initialize(&reader.parser)) {
         return tree_fail_memory(tree);

@@ -1,5 +1,6 @@
 /* How results look: raw bytes, JSON, aligned lines and tables. */
 #include "base/file.h"
+#include "base/json/exact.h"
 #include "client/cli/cli.h"
 #include "client/cli/screen.h"
 #include "client/library/row.h"
@@ -149,18 +150,9 @@ int cli_print_revision(uint64_t revision, bool json)
     return cli_print_finish();
 }
 
-/* With 15 digits, 0.1 stays 0.1. Other numbers need 17. */
 char *cli_json_text(const json_t *json)
 {
-    const size_t flags = JSON_COMPACT | JSON_ENCODE_ANY;
-    char *text = json_dumps(json, flags | JSON_REAL_PRECISION(15));
-    json_t *again = text != NULL ? json_loads(text, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL) : NULL;
-    if (!json_equal(again, json)) {
-        free(text);
-        text = json_dumps(json, flags);
-    }
-    json_decref(again);
-    return text;
+    return json_exact_dump(json);
 }
 
 int cli_print_text(const char *text)

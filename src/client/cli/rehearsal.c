@@ -118,32 +118,27 @@ static int refusals_report(const struct plan *plan, size_t n_refused)
     return CLI_REFUSED;
 }
 
-/* A rule without a suffix skips the markers of folders. */
-static bool is_document(const json_t *rule, const struct tierkv_operation *put)
-{
-    const char *key = put->key;
-    return put->change == TIERKV_CHANGE_PUT && rulebook_matches(rule, key, put->key_len) &&
-           (put->value_len > 0 || key[put->key_len - 1] != '/' ||
-            *row_text(rule, "suffix") != '\0');
-}
-
 /* Marks and names the values that break the rule's form. */
 static int form_try(const struct plan *plan, const json_t *rule, bool *is_refused,
                     size_t *n_refused)
 {
-    struct rulebook_form form = {0};
+    struct form_rule form = {0};
     int code = CLI_OK;
     for (size_t i = 0; i < plan->n && code == CLI_OK && *n_refused < REFUSED_MAX; i++) {
         const struct tierkv_operation *put = &plan->operations[i];
+        const struct form_key key = {.key = put->key,
+                                     .key_len = put->key_len,
+                                     .value = put->value,
+                                     .value_len = put->value_len,
+                                     .flags = put->flags};
         struct form_fault fault;
-        if (is_refused[i] || !is_document(rule, put)) {
+        if (is_refused[i] || put->change != TIERKV_CHANGE_PUT ||
+            !rulebook_may_check(rule, put->key, put->key_len)) {
             continue;
         }
         code = form.syntax == FORM_NONE ? rulebook_form_read(rule, &form) : CLI_OK;
         const enum form_result result =
-            code == CLI_OK
-                ? form_check(form.syntax, form.schema, put->value, put->value_len, &fault)
-                : FORM_FITS;
+            code == CLI_OK ? form_rule_check(&form, &key, &fault) : FORM_FITS;
         code = result == FORM_NO_MEMORY ? cli_no_memory() : code;
         if (result == FORM_BROKEN) {
             fputs("tierkv: key \"", stderr);

@@ -2,7 +2,7 @@
 #include "front/loop/form_checker.h"
 
 #include "base/clock.h"
-#include "base/form/marker.h"
+#include "base/form/rule.h"
 #include "base/thread.h"
 #include "runtime/metrics.h"
 
@@ -45,30 +45,57 @@ struct form_checker {
 
 /* ---- Which values a rule is about ---- */
 
-static bool is_marker(const struct command_op *put)
+static struct form_key key_of(const struct command_op *put)
 {
     const bool locks = put->type == COMMAND_OP_LOCK;
     const bool ends = put->type == COMMAND_OP_PUT || (put->options & COMMAND_LOCK_ENDS) != 0;
 
-    return form_key_is_marker(&(struct form_key){.key = put->key,
-                                                 .key_len = put->key_len,
-                                                 .value_len = put->value_len,
-                                                 .lease = ends ? put->lease : 0,
-                                                 .holder = locks ? put->lease : 0});
+    return (struct form_key){.key = put->key,
+                             .key_len = put->key_len,
+                             .value = put->value,
+                             .value_len = put->value_len,
+                             .flags = put->flags,
+                             .lease = ends ? put->lease : 0,
+                             .holder = locks ? put->lease : 0};
 }
 
-/* Markers are no documents, unless a suffix says so. A lock can always be released. */
-static size_t rules_of(const struct rules *rules, const struct command_op *put,
+/* Without its schema. */
+static struct form_rule form_of(const struct form_job *job, const struct rule *rule)
+{
+    return (struct form_rule){.syntax = rule->syntax,
+                              .prefix = rule->prefix,
+                              .suffix = rule->suffix,
+                              .is_former = job->is_former};
+}
+
+/* Markers are no documents, unless a suffix says so. Most keys beside a rule's files are no settings, and need not
+ * wait for the thread. */
+static bool concerns(const struct form_job *job, const struct rule *rule,
+                     const struct form_key *key)
+{
+    if (rule_has_suffix(rule, key->key, key->key_len)) {
+        return rule->suffix_len > 0 || !form_key_is_marker(key);
+    }
+    const struct form_rule form = form_of(job, rule);
+    const size_t at = form_rule_folder(&form, key->key, key->key_len);
+    return at < key->key_len && !form_key_is_marker(key) &&
+           form_rule_may_name(rule->schema, key->key + at, key->key_len - at);
+}
+
+/* A lock can always be released. */
+static size_t rules_of(const struct form_job *job, const struct command_op *put,
                        const struct rule *ret_rules[static RULES_MAX])
 {
-    const size_t n_matches = rules_match(rules, RULE_FORM, put->key, put->key_len, ret_rules);
+    const unsigned kinds = job->is_former ? RULE_FORM : RULE_FORM | RULE_SETTINGS;
+    const size_t n_matches = rules_match(job->rules, kinds, put->key, put->key_len, ret_rules);
+    const struct form_key key = key_of(put);
     size_t n = 0;
 
     if (put->type == COMMAND_OP_UNLOCK && put->value_len == 0) {
         return 0;
     }
     for (size_t i = 0; i < n_matches; i++) {
-        if (ret_rules[i]->suffix_len > 0 || !is_marker(put)) {
+        if (concerns(job, ret_rules[i], &key)) {
             ret_rules[n++] = ret_rules[i];
         }
     }
@@ -86,7 +113,7 @@ static bool put_survey(void *context, const struct command_op *put)
     struct survey *survey = context;
     struct form_job *job = survey->job;
     const struct rule *rules[RULES_MAX];
-    const size_t n = rules_of(job->rules, put, rules);
+    const size_t n = rules_of(job, put, rules);
 
     if (n > 0 && job->rule == NULL) {
         job->rule = rules[n - 1];
@@ -139,11 +166,15 @@ static void schemas_follow(struct schemas *schemas, const struct rules *rules)
     *schemas = next;
 }
 
-static enum form_result rule_check(struct schemas *schemas, const struct rule *rule,
-                                   const struct command_op *put, struct form_fault *ret_fault)
+static enum form_result rule_check(struct schemas *schemas, const struct form_job *job,
+                                   const struct rule *rule, const struct command_op *put,
+                                   struct form_fault *ret_fault)
 {
+    const struct form_key key = key_of(put);
+    struct form_rule form = form_of(job, rule);
+
     if (schemas == NULL || rule->schema == NULL) {
-        return form_check(rule->syntax, NULL, put->value, put->value_len, ret_fault);
+        return form_rule_check(&form, &key, ret_fault);
     }
     struct form_schema **schema = &schemas->items[place_of(schemas->rules, rule)];
     const enum form_result result =
@@ -153,7 +184,8 @@ static enum form_result rule_check(struct schemas *schemas, const struct rule *r
         *ret_fault = (struct form_fault){.message = "this node cannot use the rule's schema"};
         return result;
     }
-    return form_check(rule->syntax, *schema, put->value, put->value_len, ret_fault);
+    form.schema = *schema;
+    return form_rule_check(&form, &key, ret_fault);
 }
 
 /* ---- Checking ---- */
@@ -199,9 +231,9 @@ static bool put_check(void *context, const struct command_op *put)
     if (turn->is_cut_short) {
         return false;
     }
-    const size_t n = rules_of(job->rules, put, rules);
+    const size_t n = rules_of(job, put, rules);
     for (size_t i = 0; i < n && turn->status == 0; i++) {
-        const enum form_result result = rule_check(turn->schemas, rules[i], put, &fault);
+        const enum form_result result = rule_check(turn->schemas, job, rules[i], put, &fault);
         turn->status = result == FORM_FITS     ? 0
                        : result == FORM_BROKEN ? refuse(job->operation, rules[i], put, &fault)
                                                : REPLICA_NO_MEMORY;

@@ -16,6 +16,7 @@ struct form_job {
     struct replica_operation *operation;
     const struct rules *rules; /* Borrowed */
     uint64_t until_ms;         /* Monotonic. Later nobody needs the result */
+    bool is_former;            /* As in struct form_rule */
 
     /* From form_checker_survey() */
     const struct rule *rule; /* That the first value must keep. NULL: there is nothing to check */

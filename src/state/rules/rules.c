@@ -151,13 +151,6 @@ const struct rule *rules_find(const struct rules *rules, const char *name)
     return NULL;
 }
 
-static bool has_suffix(const struct rule *rule, const char *key, size_t key_len)
-{
-    const size_t n = rule->suffix_len;
-    return n == 0 || (n <= key_len && key[key_len - 1] == rule->suffix[n - 1] &&
-                      memcmp(key + key_len - n, rule->suffix, n) == 0);
-}
-
 static bool is_among(const struct rule *rule, const struct rule *const *rules, size_t n)
 {
     while (n > 0 && rules[n - 1] != rule) {
@@ -184,7 +177,9 @@ static size_t matches_add(const struct rules *rules, unsigned kinds, const void 
         const unsigned wanted =
             is_staged && node->depth < FORM_STAGE_BYTES ? kinds & (RULE_ROOM | RULE_SECRET) : kinds;
         for (size_t i = 0; i < node->n; i++) {
-            if ((items[i]->kinds & wanted) != 0 && has_suffix(items[i], key, key_len) &&
+            if ((items[i]->kinds & wanted) != 0 &&
+                (rule_has_suffix(items[i], key, key_len) ||
+                 ((kinds & RULE_SETTINGS) != 0 && items[i]->schema != NULL)) &&
                 !is_among(items[i], matches, n_known)) {
                 matches[n++] = items[i];
             }

@@ -19,6 +19,8 @@
 #define RULE_NAME_BYTES_MAX   255
 #define RULE_SUFFIX_BYTES_MAX 64
 #define RULES_CLUSTER_VERSION 3
+/* Below this one, all members judge values as release 0.4 does. */
+#define RULES_SETTINGS_CLUSTER_VERSION 4
 
 /* It matches the keys that begin with `prefix` and end with `suffix`. The strings are UTF-8. */
 struct rule {
@@ -35,14 +37,22 @@ struct rule {
     bool is_secret;
 };
 
-/* What a rule is about. */
-enum rule_kind { RULE_FORM = 1, RULE_ROOM = 2, RULE_SECRET = 4 };
+/* What a rule is about. RULE_SETTINGS is only for rules_match(), beside RULE_FORM: a rule with a schema then matches
+ * whatever its suffix is. */
+enum rule_kind { RULE_FORM = 1, RULE_ROOM = 2, RULE_SECRET = 4, RULE_SETTINGS = 8 };
 
 static inline unsigned rule_kinds(const struct rule *rule)
 {
     const bool has_room = (rule->bytes_max | rule->keys_max | rule->write_bytes_per_second) != 0;
     return (rule->syntax != FORM_NONE ? RULE_FORM : 0u) | (has_room ? RULE_ROOM : 0u) |
            (rule->is_secret ? RULE_SECRET : 0u);
+}
+
+static inline bool rule_has_suffix(const struct rule *rule, const char *key, size_t key_len)
+{
+    const size_t n = rule->suffix_len;
+    return n == 0 || (n <= key_len && key[key_len - 1] == rule->suffix[n - 1] &&
+                      memcmp(key + key_len - n, rule->suffix, n) == 0);
 }
 
 /* For a rule of rule_row_decode(), or NULL. */

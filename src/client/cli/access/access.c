@@ -1,6 +1,7 @@
 /* See access.h. */
 #include "client/cli/access/access.h"
 
+#include "base/json/exact.h"
 #include "client/cli/options.h"
 #include "client/cli/secret.h"
 #include "client/library/call.h"
@@ -65,24 +66,41 @@ static char *target_make(const struct access_request *request)
     return target;
 }
 
+int access_call(struct cli *cli, const struct call *call, json_t **ret_answer)
+{
+    struct exchange_answer answer;
+    const int status = call_run(cli->client, call, &answer);
+    if (status != 0) {
+        return status;
+    }
+    json_t *root =
+        json_exact_load(answer.body != NULL ? answer.body : "", answer.body_len, 0, NULL);
+    exchange_answer_free(&answer);
+    if (root == NULL) {
+        return call_fail(cli->client, TIERKV_PROTOCOL, "the answer is no JSON");
+    }
+    *ret_answer = root;
+    return 0;
+}
+
 int access_ask(struct cli *cli, struct access_request request, json_t **ret_answer)
 {
     char *target = target_make(&request);
-    char *body = request.body != NULL ? json_dumps(request.body, JSON_COMPACT) : NULL;
+    char *body = request.body != NULL ? cli_json_text(request.body) : NULL;
     int status = TIERKV_NO_MEMORY;
     if (target != NULL && (body != NULL) == (request.body != NULL)) {
         status =
-            call_write(cli->client,
-                       &(struct call){.method = request.method != NULL ? request.method : "GET",
-                                      .target = target,
-                                      .body = body,
-                                      .body_len = body != NULL ? strlen(body) : 0,
-                                      .content_type = "application/json",
-                                      .header = request.header,
-                                      .write = request.method != NULL && request.query == NULL &&
-                                               strcmp(request.kind, "login") != 0,
-                                      .fragile = request.fragile},
-                       ret_answer);
+            access_call(cli,
+                        &(struct call){.method = request.method != NULL ? request.method : "GET",
+                                       .target = target,
+                                       .body = body,
+                                       .body_len = body != NULL ? strlen(body) : 0,
+                                       .content_type = "application/json",
+                                       .header = request.header,
+                                       .write = request.method != NULL && request.query == NULL &&
+                                                strcmp(request.kind, "login") != 0,
+                                       .fragile = request.fragile},
+                        ret_answer);
     }
     json_decref(request.body);
     secret_free(body);

@@ -17,6 +17,9 @@ struct access_request {
     bool fragile;       /* A repetition would get another answer */
 };
 
+/* As call_write(), with a tree of base/json/exact.h, since a schema may have any number. It reports nothing. */
+struct call;
+int access_call(struct cli *cli, const struct call *call, json_t **ret_answer);
 /* Call json_decref() on *ret_answer. */
 int access_ask(struct cli *cli, struct access_request request, json_t **ret_answer);
 /* Asks, and prints the answer: as JSON, or by `print`. */

@@ -9,18 +9,43 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A mistyped key passes as well, so the user learns which rules have seen the value. */
-static int verdict_print(struct cli *cli, const char *key)
+/* Whether the rule has checked the value. Warns about what the format allows, but common parsers do not. */
+static bool form_look(const json_t *rule, const struct form_key *key, const char *path)
 {
+    struct form_rule form;
+    if (!rulebook_may_check(rule, key->key, key->key_len) ||
+        rulebook_form_read(rule, &form) != CLI_OK) {
+        return false;
+    }
+    const bool is_setting = form_rule_is_setting(&form, key);
+    const bool is_document = !is_setting && rulebook_matches(rule, key->key, key->key_len);
+    if (is_document) {
+        form_doubt(form.syntax, key->value, key->value_len, rulebook_warner(path));
+    }
+    form_schema_free(form.schema);
+    return is_setting || is_document;
+}
+
+/* A mistyped key passes as well, so the user learns which rules have seen the value. */
+static int verdict_print(struct cli *cli, const struct tierkv_operation *put, const char *path)
+{
+    const char *key = put->key;
+    const struct form_key checked = {.key = key,
+                                     .key_len = put->key_len,
+                                     .value = put->value,
+                                     .value_len = put->value_len,
+                                     .flags = put->flags};
     const json_t *rules = rulebook_read(cli);
     json_t *verdict = json_pack("{s[]}", "rules"), *names = json_object_get(verdict, "rules");
     bool good = verdict != NULL && row_bytes_set(verdict, "key", key, strlen(key));
     bool has_form = false;
     for (size_t i = 0; i < json_array_size(rules) && good; i++) {
         const json_t *rule = json_array_get(rules, i);
-        if (rulebook_matches(rule, key, strlen(key))) {
+        const bool is_checked =
+            form_look(rule, &checked, strcmp(path, "-") == 0 ? "standard input" : path);
+        has_form = has_form || is_checked;
+        if (is_checked || rulebook_matches(rule, key, strlen(key))) {
             good = json_array_append(names, json_object_get(rule, "name")) == 0;
-            has_form = has_form || *row_text(rule, "format") != '\0';
         }
     }
     if (rules != NULL && !has_form) {
@@ -44,7 +69,7 @@ int cli_run_check(struct cli *cli, char **arguments, int n)
     if (code == CLI_OK) {
         put.value = value;
         const int status = changes_put_alone(cli->client, &put, NULL, CALL_DRY, &revision);
-        code = status == 0 ? verdict_print(cli, arguments[0]) : cli_report(cli, status);
+        code = status == 0 ? verdict_print(cli, &put, arguments[1]) : cli_report(cli, status);
     }
     free(value);
     return code;

@@ -1,6 +1,9 @@
 /* See document.h. */
 #include "client/cli/rules/document.h"
 
+#include "base/text.h"
+#include "base/utf8.h"
+#include "client/cli/formats/formats.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/row.h"
 
@@ -14,58 +17,217 @@ static const char *name_of(const struct input *input)
     return strcmp(input->path, "-") == 0 ? "the document on standard input" : input->path;
 }
 
-static int rule_check(const json_t *rule, const struct input *input)
+static bool is_document(const json_t *rule, const struct input *input, const struct tierkv_row *row)
 {
-    struct rulebook_form form = {0};
+    return !input->has_shapes && rulebook_may_check(rule, row->key, row->key_len) &&
+           rulebook_matches(rule, row->key, row->key_len);
+}
+
+void document_marks_drop(struct cli *cli, const struct input *input)
+{
+    for (struct tierkv_row *row = input->rows; row < input->rows + input->n; row++) {
+        const size_t mark = utf8_mark_bytes(row->value, row->value_len);
+        const json_t *rules = mark > 0 ? rulebook_read(cli) : NULL;
+        for (size_t i = 0; i < json_array_size(rules); i++) {
+            if (is_document(json_array_get(rules, i), input, row)) {
+                row->value_len -= mark;
+                memmove(row->value, row->value + mark, row->value_len + 1);
+                fputs("tierkv: note: dropped the byte-order mark of ", stderr);
+                cli_write_line(stderr, row->key, row->key_len, SIZE_MAX);
+                fputs(", because a rule demands a format\n", stderr);
+                break;
+            }
+        }
+    }
+}
+
+/* `how` goes before the verb. */
+static int text_check(const json_t *rule, const struct form_rule *form, const struct input *input,
+                      const char *text, size_t n, const char *how)
+{
     struct form_fault fault;
-    const int code = rulebook_form_read(rule, &form);
-    if (code != CLI_OK) {
-        return code;
-    }
-    const enum form_result result =
-        form_check(form.syntax, form.schema, input->document, input->document_len, &fault);
-    form_schema_free(form.schema);
-    if (result == FORM_NO_MEMORY) {
-        return cli_no_memory();
-    }
+    const enum form_result result = form_check(form->syntax, form->schema, text, n, &fault);
     if (result == FORM_BROKEN) {
-        fprintf(stderr, "tierkv: %s breaks rule \"%s\"", name_of(input), row_text(rule, "name"));
+        fprintf(stderr, "tierkv: %s%s breaks rule \"%s\"", name_of(input), how,
+                row_text(rule, "name"));
         rulebook_fault_write(stderr, &fault);
+    }
+    return result == FORM_FITS ? CLI_OK : result == FORM_BROKEN ? CLI_REFUSED : cli_no_memory();
+}
+
+/* ---- The settings after the import ---- */
+
+struct future {
+    const struct form_rule *form;
+    const struct input *input;
+    struct settings settings;
+    size_t n_own;
+};
+
+static bool own_add(struct future *future, bool takes_all)
+{
+    const struct input *input = future->input;
+    for (size_t i = 0; i < input->n; i++) {
+        const struct tierkv_row *row = &input->rows[i];
+        const size_t folder = form_rule_folder(future->form, row->key, row->key_len);
+        struct form_key key = rulebook_key(row);
+        key.flags = input->has_shapes ? FORM_HINT_WIDE : key.flags;
+        if (folder >= row->key_len || !(takes_all || form_rule_is_setting(future->form, &key))) {
+            continue;
+        }
+        if (!row_to_setting(row, folder, &future->settings)) {
+            return false;
+        }
+        if (input->has_shapes) {
+            future->settings.list[future->n_own].shape = input->origins[i].shape;
+        }
+        future->n_own++;
+    }
+    return true;
+}
+
+static int by_key(const void *a, const void *b)
+{
+    return row_compare(a, b);
+}
+
+static bool stays(const struct cli *cli, const struct input *input, const struct tierkv_row *stored)
+{
+    return !(cli->delete &&input->prefix != NULL &&
+             text_begins(stored->key, stored->key_len, input->prefix)) &&
+           bsearch(stored, input->rows, input->n, sizeof(*stored), by_key) == NULL;
+}
+
+/* CLI_REFUSED: the user may not read all of them. That is not reported. */
+static int stored_add(struct cli *cli, struct future *future)
+{
+    const struct form_rule *form = future->form;
+    const struct tierkv_row *row = NULL;
+    struct rows rows;
+    int code;
+    rows_open(&rows, cli, form->prefix, strlen(form->prefix), 0);
+    rows.silent = true;
+    while ((code = rows_next(&rows, &row)) == CLI_OK && row != NULL) {
+        const struct form_key key = rulebook_key(row);
+        if (stays(cli, future->input, row) && form_rule_is_setting(form, &key) &&
+            !row_to_setting(row, form_rule_folder(form, row->key, row->key_len),
+                            &future->settings)) {
+            code = cli_no_memory();
+            break;
+        }
+    }
+    if (code != CLI_OK && rows.status != 0) {
+        code = rows.status == TIERKV_REFUSED ? CLI_REFUSED : cli_report(cli, rows.status);
+    }
+    rows_close(&rows);
+    return code;
+}
+
+static int unchecked_tell(const json_t *rule, const char *cause)
+{
+    fprintf(stderr, "tierkv: warning: rule \"%s\" checks each setting, but not the whole: %s\n",
+            row_text(rule, "name"), cause);
+    return CLI_OK;
+}
+
+/* Checks the file that `render` would write. `takes_all`: the input is one of the rule's files. */
+static int future_check(struct cli *cli, const json_t *rule, const struct form_rule *form,
+                        const struct input *input, bool takes_all)
+{
+    struct future future = {.form = form, .input = input};
+    struct format_error error;
+    char *text = NULL;
+    size_t n;
+    int code = own_add(&future, takes_all) ? CLI_OK : cli_no_memory();
+    const bool is_checked = code == CLI_OK && future.n_own > 0;
+    code = is_checked ? stored_add(cli, &future) : code;
+    settings_sort(&future.settings);
+    if (code == CLI_REFUSED) {
+        code = unchecked_tell(rule, "that needs the right to read all of its prefix");
+    } else if (is_checked && code == CLI_OK) {
+        code =
+            format_write(format_named(form_syntax_name(form->syntax)), &future.settings, &text, &n,
+                         &error)
+                ? text_check(rule, form, input, text, n,
+                             future.settings.n > future.n_own ? ", with the stored keys that stay,"
+                                                              : "")
+                : unchecked_tell(rule, error.message);
+    }
+    free(text);
+    settings_free(&future.settings);
+    return code;
+}
+
+/* ---- One rule ---- */
+
+/* `key`: the one that the file would have as one value. NULL: it is not split. */
+static int rule_check(struct cli *cli, const json_t *rule, const struct form_rule *form,
+                      const struct input *input, const char *key)
+{
+    const bool is_for_files = *form->suffix != '\0';
+    const bool is_its_file =
+        key != NULL && is_for_files && rulebook_matches(rule, key, strlen(key));
+    if (!is_its_file) {
+        return form->schema != NULL && !is_for_files ? future_check(cli, rule, form, input, false)
+                                                     : CLI_OK;
+    }
+    const bool is_guarded =
+        form->schema != NULL && form_rule_folder(form, key, strlen(key)) == input->prefix_len;
+    const struct form_rule syntax = {.syntax = form->syntax};
+    const int code = text_check(rule, is_guarded ? &syntax : form, input, input->document,
+                                input->document_len, "");
+    if (code == CLI_REFUSED) {
         fprintf(stderr,
                 "tierkv: the rule is for %s files under '%s'. An import checks such a document "
                 "as a whole, before it splits it into keys\n",
-                row_text(rule, "suffix"), row_text(rule, "prefix"));
-        return CLI_REFUSED;
+                form->suffix, form->prefix);
+    } else if (code == CLI_OK && !is_guarded) {
+        fprintf(
+            stderr,
+            "tierkv: warning: %s fits rule \"%s\", but becomes one key for each setting, and the "
+            "rule does not guard those. " ADVICE,
+            name_of(input), row_text(rule, "name"));
     }
-    fprintf(
-        stderr,
-        "tierkv: warning: %s fits rule \"%s\", but becomes one key for each setting, and the rule "
-        "does not guard those. " ADVICE,
-        name_of(input), row_text(rule, "name"));
-    return CLI_OK;
+    return code == CLI_OK && is_guarded ? future_check(cli, rule, form, input, true) : code;
+}
+
+/* Returns whether the rule may check any of the input. */
+static bool rows_doubt(const json_t *rule, const struct input *input)
+{
+    bool is_concerned = false;
+    for (const struct tierkv_row *row = input->rows; row < input->rows + input->n; row++) {
+        const struct form_key key = rulebook_key(row);
+        is_concerned = is_concerned || rulebook_may_check(rule, row->key, row->key_len);
+        if (row_says(rule, "format", "yaml") && is_document(rule, input, row) &&
+            !form_key_has_hint(&key)) {
+            form_doubt(FORM_YAML, row->value, row->value_len, rulebook_warner(row->key));
+        }
+    }
+    return is_concerned;
 }
 
 int document_check(struct cli *cli, const struct input *input)
 {
-    char *key = NULL;
-    if (input->document == NULL) {
-        return CLI_OK;
-    }
     /* Standard input has no name, but it has a format. */
     const bool has_name = strcmp(input->path, "-") != 0 || cli->format == NULL;
-    if (asprintf(&key, "%s%s%s", input->prefix != NULL ? input->prefix : "", has_name ? "" : ".",
+    char *key = NULL;
+    if (input->document != NULL &&
+        asprintf(&key, "%s%s%s", input->prefix != NULL ? input->prefix : "", has_name ? "" : ".",
                  has_name ? basename(input->path) : cli->format) < 0) {
         return cli_no_memory();
     }
+    document_marks_drop(cli, input);
     const json_t *rules = rulebook_read(cli);
     int code = CLI_OK;
     for (size_t i = 0; i < json_array_size(rules) && code == CLI_OK; i++) {
         const json_t *rule = json_array_get(rules, i);
-        if (*row_text(rule, "suffix") != '\0' &&
-            form_syntax_named(row_text(rule, "format")) != FORM_NONE &&
-            rulebook_matches(rule, key, strlen(key))) {
-            code = rule_check(rule, input);
+        struct form_rule form = {0};
+        if (rows_doubt(rule, input) ||
+            (key != NULL && rulebook_may_check(rule, key, strlen(key)))) {
+            code = rulebook_form_read(rule, &form);
+            code = code == CLI_OK ? rule_check(cli, rule, &form, input, key) : code;
         }
+        form_schema_free(form.schema);
     }
     free(key);
     return code;

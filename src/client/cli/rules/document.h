@@ -1,12 +1,14 @@
-/* An import splits a JSON, YAML, .properties or .env file into keys. So the server never sees that document, and a
- * rule for files such as *.json would guard nothing. */
+/* An import splits a JSON, YAML, .properties or .env file into keys. The server checks each of them alone. What only
+ * the whole can break, such as a missing name, is checked here. */
 #ifndef TIERKV_CLIENT_CLI_RULES_DOCUMENT_H
 #define TIERKV_CLIENT_CLI_RULES_DOCUMENT_H
 
 #include "client/cli/files/input.h"
 
-/* Checks the file against each rule with a suffix that would match it as one key, and warns that its keys are not
- * guarded. CLI_REFUSED: it breaks one. Failures are reported. */
+/* Takes the byte-order mark from each value that a rule of form would refuse for it, and says so. */
+void document_marks_drop(struct cli *cli, const struct input *input);
+/* Does that, too. Then checks the document that each rule's settings would make after the import, and warns about
+ * files that some parsers cannot read. CLI_REFUSED: a rule would be broken. Failures are reported. */
 int document_check(struct cli *cli, const struct input *input);
 /* After a rule has refused a value: explains that the values are checked one by one. */
 void document_explain(const struct input *input);

@@ -3,14 +3,13 @@
 #include "client/cli/access/access.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
+#include "client/cli/rules/bundle.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/cli/rules/stock.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define SCHEMA_FILE_BYTES_MAX (1u << 20)
 
 /* ---- Showing ---- */
 
@@ -106,23 +105,6 @@ static bool size_read(const char *text, uint64_t *ret_bytes)
            decimal_scale(&decimal, factor, ret_bytes);
 }
 
-static int schema_read(const char *path, json_t **ret_schema)
-{
-    json_error_t error;
-    char *text;
-    size_t n;
-    const int code = cli_file_read(path, SCHEMA_FILE_BYTES_MAX, &text, &n);
-    if (code != CLI_OK) {
-        return code;
-    }
-    *ret_schema =
-        json_loadb(text, n, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
-    free(text);
-    return *ret_schema != NULL ? CLI_OK
-                               : cli_file_fail(path, "line %d, column %d: %s", error.line,
-                                               error.column, error.text);
-}
-
 /* Sets the member of the rule that an option names. null clears it. */
 static int option_take(const struct cli_item *item, json_t *changes)
 {
@@ -139,8 +121,9 @@ static int option_take(const struct cli_item *item, json_t *changes)
     } else if (strcmp(text, "none") == 0) {
         value = json_null();
     } else if (strcmp(member, "schema") == 0) {
-        if (schema_read(text, &value) != CLI_OK) {
-            return CLI_FAILED;
+        const int code = bundle_read(text, &value);
+        if (code != CLI_OK) {
+            return code;
         }
     } else if (strcmp(member, "format") == 0) {
         value = form_syntax_named(text) != FORM_NONE ? json_string(text) : NULL;
@@ -347,19 +330,13 @@ static bool is_empty(const json_t *rule)
     return true;
 }
 
-static void doubt_print(const struct form_fault *doubt)
-{
-    fputs("tierkv: warning: in the schema", stderr);
-    rulebook_fault_write(stderr, doubt);
-}
-
 /* Warns about what is new in a valid rule, and probably a mistake. */
 static void doubts_print(struct cli *cli, const json_t *old, const json_t *rule)
 {
-    struct rulebook_form form = {0};
+    struct form_rule form = {0};
     if ((differs(old, rule, "schema") || differs(old, rule, "format")) &&
         rulebook_form_read(rule, &form) == CLI_OK && form.schema != NULL) {
-        form_schema_doubt(form.schema, form.syntax, doubt_print);
+        form_schema_doubt(form.schema, form.syntax, rulebook_warner("the schema"));
     }
     form_schema_free(form.schema);
     if ((old == NULL || differs(old, rule, "prefix") || differs(old, rule, "suffix")) &&

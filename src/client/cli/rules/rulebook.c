@@ -1,8 +1,8 @@
 /* See rulebook.h. */
 #include "client/cli/rules/rulebook.h"
 
-#include "base/form/marker.h"
 #include "base/text.h"
+#include "client/cli/access/access.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -11,13 +11,14 @@
 
 /* The server counts so much for the index entry of each key. */
 #define INDEX_BYTES 36
+#define DOUBTS_MAX  20
 
 const json_t *rulebook_read(struct cli *cli)
 {
     if (!cli->has_asked_rules) {
         const struct call call = {
             .method = "GET", .target = "/rules", .anywhere = cli->level == TIERKV_LEVEL_STALE};
-        const int status = call_write(cli->client, &call, &cli->rules);
+        const int status = access_call(cli, &call, &cli->rules);
         cli->has_asked_rules = true;
         if (status == TIERKV_NOT_FOUND) {
             cli->rules = json_pack("{s[]}", "rules");
@@ -59,9 +60,37 @@ uint64_t rulebook_charge(size_t key_len, uint64_t value_len)
     return key_len + value_len + INDEX_BYTES;
 }
 
-int rulebook_form_read(const json_t *rule, struct rulebook_form *ret_form)
+struct form_rule rulebook_form(const json_t *rule)
 {
-    struct rulebook_form form = {.syntax = form_syntax_named(row_text(rule, "format"))};
+    return (struct form_rule){.syntax = form_syntax_named(row_text(rule, "format")),
+                              .prefix = row_text(rule, "prefix"),
+                              .suffix = row_text(rule, "suffix")};
+}
+
+bool rulebook_may_check(const json_t *rule, const void *key, size_t key_len)
+{
+    const struct form_rule form = rulebook_form(rule);
+    return form.syntax != FORM_NONE &&
+           (!text_begins(key, key_len, FORM_STAGE) || strlen(form.prefix) >= FORM_STAGE_BYTES) &&
+           (rulebook_matches(rule, key, key_len) ||
+            (json_object_get(rule, "schema") != NULL &&
+             form_rule_folder(&form, key, key_len) < key_len));
+}
+
+struct form_key rulebook_key(const struct tierkv_row *row)
+{
+    return (struct form_key){.key = row->key,
+                             .key_len = row->key_len,
+                             .value = row->value,
+                             .value_len = row->value_len,
+                             .flags = row->flags,
+                             .lease = row->lease,
+                             .holder = row->holder};
+}
+
+int rulebook_form_read(const json_t *rule, struct form_rule *ret_form)
+{
+    struct form_rule form = rulebook_form(rule);
     const json_t *schema = json_object_get(rule, "schema");
     struct form_fault fault;
     enum form_result result = FORM_FITS;
@@ -94,4 +123,25 @@ void rulebook_fault_write(FILE *out, const struct form_fault *fault)
         fprintf(out, " at line %zu", fault->line);
     }
     fprintf(out, ": %s\n", fault->message);
+}
+
+/* form_tell has no context. */
+static const char *doubted;
+static size_t n_doubts;
+
+static void doubt_print(const struct form_fault *doubt)
+{
+    if (++n_doubts <= DOUBTS_MAX) {
+        fputs("tierkv: warning: in ", stderr);
+        cli_write_line(stderr, doubted, strlen(doubted), SIZE_MAX);
+        rulebook_fault_write(stderr, doubt);
+    } else if (n_doubts == DOUBTS_MAX + 1) {
+        fputs("tierkv: further warnings are omitted\n", stderr);
+    }
+}
+
+form_tell *rulebook_warner(const char *name)
+{
+    doubted = name;
+    return doubt_print;
 }

@@ -3,7 +3,7 @@
 #ifndef TIERKV_CLIENT_CLI_RULES_RULEBOOK_H
 #define TIERKV_CLIENT_CLI_RULES_RULEBOOK_H
 
-#include "base/form/form.h"
+#include "base/form/rule.h"
 #include "client/cli/cli.h"
 
 #include <jansson.h>
@@ -18,13 +18,15 @@ bool rulebook_matches(const json_t *rule, const void *key, size_t key_len);
 /* What a key counts against a rule's `bytes`. */
 uint64_t rulebook_charge(size_t key_len, uint64_t value_len);
 
-/* The form that a rule demands. */
-struct rulebook_form {
-    enum form_syntax syntax;    /* FORM_NONE: it demands none */
-    struct form_schema *schema; /* May be NULL. Call form_schema_free() */
-};
-/* An exit code; failures are reported. */
-int rulebook_form_read(const json_t *rule, struct rulebook_form *ret_form);
+/* Whether the key may be a document or a setting of the rule. */
+bool rulebook_may_check(const json_t *rule, const void *key, size_t key_len);
+/* These borrow the texts of their argument. The first leaves out the schema. */
+struct form_rule rulebook_form(const json_t *rule);
+struct form_key rulebook_key(const struct tierkv_row *row);
+/* With the schema: call form_schema_free(). An exit code; failures are reported. */
+int rulebook_form_read(const json_t *rule, struct form_rule *ret_form);
+/* Returns a function that prints doubts about the thing of this name, until the next call. It falls silent after a few. */
+form_tell *rulebook_warner(const char *name);
 /* Writes the place, the message and a newline. */
 void rulebook_fault_write(FILE *out, const struct form_fault *fault);
 

@@ -1,7 +1,6 @@
 /* See stock.h. */
 #include "client/cli/rules/stock.h"
 
-#include "base/form/marker.h"
 #include "client/cli/rows.h"
 #include "client/cli/rules/rulebook.h"
 #include "client/library/row.h"
@@ -15,9 +14,8 @@
 #define SEARCHED_MAX 100000
 
 struct stock {
-    struct rulebook_form form;
-    bool skips_markers;
-    uint64_t keys, bytes, n_broken;
+    struct form_rule form;
+    uint64_t keys, bytes, n_settings, n_broken;
     json_t *broken; /* NULL: they are printed */
 };
 
@@ -36,17 +34,21 @@ static json_t *finding_make(const struct tierkv_row *row, const struct form_faul
     return finding;
 }
 
-static int row_count(struct stock *stock, const struct tierkv_row *row)
+static int row_count(struct stock *stock, const json_t *rule, const struct tierkv_row *row)
 {
+    const struct form_key key = rulebook_key(row);
+    const bool has_form =
+        stock->form.syntax != FORM_NONE && rulebook_may_check(rule, row->key, row->key_len);
     struct form_fault fault;
-    stock->keys++;
-    stock->bytes += rulebook_charge(row->key_len, row->value != NULL ? row->value_len : row->size);
-    const struct form_key key = {row->key, row->key_len, row->value_len, row->lease, row->holder};
+    if (rulebook_matches(rule, row->key, row->key_len)) {
+        stock->keys++;
+        stock->bytes +=
+            rulebook_charge(row->key_len, row->value != NULL ? row->value_len : row->size);
+    } else {
+        stock->n_settings += has_form && form_rule_is_setting(&stock->form, &key);
+    }
     const enum form_result result =
-        stock->form.syntax == FORM_NONE || (stock->skips_markers && form_key_is_marker(&key))
-            ? FORM_FITS
-            : form_check(stock->form.syntax, stock->form.schema, row->value, row->value_len,
-                         &fault);
+        has_form ? form_rule_check(&stock->form, &key, &fault) : FORM_FITS;
     if (result == FORM_NO_MEMORY) {
         return cli_no_memory();
     }
@@ -73,7 +75,7 @@ static int rows_count(struct cli *cli, const json_t *rule, struct stock *stock)
     rows.options.keys_only = rows.options.details = stock->form.syntax == FORM_NONE;
     int code = rows_next(&rows, &row);
     while (code == CLI_OK && row != NULL) {
-        code = rulebook_matches(rule, row->key, row->key_len) ? row_count(stock, row) : CLI_OK;
+        code = row_count(stock, rule, row);
         code = code == CLI_OK ? rows_next(&rows, &row) : code;
     }
     rows_close(&rows);
@@ -93,7 +95,7 @@ bool stock_is_empty(struct cli *cli, const json_t *rule)
     do {
         code = rows_next(&rows, &row);
     } while (code == CLI_OK && row != NULL && !rulebook_matches(rule, row->key, row->key_len) &&
-             ++n < SEARCHED_MAX);
+             !rulebook_may_check(rule, row->key, row->key_len) && ++n < SEARCHED_MAX);
     const bool is_empty = code == CLI_OK && row == NULL;
     rows_close(&rows);
     return is_empty;
@@ -113,8 +115,7 @@ static bool exceeds(const json_t *rule, const char *limit, uint64_t stored)
 int stock_check(struct cli *cli, const json_t *rule, bool checks_form, bool checks_room,
                 json_t *report)
 {
-    struct stock stock = {.skips_markers = *row_text(rule, "suffix") == '\0',
-                          .broken = cli->json ? json_array() : NULL};
+    struct stock stock = {.broken = cli->json ? json_array() : NULL};
     if (cli->json && json_object_set_new(report, "broken", stock.broken) != 0) {
         return cli_no_memory();
     }
@@ -126,9 +127,10 @@ int stock_check(struct cli *cli, const json_t *rule, bool checks_form, bool chec
         return code;
     }
     if (stock.n_broken > 0) {
-        fprintf(
-            stderr, "tierkv: the rule is broken by %" PRIu64 " of %" PRIu64 " stored values%s\n",
-            stock.n_broken, stock.keys, stock.n_broken > LISTED_MAX ? "; not all are listed" : "");
+        fprintf(stderr,
+                "tierkv: the rule is broken by %" PRIu64 " of %" PRIu64 " stored values%s\n",
+                stock.n_broken, stock.keys + stock.n_settings,
+                stock.n_broken > LISTED_MAX ? "; not all are listed" : "");
     }
     const bool over_bytes = checks_room && exceeds(rule, "bytes", stock.bytes);
     const bool over_keys = checks_room && exceeds(rule, "keys", stock.keys);

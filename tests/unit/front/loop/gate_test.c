@@ -2,6 +2,7 @@
  * a check is over. */
 #include "unit/front/server_fixture.h"
 
+#include "base/form/rule.h"
 #include "front/loop/gate.h"
 #include "lib/expect.h"
 #include "state/rules/change.h"
@@ -16,16 +17,16 @@ static sem_t may_end;
 static atomic_uint n_submitted, n_begun, n_compiled;
 static _Atomic char begun[16]; /* The first byte of each value */
 
-__typeof__(form_check) check_held __asm__("__wrap_form_check");
+__typeof__(form_rule_check) check_held __asm__("__wrap_form_rule_check");
 __typeof__(form_schema_new) schema_counted __asm__("__wrap_form_schema_new");
 __typeof__(form_schema_free) schema_freed __asm__("__wrap_form_schema_free");
 __typeof__(gate_submit) submit_counted __asm__("__wrap_gate_submit");
 __typeof__(gate_submit) submit_real __asm__("__real_gate_submit");
 
-enum form_result check_held(enum form_syntax syntax, const struct form_schema *schema,
-                            const void *value, size_t n, struct form_fault *ret_fault)
+enum form_result check_held(const struct form_rule *rule, const struct form_key *key,
+                            struct form_fault *ret_fault)
 {
-    begun[n_begun % sizeof(begun)] = n > 0 ? *(const char *)value : '-';
+    begun[n_begun % sizeof(begun)] = key->value_len > 0 ? *key->value : '-';
     n_begun++;
     while (sem_wait(&may_end) != 0) {
     }

@@ -1,0 +1,277 @@
+/* See rule.h. A setting is checked as a document that has nothing but the objects on its path. A key does not say
+ * which type its text has, or which of its slashes open a level, so the schema's misfits choose among the readings. */
+#include "base/form/rule.h"
+
+#include "base/form/spelling.h"
+#include "base/syntax/syntax.h"
+#include "base/utf8.h"
+
+#include <strings.h>
+
+#define SCALAR_BYTES_MAX 300 /* A longer text is a string */
+
+/* ---- Documents ---- */
+
+/* YAML and .properties take almost any text, such as the error page of a download. */
+static bool is_web_page(const char *text, size_t n)
+{
+    static const char *const starts[] = {"<!doctype", "<html", "<head", "<body",
+                                         "<?xml",     "<!--",  "<h1"};
+
+    for (; n > 0 && (unsigned char)*text <= ' '; n--) {
+        text++;
+    }
+    for (size_t i = 0; i < sizeof(starts) / sizeof(*starts); i++) {
+        if (n >= strlen(starts[i]) && strncasecmp(text, starts[i], strlen(starts[i])) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool start_check(struct tree *tree, const struct form_key *key)
+{
+    if (utf8_mark_bytes(key->value, key->value_len) > 0) {
+        return tree_fail(tree, 1, 1,
+                         "a byte-order mark comes first, and many parsers refuse it; save the file "
+                         "as UTF-8 without one");
+    }
+    return !tree_may_be_of_spring(tree) || form_key_has_hint(key) ||
+           !is_web_page(key->value, key->value_len) ||
+           tree_fail(tree, 1, 0, "this is HTML or XML, perhaps the error page of a download");
+}
+
+static bool document_fits(const struct form_rule *rule, const struct form_key *key,
+                          struct tree *tree)
+{
+    return (rule->is_former || start_check(tree, key)) &&
+           tree_read_text(tree, key->value, key->value_len) &&
+           (rule->schema == NULL || schema_validate(rule->schema, tree));
+}
+
+/* ---- Which keys are settings ---- */
+
+size_t form_rule_folder(const struct form_rule *rule, const char *key, size_t key_len)
+{
+    const size_t n = strlen(rule->prefix);
+
+    if (n == 0) { /* A rule for all files of a kind does not say where one is imported */
+        return *rule->suffix == '\0' ? 0 : SIZE_MAX;
+    }
+    return !text_begins(key, key_len, rule->prefix) ? SIZE_MAX
+           : rule->prefix[n - 1] == '/'             ? n
+           : n < key_len && key[n] == '/'           ? n + 1
+                                                    : SIZE_MAX;
+}
+
+bool form_rule_may_name(const char *schema, const char *path, size_t n)
+{
+    size_t word = 0;
+
+    while (word < n && (unsigned char)path[word] >= ' ' && strchr("./\"\\", path[word]) == NULL) {
+        word++;
+    }
+    return text_begins(path, n, "---") || memmem(schema, strlen(schema), path, word) != NULL ||
+           strstr(schema, keywords[KEYWORD_PATTERN_PROPERTIES].name) != NULL;
+}
+
+static bool has_suffix(const struct form_rule *rule, const struct form_key *key)
+{
+    const size_t n = strlen(rule->suffix);
+
+    return n <= key->key_len && memcmp(key->key + key->key_len - n, rule->suffix, n) == 0;
+}
+
+/* Gives the path as the name of a node, without the folder of a later document. False: the key has none. */
+static bool path_find(const struct form_rule *rule, const struct form_key *key,
+                      struct tree_node *ret_path)
+{
+    size_t at = form_rule_folder(rule, key->key, key->key_len);
+
+    if (at >= key->key_len || utf8_prefix(key->key + at, key->key_len - at) < key->key_len - at) {
+        return false;
+    }
+    const char *slash = memchr(key->key + at, '/', key->key_len - at);
+    if (slash != NULL && syntax_document(key->key + at, (size_t)(slash - key->key) - at) != 0) {
+        at = (size_t)(slash + 1 - key->key);
+    }
+    *ret_path =
+        (struct tree_node){.name = key->key + at, .name_len = (uint32_t)(key->key_len - at)};
+    return true;
+}
+
+/* A pattern that takes any ordinary word would take the names of documents, too. */
+static bool names_path(struct walk *walk, const struct clause *clause, const struct tree_node *path)
+{
+    const char *slash = memchr(path->name, '/', path->name_len);
+    const size_t first = slash != NULL ? (size_t)(slash - path->name) : path->name_len;
+
+    if (clause->keyword == KEYWORD_PROPERTIES) {
+        for (size_t n = 1; n <= path->name_len; n++) {
+            if ((n == path->name_len || path->name[n] == '/') && walk_spend(walk, 1) &&
+                tree_find(clause->value, path->name, n) != NULL) {
+                return true;
+            }
+        }
+        return tree_may_be_of_spring(walk->tree) && spelling_section(walk, clause, path) != NULL;
+    }
+    for (size_t i = 0; clause->keyword == KEYWORD_PATTERN_PROPERTIES && i < clause->n_schemas;
+         i++) {
+        if (pattern_matches(clause->patterns[i], walk, path->name, first) &&
+            !pattern_matches(clause->patterns[i], walk, "word", strlen("word"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A document may have the name of one of its own properties. */
+static bool is_whole_document(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    const bool is_whole =
+        key->value_len > 0 &&
+        (!tree_is_flat(&tree) || memchr(key->value, '=', key->value_len) != NULL ||
+         memmem(key->value, key->value_len, ": ", 2) != NULL) &&
+        document_fits(rule, key, &tree) && tree.open[0].kind == TREE_OBJECT;
+
+    tree_free(&tree);
+    return is_whole;
+}
+
+bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct walk walk = {.tree = &tree};
+    struct tree_node path;
+    const bool is_for_files = *rule->suffix != '\0';
+
+    if (rule->schema == NULL || rule->is_former || (is_for_files && has_suffix(rule, key)) ||
+        form_key_is_marker(key) || !path_find(rule, key, &path)) {
+        return false;
+    }
+    if (!is_for_files && form_key_has_hint(key)) {
+        return true;
+    }
+    const bool is_named = spelling_describes(&walk, rule->schema->root, names_path, &path);
+    pattern_matcher_free(walk.matcher);
+    return is_named && (is_for_files || !is_whole_document(rule, key));
+}
+
+/* ---- Settings ---- */
+
+/* nodes[0] is the document. Each is the only member of the one before, and nodes[n] is the value. */
+struct path {
+    struct tree_node nodes[TREE_DEPTH_MAX + 1];
+    size_t n;
+};
+
+static void path_split(struct path *path, struct tree_node whole, bool is_flat)
+{
+    const char *at = whole.name, *end = at + whole.name_len, *slash;
+
+    path->nodes[0] = (struct tree_node){0};
+    path->n = 0;
+    do {
+        slash =
+            is_flat || path->n + 1 == TREE_DEPTH_MAX ? NULL : memchr(at, '/', (size_t)(end - at));
+        path->nodes[++path->n] = (struct tree_node){
+            .name = at, .name_len = (uint32_t)((slash != NULL ? slash : end) - at)};
+        at = slash != NULL ? slash + 1 : end;
+    } while (slash != NULL);
+}
+
+/* A schema that wants no object after some name may want a longer name, such as kubernetes.io/name. */
+static bool path_fits(struct walk *walk, const struct schema *schema, struct path path,
+                      struct tree_node value)
+{
+    const size_t n_trials = walk->n_trials;
+    bool fits = false;
+
+    for (size_t depth = 1; !fits && depth > 0 && !walk->is_stopped; walk->n_trials++) {
+        for (size_t i = 0; i < path.n; i++) {
+            path.nodes[i].kind = TREE_OBJECT;
+            path.nodes[i].is_part = true;
+            path.nodes[i].members = &path.nodes[i + 1];
+            path.nodes[i].n = 1;
+        }
+        value.name = path.nodes[path.n].name;
+        value.name_len = path.nodes[path.n].name_len;
+        path.nodes[path.n] = value;
+        fits = schema_fits(walk, schema, &(struct spot){path.nodes, NULL});
+        depth = !fits && walk->miss.depth < path.n ? walk->miss.depth : 0;
+        if (depth > 0) {
+            path.nodes[depth].name_len += 1 + path.nodes[depth + 1].name_len;
+            memmove(&path.nodes[depth + 1], &path.nodes[depth + 2],
+                    (--path.n - depth) * sizeof(*path.nodes));
+        }
+    }
+    walk->n_trials = n_trials;
+    return fits;
+}
+
+/* Reads the text as what an import makes such a text of: an array, {} or a scalar. False: it is only a string. */
+static bool typed_read(struct tree *tree, const char *text, size_t n, struct tree_node *ret_node)
+{
+    const bool is_json = text_begins(text, n, "[") || (n == 2 && text_begins(text, n, "{}"));
+    size_t plain = 0;
+
+    while (plain < n && text[plain] != '\0' &&
+           strchr(SYNTAX_DIGITS SYNTAX_LETTERS "+-.~", text[plain]) != NULL) {
+        plain++;
+    }
+    if (tree_is_flat(tree) || (!is_json && (plain < n || n > SCALAR_BYTES_MAX)) ||
+        text_begins(text, n, "--") || text_begins(text, n, "..") ||
+        !(is_json ? tree_read_json(tree, text, n) : tree_read_text(tree, text, n))) {
+        return false;
+    }
+    *ret_node = tree->open[0];
+    return is_json || ret_node->kind < TREE_STRING;
+}
+
+static bool setting_fits(const struct form_rule *rule, const struct form_key *key,
+                         struct walk *walk)
+{
+    struct tree *tree = walk->tree;
+    const char *text = key->value_len > 0 ? key->value : "";
+    const size_t n = key->value_len;
+    const struct tree_node string = {.kind = TREE_STRING,
+                                     .text = text,
+                                     .n = (uint32_t)n,
+                                     .also = tree_is_flat(tree) ? tree_other_kind(text, n) : 0};
+    struct tree_node whole = {.name = ""}, typed;
+    struct path path;
+
+    if (utf8_prefix(text, n) < n) {
+        return tree_fail(tree, 0, 0, "a setting must be UTF-8");
+    }
+    (void)path_find(rule, key, &whole);
+    path_split(&path, whole, tree_is_flat(tree));
+    if (!typed_read(tree, text, n, &typed)) {
+        return !tree->is_out_of_memory && path_fits(walk, rule->schema->root, path, string);
+    }
+    if (path_fits(walk, rule->schema->root, path, typed)) {
+        return true;
+    }
+    /* 0 must not pass as a string where it is too small a number. */
+    const bool may_be_string = (form_key_has_hint(key) && (key->flags & FORM_HINT_QUOTED) != 0) ||
+                               (walk->miss.kind != MISS_OTHER && walk->miss.depth <= path.n);
+    walk->n_trials++;
+    return may_be_string && path_fits(walk, rule->schema->root, path, string);
+}
+
+enum form_result form_rule_check(const struct form_rule *rule, const struct form_key *key,
+                                 struct form_fault *ret_fault)
+{
+    struct tree tree = {.fault = ret_fault, .syntax = rule->syntax, .is_former = rule->is_former};
+    struct walk walk = {.tree = &tree};
+    const bool is_document =
+        *rule->suffix != '\0' ? has_suffix(rule, key) : !form_key_is_marker(key);
+    const bool fits = form_rule_is_setting(rule, key)
+                          ? setting_fits(rule, key, &walk)
+                          : !is_document || document_fits(rule, key, &tree);
+
+    pattern_matcher_free(walk.matcher);
+    tree_free(&tree);
+    return fits ? FORM_FITS : tree_failure(&tree);
+}

@@ -1,0 +1,217 @@
+/* See bundle.h. Each further file becomes a member of the definitions, with an $id of its own. So its inner references
+ * stay as they are, and only those that name a file change. */
+#include "client/cli/rules/bundle.h"
+
+#include "base/form/source.h"
+#include "base/form/uri.h"
+#include "base/json/exact.h"
+#include "base/utf8.h"
+#include "client/cli/rows.h"
+#include "client/library/row.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define FILE_BYTES_MAX (16u << 20)
+#define FILES_MAX      256
+
+struct file {
+    char *path;
+    json_t *schema;
+    json_t *id; /* In the bundle. NULL for the first file, which keeps its own */
+    dev_t device;
+    ino_t inode;
+};
+
+struct bundle {
+    struct file files[FILES_MAX];
+    size_t n, at; /* The references of files[at] are being resolved */
+    int code;
+};
+
+/* Takes over the path, which may be NULL. */
+static int file_add(struct bundle *bundle, char *path, const struct stat *status)
+{
+    struct file *file = &bundle->files[bundle->n++];
+    json_error_t error;
+    char *text;
+    size_t n;
+    *file = (struct file){.path = path, .device = status->st_dev, .inode = status->st_ino};
+    const int code =
+        path != NULL ? cli_file_read(path, FILE_BYTES_MAX, &text, &n) : cli_no_memory();
+    if (code != CLI_OK) {
+        return CLI_FAILED;
+    }
+    const size_t mark = utf8_mark_bytes(text, n);
+    file->schema =
+        json_exact_load(text + mark, n - mark, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, &error);
+    free(text);
+    if (file->schema == NULL) {
+        return cli_file_fail(path, "line %d, column %d: %s", error.line, error.column, error.text);
+    }
+    file->id = bundle->n > 1 ? json_sprintf("bundled://file/%zu", bundle->n - 1) : NULL;
+    return bundle->n == 1 || file->id != NULL ? CLI_OK : cli_no_memory();
+}
+
+/* Whether the $id of a schema ends with the same name as the URI. */
+static bool lacks_id(void *uri, json_t *schema)
+{
+    const char *id = row_text(schema, "$id"), *name = basename(uri);
+    const size_t n = strcspn(id, "#"), length = strlen(name);
+    return n == 0 || n < length || memcmp(id + n - length, name, length) != 0 ||
+           (n > length && length > 0 && id[n - length - 1] != '/');
+}
+
+static int ref_fail(const struct bundle *bundle, const char *uri, const char *cause)
+{
+    fprintf(stderr, "tierkv: %s: the $ref \"", bundle->files[bundle->at].path);
+    cli_write_line(stderr, uri, strlen(uri), 200);
+    fprintf(stderr, "\" %s\n", cause);
+    return CLI_REFUSED;
+}
+
+/* The path that a URI stands for, from malloc. For a URL it is that of a copy beside the file. */
+static char *path_of(const struct file *from, const char *uri, bool is_url)
+{
+    const char *slash = strrchr(from->path, '/');
+    const char *name = is_url ? basename(uri) : uri;
+    const int n = slash != NULL && *name != '/' ? (int)(slash + 1 - from->path) : 0;
+    char *path;
+    if (asprintf(&path, "%.*s%s", n, from->path, name) < 0) {
+        return NULL;
+    }
+    path[(size_t)n + uri_unescape(path + n)] = '\0';
+    return path;
+}
+
+/* Finds or reads the file that the URI names. *ret_file stays if the reference is right as it is. */
+static int file_find(struct bundle *bundle, char *uri, const struct file **ret_file)
+{
+    const struct file *from = &bundle->files[bundle->at];
+    const bool is_url = uri[strcspn(uri, ":/")] == ':';
+    char *path = path_of(from, uri, is_url);
+    struct stat status;
+    if (path == NULL) {
+        return cli_no_memory();
+    }
+    const bool exists = stat(path, &status) == 0 && S_ISREG(status.st_mode);
+    const bool is_own =
+        !lacks_id(uri, from->schema) && (is_url || !exists || strchr(uri, '/') == NULL);
+    if (is_own ||
+        (lacks_id(uri, from->schema) && !form_source_visit(from->schema, lacks_id, uri))) {
+        free(path);
+        *ret_file = is_own && from->id != NULL ? from : *ret_file;
+        return CLI_OK;
+    }
+    size_t i = 1;
+    while (exists && i < bundle->n &&
+           (bundle->files[i].device != status.st_dev || bundle->files[i].inode != status.st_ino)) {
+        i++;
+    }
+    int code = CLI_OK;
+    if (exists && i == bundle->n && i < FILES_MAX) {
+        code = file_add(bundle, path, &status);
+    } else {
+        free(path);
+    }
+    if (code != CLI_OK || i == FILES_MAX) {
+        return code != CLI_OK ? code : ref_fail(bundle, uri, "would be the 257th file");
+    }
+    if (!exists) {
+        return ref_fail(bundle, uri,
+                        is_url ? "is remote, and nothing is fetched; save that file beside this one"
+                               : "names no file; the path counts from the folder of this one");
+    }
+    if (is_url) {
+        fprintf(stderr, "tierkv: note: %s stands for a URL in a $ref; nothing is fetched\n",
+                bundle->files[i].path);
+    }
+    *ret_file = &bundle->files[i];
+    return CLI_OK;
+}
+
+static bool ref_resolve(void *context, json_t *schema)
+{
+    struct bundle *bundle = context;
+    const char *ref = row_text(schema, "$ref");
+    const size_t n = strcspn(ref, "#");
+    const struct file *file = NULL;
+    if (n == 0 || strstr(ref, "://json-schema.org/draft-07/schema") != NULL) {
+        return true;
+    }
+    char *uri = strndup(ref, n);
+    bundle->code = uri != NULL ? file_find(bundle, uri, &file) : cli_no_memory();
+    free(uri);
+    if (file != NULL &&
+        json_object_set_new(schema, "$ref",
+                            json_sprintf("%s%s", json_string_value(file->id), ref + n)) != 0) {
+        bundle->code = cli_no_memory();
+    }
+    return bundle->code == CLI_OK;
+}
+
+/* Draft-07 would ignore an $id beside a $ref. True and false cannot have one. */
+static bool file_embed(json_t *root, const struct file *file)
+{
+    const bool is_wrapped = !json_is_object(file->schema);
+    json_t *schema =
+        is_wrapped ? json_pack("{s[O]}", "allOf", file->schema) : json_incref(file->schema);
+    json_t *ref = json_object_get(schema, "$ref");
+    json_t *name =
+        json_sprintf("%s %s", basename(json_string_value(file->id)), basename(file->path));
+    if (json_object_get(root, "definitions") == NULL) {
+        json_object_set_new(root, "definitions", json_object());
+    }
+    if (ref != NULL && json_object_get(schema, "allOf") == NULL) {
+        json_object_set_new(schema, "allOf", json_array());
+    }
+    const bool good =
+        (ref == NULL || (json_array_append_new(json_object_get(schema, "allOf"),
+                                               json_pack("{sO}", "$ref", ref)) == 0 &&
+                         json_object_del(schema, "$ref") == 0)) &&
+        json_object_set(schema, "$id", file->id) == 0 &&
+        json_object_set(json_object_get(root, "definitions"), json_string_value(name), schema) == 0;
+    json_decref(name);
+    json_decref(schema);
+    return good;
+}
+
+static int size_fit(const char *path, json_t *schema)
+{
+    char *whole = json_exact_dump(schema), *brief = form_source_write(schema);
+    if (whole != NULL && brief != NULL && strlen(brief) < strlen(whole)) {
+        fprintf(stderr, "tierkv: note: %s is large, so the rule leaves out its annotations\n",
+                path);
+    }
+    const int code = brief != NULL ? CLI_OK : cli_no_memory();
+    free(whole);
+    free(brief);
+    return code;
+}
+
+int bundle_read(const char *path, json_t **ret_schema)
+{
+    struct bundle bundle = {0};
+    bundle.code = file_add(&bundle, strdup(path), &(struct stat){0});
+    json_t *root = bundle.files[0].schema;
+    for (; bundle.at < bundle.n && bundle.code == CLI_OK; bundle.at++) {
+        (void)form_source_visit(bundle.files[bundle.at].schema, ref_resolve, &bundle);
+    }
+    for (size_t i = 1; i < bundle.n && bundle.code == CLI_OK; i++) {
+        bundle.code =
+            file_embed(root, &bundle.files[i])
+                ? CLI_OK
+                : cli_file_fail(bundle.files[i].path, "cannot be added to the definitions");
+    }
+    bundle.code = bundle.code == CLI_OK ? size_fit(path, root) : bundle.code;
+    if (bundle.code == CLI_OK) {
+        *ret_schema = json_incref(root);
+    }
+    for (size_t i = 0; i < bundle.n; i++) {
+        free(bundle.files[i].path);
+        json_decref(bundle.files[i].schema);
+        json_decref(bundle.files[i].id);
+    }
+    return bundle.code;
+}
