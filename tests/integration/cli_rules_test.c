@@ -310,6 +310,10 @@ static void a_schema_guards_the_settings_of_a_split_file(void **state)
             "t import web.yaml --into $P; as reader import web.yaml --into $P --delete --dry-run",
             4, "at /http: the required property \"port\" is missing");
     }
+    expect("t rule set sx/ --format json --schema <(echo '{\"type\":\"object\"}'); echo "
+           "'{\"a\":1}' >x.json;"
+           "t import x.json --into sx/; echo text | t check sx/a -",
+           0, "ok");
     expect("t put sc/http/port x; t rule set 'sc/*.yaml' --format yaml --schema web.json", 1,
            "sc/http/port at /http/port");
 }

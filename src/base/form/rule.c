@@ -6,6 +6,7 @@
 #include "base/syntax/syntax.h"
 #include "base/utf8.h"
 
+#include <stdio.h>
 #include <strings.h>
 
 #define SCALAR_BYTES_MAX 300 /* A longer text is a string */
@@ -271,6 +272,14 @@ enum form_result form_rule_check(const struct form_rule *rule, const struct form
                           ? setting_fits(rule, key, &walk)
                           : !is_document || document_fits(rule, key, &tree);
 
+    /* One plain value in place of a document was probably meant as a setting. */
+    if (!fits && ret_fault->has_pointer && tree.n_open == 1 && tree.open[0].kind < TREE_ARRAY &&
+        *rule->suffix == '\0' && !rule->is_former && !form_rule_is_setting(rule, key) &&
+        spelling_describes(&walk, rule->schema->root, NULL, NULL)) {
+        const size_t n = strlen(ret_fault->message);
+        snprintf(ret_fault->message + n, sizeof(ret_fault->message) - n,
+                 "; the schema names no such setting, so the value counts as a document");
+    }
     pattern_matcher_free(walk.matcher);
     tree_free(&tree);
     return fits ? FORM_FITS : tree_failure(&tree);

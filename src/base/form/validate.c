@@ -512,29 +512,34 @@ __attribute__((noinline)) static bool untyped_fits(struct walk *walk, const stru
     return fits_as_text || clause_fits(walk, schema, clause, &typed);
 }
 
-static bool default_fits(struct walk *walk, const struct schema *schema, const struct spot *spot,
-                         struct tree_node *value, size_t skip)
-{
-    value->text += skip;
-    value->n -= (uint32_t)skip;
-    value->also = tree_other_kind(value->text, value->n);
-    return tries(walk, schema, &(struct spot){value, spot->parent});
-}
-
-/* Whether the value is a placeholder that may become what the schema asks for. Only its default can be judged. Not
+/* Judges a placeholder that does not fit as it is written by its default. False: the value is no such one. Not
  * inlined, so that its copy is no part of the recursion. */
-__attribute__((noinline)) static bool
-placeholder_fits(struct walk *walk, const struct schema *schema, const struct spot *spot)
+__attribute__((noinline)) static bool placeholder_judge(struct walk *walk,
+                                                        const struct schema *schema,
+                                                        const struct spot *spot, bool *ret_fits)
 {
     struct tree_node value;
+    /* A copy has no index, so in an array the fault is that of the text as it is written. */
+    const bool is_item = spot->parent != NULL && spot->parent->node->kind == TREE_ARRAY;
+    const struct spot copy = {&value, is_item ? NULL : spot->parent};
 
     if (!spelling_is_placeholder(spot->node, &value) || holds_strictly(walk, schema, spot)) {
         return false;
     }
     walk->guesses += GUESS_BLIND;
-    /* ${A:-1} is -1 to Spring, and 1 to a shell. */
-    return value.n == 0 || default_fits(walk, schema, spot, &value, 0) ||
-           (*value.text == '-' && (value.n == 1 || default_fits(walk, schema, spot, &value, 1)));
+    value.also = tree_other_kind(value.text, value.n);
+    if (value.n == 0 || tries(walk, schema, &copy)) {
+        return true;
+    }
+    if (*value.text == '-') { /* ${A:-1} is -1 to Spring, and 1 to a shell */
+        value.also = tree_other_kind(++value.text, value.n - 1);
+        value.n--;
+    }
+    if (is_item) {
+        return value.n == 0 || tries(walk, schema, &copy);
+    }
+    *ret_fits = value.n == 0 || fits(walk, schema, &copy);
+    return true;
 }
 
 /* What a part of an object cannot decide. */
@@ -556,9 +561,10 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct sp
         return walk_stop(walk, "more than 512 schemas apply within each other");
     }
     walk->depth++;
-    const bool is_open = spot->node->kind == TREE_STRING && !walk->is_strict &&
-                         walk->tree->syntax != FORM_JSON && placeholder_fits(walk, schema, spot);
-    for (const struct clause *clause = schema->clauses; result && !is_open && clause != NULL;
+    const bool is_judged = spot->node->kind == TREE_STRING && !walk->is_strict &&
+                           walk->tree->syntax != FORM_JSON &&
+                           placeholder_judge(walk, schema, spot, &result);
+    for (const struct clause *clause = schema->clauses; result && !is_judged && clause != NULL;
          clause = clause->next) {
         if (spot->node->is_part && needs_whole(clause->keyword)) {
             continue;

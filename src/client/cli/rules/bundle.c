@@ -110,7 +110,8 @@ static int file_find(struct bundle *bundle, char *uri, const struct file **ret_f
         i++;
     }
     int code = CLI_OK;
-    if (exists && i == bundle->n && i < FILES_MAX) {
+    const bool is_new = exists && i == bundle->n && i < FILES_MAX;
+    if (is_new) {
         code = file_add(bundle, path, &status);
     } else {
         free(path);
@@ -123,7 +124,7 @@ static int file_find(struct bundle *bundle, char *uri, const struct file **ret_f
                         is_url ? "is remote, and nothing is fetched; save that file beside this one"
                                : "names no file; the path counts from the folder of this one");
     }
-    if (is_url) {
+    if (is_url && is_new) {
         fprintf(stderr, "tierkv: note: %s stands for a URL in a $ref; nothing is fetched\n",
                 bundle->files[i].path);
     }

@@ -66,8 +66,14 @@ int cli_run_check(struct cli *cli, char **arguments, int n)
 
     (void)n;
     int code = cli_file_read(arguments[1], CLI_VALUE_BYTES_MAX, &value, &put.value_len);
+    /* As put does, it keeps the format hint, which makes the key a setting. */
+    char query[40] = "";
+    const struct cli_key_write write = {
+        .key = arguments[0], .body = value, .body_len = put.value_len};
+    code = code == CLI_OK ? cli_key_shape_keep(cli, &write, query, sizeof(query)) : code;
     if (code == CLI_OK) {
         put.value = value;
+        put.flags = *query != '\0' ? strtoull(query + strlen("?flags="), NULL, 10) : 0;
         const int status = changes_put_alone(cli->client, &put, NULL, CALL_DRY, &revision);
         code = status == 0 ? verdict_print(cli, &put, arguments[1]) : cli_report(cli, status);
     }

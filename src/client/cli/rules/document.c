@@ -48,6 +48,11 @@ static int text_check(const json_t *rule, const struct form_rule *form, const st
     struct form_fault fault;
     const enum form_result result = form_check(form->syntax, form->schema, text, n, &fault);
     if (result == FORM_BROKEN) {
+        /* The lines of a text that was written here are not those of the file. */
+        char *line = text != input->document ? strstr(fault.message, " (in the document") : NULL;
+        if (line != NULL) {
+            *line = '\0';
+        }
         fprintf(stderr, "tierkv: %s%s breaks rule \"%s\"", name_of(input), how,
                 row_text(rule, "name"));
         rulebook_fault_write(stderr, &fault);

@@ -84,7 +84,7 @@ static void other_keys_are_judged_as_before(void **state)
     breaks("web/a/b.yaml", "b: 1", "/b", "not allowed");
     rule_set(FORM_YAML, "", WEB);
     fits("web/name", "http: {port: 1, tls: true}");
-    breaks("web/shop", "hello", "", "type object");
+    breaks("web/shop", "hello", "", "type object, not string; the schema names no such setting");
     flags = FORM_HINT_WIDE | 1 << 24;
     fits("web/shop", "hello");
 }
@@ -105,6 +105,7 @@ static void dotted_names_and_placeholders_are_read_as_spring_does(void **state)
     breaks("web/http.port", "abc", "/http/port", "integer");
     fits("web/a.yaml", "http:\n port: ${PORT:8080}\n tls: ${TLS}");
     fits("web/http/port", "${PORT:-8080}");
+    breaks("web/http/port", "${PORT:0}", "/http/port", "at least 1");
     breaks("web/http/port", "${PORT:abc}", "/http/port", "integer");
     breaks("web/http/prot", "${PORT}", "/http/prot", "not allowed");
     rule_set(FORM_PROPERTIES, ".properties", WEB);
