@@ -1,4 +1,5 @@
 """Does what docs/guides/app-config.md says, and runs its examples, while leaders are killed."""
+import http.client
 import json
 import os
 import re
@@ -8,10 +9,11 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 import unittest
 from pathlib import Path
 
-from harness import ROOT, WAIT_S_MAX, Cluster, Node, Stage, wait
+from harness import ROOT, WAIT_S_MAX, Cluster, Node, Refused, Stage, ask, wait
 
 GUIDES = ROOT / "docs/guides"
 EXAMPLES = ("node config.mjs", "python3 config.py", "./config-go")
@@ -38,6 +40,7 @@ def relay_until_written(listener: socket.socket, node: Node) -> None:
 class Guide(unittest.TestCase):
     folder: Path
     cluster: Cluster
+    hosts: dict[str, str]
 
     @classmethod
     def setUpClass(cls) -> None:
@@ -73,6 +76,30 @@ class Guide(unittest.TestCase):
     def shell(self, command: str) -> str:
         return self.finish(self.start(command))
 
+    def harm_watch(self, command: str, pattern: str) -> None:
+        """One nginx fails, and serves again within 2 s after its host has noticed that."""
+        process = self.start(command)
+        failed: dict[str, float] = {}
+        noticed: dict[str, float] = {}
+
+        def look() -> bool:
+            for name, address in self.hosts.items():
+                if "returning to the base" in (self.folder / name / "render.log").read_text():
+                    noticed.setdefault(name, time.monotonic())
+                try:
+                    ask(address, "GET", "/")
+                except Refused:
+                    failed[name] = time.monotonic()
+                except (OSError, http.client.HTTPException):  # A worker has just ended
+                    pass
+            return process.poll() is not None
+
+        wait(look)
+        self.assertRegex(self.finish(process), pattern)
+        self.assertEqual((len(failed), failed.keys()), (1, noticed.keys()))
+        self.assertLess(max(failed.values()) - max(noticed.values()), 2)
+        self.assertEqual(self.shell("tierkv get web/status || echo absent"), "absent")
+
     def type_line(self, line: str, revisions: dict[str, str]) -> None:
         """`revisions` maps those of the page to the real ones."""
         print("$", line, flush=True)
@@ -83,7 +110,9 @@ class Guide(unittest.TestCase):
             command = re.sub(r"\d+$", lambda number: revisions[number[0]], command)
         if command.endswith("&"):
             self.start(command[:-1])
-        elif command.startswith(("curl", "cat", "tail")):  # They look at what happens in the background
+        elif "hosts are back" in expected:
+            self.harm_watch(command, pattern)
+        elif command.startswith(("curl", "cat", "tail")) or "take part" in expected:  # They await the background
             wait(lambda: re.match(pattern, self.shell(f"{command} || true")), lambda: self.shell(command))
         else:
             output = self.shell(command)
@@ -94,6 +123,9 @@ class Guide(unittest.TestCase):
     def test_the_page(self) -> None:
         address = self.cluster.stage.free_address()
         page = (GUIDES / "app-config.md").read_text().replace("127.0.0.1:8080", address)
+        self.hosts = {f"web{n}": self.cluster.stage.free_address() for n in (1, 2, 3)}
+        for name, address in self.hosts.items():
+            page = page.replace(f"127.0.0.1:808{name[-1]}", address)
         revisions: dict[str, str] = {}
         for language, block in re.findall(r"(?ms)^```(\w+)\n(.*?)^```$", page):
             if language != "sh":  # A file, whose first line has its name
