@@ -1,4 +1,4 @@
-"""Simulated hosts for bench/delivery: each has the two polls of `render --follow --rollout`, and reads the plan.
+"""Simulated hosts for bench/delivery: each has the two polls of `render --follow --rollout`.
 
 usage: hosts.py HOST:PORT PREFIX N
 """
@@ -17,7 +17,8 @@ async def poll(number: int, is_plan: bool) -> None:
     await asyncio.sleep(3 * number / N)  # Real hosts do not start at one instant
     host, port = ADDRESS.rsplit(":", 1)
     reader, writer = await asyncio.open_connection(host, int(port))
-    watched, name, candidate, after = f"key={PLAN}" if is_plan else f"prefix={PREFIX}", f"host{number}", "", ""
+    watched = f"key={PLAN}" if is_plan else f"prefix={PREFIX}"
+    name, candidate, after = f"host{number}", "", ""
     while True:
         writer.write(f"GET /watch?{watched}&wait=3s{after} HTTP/1.1\r\nHost: {ADDRESS}\r\n"
                      f"tierkv-delivery: command=render&run={number + 1}&host={name}&applied=1&rollout=1"
@@ -29,7 +30,8 @@ async def poll(number: int, is_plan: bool) -> None:
         for event in answer["events"] if is_plan else []:
             plan = json.loads(event.get("value", "{}"))
             rank = hashlib.sha256((plan.get("id", "") + name).encode()).hexdigest()
-            candidate = plan["id"] if rank <= plan.get("threshold", "") or name in plan.get("hosts", []) else ""
+            candidate = plan["id"] if rank <= plan.get("threshold", "") or name in plan.get("hosts",
+                                                                                            []) else ""
 
 
 async def main() -> None:

@@ -112,7 +112,8 @@ class Guide(unittest.TestCase):
             self.start(command[:-1])
         elif "hosts are back" in expected:
             self.harm_watch(command, pattern)
-        elif command.startswith(("curl", "cat", "tail")) or "take part" in expected:  # They await the background
+        elif command.startswith(("curl", "cat",
+                                 "tail")) or "take part" in expected:  # They await the background
             wait(lambda: re.match(pattern, self.shell(f"{command} || true")), lambda: self.shell(command))
         else:
             output = self.shell(command)

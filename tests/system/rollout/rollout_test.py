@@ -30,7 +30,8 @@ class Host:
     def __init__(self, test: "Rollouts", prefix: str, name: str, *options: str, endpoints: str = "") -> None:
         self.name, self.folder = name, test.stage.folder / prefix / name
         self.folder.mkdir(parents=True, exist_ok=True)
-        reload = 'sed -n "s/^V=\\(.*\\)/\\1 $(date +%s.%N)/p" app.env >> reloads; ! grep -q unloadable app.env'
+        reload = 'sed -n "s/^V=\\(.*\\)/\\1 $(date +%s.%N)/p" app.env >> reloads'
+        reload += "; ! grep -q unloadable app.env"
         self.process = test.start(
             "render", prefix, "--to=app.env", "--follow", f"--instance={name}", "--settle=0",
             "--check", '! grep -q unfit "$TIERKV_CANDIDATE"', "--reload", reload, *options,
@@ -97,14 +98,16 @@ class Rollouts(unittest.TestCase):
         self.cluster.heal()
         self.node = self.cluster.leader()
 
-    def start(self, *arguments: str, folder: Path | None = None, token: str = ROOT_TOKEN) -> subprocess.Popen[str]:
+    def start(self, *arguments: str, folder: Path | None = None,
+              token: str = ROOT_TOKEN) -> subprocess.Popen[str]:
         """The output of a host goes to a log in its folder."""
         variables = {**self.stage.environment, "TIERKV_TOKEN": token,
                      "TIERKV_ENDPOINTS": ",".join(node.address for node in self.cluster.nodes)}
         with ExitStack() as files:
             out = files.enter_context((folder / "log").open("a")) if folder else subprocess.PIPE
             process = subprocess.Popen([TIERKV, *arguments], cwd=folder or self.stage.folder, env=variables,
-                                       stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT, text=True)
+                                       stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT,
+                                       text=True)
         self.addCleanup(lambda: process.returncode is None and (process.kill(), process.communicate()))
         return process
 
@@ -119,12 +122,14 @@ class Rollouts(unittest.TestCase):
 
     def reports(self, query: str) -> list[dict[str, Any]]:
         nodes = [node for node in self.cluster.nodes if not node.killed]
-        return [watcher["delivery"] for node in nodes for watcher in node.api("GET", f"/watchers?{query}")["watchers"]
+        return [watcher["delivery"] for node in nodes
+                for watcher in node.api("GET", f"/watchers?{query}")["watchers"]
                 if "delivery" in watcher and watcher.get("idle_ms", 0) < 1000]
 
     def await_hosts(self, prefix: str, n: int, health: str | None = None) -> None:
         wait(lambda: n == len({report["host"] for report in self.reports(f"key=.rollout/{prefix}/")
-                               if report["rollout"].get("health") == health}), lambda: f"{n} hosts of {prefix}")
+                               if report["rollout"].get("health") == health}),
+             lambda: f"{n} hosts of {prefix}")
 
     def fleet(self, prefix: str, n: int, *options: str) -> list[Host]:
         self.tierkv(0, "", "put", f"{prefix}/v", "old")
@@ -177,7 +182,8 @@ class Rollouts(unittest.TestCase):
                 self.assertEqual(len(touched), value != "unfit")
                 for host in touched:
                     (_, harmed_s), (_, back_s) = host.history()[-2:]
-                    detected_s = float((host.folder / "detected").read_text()) if value == "sick" else harmed_s
+                    detected = host.folder / "detected"
+                    detected_s = float(detected.read_text()) if value == "sick" else harmed_s
                     self.assertLess(back_s - detected_s, 2)
                 for host in hosts:
                     self.assertTrue(host.has("old"))
@@ -187,7 +193,8 @@ class Rollouts(unittest.TestCase):
     def test_a_command_that_dies_of_the_candidate_runs_again_with_the_base(self) -> None:
         def start() -> subprocess.Popen[str]:
             return self.start("exec", "dies/", "--follow", "--rollout", "--instance=a", "--", "sh", "-c",
-                              'echo "$V $(date +%s.%N)" >> starts; [ "$V" != fatal ] && exec sleep 600', folder=folder)
+                              'echo "$V $(date +%s.%N)" >> starts; [ "$V" != fatal ] && exec sleep 600',
+                              folder=folder)
 
         def starts() -> list[str]:
             return (folder / "starts").read_text().split()
@@ -255,7 +262,8 @@ class Rollouts(unittest.TestCase):
         # Each of these waits for seconds, so they run side by side.
         with ThreadPoolExecutor(8) as pool:
             for future in [*(pool.submit(self.driver_dies, n) for n in (0, 1, 2, 99)),
-                           *map(pool.submit, (self.canary_is_cut_off, self.canary_restarts, self.gate_hangs))]:
+                           *map(pool.submit,
+                                (self.canary_is_cut_off, self.canary_restarts, self.gate_hangs))]:
                 future.result()
 
     def test_a_failover_in_each_step_causes_no_abort(self) -> None:
@@ -284,9 +292,11 @@ class Rollouts(unittest.TestCase):
     def test_other_watchers_see_nothing_until_the_promotion(self) -> None:
         self.fleet("quiet", 1)
         plain = Host(self, "quiet", "plain")
-        wait(lambda: plain.has("old") and len({report["host"] for report in self.reports("key=quiet/v")}) == 2)
+        wait(lambda: plain.has("old")
+             and len({report["host"] for report in self.reports("key=quiet/v")}) == 2)
         after = self.row("quiet/v")["mod_revision"]
-        with ThreadPoolExecutor() as pool, socket.create_connection((HOST, int(self.node.address.split(":")[1]))) as etcd:
+        port = int(self.node.address.split(":")[1])
+        with ThreadPoolExecutor() as pool, socket.create_connection((HOST, port)) as etcd:
             consul = pool.submit(self.node.api, "GET", f"/v1/kv/quiet/?recurse&index={after}&wait=3m")
             keys = {"key": "quiet/", "range_end": "quiet0"}
             body = json.dumps({"create_request": {"start_revision": after + 1, **{
@@ -294,7 +304,7 @@ class Rollouts(unittest.TestCase):
             etcd.sendall(f"POST /v3/watch HTTP/1.1\r\nHost: {HOST}\r\nAuthorization: {ROOT_TOKEN}\r\n"
                          f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
             wait(lambda: self.node.api("GET", "/watchers?key=quiet/v")["total"] >= 2)
-            self.tierkv(1, "[1-3] other watchers.*aborted", "put", "quiet/v", "unloadable", "--rollout=1")
+            self.tierkv(1, "[1-3] other watcher.*aborted", "put", "quiet/v", "unloadable", "--rollout=1")
             self.tierkv(0, "", "put", "quiet/v", "new", "--rollout=1", "--bake=0")
             self.assertEqual(base64.b64decode(consul.result()[0]["Value"]), b"new")
             events = b""
@@ -316,8 +326,10 @@ class Rollouts(unittest.TestCase):
         self.tierkv(0, "", "rule", "set", "safe/", "--secret")
         narrow = self.user("narrow", ("safe/", "read write watch"))
         wide = self.user("wide", ("safe/", "read write watch"), (".rollout/safe/", "read write watch"))
-        self.tierkv(4, "rights read and write on .rollout/safe/", "put", "safe/v", "x", "--rollout=1", token=narrow)
-        self.tierkv(4, "rights read and watch on .rollout/", "render", "safe/", "--to=safe.env", "--follow", "--rollout",
+        self.tierkv(4, "rights read and write on .rollout/safe/", "put", "safe/v", "x", "--rollout=1",
+                    token=narrow)
+        self.tierkv(4, "rights read and watch on .rollout/", "render", "safe/", "--to=safe.env", "--follow",
+                    "--rollout",
                     token=narrow)
         for secret in ("first-secret", "second-secret"):
             self.tierkv(0, "revision", "put", "safe/v", secret, "--rollout=1", "--bake=0", token=wide)
@@ -369,31 +381,38 @@ class Rollouts(unittest.TestCase):
         self.assertNotIn("unfit", (host.folder / "app.env").read_text())
 
     def test_unhealthy_hosts_are_left_out_and_failures_can_be_tolerated(self) -> None:
-        hosts = self.fleet("some", 4, "--health", "! [ -e down ] && ! { [ -e weak ] && grep -q new app.env; }",
+        hosts = self.fleet("some", 4, "--health",
+                           "! [ -e down ] && ! { [ -e weak ] && grep -q new app.env; }",
                            *QUICK_HEALTH)
         (hosts[0].folder / "down").touch()
         (hosts[1].folder / "weak").touch()
         self.await_hosts("some", 1, "failing")
-        self.tierkv(1, "3 hosts take part; 1 unhealthy.*h1: --health", "put", "some/v", "new", "--rollout=100%")
+        self.tierkv(1, "3 hosts take part; .* 1 unhealthy.*h1: --health", "put", "some/v", "new",
+                    "--rollout=100%")
         self.assertEqual(hosts[0].values(), ["old"])
         self.await_hosts("some", 3, "passing")
-        self.tierkv(0, "2 of 3 hosts healthy", "put", "some/v", "new", "--rollout=100%", "--bake=1s", "--tolerate=1")
+        self.tierkv(0, "2 of 3 hosts healthy", "put", "some/v", "new", "--rollout=100%", "--bake=1s",
+                    "--tolerate=1")
 
     def test_wrong_options_write_nothing(self) -> None:
         self.fleet("wrong", 1)
         self.tierkv(0, "", "rule", "set", "wrong/", "--suffix=.json", "--format=json")
         revision = self.node.api("GET", "/watchers?key=x")["revision"]
         for code, pattern, *options in (
-                (2, "growing", "--rollout=50%,10%"), (2, "growing", "--rollout=0"), (2, "growing", "--rollout=101%"),
-                (2, "growing", "--rollout=1,"), (2, "need --rollout", "--bake=5m"), (2, "only one", "--rollout=1", "--wait"),
+                (2, "growing", "--rollout=50%,10%"), (2, "growing", "--rollout=0"),
+                (2, "growing", "--rollout=101%"),
+                (2, "growing", "--rollout=1,"), (2, "need --rollout", "--bake=5m"),
+                (2, "only one", "--rollout=1", "--wait"),
                 (2, "--bake must", "--rollout=1", "--bake=soon"), (2, "needs --hosts", "--hold=1h"),
                 (2, "--tolerate", "--rollout=1", "--tolerate=some"), (2, "--ttl", "--rollout=1", "--ttl=1h"),
-                (4, "no healthy host called h9", "--hosts=h0,h9"), (4, "--gate fails", "--rollout=1", "--gate=false")):
+                (4, "no healthy host called h9", "--hosts=h0,h9"),
+                (4, "--gate fails", "--rollout=1", "--gate=false")):
             self.tierkv(int(str(code)), str(pattern), "put", "wrong/v", "new", *map(str, options))
         self.tierkv(4, "no host follows nobody/", "put", "nobody/v", "new", "--rollout=1")
         self.tierkv(4, "follows nobody/", "put", "nobody/v", "new", "--wait")
         self.tierkv(4, "JSON|json", "put", "wrong/a.json", "{", "--rollout=1")
-        self.tierkv(0, "1 hosts? takes? part", "import", self.stage.write("a.env", "v=new\n"), "--into=wrong/", "--rollout=1",
+        self.tierkv(0, "1 host takes part", "import", self.stage.write("a.env", "v=new\n"), "--into=wrong/",
+                    "--rollout=1",
                     "--dry-run")
         self.tierkv(2, "needs --follow", "render", "wrong/", "--to=a.json", "--rollout")
         self.assertEqual(self.node.api("GET", "/watchers?key=x")["revision"], revision)
@@ -403,8 +422,10 @@ class Rollouts(unittest.TestCase):
     def test_a_member_of_an_earlier_release_is_named(self) -> None:
         class Mixed(http.server.BaseHTTPRequestHandler):
             def do_GET(self) -> None:
-                status, body = ((400, {"error": {"code": "invalid_query", "message": "part"}}) if "node=old" in self.path
-                                else (200, {"watchers": [], "members": ["new", "old"]}) if "/watchers" in self.path
+                status, body = ((400, {"error": {"code": "invalid_query", "message": "part"}})
+                                if "node=old" in self.path
+                                else (200, {"watchers": [], "members": ["new", "old"]})
+                                if "/watchers" in self.path
                                 else (404, {"error": {"code": "not_found", "message": ""}}))
                 self.send_response(status)
                 self.end_headers()
@@ -431,14 +452,16 @@ class Rollouts(unittest.TestCase):
         self.assertEqual([host.values() for host in hosts], [["old", "new"], ["old"], ["old", "new"]])
         file = self.stage.write("all.json", {"a": {"v": "unfit"}, "c": {"v": "last"}})
         for _ in range(2):  # The second time it writes nothing
-            self.tierkv(1, "a: --check failed with exit code 1\n.*2 of 3", "import", file, "--into=all/", "--wait")
+            self.tierkv(1, "a: --check failed with exit code 1\n.*2 of 3", "import", file, "--into=all/",
+                        "--wait")
         hosts[1].process.send_signal(signal.SIGSTOP)
         self.tierkv(1, "b: it has not applied", "put", "all/b/v", "new", "--wait", "--step-timeout=1s")
 
     def test_a_failure_names_its_cause_beside_other_writers(self) -> None:
         def named() -> list[int]:
             self.node.api("PUT", "/key/elsewhere", str(time.time()).encode())
-            return [report["failure"]["revision"] for report in self.reports("prefix=cause/") if "failure" in report]
+            return [report["failure"]["revision"] for report in self.reports("prefix=cause/")
+                    if "failure" in report]
 
         self.tierkv(0, "", "import", self.stage.write("cause.env", "v=old\nneeded=1\n"), "--into=cause/")
         host = Host(self, "cause", "a", "--settle=300ms", "--check", 'grep -qi needed "$TIERKV_CANDIDATE"')

@@ -356,8 +356,9 @@ static bool is_cut_off(const struct delivery *delivery)
     for (size_t i = 0; i < delivery->n_lookouts; i++) {
         answered_ms = number_most(answered_ms, lookout_answered_ms(delivery->lookouts[i]));
     }
-    return *delivery->canary.taken.id != '\0' &&
-           cli_now_ms(CLOCK_MONOTONIC) - answered_ms >= delivery->canary.taken.ttl_ms;
+    const struct offer *taken = &delivery->canary.taken;
+    return *taken->id != '\0' && strcmp(taken->id, delivery->canary.rejected[taken->layer]) != 0 &&
+           cli_now_ms(CLOCK_MONOTONIC) - answered_ms >= taken->ttl_ms;
 }
 
 /* What is due between two rounds, and a sleep. True: the next round is due. */

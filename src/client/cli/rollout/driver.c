@@ -19,12 +19,14 @@
 #include <string.h>
 #include <sys/random.h>
 
-#define TTL_MS    30000
-#define RENEW_MS  2000
-#define LOOK_MS   200
-#define GATE_MS   10000
-#define RETURN_MS 10000 /* For the hosts, after an abort */
-#define NAMED_MAX 20
+#define TTL_MS          30000
+#define RENEW_MS        2000
+#define LOOK_MS         200
+#define GATE_MS         10000
+#define RETURN_MS       10000 /* For the hosts, after an abort */
+#define RETURN_PAUSE_MS 400
+#define FRESH_MS        3000 /* A host that has not polled for longer is no evidence of health */
+#define NAMED_MAX       20
 
 /* While it runs. Afterwards the outcome is an exit code. */
 #define RUNNING (-1)
@@ -41,6 +43,7 @@ struct driver {
     uint64_t renewed_ms, gated_ms, looked_ms;
     uint64_t served_ms, baked_ms; /* The first is the clock of the judgement */
     size_t n_failed;
+    bool may_be_promoted; /* A promotion has had no answer */
 };
 
 static __attribute__((format(printf, 2, 3))) void say(const struct driver *driver,
@@ -87,6 +90,18 @@ static int ranks_compare(const void *a, const void *b)
     return strcmp(a, b);
 }
 
+/* Also hosts that come later. From then on a host counts, even if no member lists it. */
+static void hosts_follow(struct driver *driver)
+{
+    for (struct fleet_host *host = driver->fleet.hosts;
+         host < driver->fleet.hosts + driver->fleet.n; host++) {
+        if (!host->notes.is_followed && is_eligible(driver, host) &&
+            stage_selects(driver->stage.plan, host->name)) {
+            host->notes = (struct fleet_notes){.is_followed = true, .since_ms = driver->served_ms};
+        }
+    }
+}
+
 /* Sets step and threshold in the plan. The threshold never falls, so later steps keep earlier hosts. */
 static bool step_choose(struct driver *driver)
 {
@@ -114,6 +129,7 @@ static bool step_choose(struct driver *driver)
          json_object_set_new(plan, "threshold", json_string(threshold)) == 0);
     free(ranks);
     driver->baked_ms = 0;
+    hosts_follow(driver);
     return is_set;
 }
 
@@ -152,13 +168,10 @@ static bool hosts_judge(struct driver *driver, uint64_t ms, bool *ret_is_lost)
     const struct rollout_share tolerated = driver->options->tolerated;
     size_t n_chosen = 0, n_healthy = 0;
     driver->served_ms += ms;
+    hosts_follow(driver);
     for (struct fleet_host *host = driver->fleet.hosts;
          host < driver->fleet.hosts + driver->fleet.n; host++) {
         struct fleet_notes *notes = &host->notes;
-        if (!notes->is_followed && is_eligible(driver, host) &&
-            stage_selects(driver->stage.plan, host->name)) {
-            *notes = (struct fleet_notes){.is_followed = true, .since_ms = driver->served_ms};
-        }
         if (notes->is_followed && notes->verdict == NULL &&
             (notes->verdict = host_judge(driver, host, ms)) != NULL &&
             ++driver->n_failed <= NAMED_MAX) {
@@ -168,7 +181,7 @@ static bool hosts_judge(struct driver *driver, uint64_t ms, bool *ret_is_lost)
         }
         n_chosen += notes->is_followed;
         n_healthy += notes->is_followed && notes->verdict == NULL && has_candidate(driver, host) &&
-                     host->idle_ms < TTL_MS / 10 &&
+                     host->idle_ms < FRESH_MS &&
                      (*host->health == '\0' || strcmp(host->health, "passing") == 0);
     }
     /* Tolerance must not let a step pass without any evidence. */
@@ -215,39 +228,13 @@ static size_t back_count(const struct driver *driver)
     return n;
 }
 
-static int abort_for(struct driver *driver, const char *cause)
-{
-    const uint64_t until_ms = now_ms() + RETURN_MS;
-    if (cause != NULL) {
-        say(driver, "step %zu: %s\n", driver->step + 1, cause);
-    }
-    const int status = tierkv_lease_end(driver->cli->client, driver->stage.lease);
-    if (status != 0 && status != TIERKV_NOT_FOUND) {
-        say(driver, "aborted; the hosts return within %d s; %s is unchanged\n", TTL_MS / 1000,
-            driver->prefix);
-        return CLI_NO;
-    }
-    /* A host may be about to take the candidate, so the first look comes after a pause. */
-    do {
-        supervisor_sleep(now_ms() + 2 * LOOK_MS);
-    } while (fleet_look_staged(&driver->fleet, driver->prefix) == 0 &&
-             back_count(driver) < followed_count(driver) && now_ms() < until_ms);
-    if (supervisor_end() >= 0) {
-        say(driver, "aborted; %s is unchanged\n", driver->prefix);
-    } else {
-        say(driver, "aborted; %zu of %zu hosts are back; this rollout has not changed %s\n",
-            back_count(driver), followed_count(driver), driver->prefix);
-    }
-    return CLI_NO;
-}
-
-/* The plan is gone. It was promoted if each key has left its base, and is as the change wants it. */
-static int end_explain(struct driver *driver)
+/* For a plan that is gone. 0: each key has left its base, and is as the change wants it. TIERKV_CHANGED: not so. */
+static int promotion_check(const struct driver *driver)
 {
     const struct plan *changes = driver->changes;
     struct tierkv_condition *conditions = calloc(2 * changes->n, sizeof(*conditions));
     if (conditions == NULL) {
-        return cli_no_memory();
+        return TIERKV_NO_MEMORY;
     }
     for (size_t i = 0; i < changes->n; i++) {
         const struct tierkv_operation *operation = &changes->operations[i];
@@ -263,10 +250,47 @@ static int end_explain(struct driver *driver)
     const int status = call_txn(driver->cli->client, conditions, 2 * changes->n, NULL, 0, CALL_DRY,
                                 &changes->changes->revision);
     free(conditions);
-    return status == 0 ? CLI_OK
-           : status == TIERKV_CHANGED
-               ? abort_for(driver, "somebody has aborted the rollout, or its lease has run out")
-               : RUNNING;
+    return status;
+}
+
+static int return_await(struct driver *driver)
+{
+    const uint64_t until_ms = now_ms() + RETURN_MS;
+    /* A host may be about to take the candidate, so the first look comes after a pause. */
+    do {
+        supervisor_sleep(now_ms() + RETURN_PAUSE_MS);
+    } while (fleet_look_staged(&driver->fleet, driver->prefix) == 0 &&
+             back_count(driver) < followed_count(driver) && now_ms() < until_ms);
+    say(driver, "aborted; ");
+    if (supervisor_end() < 0) {
+        say(driver, "%zu of %zu hosts are back; ", back_count(driver), followed_count(driver));
+    }
+    say(driver, "nothing was written to %s\n", driver->prefix);
+    return CLI_NO;
+}
+
+/* `cause` may be NULL. A promotion, by another client or without an answer, may have come first. */
+static int abort_for(struct driver *driver, const char *cause)
+{
+    char copy[512];
+    snprintf(copy, sizeof(copy), "%s", cause != NULL ? cause : "");
+    int status = stage_abort(driver->cli->client, driver->prefix, &driver->stage);
+    if (status == TIERKV_CHANGED && (status = promotion_check(driver)) == 0) {
+        return CLI_OK;
+    }
+    if (cause != NULL) {
+        say(driver, "step %zu: %s\n", driver->step + 1, copy);
+    }
+    if (status == 0 || status == TIERKV_CHANGED) {
+        (void)tierkv_lease_end(driver->cli->client, driver->stage.lease);
+        return return_await(driver);
+    }
+    if (driver->may_be_promoted) {
+        fputs("tierkv: the promotion may or may not have happened; see tierkv diff\n", stderr);
+        return CLI_OUTCOME_UNKNOWN;
+    }
+    say(driver, "aborted without the cluster; the hosts return within %d s\n", TTL_MS / 1000);
+    return CLI_NO;
 }
 
 /* ---- The steps ---- */
@@ -299,13 +323,13 @@ static int stage_check(struct driver *driver)
     return status;
 }
 
-static int step_end(struct driver *driver, bool *may_be_promoted)
+static int step_end(struct driver *driver)
 {
     const char *bake = cli_item(driver->cli, "bake");
     if (!gate_passes(driver)) {
         return abort_for(driver, "--gate has failed");
     }
-    if (!*may_be_promoted) {
+    if (!driver->may_be_promoted) {
         say(driver, "step %zu: %zu of %zu hosts healthy for %s\n", driver->step + 1,
             followed_count(driver) - driver->n_failed, eligible_count(driver),
             bake != NULL ? bake : "1m");
@@ -314,7 +338,7 @@ static int step_end(struct driver *driver, bool *may_be_promoted)
         driver->step++;
         return step_choose(driver) ? RUNNING : abort_for(driver, "out of memory");
     }
-    *may_be_promoted = true;
+    driver->may_be_promoted = true;
     const int status = stage_promote(driver->cli->client, driver->prefix, &driver->stage,
                                      driver->changes, &driver->changes->changes->revision);
     if (status == 0) {
@@ -326,11 +350,11 @@ static int step_end(struct driver *driver, bool *may_be_promoted)
                : RUNNING;
 }
 
-static int round_run(struct driver *driver, bool *may_be_promoted)
+static int round_run(struct driver *driver)
 {
     const int status = stage_check(driver);
     if (status == TIERKV_NOT_FOUND) {
-        return end_explain(driver);
+        return abort_for(driver, "somebody has aborted the rollout, or its lease has run out");
     }
     if (status == TIERKV_CHANGED || status == TIERKV_REFUSED) {
         return abort_for(driver, status == TIERKV_CHANGED
@@ -342,7 +366,7 @@ static int round_run(struct driver *driver, bool *may_be_promoted)
     bool is_lost = false;
     driver->looked_ms = is_served ? now_ms() : 0;
     if (is_served && hosts_judge(driver, ms, &is_lost)) {
-        return step_end(driver, may_be_promoted);
+        return step_end(driver);
     }
     return is_lost ? abort_for(driver, NULL)
            : now_ms() - driver->gated_ms < GATE_MS || gate_passes(driver)
@@ -352,14 +376,9 @@ static int round_run(struct driver *driver, bool *may_be_promoted)
 
 static int steps_run(struct driver *driver)
 {
-    bool may_be_promoted = false; /* A promotion has had no answer */
     int code;
-    while ((code = round_run(driver, &may_be_promoted)) == RUNNING) {
+    while ((code = round_run(driver)) == RUNNING) {
         const bool is_cut_off = now_ms() - driver->renewed_ms >= TTL_MS;
-        if (may_be_promoted && (is_cut_off || supervisor_end() >= 0)) {
-            fputs("tierkv: the promotion may or may not have happened; see tierkv diff\n", stderr);
-            return CLI_OUTCOME_UNKNOWN;
-        }
         if (is_cut_off || supervisor_end() >= 0) {
             return abort_for(driver, is_cut_off ? "the cluster does not answer"
                                                 : "a signal ends the rollout");
@@ -535,10 +554,13 @@ static int hosts_check(struct driver *driver)
     }
     const int status = fleet_look(&all, driver->prefix, true);
     if (status == 0) {
-        say(driver,
-            "%zu hosts take part; %zu unhealthy ones and %zu other watchers get the change at its "
-            "promotion\n",
-            eligible_count(driver), driver->fleet.n - eligible_count(driver), all.n_others);
+        const size_t n = eligible_count(driver), n_unhealthy = driver->fleet.n - n;
+        say(driver, "%zu %s part", n, n == 1 ? "host takes" : "hosts take");
+        if (n_unhealthy + all.n_others > 0) {
+            say(driver, "; left out until the promotion: %zu unhealthy, %zu other watcher%s",
+                n_unhealthy, all.n_others, all.n_others == 1 ? "" : "s");
+        }
+        say(driver, "\n");
     }
     fleet_free(&all);
     return status == 0 ? CLI_OK : fleet_fail(driver, status);

@@ -288,8 +288,11 @@ static int promote_run(struct cli *cli, const char *prefix, const struct stage *
 
 static int abort_run(struct cli *cli, const char *prefix, const struct stage *stage)
 {
-    (void)prefix;
-    const int status = tierkv_lease_end(cli->client, stage->lease);
+    const int status = stage_abort(cli->client, prefix, stage);
+    if (status == TIERKV_CHANGED) {
+        fputs("tierkv: the rollout has ended meanwhile, and may have been promoted\n", stderr);
+        return CLI_NO;
+    }
     return status != 0 ? cli_report(cli, status)
                        : cli_print_text(cli->json ? "{\"aborted\":true}" : "aborted");
 }

@@ -222,6 +222,21 @@ int stage_update(struct tierkv_client *client, const char *prefix, struct stage 
     return txn_send(client, &txn, plan_put_add(&txn, prefix, stage), 1, 1, 0, &stage->revision);
 }
 
+int stage_abort(struct tierkv_client *client, const char *prefix, const struct stage *stage)
+{
+    const struct tierkv_operation end = {
+        .change = TIERKV_CHANGE_DELETE, .key = prefix, .key_len = strlen(prefix)};
+    struct plan txn = {0};
+    const bool is_complete = staged_add(&txn, end, stage->lease);
+    if (is_complete) {
+        txn.conditions->field = TIERKV_FIELD_LEASE;
+    }
+    const int status = txn_send(client, &txn, is_complete, 1, 1, 0, NULL);
+    const int ending =
+        status == 0 && stage->lease != 0 ? tierkv_lease_end(client, stage->lease) : status;
+    return ending == TIERKV_NOT_FOUND ? 0 : ending;
+}
+
 int stage_promote(struct tierkv_client *client, const char *prefix, const struct stage *stage,
                   const struct plan *changes, uint64_t *ret_revision)
 {
