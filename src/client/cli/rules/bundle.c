@@ -35,8 +35,8 @@ static int file_add(struct bundle *bundle, char *path, const struct stat *status
 {
     struct file *file = &bundle->files[bundle->n++];
     json_error_t error;
-    char *text;
-    size_t n;
+    char *text = NULL;
+    size_t n = 0;
     *file = (struct file){.path = path, .device = status->st_dev, .inode = status->st_ino};
     const int code =
         path != NULL ? cli_file_read(path, FILE_BYTES_MAX, &text, &n) : cli_no_memory();
