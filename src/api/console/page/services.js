@@ -96,9 +96,10 @@ function allServices(signal) {
 function instanceRow({Node, Service, Checks}) {
   const address = Service.Address || Node.Address;
   return [
-    [h('code', null, visible(Service.ID)), tagsOf(Service.Tags)],
+    h('code', null, visible(Service.ID)),
     h('code', null, visible(address.includes(':') ? `[${address}]` : address), Service.Port > 0 && `:${Service.Port}`),
     visible(Node.Node),
+    tagsOf(Service.Tags),
     Checks.length ? Checks.map(({Name, Status, Output}) => h('p', null,
       (Status === 'passing' ? success : warning)(visible(Name), `: ${Status}`), ' ',
       Status !== 'passing' && h('span.muted', null, spelled(Output.trim().slice(0, OUTPUT_LENGTH_MAX)))))
@@ -126,7 +127,7 @@ function oneService(name, signal) {
         [Service.ID, Service.Address, Node.Node].some(filter.matches));
       return [
         healthOf(amountsOf(instances)),
-        table(['Instance', 'Address', 'Node', 'Checks'], found.slice(0, INSTANCES_MAX).map(instanceRow)),
+        table(['Instance', 'Address', 'Node', 'Tags', 'Checks'], found.slice(0, INSTANCES_MAX).map(instanceRow)),
         found.length > INSTANCES_MAX
           && h('p.muted.small', null, `and ${count(found.length - INSTANCES_MAX)} more; find one by its name`),
       ];

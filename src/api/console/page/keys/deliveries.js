@@ -5,7 +5,7 @@ import {count, duration, moment} from '../format.js';
 import {spelled, visible, warning} from '../widgets.js';
 
 /**
- * @typedef {{command: string, host?: string, applied?: number,
+ * @typedef {{command: string, host?: string, applied?: number, run?: string,
  *   rollout?: {candidate?: string, rejected?: string, health?: string},
  *   failure?: {revision?: number, message?: string, time?: string}}} Delivery
  */

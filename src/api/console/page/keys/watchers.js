@@ -6,7 +6,6 @@ import {dialog} from '../dialog.js';
 import {h} from '../dom.js';
 import {count, plural} from '../format.js';
 import {Source, empty, panel} from '../panel.js';
-import {may} from '../session.js';
 import {card, table, visible, warning} from '../widgets.js';
 import {absenceOf, appliedOf, deliveryItem, failureOf, hostOf, isFailing} from './deliveries.js';
 import {drafts} from './drafts.js';
@@ -22,25 +21,40 @@ const REFRESH_MS = 4000;
 const CELLS_MAX = 120;
 const NAMES_MAX = 4;
 const DELIVERIES_MAX = 8;
+/** Well below the 1,000 of one response, because the parts differ in size. */
+const PART_WATCHERS = 750;
+const PARTS_MAX = 64;
 
-/** @param {Range} range @param {AbortSignal} signal @returns {Promise<Audience>} */
-export async function loadWatchers(range, signal) {
-  if (!may('monitor')) {
-    return {...await get('watchers', range, signal), caveat: 'This node only: the others need the right monitor.'};
+/** @param {Audience[]} answers */
+const merged = answers => ({
+  watchers: answers.flatMap(({watchers}) => watchers),
+  total: answers.reduce((sum, {total}) => sum + total, 0),
+});
+
+/** @param {Range} range @param {string} node @param {boolean} whole @param {AbortSignal} signal */
+async function askMember(range, node, whole, signal) {
+  let answer = await get('watchers', {...range, node}, signal);
+  if (whole && answer.total > answer.watchers.length) {
+    const length = Math.min(PARTS_MAX, Math.ceil(answer.total / PART_WATCHERS));
+    answer = merged(await Promise.all(
+      Array.from({length}, (_, i) => get('watchers', {...range, node, part: `${i + 1}/${length}`}, signal))));
   }
-  /** @type {{members: {id: string}[]}} */
-  const {members} = await get('members', {}, signal);
-  /** @type {Promise<Audience>[]} */
-  const asked = members.map(({id}) => get('watchers', {...range, node: id}, signal));
+  return {...answer, watchers: answer.watchers.map((/** @type {Watcher} */ one) => ({...one, node}))};
+}
+
+/**
+ * Asks all members. Each lists 1,000 watchers at most, unless the `whole` list is wanted.
+ * @param {Range} range @param {AbortSignal} signal @returns {Promise<Audience>}
+ */
+export async function loadWatchers(range, signal, whole = false) {
+  /** The smallest part is enough to learn the members. @type {{members: string[]}} */
+  const {members} = await get('watchers', {...range, part: '1/1024'}, signal);
+  const asked = members.map(node => askMember(range, node, whole, signal));
   const answers = await Promise.all(asked.map(answer => answer.catch(() => null)));
-  const silent = members.filter((_, i) => !answers[i]).map(({id}) => id);
+  const silent = members.filter((_, i) => !answers[i]);
   // If all have failed, the first one says why.
-  if (silent.length === members.length) return asked[0];
-  return {
-    watchers: answers.flatMap((answer, i) => answer?.watchers.map(one => ({...one, node: members[i].id})) ?? []),
-    total: answers.reduce((sum, answer) => sum + (answer?.total ?? 0), 0),
-    caveat: silent.length ? `No response from ${silent.join(', ')}.` : '',
-  };
+  if (silent.length === members.length) await asked[0];
+  return {...merged(answers.filter(Boolean)), caveat: silent.length ? `No response from ${silent.join(', ')}.` : ''};
 }
 
 /** The revision that a watcher has applied, or else the one that it was sent. @param {Watcher} watcher */

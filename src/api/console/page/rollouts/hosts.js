@@ -1,5 +1,5 @@
 // The hosts that take part in the rollouts of a prefix. They poll the plan's key, so the members list them as its
-// watchers. All of it is the hosts' own claim.
+// watchers. As for the driver, a host is one process. All of it is the hosts' own claim.
 import {fieldOf} from '../bytes.js';
 import {h} from '../dom.js';
 import {count, duration, plural} from '../format.js';
@@ -9,7 +9,7 @@ import {Source, empty, panel} from '../panel.js';
 import {STAGED} from '../rules/known.js';
 import {card, nameFilter, spelled, success, table, tally, visible, warning} from '../widgets.js';
 
-/** @typedef {import('../keys/deliveries.js').Delivery & {name: string, idleMs: number}} Host */
+/** @typedef {import('../keys/deliveries.js').Delivery & {id: string, name: string, idleMs: number}} Host */
 
 const EVERY_MS = 1500;
 /** A large fleet is asked less often. */
@@ -24,14 +24,15 @@ const SUMS = ['failed', 'on the candidate', 'silent', 'on the base'];
 
 /** @param {string} prefix @param {AbortSignal} signal */
 async function loadHosts(prefix, signal) {
-  const {watchers, total, caveat} = await loadWatchers({key: STAGED + prefix}, signal);
+  const {watchers, total, caveat} = await loadWatchers({key: STAGED + prefix}, signal, true);
   /** @type {Map<string, Host>} */
   const hosts = new Map();
   for (const {delivery, idle_ms: idleMs = 0} of watchers) {
     if (!delivery?.rollout) continue;
     const name = fieldOf(delivery, 'host');
+    const id = `${delivery.run} ${name}`;
     // A host that went to another member stays listed at the first one for a minute.
-    if (idleMs < (hosts.get(name)?.idleMs ?? Infinity)) hosts.set(name, {...delivery, name, idleMs});
+    if (idleMs < (hosts.get(id)?.idleMs ?? Infinity)) hosts.set(id, {...delivery, id, name, idleMs});
   }
   const {compare} = new Intl.Collator('en', {numeric: true});
   return {
@@ -51,7 +52,7 @@ function row(host, state) {
   const {rollout: {candidate, health} = {}, failure, idleMs} = host;
   const isSilent = idleMs > SILENCE_MS_MAX;
   const why = STATES[state] === 'failed'
-    && [!candidate && 'Back on the base. ', failure && spelled(fieldOf(failure, 'message')), ' '];
+    && [failure && [spelled(fieldOf(failure, 'message')), '. '], !candidate && 'It is back on the base. '];
   return [
     hostOf(host),
     h(`span.tag.${STATES[state]}`, null, LABELS[state]),
@@ -86,7 +87,7 @@ export function hostsCard(prefix, signal, rollout) {
       hosts.length ? [
         tally(STATES.map((kind, i) => ({kind, label: SUMS[i], n: groups[i].length}))),
         table(['Host', 'State', 'Health', 'Details'], shown.map(({host, state}) => row(host, state)),
-          shown.map(({host}) => host.name)),
+          shown.map(({host}) => host.id)),
       ] : empty('No host takes part. A host joins with the options --follow and --rollout.'),
       found.length > shown.length
         && h('p.muted.small', null, `and ${count(found.length - shown.length)} more; find one by its name`),

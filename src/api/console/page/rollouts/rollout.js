@@ -47,7 +47,7 @@ function finding(prefix, {plan, end}) {
   }
   const result = {promoted: `The keys changed in revision ${count(end.revision)}.`, aborted: 'It changed no key.'};
   return [h('h1', null, 'The last rollout of ', folder, end.outcome === 'ended' ? ' has ended' : ` was ${end.outcome}`),
-    h('p', null, origin, end.time && [`Ended ${moment(end.time)}`, end.user && [' by ', visible(end.user)], '. '],
+    h('p', null, origin, end.time && ['Ended', end.user && [' by ', visible(end.user)], `, ${moment(end.time)}. `],
       end.outcome !== 'ended' && result[end.outcome])];
 }
 
