@@ -4,6 +4,7 @@
 #include "client/cli/files/notes.h"
 #include "client/cli/options.h"
 #include "client/cli/past.h"
+#include "client/cli/rules/document.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -46,7 +47,10 @@ static int file_print(void *context, const struct tierkv_row *own, const struct 
 static int file_diff(struct cli *cli, const char *path, struct diff *diff)
 {
     int code = input_read(cli, path, &diff->input);
-    code = code == CLI_OK ? input_compare(cli, &diff->input, file_print, diff) : code;
+    if (code == CLI_OK) {
+        document_marks_drop(cli, &diff->input); /* As an import does */
+        code = input_compare(cli, &diff->input, file_print, diff);
+    }
     input_free(&diff->input);
     return code;
 }

@@ -24,6 +24,12 @@ TIERKVD = sys.argv.pop(1)
 QUICK_HEALTH = ("--health-interval=100ms", "--health-start=0")
 
 
+def end(process: subprocess.Popen[str]) -> None:
+    if process.returncode is None:
+        process.kill()
+        process.communicate()
+
+
 class Host:
     """`render` to a file. Each reload adds its value and the time to a log."""
 
@@ -104,11 +110,11 @@ class Rollouts(unittest.TestCase):
         variables = {**self.stage.environment, "TIERKV_TOKEN": token,
                      "TIERKV_ENDPOINTS": ",".join(node.address for node in self.cluster.nodes)}
         with ExitStack() as files:
-            out = files.enter_context((folder / "log").open("a")) if folder else subprocess.PIPE
+            out: Any = files.enter_context((folder / "log").open("a")) if folder else subprocess.PIPE
             process = subprocess.Popen([TIERKV, *arguments], cwd=folder or self.stage.folder, env=variables,
                                        stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT,
                                        text=True)
-        self.addCleanup(lambda: process.returncode is None and (process.kill(), process.communicate()))
+        self.addCleanup(end, process)
         return process
 
     def finish(self, process: subprocess.Popen[str], code: int, pattern: str = "") -> str:
@@ -261,9 +267,9 @@ class Rollouts(unittest.TestCase):
     def test_silence_ends_a_rollout(self) -> None:
         # Each of these waits for seconds, so they run side by side.
         with ThreadPoolExecutor(8) as pool:
-            for future in [*(pool.submit(self.driver_dies, n) for n in (0, 1, 2, 99)),
-                           *map(pool.submit,
-                                (self.canary_is_cut_off, self.canary_restarts, self.gate_hangs))]:
+            stories = (self.canary_is_cut_off, self.canary_restarts, self.gate_hangs)
+            for future in [pool.submit(self.driver_dies, n) for n in (0, 1, 2, 99)] + [
+                    pool.submit(story) for story in stories]:
                 future.result()
 
     def test_a_failover_in_each_step_causes_no_abort(self) -> None:
@@ -303,7 +309,7 @@ class Rollouts(unittest.TestCase):
                 name: base64.b64encode(key.encode()).decode() for name, key in keys.items()}}})
             etcd.sendall(f"POST /v3/watch HTTP/1.1\r\nHost: {HOST}\r\nAuthorization: {ROOT_TOKEN}\r\n"
                          f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
-            wait(lambda: self.node.api("GET", "/watchers?key=quiet/v")["total"] >= 2)
+            wait(lambda: bool(self.node.api("GET", "/watchers?key=quiet/v")["total"] >= 2))
             self.tierkv(1, "[1-3] other watcher.*aborted", "put", "quiet/v", "unloadable", "--rollout=1")
             self.tierkv(0, "", "put", "quiet/v", "new", "--rollout=1", "--bake=0")
             self.assertEqual(base64.b64decode(consul.result()[0]["Value"]), b"new")
@@ -422,11 +428,11 @@ class Rollouts(unittest.TestCase):
     def test_a_member_of_an_earlier_release_is_named(self) -> None:
         class Mixed(http.server.BaseHTTPRequestHandler):
             def do_GET(self) -> None:
-                status, body = ((400, {"error": {"code": "invalid_query", "message": "part"}})
-                                if "node=old" in self.path
-                                else (200, {"watchers": [], "members": ["new", "old"]})
-                                if "/watchers" in self.path
-                                else (404, {"error": {"code": "not_found", "message": ""}}))
+                status, body = 404, {"error": {"code": "not_found", "message": ""}}
+                if "node=old" in self.path:
+                    status, body = 400, {"error": {"code": "invalid_query", "message": "part"}}
+                elif "/watchers" in self.path:
+                    status, body = 200, json.loads('{"watchers": [], "members": ["new", "old"]}')
                 self.send_response(status)
                 self.end_headers()
                 self.wfile.write(json.dumps(body).encode())
