@@ -39,6 +39,7 @@ static void delivery_write(struct text *text, const struct delivery_report *deli
         char run[17];
         snprintf(run, sizeof(run), "%016" PRIx64, delivery->run);
         json_put_string(text, "run", run);
+        json_put_u64(text, "serial", delivery->serial);
     }
     if (delivery->read != 0) {
         json_put_u64(text, "read", delivery->read);
@@ -48,6 +49,9 @@ static void delivery_write(struct text *text, const struct delivery_report *deli
         word_write(text, "candidate", delivery->candidate);
         word_write(text, "rejected", delivery->rejected);
         word_write(text, "health", delivery->health);
+        if (delivery->is_unaffected) {
+            json_put_bool(text, "unaffected", true);
+        }
         json_object_end(text);
     }
     if (delivery->failure[0] != '\0') {

@@ -167,6 +167,8 @@ static const struct cli_option options[] = {
      "empty one, for all keys, and do not ask about neighbouring folders."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "del erase",
      "With --prefix: do not ask about neighbouring folders."},
+    {"force", 'f', NULL, KIND_FLAG, AT(force), "rollout",
+     "Promote even if a host has failed with the change."},
     {"folder", 0, "FOLDER", KIND_TEXT, AT(folder), "certificates",
      "Where the CA and all certificates are; else ./certificates."},
     {"days", 0, "N", KIND_NUMBER, AT(days), "certificates",

@@ -4,6 +4,7 @@
 #include "base/array.h"
 #include "base/progress.h"
 #include "client/cli/files/input.h"
+#include "client/cli/options.h"
 #include "client/cli/rehearsal.h"
 #include "client/library/call.h"
 
@@ -118,7 +119,7 @@ static int refusal_explain(const struct plan *plan, int status)
         return code;
     }
     code = changes_fail(cli, call_fail(cli->client, status, text), plan->operations, plan->n);
-    if (is_too_much) {
+    if (is_too_much && cli_item(cli, "rollout") == NULL && cli_item(cli, "hosts") == NULL) {
         fputs(STEPS_ADVICE, stderr);
     }
     return code;

@@ -196,7 +196,8 @@ void audience_leave(struct audience *audience, struct seat *seat, uint64_t now_m
     struct row *row = &audience->rows[seat->hash % ROWS];
     pthread_mutex_lock(&row->mutex);
     TAILQ_REMOVE(&row->taken, seat, link);
-    if (seat->polls && now_ms != 0 && !seat->is_replaced) {
+    if (seat->polls && now_ms != 0 && !seat->is_replaced &&
+        (seat->delivery == NULL || !seat->delivery->is_last)) {
         seat->left_ms = now_ms;
         TAILQ_INSERT_HEAD(&row->vacant, seat, link);
         atomic_fetch_add(&audience->vacant_bytes, seat->bytes);

@@ -32,6 +32,8 @@ struct delivery_report {
     uint64_t failed_ms;             /* Unix time, by the clock of its host */
     char host[AUDIENCE_HOST_BYTES_MAX + 1];
     char failure[AUDIENCE_FAILURE_BYTES_MAX + 1]; /* Empty: there was none */
+    bool is_last;                                 /* The process ends, so its seat does not stay */
+    bool is_unaffected;                           /* Its candidate has not changed its output */
     bool in_rollouts; /* It takes part in them. Each of the next three may be empty */
     char candidate[AUDIENCE_WORD_BYTES_MAX + 1], rejected[AUDIENCE_WORD_BYTES_MAX + 1],
         health[AUDIENCE_WORD_BYTES_MAX + 1];

@@ -90,6 +90,8 @@ const struct delivery_report *spectator_delivery(h2o_req_t *req)
                                        .run = number_read(header, "run", UINT64_MAX),
                                        .serial = number_read(header, "serial", UINT64_MAX),
                                        .read = number_read(header, "read", INT64_MAX),
+                                       .is_last = number_read(header, "last", 1) != 0,
+                                       .is_unaffected = number_read(header, "unaffected", 1) != 0,
                                        .in_rollouts = number_read(header, "rollout", 1) != 0,
                                        .applied = number_read(header, "applied", INT64_MAX),
                                        .failed = number_read(header, "failed", INT64_MAX),

@@ -286,14 +286,44 @@ class Rollouts(unittest.TestCase):
         hosts = self.fleet("fix", 2)
         driver = self.start("put", "fix/v", "new", "--rollout=100%", "--bake=0", self.gate("fix"))
         for number, _ in enumerate(self.gates("fix", driver)):
-            if number == 1:  # The next request of the driver is the promotion
+            if number == 1:
                 self.tierkv(0, "", "put", "fix/v", "hotfix")
                 wait(lambda: all(host.has("hotfix") for host in hosts))
         self.finish(driver, 1, "another client has changed")
         self.tierkv(0, "held", "put", "fix/v", "new", "--hosts=h0")
         self.tierkv(0, "", "put", "fix/v", "later")
         self.tierkv(1, "not promoted", "rollout", "promote", "fix")
+        self.tierkv(0, r"ends in 3\d+ s.*cannot be promoted", "rollout", "status", "fix")
         self.assertEqual(self.row("fix/v")["value"], "later")
+
+    def test_a_host_that_fails_during_the_last_gate_prevents_the_promotion(self) -> None:
+        host, = self.fleet("late", 1, "--health", "! [ -e down ]", *QUICK_HEALTH)
+        driver = self.start("put", "late/v", "new", "--rollout=1", "--bake=0", self.gate("late"))
+        for number, _ in enumerate(self.gates("late", driver)):
+            if number == 1:
+                (host.folder / "down").touch()
+                wait(lambda: host.has("old"))
+        self.finish(driver, 1, "--health failed")
+
+    def test_a_failed_canary_is_promoted_only_by_force(self) -> None:
+        host, = self.fleet("force", 1)
+        self.tierkv(0, "", "put", "force/v", "unloadable", "--hosts=h0")
+        wait(lambda: len(host.values()) == 3)
+        self.tierkv(1, "failed on h0: --reload", "rollout", "promote", "force")
+        self.tierkv(0, "1 key", "rollout", "promote", "force", "--force")
+
+    def test_hosts_that_have_ended_or_follow_other_keys_are_told_apart(self) -> None:
+        leaving = self.fleet("part/sub", 2)[0].process
+        leaving.terminate()
+        leaving.wait(WAIT_S_MAX)
+        self.tierkv(0, "1 of 1 hosts have applied", "put", "part/sub/v", "a", "--wait")
+        self.tierkv(0, "", "put", "over-part/v", "mine")
+        Host(self, "part", "parent", "--rollout")
+        Host(self, "part/sub", "layered", "--rollout", "over-part")
+        self.await_hosts("part", 1)
+        self.await_hosts("part/sub", 2)
+        self.tierkv(0, "2 hosts take part.* 1 other watcher.*left the output of 1 of",
+                    "put", "part/sub/v", "b", "--rollout=100%", "--bake=0")
 
     def test_other_watchers_see_nothing_until_the_promotion(self) -> None:
         self.fleet("quiet", 1)
@@ -393,7 +423,8 @@ class Rollouts(unittest.TestCase):
         (hosts[0].folder / "down").touch()
         (hosts[1].folder / "weak").touch()
         self.await_hosts("some", 1, "failing")
-        self.tierkv(1, "3 hosts take part; .* 1 unhealthy.*h1: --health", "put", "some/v", "new",
+        self.tierkv(1, "h0: unhealthy.*3 hosts take part; .* 1 unhealthy.*h1: --health", "put", "some/v",
+                    "new",
                     "--rollout=100%")
         self.assertEqual(hosts[0].values(), ["old"])
         self.await_hosts("some", 3, "passing")
@@ -402,6 +433,8 @@ class Rollouts(unittest.TestCase):
 
     def test_wrong_options_write_nothing(self) -> None:
         self.fleet("wrong", 1)
+        self.tierkv(0, "", "put", "wrong/brief", "x", "--ttl=1h")
+        self.tierkv(4, "cannot keep the TTL", "put", "wrong/brief", "y", "--rollout=1")
         self.tierkv(0, "", "rule", "set", "wrong/", "--suffix=.json", "--format=json")
         revision = self.node.api("GET", "/watchers?key=x")["revision"]
         for code, pattern, *options in (

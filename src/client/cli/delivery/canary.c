@@ -1,6 +1,7 @@
 /* See canary.h. */
 #include "client/cli/delivery/canary.h"
 
+#include "client/cli/delivery/lookout.h"
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/options.h"
 #include "client/cli/rows.h"
@@ -75,6 +76,7 @@ void canary_reject(struct canary *canary, const struct offer *offer)
 {
     memcpy(canary->rejected[offer->layer], offer->id, STAGE_ID_BYTES);
     standing_word_set(canary->standing, canary->standing->rejected, offer->id);
+    canary->is_urgent = true;
     *canary->offered.id = '\0';
 }
 
@@ -190,6 +192,9 @@ bool canary_base_get(const struct canary *canary, enum canary_base base, struct 
 
 void canary_delivered(struct canary *canary, bool is_candidate, bool differs)
 {
+    const bool is_new = strcmp(canary->taken.id, canary->offered.id) != 0;
+    canary->standing->is_unaffected =
+        is_candidate && (is_new ? !differs : canary->standing->is_unaffected);
     canary->taken = is_candidate ? canary->offered : (struct offer){0};
     if (canary->health != NULL && (differs || canary->health_due_ms == 0)) {
         const uint64_t now_ms = cli_now_ms(CLOCK_MONOTONIC);
@@ -199,6 +204,15 @@ void canary_delivered(struct canary *canary, bool is_candidate, bool differs)
         standing_word_set(canary->standing, canary->standing->health, "starting");
     }
     standing_word_set(canary->standing, canary->standing->candidate, canary->taken.id);
+}
+
+void canary_alarm(struct canary *canary)
+{
+    for (size_t i = 0; canary->is_urgent && i < canary->prefixes->n; i++) {
+        canary->is_urgent = lookout_tell(canary->cli, canary->cli->endpoints, canary->keys[i], true,
+                                         canary->standing);
+    }
+    canary->is_urgent = false;
 }
 
 /* ---- Health ---- */
@@ -228,6 +242,7 @@ enum canary_health canary_health_run(struct canary *canary)
         return was_failing && verdict == CLI_OK ? CANARY_RECOVERED : CANARY_SAME;
     }
     if (canary->n_failures < HEALTH_FAILURES_MAX) {
+        canary->is_urgent |= canary->n_failures == 1;
         return CANARY_SAME;
     }
     standing_hook_fail(canary->standing, canary->taken.revision, hook.option,

@@ -25,6 +25,7 @@ struct canary {
     struct standing *standing;
     bool is_on;
     bool is_refused; /* The last reading of the plans */
+    bool is_urgent;  /* See canary_alarm() */
     struct snapshot bases[CANARY_BASES];
     char *keys[PREFIXES_MAX];    /* Of the plans */
     uint64_t read[PREFIXES_MAX]; /* The revisions at which they were read */
@@ -55,6 +56,9 @@ bool canary_base_get(const struct canary *canary, enum canary_base base, struct 
 /* The host has the offered candidate now, or the base. `differs`: it has switched. */
 void canary_delivered(struct canary *canary, bool is_candidate, bool differs);
 void canary_reject(struct canary *canary, const struct offer *offer);
+
+/* Reports a rejection or a first failure of --health at once: the next poll may come after the promotion. */
+void canary_alarm(struct canary *canary);
 
 enum canary_health {
     CANARY_SAME,

@@ -313,6 +313,9 @@ static int live_deliver(struct delivery *delivery, struct snapshot *live)
     if (is_offered && code != CLI_OK && supervisor_end() < 0) {
         canary_reject(canary, &canary->offered);
     }
+    if (supervisor_end() < 0) {
+        canary_alarm(canary);
+    }
     if (code != CLI_OK && (code = deliver(delivery, live, false)) != CLI_OK) {
         base_return(delivery, CANARY_BASE_CHECKED);
     }
@@ -368,11 +371,13 @@ static bool chores_run(struct delivery *delivery, uint64_t until_ms)
     const int death = supervisor_death_take();
     const enum canary_health health = death < 0 ? canary_health_run(canary) : CANARY_SAME;
     cache_trial_judge(&delivery->cache);
+    const bool is_alone = death < 0 && health == CANARY_SAME && is_cut_off(delivery);
+    canary_alarm(canary);
     if (death >= 0) {
         delivery->output->has_state = false; /* So that the command is started again */
         standing_fail(&delivery->standing, canary->taken.revision,
                       "the command ended with exit code %d", death);
-    } else if (health == CANARY_SAME && is_cut_off(delivery)) {
+    } else if (is_alone) {
         standing_fail(&delivery->standing, canary->taken.revision,
                       "no node has answered for too long");
     } else if (health != CANARY_FAILED) {
@@ -385,6 +390,8 @@ static bool chores_run(struct delivery *delivery, uint64_t until_ms)
     }
     fprintf(stderr, "tierkv: returning to the base: %s\n", delivery->standing.failure);
     canary_reject(canary, &canary->taken);
+    canary->is_urgent = !is_alone;
+    canary_alarm(canary);
     base_return(delivery, CANARY_BASE_NEWEST);
     return true;
 }
@@ -532,7 +539,8 @@ static void failure_leave(struct delivery *delivery)
         return;
     }
     for (size_t i = 0; i < delivery->prefixes.n; i++) {
-        lookout_farewell(delivery->cli, delivery->prefixes.texts[i], &delivery->standing);
+        (void)lookout_tell(delivery->cli, delivery->cli->endpoints, delivery->prefixes.texts[i],
+                           false, &delivery->standing);
     }
 }
 
@@ -551,14 +559,18 @@ static int supervised_run(struct delivery *delivery)
     if (supervisor_end() >= 0) { /* A signal is the normal end of sync and render with --follow */
         code = cli->follow && delivery->output->path != NULL ? CLI_OK : supervisor_end();
     }
-    if (delivery->output->path != NULL &&
-        delivery->has_candidate) { /* Nobody would take it back later */
+    const bool was_asked = supervisor_end() >= 0 && !supervisor_has_failed();
+    /* Nobody would take the candidate back later. */
+    if (delivery->output->path != NULL && delivery->has_candidate) {
         fputs("tierkv: returning to the base before the end\n", stderr);
         supervisor_linger();
         base_return(delivery, CANARY_BASE_NEWEST);
     }
+    /* A host that was asked to end must not be waited for. One that has failed stays listed for a minute. */
+    delivery->standing.is_last = was_asked;
     for (size_t i = 0; i < delivery->n_lookouts; i++) {
-        lookout_close(delivery->lookouts[i]);
+        delivery->standing.is_last =
+            lookout_close(delivery->lookouts[i], delivery->standing.is_last ? cli : NULL);
     }
     cache_close(&delivery->cache);
     if (cli->follow) {

@@ -13,8 +13,8 @@
 #include <string.h>
 
 /* A hanging node is noticed only when its answer is overdue. */
-#define WAIT_MS     3000
-#define FAREWELL_MS 1000
+#define WAIT_MS 3000
+#define TELL_MS 1000
 
 struct lookout {
     struct tierkv_client *client;
@@ -25,6 +25,7 @@ struct lookout {
     atomic_bool is_armed;
     _Atomic uint64_t change, answered_ms; /* Any thread may read these */
     uint64_t after;
+    char endpoint[ENDPOINT_BYTES_MAX]; /* Of the last poll */
     int status;
 };
 
@@ -34,6 +35,8 @@ static int poll_run(struct lookout *lookout, const char *query, uint64_t wait_ms
     char *target =
         endpoint_key_target(lookout->is_key ? "/watch?key=" : "/watch?prefix=", lookout->prefix,
                             strlen(lookout->prefix), query);
+    snprintf(lookout->endpoint, sizeof(lookout->endpoint), "%s",
+             lookout->client->endpoints.texts[lookout->client->cursor]);
     char *header = standing_header(lookout->standing, lookout->after);
     const struct call call = {
         .method = "GET", .target = target, .header = header, .wait_ms = wait_ms};
@@ -66,16 +69,19 @@ static bool poll_is_quiet(struct lookout *lookout)
     return is_quiet;
 }
 
-void lookout_farewell(const struct cli *cli, const char *prefix, struct standing *standing)
+bool lookout_tell(const struct cli *cli, const char *endpoints, const char *prefix, bool is_key,
+                  struct standing *standing)
 {
-    struct lookout last = {.prefix = prefix, .standing = standing};
+    struct lookout once = {.prefix = prefix, .is_key = is_key, .standing = standing};
     json_t *root = NULL;
-    if (identity_client_open(cli, cli->endpoints, FAREWELL_MS, &last.client) == 0) {
-        last.client->rotation.is_patient = false;
-        (void)poll_run(&last, "&values=false&wait=0ms", 0, &root);
+    int status = identity_client_open(cli, endpoints, TELL_MS, &once.client);
+    if (status == 0) {
+        once.client->rotation.is_patient = false;
+        status = poll_run(&once, "&values=false&wait=0ms", 0, &root);
     }
     json_decref(root);
-    tierkv_client_close(last.client);
+    tierkv_client_close(once.client);
+    return status == 0;
 }
 
 static void lookout_run(void *argument)
@@ -111,14 +117,19 @@ struct lookout *lookout_open(const struct cli *cli, const char *prefix, bool is_
     return lookout;
 }
 
-void lookout_close(struct lookout *lookout)
+bool lookout_close(struct lookout *lookout, const struct cli *cli)
 {
+    bool is_told = false;
     if (lookout != NULL) {
         tierkv_client_cancel(lookout->client);
         thread_stop(&lookout->thread);
+        is_told = cli != NULL && *lookout->endpoint != '\0' &&
+                  lookout_tell(cli, lookout->endpoint, lookout->prefix, lookout->is_key,
+                               lookout->standing);
         tierkv_client_close(lookout->client);
         free(lookout);
     }
+    return is_told;
 }
 
 void lookout_arm(struct lookout *lookout, uint64_t revision)

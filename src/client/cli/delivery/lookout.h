@@ -13,8 +13,8 @@ struct lookout;
 /* Borrows the prefix, and the standing, which each poll reports. NULL: out of memory. */
 struct lookout *lookout_open(const struct cli *cli, const char *prefix, bool is_key,
                              struct standing *standing);
-/* `lookout` may be NULL. */
-void lookout_close(struct lookout *lookout);
+/* `lookout` may be NULL. With `cli`, it first tells its node the standing, and returns as lookout_tell() does. */
+bool lookout_close(struct lookout *lookout, const struct cli *cli);
 /* Lets a resting lookout wait for changes after this revision. */
 void lookout_arm(struct lookout *lookout, uint64_t revision);
 bool lookout_rests(const struct lookout *lookout);
@@ -25,8 +25,8 @@ uint64_t lookout_answered_ms(const struct lookout *lookout);
 /* Reports the failure that has made it rest, once, and returns the exit code. CLI_OK: there is none. */
 int lookout_report(struct lookout *lookout);
 
-/* Reports the standing once more, by a poll that does not wait. The node lists it for a minute. Blocks for a second
- * at most, and ignores failures. */
-void lookout_farewell(const struct cli *cli, const char *prefix, struct standing *standing);
+/* Reports the standing by a poll that does not wait. Blocks for a second at most. False: no node has taken it. */
+bool lookout_tell(const struct cli *cli, const char *endpoints, const char *prefix, bool is_key,
+                  struct standing *standing);
 
 #endif

@@ -90,14 +90,14 @@ void standing_word_set(struct standing *standing, char *word, const char *text)
 
 char *standing_header(struct standing *standing, uint64_t read)
 {
-    char start[256];
+    char start[320];
     pthread_mutex_lock(&standing->mutex);
     snprintf(start, sizeof(start),
              "tierkv-delivery: command=%s&run=%" PRIu64 "&serial=%" PRIu64 "&applied=%" PRIu64
-             "&failed=%" PRIu64 "&failed_ms=%" PRIu64 "&read=%" PRIu64 "%s",
+             "&failed=%" PRIu64 "&failed_ms=%" PRIu64 "&read=%" PRIu64 "%s%s%s",
              standing->command, standing->run, standing->serial, standing->applied,
-             standing->failed, standing->failed_ms, read,
-             standing->in_rollouts ? "&rollout=1" : "");
+             standing->failed, standing->failed_ms, read, standing->in_rollouts ? "&rollout=1" : "",
+             standing->is_unaffected ? "&unaffected=1" : "", standing->is_last ? "&last=1" : "");
     char *header = endpoint_parameter_add(strdup(start), "failure", standing->failure,
                                           strlen(standing->failure));
     if (standing->in_rollouts) {

@@ -6,6 +6,7 @@
 #include "client/cli/cli.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #define STANDING_HOST_BYTES_MAX 64
 #define STANDING_WORD_BYTES     17
@@ -15,9 +16,10 @@ struct standing {
     char host[STANDING_HOST_BYTES_MAX + 1];
     uint64_t run; /* Random: tells this process from others of its host */
     bool in_rollouts;
-    pthread_mutex_t mutex; /* For the rest */
-    uint64_t serial;       /* Counts the changes */
-    uint64_t applied;      /* 0: nothing yet */
+    atomic_bool is_unaffected, is_last; /* By its candidate; the process ends */
+    pthread_mutex_t mutex;              /* For the rest */
+    uint64_t serial;                    /* Counts the changes */
+    uint64_t applied;                   /* 0: nothing yet */
     uint64_t failed, failed_ms;
     char failure[80]; /* Empty: there was none */
     char candidate[STANDING_WORD_BYTES], rejected[STANDING_WORD_BYTES],

@@ -43,6 +43,7 @@ struct driver {
     uint64_t renewed_ms, gated_ms, looked_ms;
     uint64_t served_ms, baked_ms; /* The first is the clock of the judgement */
     size_t n_failed;
+    bool is_gated; /* The gate has passed after the bake, and the hosts have been healthy since */
     bool may_be_promoted; /* A promotion has had no answer */
 };
 
@@ -71,7 +72,7 @@ static bool is_eligible(const struct driver *driver, const struct fleet_host *ho
 {
     return host->notes.is_followed || has_candidate(driver, host) ||
            row_says(driver->stage.plan, "id", host->rejected) ||
-           (!fleet_host_is_silent(host) && strcmp(host->health, "failing") != 0);
+           (host->idle_ms < FRESH_MS && strcmp(host->health, "failing") != 0);
 }
 
 static size_t eligible_count(const struct driver *driver)
@@ -148,7 +149,8 @@ static const char *host_judge(const struct driver *driver, struct fleet_host *ho
     if (row_says(driver->stage.plan, "id", host->rejected)) {
         return "";
     }
-    if (notes->silent_ms >= silence_ms && (notes->has_applied || !is_listed)) {
+    if (notes->silent_ms >= silence_ms &&
+        (notes->has_applied || !is_listed || fleet_host_is_replaced(&driver->fleet, host))) {
         return fleet_host_is_replaced(&driver->fleet, host) ? "it has restarted" : "it is silent";
     }
     notes->since_ms =
@@ -157,6 +159,7 @@ static const char *host_judge(const struct driver *driver, struct fleet_host *ho
             : notes->since_ms;
     if (driver->served_ms - notes->since_ms >= driver->options->step_timeout_ms) {
         return has_candidate(driver, host) ? "--health has not succeeded within --step-timeout"
+               : *host->candidate != '\0'  ? "it has the candidate of another rollout"
                                            : "it has not applied the change within --step-timeout";
     }
     return NULL;
@@ -196,11 +199,12 @@ static bool hosts_judge(struct driver *driver, uint64_t ms, bool *ret_is_lost)
     return has_passed;
 }
 
-static size_t followed_count(const struct driver *driver)
+static size_t followed_count(const struct driver *driver, bool with_replaced)
 {
     size_t n = 0;
     for (size_t i = 0; i < driver->fleet.n; i++) {
-        n += driver->fleet.hosts[i].notes.is_followed;
+        n += driver->fleet.hosts[i].notes.is_followed &&
+             (with_replaced || !fleet_host_is_replaced(&driver->fleet, &driver->fleet.hosts[i]));
     }
     return n;
 }
@@ -260,10 +264,13 @@ static int return_await(struct driver *driver)
     do {
         supervisor_sleep(now_ms() + RETURN_PAUSE_MS);
     } while (fleet_look_staged(&driver->fleet, driver->prefix) == 0 &&
-             back_count(driver) < followed_count(driver) && now_ms() < until_ms);
+             back_count(driver) < followed_count(driver, false) && now_ms() < until_ms);
     say(driver, "aborted; ");
     if (supervisor_end() < 0) {
-        say(driver, "%zu of %zu hosts are back; ", back_count(driver), followed_count(driver));
+        say(driver, "%zu of %zu hosts are back; ", back_count(driver),
+            followed_count(driver, false));
+    } else {
+        say(driver, "the hosts are returning; ");
     }
     say(driver, "nothing was written to %s\n", driver->prefix);
     return CLI_NO;
@@ -326,12 +333,20 @@ static int stage_check(struct driver *driver)
 static int step_end(struct driver *driver)
 {
     const char *bake = cli_item(driver->cli, "bake");
-    if (!gate_passes(driver)) {
-        return abort_for(driver, "--gate has failed");
+    size_t n_unaffected = 0;
+    for (size_t i = 0; i < driver->fleet.n; i++) {
+        n_unaffected +=
+            driver->fleet.hosts[i].notes.is_followed && driver->fleet.hosts[i].is_unaffected;
+    }
+    if (!driver->may_be_promoted && n_unaffected > 0) {
+        fprintf(stderr,
+                "tierkv: warning: the change has left the output of %zu of these hosts as it was, "
+                "so they have not tested it\n",
+                n_unaffected);
     }
     if (!driver->may_be_promoted) {
         say(driver, "step %zu: %zu of %zu hosts healthy for %s\n", driver->step + 1,
-            followed_count(driver) - driver->n_failed, eligible_count(driver),
+            followed_count(driver, true) - driver->n_failed, eligible_count(driver),
             bake != NULL ? bake : "1m");
     }
     if (driver->step + 1 < driver->options->n_steps) {
@@ -365,11 +380,17 @@ static int round_run(struct driver *driver)
     const uint64_t ms = is_served && driver->looked_ms != 0 ? now_ms() - driver->looked_ms : 0;
     bool is_lost = false;
     driver->looked_ms = is_served ? now_ms() : 0;
-    if (is_served && hosts_judge(driver, ms, &is_lost)) {
+    const bool has_passed = is_served && hosts_judge(driver, ms, &is_lost),
+               was_gated = driver->is_gated;
+    driver->is_gated = has_passed && !was_gated;
+    if (is_lost) {
+        return abort_for(driver, NULL);
+    }
+    /* The gate takes time, so the hosts have the last word. */
+    if (has_passed && (was_gated || driver->options->gate == NULL)) {
         return step_end(driver);
     }
-    return is_lost ? abort_for(driver, NULL)
-           : now_ms() - driver->gated_ms < GATE_MS || gate_passes(driver)
+    return (!has_passed && now_ms() - driver->gated_ms < GATE_MS) || gate_passes(driver)
                ? RUNNING
                : abort_for(driver, "--gate has failed");
 }
@@ -384,6 +405,9 @@ static int steps_run(struct driver *driver)
                                                 : "a signal ends the rollout");
         }
         supervisor_sleep(now_ms() + LOOK_MS);
+    }
+    if (code == CLI_NO && driver->cli->json) {
+        (void)cli_print_text("{\"aborted\":true}");
     }
     driver->changes->changes->total = code == CLI_OK ? driver->changes->n : 0;
     return code;
@@ -554,11 +578,21 @@ static int hosts_check(struct driver *driver)
     }
     const int status = fleet_look(&all, driver->prefix, true);
     if (status == 0) {
-        const size_t n = eligible_count(driver), n_unhealthy = driver->fleet.n - n;
+        const size_t n = eligible_count(driver),
+                     n_others = all.n_others + all.n - number_least(all.n, driver->fleet.n);
+        size_t n_unhealthy = 0;
+        for (const struct fleet_host *host = driver->fleet.hosts;
+             host < driver->fleet.hosts + driver->fleet.n; host++) {
+            if (!is_eligible(driver, host) && !fleet_host_is_replaced(&driver->fleet, host) &&
+                ++n_unhealthy <= NAMED_MAX) {
+                fleet_host_print(driver->out, host,
+                                 host->idle_ms < FRESH_MS ? "unhealthy already" : "silent already");
+            }
+        }
         say(driver, "%zu %s part", n, n == 1 ? "host takes" : "hosts take");
-        if (n_unhealthy + all.n_others > 0) {
+        if (n_unhealthy + n_others > 0) {
             say(driver, "; left out until the promotion: %zu unhealthy, %zu other watcher%s",
-                n_unhealthy, all.n_others, all.n_others == 1 ? "" : "s");
+                n_unhealthy, n_others, n_others == 1 ? "" : "s");
         }
         say(driver, "\n");
     }

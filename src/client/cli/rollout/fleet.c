@@ -1,5 +1,5 @@
-/* See fleet.h. After a failover two members may list a host, and with several prefixes one lists it twice. The report of its
- * latest poll counts. */
+/* See fleet.h. After a failover two members may list a host, and with several prefixes one lists it twice. Its newest
+ * report counts. */
 #include "client/cli/rollout/fleet.h"
 
 #include "base/array.h"
@@ -38,7 +38,9 @@ static bool watcher_add(struct fleet *fleet, const json_t *watcher)
     const json_t *delivery = json_object_get(watcher, "delivery"),
                  *failure = json_object_get(delivery, "failure"),
                  *rollout = json_object_get(delivery, "rollout");
-    struct fleet_host host = {.read = row_number(delivery, "read"),
+    struct fleet_host host = {.serial = row_number(delivery, "serial"),
+                              .is_unaffected = json_is_true(json_object_get(rollout, "unaffected")),
+                              .read = row_number(delivery, "read"),
                               .applied = row_number(delivery, "applied"),
                               .failed = row_number(failure, "revision"),
                               .idle_ms = row_number(watcher, "idle_ms"),
@@ -49,7 +51,7 @@ static bool watcher_add(struct fleet *fleet, const json_t *watcher)
     TEXT_TAKE(host.candidate, rollout, "candidate");
     TEXT_TAKE(host.rejected, rollout, "rejected");
     TEXT_TAKE(host.health, rollout, "health");
-    fleet->n_others += rollout == NULL;
+    fleet->n_others += delivery == NULL;
     return delivery == NULL || host_add(fleet, &host);
 }
 
@@ -118,13 +120,10 @@ static void reports_merge(struct fleet *fresh, const struct fleet *old)
         if (n > 0 && hosts_compare(&fresh->hosts[n - 1], &host) == 0) {
             const struct fleet_host *other = &fresh->hosts[--n];
             const uint64_t read = number_least(host.read, other->read),
-                           applied = number_most(host.applied, other->applied);
-            host = other->idle_ms < host.idle_ms ||
-                           (other->idle_ms == host.idle_ms && other->read > host.read)
-                       ? *other
-                       : host;
+                           idle_ms = number_least(host.idle_ms, other->idle_ms);
+            host = other->serial > host.serial ? *other : host;
             host.read = read;
-            host.applied = applied;
+            host.idle_ms = idle_ms;
         }
         const struct fleet_host *known =
             old->n > 0 ? bsearch(&host, old->hosts, old->n, sizeof(host), hosts_compare) : NULL;
@@ -151,7 +150,7 @@ int fleet_look(struct fleet *fleet, const char *key, bool is_prefix)
     json_decref(root);
     for (size_t i = 0; i < fleet->n && status == 0; i++) {
         struct fleet_host gone = fleet->hosts[i];
-        gone.idle_ms = gone.read = UINT64_MAX; /* So that any report comes first */
+        gone.idle_ms = gone.read = UINT64_MAX; /* So that those of any report count */
         status = !gone.notes.is_followed || host_add(&fresh, &gone) ? 0 : TIERKV_NO_MEMORY;
     }
     if (status == 0) {

@@ -10,9 +10,9 @@
 
 struct fleet_host {
     char name[STANDING_HOST_BYTES_MAX + 1], run[17];
-    uint64_t read, applied, failed, idle_ms;
+    uint64_t serial, read, applied, failed, idle_ms;
     char failure[128];
-    bool in_rollouts;
+    bool in_rollouts, is_unaffected;
     char candidate[STAGE_ID_BYTES], rejected[STAGE_ID_BYTES], health[16];
 
     /* The caller's. A host that it follows stays in the list, with its last report, when no member knows it. */
@@ -28,7 +28,7 @@ struct fleet {
     struct tierkv_client *client;
     struct fleet_host *hosts; /* By name and run */
     size_t n, capacity;
-    size_t n_others; /* Watchers that take no part in rollouts */
+    size_t n_others; /* Watchers that are no hosts */
     char silent[80]; /* A member that has not answered; empty: all have */
     unsigned n_parts;
 };

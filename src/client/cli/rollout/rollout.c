@@ -13,10 +13,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BAKE_MS         60000
-#define STEP_TIMEOUT_MS 120000
-#define HOLD_MS         3600000
-#define HOLD_MS_MIN     5000
+#define BAKE_MS           60000
+#define STEP_TIMEOUT_MS   120000
+#define HOLD_MS           3600000
+#define DRIVER_SILENCE_MS 15000 /* Its gate may take 10 s */
+#define HOLD_MS_MIN       5000
 
 /* ---- Options ---- */
 
@@ -170,6 +171,12 @@ int rollout_put(struct cli *cli, struct tierkv_operation operation, const uint64
                                                                     present != NULL ? *present
                                                                     : row != NULL   ? row->revision
                                                                                     : 0);
+    if (code == CLI_OK && present != NULL && *present != (row != NULL ? row->revision : 0)) {
+        code =
+            cli_report(cli, call_fail(cli->client, TIERKV_CHANGED, "the key has another revision"));
+    }
+    changes.transients.n_kept =
+        !cli->wait && transient_kind(row) != NULL; /* The driver refuses that */
     code = code == CLI_OK ? rollout_write(&plan, NULL) : code;
     tierkv_row_free(row);
     plan_free(&plan);
@@ -180,6 +187,30 @@ int rollout_put(struct cli *cli, struct tierkv_operation operation, const uint64
 
 /* ---- The command ---- */
 
+struct outlook {
+    uint64_t left_s; /* Of the lease */
+    bool is_overtaken;
+};
+
+/* Neither is vital, so failures are ignored. */
+static struct outlook outlook_of(struct cli *cli, const char *prefix, const struct stage *stage)
+{
+    struct plan changes = {.copies_values = true};
+    struct outlook outlook = {0};
+    char *text = NULL;
+    json_t *lease = tierkv_lease_get(cli->client, stage->lease, &text) == 0
+                        ? row_json_load(text, strlen(text))
+                        : NULL;
+    outlook.left_s = (uint64_t)json_number_value(json_object_get(lease, "left"));
+    outlook.is_overtaken = stage_changes(cli, prefix, stage, &changes) == 0 &&
+                           call_txn(cli->client, changes.conditions, changes.n, NULL, 0, CALL_DRY,
+                                    NULL) == TIERKV_CHANGED;
+    plan_free(&changes);
+    json_decref(lease);
+    free(text);
+    return outlook;
+}
+
 static const char *state_of(const struct fleet_host *host, const json_t *plan)
 {
     return row_says(plan, "id", host->candidate)  ? "candidate"
@@ -188,7 +219,8 @@ static const char *state_of(const struct fleet_host *host, const json_t *plan)
                                                   : "base";
 }
 
-static void status_print(const char *prefix, const json_t *plan, const struct fleet *fleet)
+static void status_print(const char *prefix, const json_t *plan, const struct fleet *fleet,
+                         struct outlook outlook)
 {
     const json_t *steps = json_object_get(plan, "steps"),
                  *changes = json_object_get(plan, "changes");
@@ -204,7 +236,14 @@ static void status_print(const char *prefix, const json_t *plan, const struct fl
             cli_print_line(row_text(plan, *name), strlen(row_text(plan, *name)), SIZE_MAX);
         }
     }
-    putchar('\n');
+    printf("; it ends in %" PRIu64 " s%s\n", outlook.left_s,
+           steps == NULL ? ""
+           : outlook.left_s * 1000 + DRIVER_SILENCE_MS < row_number(plan, "ttl_ms")
+               ? ", since its driver is silent"
+               : " if its driver dies");
+    if (outlook.is_overtaken) {
+        puts("another client has changed one of its keys, so it cannot be promoted: abort it");
+    }
     for (const struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
         const char *state = state_of(host, plan),
                    *detail = strcmp(state, "failed") == 0 ? host->failure : host->health;
@@ -220,7 +259,7 @@ static void status_print(const char *prefix, const json_t *plan, const struct fl
     printf("%zu other host%s the base\n", n_base, n_base == 1 ? " has" : "s have");
 }
 
-static int status_json_print(json_t *plan, const struct fleet *fleet)
+static int status_json_print(json_t *plan, const struct fleet *fleet, struct outlook outlook)
 {
     json_t *hosts = json_array();
     for (const struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
@@ -231,7 +270,8 @@ static int status_json_print(json_t *plan, const struct fleet *fleet)
                                         row_says(plan, "id", host->rejected) ? host->failure : NULL,
                                         "silent", fleet_host_is_silent(host)));
     }
-    json_t *root = json_pack("{sO so}", "plan", plan, "hosts", hosts);
+    json_t *root = json_pack("{sO sI sb so}", "plan", plan, "left_s", (json_int_t)outlook.left_s,
+                             "overtaken", outlook.is_overtaken, "hosts", hosts);
     char *text = root != NULL ? cli_json_text(root) : NULL;
     const int code = text != NULL ? cli_print_text(text) : cli_no_memory();
     free(text);
@@ -247,12 +287,31 @@ static int status_run(struct cli *cli, const char *prefix, const struct stage *s
         fprintf(stderr, "tierkv: warning: %s does not answer, so hosts may be missing\n",
                 fleet.silent);
     }
+    const struct outlook outlook =
+        status == 0 ? outlook_of(cli, prefix, stage) : (struct outlook){0};
     if (status == 0 && !cli->json) {
-        status_print(prefix, stage->plan, &fleet);
+        status_print(prefix, stage->plan, &fleet, outlook);
     }
     const int code = status != 0 ? cli_report(cli, status)
-                     : cli->json ? status_json_print(stage->plan, &fleet)
+                     : cli->json ? status_json_print(stage->plan, &fleet, outlook)
                                  : cli_print_finish();
+    fleet_free(&fleet);
+    return code;
+}
+
+static int failures_refuse(struct cli *cli, const char *prefix, const struct stage *stage)
+{
+    struct fleet fleet = {.client = cli->client};
+    const int status = fleet_look_staged(&fleet, prefix);
+    size_t i = 0;
+    while (i < fleet.n && !row_says(stage->plan, "id", fleet.hosts[i].rejected)) {
+        i++;
+    }
+    if (i < fleet.n) {
+        fputs("tierkv: not promoted without --force: the change has failed on ", stderr);
+        fleet_host_print(stderr, &fleet.hosts[i], fleet.hosts[i].failure);
+    }
+    const int code = status != 0 ? cli_report(cli, status) : i < fleet.n ? CLI_NO : CLI_OK;
     fleet_free(&fleet);
     return code;
 }
@@ -264,6 +323,10 @@ static int promote_run(struct cli *cli, const char *prefix, const struct stage *
     if (row_number(stage->plan, "format") != STAGE_FORMAT) {
         fputs("tierkv: this tierkv does not know the format of that rollout\n", stderr);
         return CLI_FAILED;
+    }
+    const int code = cli->force ? CLI_OK : failures_refuse(cli, prefix, stage);
+    if (code != CLI_OK) {
+        return code;
     }
     identity_remarks_set(cli->client, row_text(stage->plan, "by"), row_text(stage->plan, "note"));
     identity_remarks_set(cli->client, cli_item(cli, "by"), cli_item(cli, "note"));

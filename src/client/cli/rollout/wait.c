@@ -21,13 +21,14 @@ static enum progress progress_of(const struct fleet_host *host, uint64_t revisio
                                                                   : PROGRESS_DONE;
 }
 
-/* A host that has restarted is judged by its new process. */
+/* A host that has restarted is judged by its new process. One that was silent from the start does not count. */
 static size_t hosts_count(struct fleet *fleet, uint64_t revision, enum progress progress)
 {
     size_t n = 0;
     for (size_t i = 0; i < fleet->n; i++) {
         struct fleet_host *host = &fleet->hosts[i];
-        host->notes.is_followed = !fleet_host_is_replaced(fleet, host);
+        host->notes.is_followed = host->notes.is_followed ? !fleet_host_is_replaced(fleet, host)
+                                                          : !fleet_host_is_silent(host);
         host->notes.has_applied |= progress_of(host, revision) == PROGRESS_DONE;
         n += host->notes.is_followed &&
              (host->notes.has_applied ? PROGRESS_DONE : progress_of(host, revision)) == progress;
@@ -87,7 +88,7 @@ int rollout_wait(const struct plan *plan, const struct rollout_options *options,
         fprintf(stderr, "tierkv: warning: %s does not answer, so hosts may be missing\n",
                 fleet.silent);
     }
-    if (code == CLI_OK && fleet.n == 0) {
+    if (code == CLI_OK && hosts_count(&fleet, UINT64_MAX, PROGRESS_PENDING) == 0) {
         fprintf(stderr, "tierkv: --wait: no sync, render or exec follows %s; nothing was written\n",
                 common);
         code = CLI_REFUSED;
