@@ -168,7 +168,7 @@ static const struct cli_option options[] = {
     {"force", 'f', NULL, KIND_FLAG, AT(force), "del erase",
      "With --prefix: do not ask about neighbouring folders."},
     {"force", 'f', NULL, KIND_FLAG, AT(force), "rollout",
-     "Promote even if a host has failed with the change."},
+     "Promote even if a chosen host is not healthy with the change."},
     {"folder", 0, "FOLDER", KIND_TEXT, AT(folder), "certificates",
      "Where the CA and all certificates are; else ./certificates."},
     {"days", 0, "N", KIND_NUMBER, AT(days), "certificates",

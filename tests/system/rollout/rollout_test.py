@@ -267,7 +267,7 @@ class Rollouts(unittest.TestCase):
     def test_silence_ends_a_rollout(self) -> None:
         # Each of these waits for seconds, so they run side by side.
         with ThreadPoolExecutor(8) as pool:
-            stories = (self.canary_is_cut_off, self.canary_restarts, self.gate_hangs)
+            stories = (self.canary_is_cut_off, self.canary_restarts, self.canary_is_gone, self.gate_hangs)
             for future in [pool.submit(self.driver_dies, n) for n in (0, 1, 2, 99)] + [
                     pool.submit(story) for story in stories]:
                 future.result()
@@ -311,6 +311,13 @@ class Rollouts(unittest.TestCase):
         wait(lambda: len(host.values()) == 3)
         self.tierkv(1, "failed on h0: --reload", "rollout", "promote", "force")
         self.tierkv(0, "1 key", "rollout", "promote", "force", "--force")
+
+    def canary_is_gone(self) -> None:
+        host, = self.fleet("gone", 1)
+        self.tierkv(0, "", "put", "gone/v", "new", "--hosts=h0")
+        host.process.terminate()
+        host.process.wait(WAIT_S_MAX)
+        self.tierkv(1, "a chosen host is gone", "rollout", "promote", "gone")
 
     def test_hosts_that_have_ended_or_follow_other_keys_are_told_apart(self) -> None:
         leaving = self.fleet("part/sub", 2)[0].process
@@ -388,13 +395,13 @@ class Rollouts(unittest.TestCase):
         self.assertEqual((chosen.values(), other.values()), (["old", "bad", "old", "good"], ["old", "good"]))
         self.tierkv(0, "why", "history", "manual/v")
         for value, action, code in (("a", "abort", 1), ("b", "promote", 0), ("c", "signal", 1)):
-            driver = self.start("put", "manual/v", value, "--rollout=100%", "--bake=1h")
+            driver = self.start("put", "manual/v", value, "--rollout=100%", "--bake=1h", "--json")
             wait(lambda: chosen.has(value))
             if action == "signal":
                 driver.terminate()
             else:
                 self.tierkv(0, "", "rollout", action, "manual")
-            self.finish(driver, code)
+            self.finish(driver, code, '"aborted":true' if code else '"revision":')
         wait(lambda: chosen.has("b"), seconds=20)  # Before the lease would end
 
     def test_a_host_that_ends_or_cannot_read_the_plan_has_the_base(self) -> None:

@@ -25,7 +25,7 @@ struct lookout {
     atomic_bool is_armed;
     _Atomic uint64_t change, answered_ms; /* Any thread may read these */
     uint64_t after;
-    char endpoint[ENDPOINT_BYTES_MAX]; /* Of the last poll */
+
     int status;
 };
 
@@ -35,8 +35,7 @@ static int poll_run(struct lookout *lookout, const char *query, uint64_t wait_ms
     char *target =
         endpoint_key_target(lookout->is_key ? "/watch?key=" : "/watch?prefix=", lookout->prefix,
                             strlen(lookout->prefix), query);
-    snprintf(lookout->endpoint, sizeof(lookout->endpoint), "%s",
-             lookout->client->endpoints.texts[lookout->client->cursor]);
+
     char *header = standing_header(lookout->standing, lookout->after);
     const struct call call = {
         .method = "GET", .target = target, .header = header, .wait_ms = wait_ms};
@@ -123,9 +122,9 @@ bool lookout_close(struct lookout *lookout, const struct cli *cli)
     if (lookout != NULL) {
         tierkv_client_cancel(lookout->client);
         thread_stop(&lookout->thread);
-        is_told = cli != NULL && *lookout->endpoint != '\0' &&
-                  lookout_tell(cli, lookout->endpoint, lookout->prefix, lookout->is_key,
-                               lookout->standing);
+        is_told = cli != NULL &&
+                  lookout_tell(cli, lookout->client->endpoints.texts[lookout->client->cursor],
+                               lookout->prefix, lookout->is_key, lookout->standing);
         tierkv_client_close(lookout->client);
         free(lookout);
     }

@@ -25,7 +25,6 @@
 #define GATE_MS         10000
 #define RETURN_MS       10000 /* For the hosts, after an abort */
 #define RETURN_PAUSE_MS 400
-#define FRESH_MS        3000 /* A host that has not polled for longer is no evidence of health */
 #define NAMED_MAX       20
 
 /* While it runs. Afterwards the outcome is an exit code. */
@@ -72,7 +71,7 @@ static bool is_eligible(const struct driver *driver, const struct fleet_host *ho
 {
     return host->notes.is_followed || has_candidate(driver, host) ||
            row_says(driver->stage.plan, "id", host->rejected) ||
-           (host->idle_ms < FRESH_MS && strcmp(host->health, "failing") != 0);
+           (host->idle_ms < FLEET_FRESH_MS && strcmp(host->health, "failing") != 0);
 }
 
 static size_t eligible_count(const struct driver *driver)
@@ -183,9 +182,8 @@ static bool hosts_judge(struct driver *driver, uint64_t ms, bool *ret_is_lost)
                              *notes->verdict != '\0' ? notes->verdict : host->failure);
         }
         n_chosen += notes->is_followed;
-        n_healthy += notes->is_followed && notes->verdict == NULL && has_candidate(driver, host) &&
-                     host->idle_ms < FRESH_MS &&
-                     (*host->health == '\0' || strcmp(host->health, "passing") == 0);
+        n_healthy += notes->is_followed && notes->verdict == NULL &&
+                     fleet_host_vouches(host, driver->stage.plan);
     }
     /* Tolerance must not let a step pass without any evidence. */
     *ret_is_lost = driver->n_failed > (tolerated.is_percent ? n_chosen * tolerated.number / 100
@@ -222,12 +220,14 @@ static bool gate_passes(struct driver *driver)
 
 /* ---- The end ---- */
 
-static size_t back_count(const struct driver *driver)
+/* Of the chosen hosts that are not silent: those that still have the candidate, or the others. */
+static size_t back_count(const struct driver *driver, bool are_back)
 {
     size_t n = 0;
     for (const struct fleet_host *host = driver->fleet.hosts;
          host < driver->fleet.hosts + driver->fleet.n; host++) {
-        n += host->notes.is_followed && !has_candidate(driver, host) && !fleet_host_is_silent(host);
+        n += host->notes.is_followed && has_candidate(driver, host) != are_back &&
+             !fleet_host_is_silent(host);
     }
     return n;
 }
@@ -264,10 +264,10 @@ static int return_await(struct driver *driver)
     do {
         supervisor_sleep(now_ms() + RETURN_PAUSE_MS);
     } while (fleet_look_staged(&driver->fleet, driver->prefix) == 0 &&
-             back_count(driver) < followed_count(driver, false) && now_ms() < until_ms);
+             back_count(driver, false) > 0 && now_ms() < until_ms);
     say(driver, "aborted; ");
     if (supervisor_end() < 0) {
-        say(driver, "%zu of %zu hosts are back; ", back_count(driver),
+        say(driver, "%zu of %zu hosts are back; ", back_count(driver, true),
             followed_count(driver, false));
     } else {
         say(driver, "the hosts are returning; ");
@@ -401,8 +401,9 @@ static int steps_run(struct driver *driver)
     while ((code = round_run(driver)) == RUNNING) {
         const bool is_cut_off = now_ms() - driver->renewed_ms >= TTL_MS;
         if (is_cut_off || supervisor_end() >= 0) {
-            return abort_for(driver, is_cut_off ? "the cluster does not answer"
+            code = abort_for(driver, is_cut_off ? "the cluster does not answer"
                                                 : "a signal ends the rollout");
+            break;
         }
         supervisor_sleep(now_ms() + LOOK_MS);
     }
@@ -586,7 +587,8 @@ static int hosts_check(struct driver *driver)
             if (!is_eligible(driver, host) && !fleet_host_is_replaced(&driver->fleet, host) &&
                 ++n_unhealthy <= NAMED_MAX) {
                 fleet_host_print(driver->out, host,
-                                 host->idle_ms < FRESH_MS ? "unhealthy already" : "silent already");
+                                 host->idle_ms < FLEET_FRESH_MS ? "unhealthy already"
+                                                                : "silent already");
             }
         }
         say(driver, "%zu %s part", n, n == 1 ? "host takes" : "hosts take");

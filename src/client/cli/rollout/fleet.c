@@ -182,6 +182,13 @@ void fleet_free(struct fleet *fleet)
     *fleet = (struct fleet){.client = fleet->client};
 }
 
+bool fleet_host_vouches(const struct fleet_host *host, const json_t *plan)
+{
+    return row_says(plan, "id", host->candidate) && !row_says(plan, "id", host->rejected) &&
+           host->idle_ms < FLEET_FRESH_MS &&
+           (*host->health == '\0' || strcmp(host->health, "passing") == 0);
+}
+
 bool fleet_host_is_replaced(const struct fleet *fleet, const struct fleet_host *host)
 {
     const struct fleet_host *other = host, *end = fleet->hosts + fleet->n;

@@ -7,6 +7,8 @@
 
 /* A host that has not polled for so long is silent. */
 #define FLEET_SILENCE_MS 10000
+/* After so long it is no evidence of health any more. */
+#define FLEET_FRESH_MS 3000
 
 struct fleet_host {
     char name[STANDING_HOST_BYTES_MAX + 1], run[17];
@@ -45,6 +47,8 @@ static inline bool fleet_host_is_silent(const struct fleet_host *host)
     return host->idle_ms >= FLEET_SILENCE_MS;
 }
 
+/* Whether the host has this plan's candidate, has polled just now, and passes its --health. */
+bool fleet_host_vouches(const struct fleet_host *host, const json_t *plan);
 /* Whether the host is silent, and another process reports under its name. */
 bool fleet_host_is_replaced(const struct fleet *fleet, const struct fleet_host *host);
 /* Prints "NAME: TEXT" as a line. Both come from the host. */

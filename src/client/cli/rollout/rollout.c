@@ -17,6 +17,7 @@
 #define STEP_TIMEOUT_MS   120000
 #define HOLD_MS           3600000
 #define DRIVER_SILENCE_MS 15000 /* Its gate may take 10 s */
+#define LOOK_MS           200
 #define HOLD_MS_MIN       5000
 
 /* ---- Options ---- */
@@ -213,10 +214,10 @@ static struct outlook outlook_of(struct cli *cli, const char *prefix, const stru
 
 static const char *state_of(const struct fleet_host *host, const json_t *plan)
 {
-    return row_says(plan, "id", host->candidate)  ? "candidate"
-           : row_says(plan, "id", host->rejected) ? "failed"
-           : stage_selects(plan, host->name)      ? "waiting"
-                                                  : "base";
+    return row_says(plan, "id", host->rejected)    ? "failed"
+           : row_says(plan, "id", host->candidate) ? "candidate"
+           : stage_selects(plan, host->name)       ? "waiting"
+                                                   : "base";
 }
 
 static void status_print(const char *prefix, const json_t *plan, const struct fleet *fleet,
@@ -248,8 +249,9 @@ static void status_print(const char *prefix, const json_t *plan, const struct fl
         const char *state = state_of(host, plan),
                    *detail = strcmp(state, "failed") == 0 ? host->failure : host->health;
         char text[256];
-        snprintf(text, sizeof(text), "%s%s%s%s", state, *detail != '\0' ? ", " : "", detail,
-                 fleet_host_is_silent(host) ? ", silent" : "");
+        snprintf(text, sizeof(text), "%s%s%s%s%s", state, *detail != '\0' ? ", " : "", detail,
+                 fleet_host_is_silent(host) ? ", silent" : "",
+                 host->is_unaffected ? ", but its output has not changed" : "");
         if (strcmp(state, "base") == 0) {
             n_base++;
         } else {
@@ -299,19 +301,62 @@ static int status_run(struct cli *cli, const char *prefix, const struct stage *s
     return code;
 }
 
-static int failures_refuse(struct cli *cli, const char *prefix, const struct stage *stage)
+/* Returns a chosen host that does not vouch for the change, by preference one that has failed. NULL: there is none. */
+static const struct fleet_host *doubter_find(const struct fleet *fleet, const json_t *plan)
 {
+    const struct fleet_host *found = NULL;
+    for (const struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
+        if (row_says(plan, "id", host->rejected)) {
+            return host;
+        }
+        const bool has_abstained =
+            !row_says(plan, "id", host->candidate) &&
+            (fleet_host_is_silent(host) || strcmp(host->health, "failing") == 0);
+        if (stage_selects(plan, host->name) && !has_abstained && !fleet_host_vouches(host, plan) &&
+            !fleet_host_is_replaced(fleet, host)) {
+            found = host;
+        }
+    }
+    return found;
+}
+
+static size_t vouchers_count(const struct fleet *fleet, const json_t *plan)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < fleet->n; i++) {
+        n += fleet_host_vouches(&fleet->hosts[i], plan);
+    }
+    return n;
+}
+
+/* As for a driver, missing evidence does not pass. A host may just be about to give it. */
+static int evidence_await(struct cli *cli, const char *prefix, const json_t *plan)
+{
+    const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + FLEET_SILENCE_MS;
+    const size_t n_needed = number_most(json_array_size(json_object_get(plan, "hosts")), 1);
     struct fleet fleet = {.client = cli->client};
-    const int status = fleet_look_staged(&fleet, prefix);
-    size_t i = 0;
-    while (i < fleet.n && !row_says(stage->plan, "id", fleet.hosts[i].rejected)) {
-        i++;
+    int code = -1;
+    while (code < 0) {
+        const int status = fleet_look_staged(&fleet, prefix);
+        const struct fleet_host *doubter = doubter_find(&fleet, plan);
+        const bool has_failed = doubter != NULL && row_says(plan, "id", doubter->rejected);
+        if (status != 0 || (doubter == NULL && vouchers_count(&fleet, plan) >= n_needed)) {
+            code = status != 0 ? cli_report(cli, status) : CLI_OK;
+        } else if (has_failed || cli_now_ms(CLOCK_MONOTONIC) >= until_ms) {
+            fprintf(stderr, "tierkv: not promoted without --force: %s",
+                    has_failed        ? "the change has failed on "
+                    : doubter != NULL ? ""
+                                      : "a chosen host is gone or unhealthy\n");
+            if (doubter != NULL) {
+                fleet_host_print(stderr, doubter,
+                                 has_failed ? doubter->failure
+                                            : "it is not healthy with the change");
+            }
+            code = CLI_NO;
+        } else {
+            call_sleep(cli->client, LOOK_MS);
+        }
     }
-    if (i < fleet.n) {
-        fputs("tierkv: not promoted without --force: the change has failed on ", stderr);
-        fleet_host_print(stderr, &fleet.hosts[i], fleet.hosts[i].failure);
-    }
-    const int code = status != 0 ? cli_report(cli, status) : i < fleet.n ? CLI_NO : CLI_OK;
     fleet_free(&fleet);
     return code;
 }
@@ -324,7 +369,9 @@ static int promote_run(struct cli *cli, const char *prefix, const struct stage *
         fputs("tierkv: this tierkv does not know the format of that rollout\n", stderr);
         return CLI_FAILED;
     }
-    const int code = cli->force ? CLI_OK : failures_refuse(cli, prefix, stage);
+    const int code = cli->force || outlook_of(cli, prefix, stage).is_overtaken
+                         ? CLI_OK
+                         : evidence_await(cli, prefix, stage->plan);
     if (code != CLI_OK) {
         return code;
     }
