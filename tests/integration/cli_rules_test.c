@@ -318,6 +318,50 @@ static void a_schema_guards_the_settings_of_a_split_file(void **state)
            "sc/http/port at /http/port");
 }
 
+/* Puts with tierkv keep a key's hint, and those in Consul's API drop it. */
+static void an_accepted_put_renders_a_file_that_fits(void **state)
+{
+    expect(
+        "echo "
+        "'{\"required\":[\"s\"],\"properties\":{\"s\":{\"type\":\"string\"},\"n\":{\"type\":["
+        "\"integer\",\"null\"]},"
+        "\"b\":{\"type\":\"boolean\"},\"l\":{\"type\":\"array\",\"items\":{\"type\":\"string\"}},"
+        "\"m\":{\"additionalProperties\":{\"type\":\"string\"}}}}' >ty.json;"
+        "t rule set ty/ --format yaml --schema ty.json;"
+        "t rule set 'tz/*.yaml' --format yaml --schema ty.json;"
+        "echo '{s: \"1\", n: ~, b: True, l: [a], m: {a: no}}' >ty.yaml;"
+        "t import ty.yaml --into ty/; t put ty/m/pin 123456; t put ty/m/k8s.io/name 1.0;"
+        "t import ty.yaml --into ty/; t export ty/ --format yaml",
+        0, "a: no\n  \"k8s.io/name\": \"1.0\"\n  pin: \"123456\"");
+    expect("RANDOM=63; echo seed 63; keys=(s n b l m/a m/new m/x/y); n=0;"
+           "values=(42 2.0 1e3 090 0x10 TRUE true '' '~' null '[1]' '[\"a\", \"c\"]' '[\"a\",]' {} "
+           "no);"
+           "for i in {1..80}; do k=ty/${keys[RANDOM%7]} v=${values[RANDOM%15]};"
+           " if ((RANDOM%2)); then t put $k \"$v\"; else curl -sf -X PUT -d \"$v\""
+           " -H \"Authorization: Bearer $(<root.token)\" $TIERKV_ENDPOINTS/v1/kv/$k;"
+           " fi &>/dev/null || continue; echo \"$k=$v\"; n=$((n+1));"
+           " t render ty/ --to out.yaml; t check tz/a.yaml out.yaml; done; test $n -gt 25",
+           0, "");
+}
+
+static void a_refused_import_names_the_root_the_document_and_a_way_for_overlays(void **state)
+{
+    expect("echo '{\"required\":[\"a\"],\"properties\":{\"a\":{\"type\":\"integer\"}}}' >ov.json;"
+           "t rule set ov/ --format yaml --schema ov.json; echo 'a: 1' >ov.yaml;"
+           "t import ov.yaml --into ov/prod/",
+           4, "the schema's root is 'ov/'");
+    expect("printf 'a: 1\\n---\\na: x' >ov.yaml; t import ov.yaml --into ov/", 4,
+           "(in document 2)");
+    expect("echo 'b: 2x' >ov.yaml; t import ov.yaml --into ov/", 4, "only overlays another");
+    expect("t import ov.yaml --into ow/; t render ow/ --to merged.yaml;"
+           "no 4 t check ov/app.yaml merged.yaml; t put ov/a 1;"
+           "t render ov/ ow/ --to merged.yaml; t check ov/app.yaml merged.yaml;"
+           "test -z \"$(t export ow/ --format json 2>&1 >/dev/null)\"",
+           0, "");
+    expect("echo 'a: !reference [b]' >ov.yaml; t import ov.yaml --into ow/ || true", 0,
+           "store the file as one value");
+}
+
 static void a_schema_keeps_its_digits_and_needs_no_room_for_annotations(void **state)
 {
     expect("echo "
@@ -466,6 +510,8 @@ int main(void)
         cmocka_unit_test(a_lock_says_why_it_waits),
         cmocka_unit_test(a_split_document_is_held_against_the_rule_for_its_file),
         cmocka_unit_test(a_schema_guards_the_settings_of_a_split_file),
+        cmocka_unit_test(an_accepted_put_renders_a_file_that_fits),
+        cmocka_unit_test(a_refused_import_names_the_root_the_document_and_a_way_for_overlays),
         cmocka_unit_test(a_schema_keeps_its_digits_and_needs_no_room_for_annotations),
         cmocka_unit_test(local_files_of_a_schema_are_bundled),
         cmocka_unit_test(what_checks_nothing_or_stops_other_parsers_gets_a_warning),

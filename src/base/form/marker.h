@@ -21,10 +21,9 @@ struct form_key {
 };
 
 /* An import of a file leaves a format hint in the flags of each setting. Its two layouts begin with these marks, and
- * end with the bit of a string that looks like something else. */
+ * end with the bits of SHAPE_QUOTED and SHAPE_BARE. Only the wide one has SHAPE_REFERENCES. */
 #define FORM_HINT_WIDE   (UINT64_C(0x6b) << 46)
 #define FORM_HINT_FORMER (UINT64_C(0x544b) << 32)
-#define FORM_HINT_QUOTED 1u
 
 static inline bool form_key_has_hint(const struct form_key *key)
 {

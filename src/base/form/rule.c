@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <strings.h>
 
-#define SCALAR_BYTES_MAX 300 /* A longer text is a string */
+#define BARE_BYTES_MAX 1000 /* A file has a longer word in quotes */
 
 /* ---- Documents ---- */
 
@@ -140,6 +140,43 @@ static bool is_whole_document(const struct form_rule *rule, const struct form_ke
     return is_whole;
 }
 
+/* Whether the value is one line that nobody has meant as an object, and the schema is about objects. */
+static bool is_plain_value(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    const size_t n = key->value_len;
+    const bool is_plain =
+        n > 0 && memchr(key->value, '\n', n - 1) == NULL &&
+        spelling_describes(&(struct walk){.tree = &tree}, rule->schema->root, NULL, NULL) &&
+        !document_fits(rule, key, &tree) && !is_web_page(key->value, n) &&
+        (tree_is_flat(&tree)
+             ? memchr(key->value, '=', n) == NULL && memmem(key->value, n, ": ", 2) == NULL
+             : tree.fault->has_pointer && tree.open[0].kind != TREE_OBJECT);
+
+    tree_free(&tree);
+    return is_plain;
+}
+
+/* As feature/x, feature.x in .properties, or FEATURE in .env. Other paths may well be the names of documents. */
+static bool looks_like_setting(const struct form_rule *rule, const struct tree_node *path)
+{
+    const char *dot = memrchr(path->name, '.', path->name_len);
+    char extension[16] = "";
+    bool has_small = false;
+
+    if (dot != NULL) {
+        snprintf(extension, sizeof(extension), "%.*s", (int)(path->name + path->name_len - dot - 1),
+                 dot + 1);
+    }
+    for (size_t i = 0; i < path->name_len; i++) {
+        has_small = has_small || (path->name[i] >= 'a' && path->name[i] <= 'z');
+    }
+    return form_syntax_named(extension) == FORM_NONE && strcmp(extension, "yml") != 0 &&
+           (rule->syntax == FORM_ENV          ? !has_small
+            : rule->syntax == FORM_PROPERTIES ? dot != NULL
+                                              : memchr(path->name, '/', path->name_len) != NULL);
+}
+
 bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *key)
 {
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
@@ -156,7 +193,8 @@ bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *k
     }
     const bool is_named = spelling_describes(&walk, rule->schema->root, names_path, &path);
     pattern_matcher_free(walk.matcher);
-    return is_named && (is_for_files || !is_whole_document(rule, key));
+    return is_named ? is_for_files || !is_whole_document(rule, key)
+                    : !is_for_files && looks_like_setting(rule, &path) && is_plain_value(rule, key);
 }
 
 /* ---- Settings ---- */
@@ -182,9 +220,22 @@ static void path_split(struct path *path, struct tree_node whole, bool is_flat)
     } while (slash != NULL);
 }
 
+static uint32_t inner_slashes_find(const struct path *path)
+{
+    uint32_t bits = 0;
+
+    for (size_t i = 1; i <= path->n; i++) {
+        bits <<= 1;
+        for (size_t at = 0; at < path->nodes[i].name_len; at++) {
+            bits = path->nodes[i].name[at] == '/' ? bits << 1 | 1 : bits;
+        }
+    }
+    return bits;
+}
+
 /* A schema that wants no object after some name may want a longer name, such as kubernetes.io/name. */
 static bool path_fits(struct walk *walk, const struct schema *schema, struct path path,
-                      struct tree_node value)
+                      struct tree_node value, uint32_t *ret_inner_slashes)
 {
     const size_t n_trials = walk->n_trials;
     bool fits = false;
@@ -208,57 +259,104 @@ static bool path_fits(struct walk *walk, const struct schema *schema, struct pat
         }
     }
     walk->n_trials = n_trials;
+    if (fits) {
+        *ret_inner_slashes = inner_slashes_find(&path);
+    }
     return fits;
 }
 
-/* Reads the text as what an import makes such a text of: an array, {} or a scalar. False: it is only a string. */
-static bool typed_read(struct tree *tree, const char *text, size_t n, struct tree_node *ret_node)
+static bool has_shape(const struct form_key *key, uint32_t shape)
 {
-    const bool is_json = text_begins(text, n, "[") || (n == 2 && text_begins(text, n, "{}"));
-    size_t plain = 0;
+    return form_key_has_hint(key) && (key->flags & shape) != 0;
+}
 
-    while (plain < n && text[plain] != '\0' &&
-           strchr(SYNTAX_DIGITS SYNTAX_LETTERS "+-.~", text[plain]) != NULL) {
-        plain++;
+/* Reads the text as what a file can have without quotes: JSON other than a string or an object with members. Forms
+ * of YAML such as TRUE or 0x10 need the hint of an import, and JSON lacks such numbers. False: it is only a string. */
+static bool typed_read(struct tree *tree, const struct form_key *key,
+                       const struct tree_node *string, struct tree_node *ret_node)
+{
+    const char *text = string->text;
+    const size_t n = string->n;
+    const bool is_nested = text_begins(text, n, "[") || (n == 2 && text_begins(text, n, "{}"));
+    bool is_yaml = !is_nested && has_shape(key, SHAPE_BARE) && n <= BARE_BYTES_MAX;
+
+    for (size_t i = 0; !is_nested && i < n; i++) {
+        if (text[i] == '\0' || strchr(SYNTAX_DIGITS SYNTAX_LETTERS "+-.~", text[i]) == NULL) {
+            return false;
+        }
+        is_yaml =
+            is_yaml && (tree->syntax == FORM_YAML || strchr(SYNTAX_DIGITS ".", text[i]) == NULL);
     }
-    if (tree_is_flat(tree) || (!is_json && (plain < n || n > SCALAR_BYTES_MAX)) ||
-        text_begins(text, n, "--") || text_begins(text, n, "..") ||
-        !(is_json ? tree_read_json(tree, text, n) : tree_read_text(tree, text, n))) {
+    if (tree_is_flat(tree) || text_begins(text, n, "--") || text_begins(text, n, "..") ||
+        !(is_yaml ? tree_read_yaml : tree_read_json)(tree, text, n)) {
         return false;
     }
     *ret_node = tree->open[0];
-    return is_json || ret_node->kind < TREE_STRING;
+    return is_nested || ret_node->kind < TREE_STRING;
 }
 
+/* The one judgement of a setting's type. `ret_reading` NULL: only the verdict is needed. */
 static bool setting_fits(const struct form_rule *rule, const struct form_key *key,
-                         struct walk *walk)
+                         struct walk *walk, struct form_reading *ret_reading)
 {
     struct tree *tree = walk->tree;
+    const struct schema *root = rule->schema->root;
     const char *text = key->value_len > 0 ? key->value : "";
     const size_t n = key->value_len;
+    const bool refers =
+        key->flags >> 46 == FORM_HINT_WIDE >> 46 && has_shape(key, SHAPE_REFERENCES);
     const struct tree_node string = {.kind = TREE_STRING,
                                      .text = text,
                                      .n = (uint32_t)n,
+                                     .is_text = rule->syntax == FORM_ENV && !refers,
                                      .also = tree_is_flat(tree) ? tree_other_kind(text, n) : 0};
     struct tree_node whole = {.name = ""}, typed;
+    struct form_reading reading = {.type = FORM_AS_STRING};
     struct path path;
+    bool fits;
 
     if (utf8_prefix(text, n) < n) {
         return tree_fail(tree, 0, 0, "a setting must be UTF-8");
     }
     (void)path_find(rule, key, &whole);
     path_split(&path, whole, tree_is_flat(tree));
-    if (!typed_read(tree, text, n, &typed)) {
-        return !tree->is_out_of_memory && path_fits(walk, rule->schema->root, path, string);
+    if (!typed_read(tree, key, &string, &typed)) {
+        /* A bare word such as no stays bare. */
+        reading.type = text_begins(text, n, "[") ? FORM_AS_STRING : FORM_AS_USUAL;
+        fits =
+            !tree->is_out_of_memory && path_fits(walk, root, path, string, &reading.inner_slashes);
+    } else if ((fits = path_fits(walk, root, path, typed, &reading.inner_slashes))) {
+        uint32_t slashes = 0;
+        walk->n_trials++;
+        reading.type = ret_reading != NULL && path_fits(walk, root, path, string, &slashes) &&
+                               slashes == reading.inner_slashes
+                           ? FORM_AS_USUAL
+                           : FORM_AS_TYPED;
+    } else {
+        /* 0 must not pass as a string where it is too small a number. */
+        const bool may_be_string = has_shape(key, SHAPE_QUOTED) ||
+                                   (walk->miss.kind != MISS_OTHER && walk->miss.depth <= path.n);
+        walk->n_trials++;
+        fits = may_be_string && path_fits(walk, root, path, string, &reading.inner_slashes);
     }
-    if (path_fits(walk, rule->schema->root, path, typed)) {
-        return true;
+    if (fits && ret_reading != NULL) {
+        *ret_reading = reading;
     }
-    /* 0 must not pass as a string where it is too small a number. */
-    const bool may_be_string = (form_key_has_hint(key) && (key->flags & FORM_HINT_QUOTED) != 0) ||
-                               (walk->miss.kind != MISS_OTHER && walk->miss.depth <= path.n);
-    walk->n_trials++;
-    return may_be_string && path_fits(walk, rule->schema->root, path, string);
+    return fits;
+}
+
+struct form_reading form_rule_reading(const struct form_rule *rule, const struct form_key *key)
+{
+    struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
+    struct walk walk = {.tree = &tree};
+    struct form_reading reading = {0};
+
+    if (!tree_is_flat(&tree) && form_rule_is_setting(rule, key)) {
+        (void)setting_fits(rule, key, &walk, &reading);
+    }
+    pattern_matcher_free(walk.matcher);
+    tree_free(&tree);
+    return reading;
 }
 
 enum form_result form_rule_check(const struct form_rule *rule, const struct form_key *key,
@@ -266,19 +364,19 @@ enum form_result form_rule_check(const struct form_rule *rule, const struct form
 {
     struct tree tree = {.fault = ret_fault, .syntax = rule->syntax, .is_former = rule->is_former};
     struct walk walk = {.tree = &tree};
+    const bool is_setting = form_rule_is_setting(rule, key);
     const bool is_document =
         *rule->suffix != '\0' ? has_suffix(rule, key) : !form_key_is_marker(key);
-    const bool fits = form_rule_is_setting(rule, key)
-                          ? setting_fits(rule, key, &walk)
-                          : !is_document || document_fits(rule, key, &tree);
+    const bool fits = is_setting ? setting_fits(rule, key, &walk, NULL)
+                                 : !is_document || document_fits(rule, key, &tree);
 
     /* One plain value in place of a document was probably meant as a setting. */
-    if (!fits && ret_fault->has_pointer && tree.n_open == 1 && tree.open[0].kind < TREE_ARRAY &&
-        *rule->suffix == '\0' && !rule->is_former && !form_rule_is_setting(rule, key) &&
-        spelling_describes(&walk, rule->schema->root, NULL, NULL)) {
-        const size_t n = strlen(ret_fault->message);
-        snprintf(ret_fault->message + n, sizeof(ret_fault->message) - n,
-                 "; the schema names no such setting, so the value counts as a document");
+    if (!fits && !is_setting && *rule->suffix == '\0' && !rule->is_former && rule->schema != NULL &&
+        is_plain_value(rule, key)) {
+        const struct form_fault cause = *ret_fault;
+        snprintf(ret_fault->message, sizeof(ret_fault->message),
+                 "the schema names no such setting, so the value counts as a document: %.180s",
+                 cause.message);
     }
     pattern_matcher_free(walk.matcher);
     tree_free(&tree);

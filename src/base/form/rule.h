@@ -20,6 +20,16 @@ size_t form_rule_folder(const struct form_rule *rule, const char *key, size_t ke
 bool form_rule_may_name(const char *schema, const char *path, size_t n);
 bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *key);
 
+/* How a file must write a setting, so that it fits. */
+struct form_reading {
+    enum { FORM_AS_USUAL, FORM_AS_STRING, FORM_AS_TYPED } type;
+    uint32_t
+        inner_slashes; /* A bit for each slash from the key's end backwards: it opens no level */
+};
+
+/* The reading by which form_rule_check() accepts the key. Zeros if it is no setting of JSON or YAML, or is broken. */
+struct form_reading form_rule_reading(const struct form_rule *rule, const struct form_key *key);
+
 /* The key begins with the rule's prefix. One that is neither a document nor a setting fits. */
 enum form_result form_rule_check(const struct form_rule *rule, const struct form_key *key,
                                  struct form_fault *ret_fault);

@@ -50,6 +50,12 @@ static inline const struct clause *clause_find(const struct schema *schema, enum
     return clause;
 }
 
+static inline bool clause_is_about_members(const struct clause *clause)
+{
+    return clause->keyword >= KEYWORD_PROPERTIES &&
+           clause->keyword <= KEYWORD_ADDITIONAL_PROPERTIES;
+}
+
 /* Fills in `schema`, whose tree has been read. */
 bool schema_compile(struct form_schema *schema);
 /* Whether each document of the tree fits. */

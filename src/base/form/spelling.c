@@ -24,8 +24,7 @@ bool spelling_describes(struct walk *walk, const struct schema *schema,
         const bool stays = keyword == KEYWORD_REF || keyword == KEYWORD_THEN ||
                            keyword == KEYWORD_ELSE ||
                            (keyword >= KEYWORD_ALL_OF && keyword <= KEYWORD_ONE_OF);
-        does = keyword >= KEYWORD_PROPERTIES && keyword <= KEYWORD_ADDITIONAL_PROPERTIES &&
-               (test == NULL || test(walk, clause, member));
+        does = test != NULL ? test(walk, clause, member) : clause_is_about_members(clause);
         for (size_t i = 0; stays && i < clause->n_schemas && !does; i++) {
             does = spelling_describes(walk, clause->schemas[i], test, member);
         }
@@ -56,7 +55,7 @@ const struct tree_node *spelling_section(struct walk *walk, const struct clause 
 
 bool spelling_is_placeholder(const struct tree_node *node, struct tree_node *ret_default)
 {
-    if (node->kind != TREE_STRING || !text_begins(node->text, node->n, "${") ||
+    if (node->kind != TREE_STRING || node->is_text || !text_begins(node->text, node->n, "${") ||
         node->text[node->n - 1] != '}') {
         return false;
     }

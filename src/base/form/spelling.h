@@ -11,7 +11,8 @@ static inline bool spelling_parts_at(const struct tree_node *member, size_t n)
     return n < member->name_len && (member->name[n] == '.' || member->name[n] == '/');
 }
 
-/* Whether the schema, or one that applies to the same value, has a keyword about members that `test` accepts. */
+/* Whether the schema, or one that applies to the same value, has a keyword that `test` accepts. NULL accepts
+ * those about members. */
 bool spelling_describes(struct walk *walk, const struct schema *schema,
                         bool (*test)(struct walk *walk, const struct clause *clause,
                                      const struct tree_node *member),

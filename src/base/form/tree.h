@@ -37,7 +37,9 @@ struct tree_node {
     uint32_t n_nodes;      /* Itself and all below */
     uint8_t kind, height;
     uint8_t also; /* A string of a syntax without types may also be a number or a boolean; else 0 */
-    bool is_part; /* An object that stands for one step of a path. Its other members are unknown */
+    bool is_text; /* A string of .env whose $ refers to nothing */
+    bool
+        is_part; /* An object or array that stands for one step of a path. Its other members are unknown */
     bool
         is_inherited; /* From a merge key: it yields to the object's own members, and to earlier ones */
 };

@@ -1,7 +1,9 @@
 /* See schema.h. The first misfit ends the walk. Messages show what the schema asks for, and of the value only its
  * type. */
+#include "base/form/nesting.h"
 #include "base/form/spelling.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -48,6 +50,20 @@ static bool is_partial(const struct walk *walk, const struct spot *spot)
     return spot == NULL;
 }
 
+/* A cause that the user may not see in a string. */
+static const char *remark_on(const struct walk *walk, const struct tree_node *node)
+{
+    if (walk->n_trials > 0 || node->kind != TREE_STRING || node->n == 0) {
+        return "";
+    }
+    if (isspace((unsigned char)node->text[node->n - 1])) {
+        return "; the value ends with white space, such as a newline";
+    }
+    return walk->tree->syntax == FORM_JSON || memmem(node->text, node->n, "${", 2) == NULL ? ""
+           : node->is_text ? "; its ${...} is plain text here, as in single quotes"
+                           : "; the value has a reference ${...}, which the check cannot expand";
+}
+
 /* Not inlined, so that its buffer is no part of the recursion. */
 __attribute__((noinline)) static bool type_fail(struct walk *walk, unsigned types,
                                                 const struct spot *spot)
@@ -60,16 +76,37 @@ __attribute__((noinline)) static bool type_fail(struct walk *walk, unsigned type
                                   keyword_type_names[i]);
         }
     }
-    walk_fail(walk, spot, "must have the type %s, not %s", names,
-              keyword_type_names[spot->node->kind]);
+    walk_fail(walk, spot, "must have the type %s, not %s%s", names,
+              keyword_type_names[spot->node->kind], remark_on(walk, spot->node));
     walk->miss.kind = MISS_TYPE;
     walk->miss.types = types;
     return false;
 }
 
-static bool constant_fail(struct walk *walk, const struct spot *spot, const char *message)
+/* Lists as many of the values as are short. Not inlined, as above. */
+__attribute__((noinline)) static bool constant_fail(struct walk *walk, const struct spot *spot,
+                                                    const char *message,
+                                                    const struct tree_node *values, size_t n_values)
 {
-    walk_fail(walk, spot, "%s", message);
+    char list[SHOWN_BYTES_MAX + sizeof(", ...")] = "";
+
+    for (size_t i = 0, n = 0; walk->n_trials == 0 && i < n_values; i++) {
+        const struct tree_node *value = &values[i];
+        const char *quote = value->kind == TREE_STRING ? "\"" : "", *comma = i > 0 ? "," : ":";
+        const char *word = value->kind == TREE_NULL      ? "null"
+                           : value->kind == TREE_BOOLEAN ? (value->n != 0 ? "true" : "false")
+                           : value->kind == TREE_ARRAY   ? "[...]"
+                           : value->kind == TREE_OBJECT  ? "{...}"
+                                                         : NULL;
+        const size_t len = word != NULL ? strlen(word) : value->n;
+        if (n + len + strlen(", \"\"") > SHOWN_BYTES_MAX) {
+            snprintf(list + n, sizeof(list) - n, "%s ...", comma);
+            break;
+        }
+        n += (size_t)snprintf(list + n, sizeof(list) - n, "%s %s%.*s%s", comma, quote, (int)len,
+                              word != NULL ? word : value->text, quote);
+    }
+    walk_fail(walk, spot, "%s%s%s", message, list, remark_on(walk, spot->node));
     walk->miss.kind = MISS_CONSTANT;
     return false;
 }
@@ -88,9 +125,7 @@ static bool type_fits(struct walk *walk, unsigned types, const struct spot *spot
             return true;
         }
     }
-    /* Spring reads a.b=1,2 as a list. */
-    return (walk->is_dotted && node->kind == TREE_STRING && (types & KIND(ARRAY)) != 0) ||
-           type_fail(walk, types, spot);
+    return type_fail(walk, types, spot);
 }
 
 static bool enum_fits(struct walk *walk, const struct clause *clause, const struct spot *spot)
@@ -104,7 +139,8 @@ static bool enum_fits(struct walk *walk, const struct clause *clause, const stru
         low = order > 0 ? middle + 1 : low;
         high = order < 0 ? middle : high;
     }
-    return constant_fail(walk, spot, "must be one of the values of enum");
+    return constant_fail(walk, spot, "must be one of the values of enum", clause->value->members,
+                         clause->value->n);
 }
 
 static bool number_fits(struct walk *walk, const struct clause *clause, const struct spot *spot)
@@ -166,6 +202,9 @@ static bool items_fit(struct walk *walk, const struct schema *schema, const stru
     const bool is_tuple = items != NULL && items->value->kind == TREE_ARRAY;
     size_t i = 0, end = array->node->n;
 
+    if (is_tuple && array->node->is_part) {
+        return true;
+    }
     if (clause != items) {
         i = is_tuple ? items->n_schemas : end;
     } else if (is_tuple && items->n_schemas < end) {
@@ -199,7 +238,7 @@ static const struct tree_node *member_find(struct walk *walk, const struct tree_
 
 static bool has_dotted_names(const struct walk *walk)
 {
-    return tree_may_be_of_spring(walk->tree) && !walk->is_strict;
+    return tree_may_be_of_spring(walk->tree) && (!walk->is_strict || walk->is_dotted);
 }
 
 /* A flat document has the object `server` if it has server.port. */
@@ -210,7 +249,9 @@ static bool has_section(struct walk *walk, const struct tree_node *object,
 
     for (size_t i = 0; i < n; i++) {
         const struct tree_node *member = &object->members[i];
-        if (spelling_parts_at(member, name->n) && memcmp(member->name, name->text, name->n) == 0) {
+        if ((spelling_parts_at(member, name->n) ||
+             (name->n < member->name_len && member->name[name->n] == '[')) &&
+            memcmp(member->name, name->text, name->n) == 0) {
             walk->guesses++;
             return walk_spend(walk, i / WALK_STEP_BYTES);
         }
@@ -323,8 +364,7 @@ static bool other_properties_fit(struct walk *walk, const struct schema *schema,
     const struct clause *named = clause_find(schema, KEYWORD_PROPERTIES);
     const struct clause *matched = clause_find(schema, KEYWORD_PATTERN_PROPERTIES);
     /* Most readers of YAML know no dotted names, so there one does not stand for a known name. */
-    const bool has_sections =
-        named != NULL && has_dotted_names(walk) && (tree_is_flat(walk->tree) || walk->is_dotted);
+    const bool has_sections = named != NULL && walk->is_dotted;
 
     for (size_t i = 0; i < object->node->n; i++) {
         const struct spot member = spot_member(object, i);
@@ -442,7 +482,7 @@ static bool clause_fits(struct walk *walk, const struct schema *schema, const st
         return type_fits(walk, clause->types, spot);
     case KEYWORD_CONST:
         return walk_order(walk, spot->node, clause->value) == 0 ||
-               constant_fail(walk, spot, "must equal the value of const");
+               constant_fail(walk, spot, "must equal the value of const", clause->value, 1);
     case KEYWORD_ENUM:
         return enum_fits(walk, clause, spot);
     case KEYWORD_MINIMUM ... KEYWORD_MULTIPLE_OF:
@@ -457,8 +497,8 @@ static bool clause_fits(struct walk *walk, const struct schema *schema, const st
         return count_fits(walk, clause, spot, false);
     case KEYWORD_PATTERN:
         return pattern_matches(clause->patterns[0], walk, spot->node->text, spot->node->n) ||
-               walk_fail(walk, spot, "must match the pattern %.*s",
-                         SHOWN(clause->value->text, clause->value->n));
+               walk_fail(walk, spot, "must match the pattern %.*s%s",
+                         SHOWN(clause->value->text, clause->value->n), remark_on(walk, spot->node));
     case KEYWORD_ITEMS:
     case KEYWORD_ADDITIONAL_ITEMS:
         return items_fit(walk, schema, clause, spot);
@@ -528,7 +568,7 @@ __attribute__((noinline)) static bool placeholder_judge(struct walk *walk,
     }
     walk->guesses += GUESS_BLIND;
     value.also = tree_other_kind(value.text, value.n);
-    if (value.n == 0 || tries(walk, schema, &copy)) {
+    if (value.n == 0 || (walk->tree->syntax != FORM_ENV && tries(walk, schema, &copy))) {
         return true;
     }
     if (*value.text == '-') { /* ${A:-1} is -1 to Spring, and 1 to a shell */
@@ -542,11 +582,48 @@ __attribute__((noinline)) static bool placeholder_judge(struct walk *walk,
     return true;
 }
 
-/* What a part of an object cannot decide. */
+/* For a keyword about the members of an object in .properties. Not inlined, so that its copies are no part of each
+ * level of the recursion. */
+__attribute__((noinline)) static bool grouped_fits(struct walk *walk, const struct schema *schema,
+                                                   const struct clause *clause,
+                                                   const struct spot *spot)
+{
+    struct tree room = {.fault = walk->tree->fault};
+    struct tree_node object = *spot->node;
+    const bool is_dotted = walk->is_dotted;
+    bool result = nesting_group(walk, schema, &room, &object);
+
+    walk->is_dotted = true;
+    for (; result && clause != NULL && clause_is_about_members(clause); clause = clause->next) {
+        result = clause_fits(walk, schema, clause, &(struct spot){&object, spot->parent});
+    }
+    walk->is_dotted = is_dotted;
+    tree_free(&room);
+    return result;
+}
+
+/* Judges a string that stands for a list or null. False: it is no such one. Not inlined, as above. */
+__attribute__((noinline)) static bool list_judge(struct walk *walk, const struct schema *schema,
+                                                 const struct spot *spot, bool *ret_fits)
+{
+    struct tree room = {.fault = &(struct form_fault){0}};
+    struct tree_node value = *spot->node;
+    const bool is_split = nesting_split(walk, schema, &room, &value);
+
+    if (is_split) {
+        walk->guesses++;
+        *ret_fits = fits(walk, schema, &(struct spot){&value, spot->parent});
+    }
+    tree_free(&room);
+    return is_split;
+}
+
+/* What a part of an object or array cannot decide. */
 static bool needs_whole(enum keyword keyword)
 {
-    return keyword == KEYWORD_CONST || keyword == KEYWORD_ENUM ||
-           keyword == KEYWORD_MIN_PROPERTIES || keyword == KEYWORD_NOT || keyword == KEYWORD_IF;
+    return keyword == KEYWORD_CONST || keyword == KEYWORD_ENUM || keyword == KEYWORD_MIN_ITEMS ||
+           keyword == KEYWORD_CONTAINS || keyword == KEYWORD_MIN_PROPERTIES ||
+           keyword == KEYWORD_NOT || keyword == KEYWORD_IF;
 }
 
 static bool fits(struct walk *walk, const struct schema *schema, const struct spot *spot)
@@ -563,7 +640,9 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct sp
     walk->depth++;
     const bool is_judged = spot->node->kind == TREE_STRING && !walk->is_strict &&
                            walk->tree->syntax != FORM_JSON &&
-                           placeholder_judge(walk, schema, spot, &result);
+                           (placeholder_judge(walk, schema, spot, &result) ||
+                            (walk->is_dotted && list_judge(walk, schema, spot, &result)));
+    bool is_grouped = false;
     for (const struct clause *clause = schema->clauses; result && !is_judged && clause != NULL;
          clause = clause->next) {
         if (spot->node->is_part && needs_whole(clause->keyword)) {
@@ -572,6 +651,10 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct sp
         if (spot->node->also != 0 && clause->keyword >= KEYWORD_TYPE &&
             clause->keyword <= KEYWORD_MULTIPLE_OF) {
             result = untyped_fits(walk, schema, clause, spot) && walk_spend(walk, 1);
+        } else if (clause_is_about_members(clause) && spot->node->kind == TREE_OBJECT &&
+                   tree_is_flat(walk->tree) && has_dotted_names(walk)) {
+            result = is_grouped || grouped_fits(walk, schema, clause, spot);
+            is_grouped = true;
         } else if ((keywords[clause->keyword].kinds >> spot->node->kind & 1) != 0) {
             result = clause_fits(walk, schema, clause, spot) && walk_spend(walk, 1);
         }
@@ -605,7 +688,8 @@ bool schema_validate(const struct form_schema *schema, struct tree *tree)
         char *message = tree->fault->message;
         const size_t n = strlen(message);
         snprintf(message + n, sizeof(tree->fault->message) - n,
-                 " (in the document that begins in line %u)", tree->open[i].line);
+                 " (in the document that begins in line %u, which is document %zu)",
+                 tree->open[i].line, i + 1);
     }
     return i == tree->n_open;
 }

@@ -26,7 +26,9 @@ static bool pointer_write(const struct spot *spot, char *out, size_t size)
 
     out[begin] = '/';
     if (parent->kind == TREE_ARRAY) {
-        n += (size_t)snprintf(out + n, size - n, "%td", node - parent->members);
+        /* A copy of an element has no index. */
+        const size_t i = ((uintptr_t)node - (uintptr_t)parent->members) / sizeof(*node);
+        n = i < parent->n ? n + (size_t)snprintf(out + n, size - n, "%zu", i) : size;
     }
     for (size_t i = 0; parent->kind == TREE_OBJECT && i < node->name_len && n < size; i++) {
         const char c = node->name[i];

@@ -3,9 +3,11 @@
 
 #include "base/array.h"
 #include "base/key.h"
+#include "client/cli/formats/formats.h"
 #include "client/cli/formats/shape.h"
 #include "client/cli/lines.h"
 #include "client/cli/rules/rulebook.h"
+#include "client/cli/rules/typing.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -100,14 +102,28 @@ static bool is_folder_marker(const struct tierkv_row *row, size_t skip)
            (row->key_len == skip || !shape_is_in_flags(row->flags));
 }
 
+/* Variables, templates and folders take only the texts. */
+static bool output_has_types(const struct cli *cli)
+{
+    const struct format *format = cli->format != NULL ? format_named(cli->format)
+                                  : cli->to != NULL && cli->template == NULL
+                                      ? format_of_path(cli->to)
+                                      : NULL;
+    return format != NULL && format != format_named("env");
+}
+
 int rows_to_settings(struct cli *cli, const char *prefix, uint64_t *revision,
                      struct transients *transients, struct settings *settings)
 {
     const size_t skip = strlen(prefix);
     const struct tierkv_row *row;
     struct rows rows;
+    struct typing typing = {0};
     rows_open(&rows, cli, prefix, skip, *revision);
     rows.silent = true;
+    if (rows.status == 0 && output_has_types(cli)) {
+        rows.status = typing_read(cli, prefix, &typing);
+    }
     while (rows.status == 0 && rows_next(&rows, &row) == CLI_OK && row != NULL) {
         if (row->key_len == 0 || row->key_len < skip) {
             rows.status = call_fail(cli->client, TIERKV_PROTOCOL, "a key lacks the prefix");
@@ -115,6 +131,9 @@ int rows_to_settings(struct cli *cli, const char *prefix, uint64_t *revision,
             transients_leave(transients, row);
         } else if (!is_folder_marker(row, skip)) {
             rows.status = row_to_setting(row, skip, settings) ? 0 : TIERKV_NO_MEMORY;
+            for (size_t i = 0; rows.status == 0 && i < typing.n; i++) {
+                typing_apply(&typing.forms[i], row, &settings->list[settings->n - 1]);
+            }
             if (rows.status == 0 && transients != NULL && transient_kind(row) != NULL) {
                 settings->list[settings->n - 1].loss = transient_kind(row);
                 transients->n_freed++;
@@ -124,6 +143,7 @@ int rows_to_settings(struct cli *cli, const char *prefix, uint64_t *revision,
     const int status = rows.status;
     *revision = *revision != 0 ? *revision : rows.revision;
     rows_close(&rows);
+    typing_free(&typing);
     return status;
 }
 

@@ -97,6 +97,14 @@ bool format_write(const struct format *format, const struct settings *settings, 
     return true;
 }
 
+/* As 2x or 3d. It stays bare to be safe, but no parser takes it for a number or a time. */
+static bool is_number_with_unit(const char *value)
+{
+    const char *rest = value + strspn(value, SYNTAX_DIGITS ".");
+    return rest > value && *rest != '\0' && rest[strspn(rest, SYNTAX_LETTERS)] == '\0' &&
+           !(rest == value + 1 && *value == '0' && *rest == 'x');
+}
+
 /* NULL: nothing. */
 static const char *loss_of(const struct format *format, const struct setting *setting)
 {
@@ -114,12 +122,12 @@ static const char *loss_of(const struct format *format, const struct setting *se
     if (format->write != syntax_write_json || (setting->shape & SHAPE_BARE) == 0) {
         return NULL;
     }
-    const bool is_bare = *value == '['
-                             ? (strstr(value, "\" ,") != NULL || strstr(value, "\" ]") != NULL ||
-                                strstr(value, "\" }") != NULL) &&
-                                   outline_has_marks(value, n)
-                             : outline_is_typed(value, n) && outline_word(value, n) == NULL &&
-                                   outline_literal_length(value) != n;
+    const bool is_bare =
+        *value == '[' ? (strstr(value, "\" ,") != NULL || strstr(value, "\" ]") != NULL ||
+                         strstr(value, "\" }") != NULL) &&
+                            outline_has_marks(value, n)
+                      : outline_is_typed(value, n) && outline_word(value, n) == NULL &&
+                            outline_literal_length(value) != n && !is_number_with_unit(value);
     return is_bare
                ? "has a form of YAML that JSON lacks, such as no or 0644; it is written as a string"
                : NULL;

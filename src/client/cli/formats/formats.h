@@ -28,6 +28,9 @@ bool format_write(const struct format *format, const struct settings *settings, 
 bool format_keeps_all(const struct format *format, const struct settings *settings,
                       struct format_error *ret_warning);
 
+/* Makes JSON and YAML write the value as a string, or else without quotes. */
+void format_type_set(struct setting *setting, bool is_string);
+
 /* Whether the text is JSON by the rules of PATCH. *ret_is_nested: it is an object or an array. */
 bool format_is_json(const char *text, size_t n, bool *ret_is_nested,
                     struct format_error *ret_error);

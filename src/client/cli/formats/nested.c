@@ -203,6 +203,19 @@ uint32_t outline_shape(const struct outline_node *value)
                : 0;
 }
 
+void format_type_set(struct setting *setting, bool is_string)
+{
+    /* Only an import's blanks mark bare strings. */
+    if (!is_string && (setting->shape & SHAPE_BARE) == 0 &&
+        outline_has_marks(setting->value, setting->value_len)) {
+        shape_marks_drop(SHAPE_BARE, setting->value, &setting->value_len);
+    }
+    setting->shape &= ~(is_string ? SHAPE_BARE : SHAPE_QUOTED);
+    setting->shape |= is_string                                                       ? SHAPE_QUOTED
+                      : reads_back_unquoted(true, setting->value, setting->value_len) ? 0
+                                                                                      : SHAPE_BARE;
+}
+
 uint32_t outline_former_type(const struct setting *setting)
 {
     const char *value = setting->value;

@@ -72,6 +72,11 @@ uint32_t shape_of_key(uint64_t flags, const char *name, size_t name_len)
            bits_spread(is_common ? low % (1u << COMMON_AT) >> BARE_AT : 0, bits.parts);
 }
 
+uint32_t shape_of_slashes(uint32_t slashes, const char *name, size_t name_len)
+{
+    return bits_spread(slashes, name_bits_find(name, name_len).slashes);
+}
+
 uint32_t shape_place_of_flags(uint64_t flags)
 {
     const unsigned at = shape_flags_are_wide(flags) ? SHAPE_BITS : PLACE_AT;

@@ -41,6 +41,9 @@ static inline bool shape_flags_are_foreign(uint64_t flags)
 uint32_t shape_of_key(uint64_t flags, const char *name, size_t name_len);
 uint32_t shape_place_of_flags(uint64_t flags);
 
+/* The bits of SHAPE_NAME for the slashes that open no level. `slashes` has one bit for each, from the end backwards. */
+uint32_t shape_of_slashes(uint32_t slashes, const char *name, size_t name_len);
+
 /* The wide layout. */
 static inline uint64_t shape_to_flags(uint32_t shape, uint32_t place)
 {

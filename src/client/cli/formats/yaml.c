@@ -86,8 +86,10 @@ static bool tag_check(const struct reader *reader, const char *tag)
             return true;
         }
     }
-    return syntax_fail(reader->cursor->error, reader->cursor->line,
-                       "this tag is not supported; quote a value that begins with !");
+    return syntax_fail(
+        reader->cursor->error, reader->cursor->line,
+        "this tag is not supported in a file that is split into keys. To keep the tag, store the "
+        "file as one value; quote a value that begins with ! only if it is plain text");
 }
 
 static bool is_marked_as_string(const yaml_event_t *scalar)

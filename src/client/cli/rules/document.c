@@ -5,6 +5,7 @@
 #include "base/utf8.h"
 #include "client/cli/formats/formats.h"
 #include "client/cli/rules/rulebook.h"
+#include "client/cli/rules/typing.h"
 #include "client/library/row.h"
 
 #include <stdlib.h>
@@ -41,6 +42,22 @@ void document_marks_drop(struct cli *cli, const struct input *input)
     }
 }
 
+static void future_explain(const struct form_rule *form, const struct input *input,
+                           const struct form_fault *fault)
+{
+    if (input->prefix != NULL &&
+        form_rule_folder(form, input->prefix, input->prefix_len) < input->prefix_len) {
+        fprintf(stderr,
+                "tierkv: the schema's root is '%s', not '%s'. Set the rule on the prefix of the "
+                "import\n",
+                form->prefix, input->prefix);
+    } else if (strstr(fault->message, "the required property") != NULL) {
+        fputs("tierkv: if this prefix only overlays another, give it a schema without `required`, "
+              "and try the rendered file with tierkv check\n",
+              stderr);
+    }
+}
+
 /* `how` goes before the verb. */
 static int text_check(const json_t *rule, const struct form_rule *form, const struct input *input,
                       const char *text, size_t n, const char *how)
@@ -50,12 +67,17 @@ static int text_check(const json_t *rule, const struct form_rule *form, const st
     if (result == FORM_BROKEN) {
         /* The lines of a text that was written here are not those of the file. */
         char *line = text != input->document ? strstr(fault.message, " (in the document") : NULL;
-        if (line != NULL) {
-            *line = '\0';
+        const char *number = line != NULL ? strstr(line, "is document ") : NULL;
+        if (number != NULL) {
+            memmove(line + strlen(" (in "), number + strlen("is "),
+                    strlen(number + strlen("is ")) + 1);
         }
         fprintf(stderr, "tierkv: %s%s breaks rule \"%s\"", name_of(input), how,
                 row_text(rule, "name"));
         rulebook_fault_write(stderr, &fault);
+        if (text != input->document) {
+            future_explain(form, input, &fault);
+        }
     }
     return result == FORM_FITS ? CLI_OK : result == FORM_BROKEN ? CLI_REFUSED : cli_no_memory();
 }
@@ -85,6 +107,8 @@ static bool own_add(struct future *future, bool takes_all)
         }
         if (input->has_shapes) {
             future->settings.list[future->n_own].shape = input->origins[i].shape;
+        } else {
+            typing_apply(future->form, row, &future->settings.list[future->n_own]);
         }
         future->n_own++;
     }
@@ -114,12 +138,15 @@ static int stored_add(struct cli *cli, struct future *future)
     rows.silent = true;
     while ((code = rows_next(&rows, &row)) == CLI_OK && row != NULL) {
         const struct form_key key = rulebook_key(row);
-        if (stays(cli, future->input, row) && form_rule_is_setting(form, &key) &&
-            !row_to_setting(row, form_rule_folder(form, row->key, row->key_len),
+        if (!stays(cli, future->input, row) || !form_rule_is_setting(form, &key)) {
+            continue;
+        }
+        if (!row_to_setting(row, form_rule_folder(form, row->key, row->key_len),
                             &future->settings)) {
             code = cli_no_memory();
             break;
         }
+        typing_apply(form, row, &future->settings.list[future->settings.n - 1]);
     }
     if (code != CLI_OK && rows.status != 0) {
         code = rows.status == TIERKV_REFUSED ? CLI_REFUSED : cli_report(cli, rows.status);

@@ -1,6 +1,7 @@
 /* Which keys are documents and which are settings, and how each is judged. Schemas here have ' for ". */
 #include "base/form/rule.h"
 
+#include "base/syntax/settings.h"
 #include "lib/test.h"
 
 #include <stdlib.h>
@@ -61,8 +62,6 @@ static void a_setting_must_fit_the_schema_at_its_path(void **state)
     for (int i = 0; i < 2; i++) {
         rule_set(FORM_YAML, i == 0 ? "" : ".yaml", WEB);
         fits("web/http/port", "80");
-        fits("web/http/port", "0x50");
-        fits("web/http/tls", "True");
         fits("web/name", "80");
         fits("web/name", "[a");
         fits("web/labels/kubernetes.io/name", "shop");
@@ -84,7 +83,8 @@ static void other_keys_are_judged_as_before(void **state)
     breaks("web/a/b.yaml", "b: 1", "/b", "not allowed");
     rule_set(FORM_YAML, "", WEB);
     fits("web/name", "http: {port: 1, tls: true}");
-    breaks("web/shop", "hello", "", "type object, not string; the schema names no such setting");
+    breaks("web/shop", "hello", "",
+           "no such setting, so the value counts as a document: must have the type object");
     flags = FORM_HINT_WIDE | 1 << 24;
     fits("web/shop", "hello");
 }
@@ -109,8 +109,9 @@ static void dotted_names_and_placeholders_are_read_as_spring_does(void **state)
     breaks("web/http/port", "${PORT:abc}", "/http/port", "integer");
     breaks("web/http/prot", "${PORT}", "/http/prot", "not allowed");
     rule_set(FORM_PROPERTIES, ".properties", WEB);
-    fits("web/a.properties", "http.port=80\nname.first=a\nlabels.a.b=c\nhttp.hosts=a,b");
-    breaks("web/a.properties", "http.port=abc", "/http/port", "integer");
+    fits("web/a.properties",
+         "http.port=80\nhttp.tls=true\nname.first=a\nlabels.a.b=c\nhttp.hosts=a,b");
+    breaks("web/a.properties", "http.port=abc\nhttp.tls=true", "/http/port", "integer");
     rule_set(FORM_JSON, ".json", WEB);
     breaks("web/http/port", "${PORT:8080}", "/http/port", "integer");
 }
@@ -135,6 +136,85 @@ static void a_flat_number_is_a_string_first(void **state)
     breaks("web/a.env", "B=80", "/B", "more than one");
 }
 
+static void only_a_hint_makes_a_form_of_yaml_a_number_or_boolean(void **state)
+{
+    rule_set(FORM_YAML, "", WEB);
+    breaks("web/http/port", "0x50", "/http/port", "integer, not string");
+    breaks("web/http/tls", "True", "/http/tls", "boolean, not string");
+    flags = FORM_HINT_WIDE | SHAPE_BARE;
+    fits("web/http/port", "0x50");
+    fits("web/http/tls", "True");
+}
+
+#define SPRING                                                                                     \
+    "{'additionalProperties':false,'properties':{'a':{'additionalProperties':false,'required':['"  \
+    "n'],"                                                                                         \
+    "'properties':{'n':{'type':['integer','null']},'l':{'type':'array','minItems':1,'items':{'"    \
+    "type':'integer'}},"                                                                           \
+    "'r':{'type':'array','items':{'type':'object','required':['p']}},"                             \
+    "'m':{'additionalProperties':{'required':['p']}},"                                             \
+    "'c':{'oneOf':[{'required':['t','u'],'properties':{'t':{'const':'x'}}},"                       \
+    "{'additionalProperties':false,'properties':{'t':{'const':'y'}}}]}}}}}"
+
+static void dotted_properties_are_judged_as_whole_objects(void **state)
+{
+    rule_set(FORM_PROPERTIES, ".properties", SPRING);
+    fits("web/a.properties", "a.n=1\na.c.t=x\na.c.u=1\na.m.k.p=1\na.m.k.q=1");
+    breaks("web/a.properties", "a.c.t=y", "/a", "\"n\" is missing");
+    breaks("web/a.properties", "a.n=1\na.c.t=x", "/a/c", "\"u\" is missing");
+    breaks("web/a.properties", "a.n=1\na.c.t=y\na.c.u=1", "/a/c/u", "not allowed");
+    breaks("web/a.properties", "a.n=1\na.m.k.q=1", "/a/m/k", "\"p\" is missing");
+    fits("web/a.c.t", "x");
+}
+
+static void properties_have_lists_and_null_as_spring_has(void **state)
+{
+    rule_set(FORM_PROPERTIES, ".properties", SPRING);
+    fits("web/a.properties", "a.n=\na.l[0]=1\na.l[1]=2\na.r[0].p=1\na.r[0].q=1");
+    fits("web/a.properties", "a.n=1\na.l=1, 2\na.r=");
+    fits("web/a.properties", "a.n=1\na.r=[{\"p\":1}]");
+    breaks("web/a.properties", "a.n=1\na.l[0]=1\na.l[1]=x", "/a/l/1", "integer");
+    breaks("web/a.properties", "a.n=1\na.r[0].q=1", "/a/r/0", "\"p\" is missing");
+    breaks("web/a.properties", "a.n=1\na.r=x", "/a/r/0", "type object");
+    breaks("web/a.properties", "a.n=1\na.l=", "/a/l", "too few");
+    fits("web/a.r[0].q", "1");
+}
+
+static void references_of_env_are_read_as_a_shell_does(void **state)
+{
+    rule_set(FORM_ENV, "",
+             "{'additionalProperties':false,'properties':{'N':{'type':'integer','maximum':9},'U':{'"
+             "pattern':'^h'}}}");
+    fits("web/a.env", "N=${X:-9}");
+    breaks("web/a.env", "N=${X:-10}", "/N", "at most 9");
+    breaks("web/a.env", "N='${X}'", "/N", "plain text");
+    breaks("web/a.env", "U=${X}/a", "/U", "has a reference");
+    breaks("web/N", "${X}", "/N", "plain text");
+    breaks("web/PROT", "1", "/PROT", "not allowed");
+}
+
+static void an_unnamed_path_with_a_plain_value_is_a_setting(void **state)
+{
+    rule_set(FORM_YAML, "", WEB);
+    fits("web/feature/y", "2");
+    breaks("web/feature/y.yaml", "2", "", "type object");
+    breaks("web/feature/y", "", "", "type object");
+    breaks("web/feature/y", "a: 1", "", "\"http\" is missing");
+    rule_set(FORM_YAML, "", "{'type':'object','additionalProperties':false}");
+    breaks("web/b/n", "1", "/b", "not allowed");
+}
+
+static void refusals_name_allowed_values_white_space_and_the_document(void **state)
+{
+    rule_set(
+        FORM_YAML, "",
+        "{'properties':{'e':{'enum':['a',1,null]},'c':{'const':true},'n':{'type':'integer'}}}");
+    breaks("web/e", "b", "/e", "enum: \"a\", 1, null");
+    breaks("web/c", "b", "/c", "const: true");
+    breaks("web/n", "9090\n", "/n", "ends with white space");
+    breaks("web/doc", "n: 1\n---\nn: x", "/n", "document 2");
+}
+
 static void marks_and_web_pages_are_refused(void **state)
 {
     for (enum form_syntax syntax = FORM_JSON; syntax <= FORM_ENV; syntax++) {
@@ -155,6 +235,12 @@ int main(void)
         cmocka_unit_test(dotted_names_and_placeholders_are_read_as_spring_does),
         cmocka_unit_test(a_choice_names_the_place_of_its_closest_schema),
         cmocka_unit_test(a_flat_number_is_a_string_first),
+        cmocka_unit_test(only_a_hint_makes_a_form_of_yaml_a_number_or_boolean),
+        cmocka_unit_test(dotted_properties_are_judged_as_whole_objects),
+        cmocka_unit_test(properties_have_lists_and_null_as_spring_has),
+        cmocka_unit_test(references_of_env_are_read_as_a_shell_does),
+        cmocka_unit_test(an_unnamed_path_with_a_plain_value_is_a_setting),
+        cmocka_unit_test(refusals_name_allowed_values_white_space_and_the_document),
         cmocka_unit_test(marks_and_web_pages_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,231 @@
+/* See nesting.h. */
+#include "base/form/nesting.h"
+
+#include "base/form/spelling.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define HEAD_BYTES_MAX 256
+
+/* A member, whose name is parted into the head that it shares with others, and the rest. */
+struct piece {
+    struct tree_node head, rest;
+};
+
+static void head_take(struct piece *piece, size_t n)
+{
+    piece->head = (struct tree_node){.name = piece->rest.name, .name_len = (uint32_t)n};
+    piece->rest.name += n;
+    piece->rest.name_len -= (uint32_t)n;
+}
+
+/* The length of [0] at the start of the name, or 0. */
+static size_t index_length(const struct tree_node *node)
+{
+    size_t n = 1;
+
+    while (n < node->name_len && isdigit((unsigned char)node->name[n])) {
+        n++;
+    }
+    return n > 1 && n < node->name_len && *node->name == '[' && node->name[n] == ']' ? n + 1 : 0;
+}
+
+/* A value, a list and an object of one name stay apart, and each must fit. */
+static int kind_of(const struct piece *piece)
+{
+    return piece->rest.name_len == 0        ? TREE_STRING
+           : index_length(&piece->rest) > 0 ? TREE_ARRAY
+                                            : TREE_OBJECT;
+}
+
+/* Shorter names come first, so indexes are in their order. */
+static int by_head(const void *left, const void *right)
+{
+    const struct piece *a = left, *b = right;
+    const int order = tree_name_order(&a->head, &b->head);
+
+    return order != 0 ? order : kind_of(a) - kind_of(b);
+}
+
+static int by_name(const void *left, const void *right)
+{
+    return tree_name_order(left, right);
+}
+
+static void *room_take(struct walk *walk, struct tree *room, size_t n, size_t size)
+{
+    void *taken = walk_spend(walk, 1 + n / 4) ? tree_take(room, n * size) : NULL;
+
+    if (room->is_out_of_memory) {
+        walk_stop_memory(walk);
+    }
+    return taken;
+}
+
+static bool object_fill(struct walk *walk, struct tree *room, const struct piece *pieces,
+                        struct tree_node *object)
+{
+    struct tree_node *members = room_take(walk, room, object->n, sizeof(*members));
+
+    if (members == NULL) {
+        return false;
+    }
+    for (size_t i = 0; i < object->n; i++) {
+        const bool has_dot = spelling_parts_at(&pieces[i].rest, 0);
+        members[i] = pieces[i].rest;
+        members[i].name += has_dot;
+        members[i].name_len -= has_dot;
+    }
+    qsort(members, object->n, sizeof(*members), by_name);
+    object->members = members;
+    return true;
+}
+
+/* Gives `parent`, which counts the pieces so far, one member for each head. */
+static bool heads_join(struct walk *walk, struct tree *room, struct piece *pieces,
+                       struct tree_node *parent, size_t depth)
+{
+    const size_t n = parent->n;
+    struct tree_node *members = room_take(walk, room, n, sizeof(*members));
+    bool ok = members != NULL && (depth < TREE_DEPTH_MAX || walk_stop(walk, TREE_TOO_DEEP));
+
+    qsort(pieces, n, sizeof(*pieces), by_head);
+    parent->members = members;
+    parent->n = 0;
+    for (size_t i = 0, end; ok && i < n; i = end) {
+        struct tree_node *member = &members[parent->n++];
+        const int kind = kind_of(&pieces[i]);
+        for (end = i + 1;
+             end < n && kind != TREE_STRING && by_head(&pieces[i], &pieces[end]) == 0;) {
+            end++;
+        }
+        *member = kind == TREE_STRING ? pieces[i].rest
+                                      : (struct tree_node){.kind = (uint8_t)kind,
+                                                           .n = (uint32_t)(end - i),
+                                                           .is_part = parent->is_part};
+        member->name = pieces[i].head.name;
+        member->name_len = pieces[i].head.name_len;
+        for (size_t k = i; kind == TREE_ARRAY && k < end; k++) {
+            head_take(&pieces[k], index_length(&pieces[k].rest));
+        }
+        ok = kind == TREE_ARRAY
+                 ? heads_join(walk, room, pieces + i, member, depth + 1)
+                 : kind == TREE_STRING || object_fill(walk, room, pieces + i, member);
+    }
+    return ok;
+}
+
+static bool wants_members(struct walk *walk, const struct clause *clause,
+                          const struct tree_node *member)
+{
+    (void)walk;
+    (void)member;
+    return clause_is_about_members(clause) || clause->keyword == KEYWORD_ITEMS ||
+           clause->keyword == KEYWORD_REQUIRED ||
+           (clause->keyword == KEYWORD_TYPE && (clause->types & (KIND(ARRAY) | KIND(OBJECT))) != 0);
+}
+
+/* How much of the name the schema takes for the name of one member. */
+static size_t head_length(struct walk *walk, const struct schema *schema,
+                          const struct tree_node *member)
+{
+    const struct clause *named = clause_find(schema, KEYWORD_PROPERTIES);
+    const struct clause *matched = clause_find(schema, KEYWORD_PATTERN_PROPERTIES);
+    const struct clause *other = clause_find(schema, KEYWORD_ADDITIONAL_PROPERTIES);
+    const size_t all = member->name_len;
+    size_t first = all;
+
+    if (named != NULL && tree_find(named->value, member->name, all) != NULL) {
+        return all;
+    }
+    for (size_t n = all < HEAD_BYTES_MAX ? all : HEAD_BYTES_MAX; n-- > 1;) {
+        if (!spelling_parts_at(member, n) && member->name[n] != '[') {
+            continue;
+        }
+        const struct tree_node *known =
+            named != NULL && walk_spend(walk, 1) ? tree_find(named->value, member->name, n) : NULL;
+        const struct schema *inner =
+            known != NULL ? named->schemas[known - named->value->members] : NULL;
+        if (inner != NULL &&
+            (inner->clauses == NULL || spelling_describes(walk, inner, wants_members, NULL))) {
+            return n;
+        }
+        first = known == NULL ? n : all;
+    }
+    for (size_t i = 0; first < all && matched != NULL && i < matched->n_schemas; i++) {
+        const bool nests = spelling_describes(walk, matched->schemas[i], wants_members, NULL);
+        if (pattern_matches(matched->patterns[i], walk, member->name, nests ? first : all)) {
+            return nests ? first : all;
+        }
+    }
+    return first < all && other != NULL &&
+                   spelling_describes(walk, other->schemas[0], wants_members, NULL)
+               ? first
+               : all;
+}
+
+bool nesting_group(struct walk *walk, const struct schema *schema, struct tree *room,
+                   struct tree_node *object)
+{
+    struct piece *pieces = room_take(walk, room, object->n, sizeof(*pieces));
+
+    for (size_t i = 0; pieces != NULL && i < object->n; i++) {
+        pieces[i].rest = object->members[i];
+        head_take(&pieces[i], head_length(walk, schema, &object->members[i]));
+    }
+    return pieces != NULL && heads_join(walk, room, pieces, object, 0);
+}
+
+static bool list_split(struct walk *walk, struct tree *room, const char *at, const char *end,
+                       struct tree_node *list)
+{
+    list->n = at < end;
+    for (const char *c = at; c < end; c++) {
+        list->n += *c == ',';
+    }
+    struct tree_node *items = room_take(walk, room, list->n, sizeof(*items));
+
+    for (size_t i = 0; items != NULL && i < list->n; i++) {
+        const char *comma = memchr(at, ',', (size_t)(end - at)),
+                   *last = comma != NULL ? comma : end;
+        for (; at < last && *at == ' '; at++) {
+        }
+        for (; at < last && last[-1] == ' '; last--) {
+        }
+        items[i] = (struct tree_node){.kind = TREE_STRING,
+                                      .text = at,
+                                      .n = (uint32_t)(last - at),
+                                      .also = tree_other_kind(at, (size_t)(last - at))};
+        at = comma != NULL ? comma + 1 : end;
+    }
+    list->members = items;
+    return items != NULL;
+}
+
+bool nesting_split(struct walk *walk, const struct schema *schema, struct tree *room,
+                   struct tree_node *string)
+{
+    const struct clause *type = clause_find(schema, KEYWORD_TYPE);
+    const unsigned own = KIND(STRING) | (string->also == TREE_NUMBER ? KIND(NUMBER) | KIND_INTEGER
+                                         : string->also == TREE_BOOLEAN ? KIND(BOOLEAN)
+                                                                        : 0);
+    const char *text = string->text;
+    const size_t n = string->n;
+
+    if (type == NULL || (type->types & own) != 0 ||
+        (type->types & (KIND(ARRAY) | (n == 0 ? KIND(NULL) : 0))) == 0 ||
+        !walk_spend(walk, n / WALK_STEP_BYTES)) {
+        return false;
+    }
+    string->also = 0;
+    string->kind = n == 0 && (type->types & KIND(NULL)) != 0 ? TREE_NULL : TREE_ARRAY;
+    /* An import keeps a list as JSON. */
+    if (n > 0 && *text == '[' && tree_read_json(room, text, n)) {
+        string->members = room->open[0].members;
+        string->n = room->open[0].n;
+        return true;
+    }
+    return list_split(walk, room, text, text + n, string);
+}
