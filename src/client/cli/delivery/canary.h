@@ -44,8 +44,8 @@ int canary_open(struct canary *canary);
 void canary_close(struct canary *canary);
 
 /* Reads the plans. Call it before the keys are read: a promotion between the two then shows in the base revisions, and the
- * host never falls back to the old value. A snapshot_prelude. */
-int canary_read(void *canary, uint64_t *ret_revision);
+ * host never falls back to the old value. A snapshot_prelude for a canary. */
+int canary_read(void *context, uint64_t *ret_revision);
 /* Makes the base with the offered changes. False: there is no offer, or a hotfix has overtaken it. */
 bool canary_merge(const struct canary *canary, const struct snapshot *base,
                   struct snapshot *merged);
