@@ -157,26 +157,6 @@ static bool is_plain_value(const struct form_rule *rule, const struct form_key *
     return is_plain;
 }
 
-/* As feature/x, feature.x in .properties, or FEATURE in .env. Other paths may well be the names of documents. */
-static bool looks_like_setting(const struct form_rule *rule, const struct tree_node *path)
-{
-    const char *dot = memrchr(path->name, '.', path->name_len);
-    char extension[16] = "";
-    bool has_small = false;
-
-    if (dot != NULL) {
-        snprintf(extension, sizeof(extension), "%.*s", (int)(path->name + path->name_len - dot - 1),
-                 dot + 1);
-    }
-    for (size_t i = 0; i < path->name_len; i++) {
-        has_small = has_small || (path->name[i] >= 'a' && path->name[i] <= 'z');
-    }
-    return form_syntax_named(extension) == FORM_NONE && strcmp(extension, "yml") != 0 &&
-           (rule->syntax == FORM_ENV          ? !has_small
-            : rule->syntax == FORM_PROPERTIES ? dot != NULL
-                                              : memchr(path->name, '/', path->name_len) != NULL);
-}
-
 bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *key)
 {
     struct tree tree = {.fault = &(struct form_fault){0}, .syntax = rule->syntax};
@@ -193,8 +173,7 @@ bool form_rule_is_setting(const struct form_rule *rule, const struct form_key *k
     }
     const bool is_named = spelling_describes(&walk, rule->schema->root, names_path, &path);
     pattern_matcher_free(walk.matcher);
-    return is_named ? is_for_files || !is_whole_document(rule, key)
-                    : !is_for_files && looks_like_setting(rule, &path) && is_plain_value(rule, key);
+    return is_named && (is_for_files || !is_whole_document(rule, key));
 }
 
 /* ---- Settings ---- */

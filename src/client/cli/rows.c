@@ -3,7 +3,7 @@
 
 #include "base/array.h"
 #include "base/key.h"
-#include "client/cli/formats/formats.h"
+
 #include "client/cli/formats/shape.h"
 #include "client/cli/lines.h"
 #include "client/cli/rules/rulebook.h"
@@ -102,16 +102,6 @@ static bool is_folder_marker(const struct tierkv_row *row, size_t skip)
            (row->key_len == skip || !shape_is_in_flags(row->flags));
 }
 
-/* Variables, templates and folders take only the texts. */
-static bool output_has_types(const struct cli *cli)
-{
-    const struct format *format = cli->format != NULL ? format_named(cli->format)
-                                  : cli->to != NULL && cli->template == NULL
-                                      ? format_of_path(cli->to)
-                                      : NULL;
-    return format != NULL && format != format_named("env");
-}
-
 int rows_to_settings(struct cli *cli, const char *prefix, uint64_t *revision,
                      struct transients *transients, struct settings *settings)
 {
@@ -121,7 +111,7 @@ int rows_to_settings(struct cli *cli, const char *prefix, uint64_t *revision,
     struct typing typing = {0};
     rows_open(&rows, cli, prefix, skip, *revision);
     rows.silent = true;
-    if (rows.status == 0 && output_has_types(cli)) {
+    if (rows.status == 0) {
         rows.status = typing_read(cli, prefix, &typing);
     }
     while (rows.status == 0 && rows_next(&rows, &row) == CLI_OK && row != NULL) {

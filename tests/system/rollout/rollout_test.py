@@ -332,6 +332,18 @@ class Rollouts(unittest.TestCase):
         self.tierkv(0, "2 hosts take part.* 1 other watcher.*left the output of 1 of",
                     "put", "part/sub/v", "b", "--rollout=100%", "--bake=0")
 
+    def test_a_candidate_has_the_type_that_its_schema_gives_it(self) -> None:
+        folder = self.stage.folder / "typed"
+        folder.mkdir()
+        schema = self.stage.write("typed.json", {"properties": {"pin": {"type": "string"}}})
+        self.tierkv(0, "", "rule", "set", "typed/", "--format=json", "--schema", schema)
+        self.tierkv(0, "", "put", "typed/pin", "none")
+        self.start("render", "typed/", "--to=a.json", "--follow", "--rollout", "--instance=a", folder=folder)
+        self.await_hosts("typed", 1)
+        self.tierkv(0, "", "put", "typed/pin", "1234", "--hosts=a")
+        wait(lambda: "1234" in (folder / "a.json").read_text())
+        self.assertEqual(json.loads((folder / "a.json").read_text()), {"pin": "1234"})
+
     def test_other_watchers_see_nothing_until_the_promotion(self) -> None:
         self.fleet("quiet", 1)
         plain = Host(self, "quiet", "plain")

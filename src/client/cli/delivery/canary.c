@@ -67,6 +67,7 @@ void canary_close(struct canary *canary)
     for (size_t i = 0; i < CANARY_BASES; i++) {
         snapshot_free(&canary->bases[i]);
     }
+    typing_free(&canary->typing);
     plan_free(&canary->changes);
 }
 
@@ -103,8 +104,13 @@ static int stage_weigh(struct canary *canary, size_t layer, const struct stage *
     }
     plan_free(&canary->changes);
     canary->changes = (struct plan){.copies_values = true};
-    const int status =
+    typing_free(&canary->typing);
+    canary->typing = (struct typing){0};
+    int status =
         stage_changes(canary->cli, canary->prefixes->texts[layer], stage, &canary->changes);
+    status = status != 0
+                 ? status
+                 : typing_read(canary->cli, canary->prefixes->texts[layer], &canary->typing);
     canary->offered = status == 0 ? offer : (struct offer){0};
     return status == TIERKV_CHANGED ? 0 : status;
 }
@@ -126,8 +132,8 @@ int canary_read(void *context, uint64_t *ret_revision)
 }
 
 /* Both are in the order of their keys. */
-static bool layer_merge(const struct settings *base, const struct plan *changes, size_t skip,
-                        struct settings *merged)
+static bool layer_merge(const struct settings *base, const struct plan *changes,
+                        const struct typing *typing, size_t skip, struct settings *merged)
 {
     const struct setting *next = base->list;
     bool is_good = true;
@@ -148,6 +154,9 @@ static bool layer_merge(const struct settings *base, const struct plan *changes,
         }
         is_good =
             is_good && (change->change != TIERKV_CHANGE_PUT || row_to_setting(&row, skip, merged));
+        for (size_t k = 0; is_good && change->change == TIERKV_CHANGE_PUT && k < typing->n; k++) {
+            typing_apply(&typing->forms[k], &row, &merged->list[merged->n - 1]);
+        }
     }
     for (size_t i = (size_t)(next - base->list); i < base->n && is_good; i++) {
         is_good = settings_copy(merged, &base->list[i]) != NULL;
@@ -163,8 +172,9 @@ static bool snapshot_merge(const struct canary *canary, size_t layer, const stru
     bool is_good = true;
     snapshot_free(merged);
     for (size_t i = 0; i < canary->prefixes->n && is_good; i++) {
-        is_good = layer_merge(&base->layers[i], i == layer ? &canary->changes : &none,
-                              strlen(canary->prefixes->texts[i]), &merged->layers[i]);
+        is_good =
+            layer_merge(&base->layers[i], i == layer ? &canary->changes : &none, &canary->typing,
+                        strlen(canary->prefixes->texts[i]), &merged->layers[i]);
     }
     merged->position = is_good ? base->position : merged->position;
     merged->is_cached = base->is_cached;

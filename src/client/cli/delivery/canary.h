@@ -7,6 +7,7 @@
 #include "client/cli/delivery/snapshot.h"
 #include "client/cli/delivery/standing.h"
 #include "client/cli/rollout/stage.h"
+#include "client/cli/rules/typing.h"
 
 /* A candidate that selects this host. */
 struct offer {
@@ -31,7 +32,8 @@ struct canary {
     uint64_t read[PREFIXES_MAX]; /* The revisions at which they were read */
     char rejected[PREFIXES_MAX][STAGE_ID_BYTES];
     struct offer offered, taken;
-    struct plan changes; /* Of the offered one */
+    struct typing typing; /* So that a candidate is rendered as it will be after its promotion */
+    struct plan changes;  /* Of the offered one */
 
     const char *health; /* The command; NULL: none */
     uint64_t health_interval_ms, health_start_ms;

@@ -10,10 +10,23 @@
 
 #include <stdlib.h>
 
+/* Variables, templates and folders take only the texts. */
+static bool output_has_types(const struct cli *cli)
+{
+    const struct format *format = cli->format != NULL ? format_named(cli->format)
+                                  : cli->to != NULL && cli->template == NULL
+                                      ? format_of_path(cli->to)
+                                      : NULL;
+    return format != NULL && format != format_named("env");
+}
+
 int typing_read(struct cli *cli, const char *prefix, struct typing *typing)
 {
     const struct call call = {
         .method = "GET", .target = "/rules", .anywhere = cli->level == TIERKV_LEVEL_STALE};
+    if (!output_has_types(cli)) {
+        return 0;
+    }
     const int status = access_call(cli, &call, &typing->answer);
     if (status != 0) {
         return status == TIERKV_NOT_FOUND || status == TIERKV_REFUSED ? 0 : status;

@@ -15,7 +15,7 @@ struct typing {
     size_t n;
 };
 
-/* Asks anew, because a follower outlives rules. 0, also if the node shows no rules, or a TIERKV_ code. Free it in any case. */
+/* Asks anew, because a follower outlives rules; but only if the output has types. 0, also if the node shows no rules, or a TIERKV_ code. Free it in any case. */
 int typing_read(struct cli *cli, const char *prefix, struct typing *typing);
 void typing_free(struct typing *typing);
 /* Corrects the shape of the setting that was made of the row. */

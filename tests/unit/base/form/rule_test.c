@@ -190,18 +190,18 @@ static void references_of_env_are_read_as_a_shell_does(void **state)
     breaks("web/a.env", "N='${X}'", "/N", "plain text");
     breaks("web/a.env", "U=${X}/a", "/U", "has a reference");
     breaks("web/N", "${X}", "/N", "plain text");
-    breaks("web/PROT", "1", "/PROT", "not allowed");
+    breaks("web/PROT", "1", "", "names no such setting");
 }
 
-static void an_unnamed_path_with_a_plain_value_is_a_setting(void **state)
+static void an_unnamed_path_stays_a_document(void **state)
 {
     rule_set(FORM_YAML, "", WEB);
-    fits("web/feature/y", "2");
+    breaks("web/feature/y", "2", "", "names no such setting");
     breaks("web/feature/y.yaml", "2", "", "type object");
     breaks("web/feature/y", "", "", "type object");
     breaks("web/feature/y", "a: 1", "", "\"http\" is missing");
     rule_set(FORM_YAML, "", "{'type':'object','additionalProperties':false}");
-    breaks("web/b/n", "1", "/b", "not allowed");
+    breaks("web/b/n", "1", "", "names no such setting");
 }
 
 static void refusals_name_allowed_values_white_space_and_the_document(void **state)
@@ -239,7 +239,7 @@ int main(void)
         cmocka_unit_test(dotted_properties_are_judged_as_whole_objects),
         cmocka_unit_test(properties_have_lists_and_null_as_spring_has),
         cmocka_unit_test(references_of_env_are_read_as_a_shell_does),
-        cmocka_unit_test(an_unnamed_path_with_a_plain_value_is_a_setting),
+        cmocka_unit_test(an_unnamed_path_stays_a_document),
         cmocka_unit_test(refusals_name_allowed_values_white_space_and_the_document),
         cmocka_unit_test(marks_and_web_pages_are_refused),
     };
