@@ -121,7 +121,10 @@ static void reports_merge(struct fleet *fresh, const struct fleet *old)
             const struct fleet_host *other = &fresh->hosts[--n];
             const uint64_t read = number_least(host.read, other->read),
                            idle_ms = number_least(host.idle_ms, other->idle_ms);
-            host = other->serial > host.serial ? *other : host;
+            if (other->serial != host.serial ? other->serial > host.serial
+                                             : other->idle_ms < host.idle_ms) {
+                host = *other;
+            }
             host.read = read;
             host.idle_ms = idle_ms;
         }
