@@ -119,6 +119,7 @@ int cli_run_put(struct cli *cli, char **arguments, int n);
 int cli_run_render(struct cli *cli, char **arguments, int n);
 int cli_run_role(struct cli *cli, char **arguments, int n);
 int cli_run_rollback(struct cli *cli, char **arguments, int n);
+int cli_run_rollout(struct cli *cli, char **arguments, int n);
 int cli_run_rule(struct cli *cli, char **arguments, int n);
 int cli_run_status(struct cli *cli, char **arguments, int n);
 int cli_run_sync(struct cli *cli, char **arguments, int n);

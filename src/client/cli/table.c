@@ -1,6 +1,5 @@
 /* The table of all commands, with their help. */
 #include "client/cli/cli.h"
-#include "client/cli/rollout/rollout.h"
 
 #include <limits.h>
 

@@ -31,8 +31,6 @@ int rollout_put(struct cli *cli, struct tierkv_operation operation, const uint64
 /* Prints the result as changes_report() does, unless the change is only held. */
 int rollout_report(const struct changes *changes);
 
-int cli_run_rollout(struct cli *cli, char **arguments, int n);
-
 /* For rollout_write(). `common`: the beginning that all changed keys share. */
 int rollout_drive(const struct plan *plan, const struct rollout_options *options, const char *into,
                   const char *common);

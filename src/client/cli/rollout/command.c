@@ -1,0 +1,261 @@
+/* tierkv rollout. It needs no driver, and a driver notices what it has done. */
+#include "base/number.h"
+#include "client/cli/identity.h"
+#include "client/cli/options.h"
+#include "client/cli/rollout/fleet.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define DRIVER_SILENCE_MS 15000 /* Its gate may take 10 s */
+#define LOOK_MS           200
+
+struct outlook {
+    uint64_t left_s; /* Of the lease */
+    bool is_overtaken;
+};
+
+/* Neither is vital, so failures are ignored. */
+static struct outlook outlook_of(struct cli *cli, const char *prefix, const struct stage *stage)
+{
+    struct plan changes = {.copies_values = true};
+    struct outlook outlook = {0};
+    char *text = NULL;
+    json_t *lease = tierkv_lease_get(cli->client, stage->lease, &text) == 0
+                        ? row_json_load(text, strlen(text))
+                        : NULL;
+    outlook.left_s = (uint64_t)json_number_value(json_object_get(lease, "left"));
+    outlook.is_overtaken = stage_changes(cli, prefix, stage, &changes) == 0 &&
+                           call_txn(cli->client, changes.conditions, changes.n, NULL, 0, CALL_DRY,
+                                    NULL) == TIERKV_CHANGED;
+    plan_free(&changes);
+    json_decref(lease);
+    free(text);
+    return outlook;
+}
+
+static const char *state_of(const struct fleet_host *host, const json_t *plan)
+{
+    return row_says(plan, "id", host->rejected)    ? "failed"
+           : row_says(plan, "id", host->candidate) ? "candidate"
+           : stage_selects(plan, host->name)       ? "waiting"
+                                                   : "base";
+}
+
+static void status_print(const char *prefix, const json_t *plan, const struct fleet *fleet,
+                         struct outlook outlook)
+{
+    const json_t *steps = json_object_get(plan, "steps"),
+                 *changes = json_object_get(plan, "changes");
+    size_t n_base = 0;
+    cli_print_line(prefix, strlen(prefix), SIZE_MAX);
+    printf(steps != NULL ? ": step %" PRIu64 " of %zu" : ": held", row_number(plan, "step"),
+           json_array_size(steps));
+    printf(", %zu key%s", json_array_size(changes), json_array_size(changes) == 1 ? "" : "s");
+    for (const char *const *name = (const char *const[]){"by", "note", NULL}; *name != NULL;
+         name++) {
+        if (json_object_get(plan, *name) != NULL) {
+            printf(", %s ", *name);
+            cli_print_line(row_text(plan, *name), strlen(row_text(plan, *name)), SIZE_MAX);
+        }
+    }
+    printf("; it ends in %" PRIu64 " s%s\n", outlook.left_s,
+           steps == NULL ? ""
+           : outlook.left_s * 1000 + DRIVER_SILENCE_MS < row_number(plan, "ttl_ms")
+               ? ", since its driver is silent"
+               : " if its driver dies");
+    if (outlook.is_overtaken) {
+        puts("another client has changed one of its keys, so it cannot be promoted: abort it");
+    }
+    for (const struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
+        const char *state = state_of(host, plan),
+                   *detail = strcmp(state, "failed") == 0 ? host->failure : host->health;
+        char text[256];
+        snprintf(text, sizeof(text), "%s%s%s%s%s", state, *detail != '\0' ? ", " : "", detail,
+                 fleet_host_is_silent(host) ? ", silent" : "",
+                 host->is_unaffected ? ", but its output has not changed" : "");
+        if (strcmp(state, "base") == 0) {
+            n_base++;
+        } else {
+            fleet_host_print(stdout, host, text);
+        }
+    }
+    printf("%zu other host%s the base\n", n_base, n_base == 1 ? " has" : "s have");
+}
+
+static int status_json_print(json_t *plan, const struct fleet *fleet, struct outlook outlook)
+{
+    json_t *hosts = json_array();
+    for (const struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
+        json_array_append_new(hosts,
+                              json_pack("{ss ss ss* ss* sb}", "host", host->name, "state",
+                                        state_of(host, plan), "health",
+                                        *host->health != '\0' ? host->health : NULL, "failure",
+                                        row_says(plan, "id", host->rejected) ? host->failure : NULL,
+                                        "silent", fleet_host_is_silent(host)));
+    }
+    json_t *root = json_pack("{sO sI sb so}", "plan", plan, "left_s", (json_int_t)outlook.left_s,
+                             "overtaken", outlook.is_overtaken, "hosts", hosts);
+    char *text = root != NULL ? cli_json_text(root) : NULL;
+    const int code = text != NULL ? cli_print_text(text) : cli_no_memory();
+    free(text);
+    json_decref(root);
+    return code;
+}
+
+static int status_run(struct cli *cli, const char *prefix, const struct stage *stage)
+{
+    struct fleet fleet = {.client = cli->client};
+    const int status = fleet_look_staged(&fleet, prefix);
+    if (*fleet.silent != '\0') {
+        fprintf(stderr, "tierkv: warning: %s does not answer, so hosts may be missing\n",
+                fleet.silent);
+    }
+    const struct outlook outlook =
+        status == 0 ? outlook_of(cli, prefix, stage) : (struct outlook){0};
+    if (status == 0 && !cli->json) {
+        status_print(prefix, stage->plan, &fleet, outlook);
+    }
+    const int code = status != 0 ? cli_report(cli, status)
+                     : cli->json ? status_json_print(stage->plan, &fleet, outlook)
+                                 : cli_print_finish();
+    fleet_free(&fleet);
+    return code;
+}
+
+/* Returns a chosen host that does not vouch for the change, by preference one that has failed. NULL: there is none. */
+static const struct fleet_host *doubter_find(const struct fleet *fleet, const json_t *plan)
+{
+    const struct fleet_host *found = NULL;
+    for (const struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
+        if (row_says(plan, "id", host->rejected)) {
+            return host;
+        }
+        const bool has_abstained =
+            !row_says(plan, "id", host->candidate) &&
+            (fleet_host_is_silent(host) || strcmp(host->health, "failing") == 0);
+        if (stage_selects(plan, host->name) && !has_abstained && !fleet_host_vouches(host, plan) &&
+            !fleet_host_is_replaced(fleet, host)) {
+            found = host;
+        }
+    }
+    return found;
+}
+
+static size_t vouchers_count(const struct fleet *fleet, const json_t *plan)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < fleet->n; i++) {
+        n += fleet_host_vouches(&fleet->hosts[i], plan);
+    }
+    return n;
+}
+
+/* As for a driver, missing evidence does not pass. A host may just be about to give it. */
+static int evidence_await(struct cli *cli, const char *prefix, const json_t *plan)
+{
+    const uint64_t until_ms = cli_now_ms(CLOCK_MONOTONIC) + FLEET_SILENCE_MS;
+    const size_t n_needed = number_most(json_array_size(json_object_get(plan, "hosts")), 1);
+    struct fleet fleet = {.client = cli->client};
+    int code = -1;
+    while (code < 0) {
+        const int status = fleet_look_staged(&fleet, prefix);
+        const struct fleet_host *doubter = doubter_find(&fleet, plan);
+        const bool has_failed = doubter != NULL && row_says(plan, "id", doubter->rejected);
+        if (status != 0 || (doubter == NULL && vouchers_count(&fleet, plan) >= n_needed)) {
+            code = status != 0 ? cli_report(cli, status) : CLI_OK;
+        } else if (has_failed || cli_now_ms(CLOCK_MONOTONIC) >= until_ms) {
+            fprintf(stderr, "tierkv: not promoted without --force: %s",
+                    has_failed        ? "the change has failed on "
+                    : doubter != NULL ? ""
+                                      : "a chosen host is gone or unhealthy\n");
+            if (doubter != NULL) {
+                fleet_host_print(stderr, doubter,
+                                 has_failed ? doubter->failure
+                                            : "it is not healthy with the change");
+            }
+            code = CLI_NO;
+        } else {
+            call_sleep(cli->client, LOOK_MS);
+        }
+    }
+    fleet_free(&fleet);
+    return code;
+}
+
+static int promote_run(struct cli *cli, const char *prefix, const struct stage *stage)
+{
+    static struct changes changes;
+    struct plan plan = {.changes = &changes, .copies_values = true};
+    if (row_number(stage->plan, "format") != STAGE_FORMAT) {
+        fputs("tierkv: this tierkv does not know the format of that rollout\n", stderr);
+        return CLI_FAILED;
+    }
+    const int code = cli->force || outlook_of(cli, prefix, stage).is_overtaken
+                         ? CLI_OK
+                         : evidence_await(cli, prefix, stage->plan);
+    if (code != CLI_OK) {
+        return code;
+    }
+    identity_remarks_set(cli->client, row_text(stage->plan, "by"), row_text(stage->plan, "note"));
+    identity_remarks_set(cli->client, cli_item(cli, "by"), cli_item(cli, "note"));
+    int status = stage_changes(cli, prefix, stage, &plan);
+    status =
+        status != 0 ? status : stage_promote(cli->client, prefix, stage, &plan, &changes.revision);
+    changes.cli = cli;
+    changes.total = plan.n;
+    plan_free(&plan);
+    if (status == TIERKV_CHANGED) {
+        fputs("tierkv: not promoted: a key has been changed since the start, or the rollout has "
+              "moved on. See tierkv rollout status\n",
+              stderr);
+        return CLI_NO;
+    }
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    (void)tierkv_lease_end(cli->client, stage->lease); /* It has no keys left */
+    return changes_report(&changes);
+}
+
+static int abort_run(struct cli *cli, const char *prefix, const struct stage *stage)
+{
+    const int status = stage_abort(cli->client, prefix, stage);
+    if (status == TIERKV_CHANGED) {
+        fputs("tierkv: the rollout has ended meanwhile, and may have been promoted\n", stderr);
+        return CLI_NO;
+    }
+    return status != 0 ? cli_report(cli, status)
+                       : cli_print_text(cli->json ? "{\"aborted\":true}" : "aborted");
+}
+
+int cli_run_rollout(struct cli *cli, char **arguments, int n)
+{
+    int (*const run)(struct cli *, const char *, const struct stage *) =
+        strcmp(arguments[0], "status") == 0    ? status_run
+        : strcmp(arguments[0], "promote") == 0 ? promote_run
+        : strcmp(arguments[0], "abort") == 0   ? abort_run
+                                               : NULL;
+    struct stage stage = {0};
+    (void)n;
+    if (run == NULL) {
+        return cli_usage_error("rollout takes status, promote or abort, not ", arguments[0]);
+    }
+    char *prefix = cli_folder(arguments[1]);
+    if (prefix == NULL) {
+        return cli_no_memory();
+    }
+    const int status = stage_read(cli->client, prefix, &stage);
+    if (status == 0 && stage.plan == NULL) {
+        fprintf(stderr, "tierkv: %s has no rollout\n", prefix);
+    }
+    const int code = status != 0          ? cli_report(cli, status)
+                     : stage.plan == NULL ? CLI_NO
+                                          : run(cli, prefix, &stage);
+    stage_free(&stage);
+    free(prefix);
+    return code;
+}

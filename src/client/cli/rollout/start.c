@@ -1,0 +1,286 @@
+/* Starts a rollout: see driver.h. All checks come before the first write. */
+#include "base/number.h"
+#include "client/cli/delivery/supervisor.h"
+#include "client/cli/identity.h"
+#include "client/cli/options.h"
+#include "client/cli/rollout/driver.h"
+#include "client/library/call.h"
+#include "client/library/row.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+
+static __attribute__((format(printf, 1, 2))) int refuse(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    fputs("tierkv: ", stderr);
+    vfprintf(stderr, format, arguments);
+    fputs("; nothing was written\n", stderr);
+    va_end(arguments);
+    return CLI_REFUSED;
+}
+
+static int fleet_fail(const struct driver *driver, int status)
+{
+    struct cli cli = *driver->cli;
+    cli.client = driver->fleet.client;
+    return cli_report(&cli, status);
+}
+
+/* Whether hosts follow the first `n` bytes of the text, which then are the prefix. Sets *ret_status. */
+static bool prefix_try(struct driver *driver, const char *text, size_t n, int *ret_status)
+{
+    free(driver->prefix);
+    driver->prefix = strndup(text, n);
+    *ret_status = driver->prefix != NULL ? fleet_look_staged(&driver->fleet, driver->prefix)
+                                         : TIERKV_NO_MEMORY;
+    return *ret_status == 0 && driver->fleet.n > 0;
+}
+
+/* Returns the length of the longest folder among the first `n` bytes; 0: there is none. */
+static size_t folder_length(const char *key, size_t n)
+{
+    while (n > 0 && !ispunct((unsigned char)key[n - 1])) {
+        n--;
+    }
+    return n;
+}
+
+/* The prefix that hosts follow: the one that the user has named, or else the longest that has all changed keys. A refusal
+ * tells of the first one, since the user may well lack the rights on the others. */
+static int prefix_find(struct driver *driver, const char *into, const char *common)
+{
+    const size_t longest = folder_length(
+        common, number_least(strlen(common), driver->changes->operations[0].key_len - 1));
+    const size_t first =
+        into != NULL && *into != '\0' ? number_least(strlen(into), longest) : longest;
+    int status = 0;
+    if (first == 0) {
+        return refuse("a rollout needs keys in one folder, which its hosts follow");
+    }
+    if (prefix_try(driver, common, first, &status)) {
+        return CLI_OK;
+    }
+    const bool lacks_rights = tierkv_client_status(driver->fleet.client) == 403;
+    for (size_t n = longest;
+         n > 0 && (status == 0 || tierkv_client_status(driver->fleet.client) == 403);
+         n = folder_length(common, n - 1)) {
+        if (n != first && prefix_try(driver, common, n, &status)) {
+            return CLI_OK;
+        }
+    }
+    if (status != 0 && tierkv_client_status(driver->fleet.client) != 403) {
+        return fleet_fail(driver, status);
+    }
+    return lacks_rights
+               ? refuse("a rollout needs the rights read and write on " STAGE_FOLDER "%.*s, too",
+                        (int)first, common)
+               : refuse("no host follows %.*s with --follow --rollout", (int)first, common);
+}
+
+static json_t *words_json(const char *text)
+{
+    json_t *words = json_array();
+    for (size_t n; *(text += strspn(text, ", ")) != '\0'; text += n) {
+        n = strcspn(text, ",");
+        while (text[n - 1] == ' ') {
+            n--;
+        }
+        json_array_append_new(words, json_stringn(text, n));
+    }
+    return words;
+}
+
+static int plan_make(struct driver *driver)
+{
+    const struct rollout_options *options = driver->options;
+    const size_t skip = strlen(driver->prefix);
+    char id[STAGE_ID_BYTES];
+    uint64_t random;
+    if (getrandom(&random, sizeof(random), 0) < 0) {
+        return cli_report_errno("getrandom");
+    }
+    snprintf(id, sizeof(id), "%016" PRIx64, random);
+    json_t *plan = driver->stage.plan =
+        json_pack("{si ss sI so ss* ss* s[]}", "format", STAGE_FORMAT, "id", id, "ttl_ms",
+                  (json_int_t)(options->hosts != NULL ? options->hold_ms : DRIVER_TTL_MS),
+                  options->hosts != NULL ? "hosts" : "steps",
+                  words_json(options->hosts != NULL ? options->hosts : options->steps_text), "by",
+                  cli_item(driver->cli, "by"), "note", cli_item(driver->cli, "note"), "changes");
+    bool is_made =
+        plan != NULL &&
+        (options->hosts != NULL ||
+         (json_object_set_new(plan, "bake_ms", json_integer((json_int_t)options->bake_ms)) == 0 &&
+          driver_step_choose(driver)));
+    for (size_t i = 0; i < driver->changes->n && is_made; i++) {
+        const struct tierkv_operation *operation = &driver->changes->operations[i];
+        json_t *change =
+            json_pack("{sI so*}", "base", (json_int_t)driver->changes->conditions[i].number,
+                      "deleted", operation->change == TIERKV_CHANGE_PUT ? NULL : json_true());
+        is_made = json_array_append_new(json_object_get(plan, "changes"), change) == 0 &&
+                  row_bytes_set(change, "name", (const char *)operation->key + skip,
+                                operation->key_len - skip);
+    }
+    return is_made ? CLI_OK : cli_no_memory();
+}
+
+static int changes_check(const struct driver *driver)
+{
+    const struct plan *changes = driver->changes;
+    if (changes->n > STAGE_KEYS_MAX) {
+        return refuse("%zu keys differ, and a rollout takes %d", changes->n, STAGE_KEYS_MAX);
+    }
+    for (size_t i = 0; i < changes->n; i++) {
+        const struct tierkv_operation *operation = &changes->operations[i];
+        if (operation->key_len <= strlen(driver->prefix) ||
+            operation->key_len + strlen(STAGE_FOLDER) > TIERKV_LONG_KEY_BYTES_MAX) {
+            return refuse("the key %.200s is too %s for a rollout", (const char *)operation->key,
+                          operation->key_len <= strlen(driver->prefix) ? "short" : "long");
+        }
+        if (changes->changes->transients.n_kept > 0 ||
+            (operation->ttl_ms != 0 && operation->ttl_ms != CALL_PERMANENT)) {
+            return refuse("a rollout cannot keep the TTL or the lease of a key");
+        }
+    }
+    /* The server checks rights, rules and quotas of the real keys. */
+    const bool is_dry = driver->cli->dry_run;
+    driver->cli->dry_run = true;
+    const int code = plan_write(changes);
+    driver->cli->dry_run = is_dry;
+    return code;
+}
+
+static int hosts_check(struct driver *driver)
+{
+    const json_t *names = json_object_get(driver->stage.plan, "hosts");
+    struct fleet all = {.client = driver->fleet.client};
+    if (names != NULL && json_array_size(names) == 0) {
+        return cli_usage_error("--hosts needs the names of hosts", "");
+    }
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const char *name = json_string_value(json_array_get(names, i));
+        size_t at = 0;
+        while (at < driver->fleet.n && (strcmp(driver->fleet.hosts[at].name, name) != 0 ||
+                                        !driver_may_choose(driver, &driver->fleet.hosts[at]))) {
+            at++;
+        }
+        if (at == driver->fleet.n) {
+            return refuse("no healthy host called %s follows %s with --rollout", name,
+                          driver->prefix);
+        }
+    }
+    if (driver_eligible_count(driver) == 0) {
+        return refuse(
+            "all %zu hosts of %s are unhealthy or silent. A change without --rollout reaches them",
+            driver->fleet.n, driver->prefix);
+    }
+    if (*driver->fleet.silent != '\0') {
+        fprintf(stderr, "tierkv: warning: %s does not answer, so hosts may be missing\n",
+                driver->fleet.silent);
+    }
+    const int status = fleet_look(&all, driver->prefix, true);
+    if (status == 0) {
+        const size_t n = driver_eligible_count(driver),
+                     n_others = all.n_others + all.n - number_least(all.n, driver->fleet.n);
+        size_t n_unhealthy = 0;
+        for (const struct fleet_host *host = driver->fleet.hosts;
+             host < driver->fleet.hosts + driver->fleet.n; host++) {
+            if (!driver_may_choose(driver, host) && !fleet_host_is_replaced(&driver->fleet, host) &&
+                ++n_unhealthy <= DRIVER_NAMED_MAX) {
+                fleet_host_print(driver->out, host,
+                                 host->idle_ms < FLEET_FRESH_MS ? "unhealthy already"
+                                                                : "silent already");
+            }
+        }
+        driver_say(driver, "%zu %s part", n, n == 1 ? "host takes" : "hosts take");
+        if (n_unhealthy + n_others > 0) {
+            driver_say(driver, "; left out until the promotion: %zu unhealthy, %zu other watcher%s",
+                       n_unhealthy, n_others, n_others == 1 ? "" : "s");
+        }
+        driver_say(driver, "\n");
+    }
+    fleet_free(&all);
+    return status == 0 ? CLI_OK : fleet_fail(driver, status);
+}
+
+static int stage_start(struct driver *driver)
+{
+    struct cli *cli = driver->cli;
+    struct stage *stage = &driver->stage, other = {0};
+    driver->renewed_ms = cli_now_ms(CLOCK_MONOTONIC);
+    int status = cli->dry_run ? 0
+                              : tierkv_lease_grant(cli->client, row_number(stage->plan, "ttl_ms"),
+                                                   &stage->lease);
+    status = status != 0 ? status
+                         : stage_begin(cli->client, driver->prefix, stage, driver->changes,
+                                       cli->dry_run ? CALL_DRY : 0);
+    if (status == 0) {
+        return CLI_OK;
+    }
+    int code = tierkv_client_status(cli->client) == 413
+                   ? refuse("the change is too large for a rollout, which takes one transaction")
+               : status != TIERKV_CHANGED ? cli_report(cli, status)
+                                          : CLI_NO;
+    if (status == TIERKV_CHANGED) {
+        code = stage_read(cli->client, driver->prefix, &other) == 0 && other.plan != NULL
+                   ? refuse("%s has a rollout already: see tierkv rollout status", driver->prefix)
+                   : refuse("another client has changed or staged one of the keys meanwhile");
+    }
+    if (stage->lease != 0) {
+        (void)tierkv_lease_end(cli->client, stage->lease);
+    }
+    stage_free(&other);
+    return code;
+}
+
+static int driver_run(struct driver *driver, const char *into, const char *common)
+{
+    int code = prefix_find(driver, into, common);
+    code = code == CLI_OK ? changes_check(driver) : code;
+    code = code == CLI_OK ? plan_make(driver) : code;
+    code = code == CLI_OK ? hosts_check(driver) : code;
+    if (code == CLI_OK && !driver->cli->dry_run && !driver_gate_passes(driver)) {
+        return refuse("--gate fails already");
+    }
+    code = code == CLI_OK ? stage_start(driver) : code;
+    driver->changes->changes->total = 0;
+    if (code != CLI_OK || driver->cli->dry_run) {
+        return code;
+    }
+    if (driver->options->hosts != NULL) {
+        driver->changes->changes->revision = driver->stage.revision;
+        driver_say(driver, "held; go on with tierkv rollout status, promote or abort %s\n",
+                   driver->prefix);
+        return CLI_OK;
+    }
+    return driver_steps_run(driver);
+}
+
+/* A signal cancels the fleet's client. The command's own must still revoke the lease. */
+int rollout_drive(const struct plan *plan, const struct rollout_options *options, const char *into,
+                  const char *common)
+{
+    struct cli *cli = plan->changes->cli;
+    struct driver driver = {
+        .cli = cli, .options = options, .changes = plan, .out = cli->json ? stderr : stdout};
+    const int status =
+        identity_client_open(cli, cli->endpoints, cli->timeout_ms, &driver.fleet.client);
+    if (status != 0) {
+        return cli_report(cli, status);
+    }
+    int code = supervisor_open(driver.fleet.client, false) ? CLI_OK : cli_report_errno("eventfd");
+    if (code == CLI_OK) {
+        code = driver_run(&driver, into, common);
+        supervisor_close();
+    }
+    fleet_free(&driver.fleet);
+    tierkv_client_close(driver.fleet.client);
+    stage_free(&driver.stage);
+    free(driver.prefix);
+    return code;
+}
