@@ -88,6 +88,7 @@ void engine_fail(struct tiers *tiers, int error, const char *what)
 static int current_from_warm(struct tiers *tiers, enum tiers_space space, const void *key,
                              size_t key_len, struct engine_current *ret_current)
 {
+    *ret_current = (struct engine_current){.exists = false};
     int error = warm_read_refresh(tiers->apply_read);
     if (error) {
         return error;
@@ -104,7 +105,6 @@ static int current_from_warm(struct tiers *tiers, enum tiers_space space, const 
     if (error == TIERS_CORRUPT) {
         damage_index_note(tiers);
     }
-    *ret_current = (struct engine_current){.exists = false};
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
 

@@ -203,7 +203,7 @@ static int row_take(struct tiers_checkpoint *checkpoint, enum warm_copy_table ta
         return 0;
     }
     if (table < WARM_COPY_SEGMENTS) {
-        const int error = row->bytes != NULL
+        const int error = row->item.stored != NULL /* Else it stands in for a lost one */
                               ? checkpoint_row_mend(checkpoint, (enum tiers_space)table, row)
                               : checkpoint_row_encode(&checkpoint->mending, row, &row->item);
         if (error) {

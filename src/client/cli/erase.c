@@ -173,8 +173,8 @@ static int staged_erase(struct cli *cli, const char *key)
                        : NULL;
     struct tierkv_erasure *erasure = NULL;
     json_t *root = NULL;
-    int code = target != NULL ? CLI_OK : cli_no_memory();
-    if (code == CLI_OK &&
+    const int code = target != NULL ? CLI_OK : cli_no_memory();
+    if (target != NULL &&
         call_write(cli->client, &(struct call){.method = "GET", .target = target}, &root) == 0 &&
         json_array_size(json_object_get(root, "revisions")) > 0 &&
         (cli->prefix ? tierkv_erase_prefix : tierkv_erase)(cli->client, staged, strlen(staged),

@@ -156,12 +156,15 @@ int fleet_look(struct fleet *fleet, const char *key, bool is_prefix)
         gone.idle_ms = gone.read = UINT64_MAX; /* So that those of any report count */
         status = !gone.notes.is_followed || host_add(&fresh, &gone) ? 0 : TIERKV_NO_MEMORY;
     }
-    if (status == 0) {
-        reports_merge(&fresh, fleet);
+    if (status != 0) {
+        free(fresh.hosts);
+        return status;
     }
-    fleet_free(status == 0 ? fleet : &fresh);
-    *fleet = status == 0 ? fresh : *fleet;
-    return status;
+    reports_merge(&fresh, fleet);
+    fleet_free(fleet);
+    memcpy(fleet, &fresh,
+           sizeof(fresh)); /* The analyzer of clang 14 loses track of an assignment */
+    return 0;
 }
 
 int fleet_look_staged(struct fleet *fleet, const char *prefix)

@@ -35,10 +35,10 @@ static int fleet_fail(const struct driver *driver, int status)
 /* Whether hosts follow the first `n` bytes of the text, which then are the prefix. Sets *ret_status. */
 static bool prefix_try(struct driver *driver, const char *text, size_t n, int *ret_status)
 {
+    char *prefix = strndup(text, n);
+    *ret_status = prefix != NULL ? fleet_look_staged(&driver->fleet, prefix) : TIERKV_NO_MEMORY;
     free(driver->prefix);
-    driver->prefix = strndup(text, n);
-    *ret_status = driver->prefix != NULL ? fleet_look_staged(&driver->fleet, driver->prefix)
-                                         : TIERKV_NO_MEMORY;
+    driver->prefix = prefix;
     return *ret_status == 0 && driver->fleet.n > 0;
 }
 
