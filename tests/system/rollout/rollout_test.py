@@ -211,16 +211,19 @@ class Returns(Fixture):
 
 class Rollouts(Fixture):
     def test_forty_hosts_get_the_change_in_steps_and_reload_once(self) -> None:
-        hosts, counts = self.fleet("forty", 40), []
+        hosts = self.fleet("forty", 40)
+        counts: dict[int, int] = {}  # At the last gate of each step
         self.tierkv(0, "", "put", "forty/gone", "x", "--wait")
         file = self.stage.write("forty.yaml", "v: new\n")
         driver = self.start("import", file, "--into=forty", "--delete", "--rollout=1,10%,100%", "--bake=1s",
                             self.gate("forty"), "--by=ann", "--note=commit 4f2a")
         for _ in self.gates("forty", driver):
-            counts.append(sum(host.has("new") for host in hosts))
+            status, plan = self.node.request("GET", "/key/.rollout/forty/?raw")
+            step = json.loads(plan)["step"] if status == 200 else 0
+            counts[step] = sum(host.has("new") for host in hosts)
             self.assertEqual(self.row("forty/v")["value"], "old")
         self.finish(driver, 0, "step 1: 1 of 40 .*step 2: 4 of 40 .*step 3: 40 of 40 .*2 keys, revision")
-        self.assertEqual([n for n in dict.fromkeys(counts) if n in (0, 1, 4, 40)], [0, 1, 4, 40])
+        self.assertEqual(counts, {0: 0, 1: 1, 2: 4, 3: 40})
         revision = self.row("forty/v")["mod_revision"]
         wait(lambda: all(report["applied"] >= revision for report in self.reports("key=.rollout/forty/")))
         self.assertEqual({" ".join(host.values()[2:]) for host in hosts}, {"new"})
