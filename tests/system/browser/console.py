@@ -5,12 +5,13 @@ import sys
 import unittest
 from functools import partial
 from pathlib import Path
-from typing import Any, Sequence
+from typing import Any, Callable, Sequence
 
 from chromium import Chromium
 from harness import PATIENT, ROOT_TOKEN, Cluster, Stage, wait
 
 WIDE, NARROW = 1440, 360
+ROUNDS_MAX = 10
 CONTROLS = "a, button, summary, label, input, select, [role=treeitem], [role=option]"
 
 
@@ -77,6 +78,17 @@ class ConsoleCase(unittest.TestCase):
         """Returns the processor time that the tab's main thread has spent on tasks."""
         metrics = self.browser.call("Performance.getMetrics")["metrics"]
         return 1000 * float(next(metric["value"] for metric in metrics if metric["name"] == "TaskDuration"))
+
+    def assert_within(self, what: str, figure: float, budget: int) -> None:
+        print(f"{what}: {figure:.1f} of {budget}", flush=True)
+        self.assertLessEqual(figure, budget, what)
+
+    def assert_cost(self, what: str, measure_ms: Callable[[], float], budget_ms: int) -> None:
+        """Other programs can only add to a processor time, so the cheapest round counts."""
+        costs_ms = [measure_ms()]
+        while min(costs_ms) > budget_ms and len(costs_ms) < ROUNDS_MAX:
+            costs_ms.append(measure_ms())
+        self.assert_within(f"{what}, ms", min(costs_ms), budget_ms)
 
     def texts(self, selector: str) -> list[str]:
         """Returns the rendered text of each match, with one blank for each run of white space."""

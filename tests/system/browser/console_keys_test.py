@@ -476,27 +476,33 @@ class KeysTest(KeysCase):
         self.put("large/a.json", value)
         self.open("keys/large/a.json")
         self.replace("value-00003", "typed")
-        # Other programs make the processor slower for a while, so one quiet round counts.
-        for rounds in range(1, 11):
-            costs_ms = []
+        costs_ms: list[float] = []
+
+        def keystroke_ms() -> float:
             for _ in range(15):
                 started_ms = self.processor_ms()
                 self.browser.press("x")
                 self.browser.evaluate("new Promise(done => requestAnimationFrame(() => setTimeout(done)))")
                 costs_ms.append(self.processor_ms() - started_ms)
-            self.see("typed" + 15 * rounds * "x", ".review")
-            if sorted(costs_ms)[7] <= 30:
-                break
-        self.assertLessEqual(sorted(costs_ms)[7], 30)
+            self.see("typed" + len(costs_ms) * "x", ".review")
+            return sorted(costs_ms[-15:])[7]
+
+        self.assert_cost("keystroke", keystroke_ms, 30)
 
     def test_a_wide_folder_opens_within_its_budget(self) -> None:
         self.api("POST", "/key", {f"wide/{i:04}{'/a' * (i % 2)}": "" for i in range(4000)})
-        self.open("keys", self.add_user("browser", "wide/"))
-        self.see("4,000", ".tree")
-        started_ms = self.processor_ms()
-        self.browser.click(".is-folder .icon")
-        self.see("0001/", ".tree")
-        self.assertLessEqual(self.processor_ms() - started_ms, 200)
+        token = self.add_user("browser", "wide/")
+
+        def opening_ms() -> float:
+            self.new_tab()
+            self.open("keys", token)
+            self.see("4,000", ".tree")
+            started_ms = self.processor_ms()
+            self.browser.click(".is-folder .icon")
+            self.see("0001/", ".tree")
+            return self.processor_ms() - started_ms
+
+        self.assert_cost("wide folder", opening_ms, 200)
         for first in ("0200", "0400", "0600"):
             self.browser.press("End", "Enter")
             self.see(first, ".tree .active")

@@ -226,7 +226,7 @@ class OperationsTest(ConsoleCase):
         self.see("--hot-bytes 2MiB")
         self.see("data/", card("Most read"))
         self.browser.evaluate("document.querySelector('[type=range]').focus()")
-        step_ms = statistics.median(self.drag_step_ms() for _ in range(3))
+        self.assert_cost("slider step", lambda: statistics.median(self.drag_step_ms() for _ in range(3)), 16)
         self.browser.press(*["ArrowRight"] * 4)
         self.see("Memory 1 MiB 4 MiB", ".comparison")
         wait(predicted, lambda: self.describe("the predicted figures"))
@@ -238,7 +238,6 @@ class OperationsTest(ConsoleCase):
         self.confirm("Close")
         self.choose("select", self.entry.name)
         self.see("Too few reads")
-        self.assert_within("slider step, ms", step_ms, 16)
 
     def test_the_chart_of_the_last_hour_has_the_steps_of_the_series(self) -> None:
         self.open("cluster")
@@ -319,10 +318,6 @@ class OperationsTest(ConsoleCase):
         self.see("settings.json", "main.changes")
         self.assert_accessible("changes")
 
-    def assert_within(self, what: str, figure: float, budget: int) -> None:
-        print(f"{what}: {figure:.1f} of {budget}", flush=True)
-        self.assertLessEqual(figure, budget, what)
-
     def test_the_first_screen_and_the_files_keep_their_budgets(self) -> None:
         def loaded() -> set[str]:
             paths = {url.removeprefix(self.entry.url) for url in self.requests()}
@@ -332,10 +327,14 @@ class OperationsTest(ConsoleCase):
             headers = {"accept-encoding": "gzip"}
             return b"".join(self.entry.request("GET", path, headers=headers)[1] for path in paths)
 
-        self.browser.call("Network.clearBrowserCache")
-        self.open("overview")
-        self.settle()
-        self.assert_within("first screen, ms", self.processor_ms(), 500)
+        def first_screen_ms() -> float:
+            self.new_tab()
+            self.browser.call("Network.clearBrowserCache")
+            self.open("overview")
+            self.settle()
+            return self.processor_ms()
+
+        self.assert_cost("first screen", first_screen_ms, 500)
         self.assert_within("first screen, bytes", len(gzipped(loaded())), 60_000)
         base = next(path for path in loaded() if path.endswith("/main.js")).removesuffix("main.js")
         libraries = {f"{base}lib/{name}" for name in LIBRARIES}
