@@ -122,6 +122,16 @@ static void expect_rollback(uint64_t good)
     assert_true(strcmp(answered_text("keys.1.value"), large) == 0);
 }
 
+/* Says why an attempt has failed. */
+static bool is_replaced(const char *name)
+{
+    if (TIERKV("members", "replace", name) == 0 && *last.errors == '\0') {
+        return true;
+    }
+    print_error("ERROR of members replace %s, status %d: %s\n", name, last.status, last.errors);
+    return false;
+}
+
 static int teardown(void **state)
 {
     process_result_free(&last);
@@ -147,7 +157,7 @@ static void the_past_outlasts_the_replacement_of_all_nodes(void **state)
         disk_lose(node);
         cluster_node_start(cluster, node);
         eventually(NODE(cluster, node), "GET /status", 200, "");
-        WAIT_UNTIL(TIERKV("members", "replace", name) == 0 && *last.errors == '\0');
+        WAIT_UNTIL(is_replaced(name));
         eventually(NODE(cluster, node), "GET /status", 200, "{'history':{'copying':false}}");
         assert_true(answered_number("history.copied_bytes") > sizeof(large) / 2);
         cluster_wait_logged(cluster, node, "event=\"history copied\"", 1);

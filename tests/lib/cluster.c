@@ -57,6 +57,10 @@ static void print_tail(const struct cluster *cluster, size_t index)
     const char *tail = length > LOG_TAIL_MAX ? log + length - LOG_TAIL_MAX : log;
     fprintf(stderr, "---- node %zu (%s) %s\n%s\n", index, cluster->nodes[index].http,
             cluster->nodes[index].log_path, tail);
+    /* tests/run repeats this line in its summary. */
+    const char *before_last = length > 0 ? memrchr(log, '\n', length - 1) : NULL;
+    fprintf(stderr, "LAST LINE of node %zu: %s\n", index,
+            before_last != NULL ? before_last + 1 : log);
     free(log);
 }
 
