@@ -42,7 +42,7 @@ static void each_write_records_author_and_note(void **state)
            "0");
 }
 
-static void a_note_is_any_text_or_is_refused(void **state)
+static void a_note_is_any_text_and_a_long_one_is_cut(void **state)
 {
     expect("t put o/a 1 --note $' \"a+b\" %41\\r\\ntierkv-by: x\\n'; t history o/a --json", 0,
            "\"note\":\" \\\"a+b\\\" %41");
@@ -51,8 +51,9 @@ static void a_note_is_any_text_or_is_refused(void **state)
         "n=$(printf 'é%.0s' {1..100}) b=$(printf 'é%.0s' {1..32}); t put o/a 2 --note $n --by $b;"
         "t history o/a | grep \"by $b: $n  2\"",
         0, "");
-    expect("t put o/b 1 --note $(printf %0201d 0)", 2, "--note has 201 bytes");
-    expect("t put o/b 1 --by $(printf %065d 0)", 2, "--by has 65 bytes");
+    expect("n=$(printf 'é%.0s' {1..99}) b=$(printf %064d 0); t put o/a 3 --note x${n}é --by ${b}1;"
+           "t history o/a | grep \"by $b: x$n  *3\"",
+           0, "warning: --note has 201 bytes");
     expect("t put o/b 1 --by $'Zo\\xeb'", 2, "--by is not UTF-8");
     expect("t import --from-etcd 127.0.0.1:1 --by ann", 2, "use --note");
     expect("t get o/b", 1, "");
@@ -142,7 +143,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_write_records_author_and_note),
-        cmocka_unit_test(a_note_is_any_text_or_is_refused),
+        cmocka_unit_test(a_note_is_any_text_and_a_long_one_is_cut),
         cmocka_unit_test(a_review_shows_the_changed_lines),
         cmocka_unit_test(later_prefixes_win_in_each_format),
         cmocka_unit_test(nested_names_become_dotted_properties),

@@ -70,20 +70,18 @@ static int password_complete(struct cli *cli, bool may_ask)
     return code;
 }
 
-/* The server would refuse it too, but only at the first write, and not in a dry run. */
-static bool remark_check(const struct cli *cli, const char *option, size_t bytes_max,
-                         const char *advice)
+/* A long text is cut, not refused: CI cannot change a commit that is merged. */
+static bool remark_check(const struct cli *cli, const char *option, size_t bytes_max)
 {
     const char *text = cli_item(cli, option);
     const size_t n = text != NULL ? strlen(text) : 0;
-    if (n > bytes_max) {
-        fprintf(stderr, "tierkv: --%s has %zu bytes, but the history keeps at most %zu%s\n", option,
-                n, bytes_max, advice);
-        return false;
-    }
     if (n > 0 && utf8_prefix(text, n) < n) {
         fprintf(stderr, "tierkv: --%s is not UTF-8\n", option);
         return false;
+    }
+    if (n > bytes_max) {
+        fprintf(stderr, "tierkv: warning: --%s has %zu bytes; the history keeps the first %zu\n",
+                option, n, utf8_prefix(text, bytes_max));
     }
     return true;
 }
@@ -95,9 +93,8 @@ static int remarks_check(const struct cli *cli)
                                "--note instead of --by",
                                "");
     }
-    return remark_check(cli, "by", CALL_BY_BYTES_MAX, "") &&
-                   remark_check(cli, "note", CALL_NOTE_BYTES_MAX,
-                                ". For a commit, try git log -1 --format='%h %s'")
+    return remark_check(cli, "by", CALL_BY_BYTES_MAX) &&
+                   remark_check(cli, "note", CALL_NOTE_BYTES_MAX)
                ? CLI_OK
                : CLI_USAGE;
 }
