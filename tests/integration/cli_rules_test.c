@@ -350,6 +350,10 @@ static void a_refused_import_names_the_root_the_document_and_a_way_for_overlays(
            "t rule set ov/ --format yaml --schema ov.json; echo 'a: 1' >ov.yaml;"
            "t import ov.yaml --into ov/prod/",
            4, "the schema's root is 'ov/'");
+    expect("t rule set ou/ --format yaml --schema <(echo "
+           "'{\"properties\":{\"db\":{\"required\":[\"b\"]}}}');"
+           "no 4 t import ov.yaml --into ou/db/ 2>said; grep -c root said",
+           1, "");
     expect("printf 'a: 1\\n---\\na: x' >ov.yaml; t import ov.yaml --into ov/", 4,
            "(in document 2)");
     expect("echo 'b: 2x' >ov.yaml; t import ov.yaml --into ov/", 4, "only overlays another");
@@ -491,6 +495,22 @@ static int tear_down(void **state)
     return 0;
 }
 
+static void a_web_page_is_not_split_into_keys(void **state)
+{
+    expect("echo '<html><h1>Error: 503</h1></html>' >page; no 6 t import page --format yaml --into "
+           "wp/;"
+           "t import page --format properties --into wp/",
+           6, "this is HTML");
+}
+
+static void an_import_says_what_a_schema_has_not_seen(void **state)
+{
+    expect("echo '{\"properties\":{\"db\":{\"required\":[\"a\"]}}}' >db.json; echo 'db: {b: 1}' "
+           ">db.yml;"
+           "t rule set 'ya/*.yaml' --format yaml --schema db.json; t import db.yml --into ya/",
+           0, "checks each setting, but not the whole");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -518,6 +538,8 @@ int main(void)
         cmocka_unit_test(edit_keeps_a_refused_text),
         cmocka_unit_test(secret_values_are_masked),
         cmocka_unit_test(the_library_waits_only_at_a_rate_limit),
+        cmocka_unit_test(a_web_page_is_not_split_into_keys),
+        cmocka_unit_test(an_import_says_what_a_schema_has_not_seen),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

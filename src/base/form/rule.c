@@ -7,28 +7,10 @@
 #include "base/utf8.h"
 
 #include <stdio.h>
-#include <strings.h>
 
 #define BARE_BYTES_MAX 1000 /* A file has a longer word in quotes */
 
 /* ---- Documents ---- */
-
-/* YAML and .properties take almost any text, such as the error page of a download. */
-static bool is_web_page(const char *text, size_t n)
-{
-    static const char *const starts[] = {"<!doctype", "<html", "<head", "<body",
-                                         "<?xml",     "<!--",  "<h1"};
-
-    for (; n > 0 && (unsigned char)*text <= ' '; n--) {
-        text++;
-    }
-    for (size_t i = 0; i < sizeof(starts) / sizeof(*starts); i++) {
-        if (n >= strlen(starts[i]) && strncasecmp(text, starts[i], strlen(starts[i])) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
 
 static bool start_check(struct tree *tree, const struct form_key *key)
 {
@@ -38,8 +20,8 @@ static bool start_check(struct tree *tree, const struct form_key *key)
                          "as UTF-8 without one");
     }
     return !tree_may_be_of_spring(tree) || form_key_has_hint(key) ||
-           !is_web_page(key->value, key->value_len) ||
-           tree_fail(tree, 1, 0, "this is HTML or XML, perhaps the error page of a download");
+           !syntax_is_web_page(key->value, key->value_len) ||
+           tree_fail(tree, 1, 0, SYNTAX_WEB_PAGE);
 }
 
 static bool document_fits(const struct form_rule *rule, const struct form_key *key,
@@ -148,7 +130,7 @@ static bool is_plain_value(const struct form_rule *rule, const struct form_key *
     const bool is_plain =
         n > 0 && memchr(key->value, '\n', n - 1) == NULL &&
         spelling_describes(&(struct walk){.tree = &tree}, rule->schema->root, NULL, NULL) &&
-        !document_fits(rule, key, &tree) && !is_web_page(key->value, n) &&
+        !document_fits(rule, key, &tree) && !syntax_is_web_page(key->value, n) &&
         (tree_is_flat(&tree)
              ? memchr(key->value, '=', n) == NULL && memmem(key->value, n, ": ", 2) == NULL
              : tree.fault->has_pointer && tree.open[0].kind != TREE_OBJECT);

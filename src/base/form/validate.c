@@ -83,12 +83,37 @@ __attribute__((noinline)) static bool type_fail(struct walk *walk, unsigned type
     return false;
 }
 
+/* The values of const or enum. */
+static const struct tree_node *constants_of(const struct clause *clause, size_t *ret_n)
+{
+    *ret_n = clause->keyword == KEYWORD_ENUM ? clause->value->n : 1;
+    return clause->keyword == KEYWORD_ENUM ? clause->value->members : clause->value;
+}
+
+/* Their set of types, if the node is an array or object and none of them is. Else 0. */
+static unsigned other_types(struct walk *walk, const struct clause *clause,
+                            const struct tree_node *node)
+{
+    size_t n;
+    const struct tree_node *values = constants_of(clause, &n);
+    unsigned types = 0;
+
+    if (node->kind < TREE_ARRAY || !walk_spend(walk, n / WALK_STEP_BYTES)) {
+        return 0;
+    }
+    for (size_t i = 0; i < n; i++) {
+        types |= 1U << values[i].kind;
+    }
+    return (types >> node->kind & 1) == 0 ? types : 0;
+}
+
 /* Lists as many of the values as are short. Not inlined, as above. */
-__attribute__((noinline)) static bool constant_fail(struct walk *walk, const struct spot *spot,
-                                                    const char *message,
-                                                    const struct tree_node *values, size_t n_values)
+__attribute__((noinline)) static bool constant_fail(struct walk *walk, const struct clause *clause,
+                                                    const struct spot *spot, const char *message)
 {
     char list[SHOWN_BYTES_MAX + sizeof(", ...")] = "";
+    size_t n_values;
+    const struct tree_node *values = constants_of(clause, &n_values);
 
     for (size_t i = 0, n = 0; walk->n_trials == 0 && i < n_values; i++) {
         const struct tree_node *value = &values[i];
@@ -107,7 +132,8 @@ __attribute__((noinline)) static bool constant_fail(struct walk *walk, const str
                               word != NULL ? word : value->text, quote);
     }
     walk_fail(walk, spot, "%s%s%s", message, list, remark_on(walk, spot->node));
-    walk->miss.kind = MISS_CONSTANT;
+    walk->miss.types = other_types(walk, clause, spot->node);
+    walk->miss.kind = walk->miss.types != 0 ? MISS_TYPE : MISS_CONSTANT;
     return false;
 }
 
@@ -139,8 +165,7 @@ static bool enum_fits(struct walk *walk, const struct clause *clause, const stru
         low = order > 0 ? middle + 1 : low;
         high = order < 0 ? middle : high;
     }
-    return constant_fail(walk, spot, "must be one of the values of enum", clause->value->members,
-                         clause->value->n);
+    return constant_fail(walk, clause, spot, "must be one of the values of enum");
 }
 
 static bool number_fits(struct walk *walk, const struct clause *clause, const struct spot *spot)
@@ -241,18 +266,17 @@ static bool has_dotted_names(const struct walk *walk)
     return tree_may_be_of_spring(walk->tree) && (!walk->is_strict || walk->is_dotted);
 }
 
-/* A flat document has the object `server` if it has server.port. */
+/* Whether the object has a name such as server.port for the name `server`. */
 static bool has_section(struct walk *walk, const struct tree_node *object,
                         const struct tree_node *name)
 {
-    const size_t n = has_dotted_names(walk) && tree_is_flat(walk->tree) ? object->n : 0;
+    const size_t n = has_dotted_names(walk) ? object->n : 0;
 
     for (size_t i = 0; i < n; i++) {
         const struct tree_node *member = &object->members[i];
         if ((spelling_parts_at(member, name->n) ||
              (name->n < member->name_len && member->name[name->n] == '[')) &&
             memcmp(member->name, name->text, name->n) == 0) {
-            walk->guesses++;
             return walk_spend(walk, i / WALK_STEP_BYTES);
         }
     }
@@ -267,11 +291,18 @@ static bool has_names(struct walk *walk, const struct tree_node *names, const st
     }
     for (size_t i = 0; i < names->n; i++) {
         const struct tree_node *name = &names->members[i];
-        if (member_find(walk, object->node, name->text, name->n) == NULL &&
-            !has_section(walk, object->node, name)) {
-            return walk_fail(walk, object, "the required property \"%.*s\" is missing",
-                             SHOWN(name->text, name->n));
+        if (member_find(walk, object->node, name->text, name->n) != NULL) {
+            continue;
         }
+        const bool is_flat = tree_is_flat(walk->tree);
+        const bool is_dotted =
+            (is_flat || walk->n_trials == 0) && has_section(walk, object->node, name);
+        if (!is_dotted || !is_flat) {
+            return walk_fail(walk, object, "the required property \"%.*s\" is missing%s",
+                             SHOWN(name->text, name->n),
+                             is_dotted ? "; in YAML a dotted name does not count, so nest it" : "");
+        }
+        walk->guesses++;
     }
     return true;
 }
@@ -482,7 +513,7 @@ static bool clause_fits(struct walk *walk, const struct schema *schema, const st
         return type_fits(walk, clause->types, spot);
     case KEYWORD_CONST:
         return walk_order(walk, spot->node, clause->value) == 0 ||
-               constant_fail(walk, spot, "must equal the value of const", clause->value, 1);
+               constant_fail(walk, clause, spot, "must equal the value of const");
     case KEYWORD_ENUM:
         return enum_fits(walk, clause, spot);
     case KEYWORD_MINIMUM ... KEYWORD_MULTIPLE_OF:
@@ -619,11 +650,16 @@ __attribute__((noinline)) static bool list_judge(struct walk *walk, const struct
 }
 
 /* What a part of an object or array cannot decide. */
-static bool needs_whole(enum keyword keyword)
+static bool needs_whole(struct walk *walk, const struct clause *clause,
+                        const struct tree_node *part)
 {
-    return keyword == KEYWORD_CONST || keyword == KEYWORD_ENUM || keyword == KEYWORD_MIN_ITEMS ||
-           keyword == KEYWORD_CONTAINS || keyword == KEYWORD_MIN_PROPERTIES ||
-           keyword == KEYWORD_NOT || keyword == KEYWORD_IF;
+    const enum keyword keyword = clause->keyword;
+
+    if (keyword == KEYWORD_CONST || keyword == KEYWORD_ENUM) {
+        return other_types(walk, clause, part) == 0;
+    }
+    return keyword == KEYWORD_MIN_ITEMS || keyword == KEYWORD_CONTAINS ||
+           keyword == KEYWORD_MIN_PROPERTIES || keyword == KEYWORD_NOT || keyword == KEYWORD_IF;
 }
 
 static bool fits(struct walk *walk, const struct schema *schema, const struct spot *spot)
@@ -645,7 +681,7 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct sp
     bool is_grouped = false;
     for (const struct clause *clause = schema->clauses; result && !is_judged && clause != NULL;
          clause = clause->next) {
-        if (spot->node->is_part && needs_whole(clause->keyword)) {
+        if (spot->node->is_part && needs_whole(walk, clause, spot->node)) {
             continue;
         }
         if (spot->node->also != 0 && clause->keyword >= KEYWORD_TYPE &&

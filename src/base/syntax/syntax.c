@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 bool syntax_fail(struct format_error *error, size_t line, const char *format, ...)
 {
@@ -62,6 +63,26 @@ bool syntax_add(struct settings *settings, const struct text *name, const struct
     setting->line = line;
     setting->place = (uint32_t)settings->n;
     return true;
+}
+
+bool syntax_is_web_page(const char *text, size_t n)
+{
+    static const char *const starts[] = {"<!doctype", "<html", "<head", "<body",
+                                         "<?xml",     "<!--",  "<h1"};
+
+    for (; n > 0 && (unsigned char)*text <= ' '; n--) {
+        text++;
+    }
+    for (size_t i = 0; i < sizeof(starts) / sizeof(*starts); i++) {
+        const size_t len = strlen(starts[i]);
+        /* <header-name> is no <head>, but any word may follow <! or <? */
+        if (n > len && strncasecmp(text, starts[i], len) == 0 &&
+            (strchr("!?", text[1]) != NULL || text[len] == '>' ||
+             (unsigned char)text[len] <= ' ')) {
+            return true;
+        }
+    }
+    return false;
 }
 
 size_t syntax_document(const char *name, size_t n)

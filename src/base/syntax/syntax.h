@@ -51,6 +51,10 @@ bool syntax_fail_yaml(struct format_error *error, const struct yaml_parser_s *pa
 /* Fails at debris in a scalar of YAML that has no quotes. */
 bool syntax_check_yaml_scalar(const char *text, size_t line, struct format_error *error);
 
+/* Whether the text begins as a page of HTML or XML does. YAML and .properties would take many of those. */
+bool syntax_is_web_page(const char *text, size_t n);
+#define SYNTAX_WEB_PAGE "this is HTML or XML, perhaps the error page of a download"
+
 /* Adds a setting, unless its name is empty or memory has run out. */
 bool syntax_add(struct settings *settings, const struct text *name, const struct text *value,
                 size_t line, struct format_error *error);

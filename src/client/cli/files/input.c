@@ -4,6 +4,7 @@
 
 #include "base/key.h"
 #include "base/number.h"
+#include "base/syntax/syntax.h"
 #include "client/cli/files/dump.h"
 #include "client/cli/files/notes.h"
 #include "client/cli/files/tree.h"
@@ -119,6 +120,9 @@ static int file_parse(const struct cli *cli, const char *path, const char *bytes
     if (format == NULL) {
         return cli_file_fail(path, "its format is not known. Give --format " FORMAT_NAMES
                                    ", or store it as one value: tierkv put KEY < FILE");
+    }
+    if (syntax_is_web_page(bytes, n)) {
+        return cli_file_fail(path, SYNTAX_WEB_PAGE);
     }
     struct settings read;
     if (!format_read(format, bytes, n, &read, &error)) {

@@ -42,11 +42,24 @@ void document_marks_drop(struct cli *cli, const struct input *input)
     }
 }
 
+/* Whether the schema names one of the input's keys. Without a value and a hint only the name decides. */
+static bool names_any(const struct form_rule *form, const struct input *input)
+{
+    for (const struct tierkv_row *row = input->rows; row < input->rows + input->n; row++) {
+        if (form_rule_is_setting(form,
+                                 &(struct form_key){.key = row->key, .key_len = row->key_len})) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void future_explain(const struct form_rule *form, const struct input *input,
                            const struct form_fault *fault)
 {
     if (input->prefix != NULL &&
-        form_rule_folder(form, input->prefix, input->prefix_len) < input->prefix_len) {
+        form_rule_folder(form, input->prefix, input->prefix_len) < input->prefix_len &&
+        !names_any(form, input)) {
         fprintf(stderr,
                 "tierkv: the schema's root is '%s', not '%s'. Set the rule on the prefix of the "
                 "import\n",
@@ -199,6 +212,9 @@ static int rule_check(struct cli *cli, const json_t *rule, const struct form_rul
     const bool is_for_files = *form->suffix != '\0';
     const bool is_its_file =
         key != NULL && is_for_files && rulebook_matches(rule, key, strlen(key));
+    if (!is_its_file && is_for_files && key != NULL && names_any(form, input)) {
+        return unchecked_tell(rule, "the file's name lacks the rule's suffix");
+    }
     if (!is_its_file) {
         return form->schema != NULL && !is_for_files ? future_check(cli, rule, form, input, false)
                                                      : CLI_OK;

@@ -103,6 +103,7 @@ static void dotted_names_and_placeholders_are_read_as_spring_does(void **state)
     rule_set(FORM_YAML, ".yaml", WEB);
     breaks("web/a.yaml", "http.port: abc\nhttp: {port: 1, tls: true}", "/http/port", "integer");
     breaks("web/http.port", "abc", "/http/port", "integer");
+    breaks("web/a.yaml", "http.port: 1", "", "\"http\" is missing; in YAML a dotted name");
     fits("web/a.yaml", "http:\n port: ${PORT:8080}\n tls: ${TLS}");
     fits("web/http/port", "${PORT:-8080}");
     breaks("web/http/port", "${PORT:0}", "/http/port", "at least 1");
@@ -224,6 +225,19 @@ static void marks_and_web_pages_are_refused(void **state)
     rule_set(FORM_YAML, "", NULL);
     breaks("web/a", "\n<!DOCTYPE html>\n<h1>Not Found</h1>", "", "HTML");
     fits("web/a", "<unset>");
+    fits("web/a", "<header-name>");
+}
+
+static void an_enum_of_words_takes_no_setting_below_it(void **state)
+{
+    rule_set(FORM_YAML, "",
+             "{'properties':{'m':{'anyOf':[{'enum':['a']},{'properties':{'n':{'type':'integer'},'e'"
+             ":{'const':1}}}]},"
+             "'o':{'enum':['a',{'x':1,'y':2}]}}}");
+    fits("web/m/n", "1");
+    fits("web/o/x", "1");
+    breaks("web/m/n", "x", "/m/n", "integer");
+    breaks("web/doc", "m: {e: 2}", "/m/e", "const: 1");
 }
 
 int main(void)
@@ -242,6 +256,7 @@ int main(void)
         cmocka_unit_test(an_unnamed_path_stays_a_document),
         cmocka_unit_test(refusals_name_allowed_values_white_space_and_the_document),
         cmocka_unit_test(marks_and_web_pages_are_refused),
+        cmocka_unit_test(an_enum_of_words_takes_no_setting_below_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
