@@ -395,12 +395,21 @@ static void local_files_of_a_schema_are_bundled(void **state)
         4, "at /0: must be at most 9");
     expect("t rule set sf/ --schema <(echo '{\"$ref\":\"https://schemas.invalid/a.json\"}')", 4,
            "nothing is fetched");
+    expect("echo '{\"$ref\":\"https://schemas.invalid/c.json\"}' >sf/c.json; t rule set sf/ "
+           "--schema sf/c.json",
+           4, "only points there");
+    expect("echo '{\"items\":{\"$ref\":\"b#/definitions/n\"}}' >sf/c.json; t rule set sf/ --schema "
+           "sf/c.json; t put sf/a [10]",
+           4, "at most 9");
 }
 
 static void what_checks_nothing_or_stops_other_parsers_gets_a_warning(void **state)
 {
     expect("t rule set 'sg/*.yaml' --format yaml --schema <(echo '{\"format\":\"uri\"}')", 0,
            "at /format: the keyword format checks nothing");
+    expect("printf '{\"title\":\"%070000d\",\"requird\":[]}' 0 >s; t rule set sh/ --format json "
+           "--schema s",
+           0, "did you mean required?");
     expect("printf 'a: \"\\t\" #\\t\\nb: !x\\nc:\\t1' | t check sg/a.yaml - 2>&1 | cut -d: -f3 | "
            "xargs",
            0, "in standard input at line 2, column 4 in standard input at line 3, column 3 ok");
@@ -511,6 +520,17 @@ static void an_import_says_what_a_schema_has_not_seen(void **state)
            0, "checks each setting, but not the whole");
 }
 
+static void a_name_with_slashes_is_judged_as_the_file_has_it(void **state)
+{
+    expect("echo "
+           "'{\"additionalProperties\":{\"additionalProperties\":false,\"properties\":{\"n\":{"
+           "\"maximum\":9}}}}' >sl.json;"
+           "t rule set sl/ --format yaml --schema sl.json; echo '{a/b: {n: 1}, a/1/c/no/e/f/g: {n: "
+           "1}}' >sl.yaml;"
+           "t import sl.yaml --into sl/; t put sl/a/1/c/no/e/f/g/n 2; t put sl/a/b/n 10",
+           4, "at /a~1b/n: must be at most 9");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -540,6 +560,7 @@ int main(void)
         cmocka_unit_test(the_library_waits_only_at_a_rate_limit),
         cmocka_unit_test(a_web_page_is_not_split_into_keys),
         cmocka_unit_test(an_import_says_what_a_schema_has_not_seen),
+        cmocka_unit_test(a_name_with_slashes_is_judged_as_the_file_has_it),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -228,7 +228,8 @@ static struct schema *schema_new(struct compiler *compiler, struct spot spot, co
     if (schema == NULL) {
         return NULL;
     }
-    *schema = (struct schema){.spot = spot, .base = base};
+    *schema = (struct schema){
+        .spot = spot, .has_format = keyword_find(spot.node, KEYWORD_FORMAT) != NULL, .base = base};
     *compiler->last = schema;
     compiler->last = &schema->next;
     if (tsearch(schema, &compiler->by_node, node_order) == NULL) {

@@ -1,8 +1,10 @@
 /* See rule.h. A setting is checked as a document that has nothing but the objects on its path. A key does not say
- * which type its text has, or which of its slashes open a level, so the schema's misfits choose among the readings. */
+ * which type its text has. Without a hint it does not say which of its slashes open a level. So the schema's misfits
+ * choose among the readings. */
 #include "base/form/rule.h"
 
 #include "base/form/spelling.h"
+#include "base/syntax/hint.h"
 #include "base/syntax/syntax.h"
 #include "base/utf8.h"
 
@@ -166,19 +168,27 @@ struct path {
     size_t n;
 };
 
-static void path_split(struct path *path, struct tree_node whole, bool is_flat)
+/* `inner_slashes` is as in struct form_reading. */
+static void path_split(struct path *path, struct tree_node whole, bool is_flat,
+                       uint32_t inner_slashes)
 {
-    const char *at = whole.name, *end = at + whole.name_len, *slash;
+    const char *end = whole.name + whole.name_len;
+    size_t n_later = 0;
 
+    for (const char *at = whole.name; at < end; at++) {
+        n_later += *at == '/';
+    }
     path->nodes[0] = (struct tree_node){0};
-    path->n = 0;
-    do {
-        slash =
-            is_flat || path->n + 1 == TREE_DEPTH_MAX ? NULL : memchr(at, '/', (size_t)(end - at));
-        path->nodes[++path->n] = (struct tree_node){
-            .name = at, .name_len = (uint32_t)((slash != NULL ? slash : end) - at)};
-        at = slash != NULL ? slash + 1 : end;
-    } while (slash != NULL);
+    path->nodes[path->n = 1] = (struct tree_node){.name = whole.name};
+    for (const char *at = whole.name; at < end; at++) {
+        n_later -= *at == '/';
+        if (*at == '/' && !is_flat && path->n < TREE_DEPTH_MAX &&
+            (n_later >= 32 || (inner_slashes >> n_later & 1) == 0)) {
+            path->nodes[++path->n] = (struct tree_node){.name = at + 1};
+        } else {
+            path->nodes[path->n].name_len++;
+        }
+    }
 }
 
 static uint32_t inner_slashes_find(const struct path *path)
@@ -280,7 +290,8 @@ static bool setting_fits(const struct form_rule *rule, const struct form_key *ke
         return tree_fail(tree, 0, 0, "a setting must be UTF-8");
     }
     (void)path_find(rule, key, &whole);
-    path_split(&path, whole, tree_is_flat(tree));
+    path_split(&path, whole, tree_is_flat(tree),
+               shape_slashes_of_key(key->flags, key->key, key->key_len));
     if (!typed_read(tree, key, &string, &typed)) {
         /* A bare word such as no stays bare. */
         reading.type = text_begins(text, n, "[") ? FORM_AS_STRING : FORM_AS_USUAL;

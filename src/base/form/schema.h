@@ -26,6 +26,7 @@ struct clause {
 struct schema {
     struct spot spot;
     struct clause *clauses; /* In the order of KEYWORDS */
+    bool has_format;
     /* For compiling. */
     const char *base;
     struct schema *next;

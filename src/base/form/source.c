@@ -81,7 +81,8 @@ static bool annotations_drop(void *steps, json_t *schema)
         const char *name = json_object_iter_key(at);
         const enum keyword keyword = keyword_named(name);
         const bool is_annotation = keyword == KEYWORD_UNKNOWN ||
-                                   (keyword >= KEYWORD_COMMENT && keyword <= KEYWORD_EXAMPLES);
+                                   (keyword >= KEYWORD_COMMENT && keyword <= KEYWORD_EXAMPLES &&
+                                    keyword != KEYWORD_FORMAT); /* It matters within oneOf */
         const json_t *value = json_object_iter_value(at);
         next = json_object_iter_next(schema, at);
         if (is_annotation && (json_is_string(value) || json_object_get(steps, name) == NULL)) {

@@ -465,7 +465,8 @@ static bool choice_fail(struct walk *walk, const struct clause *clause, const st
     return false;
 }
 
-/* Of the schemas of oneOf, those count that need the fewest guesses: 80 is a string before it is a number. */
+/* Of the schemas of oneOf, those count that need the fewest guesses: 80 is a string before it is a number.
+ * Nothing checks `format`, so a string may fit further schemas that have one. */
 static bool choice_fits(struct walk *walk, const struct clause *clause, const struct spot *spot)
 {
     const bool wants_one = clause->keyword == KEYWORD_ONE_OF && !is_partial(walk, spot);
@@ -474,12 +475,15 @@ static bool choice_fits(struct walk *walk, const struct clause *clause, const st
     const struct schema *closest = NULL;
     struct miss miss = {.depth = depth, .kind = MISS_TYPE};
     uint64_t fewest = UINT64_MAX;
-    size_t n = 0;
+    size_t n = 0, n_unchecked = 0;
 
     for (size_t i = 0; i < clause->n_schemas && (wants_one ? n < 2 || fewest > 0 : n == 0); i++) {
+        const size_t n_formats = walk->n_formats;
         walk->guesses = 0;
         if (tries(walk, clause->schemas[i], spot)) {
             const uint64_t own = walk->is_strict ? 0 : walk->guesses;
+            n_unchecked +=
+                !walk->is_strict && spot->node->kind == TREE_STRING && walk->n_formats > n_formats;
             n = own < fewest ? 1 : n + (own == fewest);
             fewest = own < fewest ? own : fewest;
         } else if (miss_rank(&walk->miss, depth) > miss_rank(&miss, depth)) {
@@ -491,7 +495,7 @@ static bool choice_fits(struct walk *walk, const struct clause *clause, const st
     }
     walk->guesses = guesses + (n > 0 ? fewest : 0);
     return n == 0 ? choice_fail(walk, clause, spot, closest, miss)
-                  : n == 1 || fewest >= GUESS_BLIND ||
+                  : n <= 1 + n_unchecked || fewest >= GUESS_BLIND ||
                         walk_fail(walk, spot, "fits more than one of the schemas of oneOf");
 }
 
@@ -674,6 +678,7 @@ static bool fits(struct walk *walk, const struct schema *schema, const struct sp
         return walk_stop(walk, "more than 512 schemas apply within each other");
     }
     walk->depth++;
+    walk->n_formats += schema->has_format;
     const bool is_judged = spot->node->kind == TREE_STRING && !walk->is_strict &&
                            walk->tree->syntax != FORM_JSON &&
                            (placeholder_judge(walk, schema, spot, &result) ||

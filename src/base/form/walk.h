@@ -32,6 +32,7 @@ struct walk {
     bool is_strict;   /* A value counts only as it is written: as within if and not */
     bool is_dotted;   /* Below a name such as server.port */
     uint64_t guesses; /* Grows with each text that fits only as something else */
+    size_t n_formats; /* Grows with each schema that has the keyword format */
     struct miss miss;
     struct matcher *matcher; /* See pattern.h */
 };

@@ -126,7 +126,7 @@ static const char *loss_of(const struct format *format, const struct setting *se
         *value == '[' ? (strstr(value, "\" ,") != NULL || strstr(value, "\" ]") != NULL ||
                          strstr(value, "\" }") != NULL) &&
                             outline_has_marks(value, n)
-                      : outline_is_typed(value, n) && outline_word(value, n) == NULL &&
+                      : hint_is_typed(value, n) && outline_word(value, n) == NULL &&
                             outline_literal_length(value) != n && !is_number_with_unit(value);
     return is_bare
                ? "has a form of YAML that JSON lacks, such as no or 0644; it is written as a string"

@@ -14,7 +14,6 @@
 #define LEVELS_MAX        (OUTLINE_DEPTH_MAX / 2) /* For the name, and again for the value */
 #define YAML_SIMPLE_BYTES 128 /* A longer name, once escaped, may exceed YAML's 1,024 characters */
 #define INNER_SLASH       '\xff' /* Stands for a slash that opens no level. UTF-8 lacks this byte */
-#define TYPED_BYTES_MAX   1000   /* A longer text is a string */
 
 struct writer {
     const struct settings *settings;
@@ -23,48 +22,10 @@ struct writer {
     struct format_error *error;
 };
 
-static bool is_word_in_yaml(const char *text, size_t n)
-{
-    static const char *const words[] = {"y",   "n",    "yes",   "no",  "on",
-                                        "off", "true", "false", "null"};
-
-    for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++) {
-        if (n == strlen(words[i]) && strncasecmp(text, words[i], n) == 0) {
-            return true;
-        }
-    }
-    return n == 0 || (n == 1 && *text == '~');
-}
-
-/* As 2001-12-14 21:59:43.10 -5 */
-static bool is_time_in_yaml(const char *text, size_t n)
-{
-    return strspn(text, SYNTAX_DIGITS) == 4 && text[4] == '-' &&
-           strspn(text, SYNTAX_DIGITS "-+:.TtZ ") == n && strstr(text, ": ") == NULL &&
-           strchr(": ", text[n - 1]) == NULL;
-}
-
-bool outline_is_typed(const char *bytes, size_t n)
-{
-    char text[TYPED_BYTES_MAX + 1];
-
-    if (n > TYPED_BYTES_MAX || memchr(bytes, '\0', n) != NULL) {
-        return false;
-    }
-    memcpy(text, bytes, n);
-    text[n] = '\0';
-    const char *digits = text + (*text == '-' || *text == '+');
-    return is_word_in_yaml(text, n) || strcasecmp(digits, ".inf") == 0 ||
-           strcasecmp(text, ".nan") == 0 || is_time_in_yaml(text, n) ||
-           (strspn(digits + (*digits == '.'), SYNTAX_DIGITS) > 0 &&
-            strspn(text, SYNTAX_DIGITS "abcdefABCDEFoxTZ_.:+-") == n && text[n - 1] != ':' &&
-            strchr(text, '.') == strrchr(text, '.'));
-}
-
 static bool is_plain_in_yaml(const char *text, size_t n)
 {
     /* Some parsers take e3 for a number. */
-    return !is_word_in_yaml(text, n) && strspn(text, SYNTAX_LETTERS "/") > 0 &&
+    return !hint_is_word(text, n) && strspn(text, SYNTAX_LETTERS "/") > 0 &&
            strspn(text, SYNTAX_DIGITS "eE-") < n &&
            strspn(text, SYNTAX_LETTERS SYNTAX_DIGITS "_-./:@") >= n && text[n - 1] != ':';
 }
@@ -195,7 +156,7 @@ uint32_t outline_shape(const struct outline_node *value)
     const size_t n = value->text_len;
 
     if (value->is_bare || value->kind == OUTLINE_LITERAL) {
-        return outline_is_typed(text, n) && !reads_back_unquoted(true, text, n) ? SHAPE_BARE : 0;
+        return hint_is_typed(text, n) && !reads_back_unquoted(true, text, n) ? SHAPE_BARE : 0;
     }
     return value->kind == OUTLINE_STRING &&
                    (reads_back_unquoted(false, text, n) || is_array(text, n))
@@ -257,8 +218,7 @@ static void name_write(const struct writer *writer, const char *name, size_t n, 
 
 static void flow_string_write(const struct outline_node *node, bool marks, struct text *out)
 {
-    if (marks && node->is_bare && node->text_len > 0 &&
-        outline_is_typed(node->text, node->text_len)) {
+    if (marks && node->is_bare && node->text_len > 0 && hint_is_typed(node->text, node->text_len)) {
         text_add(out, node->text, node->text_len);
     } else {
         quoted_write(out, node->text, node->text_len);
@@ -315,7 +275,7 @@ static void value_write(const struct writer *writer, const struct setting *setti
     const char *value = setting->value;
     const size_t n = setting->value_len;
     const bool is_bare =
-        writer->is_yaml && (setting->shape & SHAPE_BARE) != 0 && outline_is_typed(value, n);
+        writer->is_yaml && (setting->shape & SHAPE_BARE) != 0 && hint_is_typed(value, n);
 
     if (is_bare && n == 0) {
         return;
@@ -347,7 +307,7 @@ static bool name_bits_follow(const struct setting *setting, size_t offset, bool 
         while (begin > 0 && name[begin - 1] != '/' && name[begin - 1] != INNER_SLASH) {
             begin--;
         }
-        if (begin < end && outline_is_typed(name + begin, end - begin)) {
+        if (begin < end && hint_is_typed(name + begin, end - begin)) {
             if (begin == offset) {
                 return (bits & 1) != 0;
             }
@@ -425,7 +385,7 @@ static bool turn_write(const struct writer *writer, const struct turn *turn, siz
     for (size_t i = 0; i < turn->n && !is_bare; i++) {
         is_bare = name_bits_follow(&first[i], folder_len, false);
     }
-    name_write(writer, name, n, level, is_bare && outline_is_typed(name, n));
+    name_write(writer, name, n, level, is_bare && hint_is_typed(name, n));
     if (end == first->name_len) {
         value_write(writer, first);
         return true;

@@ -179,8 +179,7 @@ const char *outline_word(const char *text, size_t n)
 static void string_to_json(const struct outline_node *node, bool marks, struct text *out)
 {
     json_put_stringn(out, NULL, node->text, node->text_len);
-    if (marks && node->is_bare && node->text_len > 0 &&
-        outline_is_typed(node->text, node->text_len)) {
+    if (marks && node->is_bare && node->text_len > 0 && hint_is_typed(node->text, node->text_len)) {
         text_add(out, " ", 1);
     }
 }
@@ -226,7 +225,7 @@ static uint64_t name_bits_append(uint64_t bits, const struct outline_node *name)
     for (const char *part = name->text;;) {
         const char *slash = memchr(part, '/', (size_t)(end - part));
         const size_t n = (size_t)((slash != NULL ? slash : end) - part);
-        if (n > 0 && outline_is_typed(part, n)) {
+        if (n > 0 && hint_is_typed(part, n)) {
             bits = bit_append(bits, name->is_bare && n == name->text_len);
         }
         if (slash == NULL) {

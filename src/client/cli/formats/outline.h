@@ -3,6 +3,7 @@
 #ifndef TIERKV_CLIENT_CLI_FORMATS_OUTLINE_H
 #define TIERKV_CLIENT_CLI_FORMATS_OUTLINE_H
 
+#include "base/syntax/hint.h"
 #include "base/syntax/syntax.h"
 #include "client/cli/formats/formats.h"
 
@@ -78,8 +79,6 @@ size_t outline_literal_length(const char *text);
 const char *outline_word(const char *text, size_t n);
 /* Appends the node as JSON without blanks. With `marks`, one follows each string that YAML must not quote. */
 void outline_to_json(const struct outline_node *node, bool marks, struct text *out);
-/* Without quotes it reads back, and may be a truth value, null, a number or a time to some parser of YAML. */
-bool outline_is_typed(const char *text, size_t n);
 /* Whether a stored array is exactly what outline_to_json() makes with marks. Only then is a blank a mark. */
 bool outline_has_marks(const char *text, size_t n);
 /* What the writers must be told to give this value back as it is: SHAPE_QUOTED, SHAPE_BARE or 0. */

@@ -12,9 +12,11 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define FILE_BYTES_MAX (16u << 20)
 #define FILES_MAX      256
+#define EXTENSION      ".json"
 
 struct file {
     char *path;
@@ -78,10 +80,15 @@ static char *path_of(const struct file *from, const char *uri, bool is_url)
     const char *name = is_url ? basename(uri) : uri;
     const int n = slash != NULL && *name != '/' ? (int)(slash + 1 - from->path) : 0;
     char *path;
-    if (asprintf(&path, "%.*s%s", n, from->path, name) < 0) {
+    if (asprintf(&path, "%.*s%s" EXTENSION, n, from->path, name) < 0) {
         return NULL;
     }
-    path[(size_t)n + uri_unescape(path + n)] = '\0';
+    path[strlen(path) - strlen(EXTENSION)] = '\0';
+    char *end = path + n + uri_unescape(path + n);
+    *end = '\0';
+    if (!is_url && access(path, F_OK) != 0) { /* An $id often lacks the extension of its file */
+        strcpy(end, EXTENSION);
+    }
     return path;
 }
 
@@ -143,6 +150,11 @@ static bool ref_resolve(void *context, json_t *schema)
     }
     char *uri = strndup(ref, n);
     bundle->code = uri != NULL ? file_find(bundle, uri, &file) : cli_no_memory();
+    if (file == &bundle->files[bundle->at] && schema == file->schema && ref[n] == '\0') {
+        bundle->code =
+            ref_fail(bundle, uri,
+                     "is remote, and this file only points there; use the file at that address");
+    }
     free(uri);
     if (file != NULL &&
         json_object_set_new(schema, "$ref",
@@ -178,19 +190,6 @@ static bool file_embed(json_t *root, const struct file *file)
     return good;
 }
 
-static int size_fit(const char *path, json_t *schema)
-{
-    char *whole = json_exact_dump(schema), *brief = form_source_write(schema);
-    if (whole != NULL && brief != NULL && strlen(brief) < strlen(whole)) {
-        fprintf(stderr, "tierkv: note: %s is large, so the rule leaves out its annotations\n",
-                path);
-    }
-    const int code = brief != NULL ? CLI_OK : cli_no_memory();
-    free(whole);
-    free(brief);
-    return code;
-}
-
 int bundle_read(const char *path, json_t **ret_schema)
 {
     struct bundle bundle = {0};
@@ -205,7 +204,6 @@ int bundle_read(const char *path, json_t **ret_schema)
                 ? CLI_OK
                 : cli_file_fail(bundle.files[i].path, "cannot be added to the definitions");
     }
-    bundle.code = bundle.code == CLI_OK ? size_fit(path, root) : bundle.code;
     if (bundle.code == CLI_OK) {
         *ret_schema = json_incref(root);
     }
@@ -215,4 +213,22 @@ int bundle_read(const char *path, json_t **ret_schema)
         json_decref(bundle.files[i].id);
     }
     return bundle.code;
+}
+
+int bundle_shorten(json_t *schema)
+{
+    char *whole = json_exact_dump(schema), *brief = form_source_write(schema);
+    if (whole != NULL && brief != NULL && strlen(brief) > FORM_SOURCE_BYTES_MAX) {
+        fprintf(stderr,
+                "tierkv: note: with the files of its $refs, and without annotations, the schema "
+                "has %s\n",
+                cli_size(strlen(brief)).text);
+    } else if (whole != NULL && brief != NULL && strlen(brief) < strlen(whole)) {
+        fputs("tierkv: note: the schema is large, so the rule leaves out its annotations\n",
+              stderr);
+    }
+    const int code = brief != NULL ? CLI_OK : cli_no_memory();
+    free(whole);
+    free(brief);
+    return code;
 }

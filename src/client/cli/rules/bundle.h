@@ -4,8 +4,9 @@
 
 #include <jansson.h>
 
-/* *ret_schema is a tree of base/json/exact.h. If it was too large for a rule, it has lost its annotations. An exit
- * code; failures are reported. */
+/* *ret_schema is a tree of base/json/exact.h. An exit code; failures are reported. */
 int bundle_read(const char *path, json_t **ret_schema);
+/* Removes the annotations of a schema that is too large for a rule, and says so. An exit code. */
+int bundle_shorten(json_t *schema);
 
 #endif

@@ -281,7 +281,7 @@ static json_t *rule_merge(const json_t *old, json_t *changes)
     {
         if (json_is_null(value)) {
             json_object_del(rule, member);
-        } else if (json_object_set(rule, member, value) != 0) {
+        } else if (json_object_set_new(rule, member, json_deep_copy(value)) != 0) {
             json_decref(rule);
             return NULL;
         }
@@ -330,15 +330,23 @@ static bool is_empty(const json_t *rule)
     return true;
 }
 
-/* Warns about what is new in a valid rule, and probably a mistake. */
-static void doubts_print(struct cli *cli, const json_t *old, const json_t *rule)
+/* Warns about what is new in a valid rule, and probably a mistake. A large schema has its misspelt keywords only in
+ * `changes`. */
+static void doubts_print(struct cli *cli, const json_t *old, const json_t *rule,
+                         const json_t *changes)
 {
-    struct form_rule form = {0};
-    if ((differs(old, rule, "schema") || differs(old, rule, "format")) &&
-        rulebook_form_read(rule, &form) == CLI_OK && form.schema != NULL) {
-        form_schema_doubt(form.schema, form.syntax, rulebook_warner("the schema"));
+    const json_t *given = json_object_get(changes, "schema"),
+                 *kept = json_object_get(rule, "schema");
+    char *text = kept != NULL && (differs(old, rule, "schema") || differs(old, rule, "format"))
+                     ? cli_json_text(given != NULL ? given : kept)
+                     : NULL;
+    struct form_schema *schema = NULL;
+    if (text != NULL &&
+        form_schema_new(text, strlen(text), &schema, &(struct form_fault){0}) == FORM_FITS) {
+        form_schema_doubt(schema, rulebook_form(rule).syntax, rulebook_warner("the schema"));
     }
-    form_schema_free(form.schema);
+    form_schema_free(schema);
+    free(text);
     if ((old == NULL || differs(old, rule, "prefix") || differs(old, rule, "suffix")) &&
         stock_is_empty(cli, rule)) {
         fprintf(stderr, "tierkv: warning: no stored key matches '%s*%s' so far\n",
@@ -400,11 +408,13 @@ static int rule_change(struct cli *cli, const json_t *old, json_t *changes)
         return CLI_USAGE;
     }
     json_t *report = json_pack("{sO}", "rule", rule);
+    json_t *schema = json_object_get(rule, "schema");
+    int code = report == NULL ? cli_no_memory() : schema != NULL ? bundle_shorten(schema) : CLI_OK;
     /* The server judges the rule and the user's right before any key is read. */
-    int code = report != NULL ? rule_put(cli, old, rule, true) : cli_no_memory();
+    code = code == CLI_OK ? rule_put(cli, old, rule, true) : code;
     const bool is_valid = code == CLI_OK;
     if (is_valid) {
-        doubts_print(cli, old, rule);
+        doubts_print(cli, old, rule, changes);
     }
     code = code == CLI_OK ? stock_judge(cli, old, rule, report) : code;
     const bool has_verdict = is_valid && (code == CLI_OK || code == CLI_NO);

@@ -240,6 +240,17 @@ static void an_enum_of_words_takes_no_setting_below_it(void **state)
     breaks("web/doc", "m: {e: 2}", "/m/e", "const: 1");
 }
 
+static void a_choice_between_formats_takes_each_string(void **state)
+{
+    rule_set(FORM_YAML, "",
+             "{'properties':{'h':{'type':'string','oneOf':[{'format':'ipv4'},{'format':'ipv6'}]},"
+             "'u':{'oneOf':[{'format':'uri'},{'enum':['none']}]},'o':{'oneOf':[{'properties':{'a':{"
+             "'format':'uri'}}},{}]}}}");
+    fits("web/h", "::1");
+    fits("web/u", "none");
+    breaks("web/doc", "o: {a: x}", "/o", "more than one");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -257,6 +268,7 @@ int main(void)
         cmocka_unit_test(refusals_name_allowed_values_white_space_and_the_document),
         cmocka_unit_test(marks_and_web_pages_are_refused),
         cmocka_unit_test(an_enum_of_words_takes_no_setting_below_it),
+        cmocka_unit_test(a_choice_between_formats_takes_each_string),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
