@@ -407,6 +407,9 @@ static void what_checks_nothing_or_stops_other_parsers_gets_a_warning(void **sta
 {
     expect("t rule set 'sg/*.yaml' --format yaml --schema <(echo '{\"format\":\"uri\"}')", 0,
            "at /format: the keyword format checks nothing");
+    expect("echo \"{\\\"allOf\\\":[$(printf '{\"format\":\"uri\"},%.0s' "
+           "{1..30}){\\\"typ\\\":1}]}\" >s; t rule set si/ --format json --schema s",
+           0, "did you mean type?");
     expect("printf '{\"title\":\"%070000d\",\"requird\":[]}' 0 >s; t rule set sh/ --format json "
            "--schema s",
            0, "did you mean required?");

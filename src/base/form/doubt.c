@@ -94,17 +94,18 @@ static const char *idleness(const struct form_schema *whole, const struct tree_n
     return kinds != KIND_NONE && (kinds & types) == 0 ? "it is for values of another type" : NULL;
 }
 
-/* True: the walk has the doubt as its fault. */
+/* True: the walk has the doubt as its fault. It looks either for mistakes, or for what may be meant as an annotation. */
 static bool member_doubt(struct walk *walk, const struct form_schema *whole,
-                         const struct spot *member)
+                         const struct spot *member, bool wants_mistake)
 {
     const struct tree_node *schema = member->parent->node;
 
     for (enum keyword keyword = 0; keyword < KEYWORD_UNKNOWN; keyword++) {
         if (keyword_find(schema, keyword) == member->node) {
             const char *cause = idleness(whole, schema, keyword, tree_is_flat(walk->tree));
-            return cause != NULL && !walk_fail(walk, member, "the keyword %s checks nothing: %s",
-                                               keywords[keyword].name, cause);
+            return cause != NULL && wants_mistake == (keyword < KEYWORD_FORMAT) &&
+                   !walk_fail(walk, member, "the keyword %s checks nothing: %s",
+                              keywords[keyword].name, cause);
         }
     }
     if (text_begins(member->node->name, member->node->name_len, "x-")) {
@@ -112,14 +113,16 @@ static bool member_doubt(struct walk *walk, const struct form_schema *whole,
     }
     const char *meant = keyword_meant(member->node);
     if (meant != NULL) {
-        return !walk_fail(walk, member, "this unknown keyword checks nothing; did you mean %s?",
+        return wants_mistake &&
+               !walk_fail(walk, member, "this unknown keyword checks nothing; did you mean %s?",
                           meant);
     }
-    return !is_remark(member->node) &&
+    return !wants_mistake && !is_remark(member->node) &&
            !walk_fail(walk, member, "this unknown keyword checks nothing");
 }
 
-void form_schema_doubt(const struct form_schema *schema, enum form_syntax syntax, form_tell *tell)
+static void doubts_tell(const struct form_schema *schema, enum form_syntax syntax, form_tell *tell,
+                        bool wants_mistake)
 {
     struct form_fault doubt;
     struct walk walk = {.tree = &(struct tree){.fault = &doubt, .syntax = syntax}};
@@ -128,15 +131,22 @@ void form_schema_doubt(const struct form_schema *schema, enum form_syntax syntax
         const struct tree_node *node = each->spot.node;
         for (size_t i = 0; node->kind == TREE_OBJECT && i < node->n; i++) {
             const struct spot member = spot_member(&each->spot, i);
-            if (member_doubt(&walk, schema, &member)) {
+            if (member_doubt(&walk, schema, &member, wants_mistake)) {
                 tell(&doubt);
             }
         }
-        if (tree_is_flat(walk.tree) && is_never_flat(each, syntax)) {
+        if (wants_mistake && tree_is_flat(walk.tree) && is_never_flat(each, syntax)) {
             walk_fail(&walk, &each->spot,
                       "no value of the format %s has this type; names are flat, such as a.b",
                       form_syntax_name(syntax));
             tell(&doubt);
         }
     }
+}
+
+/* Mistakes come first, because the caller may show only a few. */
+void form_schema_doubt(const struct form_schema *schema, enum form_syntax syntax, form_tell *tell)
+{
+    doubts_tell(schema, syntax, tell, true);
+    doubts_tell(schema, syntax, tell, false);
 }
