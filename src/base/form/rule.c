@@ -135,7 +135,9 @@ static bool is_plain_value(const struct form_rule *rule, const struct form_key *
         !document_fits(rule, key, &tree) && !syntax_is_web_page(key->value, n) &&
         (tree_is_flat(&tree)
              ? memchr(key->value, '=', n) == NULL && memmem(key->value, n, ": ", 2) == NULL
-             : tree.fault->has_pointer && tree.open[0].kind != TREE_OBJECT);
+         : tree.fault->has_pointer
+             ? tree.open[0].kind != TREE_OBJECT
+             : rule->syntax == FORM_JSON && memchr(key->value, '{', n) == NULL);
 
     tree_free(&tree);
     return is_plain;

@@ -203,6 +203,8 @@ static void an_unnamed_path_stays_a_document(void **state)
     breaks("web/feature/y", "a: 1", "", "\"http\" is missing");
     rule_set(FORM_YAML, "", "{'type':'object','additionalProperties':false}");
     breaks("web/b/n", "1", "", "names no such setting");
+    rule_set(FORM_JSON, "", WEB);
+    breaks("web/feature/y", "on", "", "names no such setting");
 }
 
 static void refusals_name_allowed_values_white_space_and_the_document(void **state)
