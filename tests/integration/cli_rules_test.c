@@ -380,6 +380,10 @@ static void a_schema_keeps_its_digits_and_needs_no_room_for_annotations(void **s
            "}}}' 0 >s;"
            "t rule set se/ --format json --schema s",
            0, "{\"properties\":{\"description\":{\"const\":{\"title\":1}}}}");
+    expect("for a in title format; do printf '{\"not\":{\"format\":\"uri\"},\"%s\":\"%070000d\"}' "
+           "$a 0 >s;"
+           "t rule set se/ --schema s 2>/dev/null | grep schema; done | tr -s ' '",
+           0, "schema {\"not\":{\"format\":\"uri\"}}\nschema {\"not\":{}}");
 }
 
 static void local_files_of_a_schema_are_bundled(void **state)

@@ -75,17 +75,25 @@ static bool steps_note(void *steps, json_t *schema)
     return true;
 }
 
-static bool annotations_drop(void *steps, json_t *schema)
+struct dropping {
+    json_t *steps; /* Of steps_note() */
+    bool keeps_format;
+};
+
+static bool annotations_drop(void *context, json_t *schema)
 {
+    const struct dropping *dropping = context;
+
     for (void *at = json_object_iter(schema), *next; at != NULL; at = next) {
         const char *name = json_object_iter_key(at);
         const enum keyword keyword = keyword_named(name);
         const bool is_annotation = keyword == KEYWORD_UNKNOWN ||
                                    (keyword >= KEYWORD_COMMENT && keyword <= KEYWORD_EXAMPLES &&
-                                    keyword != KEYWORD_FORMAT); /* It matters within oneOf */
+                                    !(keyword == KEYWORD_FORMAT && dropping->keeps_format));
         const json_t *value = json_object_iter_value(at);
         next = json_object_iter_next(schema, at);
-        if (is_annotation && (json_is_string(value) || json_object_get(steps, name) == NULL)) {
+        if (is_annotation &&
+            (json_is_string(value) || json_object_get(dropping->steps, name) == NULL)) {
             json_object_del(schema, name);
         }
     }
@@ -96,13 +104,16 @@ char *form_source_write(json_t *schema)
 {
     char *text = json_exact_dump(schema);
 
-    if (text == NULL || strlen(text) <= FORM_SOURCE_BYTES_MAX) {
-        return text;
+    /* The keyword format goes last, because it matters within oneOf. */
+    for (int round = 0; round < 2 && text != NULL && strlen(text) > FORM_SOURCE_BYTES_MAX;
+         round++) {
+        struct dropping dropping = {json_object(), .keeps_format = round == 0};
+        const bool is_brief = dropping.steps != NULL &&
+                              form_source_visit(schema, steps_note, dropping.steps) &&
+                              form_source_visit(schema, annotations_drop, &dropping);
+        json_decref(dropping.steps);
+        free(text);
+        text = is_brief ? json_exact_dump(schema) : NULL;
     }
-    free(text);
-    json_t *steps = json_object();
-    const bool is_brief = steps != NULL && form_source_visit(schema, steps_note, steps) &&
-                          form_source_visit(schema, annotations_drop, steps);
-    json_decref(steps);
-    return is_brief ? json_exact_dump(schema) : NULL;
+    return text;
 }
