@@ -341,6 +341,15 @@ class Rollouts(Fixture):
         self.tierkv(0, "2 hosts take part.* 1 other watcher.*left the output of 1 of",
                     "put", "part/sub/v", "b", "--rollout=100%", "--bake=0")
 
+    def test_a_host_of_all_keys_gets_no_candidate(self) -> None:
+        self.fleet("whole", 1)
+        self.tierkv(0, "", "put", ".rollout/own", "permanent")
+        self.tierkv(0, "held", "put", "whole/v", "untested", "--hosts=h0")
+        self.tierkv(0, "", "sync", ".", "dotted")
+        self.assertEqual(os.listdir(self.stage.folder / "dotted/rollout"), ["own"])
+        self.tierkv(0, "", "render", "", "--to=whole.properties")
+        self.assertNotIn("untested", (self.stage.folder / "whole.properties").read_text())
+
     def test_a_candidate_has_the_type_that_its_schema_gives_it(self) -> None:
         folder = self.stage.folder / "typed"
         folder.mkdir()

@@ -4,6 +4,7 @@
 #include "base/file.h"
 #include "client/cli/delivery/disk.h"
 #include "client/cli/formats/shape.h"
+#include "client/cli/rollout/stage.h"
 #include "client/cli/rows.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
@@ -40,6 +41,29 @@ static uint64_t cluster_id_of(const json_t *object)
 
 /* ---- The cluster ---- */
 
+/* A host of all keys must not get the candidates of rollouts. Permanent keys in that folder are the user's. */
+static int layer_read(struct cli *cli, const char *prefix, uint64_t *revision,
+                      struct settings *layer)
+{
+    const int status = rows_to_settings(cli, prefix, revision, &(struct transients){0}, layer);
+    const size_t skip = strlen(prefix);
+    const bool covers_stage =
+        skip < strlen(STAGE_FOLDER) && strncmp(prefix, STAGE_FOLDER, skip) == 0;
+    size_t n = 0;
+    for (size_t i = 0; i < layer->n; i++) {
+        struct setting *setting = &layer->list[i];
+        if (covers_stage && setting->loss != NULL &&
+            strncmp(setting->name, &STAGE_FOLDER[skip], strlen(STAGE_FOLDER) - skip) == 0) {
+            free(setting->name);
+        } else {
+            setting->loss = NULL;
+            layer->list[n++] = *setting;
+        }
+    }
+    layer->n = n;
+    return status;
+}
+
 /* The id is read first: a new cluster's id with an old cluster's revision could bar all later states. */
 static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, struct snapshot *snapshot)
 {
@@ -52,8 +76,8 @@ static int snapshot_try(struct cli *cli, const struct prefixes *prefixes, struct
         status = 0; /* The user anonymous may read keys, but has no /whoami */
     }
     for (size_t i = 0; i < prefixes->n && status == 0; i++) {
-        status = rows_to_settings(cli, prefixes->texts[i], &snapshot->position.revision, NULL,
-                                  &snapshot->layers[i]);
+        status =
+            layer_read(cli, prefixes->texts[i], &snapshot->position.revision, &snapshot->layers[i]);
     }
     return status;
 }
