@@ -481,6 +481,7 @@ class Rollouts(Fixture):
                 (2, "only one", "--rollout=1", "--wait"),
                 (2, "--bake must", "--rollout=1", "--bake=soon"), (2, "needs --hosts", "--hold=1h"),
                 (2, "--tolerate", "--rollout=1", "--tolerate=some"), (2, "--ttl", "--rollout=1", "--ttl=1h"),
+                (2, "--gate needs a command", "--rollout=1", "--bake=0", "--gate="),
                 (4, "no healthy host called h9", "--hosts=h0,h9"),
                 (4, "--gate fails", "--rollout=1", "--gate=false")):
             self.tierkv(int(str(code)), str(pattern), "put", "wrong/v", "new", *map(str, options))
@@ -492,6 +493,9 @@ class Rollouts(Fixture):
                     "--dry-run")
         self.tierkv(2, "needs --follow", "render", "wrong/", "--to=a.json", "--rollout")
         self.assertEqual(self.node.api("GET", "/watchers?key=x")["revision"], revision)
+        self.tierkv(2, "--health needs a command", "exec", "none/", "--follow", "--rollout", "--health= ",
+                    "--", "true")
+        self.tierkv(2, "--signal", "exec", "none/", "--follow", "--rollout", "--signal=HUP", "--", "true")
         for part in ("0/2", "3/2", "1", "1/2000", "1/2x"):
             self.assertEqual(self.node.request("GET", f"/watchers?key=x&part={part}")[0], 400)
 

@@ -4,6 +4,7 @@
 #include "client/cli/delivery/lookout.h"
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/options.h"
+#include "client/cli/rollout/rollout.h"
 #include "client/cli/rows.h"
 #include "client/library/row.h"
 
@@ -29,6 +30,9 @@ static int health_options_read(struct canary *canary)
                                    : "--health-interval and --health-start need --health",
                                "");
     }
+    if (rollout_command_check(canary->cli, "health") != CLI_OK) {
+        return CLI_USAGE;
+    }
     if (interval != NULL && !cli_time_read(interval, CLI_DAY_MS, &canary->health_interval_ms)) {
         return cli_usage_error("--health-interval must be a time such as 5s, at most a day, not ",
                                interval);
@@ -47,6 +51,11 @@ int canary_open(struct canary *canary)
     canary->is_on = canary->standing->in_rollouts = cli_item(canary->cli, "rollout") != NULL;
     if (canary->is_on && !canary->cli->follow) {
         return cli_usage_error("--rollout needs --follow", "");
+    }
+    if (canary->is_on && canary->cli->signal != NULL) {
+        return cli_usage_error("--rollout takes no --signal: the command would keep its variables, "
+                               "and never test a change",
+                               "");
     }
     for (size_t i = 0; canary->is_on && i < canary->prefixes->n; i++) {
         if (*canary->prefixes->texts[i] == '\0') {

@@ -71,6 +71,16 @@ static bool time_read(const struct cli *cli, const char *name, uint64_t most_ms,
     return true;
 }
 
+int rollout_command_check(const struct cli *cli, const char *option)
+{
+    const char *command = cli_item(cli, option);
+    if (command != NULL && command[strspn(command, " \t\n")] == '\0') {
+        fprintf(stderr, "tierkv: --%s needs a command; see tierkv --help\n", option);
+        return CLI_USAGE;
+    }
+    return CLI_OK;
+}
+
 int rollout_options_read(const struct cli *cli, struct rollout_options *ret_options)
 {
     struct rollout_options options = {.steps_text = cli_item(cli, "rollout"),
@@ -108,7 +118,8 @@ int rollout_options_read(const struct cli *cli, struct rollout_options *ret_opti
         return cli_usage_error(
             "--tolerate takes a number or a share of hosts, such as 2 or 5%, not ", tolerate);
     }
-    if (!time_read(cli, "bake", CLI_DAY_MS, &options.bake_ms) ||
+    if (rollout_command_check(cli, "gate") != CLI_OK ||
+        !time_read(cli, "bake", CLI_DAY_MS, &options.bake_ms) ||
         !time_read(cli, "step-timeout", CLI_DAY_MS, &options.step_timeout_ms) ||
         !time_read(cli, "hold", CLI_YEAR_MS, &options.hold_ms)) {
         return CLI_USAGE;

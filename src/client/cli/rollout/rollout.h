@@ -22,6 +22,8 @@ struct rollout_options {
 /* Whether the command line has any option of a rollout, or --wait. */
 bool rollout_is_asked(const struct cli *cli);
 int rollout_options_read(const struct cli *cli, struct rollout_options *ret_options);
+/* Refuses a blank command, as from an unset variable: it would always pass. */
+int rollout_command_check(const struct cli *cli, const char *option);
 /* As plan_write(), by these options. `into`: the folder that the user has named; may be NULL. CLI_NO: the rollout was aborted,
  * or some host has not applied the change. */
 int rollout_write(const struct plan *plan, const char *into);
