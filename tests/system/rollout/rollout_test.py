@@ -528,14 +528,37 @@ class Rollouts(Fixture):
         hosts = [Host(self, f"all/{name}", name) for name in "abc"]
         wait(lambda: len({report["host"] for report in self.reports("prefix=all/")}) == 3)
         file = self.stage.write("all.json", {"a": {"v": "new"}, "c": {"v": "new"}})
-        self.tierkv(0, "3 of 3 hosts have applied", "import", file, "--into=all/", "--wait")
+        self.tierkv(0, "2 of 2 hosts have applied", "import", file, "--into=all/", "--wait")
         self.assertEqual([host.values() for host in hosts], [["old", "new"], ["old"], ["old", "new"]])
         file = self.stage.write("all.json", {"a": {"v": "unfit"}, "c": {"v": "last"}})
-        for _ in range(2):  # The second time it writes nothing
-            self.tierkv(1, "a: --check failed with exit code 1\n.*2 of 3", "import", file, "--into=all/",
+        for count in ("1 of 2", "2 of 3"):  # The second time it writes nothing
+            self.tierkv(1, f"a: --check failed with exit code 1\n.*{count}", "import", file, "--into=all/",
                         "--wait")
         hosts[1].process.send_signal(signal.SIGSTOP)
         self.tierkv(1, "b: it has not applied", "put", "all/b/v", "new", "--wait", "--step-timeout=1s")
+
+    def test_wait_counts_only_the_hosts_of_the_changed_keys(self) -> None:
+        for key in ("a/v", "ab/v"):
+            self.tierkv(0, "", "put", f"own/{key}", "old")
+        for name in ("a", "ab"):
+            Host(self, f"own/{name}", name)
+        wait(lambda: len({report["host"] for report in self.reports("prefix=own/")}) == 2)
+        self.tierkv(1, "ab: --check failed", "put", "own/ab/v", "unfit", "--wait")
+        file = self.stage.write("own.json", {"a": {"v": "new"}, "c": {"v": "new"}})
+        self.tierkv(0, "1 of 1 hosts have applied", "import", file, "--into=own/", "--wait")
+        self.tierkv(4, "nothing was written", "put", "own/a", "x", "--wait")
+
+    def test_wait_knows_how_far_a_host_of_release_0_4_has_read(self) -> None:
+        file = self.stage.write("elder.env", "v=old\n")
+        self.tierkv(0, "", "import", file, "--into=elder/")
+        applied = self.row("elder/v")["mod_revision"]
+        after = self.node.api("PUT", "/key/elsewhere", b"x")["revision"]
+        with socket.create_connection((HOST, int(self.node.address.split(":")[1]))) as poll:
+            poll.sendall(f"GET /watch?prefix=elder/&after={after}&wait=1m HTTP/1.1\r\nHost: {HOST}\r\n"
+                         f"Authorization: Bearer {ROOT_TOKEN}\r\n"
+                         f"tierkv-delivery: command=sync&run=1&host=a&applied={applied}\r\n\r\n".encode())
+            wait(lambda: self.reports("prefix=elder/"))
+            self.tierkv(0, "1 of 1 hosts", "import", file, "--into=elder/", "--wait", "--step-timeout=5s")
 
     def test_a_failure_names_its_cause_beside_other_writers(self) -> None:
         def named() -> list[int]:

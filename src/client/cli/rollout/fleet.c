@@ -7,6 +7,7 @@
 #include "client/library/call.h"
 #include "client/library/row.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -45,6 +46,10 @@ static bool watcher_add(struct fleet *fleet, const json_t *watcher)
                               .failed = row_number(failure, "revision"),
                               .idle_ms = row_number(watcher, "idle_ms"),
                               .in_rollouts = rollout != NULL};
+    /* Release 0.4 does not tell how far it has read. But it polls only when it has dealt with all earlier changes. */
+    if (host.read == 0 && json_object_get(watcher, "idle_ms") == NULL) {
+        host.read = row_number(watcher, "revision");
+    }
     TEXT_TAKE(host.name, delivery, "host");
     TEXT_TAKE(host.run, delivery, "run");
     TEXT_TAKE(host.failure, failure, "message");
@@ -108,6 +113,12 @@ static int member_look(struct fleet *fleet, const char *key, bool is_prefix, con
     return status;
 }
 
+const struct fleet_host *fleet_find(const struct fleet *fleet, const struct fleet_host *host)
+{
+    return fleet->n > 0 ? bsearch(host, fleet->hosts, fleet->n, sizeof(*host), hosts_compare)
+                        : NULL;
+}
+
 /* The latest report of each host gets the notes of the earlier look. Its `read` is the least of all its prefixes. */
 static void reports_merge(struct fleet *fresh, const struct fleet *old)
 {
@@ -128,8 +139,7 @@ static void reports_merge(struct fleet *fresh, const struct fleet *old)
             host.read = read;
             host.idle_ms = idle_ms;
         }
-        const struct fleet_host *known =
-            old->n > 0 ? bsearch(&host, old->hosts, old->n, sizeof(host), hosts_compare) : NULL;
+        const struct fleet_host *known = fleet_find(old, &host);
         host.notes = known != NULL ? known->notes : host.notes;
         fresh->hosts[n++] = host;
     }
@@ -186,6 +196,14 @@ void fleet_free(struct fleet *fleet)
 {
     free(fleet->hosts);
     *fleet = (struct fleet){.client = fleet->client};
+}
+
+size_t fleet_folder_length(const char *key, size_t n)
+{
+    while (n > 0 && !ispunct((unsigned char)key[n - 1])) {
+        n--;
+    }
+    return n;
 }
 
 bool fleet_host_vouches(const struct fleet_host *host, const json_t *plan)

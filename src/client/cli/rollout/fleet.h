@@ -19,7 +19,7 @@ struct fleet_host {
 
     /* The caller's. A host that it follows stays in the list, with its last report, when no member knows it. */
     struct fleet_notes {
-        bool is_followed, has_applied;
+        bool is_followed, has_applied, is_bystander;
         uint64_t since_ms, silent_ms;
         const char *verdict; /* Why it has failed, static; else NULL */
     } notes;
@@ -42,11 +42,16 @@ int fleet_look(struct fleet *fleet, const char *key, bool is_prefix);
 int fleet_look_staged(struct fleet *fleet, const char *prefix);
 void fleet_free(struct fleet *fleet);
 
+/* Returns the length of the longest prefix among the first `n` bytes that a host can follow; 0: there is none. */
+size_t fleet_folder_length(const char *key, size_t n);
+
 static inline bool fleet_host_is_silent(const struct fleet_host *host)
 {
     return host->idle_ms >= FLEET_SILENCE_MS;
 }
 
+/* The same process in this list. NULL: it is not there. */
+const struct fleet_host *fleet_find(const struct fleet *fleet, const struct fleet_host *host);
 /* Whether the host has this plan's candidate, has polled just now, and passes its --health. */
 bool fleet_host_vouches(const struct fleet_host *host, const json_t *plan);
 /* Whether the host is silent, and another process reports under its name. */

@@ -7,8 +7,9 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define LOOK_MS   200
-#define NAMED_MAX 100
+#define LOOK_MS     200
+#define NAMED_MAX   100
+#define FOLDERS_MAX 256
 
 enum progress { PROGRESS_DONE, PROGRESS_FAILED, PROGRESS_PENDING };
 
@@ -27,8 +28,9 @@ static size_t hosts_count(struct fleet *fleet, uint64_t revision, enum progress 
     size_t n = 0;
     for (size_t i = 0; i < fleet->n; i++) {
         struct fleet_host *host = &fleet->hosts[i];
-        host->notes.is_followed = host->notes.is_followed ? !fleet_host_is_replaced(fleet, host)
-                                                          : !fleet_host_is_silent(host);
+        host->notes.is_followed = host->notes.is_followed
+                                      ? !fleet_host_is_replaced(fleet, host)
+                                      : !fleet_host_is_silent(host) && !host->notes.is_bystander;
         host->notes.has_applied |= progress_of(host, revision) == PROGRESS_DONE;
         n += host->notes.is_followed &&
              (host->notes.has_applied ? PROGRESS_DONE : progress_of(host, revision)) == progress;
@@ -78,6 +80,35 @@ static int hosts_await(struct cli *cli, struct fleet *fleet, const char *common,
     return verdict_print(fleet, revision);
 }
 
+/* Marks the hosts that follow none of the changed keys. The members name no keys, so this asks for one key of each folder.
+ * With more than FOLDERS_MAX, or without an answer of each member, all hosts count. */
+static void bystanders_mark(struct fleet *fleet, const struct plan *plan)
+{
+    struct fleet some = {.client = fleet->client};
+    const char *last = NULL;
+    size_t last_len = 0, n_folders = 0, n_left = plan->n > 0 ? fleet->n : 0;
+    for (size_t i = 0; i < n_left; i++) {
+        fleet->hosts[i].notes.is_bystander = true;
+    }
+    for (size_t i = 0; i < plan->n && n_left > 0; i++) {
+        const char *key = plan->operations[i].key;
+        const size_t len = fleet_folder_length(key, strlen(key));
+        if (last != NULL && len <= last_len && memcmp(key, last, len) == 0) {
+            continue;
+        }
+        last = key;
+        last_len = len;
+        const bool is_known = ++n_folders <= FOLDERS_MAX && fleet_look(&some, key, false) == 0 &&
+                              *some.silent == '\0';
+        n_left = 0;
+        for (struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
+            host->notes.is_bystander &= is_known && fleet_find(&some, host) == NULL;
+            n_left += host->notes.is_bystander;
+        }
+    }
+    fleet_free(&some);
+}
+
 int rollout_wait(const struct plan *plan, const struct rollout_options *options, const char *common)
 {
     struct cli *cli = plan->changes->cli;
@@ -88,9 +119,10 @@ int rollout_wait(const struct plan *plan, const struct rollout_options *options,
         fprintf(stderr, "tierkv: warning: %s does not answer, so hosts may be missing\n",
                 fleet.silent);
     }
+    bystanders_mark(&fleet, plan);
     if (code == CLI_OK && hosts_count(&fleet, UINT64_MAX, PROGRESS_PENDING) == 0) {
         fprintf(stderr, "tierkv: --wait: no sync, render or exec follows %s; nothing was written\n",
-                common);
+                plan->n > 1 ? "the changed keys" : common);
         code = CLI_REFUSED;
     }
     code = code == CLI_OK ? plan_write(plan) : code;
