@@ -189,6 +189,21 @@ class FleetTest(KeysCase):
         self.see("api/ promoted", "[aria-label=Earlier] tbody tr:nth-child(1)")
         self.see("api/ aborted", "[aria-label=Earlier] tbody tr:nth-child(2)")
 
+    def test_a_prefix_may_end_with_a_colon_and_another_candidate_is_told_apart(self) -> None:
+        plan = {"format": 1, "id": "0123456789abcdef", "hosts": ["busy"], "changes": []}
+        revision = self.put(".rollout/app:", json.dumps(plan).encode())
+        with closing(http.client.HTTPConnection(self.entry.address)) as connection:
+            exchange(connection, "GET", f"/watch?key=.rollout/app:&after={revision - 1}", None, {
+                "authorization": f"Bearer {ROOT_TOKEN}",
+                "tierkv-delivery": "command=sync&rollout=1&run=1&host=busy&candidate=fedcba9876543210"})
+        self.open("rollouts")
+        self.see("app: held on 1 host", "[aria-label=Running]")
+        self.click("app:", "[aria-label=Running]")
+        self.see("busy", ".hosts")
+        self.see("Base no check It has the candidate of another rollout", ".hosts")
+        self.api("DELETE", "/key/.rollout/app:")
+        self.see("The last rollout of app: was aborted", "h1")
+
     def test_thousands_of_hosts_on_all_members_are_counted_once_and_summarised(self) -> None:
         def report(node: Node, hosts: range, state: str = "") -> None:
             with closing(http.client.HTTPConnection(node.address)) as connection:

@@ -4,6 +4,7 @@ import {hasStatus} from '../api.js';
 import {fieldOf} from '../bytes.js';
 import {readRevisions} from '../keys/store.js';
 import {STAGED} from '../rules/known.js';
+import {isPrefix} from './plans.js';
 
 /** @typedef {import('../keys/store.js').Version & {prefix: string, outcome: 'promoted' | 'aborted' | 'ended'}} End */
 
@@ -27,7 +28,7 @@ async function outcomeOf(prefix, revision, signal) {
 export async function loadEnds(below, known, signal) {
   const {revisions} = await readRevisions({prefix: STAGED + below, limit: REVISIONS_MAX}, signal);
   // A plan sorts before its candidates.
-  const ends = revisions.filter(({changes: [first]}) => first?.type === 'delete' && fieldOf(first).endsWith('/'));
+  const ends = revisions.filter(({changes: [first]}) => first?.type === 'delete' && isPrefix(fieldOf(first)));
   return Promise.all(ends.map(async ({changes: [first], ...version}) => {
     const prefix = fieldOf(first).slice(STAGED.length);
     return known.find(({revision}) => revision === version.revision)

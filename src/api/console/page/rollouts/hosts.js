@@ -44,7 +44,7 @@ async function loadHosts(prefix, signal) {
 /** An index of STATES. @param {Host} host @param {string | undefined} id of the rollout */
 function stateOf({rollout: {candidate, rejected} = {}, idleMs}, id) {
   if (rejected && rejected === id) return STATES.indexOf('failed');
-  return STATES.indexOf(idleMs > SILENCE_MS_MAX ? 'silent' : candidate ? 'candidate' : 'base');
+  return STATES.indexOf(idleMs > SILENCE_MS_MAX ? 'silent' : candidate && candidate === id ? 'candidate' : 'base');
 }
 
 /** @param {Host} host @param {number} state */
@@ -58,7 +58,8 @@ function row(host, state) {
     h(`span.tag.${STATES[state]}`, null, LABELS[state]),
     isSilent || !health ? h('span.muted', null, isSilent ? 'unknown' : 'no check')
       : health === 'passing' ? success(health) : health === 'failing' ? warning(health) : visible(health),
-    [why, isSilent && `Last seen ${duration(idleMs)} ago.`],
+    [why, STATES[state] === 'base' && candidate && 'It has the candidate of another rollout. ',
+      isSilent && `Last seen ${duration(idleMs)} ago.`],
   ];
 }
 

@@ -8,7 +8,7 @@ import {STAGED} from '../rules/known.js';
 import {link} from '../session.js';
 import {card, success, table, visible, warning} from '../widgets.js';
 import {loadEnds} from './ends.js';
-import {loadPlans, stageOf} from './plans.js';
+import {isPrefix, loadPlans, stageOf} from './plans.js';
 import {rolloutView} from './rollout.js';
 
 // It has the styles of diffs.
@@ -58,5 +58,5 @@ function allRollouts(signal) {
 /** @param {AbortSignal} signal */
 export default function rolloutsPage(signal) {
   return subjectPage('rollouts', signal, (prefix, until) =>
-    prefix ? rolloutView(prefix.replace(/\/?$/, '/'), until) : allRollouts(until));
+    prefix ? rolloutView(isPrefix(prefix) ? prefix : `${prefix}/`, until) : allRollouts(until));
 }

@@ -20,6 +20,9 @@ const NOTICES_MAX = 3;
 const STAGED_KEYS_MAX = 20000;
 const PLANS_MAX = 100;
 
+/** Hosts follow a prefix that ends with any punctuation, such as web/ or web: @param {string} name */
+export const isPrefix = name => /[!-/:-@[-`{-~]$/.test(name);
+
 /** @param {any} value @returns {any[]} */
 const listOf = value => Array.isArray(value) ? value : [];
 
@@ -48,7 +51,7 @@ export async function readPlan(prefix, revision) {
 /** The running rollouts that can change a key or a folder. @param {string} name @param {AbortSignal} signal */
 export async function loadPlans(name, signal) {
   const rows = await listAll({prefix: STAGED}, STAGED_KEYS_MAX, signal);
-  const prefixes = rows.filter(({key}) => key.endsWith('/')).map(({key}) => key.slice(STAGED.length))
+  const prefixes = rows.filter(({key}) => isPrefix(key)).map(({key}) => key.slice(STAGED.length))
     .filter(prefix => name.startsWith(prefix) || (/(^|\/)$/.test(name) && prefix.startsWith(name)));
   const plans = await Promise.all(prefixes.slice(0, PLANS_MAX).map(prefix => readPlan(prefix)));
   return plans.flatMap(plan => plan ?? []);
