@@ -268,6 +268,13 @@ class Rollouts(Fixture):
         Host(self, "again", "h0", "--rollout")
         self.finish(driver, 1, "h0: it has restarted")
 
+    def canary_stops(self) -> None:
+        host, = self.fleet("stops", 1)
+        driver = self.start("put", "stops/v", "new", "--rollout=1", "--bake=1h")
+        wait(lambda: host.has("new"))
+        host.process.terminate()
+        self.finish(driver, 1, "h0: it is silent, or has stopped")
+
     def gate_hangs(self) -> None:
         self.fleet("hangs", 1)
         self.tierkv(1, "--gate was killed.*aborted", "put", "hangs/v", "new", "--rollout=1", "--bake=0",
@@ -275,8 +282,9 @@ class Rollouts(Fixture):
 
     def test_silence_ends_a_rollout(self) -> None:
         # Each of these waits for seconds, so they run side by side.
-        with ThreadPoolExecutor(8) as pool:
-            stories = (self.canary_is_cut_off, self.canary_restarts, self.canary_is_gone, self.gate_hangs)
+        with ThreadPoolExecutor(9) as pool:
+            stories = (self.canary_is_cut_off, self.canary_restarts, self.canary_is_gone, self.canary_stops,
+                       self.gate_hangs)
             for future in [pool.submit(self.driver_dies, n) for n in (0, 1, 2, 99)] + [
                     pool.submit(story) for story in stories]:
                 future.result()
@@ -350,6 +358,32 @@ class Rollouts(Fixture):
         self.tierkv(0, "", "render", "", "--to=whole.properties")
         self.assertNotIn("untested", (self.stage.folder / "whole.properties").read_text())
 
+    def test_the_rollout_of_a_parent_or_child_is_named(self) -> None:
+        self.fleet("kin/mid", 1)
+        self.tierkv(0, "held", "put", "kin/mid/sub/v", "new", "--hosts=h0")
+        for action, prefix in (("abort", "kin/mid/sub/"), ("status", "kin/")):
+            self.tierkv(1, f"{prefix} has no rollout, but kin/mid/ has one", "rollout", action, prefix)
+        self.tierkv(1, "has no rollout\n", "rollout", "status", "kin/other/")
+        self.tierkv(4, "no host follows kin/ .*prefix must contain all", "put", "kin/v", "x", "--rollout=1")
+
+    def test_a_host_that_has_another_candidate_says_so(self) -> None:
+        for key in ("lower/v", "upper/v"):
+            self.tierkv(0, "", "put", key, "old")
+        Host(self, "lower", "both", "--rollout", "upper")
+        self.await_hosts("lower", 1)
+        self.tierkv(0, "held", "put", "lower/v", "hidden", "--hosts=both")
+        wait(lambda: "both: candidate" in self.tierkv(0, "", "rollout", "status", "lower"))
+        self.tierkv(0, "held", "put", "upper/v", "new", "--hosts=both")
+        self.tierkv(0, "both: waiting, it has the candidate of another rollout\n",
+                    "rollout", "status", "upper")
+
+    def test_hosts_of_one_name_get_a_warning(self) -> None:
+        self.fleet("twins", 1)
+        self.start("render", "twins/", "--to=twin.env", "--follow", "--rollout", "--instance=h0")
+        wait(lambda: len({report["run"] for report in self.reports("key=.rollout/twins/")}) == 2)
+        self.tierkv(0, "warning: 2 hosts have only 1 name.*--instance.*2 of 2 hosts healthy for 0s",
+                    "put", "twins/v", "new", "--rollout=1", "--bake=0")
+
     def test_a_candidate_has_the_type_that_its_schema_gives_it(self) -> None:
         folder = self.stage.folder / "typed"
         folder.mkdir()
@@ -404,6 +438,10 @@ class Rollouts(Fixture):
         self.tierkv(4, "rights read and watch on .rollout/", "render", "safe/", "--to=safe.env", "--follow",
                     "--rollout",
                     token=narrow)
+        self.tierkv(4, "rights read and write on .rollout/safe/", "rollout", "status", "safe", token=narrow)
+        below = self.user("below", ("safe/db/", "read write"), (".rollout/safe/db/", "read write"))
+        self.tierkv(4, "no host follows safe/db/.*rights read and write on .rollout/safe/;",
+                    "put", "safe/db/v", "x", "--rollout=1", token=below)
         for secret in ("first-secret", "second-secret"):
             self.tierkv(0, "revision", "put", "safe/v", secret, "--rollout=1", "--bake=0", token=wide)
         versions = self.node.api("GET", "/history/.rollout/safe/v")["versions"]

@@ -3,6 +3,7 @@
 #include "client/cli/identity.h"
 #include "client/cli/options.h"
 #include "client/cli/rollout/fleet.h"
+#include "client/cli/rows.h"
 #include "client/library/call.h"
 #include "client/library/row.h"
 
@@ -71,12 +72,16 @@ static void status_print(const char *prefix, const json_t *plan, const struct fl
         puts("another client has changed one of its keys, so it cannot be promoted: abort it");
     }
     for (const struct fleet_host *host = fleet->hosts; host < fleet->hosts + fleet->n; host++) {
+        const bool has_candidate = row_says(plan, "id", host->candidate);
         const char *state = state_of(host, plan),
-                   *detail = strcmp(state, "failed") == 0 ? host->failure : host->health;
+                   *detail = strcmp(state, "failed") == 0 ? host->failure
+                             : !has_candidate && *host->candidate != '\0'
+                                 ? "it has the candidate of another rollout"
+                                 : host->health;
         char text[256];
         snprintf(text, sizeof(text), "%s%s%s%s%s", state, *detail != '\0' ? ", " : "", detail,
                  fleet_host_is_silent(host) ? ", silent" : "",
-                 host->is_unaffected ? ", but its output has not changed" : "");
+                 has_candidate && host->is_unaffected ? ", but its output has not changed" : "");
         if (strcmp(state, "base") == 0) {
             n_base++;
         } else {
@@ -232,6 +237,29 @@ static int abort_run(struct cli *cli, const char *prefix, const struct stage *st
                        : cli_print_text(cli->json ? "{\"aborted\":true}" : "aborted");
 }
 
+/* A rollout has the prefix that its hosts follow, which need not be that of --into. A plan comes before its candidates. */
+static void absence_report(struct cli *cli, const char *prefix)
+{
+    const size_t skip = strlen(STAGE_FOLDER);
+    const struct tierkv_row *row = NULL;
+    struct rows rows;
+    rows_open(&rows, cli, STAGE_FOLDER, skip, 0);
+    rows.silent = true;
+    rows.options.keys_only = 1;
+    fprintf(stderr, "tierkv: %s has no rollout", *prefix != '\0' ? prefix : "''");
+    while (rows_next(&rows, &row) == CLI_OK && row != NULL) {
+        if (row->key_len > skip && memcmp(row->key + skip, prefix,
+                                          number_least(row->key_len - skip, strlen(prefix))) == 0) {
+            fputs(", but ", stderr);
+            cli_write_line(stderr, row->key + skip, row->key_len - skip, SIZE_MAX);
+            fputs(" has one", stderr);
+            break;
+        }
+    }
+    fputc('\n', stderr);
+    rows_close(&rows);
+}
+
 int cli_run_rollout(struct cli *cli, char **arguments, int n)
 {
     int (*const run)(struct cli *, const char *, const struct stage *) =
@@ -250,11 +278,14 @@ int cli_run_rollout(struct cli *cli, char **arguments, int n)
     }
     const int status = stage_read(cli->client, prefix, &stage);
     if (status == 0 && stage.plan == NULL) {
-        fprintf(stderr, "tierkv: %s has no rollout\n", prefix);
+        absence_report(cli, prefix);
     }
     const int code = status != 0          ? cli_report(cli, status)
                      : stage.plan == NULL ? CLI_NO
                                           : run(cli, prefix, &stage);
+    if (code == CLI_REFUSED && tierkv_client_status(cli->client) == 403) {
+        fprintf(stderr, "tierkv: " STAGE_RIGHTS "%s and on %s\n", prefix, prefix);
+    }
     stage_free(&stage);
     free(prefix);
     return code;

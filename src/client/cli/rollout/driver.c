@@ -6,8 +6,10 @@
 #include "client/cli/options.h"
 #include "client/library/call.h"
 
+#include <ctype.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define RENEW_MS        2000
 #define LOOK_MS         200
@@ -171,9 +173,10 @@ static int step_end(struct driver *driver)
                 n_unaffected);
     }
     if (!driver->may_be_promoted) {
-        driver_say(driver, "step %zu: %zu of %zu hosts healthy for %s\n", driver->step + 1,
+        driver_say(driver, "step %zu: %zu of %zu hosts healthy for %s%s\n", driver->step + 1,
                    driver_chosen_count(driver, true) - driver->n_failed,
-                   driver_eligible_count(driver), bake != NULL ? bake : "1m");
+                   driver_eligible_count(driver), bake != NULL ? bake : "1m",
+                   bake != NULL && isdigit((unsigned char)bake[strlen(bake) - 1]) ? "s" : "");
     }
     if (driver->step + 1 < driver->options->n_steps) {
         driver->step++;

@@ -95,7 +95,9 @@ static const char *host_judge(const struct driver *driver, struct fleet_host *ho
     }
     if (notes->silent_ms >= silence_ms &&
         (notes->has_applied || !is_listed || fleet_host_is_replaced(&driver->fleet, host))) {
-        return fleet_host_is_replaced(&driver->fleet, host) ? "it has restarted" : "it is silent";
+        return fleet_host_is_replaced(&driver->fleet, host) ? "it has restarted"
+               : is_listed                                  ? "it is silent"
+                                                            : "it is silent, or has stopped";
     }
     notes->since_ms = notes->has_applied && driver_has_reached(driver, host) &&
                               strcmp(host->health, "starting") != 0

@@ -10,6 +10,7 @@
 #include <jansson.h>
 
 #define STAGE_FOLDER     ".rollout/"
+#define STAGE_RIGHTS     "a rollout needs the rights read and write on " STAGE_FOLDER
 #define STAGE_FORMAT     1
 #define STAGE_ID_BYTES   17 /* With the NUL */
 #define STAGE_RANK_BYTES 65

@@ -7,7 +7,6 @@
 #include "client/library/call.h"
 #include "client/library/row.h"
 
-#include <ctype.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -42,20 +41,11 @@ static bool prefix_try(struct driver *driver, const char *text, size_t n, int *r
     return *ret_status == 0 && driver->fleet.n > 0;
 }
 
-/* Returns the length of the longest folder among the first `n` bytes; 0: there is none. */
-static size_t folder_length(const char *key, size_t n)
-{
-    while (n > 0 && !ispunct((unsigned char)key[n - 1])) {
-        n--;
-    }
-    return n;
-}
-
-/* The prefix that hosts follow: the one that the user has named, or else the longest that has all changed keys. A refusal
- * tells of the first one, since the user may well lack the rights on the others. */
+/* The prefix that hosts follow: the one that the user has named, or else the longest that has all changed keys. Without
+ * the rights on a prefix, nobody can tell whether hosts follow it. */
 static int prefix_find(struct driver *driver, const char *into, const char *common)
 {
-    const size_t longest = folder_length(
+    const size_t longest = fleet_folder_length(
         common, number_least(strlen(common), driver->changes->operations[0].key_len - 1));
     const size_t first =
         into != NULL && *into != '\0' ? number_least(strlen(into), longest) : longest;
@@ -67,20 +57,31 @@ static int prefix_find(struct driver *driver, const char *into, const char *comm
         return CLI_OK;
     }
     const bool lacks_rights = tierkv_client_status(driver->fleet.client) == 403;
+    size_t hidden = 0;
     for (size_t n = longest;
          n > 0 && (status == 0 || tierkv_client_status(driver->fleet.client) == 403);
-         n = folder_length(common, n - 1)) {
+         n = fleet_folder_length(common, n - 1)) {
         if (n != first && prefix_try(driver, common, n, &status)) {
             return CLI_OK;
         }
+        hidden = hidden == 0 && n < first && status != 0 ? n : hidden;
     }
     if (status != 0 && tierkv_client_status(driver->fleet.client) != 403) {
         return fleet_fail(driver, status);
     }
-    return lacks_rights
-               ? refuse("a rollout needs the rights read and write on " STAGE_FOLDER "%.*s, too",
-                        (int)first, common)
-               : refuse("no host follows %.*s with --follow --rollout", (int)first, common);
+    if (lacks_rights) {
+        return refuse(STAGE_RIGHTS "%.*s, too%s", (int)first, common,
+                      hidden > 0 ? ", or on the shorter prefix that its hosts follow" : "");
+    }
+    if (hidden > 0) {
+        return refuse(
+            "no host follows %.*s with --follow --rollout. If they follow %.*s, " STAGE_RIGHTS
+            "%.*s",
+            (int)first, common, (int)hidden, common, (int)hidden, common);
+    }
+    return refuse("no host follows %.*s with --follow --rollout. A host's prefix must contain all "
+                  "changed keys",
+                  (int)first, common);
 }
 
 static json_t *words_json(const char *text)
@@ -155,6 +156,27 @@ static int changes_check(const struct driver *driver)
     return code;
 }
 
+/* Hosts without --instance may all have one name, and the first step then reaches them all. */
+static void names_warn(const struct driver *driver)
+{
+    const char *last = NULL;
+    size_t n = 0, n_names = 0;
+    for (size_t i = 0; i < driver->fleet.n; i++) {
+        const struct fleet_host *host = &driver->fleet.hosts[i];
+        if (driver_may_choose(driver, host)) {
+            n++;
+            n_names += last == NULL || strcmp(last, host->name) != 0;
+            last = host->name;
+        }
+    }
+    if (n_names < n) {
+        fprintf(stderr,
+                "tierkv: warning: %zu hosts have only %zu name%s, and those of one name get the "
+                "change together. Give each its own --instance\n",
+                n, n_names, n_names == 1 ? "" : "s");
+    }
+}
+
 static int hosts_check(struct driver *driver)
 {
     const json_t *names = json_object_get(driver->stage.plan, "hosts");
@@ -183,6 +205,7 @@ static int hosts_check(struct driver *driver)
         fprintf(stderr, "tierkv: warning: %s does not answer, so hosts may be missing\n",
                 driver->fleet.silent);
     }
+    names_warn(driver);
     const int status = fleet_look(&all, driver->prefix, true);
     if (status == 0) {
         const size_t n = driver_eligible_count(driver),
@@ -224,12 +247,15 @@ static int stage_start(struct driver *driver)
     }
     int code = tierkv_client_status(cli->client) == 413
                    ? refuse("the change is too large for a rollout, which takes one transaction")
+               : tierkv_client_status(cli->client) == 403
+                   ? refuse(STAGE_RIGHTS "%s, too", driver->prefix)
                : status != TIERKV_CHANGED ? cli_report(cli, status)
                                           : CLI_NO;
     if (status == TIERKV_CHANGED) {
         code = stage_read(cli->client, driver->prefix, &other) == 0 && other.plan != NULL
                    ? refuse("%s has a rollout already: see tierkv rollout status", driver->prefix)
-                   : refuse("another client has changed or staged one of the keys meanwhile");
+                   : refuse("another client has just changed one of the keys, or the rollout of a "
+                            "parent or child prefix has it");
     }
     if (stage->lease != 0) {
         (void)tierkv_lease_end(cli->client, stage->lease);
