@@ -139,8 +139,14 @@ static bool ascend(const struct warm_gap_row *first, const struct warm_gap_row *
            warm_val_compare(&first->name, &second->name) < 0;
 }
 
-/* If a block fails its check, only it may be damaged, and then the gap beside it is real. *doubts asks for the check
- * of the pages. That would not notice zeros at the end of a name. */
+/* The check of the pages would not notice zeros at the end of a name. */
+bool warm_gap_name_holds(const MDB_val *name, const MDB_val *data)
+{
+    return ((const char *)name->mv_data)[name->mv_size - 1] != 0 &&
+           data->mv_size <= WARM_WIDE_BYTES_MAX && !warm_block_is_misnamed(data);
+}
+
+/* *doubts asks for the check of the pages. */
 static int name_check(const struct warm_gap_row *row, bool *doubts)
 {
     struct warm_block block;
@@ -152,10 +158,7 @@ static int name_check(const struct warm_gap_row *row, bool *doubts)
         return 0;
     }
     *doubts = true;
-    return ((const char *)row->name.mv_data)[row->name.mv_size - 1] == 0 ||
-                   row->data.mv_size > WARM_WIDE_BYTES_MAX || warm_block_is_misnamed(&row->data)
-               ? TIERS_CORRUPT
-               : 0;
+    return warm_gap_name_holds(&row->name, &row->data) ? 0 : TIERS_CORRUPT;
 }
 
 /* The cursor is at `before`, if that is there. A damaged offset in a leaf shows another of its rows, which is then

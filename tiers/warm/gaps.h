@@ -19,6 +19,9 @@ struct warm_gap {
     } before, after;
 };
 
+/* For a block that fails its check: whether only its bytes seem damaged, so that the gap behind it is real. */
+bool warm_gap_name_holds(const MDB_val *name, const MDB_val *data);
+
 /* The neighbours that the check would read. Errors as below. */
 int warm_gap_find(struct warm_view *view, const MDB_val *from, bool behind, struct warm_gap *gap);
 

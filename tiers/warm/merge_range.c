@@ -3,6 +3,9 @@
  * Each run is read block by block. A block is copied and deleted when it is entered. Its entries before and
  * behind the range go back into its own run. So all runs, the target too, have a source and an appender.
  *
+ * A damaged block hides all older keys back to the block before it. So the first entry behind the range becomes a
+ * *fence*: a block of its own, which is mostly small enough to lie in LMDB's leaf. The next one then spans few keys.
+ *
  * Items are copied as they are, and only those of rows are decoded. A damaged one stays damaged. */
 #include "warm/merge_range.h"
 
@@ -19,6 +22,7 @@
 
 struct side {
     struct warm_appender appender;
+    bool is_cut; /* An entry has left the run */
     unsigned char block[WARM_WIDE_BYTES_MAX];
 };
 
@@ -70,6 +74,18 @@ static int entries_keep(struct merge *merge, size_t i, const MDB_val *below)
     return error;
 }
 
+static int fence_keep(struct merge *merge, size_t i)
+{
+    struct warm_appender *appender = &merge->sides[i].appender;
+    if (!merge->sides[i].is_cut || merge->sources[i].is_done) {
+        return 0;
+    }
+    int error = warm_append_end(merge->write, appender);
+    error = error ? error : warm_append(merge->write, appender, &merge->sources[i].entry);
+    error = error ? error : warm_append_end(merge->write, appender);
+    return error ? error : entry_leave(merge, i);
+}
+
 static int row_pass(struct merge *merge)
 {
     const struct warm_entry *entry = &merge->sources[ROWS].entry;
@@ -90,6 +106,7 @@ static int source_pass(struct merge *merge, size_t i)
     if (i == ROWS) {
         return row_pass(merge);
     }
+    merge->sides[i].is_cut = true;
     const int error = entry_leave(merge, i);
     return error || !source->is_done ? error : source_enter(merge, i, &source->entry.key, true);
 }
@@ -202,6 +219,7 @@ static int sources_merge(struct merge *merge, struct warm_range *range)
     for (size_t i = TARGET; i < merge->n && error == 0; i++) {
         struct warm_run *run = &runs->runs[range->target + i - TARGET];
         warm_appender_begin(&merge->sides[i].appender, run);
+        merge->sides[i].is_cut = false;
         warm_source_begin(&merge->sources[i], run->id);
         merge->sources[i].copy = merge->sides[i].block;
         if (i >= NEWER && (error = source_enter(merge, i, &first, false)) == 0) {
@@ -211,7 +229,8 @@ static int sources_merge(struct merge *merge, struct warm_range *range)
     merge->bytes = 0; /* So that the smallest step gets ahead */
     error = error ? error : keys_move(merge, range);
     for (size_t i = TARGET; i < merge->n && error == 0; i++) {
-        error = entries_keep(merge, i, NULL);
+        error = fence_keep(merge, i);
+        error = error ? error : entries_keep(merge, i, NULL);
         error = error ? error : warm_append_end(merge->write, &merge->sides[i].appender);
     }
     return error;

@@ -1,7 +1,7 @@
 /* See warm/readable.h.
  *
  * First each run is read alone, to find its *holes*: the keys between the neighbours of a damaged block. The name of
- * that block may be damaged itself, so it bounds nothing. Then up to three passes go through the newest entries of
+ * that block ends the hole earlier, unless it may be damaged itself. Then up to three passes go through the newest entries of
  * all keys. The first tells whether the holes hide anything, the second reports, and the third gives the items. */
 #include "warm/readable.h"
 
@@ -10,6 +10,7 @@
 #include "base/number.h"
 #include "record/record.h"
 #include "warm/find.h"
+#include "warm/gaps.h"
 #include "warm/item.h"
 #include "warm/private.h"
 #include "warm/source.h"
@@ -62,6 +63,33 @@ static int source_step(struct warm_source *source, struct warm_view *view, bool 
 
 /* ---- Holes ---- */
 
+/* Ends the hole right behind the name of its last block. */
+static void hole_narrow(struct warm_view *view, uint8_t run, struct hole *hole)
+{
+    const MDB_val before = warm_name_key(&hole->before);
+    struct warm_name last = hole->after;
+    last.bytes[0] = run;
+    for (;;) {
+        const MDB_val passed = warm_name_key(&last);
+        MDB_val name = warm_val(last.bytes, last.len), data;
+        const int error = warm_find_block(view, true, &name, &data);
+        const MDB_val key = warm_key_plain(&name);
+        if (error == TIERS_NOT_FOUND || (error == 0 && warm_val_compare(&key, &before) >= 0)) {
+            break;
+        }
+        if (error || name.mv_size >= WARM_NAME_BYTES_MAX || warm_val_compare(&key, &passed) <= 0 ||
+            !warm_gap_name_holds(&name, &data)) {
+            return;
+        }
+        warm_name_key_set(&last, &key);
+    }
+    const MDB_val after = warm_name_key(&hole->after), end = warm_name_key(&last);
+    if (warm_val_compare(&end, &after) > 0) {
+        last.bytes[last.len++] = 0;
+        hole->before = last;
+    }
+}
+
 static int hole_add(struct warm_readable *readable, struct hole *hole,
                     const struct warm_source *source)
 {
@@ -75,6 +103,7 @@ static int hole_add(struct warm_readable *readable, struct hole *hole,
     if (source->is_done) {
         warm_name_set(&hole->before, (enum tiers_space)(WARM_SPACE_KEPT + 1), NULL, 0);
     }
+    hole_narrow(readable->view, readable->view->runs->runs[hole->run].id, hole);
     readable->holes[readable->n_holes++] = *hole;
     readable->is_damaged = true;
     readable->lacks_kept |= hole->before.bytes[1] >= WARM_SPACE_KEPT;

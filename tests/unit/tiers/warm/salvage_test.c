@@ -1,8 +1,10 @@
 /* A salvage gives up what damage hides, never brings an older version back, and keeps all the rest. */
 #include "lib/test.h"
 
+#include "base/key.h"
 #include "fixture.h"
 #include "lib/random.h"
+#include "tiers/record/ranges.h"
 #include "tiers/record/record.h"
 #include "tiers/salvage.h"
 #include "tiers/warm/item.h"
@@ -25,6 +27,7 @@ static struct {
     uint64_t digests[KEYS];
     size_t n_keys_lost, n_ranges, n_records;
     char after[16], before[16];
+    size_t before_len;
 } story;
 
 static const char *key_of(size_t number)
@@ -167,6 +170,7 @@ static void on_loss(void *context, const struct tiers_loss *loss)
         story.n_ranges++;
         snprintf(story.after, 16, "%.*s", (int)loss->key.len, (const char *)loss->key.bytes);
         snprintf(story.before, 16, "%.*s", (int)loss->before.len, (const char *)loss->before.bytes);
+        story.before_len = loss->before.len;
     }
 }
 
@@ -245,7 +249,7 @@ static size_t rest_expect(struct fixture *f)
     for (size_t i = 0; i < KEYS; i++) {
         const int error = get(f, TIERS_SPACE_USER, key_of(i), &item);
         const bool is_in_range = story.n_ranges > 0 && strcmp(key_of(i), story.after) > 0 &&
-                                 strcmp(key_of(i), story.before) < 0;
+                                 key_compare(key_of(i), 5, story.before, story.before_len) < 0;
         if (error == 0) {
             assert_int_equal(item.meta.mod_revision, story.revisions[i]);
             n_cold += item.cold;
@@ -299,6 +303,32 @@ static void a_damaged_newer_run_brings_no_older_version_back(void **state)
     assert_int_equal(rest_expect(f), 0);
 }
 
+/* A merge takes the middle out of a newer run. Then the block with this key is damaged. */
+static void damage_beside_a_cut_is_narrow(struct fixture *f, size_t number)
+{
+    unsigned char from[] = "k0500", to[] = "k1480";
+    const struct key_range middle = {.from = {from, 5}, .to = {to, 5}};
+    struct warm_span *span = warm_span_new(&middle);
+    keys_write(f, 1, false);
+    for (bool is_done = false; !is_done;) {
+        assert_int_equal(warm_span_step(f->warm, span, WARM_MERGE_BYTES, &is_done), 0);
+    }
+    free(span);
+    revision_harm(f, story.revisions[number], FLIP_DIRECTORY);
+    assert_int_equal(salvage(f, false), 0);
+    assert_in_range(story.n_keys_lost + rest_expect(f), 1, 50);
+}
+
+static void the_block_before_a_cut_loses_no_key_that_has_left_the_run(void **state)
+{
+    damage_beside_a_cut_is_narrow(*state, 498);
+}
+
+static void nor_does_the_block_behind_it(void **state)
+{
+    damage_beside_a_cut_is_narrow(*state, 1482);
+}
+
 static void a_block_of_garbage_loses_nothing(void **state)
 {
     struct fixture *f = *state;
@@ -332,8 +362,14 @@ static void system_values_go_by_their_roles(void **state)
 static void a_range_that_may_have_vital_keys_is_refused(void **state)
 {
     struct fixture *f = *state;
-    keys_write(f, 7, true);
-    revision_harm(f, story.revisions[1981], FLIP_DIRECTORY);
+    unsigned char value[3000];
+    struct warm_write *write = begin(f);
+    random_mix_fill(0, value, sizeof(value));
+    item_put(write, TIERS_SPACE_USER, "z1", value, 1500, false);
+    item_put(write, TIERS_SPACE_USER, "z2", value + 1500, 1500, false);
+    item_put(write, TIERS_SPACE_SYSTEM, "vital", "a newer value", 13, false);
+    commit(write);
+    harm(f, value, 100, FLIP_DIRECTORY);
     assert_int_equal(salvage(f, false), TIERS_CORRUPT);
     assert_true(story.n_records > 0);
 }
@@ -379,6 +415,8 @@ int main(void)
         TEST(a_damaged_item_loses_only_its_key),
         TEST(a_zeroed_sector_in_the_base_loses_a_narrow_range),
         TEST(a_damaged_newer_run_brings_no_older_version_back),
+        TEST(the_block_before_a_cut_loses_no_key_that_has_left_the_run),
+        TEST(nor_does_the_block_behind_it),
         TEST(a_block_of_garbage_loses_nothing),
         TEST(system_values_go_by_their_roles),
         TEST(a_range_that_may_have_vital_keys_is_refused),
