@@ -4,7 +4,9 @@
  *    ▲              │
  *    └─fail: lost───┴──fail, and the key has a newer version──▶ REPLACED ──that is flushed──▶ removed
  *
- * A postponed attempt goes the way of a failed one. The digest names a value. The list is short or empty, so it is searched from its start. */
+ * A postponed attempt goes the way of a failed one. The digest names a value. The list is short or empty, so it is searched from its start.
+ *
+ * Copies for readers have room of their own, and give it up if the mover cannot write them. So a full disk stops no read. */
 #include "damage.h"
 
 #include "base/key.h"
@@ -21,7 +23,7 @@
 #define WAITING_PAUSE_MS_MAX 4000
 /* Attempts for values that wait are slow. With this many under way, they leave the room to other values. */
 #define WAITING_TAKEN_MAX 32
-/* No attempt begins while good copies of this size wait for the mover. */
+/* No attempt begins while good copies of this size wait for the mover. Those for readers count apart. */
 #define SUPPLIED_BYTES_MAX (16u << 20)
 
 struct damaged {
@@ -32,6 +34,7 @@ struct damaged {
     char *awaited;     /* Whom it waits for; else NULL */
     uint64_t due_ms;
     const struct tiers_record *copy; /* If supplied */
+    bool is_for_reader;              /* The copy was awaited */
     enum tiers_space space;
     struct warm_item item; /* Without pointers */
     size_t key_len;
@@ -46,7 +49,7 @@ struct damage {
     struct damaged *list[TIERS_DAMAGED_MAX];
     _Atomic size_t n; /* May be read without the mutex, to skip an empty list */
     size_t n_failing, n_waiting, n_replaced; /* Failing: lost or waiting */
-    uint64_t supplied_bytes;
+    uint64_t supplied_bytes[2];              /* By is_for_reader */
     uint64_t n_found, n_repaired;
     bool has_missed;
     atomic_bool in_index;
@@ -325,7 +328,7 @@ void tiers_repair_attend(struct tiers *tiers, void (*found)(void *context), void
     pthread_mutex_unlock(&damage->mutex);
 }
 
-int tiers_repair_take(struct tiers *tiers, struct tiers_damaged *ret_damaged)
+static int attempt_begin(struct tiers *tiers, bool only_awaited, struct tiers_damaged *ret_damaged)
 {
     struct damage *damage = tiers->damage;
     if (damage->n == 0) {
@@ -334,7 +337,7 @@ int tiers_repair_take(struct tiers *tiers, struct tiers_damaged *ret_damaged)
     const uint64_t now_ms = engine_now_ms(tiers);
     struct damaged *chosen = NULL;
     pthread_mutex_lock(&damage->mutex);
-    const size_t n = damage->supplied_bytes < SUPPLIED_BYTES_MAX ? damage->n : 0;
+    const size_t n = damage->n;
     size_t n_waiting_taken = 0;
     for (size_t i = 0; i < n && damage->n_waiting > WAITING_TAKEN_MAX; i++) {
         n_waiting_taken +=
@@ -343,6 +346,8 @@ int tiers_repair_take(struct tiers *tiers, struct tiers_damaged *ret_damaged)
     for (size_t i = 0; i < n && (chosen == NULL || !chosen->is_awaited); i++) {
         struct damaged *each = damage->list[i];
         if (each->state == DAMAGED_DUE && each->due_ms <= now_ms &&
+            (each->is_awaited || !only_awaited) &&
+            damage->supplied_bytes[each->is_awaited] < SUPPLIED_BYTES_MAX &&
             (each->awaited == NULL || n_waiting_taken < WAITING_TAKEN_MAX) &&
             (chosen == NULL || each->is_awaited || each->due_ms < chosen->due_ms)) {
             chosen = each;
@@ -354,6 +359,25 @@ int tiers_repair_take(struct tiers *tiers, struct tiers_damaged *ret_damaged)
     }
     pthread_mutex_unlock(&damage->mutex);
     return chosen != NULL ? 0 : TIERS_NOT_FOUND;
+}
+
+int tiers_repair_take(struct tiers *tiers, struct tiers_damaged *ret_damaged)
+{
+    return attempt_begin(tiers, false, ret_damaged);
+}
+
+int tiers_repair_take_awaited(struct tiers *tiers, struct tiers_damaged *ret_damaged)
+{
+    return attempt_begin(tiers, true, ret_damaged);
+}
+
+bool tiers_repair_is_awaited(struct tiers *tiers, const struct tiers_damaged *damaged)
+{
+    pthread_mutex_lock(&tiers->damage->mutex);
+    const struct damaged *listed = damaged_find(tiers->damage, damaged->digest);
+    const bool is_awaited = listed != NULL && listed->is_awaited;
+    pthread_mutex_unlock(&tiers->damage->mutex);
+    return is_awaited;
 }
 
 int tiers_repair_put(struct tiers *tiers, const struct tiers_damaged *damaged, const void *value,
@@ -378,7 +402,8 @@ int tiers_repair_put(struct tiers *tiers, const struct tiers_damaged *damaged, c
         } else {
             listed->state = DAMAGED_SUPPLIED;
             listed->copy = copy;
-            damage->supplied_bytes += copy->charge;
+            listed->is_for_reader = listed->is_awaited;
+            damage->supplied_bytes[listed->is_for_reader] += copy->charge;
             pause_set(tiers, listed, 0);
         }
     }
@@ -537,10 +562,31 @@ void damage_remove(struct tiers *tiers, uint64_t digest, bool is_repaired)
     pause_set(tiers, damaged, 0);
     damage->n_repaired += is_repaired;
     damage->n_replaced -= damaged->state == DAMAGED_REPLACED;
-    damage->supplied_bytes -= damaged->copy != NULL ? damaged->copy->charge : 0;
+    damage->supplied_bytes[damaged->is_for_reader] -=
+        damaged->copy != NULL ? damaged->copy->charge : 0;
     memmove(&damage->list[i], &damage->list[i + 1], (--damage->n - i) * sizeof(struct damaged *));
     pthread_mutex_unlock(&damage->mutex);
     damaged_free(damaged);
+}
+
+void damage_make_room(struct damage *damage)
+{
+    pthread_mutex_lock(&damage->mutex);
+    if (damage->n > TIERS_DAMAGED_MAX / 2 ||
+        damage->supplied_bytes[true] > SUPPLIED_BYTES_MAX / 2) {
+        size_t n = 0;
+        for (size_t i = 0; i < damage->n; i++) {
+            if (damage->list[i]->is_for_reader) {
+                damaged_free(damage->list[i]);
+            } else {
+                damage->list[n++] = damage->list[i];
+            }
+        }
+        damage->has_missed |= n < damage->n;
+        damage->n = n;
+        damage->supplied_bytes[true] = 0;
+    }
+    pthread_mutex_unlock(&damage->mutex);
 }
 
 bool damage_was_missed(struct damage *damage)

@@ -52,6 +52,8 @@ size_t damage_copies(struct damage *damage, const struct tiers_record **ret_reco
 bool damage_at(struct damage *damage, size_t i, struct tiers_damaged *ret_damaged);
 /* The later values move up by one. */
 void damage_remove(struct tiers *tiers, uint64_t digest, bool is_repaired);
+/* If the list is crowded, drops the copies that readers have asked for. Their values count as missed. */
+void damage_make_room(struct damage *damage);
 /* True, once: a value found no room, and now there is plenty. */
 bool damage_was_missed(struct damage *damage);
 /* Counts the values that were lost since the last call, and copies the first. */

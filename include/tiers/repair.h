@@ -46,12 +46,16 @@ struct tiers_damaged {
  * once. An earlier `found` does not run after the call. */
 void tiers_repair_attend(struct tiers *tiers, void (*found)(void *context), void *context);
 
-/* Begins an attempt, first for the values that a reader waits for. The caller must end it with one of the next three
- * functions. TIERS_NOT_FOUND: none is due. Lost values become due without a call of `found`, so ask about ten
- * times a second, too.
+/* Begins an attempt, first for the values that a reader waits for. The caller must end it with tiers_repair_put,
+ * tiers_repair_fail or tiers_repair_postpone. TIERS_NOT_FOUND: none is due. Lost values become due without a call of
+ * `found`, so ask about ten times a second, too.
  *
  * An attempt should end with a read of this engine's own copy: memory may have it, or the disk may read it now. */
 int tiers_repair_take(struct tiers *tiers, struct tiers_damaged *ret_damaged);
+/* The same, but only for a value that a reader waits for. */
+int tiers_repair_take_awaited(struct tiers *tiers, struct tiers_damaged *ret_damaged);
+/* Whether a reader waits for this attempt. One may come after the attempt has begun. */
+bool tiers_repair_is_awaited(struct tiers *tiers, const struct tiers_damaged *damaged);
 /* Copies the value. 0: the attempt has ended, and readers get the value at once. TIERS_CORRUPT: it does not fit
  * the digest. TIERS_NO_MEMORY. After both the attempt goes on. */
 int tiers_repair_put(struct tiers *tiers, const struct tiers_damaged *damaged, const void *value,

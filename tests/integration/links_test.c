@@ -1,4 +1,5 @@
 /* Links between peers that are narrow, or damage bytes. */
+#include "lib/damage.h"
 #include "lib/expect.h"
 #include "lib/leader.h"
 #include "lib/random.h"
@@ -110,6 +111,53 @@ static void a_damaged_request_and_a_damaged_entry_are_sent_again(void **state)
     cluster_stop(cluster);
 }
 
+#define N_DAMAGED     100
+#define DAMAGED_BYTES 100000
+
+static const void *damaged_value(uint64_t seed, unsigned number)
+{
+    struct random random;
+    random_init(&random, seed + number);
+    random_fill(&random, value, DAMAGED_BYTES);
+    return value;
+}
+
+static uint64_t follower_number(const char *path)
+{
+    return cluster_status_number(cluster, 1, path);
+}
+
+/* After the start, the scrubber lists all values. The link carries four in a second. */
+static void a_read_of_a_damaged_value_passes_the_repairs_of_others(void **state)
+{
+    const uint64_t seed = random_seed();
+    for (unsigned i = 0; i < N_DAMAGED; i++) {
+        eventually(NODE(cluster, 0, .body = damaged_value(seed, i), .body_len = DAMAGED_BYTES,
+                        .follow = true),
+                   "PUT /key/%03u", 200, "", i);
+    }
+    cluster_expect_agreement(cluster);
+    WAIT_UNTIL(follower_number("durable_index") == follower_number("applied_index"));
+    cluster_node_stop(cluster, 1);
+    for (unsigned i = 0; i < N_DAMAGED; i++) {
+        assert_true(damage_value(damage_node_of(cluster, 1), DAMAGE_WARM, DAMAGE_FLIP,
+                                 damaged_value(seed, i), 64) > 0);
+    }
+    tap_narrow(taps[0], BYTES_PER_SECOND);
+    tap_narrow(taps[1], BYTES_PER_SECOND);
+    cluster_node_start(cluster, 1);
+    WAIT_UNTIL(follower_number("damage.repaired_values") > 0);
+
+    /* The first has an attempt that waits for its turn, and the second has none yet. */
+    for (unsigned i = 45; i < N_DAMAGED; i += 45) {
+        const uint64_t repaired = follower_number("damage.repaired_values");
+        expect(NODE(cluster, 1), "GET /key/%03u?raw&level=stale", 200, "", i);
+        assert_memory_equal(answer.body, damaged_value(seed, i), DAMAGED_BYTES);
+        assert_in_range(follower_number("damage.repaired_values") - repaired, 0, 25);
+    }
+    cluster_stop(cluster);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -117,6 +165,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_large_write_crosses_once_each_way_while_reads_go_on),
         TEST(a_damaged_request_and_a_damaged_entry_are_sent_again),
+        TEST(a_read_of_a_damaged_value_passes_the_repairs_of_others),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

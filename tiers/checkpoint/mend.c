@@ -13,11 +13,11 @@
 #include "warm/item.h"
 #include "warm/row.h"
 
+#include <poll.h>
 #include <stdlib.h>
-#include <time.h>
 
 /* For the repair of one value: about half a minute. */
-#define PAUSE_NS   1000000
+#define PAUSE_MS   1
 #define PAUSES_MAX 30000
 /* Later writings fail at the first replaced row beyond these. */
 #define PATCHES_MAX 65536
@@ -153,7 +153,8 @@ static int present_read(struct tiers_checkpoint *checkpoint, enum tiers_space sp
         if (tiers_checkpoint_is_in_the_way(checkpoint)) {
             break;
         }
-        nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS}, NULL);
+        struct pollfd done = {.fd = tiers_reader_fd(reader), .events = POLLIN};
+        (void)poll(&done, awaited.status == TIERS_PENDING, PAUSE_MS);
     }
     if (awaited.status == TIERS_PENDING) {
         tiers_reader_cancel(reader, &awaited.read);
@@ -172,7 +173,10 @@ int checkpoint_copy_get(struct tiers_checkpoint *checkpoint, enum tiers_space sp
         return error;
     }
     tiers_reader_await_repairs(mending->reader);
-    damage_note(checkpoint->tiers, space, row->key, row->key_len, &row->item);
+    /* Memory may hide the damage from the read. But most values of a segment that is left out may be sound. */
+    if (!row->item.cold || !checkpoint_leaves_out(checkpoint, row->item.location.segment)) {
+        damage_note(checkpoint->tiers, space, row->key, row->key_len, &row->item);
+    }
     error = present_read(checkpoint, space, row, &record);
     if (error == 0 && tiers_record_digest(record) != row->item.digest) {
         tiers_record_release(record);

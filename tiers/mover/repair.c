@@ -85,6 +85,7 @@ static bool copies_step(struct mover *mover)
         n_written += written[i];
     }
     if (error) {
+        damage_make_room(tiers->damage);
         repair_failed(mover, error, "repaired values could not be stored");
     } else if (last != NULL) {
         engine_event(tiers, TIERS_EVENT_INFO, "values_repaired",

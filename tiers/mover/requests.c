@@ -7,6 +7,8 @@
 
 #include "base/clock.h"
 
+#define TELL_MS 1000
+
 /* ---- Called from other threads ---- */
 
 /* Needs the mutex. */
@@ -93,6 +95,7 @@ void mover_report_damage(struct mover *mover, const struct cold_location *locati
         mover_trouble_note(mover, location->segment, TROUBLE_UNTRIED);
     }
     thread_lock(&mover->thread);
+    requests->has_met_segment |= location->segment != 0;
     if (requests->damaged++ == 0) {
         requests->damaged_location = *location;
     }
@@ -191,11 +194,19 @@ void mover_flush_answer(struct mover *mover, uint64_t ticket, int status)
 
 void mover_damage_tell(struct mover *mover)
 {
+    struct mover_requests *requests = &mover->requests;
+    const uint64_t now_ms = engine_now_ms(mover->tiers);
     thread_lock(&mover->thread);
-    uint64_t damaged = mover->requests.damaged;
-    struct cold_location location = mover->requests.damaged_location;
-    mover->requests.damaged = 0;
+    const bool has_met_segment = requests->has_met_segment;
+    const uint64_t damaged = now_ms >= requests->tell_ms ? requests->damaged : 0;
+    const struct cold_location location = requests->damaged_location;
+    requests->has_met_segment = false;
+    requests->damaged -= damaged;
+    requests->tell_ms = damaged > 0 ? now_ms + TELL_MS : requests->tell_ms;
     thread_unlock(&mover->thread);
+    if (has_met_segment) {
+        mover_compact_soon(mover);
+    }
     if (damaged > 0 && location.segment == 0) {
         engine_event(mover->tiers, TIERS_EVENT_ERROR, "warm_item_damaged",
                      "%llu reads met values in the warm tier that fail their check",
@@ -205,6 +216,5 @@ void mover_damage_tell(struct mover *mover)
                      "%llu reads met damaged records, first in segment %016llx at offset %llu",
                      (unsigned long long)damaged, (unsigned long long)location.segment,
                      (unsigned long long)location.offset);
-        mover_compact_soon(mover);
     }
 }

@@ -22,6 +22,8 @@ struct mover_requests {
     int flush_status;
     uint64_t damaged; /* Damaged reads since the last event, and the place of the first */
     struct cold_location damaged_location;
+    uint64_t tell_ms;     /* The next event comes no earlier */
+    bool has_met_segment; /* A damaged one, since the mover's last step */
 };
 
 /* These are for the mover thread. mover.h has the functions for other threads. */
@@ -42,7 +44,7 @@ bool mover_flush_held_back(struct mover *mover);
  * if an applier waits and may go on. */
 void mover_flush_answer(struct mover *mover, uint64_t ticket, int status);
 
-/* Reports the damage that readers have met. */
+/* Reports the damage that readers have met, at most once a second. */
 void mover_damage_tell(struct mover *mover);
 
 #endif

@@ -22,8 +22,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define ATTEMPTS_MAX                                                                               \
-    64 /* Further values stay in the engine's list, which also bounds parked ones */
+/* Further values stay in the engine's list, which also bounds parked ones. */
+#define ATTEMPTS_MAX   64
 #define PART_BYTES_MIN 1024
 /* The first round waits so long for each member. */
 #define SLOW_TICKS 3
@@ -40,6 +40,7 @@ struct repair_attempt {
     struct repair_attempt *next;
     enum { ATTEMPT_DUE, ATTEMPT_ASKED, ATTEMPT_OWN, ATTEMPT_OVER } state;
     uint64_t number;
+    bool is_awaited;      /* By a reader, as of the last tick */
     uint64_t began_index; /* What this node had applied */
     uint64_t ahead_index; /* The highest of a member with another version */
     unsigned member;      /* Who is asked */
@@ -127,8 +128,15 @@ static void attempt_move_on(struct repair *repair, struct repair_attempt *attemp
     attempt->state = best > 0 ? ATTEMPT_DUE : left != 0 ? ATTEMPT_ASKED : ATTEMPT_OWN;
 }
 
+static bool goes_before(const struct repair_attempt *attempt, const struct repair_attempt *other)
+{
+    return attempt->is_awaited != other->is_awaited ? attempt->is_awaited
+                                                    : attempt->number < other->number;
+}
+
 /* The size of the attempt's next part. 0: it has to wait. First parts share the window, so that no small value waits
- * for large ones. Further parts go to the oldest attempts: on a narrow link, equal shares would all end last. */
+ * for large ones. Further parts go to the attempts that readers wait for, then to the oldest: on a narrow link,
+ * equal shares would all end last. */
 static uint32_t part_bytes(const struct repair *repair, const struct repair_attempt *attempt)
 {
     const struct repair_asking *asking = &repair->asking;
@@ -139,9 +147,8 @@ static uint32_t part_bytes(const struct repair *repair, const struct repair_atte
                                       REPAIR_PART_BYTES_MAX);
     }
     size_t taken = further;
-    for (const struct repair_attempt *older = asking->attempts; older != attempt;
-         older = older->next) {
-        taken += older->question.offset > 0 ? further : 0;
+    for (const struct repair_attempt *each = asking->attempts; each != NULL; each = each->next) {
+        taken += each->question.offset > 0 && goes_before(each, attempt) ? further : 0;
     }
     return taken <= window ? (uint32_t)further : 0;
 }
@@ -370,7 +377,7 @@ static void parked_end(struct repair *repair, uint64_t applied_index)
     }
 }
 
-/* False: there is no room, or no value is due. */
+/* False: there is no room, or no value is due. The last quarter of the room is for values that readers wait for. */
 static bool attempt_begin(struct repair *repair, struct repair_attempt **link)
 {
     struct repair_asking *asking = &repair->asking;
@@ -379,16 +386,20 @@ static bool attempt_begin(struct repair *repair, struct repair_attempt **link)
         asking->held_bytes >= REPAIR_HELD_BYTES_MAX || asking->allowance_bytes <= 0) {
         return false;
     }
-    if (tiers_repair_take(repair->replica->tiers, &value) != 0) {
+    struct tiers *tiers = repair->replica->tiers;
+    const bool is_crowded =
+        asking->n >= ATTEMPTS_MAX / 4 * 3 || asking->held_bytes >= REPAIR_HELD_BYTES_MAX / 4 * 3;
+    if ((is_crowded ? tiers_repair_take_awaited : tiers_repair_take)(tiers, &value) != 0) {
         asking->may_take = false;
         return false;
     }
     struct repair_attempt *attempt = malloc(sizeof(*attempt));
     if (attempt == NULL) {
-        tiers_repair_postpone(repair->replica->tiers, &value, "free memory");
+        tiers_repair_postpone(tiers, &value, "free memory");
         return false;
     }
     *attempt = (struct repair_attempt){.number = ++asking->number,
+                                       .is_awaited = tiers_repair_is_awaited(tiers, &value),
                                        .began_index = repair->replica->driver.applied,
                                        .question.value = value};
     *link = attempt;
@@ -435,6 +446,7 @@ void repair_ask_tick(struct repair *repair)
         member->quiet_ticks += member->owes && member->quiet_ticks < silent_ticks(repair);
     }
     for (struct repair_attempt *each = asking->attempts; each != NULL; each = each->next) {
+        each->is_awaited = tiers_repair_is_awaited(repair->replica->tiers, &each->question.value);
         if (each->state == ATTEMPT_ASKED) {
             attempt_tick(repair, each);
         }

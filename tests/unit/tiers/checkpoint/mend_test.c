@@ -4,6 +4,7 @@
 #include "lib/whole_file.h"
 #include "tiers/cold/header.h"
 #include "tiers/damage.h"
+#include "tiers/mover/trouble.h"
 #include "tiers/room.h"
 
 #include <fcntl.h>
@@ -141,6 +142,19 @@ static void one_retry_is_enough_for_several_damaged_segments(void **state)
     mover_run(rot);
     assert_int_equal(copies_supply(rot), 2);
     assert_int_equal(rot_write(rot, false), 0);
+    assert_int_equal(rot_install(rot, lost_refuse), 0);
+    rot_expect_copy(rot, KEYS);
+}
+
+/* Compaction leaves such a segment on a full disk. */
+static void sound_values_of_a_damaged_segment_need_no_repair(void **state)
+{
+    struct rot *rot = *state;
+    struct warm_item item;
+    rot_key(rot, 0, true, &item);
+    mover_trouble_note(rot->from->tiers->mover, item.location.segment, TROUBLE_UNREAD);
+    assert_int_equal(rot_write(rot, false), 0);
+    assert_int_equal(fixture_stats(rot->from).damages_found, 0);
     assert_int_equal(rot_install(rot, lost_refuse), 0);
     rot_expect_copy(rot, KEYS);
 }
@@ -286,6 +300,7 @@ int main(void)
         ROT_TEST(a_lost_cold_value_travels_only_as_a_marker),
         ROT_TEST(a_right_checksum_does_not_hide_a_wrong_digest),
         ROT_TEST(one_retry_is_enough_for_several_damaged_segments),
+        ROT_TEST(sound_values_of_a_damaged_segment_need_no_repair),
         ROT_TEST(a_writing_never_differs_from_an_earlier_one),
         ROT_TEST(a_backup_goes_on_with_repaired_cold_values),
         ROT_TEST(a_backup_goes_on_with_compressed_ones_too),

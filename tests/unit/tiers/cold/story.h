@@ -15,6 +15,7 @@ struct story {
     struct model *model;
     unsigned damaged; /* Events */
     unsigned kept;
+    unsigned met;
 };
 
 static inline void event_count(void *context, enum tiers_event_level level, const char *event,
@@ -26,6 +27,7 @@ static inline void event_count(void *context, enum tiers_event_level level, cons
     }
     story->damaged += strcmp(event, "segment_damaged") == 0;
     story->kept += strcmp(event, "segment_kept") == 0;
+    story->met += strcmp(event, "warm_item_damaged") == 0;
 }
 
 static inline uint64_t clock_read(void *context)

@@ -394,6 +394,23 @@ static void a_lost_value_fails_alone_until_its_key_is_written_or_deleted(void **
     expect_whole(story);
 }
 
+static void reads_that_keep_meeting_damage_make_one_event_a_second(void **state)
+{
+    struct story *story = *state;
+    struct client client;
+    story_begin(story);
+    tiers_repair_attend(story->f->tiers, NULL, NULL);
+    const size_t number = value_damage(story, false);
+    client_open(&client, story);
+    for (unsigned i = 0; i < 25; i++) {
+        client_get(&client, number);
+        assert_int_equal(client_await(&client, ANSWER), TIERS_CORRUPT);
+        time_pass(story, 100);
+    }
+    tiers_reader_close(client.reader);
+    assert_int_equal(story->met, 3);
+}
+
 static void reads_fail_when_nobody_attends_any_more(void **state)
 {
     struct story *story = *state;
@@ -633,6 +650,7 @@ int main(void)
         TEST(a_read_gets_the_version_that_has_replaced_a_damaged_one),
         TEST(it_does_so_also_if_that_version_has_left_memory),
         TEST(a_lost_value_fails_alone_until_its_key_is_written_or_deleted),
+        TEST(reads_that_keep_meeting_damage_make_one_event_a_second),
         TEST(reads_fail_when_nobody_attends_any_more),
         TEST(damage_in_an_item_is_damage_of_the_index),
         TEST(a_scan_of_the_applier_gives_no_damaged_value),
