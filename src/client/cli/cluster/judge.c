@@ -3,6 +3,7 @@
 #include "client/cli/cluster/judge.h"
 
 #include "client/library/row.h"
+#include "tiers/repair.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -76,6 +77,10 @@
     X(HISTORY_CORRUPT, "history_damaged", false,                                                   \
       "Wait while it copies them from another member, and check the disk of cold-dir. Without a "  \
       "copy, those changes are gone.")                                                             \
+    X(HISTORY_LOST_ALONE, "history_damaged", false,                                                \
+      "Check the disk of cold-dir. The present values are not affected, but some earlier "         \
+      "versions "                                                                                  \
+      "are gone. The warning ends when the history drops those files for their age or its size.")  \
     X(REBUILDING, "rebuilding", true,                                                              \
       "Wait: it fetches the whole state from a member. Keep the others running, and check its "    \
       "disk.")                                                                                     \
@@ -367,7 +372,8 @@ static void lost_judge(struct judge *judge, uint64_t n_lost, const json_t *keys)
     }
     judge->no_memory |= fclose(out) != 0;
     note(judge, judge->survey->n_members > 1 ? FINDING_LOST : FINDING_LOST_ALONE,
-         "it has found no good copy of %" PRIu64 " damaged value%s%s", n_lost, plural(n_lost),
+         "it has found no good copy of %s%" PRIu64 " damaged value%s%s",
+         n_lost >= TIERS_DAMAGED_MAX ? "at least " : "", n_lost, plural(n_lost),
          names != NULL ? names : "");
     free(names);
 }
@@ -405,8 +411,9 @@ static void damage_judge(struct judge *judge, const json_t *damage)
              n_segments, plural(n_segments));
     }
     if (n_files > 0) {
-        note(judge, FINDING_HISTORY_CORRUPT, "its history has %" PRIu64 " damaged file%s", n_files,
-             plural(n_files));
+        note(judge,
+             judge->survey->n_members > 1 ? FINDING_HISTORY_CORRUPT : FINDING_HISTORY_LOST_ALONE,
+             "its history has %" PRIu64 " damaged file%s", n_files, plural(n_files));
     }
 }
 
