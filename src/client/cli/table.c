@@ -329,7 +329,7 @@ static const char rule_details[] =
     "get and remove also take a PREFIX, --suffix and --name, as set does.\n"
     "The word none clears --format, --schema or a limit, and '' clears --suffix.\n"
     "\n"
-    "set first lists the stored values that break a new form, and says if the stored data\n"
+    "set first lists the stored values that break a new format, and says if the stored data\n"
     "exceeds the room. It then sets nothing and exits with 1, unless you add --force.\n"
     "\n"
     "  tierkv rule set shop/ --bytes 1GiB --keys 100000 --write-bytes-per-second 1MiB\n"
