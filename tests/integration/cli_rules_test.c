@@ -517,6 +517,10 @@ static void a_web_page_is_not_split_into_keys(void **state)
            "wp/;"
            "t import page --format properties --into wp/",
            6, "this is HTML");
+    expect("printf '\\357\\273\\277<title>Error: 503' >page; no 6 t import page --format yaml "
+           "--into wp/;"
+           "printf '<\\0h\\0001\\0>\\0' >page; t import page --format properties --into wp/",
+           6, "this is HTML");
 }
 
 static void an_import_says_what_a_schema_has_not_seen(void **state)

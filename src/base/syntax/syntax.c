@@ -68,7 +68,7 @@ bool syntax_add(struct settings *settings, const struct text *name, const struct
 bool syntax_is_web_page(const char *text, size_t n)
 {
     static const char *const starts[] = {"<!doctype", "<html", "<head", "<body",
-                                         "<?xml",     "<!--",  "<h1"};
+                                         "<?xml",     "<!--",  "<h1",   "<title"};
 
     for (; n > 0 && (unsigned char)*text <= ' '; n--) {
         text++;

@@ -96,6 +96,17 @@ static int dump_try(const struct cli *cli, const char *path, const char *bytes, 
     return fault == NULL ? CLI_OK : cli_file_fail(path, "%s", fault);
 }
 
+/* In any encoding. */
+static bool is_web_page(const char *bytes, size_t n)
+{
+    struct text text = {0};
+    struct format_error error;
+    const bool result =
+        syntax_file_decode(bytes, n, true, &text, &error) && syntax_is_web_page(text.bytes, text.n);
+    free(text.bytes);
+    return result;
+}
+
 /* A dump goes into the input, anything else into the settings. */
 static int file_parse(const struct cli *cli, const char *path, const char *bytes, size_t n,
                       struct settings *settings, struct input *input)
@@ -121,7 +132,7 @@ static int file_parse(const struct cli *cli, const char *path, const char *bytes
         return cli_file_fail(path, "its format is not known. Give --format " FORMAT_NAMES
                                    ", or store it as one value: tierkv put KEY < FILE");
     }
-    if (syntax_is_web_page(bytes, n)) {
+    if (is_web_page(bytes, n)) {
         return cli_file_fail(path, SYNTAX_WEB_PAGE);
     }
     struct settings read;
