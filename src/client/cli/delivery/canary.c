@@ -134,8 +134,8 @@ int canary_read(void *context, uint64_t *ret_revision)
         status = stage_read(canary->cli->client, canary->prefixes->texts[i], &stage);
         *ret_revision = canary->read[i] = stage.read;
         status = status == 0 ? stage_weigh(canary, i, &stage) : status;
+        canary->refused = status == TIERKV_REFUSED ? canary->prefixes->texts[i] : NULL;
     }
-    canary->is_refused = status == TIERKV_REFUSED;
     stage_free(&stage);
     return status;
 }

@@ -25,8 +25,8 @@ struct canary {
     const struct prefixes *prefixes;
     struct standing *standing;
     bool is_on;
-    bool is_refused; /* The last reading of the plans */
-    bool is_urgent;  /* See canary_alarm() */
+    const char *refused; /* The prefix whose plan the last reading was refused; or NULL */
+    bool is_urgent;      /* See canary_alarm() */
     struct snapshot bases[CANARY_BASES];
     char *keys[PREFIXES_MAX];    /* Of the plans */
     uint64_t read[PREFIXES_MAX]; /* The revisions at which they were read */

@@ -122,9 +122,10 @@ static int keys_read(struct delivery *delivery, struct snapshot *snapshot)
         cli_report(delivery->cli, status);
     }
     const long refusal = status == TIERKV_REFUSED ? tierkv_client_status(delivery->cli->client) : 0;
-    if (refusal == 403 && delivery->canary.is_refused) {
-        fprintf(stderr, "tierkv: --rollout needs the rights read and watch on " STAGE_FOLDER
-                        "PREFIX, too\n");
+    if (refusal == 403 && delivery->canary.refused != NULL) {
+        fprintf(stderr,
+                "tierkv: --rollout needs the rights read and watch on " STAGE_FOLDER "%s, too\n",
+                delivery->canary.refused);
     } else if (refusal == 401 || refusal == 403) {
         cache_drop(&delivery->cache);
     }

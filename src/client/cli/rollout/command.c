@@ -7,6 +7,7 @@
 #include "client/library/call.h"
 #include "client/library/row.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -237,7 +238,8 @@ static int abort_run(struct cli *cli, const char *prefix, const struct stage *st
                        : cli_print_text(cli->json ? "{\"aborted\":true}" : "aborted");
 }
 
-/* A rollout has the prefix that its hosts follow, which need not be that of --into. A plan comes before its candidates. */
+/* A rollout has the prefix that its hosts follow, which need not be that of --into. A plan comes before its candidates,
+ * and its key ends like a folder. */
 static void absence_report(struct cli *cli, const char *prefix)
 {
     const size_t skip = strlen(STAGE_FOLDER);
@@ -248,8 +250,9 @@ static void absence_report(struct cli *cli, const char *prefix)
     rows.options.keys_only = 1;
     fprintf(stderr, "tierkv: %s has no rollout", *prefix != '\0' ? prefix : "''");
     while (rows_next(&rows, &row) == CLI_OK && row != NULL) {
-        if (row->key_len > skip && memcmp(row->key + skip, prefix,
-                                          number_least(row->key_len - skip, strlen(prefix))) == 0) {
+        if (row->key_len > skip && ispunct((unsigned char)row->key[row->key_len - 1]) &&
+            memcmp(row->key + skip, prefix, number_least(row->key_len - skip, strlen(prefix))) ==
+                0) {
             fputs(", but ", stderr);
             cli_write_line(stderr, row->key + skip, row->key_len - skip, SIZE_MAX);
             fputs(" has one", stderr);
@@ -258,6 +261,21 @@ static void absence_report(struct cli *cli, const char *prefix)
     }
     fputc('\n', stderr);
     rows_close(&rows);
+}
+
+/* A list hides a plan that the caller may not read, if it may read some candidates. */
+static int plan_right_check(struct cli *cli, const char *prefix)
+{
+    char *key = stage_key(prefix);
+    void *value = NULL;
+    size_t value_len;
+    uint64_t revision;
+    const int status = key != NULL ? tierkv_get(cli->client, key, strlen(key), TIERKV_LEVEL_DEFAULT,
+                                                &value, &value_len, &revision)
+                                   : 0;
+    free(value);
+    free(key);
+    return status == TIERKV_REFUSED ? status : 0;
 }
 
 int cli_run_rollout(struct cli *cli, char **arguments, int n)
@@ -276,8 +294,8 @@ int cli_run_rollout(struct cli *cli, char **arguments, int n)
     if (prefix == NULL) {
         return cli_no_memory();
     }
-    const int status = stage_read(cli->client, prefix, &stage);
-    if (status == 0 && stage.plan == NULL) {
+    int status = stage_read(cli->client, prefix, &stage);
+    if (status == 0 && stage.plan == NULL && (status = plan_right_check(cli, prefix)) == 0) {
         absence_report(cli, prefix);
     }
     const int code = status != 0          ? cli_report(cli, status)

@@ -1,5 +1,6 @@
 /* Starts a rollout: see driver.h. All checks come before the first write. */
 #include "base/number.h"
+#include "base/utf8.h"
 #include "client/cli/delivery/supervisor.h"
 #include "client/cli/identity.h"
 #include "client/cli/options.h"
@@ -97,6 +98,15 @@ static json_t *words_json(const char *text)
     return words;
 }
 
+/* As much of the option as the history keeps. NULL: it is not given. */
+static json_t *remark_json(const struct cli *cli, const char *option, size_t bytes_max)
+{
+    const char *text = cli_item(cli, option);
+    return text != NULL
+               ? json_stringn(text, utf8_prefix(text, number_least(strlen(text), bytes_max)))
+               : NULL;
+}
+
 static int plan_make(struct driver *driver)
 {
     const struct rollout_options *options = driver->options;
@@ -108,11 +118,12 @@ static int plan_make(struct driver *driver)
     }
     snprintf(id, sizeof(id), "%016" PRIx64, random);
     json_t *plan = driver->stage.plan =
-        json_pack("{si ss sI so ss* ss* s[]}", "format", STAGE_FORMAT, "id", id, "ttl_ms",
+        json_pack("{si ss sI so so* so* s[]}", "format", STAGE_FORMAT, "id", id, "ttl_ms",
                   (json_int_t)(options->hosts != NULL ? options->hold_ms : DRIVER_TTL_MS),
                   options->hosts != NULL ? "hosts" : "steps",
                   words_json(options->hosts != NULL ? options->hosts : options->steps_text), "by",
-                  cli_item(driver->cli, "by"), "note", cli_item(driver->cli, "note"), "changes");
+                  remark_json(driver->cli, "by", CALL_BY_BYTES_MAX), "note",
+                  remark_json(driver->cli, "note", CALL_NOTE_BYTES_MAX), "changes");
     bool is_made =
         plan != NULL &&
         (options->hosts != NULL ||
@@ -149,11 +160,15 @@ static int changes_check(const struct driver *driver)
         }
     }
     /* The server checks rights, rules and quotas of the real keys. */
-    const bool is_dry = driver->cli->dry_run;
-    driver->cli->dry_run = true;
+    struct cli *cli = driver->cli;
+    const bool is_dry = cli->dry_run;
+    cli->need_write |= !is_dry;
+    cli->dry_run = true;
     const int code = plan_write(changes);
-    driver->cli->dry_run = is_dry;
-    return code;
+    cli->dry_run = is_dry;
+    return code == CLI_REFUSED && tierkv_client_status(cli->client) == 403
+               ? refuse("a rollout needs the right write on %s", driver->prefix)
+               : code;
 }
 
 /* Hosts without --instance may all have one name, and the first step then reaches them all. */

@@ -47,8 +47,8 @@ static int verdict_print(struct fleet *fleet, uint64_t revision)
         if (host->notes.is_followed && !host->notes.has_applied && ++n_others <= NAMED_MAX) {
             fputs("tierkv: ", stderr);
             fleet_host_print(stderr, host,
-                             progress_of(host, revision) == PROGRESS_FAILED ? host->failure
-                             : fleet_host_is_silent(host)                   ? "it is silent"
+                             host->failed > host->applied ? host->failure
+                             : fleet_host_is_silent(host) ? "it is silent"
                                                           : "it has not applied the change yet");
         }
     }
