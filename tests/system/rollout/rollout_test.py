@@ -435,17 +435,19 @@ class Rollouts(Fixture):
         wide = self.user("wide", ("safe/", "read write watch"), (".rollout/safe/", "read write watch"))
         self.tierkv(4, "rights read and write on .rollout/safe/", "put", "safe/v", "x", "--rollout=1",
                     token=narrow)
-        self.tierkv(4, "rights read and watch on .rollout/safe/,", "render", "safe/", "--to=safe.env", "--follow",
-                    "--rollout", token=narrow)
+        self.tierkv(4, "rights read and watch on .rollout/safe/,", "render", "safe/", "--to=safe.env",
+                    "--follow", "--rollout", token=narrow)
         self.tierkv(4, "rights read and write on .rollout/safe/", "rollout", "status", "safe", token=narrow)
         below = self.user("below", ("safe/db/", "read write"), (".rollout/safe/db/", "read write"))
         self.tierkv(4, "no host follows safe/db/.*rights read and write on .rollout/safe/;",
                     "put", "safe/db/v", "x", "--rollout=1", token=below)
         reader = self.user("reader", ("safe/", "read"), (".rollout/safe/", "read write"))
-        self.tierkv(4, "a rollout needs the right write on safe/", "put", "safe/v", "x", "--rollout=1", token=reader)
+        self.tierkv(4, "a rollout needs the right write on safe/", "put", "safe/v", "x", "--rollout=1",
+                    token=reader)
         self.tierkv(0, "held", "put", "safe/db/v", "x", "--hosts=h0", "--note=" + "é" * 1000)
         self.tierkv(4, "rights read and write on .rollout/safe/", "rollout", "status", "safe", token=below)
-        self.assertNotIn("has one", self.tierkv(1, "has no rollout", "rollout", "status", "safe/db", token=below))
+        said = self.tierkv(1, "has no rollout", "rollout", "status", "safe/db", token=below)
+        self.assertNotIn("has one", said)
         self.assertEqual(self.tierkv(0, "", "rollout", "status", "safe").count("é"), 100)
         self.tierkv(0, "", "rollout", "abort", "safe")
         for secret in ("first-secret", "second-secret"):
