@@ -5,6 +5,7 @@
  *
  * A damaged block hides all older keys back to the block before it. So the first entry behind the range becomes a
  * *fence*: a block of its own, which is mostly small enough to lie in LMDB's leaf. The next one then spans few keys.
+ * A minor merge passes the fences of its runs on to the target.
  *
  * Items are copied as they are, and only those of rows are decoded. A damaged one stays damaged. */
 #include "warm/merge_range.h"
@@ -22,7 +23,8 @@
 
 struct side {
     struct warm_appender appender;
-    bool is_cut; /* An entry has left the run */
+    bool is_cut;      /* An entry has left the run */
+    bool is_at_fence; /* Its source is */
     unsigned char block[WARM_WIDE_BYTES_MAX];
 };
 
@@ -35,6 +37,7 @@ struct merge {
     struct side *sides;
     size_t n;
     bool is_major;
+    bool wants_fence; /* For the target's next entry */
     uint64_t bytes;
 };
 
@@ -45,6 +48,9 @@ static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool 
     if (error || source->is_done || i == ROWS) {
         return error;
     }
+    merge->sides[i].is_at_fence = warm_block_is_at_end(&source->block) &&
+                                  merge->sides[i].appender.run->entries > 1 &&
+                                  source->entry.item.mv_size <= WARM_BLOCK_ITEM_BYTES_MAX;
     merge->bytes += number_most((uint64_t)(source->block.end - source->copy), WARM_BLOCK_BYTES_MAX);
     return warm_row_delete(merge->write, WARM_TREE_BLOCKS, &source->block_name,
                            source->block.check);
@@ -74,15 +80,20 @@ static int entries_keep(struct merge *merge, size_t i, const MDB_val *below)
     return error;
 }
 
-static int fence_keep(struct merge *merge, size_t i)
+static int fence_append(struct merge *merge, size_t i, const struct warm_entry *entry)
 {
     struct warm_appender *appender = &merge->sides[i].appender;
+    int error = warm_append_end(merge->write, appender);
+    error = error ? error : warm_append(merge->write, appender, entry);
+    return error ? error : warm_append_end(merge->write, appender);
+}
+
+static int fence_keep(struct merge *merge, size_t i)
+{
     if (!merge->sides[i].is_cut || merge->sources[i].is_done) {
         return 0;
     }
-    int error = warm_append_end(merge->write, appender);
-    error = error ? error : warm_append(merge->write, appender, &merge->sources[i].entry);
-    error = error ? error : warm_append_end(merge->write, appender);
+    const int error = fence_append(merge, i, &merge->sources[i].entry);
     return error ? error : entry_leave(merge, i);
 }
 
@@ -138,10 +149,15 @@ static int key_move(struct merge *merge, uint64_t sources)
     struct warm_entry entry = merge->sources[63 - __builtin_clzll(sources)].entry;
     int error = 0;
     entry.is_first = merge->is_major || merge->sources[__builtin_ctzll(sources)].entry.is_first;
+    for (uint64_t rest = merge->is_major ? 0 : sources; rest != 0; rest &= rest - 1) {
+        merge->wants_fence |= merge->sides[__builtin_ctzll(rest)].is_at_fence;
+    }
     if (entry.is_row) {
         error = row_take(merge, entry);
     } else if (entry.item.mv_size > 0 || !entry.is_first) {
-        error = warm_append(merge->write, target, &entry);
+        error = merge->wants_fence ? fence_append(merge, TARGET, &entry)
+                                   : warm_append(merge->write, target, &entry);
+        merge->wants_fence = false;
         if (!merge->is_major) {
             warm_filter_add(target->run->filter, warm_filter_hash(&entry.key));
         }

@@ -136,6 +136,14 @@ static int holes_find(struct warm_readable *readable, size_t place)
     }
 }
 
+/* By its filter, which is from before the damage. That of a merge's target still grows, and each pass must agree. */
+static bool run_may_have(const struct warm_runs *runs, size_t place, const MDB_val *key)
+{
+    const bool is_target =
+        place + 1 < runs->n && runs->runs[place + 1].into == runs->runs[place].id;
+    return is_target || (warm_runs_select(runs, key) >> place & 1) != 0;
+}
+
 /* Whether a hole in a newer run may hide a later version. */
 static bool is_doubtful(const struct warm_readable *readable, size_t source, const MDB_val *key)
 {
@@ -143,7 +151,8 @@ static bool is_doubtful(const struct warm_readable *readable, size_t source, con
         const struct hole *hole = &readable->holes[i];
         const MDB_val after = warm_name_key(&hole->after), before = warm_name_key(&hole->before);
         if (hole->run >= source && warm_val_compare(key, &after) > 0 &&
-            warm_val_compare(key, &before) < 0) {
+            warm_val_compare(key, &before) < 0 &&
+            run_may_have(readable->view->runs, hole->run, key)) {
             return true;
         }
     }

@@ -303,8 +303,8 @@ static void a_damaged_newer_run_brings_no_older_version_back(void **state)
     assert_int_equal(rest_expect(f), 0);
 }
 
-/* A merge takes the middle out of a newer run. Then the block with this key is damaged. */
-static void damage_beside_a_cut_is_narrow(struct fixture *f, size_t number)
+/* A merge takes the middle out of a newer run. */
+static void run_cut(struct fixture *f)
 {
     unsigned char from[] = "k0500", to[] = "k1480";
     const struct key_range middle = {.from = {from, 5}, .to = {to, 5}};
@@ -314,6 +314,10 @@ static void damage_beside_a_cut_is_narrow(struct fixture *f, size_t number)
         assert_int_equal(warm_span_step(f->warm, span, WARM_MERGE_BYTES, &is_done), 0);
     }
     free(span);
+}
+
+static void damage_is_narrow(struct fixture *f, size_t number)
+{
     revision_harm(f, story.revisions[number], FLIP_DIRECTORY);
     assert_int_equal(salvage(f, false), 0);
     assert_in_range(story.n_keys_lost + rest_expect(f), 1, 50);
@@ -321,12 +325,57 @@ static void damage_beside_a_cut_is_narrow(struct fixture *f, size_t number)
 
 static void the_block_before_a_cut_loses_no_key_that_has_left_the_run(void **state)
 {
-    damage_beside_a_cut_is_narrow(*state, 498);
+    run_cut(*state);
+    damage_is_narrow(*state, 498);
 }
 
 static void nor_does_the_block_behind_it(void **state)
 {
-    damage_beside_a_cut_is_narrow(*state, 1482);
+    run_cut(*state);
+    damage_is_narrow(*state, 1482);
+}
+
+static void nor_does_it_after_a_minor_merge(void **state)
+{
+    struct fixture *f = *state;
+    run_cut(f);
+    for (int i = 0; i < 10; i++) {
+        keys_write(f, KEYS - 1, false);
+    }
+    assert_true(warm_minor_due(f->warm, 1));
+    while (warm_minor_due(f->warm, 1)) {
+        assert_int_equal(warm_minor_step(f->warm, 1, WARM_MERGE_BYTES), 0);
+    }
+    assert_int_equal(f->warm->runs->n, 2);
+    damage_is_narrow(f, 1482);
+}
+
+static int lost_count(void *context, enum tiers_space space, const MDB_val *key,
+                      const struct warm_item *item)
+{
+    *(size_t *)context += warm_item_is_lost(item);
+    return 0;
+}
+
+/* The backup of a running node. The damaged block spans a third of all keys, and has about 30. */
+static void the_filter_of_a_sparse_run_clears_the_keys_that_it_lacks(void **state)
+{
+    struct fixture *f = *state;
+    const struct tiers_salvage_options options = {f->folder, false,   role_of,
+                                                  stand_in,  on_loss, NULL};
+    struct warm_readable *readable = NULL;
+    struct warm_copy *copy = NULL;
+    uint64_t state_hash;
+    size_t n_lost = 0;
+    bool lacks_vital;
+    keys_write(f, 20, false);
+    revision_harm(f, story.revisions[100], FLIP_DIRECTORY);
+    assert_int_equal(warm_copy_open(f->warm, &copy), 0);
+    assert_int_equal(warm_readable_open(copy, &options, &readable, &lacks_vital), 0);
+    assert_int_equal(warm_readable_pass(readable, lost_count, &n_lost, &state_hash), 0);
+    assert_in_range(n_lost, 20, 60);
+    warm_readable_close(readable);
+    warm_copy_close(copy);
 }
 
 static void a_block_of_garbage_loses_nothing(void **state)
@@ -417,6 +466,8 @@ int main(void)
         TEST(a_damaged_newer_run_brings_no_older_version_back),
         TEST(the_block_before_a_cut_loses_no_key_that_has_left_the_run),
         TEST(nor_does_the_block_behind_it),
+        TEST(nor_does_it_after_a_minor_merge),
+        TEST(the_filter_of_a_sparse_run_clears_the_keys_that_it_lacks),
         TEST(a_block_of_garbage_loses_nothing),
         TEST(system_values_go_by_their_roles),
         TEST(a_range_that_may_have_vital_keys_is_refused),
