@@ -52,6 +52,7 @@ struct damage {
     uint64_t supplied_bytes[2];              /* By is_for_reader */
     uint64_t n_found, n_repaired;
     bool has_missed;
+    bool is_stuck; /* The mover cannot write good copies */
     atomic_bool in_index;
     _Atomic uint64_t index_findings;
     struct tiers_hidden hidden[TIERS_HIDDEN_MAX];
@@ -161,6 +162,34 @@ static void attempt_fail(struct tiers *tiers, struct damaged *damaged)
     }
 }
 
+static void damaged_remove(struct tiers *tiers, size_t i)
+{
+    struct damage *damage = tiers->damage;
+    struct damaged *damaged = damage->list[i];
+    pause_set(tiers, damaged, 0);
+    damage->n_replaced -= damaged->state == DAMAGED_REPLACED;
+    damage->supplied_bytes[damaged->is_for_reader] -=
+        damaged->copy != NULL ? damaged->copy->charge : 0;
+    memmove(&damage->list[i], &damage->list[i + 1], (--damage->n - i) * sizeof(struct damaged *));
+    damaged_free(damaged);
+}
+
+/* While the mover is stuck, the oldest copies for readers give way to new ones. Their values count as missed. */
+static void room_make(struct tiers *tiers)
+{
+    struct damage *damage = tiers->damage;
+    for (size_t i = 0;
+         damage->is_stuck && i < damage->n &&
+         (damage->n == TIERS_DAMAGED_MAX || damage->supplied_bytes[true] >= SUPPLIED_BYTES_MAX);) {
+        if (damage->list[i]->is_for_reader) {
+            damaged_remove(tiers, i);
+            damage->has_missed = true;
+        } else {
+            i++;
+        }
+    }
+}
+
 /* NULL: there is no room. */
 static struct damaged *damaged_add(struct tiers *tiers, enum tiers_space space, const void *key,
                                    size_t key_len, const struct warm_item *item)
@@ -170,6 +199,7 @@ static struct damaged *damaged_add(struct tiers *tiers, enum tiers_space space, 
     if (damaged != NULL) {
         return damaged;
     }
+    room_make(tiers);
     if (damage->n == TIERS_DAMAGED_MAX || (damaged = malloc(sizeof(*damaged) + key_len)) == NULL) {
         damage->has_missed = true;
         return NULL;
@@ -337,6 +367,12 @@ static int attempt_begin(struct tiers *tiers, bool only_awaited, struct tiers_da
     const uint64_t now_ms = engine_now_ms(tiers);
     struct damaged *chosen = NULL;
     pthread_mutex_lock(&damage->mutex);
+    for (size_t i = 0; damage->is_stuck && i < damage->n; i++) {
+        if (damage->list[i]->is_awaited && damage->list[i]->state == DAMAGED_DUE) {
+            room_make(tiers);
+            break;
+        }
+    }
     const size_t n = damage->n;
     size_t n_waiting_taken = 0;
     for (size_t i = 0; i < n && damage->n_waiting > WAITING_TAKEN_MAX; i++) {
@@ -548,9 +584,12 @@ bool damage_at(struct damage *damage, size_t i, struct tiers_damaged *ret_damage
         return false;
     }
     pthread_mutex_lock(&damage->mutex);
-    damaged_copy(damage->list[i], ret_damaged);
+    const bool is_there = i < damage->n;
+    if (is_there) {
+        damaged_copy(damage->list[i], ret_damaged);
+    }
     pthread_mutex_unlock(&damage->mutex);
-    return true;
+    return is_there;
 }
 
 void damage_remove(struct tiers *tiers, uint64_t digest, bool is_repaired)
@@ -558,34 +597,17 @@ void damage_remove(struct tiers *tiers, uint64_t digest, bool is_repaired)
     struct damage *damage = tiers->damage;
     pthread_mutex_lock(&damage->mutex);
     const size_t i = place_of(damage, digest);
-    struct damaged *damaged = damage->list[i];
-    pause_set(tiers, damaged, 0);
     damage->n_repaired += is_repaired;
-    damage->n_replaced -= damaged->state == DAMAGED_REPLACED;
-    damage->supplied_bytes[damaged->is_for_reader] -=
-        damaged->copy != NULL ? damaged->copy->charge : 0;
-    memmove(&damage->list[i], &damage->list[i + 1], (--damage->n - i) * sizeof(struct damaged *));
+    if (i < damage->n) { /* Else it has made room for another one */
+        damaged_remove(tiers, i);
+    }
     pthread_mutex_unlock(&damage->mutex);
-    damaged_free(damaged);
 }
 
-void damage_make_room(struct damage *damage)
+void damage_stuck_set(struct damage *damage, bool is_stuck)
 {
     pthread_mutex_lock(&damage->mutex);
-    if (damage->n > TIERS_DAMAGED_MAX / 2 ||
-        damage->supplied_bytes[true] > SUPPLIED_BYTES_MAX / 2) {
-        size_t n = 0;
-        for (size_t i = 0; i < damage->n; i++) {
-            if (damage->list[i]->is_for_reader) {
-                damaged_free(damage->list[i]);
-            } else {
-                damage->list[n++] = damage->list[i];
-            }
-        }
-        damage->has_missed |= n < damage->n;
-        damage->n = n;
-        damage->supplied_bytes[true] = 0;
-    }
+    damage->is_stuck = is_stuck;
     pthread_mutex_unlock(&damage->mutex);
 }
 

@@ -44,7 +44,7 @@ bool damage_endure(struct tiers *tiers, int error);
 size_t damage_pending(struct damage *damage);
 void damage_stats(struct damage *damage, struct tiers_stats *stats);
 
-/* ---- For the mover, which alone removes values ---- */
+/* ---- For the mover ---- */
 
 /* Retains up to `n_max` good copies, and returns their number. */
 size_t damage_copies(struct damage *damage, const struct tiers_record **ret_records, size_t n_max);
@@ -52,8 +52,8 @@ size_t damage_copies(struct damage *damage, const struct tiers_record **ret_reco
 bool damage_at(struct damage *damage, size_t i, struct tiers_damaged *ret_damaged);
 /* The later values move up by one. */
 void damage_remove(struct tiers *tiers, uint64_t digest, bool is_repaired);
-/* If the list is crowded, drops the copies that readers have asked for. Their values count as missed. */
-void damage_make_room(struct damage *damage);
+/* Whether the last write of good copies has failed. If so, any thread may drop those that readers have asked for. */
+void damage_stuck_set(struct damage *damage, bool is_stuck);
 /* True, once: a value found no room, and now there is plenty. */
 bool damage_was_missed(struct damage *damage);
 /* Counts the values that were lost since the last call, and copies the first. */

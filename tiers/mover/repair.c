@@ -84,8 +84,8 @@ static bool copies_step(struct mover *mover)
         last = written[i] ? copies[i] : last;
         n_written += written[i];
     }
+    damage_stuck_set(tiers->damage, error != 0);
     if (error) {
-        damage_make_room(tiers->damage);
         repair_failed(mover, error, "repaired values could not be stored");
     } else if (last != NULL) {
         engine_event(tiers, TIERS_EVENT_INFO, "values_repaired",

@@ -69,8 +69,8 @@ static void readers_get_copies(struct story *story, size_t n_keys, size_t n_scru
 {
     for (size_t i = 0; i < n_keys; i++) {
         assert_true(is_supplied(story, i, i >= n_scrubbed));
-        if (i % (n_keys / 16) == 0) {
-            retry_await(story);
+        if (i == n_scrubbed) {
+            retry_await(story); /* The mover learns that the disk is full, and then rests */
         }
     }
     retry_await(story);
