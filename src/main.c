@@ -429,7 +429,7 @@ static int index_salvage(struct node *node)
     }
     if (!storage_lacks_index(warm_path, error_text, sizeof(error_text)) &&
         salvage_run(warm_path, is_preview, error_text, sizeof(error_text)) != 0) {
-        return fail_start("index not salvaged: restore a backup", error_text);
+        return fail_start("index not salvaged: remove the cause, or restore a backup", error_text);
     }
     return is_preview ? fail_start("node not started", "salvage=preview changes nothing") : 0;
 }

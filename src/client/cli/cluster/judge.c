@@ -80,7 +80,8 @@
     X(HISTORY_LOST_ALONE, "history_damaged", false,                                                \
       "Check the disk of cold-dir. The present values are not affected, but some earlier "         \
       "versions "                                                                                  \
-      "are gone. The warning ends when the history drops those files for their age or its size.")  \
+      "are gone. The warning ends by itself as the history moves on, after up to twice "           \
+      "history-age.")                                                                              \
     X(REBUILDING, "rebuilding", true,                                                              \
       "Wait: it fetches the whole state from a member. Keep the others running, and check its "    \
       "disk.")                                                                                     \
