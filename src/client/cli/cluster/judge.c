@@ -3,11 +3,13 @@
 #include "client/cli/cluster/judge.h"
 
 #include "client/library/row.h"
-#include "tiers/repair.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
 #include <string.h>
+
+/* A node lists no more damaged values at a time. */
+#define DAMAGED_LISTED_MAX 4096
 
 #define LAG_ENTRIES_MAX       1000
 #define SILENCE_MS_MAX        5000
@@ -374,7 +376,7 @@ static void lost_judge(struct judge *judge, uint64_t n_lost, const json_t *keys)
     judge->no_memory |= fclose(out) != 0;
     note(judge, judge->survey->n_members > 1 ? FINDING_LOST : FINDING_LOST_ALONE,
          "it has found no good copy of %s%" PRIu64 " damaged value%s%s",
-         n_lost >= TIERS_DAMAGED_MAX ? "at least " : "", n_lost, plural(n_lost),
+         n_lost >= DAMAGED_LISTED_MAX ? "at least " : "", n_lost, plural(n_lost),
          names != NULL ? names : "");
     free(names);
 }
