@@ -389,7 +389,8 @@ static bool attempt_begin(struct repair *repair, struct repair_attempt **link)
     struct tiers *tiers = repair->replica->tiers;
     const bool is_crowded =
         asking->n >= ATTEMPTS_MAX / 4 * 3 || asking->held_bytes >= REPAIR_HELD_BYTES_MAX / 4 * 3;
-    if ((is_crowded ? tiers_repair_take_awaited : tiers_repair_take)(tiers, &value) != 0) {
+    if ((is_crowded ? tiers_repair_take_awaited(tiers, &value)
+                    : tiers_repair_take(tiers, &value)) != 0) {
         asking->may_take = false;
         return false;
     }
