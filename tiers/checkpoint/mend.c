@@ -13,12 +13,14 @@
 #include "warm/item.h"
 #include "warm/row.h"
 
-#include <poll.h>
 #include <stdlib.h>
+#include <time.h>
 
 /* For the repair of one value: about half a minute. */
-#define PAUSE_MS   1
+#define PAUSE_NS   1000000
 #define PAUSES_MAX 30000
+/* The first pauses are shorter, and double: most reads need only the disk. */
+#define PAUSES_SHORT 5u
 /* Later writings fail at the first replaced row beyond these. */
 #define PATCHES_MAX 65536
 
@@ -153,8 +155,8 @@ static int present_read(struct tiers_checkpoint *checkpoint, enum tiers_space sp
         if (tiers_checkpoint_is_in_the_way(checkpoint)) {
             break;
         }
-        struct pollfd done = {.fd = tiers_reader_fd(reader), .events = POLLIN};
-        (void)poll(&done, awaited.status == TIERS_PENDING, PAUSE_MS);
+        const unsigned halvings = i < PAUSES_SHORT ? PAUSES_SHORT - i : 0;
+        nanosleep(&(struct timespec){.tv_nsec = PAUSE_NS >> halvings}, NULL);
     }
     if (awaited.status == TIERS_PENDING) {
         tiers_reader_cancel(reader, &awaited.read);
