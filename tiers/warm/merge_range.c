@@ -23,8 +23,6 @@
 
 struct side {
     struct warm_appender appender;
-    bool is_cut;      /* An entry has left the run */
-    bool is_at_fence; /* Its source is */
     unsigned char block[WARM_WIDE_BYTES_MAX];
 };
 
@@ -37,7 +35,8 @@ struct merge {
     struct side *sides;
     size_t n;
     bool is_major;
-    bool wants_fence; /* For the target's next entry */
+    uint64_t cut, at_fence; /* A bit for each source: an entry has left its run; it is at a fence */
+    bool wants_fence;       /* For the target's next entry */
     uint64_t bytes;
 };
 
@@ -48,9 +47,10 @@ static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool 
     if (error || source->is_done || i == ROWS) {
         return error;
     }
-    merge->sides[i].is_at_fence = warm_block_is_at_end(&source->block) &&
-                                  merge->sides[i].appender.run->entries > 1 &&
-                                  source->entry.item.mv_size <= WARM_BLOCK_ITEM_BYTES_MAX;
+    const bool is_fence = warm_block_is_at_end(&source->block) &&
+                          merge->sides[i].appender.run->entries > 1 &&
+                          source->entry.item.mv_size <= WARM_BLOCK_ITEM_BYTES_MAX;
+    merge->at_fence = (merge->at_fence & ~(UINT64_C(1) << i)) | (uint64_t)is_fence << i;
     merge->bytes += number_most((uint64_t)(source->block.end - source->copy), WARM_BLOCK_BYTES_MAX);
     return warm_row_delete(merge->write, WARM_TREE_BLOCKS, &source->block_name,
                            source->block.check);
@@ -90,7 +90,7 @@ static int fence_append(struct merge *merge, size_t i, const struct warm_entry *
 
 static int fence_keep(struct merge *merge, size_t i)
 {
-    if (!merge->sides[i].is_cut || merge->sources[i].is_done) {
+    if ((merge->cut >> i & 1) == 0 || merge->sources[i].is_done) {
         return 0;
     }
     const int error = fence_append(merge, i, &merge->sources[i].entry);
@@ -117,7 +117,7 @@ static int source_pass(struct merge *merge, size_t i)
     if (i == ROWS) {
         return row_pass(merge);
     }
-    merge->sides[i].is_cut = true;
+    merge->cut |= UINT64_C(1) << i;
     const int error = entry_leave(merge, i);
     return error || !source->is_done ? error : source_enter(merge, i, &source->entry.key, true);
 }
@@ -149,9 +149,7 @@ static int key_move(struct merge *merge, uint64_t sources)
     struct warm_entry entry = merge->sources[63 - __builtin_clzll(sources)].entry;
     int error = 0;
     entry.is_first = merge->is_major || merge->sources[__builtin_ctzll(sources)].entry.is_first;
-    for (uint64_t rest = merge->is_major ? 0 : sources; rest != 0; rest &= rest - 1) {
-        merge->wants_fence |= merge->sides[__builtin_ctzll(rest)].is_at_fence;
-    }
+    merge->wants_fence |= !merge->is_major && (sources & merge->at_fence) != 0;
     if (entry.is_row) {
         error = row_take(merge, entry);
     } else if (entry.item.mv_size > 0 || !entry.is_first) {
@@ -235,7 +233,6 @@ static int sources_merge(struct merge *merge, struct warm_range *range)
     for (size_t i = TARGET; i < merge->n && error == 0; i++) {
         struct warm_run *run = &runs->runs[range->target + i - TARGET];
         warm_appender_begin(&merge->sides[i].appender, run);
-        merge->sides[i].is_cut = false;
         warm_source_begin(&merge->sources[i], run->id);
         merge->sources[i].copy = merge->sides[i].block;
         if (i >= NEWER && (error = source_enter(merge, i, &first, false)) == 0) {

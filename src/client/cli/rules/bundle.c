@@ -87,7 +87,7 @@ static char *path_of(const struct file *from, const char *uri, bool is_url)
     char *end = path + n + uri_unescape(path + n);
     *end = '\0';
     if (!is_url && access(path, F_OK) != 0) { /* An $id often lacks the extension of its file */
-        strcpy(end, EXTENSION);
+        memcpy(end, EXTENSION, sizeof(EXTENSION));
     }
     return path;
 }
