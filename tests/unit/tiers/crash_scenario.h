@@ -32,15 +32,20 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
 #include <malloc.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <xxhash.h>
 
-#define SCENARIO_KEYS      150
-#define SCENARIO_MAP_BYTES (1u << 20)
-#define SCENARIO_BASE      120 /* The index of the prepared state */
-#define SCENARIO_STEPS_MAX 500
+#define SCENARIO_KEYS         150
+#define SCENARIO_MAP_BYTES    (1u << 20)
+#define SCENARIO_BASE         120 /* The index of the prepared state */
+#define SCENARIO_STEPS_MAX    500
+#define SCENARIO_SURVIVED_MAX 4096
 
 enum scenario_kind {
     SCENARIO_OPENING,   /* A new state */
@@ -80,6 +85,8 @@ struct scenario {
     size_t damaged_kept; /* The same for a key that the scenario replaces */
     uint64_t n_points;   /* Of an undisturbed run, and what they are */
     uint8_t kinds[CRASH_POINTS_MAX + 1];
+    uint64_t
+        survived[SCENARIO_SURVIVED_MAX]; /* Since the points were counted: see scenario_survive */
 };
 
 /* Ends a run that found a defect. */
@@ -784,15 +791,44 @@ static inline void scenario_reset(struct scenario *scenario, enum scenario_kind 
     fflush(NULL);
 }
 
-/* The survivor's exit status. */
+static uint64_t scenario_files_sum;
+
+/* LMDB sets its lock file up anew. */
+static inline int scenario_file_add(const char *path, const struct stat *status, int kind,
+                                    struct FTW *walk)
+{
+    static unsigned char bytes[1u << 16];
+    if (strcmp(path + walk->base, "lock.mdb") == 0) {
+        return 0;
+    }
+    uint64_t hash = XXH3_64bits_withSeed(path, strlen(path), (uint64_t)status->st_blocks);
+    const int fd = kind == FTW_F ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    assert_true(fd >= 0 || kind == FTW_D);
+    for (ssize_t n; fd >= 0 && (n = read(fd, bytes, sizeof(bytes))) > 0;) {
+        hash = XXH3_64bits_withSeed(bytes, (size_t)n, hash);
+    }
+    scenario_files_sum += hash;
+    return fd >= 0 ? close(fd) : 0;
+}
+
+/* The survivor's exit status. It depends only on the files and on what was durable. Many runs leave the same, such as
+ * all that lose the power between two syncs. */
 static inline int scenario_survive(struct scenario *scenario, enum scenario_kind kind)
 {
+    scenario_files_sum = random_hash(scenario->report->durable);
+    assert_int_equal(nftw(scenario->work, scenario_file_add, 16, FTW_PHYS), 0);
+    uint64_t *survived = &scenario->survived[scenario_files_sum % SCENARIO_SURVIVED_MAX];
+    if (*survived == scenario_files_sum) {
+        return 0;
+    }
     fflush(NULL);
     pid_t child = fork();
     if (child == 0) {
         scenario_survivor(scenario, kind);
     }
-    return scenario_wait(child);
+    const int status = scenario_wait(child);
+    *survived = status == 0 ? scenario_files_sum : 0;
+    return status;
 }
 
 static const struct crash_plan scenario_plan_counting = {.fate = CRASH_NEVER};
@@ -805,6 +841,7 @@ static inline void scenario_arm_counting(struct scenario *scenario)
 /* Counts the points of an undisturbed run. */
 static inline void scenario_count(struct scenario *scenario, enum scenario_kind kind)
 {
+    memset(scenario->survived, 0, sizeof(scenario->survived));
     scenario_reset(scenario, kind);
     pid_t child = fork();
     if (child == 0) {
@@ -826,6 +863,8 @@ static inline struct scenario *scenario_new(void)
     }
     /* Large blocks come fresh from the kernel. From the parent's heap, a child would copy and clear each page. */
     (void)mallopt(M_MMAP_THRESHOLD, 128 << 10);
+    /* Each opening would clear huge pages, of which it uses little. */
+    (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
     struct scenario *scenario = calloc(1, sizeof(*scenario));
     if (scenario == NULL) {
         abort();
