@@ -1,5 +1,6 @@
 /* `tierkv backup --history`: the past outlasts a restore. */
 #include "backup_fixture.h"
+#include "lib/damage.h"
 #include "lib/expect.h"
 #include "lib/whole_file.h"
 
@@ -108,6 +109,33 @@ static void the_file_of_a_later_backup_lacks_an_erased_cold_value(void **state)
     cluster_stop(cluster);
 }
 
+/* No scrubber runs, so the backup is the first to meet the damage. */
+static void a_backup_of_a_damaged_history_says_so(void **state)
+{
+    static char value[3000];
+    struct cluster *cluster = cluster_start(1, (const char *const[]){"--scrub-interval=0", NULL});
+    random_mix_fill(1, value, sizeof(value) - 1);
+    for (size_t i = 0; i + 1 < sizeof(value); i++) {
+        value[i] = value[i] == '\0' ? 1 : value[i];
+    }
+    put(cluster, "a", "1");
+    put(cluster, "a", value);
+    put(cluster, "a", "3");
+    for (uint64_t i = 0; i < 20; i++) { /* The newest entries are read from memory */
+        static char other[100000];
+        random_text(i, other, sizeof(other));
+        put(cluster, "b", other);
+    }
+    WAIT_UNTIL(damage_value(damage_node_of(cluster, 0), DAMAGE_HISTORY, DAMAGE_FLIP, value,
+                            sizeof(value) - 1) > 0);
+    TIERKV(0, "may lack earlier versions", cluster, "backup", "--history", file);
+    TIERKV(0, "intact, but its history may lack versions", cluster, "backup", "--check", file);
+    cluster_stop(cluster);
+    cluster = cluster_restore(1);
+    expect(NODE(cluster, 0), "GET /key/a?raw", 200, "=3");
+    cluster_stop(cluster);
+}
+
 static void a_history_that_is_cut_off_leaves_nothing_behind(void **state)
 {
     struct cluster *cluster = cluster_start(1, NULL);
@@ -128,6 +156,7 @@ int main(void)
         TEST(a_cluster_rolls_back_to_what_was_before_two_restores),
         TEST(an_erased_version_stays_out_and_the_restored_cluster_can_erase),
         TEST(the_file_of_a_later_backup_lacks_an_erased_cold_value),
+        TEST(a_backup_of_a_damaged_history_says_so),
         TEST(a_history_that_is_cut_off_leaves_nothing_behind)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,6 +13,7 @@
 #include "client/cli/backup_folder.h"
 #include "client/cli/options.h"
 #include "client/cli/past.h"
+#include "client/library/row.h"
 #include "state/backup/packer.h"
 #include "state/backup/reader.h"
 
@@ -42,6 +43,7 @@ struct backup {
     bool has_head, ended, fresh;        /* fresh: something came since the last try */
     uint64_t waits_ms;                  /* Since when; 0: it has not waited */
     struct backup_check_beside *beside; /* Gets a copy of all bytes; NULL: nobody */
+    bool history_is_damaged;
     struct backup_head head;
     uint32_t parts;
     uint64_t bytes, plain_bytes;
@@ -118,6 +120,7 @@ static bool piece_take(struct backup *backup, const struct backup_part_head *par
         }
         backup->head.as_of = backup->cli->revision;
         backup->head.has_history = backup->cli->history;
+        backup->head.lacks_versions = backup->history_is_damaged;
         good = backup->fault == NULL;
         backup->has_head = good;
         backup_head_encode(&backup->head, backup->buffer);
@@ -236,6 +239,18 @@ static int history_piece_write(void *context, const void *bytes, size_t n)
     return packer_result(backup, error == 0 ? backup_packer_put(packer, bytes, n) : error);
 }
 
+/* Of the node that has answered last. */
+static bool history_is_damaged(const struct cli *cli)
+{
+    char *text = NULL;
+    json_t *status = tierkv_status(cli->client, &text) == 0 ? json_loads(text, 0, NULL) : NULL;
+    const bool is_damaged = row_number(json_object_get(status, "damage"), "history_files") > 0;
+    json_decref(status);
+    free(text);
+    return is_damaged;
+}
+
+/* A node leaves out what it cannot repair. It may find that only now. */
 static int history_write(struct backup *backup, struct backup_packer *packer)
 {
     int status;
@@ -243,6 +258,13 @@ static int history_write(struct backup *backup, struct backup_packer *packer)
         status = tierkv_backup_history(backup->cli->client, backup->head.revision,
                                        history_piece_write, packer);
     } while (waits(backup, status));
+    backup->head.lacks_versions = status == 0 && history_is_damaged(backup->cli);
+    if (backup->head.lacks_versions) {
+        fprintf(stderr,
+                "tierkv: %s has all keys, but may lack earlier versions: the node's history is "
+                "damaged. See tierkv health\n",
+                backup->name);
+    }
     return status == 0             ? CLI_OK
            : backup->fault != NULL ? CLI_FAILED
                                    : cli_report(backup->cli, status);
@@ -337,6 +359,8 @@ static int backup_done(const struct backup *backup)
 static int backup_to_output(struct backup *backup)
 {
     backup->fd = STDOUT_FILENO;
+    /* The head cannot be changed afterwards. */
+    backup->history_is_damaged = backup->cli->history && history_is_damaged(backup->cli);
     if (backup->cli->skip_damaged && (backup->beside = backup_check_beside_begin()) == NULL) {
         return cli_report_errno("the check of the backup");
     }
@@ -384,7 +408,6 @@ static bool partial_take_up(struct backup *backup)
 /* Before older backups go, and to name what this one lacks. */
 static int partial_verify(struct backup *backup, const char *partial)
 {
-    unsigned char head[BACKUP_HEAD_BYTES];
     uint64_t n_lost = 0;
     if (backup->cli->keep == 0 && !backup->cli->skip_damaged) {
         return CLI_OK;
@@ -392,17 +415,16 @@ static int partial_verify(struct backup *backup, const char *partial)
     const int code = lseek(backup->fd, 0, SEEK_SET) == 0
                          ? backup_check_new(backup->fd, backup->name, &n_lost)
                          : cli_report_errno(partial);
-    if (code != CLI_OK) {
-        return code;
-    }
     backup->head.may_lack_values = n_lost > 0 || backup->head.lacks_hidden;
-    backup_head_encode(&backup->head, head);
-    return file_write(backup->fd, head, sizeof(head), 0) == 0 ? CLI_OK : cli_report_errno(partial);
+    return code;
 }
 
+/* Only now does the head know what the backup lacks. */
 static int partial_finish(const struct backup *backup, const char *partial, const char *path)
 {
-    if (file_sync(backup->fd) != 0) {
+    unsigned char head[BACKUP_HEAD_BYTES];
+    backup_head_encode(&backup->head, head);
+    if (file_write(backup->fd, head, sizeof(head), 0) != 0 || file_sync(backup->fd) != 0) {
         return cli_report_errno(partial);
     }
     return file_publish(partial, path) == 0 ? CLI_OK : cli_report_errno(path);

@@ -154,15 +154,24 @@ static int verdict_print(const struct cli *cli, const struct check *check)
         printf("{\"revision\":%" PRIu64 ",\"bytes\":%" PRIu64 ",\"time_ms\":%" PRIu64
                ",\"node\":\"%s\",\"version\":\"%s\",\"cluster_id\":\"%016" PRIx64 "\"%s%s}\n",
                revision, check->reader.bytes, head->time_ms, head->node, head->version,
-               head->cluster_id, head->has_history ? ",\"history\":true" : "", lacks);
+               head->cluster_id,
+               head->lacks_versions ? ",\"history\":true,\"lacks_versions\":true"
+               : head->has_history  ? ",\"history\":true"
+                                    : "",
+               lacks);
         return cli_print_finish();
     }
     if (localtime_r(&seconds, &local) != NULL) {
         strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &local);
     }
     printf("revision %" PRIu64 " of %s, made by %s (%s): %s%s\n", revision, when, head->node,
-           head->version, *lacks != '\0' ? lacks : "complete",
-           head->has_history ? ", with the history" : "");
+           head->version,
+           *lacks != '\0'         ? lacks
+           : head->lacks_versions ? "intact"
+                                  : "complete",
+           head->lacks_versions ? ", but its history may lack versions"
+           : head->has_history  ? ", with the history"
+                                : "");
     return cli_print_finish();
 }
 

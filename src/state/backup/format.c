@@ -30,7 +30,8 @@ void backup_head_encode(const struct backup_head *head, unsigned char ret_bytes[
     }
     memcpy(ret_bytes + VERSION_AT, head->version, sizeof(head->version));
     memcpy(ret_bytes + NODE_AT, head->node, sizeof(head->node));
-    ret_bytes[MAY_LACK_AT] = (unsigned char)(head->may_lack_values | head->lacks_hidden << 1);
+    ret_bytes[MAY_LACK_AT] = (unsigned char)(head->may_lack_values | head->lacks_hidden << 1 |
+                                             head->lacks_versions << 2);
     little_endian_put(ret_bytes + AS_OF_AT, head->as_of, 8);
     little_endian_put(ret_bytes + HASH_AT, XXH3_64bits(ret_bytes, HASH_AT), 8);
 }
@@ -57,8 +58,9 @@ const char *backup_head_decode(const unsigned char bytes[BACKUP_HEAD_BYTES],
                                .time_ms = little_endian_get(bytes + 48, 8),
                                .expected_bytes = little_endian_get(bytes + 56, 8),
                                .as_of = little_endian_get(bytes + AS_OF_AT, 8),
-                               .may_lack_values = bytes[MAY_LACK_AT] != 0,
+                               .may_lack_values = (bytes[MAY_LACK_AT] & 3) != 0,
                                .lacks_hidden = (bytes[MAY_LACK_AT] & 2) != 0,
+                               .lacks_versions = (bytes[MAY_LACK_AT] & 4) != 0,
                                .has_history = format == BACKUP_FORMAT_HISTORY};
     memcpy(head.version, bytes + VERSION_AT, sizeof(head.version) - 1);
     memcpy(head.node, bytes + NODE_AT, sizeof(head.node) - 1);

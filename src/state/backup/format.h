@@ -58,6 +58,7 @@ struct backup_head {
     bool
         may_lack_values; /* Lost values are left out. `tierkv backup` clears it if there were none */
     bool lacks_hidden;   /* So are unknown keys, or records of the node: its index was damaged */
+    bool lacks_versions;     /* The history that it has was damaged */
     uint64_t expected_bytes; /* About as many plain bytes will follow */
     char version[33];        /* Of the program that made it */
     char node[65];
