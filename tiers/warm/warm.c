@@ -13,6 +13,7 @@
 #include "record/record.h"
 #include "warm/check.h"
 #include "warm/filter.h"
+#include "warm/filter_file.h"
 #include "warm/layout.h"
 #include "warm/merge.h"
 #include "warm/private.h"
@@ -645,6 +646,9 @@ static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_
     if (error == 0) {
         error = contents_load(warm, directory, error_text, error_text_size);
     }
+    if (error == 0) {
+        warm_filter_file_load(warm->runs, directory);
+    }
     if (error == 0 && opening != OPEN_UNREAD) {
         error = items_load(warm, directory, error_text, error_text_size);
         /* A merge leaves a block that fails its check, but would free a sound one by its damaged header. */
@@ -722,6 +726,11 @@ bool warm_checked(const struct warm *warm)
 
 void warm_close(struct warm *warm)
 {
+    const char *directory;
+    /* An earlier release would not remove the file with the index. */
+    if (warm->commits > 0 && warm->may_be_wide && mdb_env_get_path(warm->env, &directory) == 0) {
+        warm_filter_file_save(warm->runs, directory);
+    }
     if (warm->env != NULL) {
         mdb_env_close(warm->env);
     }

@@ -378,6 +378,33 @@ static void the_filter_of_a_sparse_run_clears_the_keys_that_it_lacks(void **stat
     warm_copy_close(copy);
 }
 
+static void it_does_so_after_a_close(void **state)
+{
+    struct fixture *f = *state;
+    warm_wide_begin(f->warm);
+    keys_write(f, 20, false);
+    reopen(f);
+    revision_harm(f, story.revisions[100], FLIP_DIRECTORY);
+    assert_int_equal(salvage(f, false), 0);
+    assert_in_range(story.n_keys_lost + rest_expect(f), 20, 60);
+}
+
+/* As after a crash: the run has gone, and another one has its id and its size. */
+static void filters_of_an_earlier_close_do_not_count(void **state)
+{
+    struct fixture *f = *state;
+    bool is_last = false;
+    warm_wide_begin(f->warm);
+    keys_write(f, 1997, false);
+    reopen(f);
+    assert_true(f->warm->runs->runs[1].is_filtered);
+    while (!is_last) {
+        assert_int_equal(warm_major_step(f->warm, WARM_MERGE_BYTES, &is_last), 0);
+    }
+    keys_write(f, 1998, false);
+    assert_int_equal(rest_expect(f), 0);
+}
+
 static void a_block_of_garbage_loses_nothing(void **state)
 {
     struct fixture *f = *state;
@@ -468,6 +495,8 @@ int main(void)
         TEST(nor_does_the_block_behind_it),
         TEST(nor_does_it_after_a_minor_merge),
         TEST(the_filter_of_a_sparse_run_clears_the_keys_that_it_lacks),
+        TEST(it_does_so_after_a_close),
+        TEST(filters_of_an_earlier_close_do_not_count),
         TEST(a_block_of_garbage_loses_nothing),
         TEST(system_values_go_by_their_roles),
         TEST(a_range_that_may_have_vital_keys_is_refused),
