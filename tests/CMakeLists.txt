@@ -56,7 +56,6 @@ set(libs_faults faultlib PkgConfig::TIERKV_LMDB)
 # the libraries, so that they take the place of the real disk.
 add_library(simulation_of_drivers OBJECT unit/cluster/raft/simulation.c sim/sim_network.c lib/log_disk/log_disk.c)
 target_link_libraries(simulation_of_drivers PUBLIC testlib ${libs_cluster})
-target_link_options(simulation_of_drivers INTERFACE LINKER:--wrap=state_cluster_id)
 
 # The same holds for the fake replica behind the tests of the server.
 add_library(server_fixture OBJECT unit/front/fake_replica.c unit/front/raw_client.c)

@@ -1,4 +1,4 @@
-/* A member whose state is damaged gets a new one from another member, and keeps its identity, vote and log. */
+/* A member whose state is damaged gets a new one from another member, and meanwhile votes and stores entries. */
 #include "lib/damage.h"
 #include "lib/expect.h"
 #include "lib/load.h"
@@ -245,22 +245,53 @@ static void a_rebuild_keeps_entries_that_the_sender_lacks(void **state)
     finish(state);
 }
 
-static void a_kill_during_a_rebuild_leaves_the_old_state_the_vote_and_the_log(void **state)
+/* Its sources send so slowly that the rebuild outlasts the test. */
+static void a_rebuilding_node_votes_and_stores_writes(void **state)
+{
+    static const char *const slow[] = {"--transfer-bytes-per-second-max=1", NULL};
+    struct cluster *cluster = filled(state, 3, slow);
+    cluster_node_stop(cluster, 2);
+    assert_int_equal(unlink(path_of(cluster, 2, "state/1/warm/data.mdb")), 0);
+    cluster_node_start(cluster, 2);
+    eventually(NODE(cluster, 2), "GET /readyz", 503, "~rebuilding");
+    eventually(NODE(cluster, 0, .follow = true), "PUT /key/last 1", 200, "");
+    const size_t leader = says(NODE(cluster, 0), "GET /status", 200, "{'role':'leader'}") ? 0 : 1,
+                 other = 1 - leader;
+    const uint64_t index = cluster_status_number(cluster, leader, "applied_index");
+    WAIT_UNTIL(cluster_status_number(cluster, other, "applied_index") >= index);
+
+    cluster_node_kill(cluster, leader);
+    eventually(NODE(cluster, other), "PUT /key/last 2", 200, "");
+    eventually(NODE(cluster, other), "GET /key/last?raw&level=consistent", 200, "=2");
+    assert_int_equal(cluster_logged(cluster, 2, REBUILT), 0);
+
+    /* Of those that return, only the rebuilding node has that write. */
+    cluster_kill(cluster);
+    cluster_node_drop_flags(cluster, leader, "--transfer-bytes");
+    cluster_node_start(cluster, 2);
+    cluster_node_start(cluster, leader);
+    cluster_wait_logged(cluster, 2, REBUILT, 1);
+    eventually(NODE(cluster, leader, .follow = true), "GET /key/last?raw", 200, "=2");
+    keys_expect(cluster, 2);
+    finish(state);
+}
+
+static void a_kill_during_a_rebuild_leaves_the_old_state(void **state)
 {
     struct cluster *cluster =
         filled(state, 3, (const char *const[]){"--transfer-bytes-per-second-max=64KiB", NULL});
-    static const char *const kept[] = {"state/1/warm/data.mdb", "state/CURRENT", "log/*", "node"};
-    uint64_t sums[4];
+    static const char *const kept[] = {"state/1/warm/data.mdb", "state/CURRENT", "node"};
+    uint64_t sums[3];
     cluster_node_stop(cluster, 2);
     index_damage(cluster, 2);
-    for (size_t i = 0; i < 4; i++) {
+    for (size_t i = 0; i < 3; i++) {
         sums[i] = files_sum(path_of(cluster, 2, kept[i]));
     }
     cluster_node_start(cluster, 2);
     WAIT_UNTIL(has_file(cluster, 2, "state/2/warm"));
     cluster_node_kill(cluster, 2);
     if (cluster_logged(cluster, 2, REBUILT) == 0) { /* Unless this test was held up */
-        for (size_t i = 0; i < 4; i++) {
+        for (size_t i = 0; i < 3; i++) {
             assert_int_equal(files_sum(path_of(cluster, 2, kept[i])), sums[i]);
         }
     }
@@ -586,8 +617,8 @@ int main(void)
         cmocka_unit_test_teardown(two_wait_with_tls_until_the_third_serves_as_a_follower,
                                   cluster_teardown),
         cmocka_unit_test_teardown(a_rebuild_keeps_entries_that_the_sender_lacks, cluster_teardown),
-        cmocka_unit_test_teardown(a_kill_during_a_rebuild_leaves_the_old_state_the_vote_and_the_log,
-                                  cluster_teardown),
+        cmocka_unit_test_teardown(a_rebuilding_node_votes_and_stores_writes, cluster_teardown),
+        cmocka_unit_test_teardown(a_kill_during_a_rebuild_leaves_the_old_state, cluster_teardown),
         cmocka_unit_test_teardown(if_all_are_damaged_each_says_so_and_one_can_be_forced,
                                   cluster_teardown),
         cmocka_unit_test_teardown(a_crash_within_the_index_leads_to_a_rebuild, cluster_teardown),

@@ -79,6 +79,11 @@ static struct backend *backend_of(struct raft_io *io)
     return (struct backend *)io;
 }
 
+static uint64_t cluster_id_of(const struct backend *backend)
+{
+    return backend->state != NULL ? state_cluster_id(backend->state) : backend->cluster_id;
+}
+
 /* Keeps the cause for the driver's message. */
 static int io_status(struct raft_io *io, int error)
 {
@@ -169,7 +174,7 @@ static int load_entry(void *context, uint64_t index, const struct log_entry *ent
 static void describe(void *context, uint64_t index, struct log_origin *ret_origin)
 {
     struct backend *backend = context;
-    segment_bases_describe(&backend->bases, index, state_cluster_id(backend->state), ret_origin);
+    segment_bases_describe(&backend->bases, index, cluster_id_of(backend), ret_origin);
 }
 
 /* The term of an entry that the start has read. 0: there is none. */
@@ -328,7 +333,7 @@ static int io_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io
                                               .term = snapshot->term,
                                               .configuration = configuration,
                                               .configuration_index = snapshot->configuration_index,
-                                              .cluster_id = state_cluster_id(backend->state)};
+                                              .cluster_id = cluster_id_of(backend)};
     segment_bases_settle(&backend->bases, snapshot->index);
     log_trim(backend->log, snapshot->index,
              snapshot->index > trailing ? snapshot->index + 1 - trailing : 1);

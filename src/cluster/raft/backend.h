@@ -28,6 +28,7 @@ struct backend {
     struct log *log;
     const char *directory;
     const struct state *state; /* Knows the cluster's id */
+    uint64_t cluster_id;       /* Counts if there is no state. The owner sets it */
     struct segment_bases bases;
     struct backend_loaded loaded;
     struct segment_base snapshot; /* Where peers that lack older entries can begin */
@@ -38,6 +39,9 @@ struct backend {
     int event_fd;
     uint64_t retried_ms; /* See backend_retry */
 };
+
+/* In the place of `applied`: the log is read from its first entry that is not known to be committed, or a little before. */
+#define BACKEND_ANY_STATE (UINT64_MAX - 1)
 
 /* Opens the log in `directory`, which is made if it is missing. The state has all entries up to
  * `applied`. Its files are small if `cache_bytes`, the size of the log in memory, is small.

@@ -303,7 +303,7 @@ static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer
                       bool former)
 {
     struct replica *replica = context;
-    if (held_bytes > truncate_follower_bytes_max(replica)) {
+    if (held_bytes > truncate_follower_bytes_max(&replica->options)) {
         return false;
     }
     return health_log_takes(replica, payload, former);

@@ -3,6 +3,7 @@
 
 #include "cluster/peer/identity.h"
 #include "cluster/raft/backend.h"
+#include "cluster/replica/bare_voter.h"
 #include "cluster/replica/members/claims.h"
 #include "cluster/replica/transfer/download.h"
 #include "runtime/log.h"
@@ -30,6 +31,7 @@ struct rebuild {
     struct download download; /* Its lock guards `asked` and the refusals */
     struct replica_options options;
     struct identity identity;
+    struct bare_voter *voter; /* NULL: it could not start */
     struct source sources[STATE_MEMBERS_MAX];
     size_t n_sources;
     const struct source *asked; /* It sends its state now; NULL: nobody does */
@@ -53,7 +55,8 @@ static struct rebuild *rebuild_new(const struct replica_options *options)
     struct raft_configuration members;
     char ignored[1];
     if (rebuild == NULL || !identity_read(options, &rebuild->identity) ||
-        backend_look(options->directory, UINT64_MAX - 1, &members, ignored, sizeof(ignored)) != 0) {
+        backend_look(options->directory, BACKEND_ANY_STATE, &members, ignored, sizeof(ignored)) !=
+            0) {
         free(rebuild);
         return NULL;
     }
@@ -87,17 +90,6 @@ bool rebuild_is_possible(const struct replica_options *options)
     return is_possible;
 }
 
-static bool log_continues(const struct replica_options *options, raft_index index)
-{
-    struct raft_configuration members;
-    char ignored[1];
-    if (backend_look(options->directory, index, &members, ignored, sizeof(ignored)) != 0) {
-        return false;
-    }
-    raft_configuration_close(&members);
-    return true;
-}
-
 static void erasure_skip(void *context, const struct state_erasure *erasure)
 {
     (void)context;
@@ -117,13 +109,32 @@ bool rebuild_is_needed(const struct replica_options *options)
 
 /* ---- The thread ---- */
 
+/* An old state needs more of the log than the voter has read. Nothing may write to the log while that is looked at. */
+static bool log_continues(struct rebuild *rebuild, raft_index index)
+{
+    struct raft_configuration members;
+    char ignored[1];
+    if (rebuild->voter != NULL && index >= bare_voter_base(rebuild->voter)) {
+        return true;
+    }
+    bare_voter_stop(rebuild->voter);
+    const bool continues =
+        backend_look(rebuild->options.directory, index, &members, ignored, sizeof(ignored)) == 0;
+    if (continues) {
+        raft_configuration_close(&members);
+    }
+    rebuild->voter =
+        rebuild->voter != NULL ? bare_voter_start(&rebuild->options, &rebuild->identity) : NULL;
+    return continues;
+}
+
 static bool manifest_fits(struct rebuild *rebuild)
 {
     struct download *download = &rebuild->download;
     if (download->manifest.cluster_id != rebuild->identity.cluster_id) {
         return download_fail(download, "its state is of another cluster");
     }
-    return log_continues(&rebuild->options, download->manifest.index) ||
+    return log_continues(rebuild, download->manifest.index) ||
            download_fail(download,
                          "its state ends at index %llu, which is too old for this node's log",
                          download->manifest.index);
@@ -193,7 +204,9 @@ struct rebuild *rebuild_start(const struct replica_options *options, const char 
     }
     rebuild->download.closed_warm = warm;
     rebuild->download.closed_cold = cold;
+    rebuild->voter = bare_voter_start(&rebuild->options, &rebuild->identity);
     if (thread_start(&rebuild->download.thread, "rebuild", rebuild_run, rebuild) != 0) {
+        bare_voter_stop(rebuild->voter);
         free(rebuild);
         return NULL;
     }
@@ -225,6 +238,7 @@ bool rebuild_stop(struct rebuild *rebuild)
     }
     download_cancel(&rebuild->download);
     thread_join(&rebuild->download.thread);
+    bare_voter_stop(rebuild->voter);
     const bool succeeded = rebuild->succeeded;
     free(rebuild);
     return succeeded;

@@ -1,10 +1,10 @@
 /* Rebuild: a node whose state is damaged gets a new one from any other member, while no replica runs.
  *
- * The node keeps its identity, its vote and its log. It accepts only a state that its log continues, or that lies
- * beyond its log. So it loses no entry that it has acknowledged. The damaged state stays until the new one is whole.
+ * The node keeps its identity, and goes on voting and storing entries (bare_voter.h). It accepts only a state that its
+ * log continues, or that lies beyond its log. So it loses no entry that it has acknowledged. The damaged state stays
+ * until the new one is whole.
  *
- * Of the options it uses the paths, the name, raft_address, tls, force_new_cluster, rebuilds and the functions for
- * the state transfer. Main thread. */
+ * Of the options' functions it calls only those for the state transfer. Main thread. */
 #ifndef TIERKV_CLUSTER_REPLICA_REBUILD_H
 #define TIERKV_CLUSTER_REPLICA_REBUILD_H
 

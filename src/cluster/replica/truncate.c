@@ -45,9 +45,9 @@ size_t truncate_unflushed_bytes_max(const struct replica *replica)
     return 2 * replica->options.log_cache_bytes - kept_bytes(replica);
 }
 
-size_t truncate_follower_bytes_max(const struct replica *replica)
+size_t truncate_follower_bytes_max(const struct replica_options *options)
 {
-    const size_t bytes = replica->options.log_cache_bytes;
+    const size_t bytes = options->log_cache_bytes;
     return 2 * (bytes + (bytes < SMALL_CACHE_BYTES ? bytes : SMALL_CACHE_BYTES));
 }
 

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 struct replica;
+struct replica_options;
 
 /* Only truncate.c writes it. */
 struct truncation {
@@ -40,7 +41,7 @@ void truncate_up_to(struct replica *replica, raft_index index);
 size_t truncate_unflushed_bytes(const struct replica *replica);
 size_t truncate_unflushed_bytes_max(const struct replica *replica);
 /* A follower's limit for all committed entries in memory. */
-size_t truncate_follower_bytes_max(const struct replica *replica);
+size_t truncate_follower_bytes_max(const struct replica_options *options);
 /* Asks the engine for a flush, once for each of its flushes. *asked belongs to the caller: 1 + the
  * durable index at its last request; 0: none yet. */
 void truncate_flush_ask(const struct replica *replica, raft_index *asked);

@@ -78,7 +78,7 @@ struct driver_callbacks {
     int (*stored_read)(void *context, raft_index index, size_t bytes_max, unsigned n_max,
                        struct raft_entry *entries, unsigned *ret_n, void **ret_base);
     /* At the start: whether the snapshot on disk is valid and fits the state. If not, error_text
-     * says why. */
+     * says why. NULL: there is no state. */
     bool (*manifest_fits)(void *context, const void *manifest, size_t bytes, raft_index index,
                           char *error_text, size_t error_text_size);
     /* The leader offers a snapshot, because it can no longer continue this node's log. Called
@@ -96,7 +96,8 @@ enum driver_health {
     DRIVER_HEALTH_UNKNOWN,
     DRIVER_HEALTHY,
     DRIVER_SHORT_OF_SPACE,
-    DRIVER_DISK_HANGS, /* Or the cold disk does not work */
+    DRIVER_DISK_HANGS,  /* Or the cold disk does not work */
+    DRIVER_LACKS_STATE, /* It only votes and stores entries */
     DRIVER_HEALTH_N
 };
 
@@ -350,7 +351,7 @@ void driver_prefer(struct driver *driver, raft_id id);
 /* For a leader that has applied this entry: tells the peer that it is committed.
  * Otherwise the peer learns that with the next entry, or some milliseconds later. */
 void driver_hurry(struct driver *driver, raft_id id, raft_index index);
-/* Whether this peer has sent a message within the last election timeout. True for this node
+/* Whether this peer has sent a message within the last election timeout, and has a state. True for this node
  * itself. */
 bool driver_peer_answers(const struct driver *driver, raft_id id);
 /* The last time by which a majority of the voters had answered this node as their leader; 0:

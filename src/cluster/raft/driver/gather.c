@@ -5,7 +5,8 @@
  * get a response anyway, or else to those that formed the majority of the last commit. For the others it is
  * held for GATHER_MS at most, and later entries join it. So a follower that fails or stalls delays commits
  * once, by that time. Once in RACE_MS every follower gets an entry at once, and a quicker one takes the place
- * of a slower one.
+ * of a slower one. A voter without a state always waits, and no other voter does beside it. It cannot lead, so the
+ * leader's last entries should not lie with it alone.
  *
  * Followers learn of a commit with their next entries, and apply those that are committed while they store
  * them. If none go out within ANNOUNCE_MS, a message of its own tells them. Their watchers would otherwise
@@ -126,9 +127,23 @@ void driver_gather(struct driver *driver, const struct raft_message *message)
 
 /* ---- Commits ---- */
 
+static bool has_voter_without_state(const struct driver *driver)
+{
+    for (size_t i = 0; i < driver->n_peers; i++) {
+        const struct raft_server *server = driver->peers[i].health == DRIVER_LACKS_STATE
+                                               ? driver_server_find(driver, driver->peers[i].id)
+                                               : NULL;
+        if (server != NULL && server->role == RAFT_VOTER) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void driver_gather_committed(struct driver *driver)
 {
     const struct raft_configuration *configuration = &driver->raft.configuration;
+    const bool goes_by_state = has_voter_without_state(driver);
     for (unsigned i = 0; i < configuration->n; i++) {
         const struct raft_server *server = &configuration->servers[i];
         struct driver_peer *peer = server->id != driver->raft.id && server->role != RAFT_SPARE
@@ -138,7 +153,9 @@ void driver_gather_committed(struct driver *driver)
         if (peer == NULL || raft_match_index(&driver->raft, server->id, &match) != 0) {
             continue;
         }
-        peer->gathered.can_wait = server->role != RAFT_VOTER || match < driver->raft.commit_index;
+        peer->gathered.can_wait =
+            server->role != RAFT_VOTER || (goes_by_state ? peer->health == DRIVER_LACKS_STATE
+                                                         : match < driver->raft.commit_index);
         peer->gathered.announce_ms = now_of(driver) + ANNOUNCE_MS;
         if (is_awaited(driver, peer)) {
             entries_release(driver, peer);

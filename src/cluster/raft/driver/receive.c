@@ -55,6 +55,7 @@ static void note_heard(struct driver *driver, const struct raft_message *message
     } else if (message->type == RAFT_APPEND_ENTRIES &&
                message->append_entries.term >= driver->raft.current_term) {
         driver->leader_heard_ms = peer->heard_ms;
+        peer->health = peer->health != DRIVER_LACKS_STATE ? peer->health : DRIVER_HEALTH_UNKNOWN;
     }
     note_address(peer, server->address, message->server_address);
 }

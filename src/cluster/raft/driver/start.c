@@ -81,7 +81,7 @@ static int check_loaded(const struct driver *driver, const struct raft_snapshot 
                  driver->applied);
         return -1;
     }
-    if (snapshot == NULL) {
+    if (snapshot == NULL || driver->callbacks->manifest_fits == NULL) {
         return 0;
     }
     if (driver->applied < snapshot->index) {

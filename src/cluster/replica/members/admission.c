@@ -43,9 +43,9 @@ void admission_cluster_applied(struct replica *replica)
     }
 }
 
-static const char *refusal_of(const struct replica *replica, const struct preamble *preamble)
+const char *admission_refusal(const struct identity *own, const struct driver *driver,
+                              const struct preamble *preamble)
 {
-    const struct identity *own = &replica->identity;
     if (preamble->destination != own->raft_id) {
         return "it is meant for another node";
     }
@@ -59,7 +59,7 @@ static const char *refusal_of(const struct replica *replica, const struct preamb
         return "it belongs to another cluster";
     }
     /* This node has just founded its own cluster, whose id is not committed yet. */
-    if (own->cluster_id == 0 && replica->driver.raft.configuration.n > 0) {
+    if (own->cluster_id == 0 && driver->raft.configuration.n > 0) {
         return "this node is about to form a cluster of its own";
     }
     return NULL;
@@ -107,10 +107,9 @@ static bool is_known_elsewhere(const struct replica *replica, const struct pream
  * removed them, because the term here is not newer. So the directory comes from a backup or a copy.
  * Clients may have got answers because this node had the missing entries. Its vote could now elect
  * a node that lacks them too. */
-static bool is_rolled_back(const struct replica *replica, const struct preamble *preamble)
+bool admission_is_rolled_back(const struct identity *own, const struct driver *driver,
+                              const struct preamble *preamble)
 {
-    const struct identity *own = &replica->identity;
-    const struct driver *driver = &replica->driver;
     return preamble->destination == own->raft_id && preamble->incarnation == own->incarnation &&
            preamble->cluster_id == own->cluster_id &&
            preamble->confirmed_term >= driver->raft.current_term &&
@@ -127,7 +126,7 @@ static void data_judge(struct replica *replica, const struct preamble *preamble)
                      "this node's data was lost and it formed a new cluster, but %s knows it as a "
                      "member of cluster %" PRIx64,
                      preamble->address, preamble->cluster_id);
-    } else if (is_rolled_back(replica, preamble)) {
+    } else if (admission_is_rolled_back(&replica->identity, &replica->driver, preamble)) {
         n = snprintf(reason, sizeof(reason),
                      "this data directory is too old: the node has confirmed log entry %" PRIu64
                      ", but the log ends at %llu. It comes from a backup, or another node runs "
@@ -166,7 +165,7 @@ bool admission_admit(void *context, const struct preamble *preamble)
     if (!replica->driver.closing && !replica->driver.failed) {
         data_judge(replica, preamble);
     }
-    const char *refusal = refusal_of(replica, preamble);
+    const char *refusal = admission_refusal(&replica->identity, &replica->driver, preamble);
     if (refusal == NULL) {
         if (replica->identity.cluster_id == 0) {
             cluster_set(replica, preamble->cluster_id);

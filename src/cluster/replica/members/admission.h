@@ -8,6 +8,8 @@
 #include <raft.h>
 #include <stdbool.h>
 
+struct driver;
+struct identity;
 struct replica;
 
 /* The newest row of a member in log entries that are not applied yet. The search remembers its
@@ -27,6 +29,12 @@ struct admission {
     uint64_t refusal_logged_ms;
 };
 
+/* Why a peer with this preamble may not connect; NULL: it may. */
+const char *admission_refusal(const struct identity *own, const struct driver *driver,
+                              const struct preamble *preamble);
+/* Whether the preamble shows that this node's log is an old copy. */
+bool admission_is_rolled_back(const struct identity *own, const struct driver *driver,
+                              const struct preamble *preamble);
 /* Whether a peer with this preamble may connect. `context` is a struct replica. */
 bool admission_admit(void *context, const struct preamble *preamble);
 /* Fills in what this node says of itself and of that peer when it connects. `context` is a struct

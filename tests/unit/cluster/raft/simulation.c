@@ -18,14 +18,6 @@ void sim_count(enum sim_count count)
 {
 }
 
-/* There is no state, which the backend asks for this. */
-uint64_t no_cluster(const struct state *state) __asm__("__wrap_state_cluster_id");
-
-uint64_t no_cluster(const struct state *state)
-{
-    return 0;
-}
-
 /* ---- Callbacks of the driver ---- */
 
 static uint64_t now_ms(void *context)

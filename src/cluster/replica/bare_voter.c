@@ -1,0 +1,275 @@
+/* See bare_voter.h. Between start and stop, everything runs on its thread. */
+#include "cluster/replica/bare_voter.h"
+
+#include "base/disk.h"
+#include "base/thread.h"
+#include "cluster/peer/messages.h"
+#include "cluster/peer/wire.h"
+#include "cluster/raft/backend.h"
+#include "cluster/raft/driver/driver.h"
+#include "cluster/replica/forward/transport.h"
+#include "cluster/replica/members/admission.h"
+#include "cluster/replica/truncate.h"
+#include "runtime/log.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/statvfs.h>
+
+#define REASON_BYTES 512
+
+struct bare_voter {
+    const struct replica_options *options;
+    const struct identity *identity;
+    uint64_t base;
+    struct thread thread;
+    uv_loop_t loop;
+    uv_async_t stop;
+    uv_timer_t timer;
+    uv_prepare_t turn;
+    enum { OPEN_NOTHING, OPEN_BACKEND, OPEN_DRIVER } open;
+    struct backend backend;
+    struct driver driver;
+    struct wire *wire;
+};
+
+/* ---- Called by the driver ---- */
+
+static int message_send(void *context, const struct raft_message *message, driver_sent done,
+                        void *owner)
+{
+    return wire_send(((struct bare_voter *)context)->wire, message, done, owner);
+}
+
+static uint64_t now_ms(void *context)
+{
+    return uv_now(&((struct bare_voter *)context)->loop);
+}
+
+static void timer_fired(uv_timer_t *timer)
+{
+    driver_timeout(&((struct bare_voter *)timer->loop->data)->driver);
+}
+
+static void set_timer(void *context, uint64_t at_ms)
+{
+    struct bare_voter *voter = context;
+    const uint64_t now = now_ms(voter);
+    uv_timer_start(&voter->timer, timer_fired, at_ms > now ? at_ms - now : 0, 0);
+}
+
+/* The deletes that make room on a full disk are of no use without a state. So no entry gets the reserve. */
+static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer *payload,
+                      bool former)
+{
+    struct bare_voter *voter = context;
+    const struct replica_options *options = voter->options;
+    struct statvfs fs;
+    (void)former;
+    return held_bytes <= truncate_follower_bytes_max(options) &&
+           backend_trouble(&voter->backend, now_ms(voter)) == 0 &&
+           (statvfs(options->directory, &fs) != 0 ||
+            disk_free_bytes(&fs) >= options->disk_free_bytes_min + payload->len);
+}
+
+static int vote_store(void *context, raft_term term, raft_id vote)
+{
+    return backend_vote_store(&((struct bare_voter *)context)->backend, term, vote);
+}
+
+/* The rebuild goes on. The start on the new state then meets the same cause, if that lasts. */
+static void failed(void *context, const char *reason)
+{
+    (void)context;
+    log_error("this node does not vote until it has a new state", LOG_TEXT("reason", reason));
+}
+
+static bool never(void *context)
+{
+    (void)context;
+    return false;
+}
+
+static bool always(void *context)
+{
+    (void)context;
+    return true;
+}
+
+static void state_changed(void *context)
+{
+    (void)context;
+}
+
+/* The rebuild fetches a state anyway. */
+static void snapshot_offered(void *context, raft_index index)
+{
+    (void)context;
+    (void)index;
+}
+
+/* Of the rules of failover it follows the one that is safe beside all releases: it forgets a leader that is silent. */
+static const struct driver_callbacks driver_callbacks = {.send = message_send,
+                                                         .now_ms = now_ms,
+                                                         .set_timer = set_timer,
+                                                         .may_stand = never,
+                                                         .fails_over = always,
+                                                         .log_takes = log_takes,
+                                                         .vote_store = vote_store,
+                                                         .state_changed = state_changed,
+                                                         .snapshot_offered = snapshot_offered,
+                                                         .failed = failed};
+
+/* ---- Called by the wire ---- */
+
+static bool admit(void *context, const struct preamble *preamble)
+{
+    struct bare_voter *voter = context;
+    if (admission_is_rolled_back(voter->identity, &voter->driver, preamble)) {
+        driver_fail(&voter->driver, "its log lacks entries that it has confirmed");
+    }
+    return !voter->driver.failed && preamble->kind != PREAMBLE_STATE &&
+           admission_refusal(voter->identity, &voter->driver, preamble) == NULL;
+}
+
+/* It only answers, and the one who asks has checked its incarnation. */
+static void introduce(void *context, raft_id destination, struct preamble *preamble)
+{
+    (void)destination;
+    preamble->cluster_id = ((struct bare_voter *)context)->identity->cluster_id;
+}
+
+/* A rejected batch would tell of an earlier release, and TimeoutNow would make the core stand. */
+static void received(void *context, struct raft_message *message)
+{
+    if (forward_kind(message) != FORWARD_NONE || message->type == RAFT_TIMEOUT_NOW) {
+        message_free(message);
+    } else {
+        driver_receive(&((struct bare_voter *)context)->driver, message);
+    }
+}
+
+static const struct wire_callbacks wire_callbacks = {
+    .admit = admit, .introduce = introduce, .received = received};
+
+/* ---- The loop ---- */
+
+static void on_turn(uv_prepare_t *turn)
+{
+    struct driver *driver = &((struct bare_voter *)turn->loop->data)->driver;
+    driver_flush(driver);
+    while (driver_resume(driver)) {
+    }
+}
+
+static void on_stop(uv_async_t *stop)
+{
+    struct bare_voter *voter = stop->loop->data;
+    if (voter->open >= OPEN_DRIVER) {
+        driver_stop(&voter->driver);
+    }
+    if (voter->wire != NULL) {
+        wire_close(voter->wire);
+    }
+    if (voter->open >= OPEN_BACKEND) {
+        backend_close(&voter->backend);
+    }
+    if (voter->open >= OPEN_DRIVER) {
+        driver_close(&voter->driver);
+    }
+    uv_close((uv_handle_t *)&voter->stop, NULL);
+    uv_close((uv_handle_t *)&voter->timer, NULL);
+    uv_close((uv_handle_t *)&voter->turn, NULL);
+}
+
+static void loop_run(void *argument)
+{
+    uv_run(&((struct bare_voter *)argument)->loop, UV_RUN_DEFAULT);
+}
+
+static bool refuse(char reason[REASON_BYTES], const char *text)
+{
+    snprintf(reason, REASON_BYTES, "%s", text);
+    return false;
+}
+
+static bool raft_open(struct bare_voter *voter, char reason[REASON_BYTES])
+{
+    const struct replica_options *options = voter->options;
+    if (backend_open(&voter->backend, &voter->loop, options->directory, NULL, BACKEND_ANY_STATE,
+                     options->log_cache_bytes, reason, REASON_BYTES) != 0) {
+        return false;
+    }
+    voter->open = OPEN_BACKEND;
+    voter->backend.cluster_id = voter->identity->cluster_id;
+    voter->base = voter->backend.loaded.base.index;
+    if (voter->backend.term == 0) {
+        return refuse(reason, "its term and vote are gone");
+    }
+    const struct driver_options driver_options = {.id = voter->identity->raft_id,
+                                                  .address = options->raft_address,
+                                                  .election_timeout_ms =
+                                                      options->election_timeout_ms,
+                                                  .heartbeat_ms = options->heartbeat_ms,
+                                                  .applied = BACKEND_ANY_STATE};
+    int rv =
+        driver_init(&voter->driver, &voter->backend.io, &driver_options, &driver_callbacks, voter);
+    if (rv != 0) {
+        return refuse(reason, raft_strerror(rv));
+    }
+    voter->open = OPEN_DRIVER;
+    driver_set_health(&voter->driver, DRIVER_LACKS_STATE);
+    uv_update_time(&voter->loop);
+    if (wire_open(&voter->loop, options->raft_listen, options->tls, &wire_callbacks, voter,
+                  &voter->wire, reason, REASON_BYTES) != 0 ||
+        driver_start(&voter->driver, reason, REASON_BYTES) != 0) {
+        return false;
+    }
+    rv = wire_start(voter->wire, driver_options.id, driver_options.address);
+    return rv == 0 || refuse(reason, uv_strerror(rv));
+}
+
+struct bare_voter *bare_voter_start(const struct replica_options *options,
+                                    const struct identity *identity)
+{
+    char reason[REASON_BYTES] = "out of memory, descriptors or threads";
+    struct bare_voter *voter = calloc(1, sizeof(*voter));
+    if (voter == NULL || uv_loop_init(&voter->loop) != 0) {
+        free(voter);
+        failed(NULL, reason);
+        return NULL;
+    }
+    voter->options = options;
+    voter->identity = identity;
+    voter->loop.data = voter;
+    if (uv_async_init(&voter->loop, &voter->stop, on_stop) == 0) {
+        uv_timer_init(&voter->loop, &voter->timer);
+        uv_prepare_init(&voter->loop, &voter->turn);
+        uv_prepare_start(&voter->turn, on_turn);
+        if (raft_open(voter, reason) &&
+            thread_start(&voter->thread, "raft", loop_run, voter) == 0) {
+            return voter;
+        }
+        on_stop(&voter->stop);
+        loop_run(voter);
+    }
+    failed(NULL, reason);
+    (void)uv_loop_close(&voter->loop);
+    free(voter);
+    return NULL;
+}
+
+uint64_t bare_voter_base(const struct bare_voter *voter)
+{
+    return voter->base;
+}
+
+void bare_voter_stop(struct bare_voter *voter)
+{
+    if (voter != NULL) {
+        uv_async_send(&voter->stop);
+        thread_join(&voter->thread);
+        (void)uv_loop_close(&voter->loop);
+        free(voter);
+    }
+}
