@@ -251,8 +251,11 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
     warm_name_set(name, space, bytes, key_len);
     const MDB_val key = warm_name_key(name);
     struct old old;
-    int error = flushed == NULL ? move_note(write, &key) : 0;
-    if (flushed != NULL && former_holds(write->view.warm, &key, record_note(flushed))) {
+    const bool fills = write->appender.run != &write->run; /* A new index, in key order */
+    int error = flushed == NULL && !fills ? move_note(write, &key) : 0;
+    if (fills) {
+        old = (struct old){0};
+    } else if (flushed != NULL && former_holds(write->view.warm, &key, record_note(flushed))) {
         old_recall(&key, record_note(flushed), &old);
     } else if (error == 0) {
         error = old_find(write, name, &old);
