@@ -276,6 +276,25 @@ static void a_rebuilding_node_votes_and_stores_writes(void **state)
     finish(state);
 }
 
+static void its_log_has_a_limit(void **state)
+{
+    static const char *const slow[] = {"--transfer-bytes-per-second-max=1",
+                                       "--log-cache-bytes=1MiB", NULL};
+    static char value[500000];
+    struct cluster *cluster = filled(state, 3, slow);
+    cluster_node_stop(cluster, 2);
+    assert_int_equal(unlink(path_of(cluster, 2, "state/1/warm/data.mdb")), 0);
+    cluster_node_start(cluster, 2);
+    eventually(NODE(cluster, 2), "GET /readyz", 503, "~rebuilding");
+    for (uint64_t i = 0; i < 30; i++) {
+        random_text(i, value, sizeof(value));
+        WAIT_UNTIL(http_status(NODE(cluster, 0, .follow = true, .method = "PUT",
+                                    .path = "/key/large", .body = value)) == 200);
+    }
+    cluster_wait_logged(cluster, 2, "its log is at the limit", 1);
+    finish(state);
+}
+
 static void a_kill_during_a_rebuild_leaves_the_old_state(void **state)
 {
     struct cluster *cluster =
@@ -618,6 +637,7 @@ int main(void)
                                   cluster_teardown),
         cmocka_unit_test_teardown(a_rebuild_keeps_entries_that_the_sender_lacks, cluster_teardown),
         cmocka_unit_test_teardown(a_rebuilding_node_votes_and_stores_writes, cluster_teardown),
+        cmocka_unit_test_teardown(its_log_has_a_limit, cluster_teardown),
         cmocka_unit_test_teardown(a_kill_during_a_rebuild_leaves_the_old_state, cluster_teardown),
         cmocka_unit_test_teardown(if_all_are_damaged_each_says_so_and_one_can_be_forced,
                                   cluster_teardown),

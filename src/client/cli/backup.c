@@ -347,7 +347,7 @@ static int backup_done(const struct backup *backup)
         if (backup->folder != NULL) {
             printf(",\"name\":\"%s\"", backup->name + strlen(backup->folder));
         }
-        puts("}");
+        puts(backup->head.lacks_versions ? ",\"lacks_versions\":true}" : "}");
     } else if (backup->folder != NULL) {
         printf("revision %" PRIu64 " in %s\n", revision, backup->name);
     } else {

@@ -22,6 +22,7 @@ struct bare_voter {
     const struct replica_options *options;
     const struct identity *identity;
     uint64_t base;
+    bool has_refused; /* An entry */
     struct thread thread;
     uv_loop_t loop;
     uv_async_t stop;
@@ -58,7 +59,8 @@ static void set_timer(void *context, uint64_t at_ms)
     uv_timer_start(&voter->timer, timer_fired, at_ms > now ? at_ms - now : 0, 0);
 }
 
-/* The deletes that make room on a full disk are of no use without a state. So no entry gets the reserve. */
+/* The log may have been at a follower's limit when the damage was found, so the limit is twice that. The deletes that
+ * make room on a full disk are of no use without a state, so no entry gets the reserve. */
 static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer *payload,
                       bool former)
 {
@@ -66,10 +68,18 @@ static bool log_takes(void *context, size_t held_bytes, const struct raft_buffer
     const struct replica_options *options = voter->options;
     struct statvfs fs;
     (void)former;
-    return held_bytes <= truncate_follower_bytes_max(options) &&
-           backend_trouble(&voter->backend, now_ms(voter)) == 0 &&
-           (statvfs(options->directory, &fs) != 0 ||
-            disk_free_bytes(&fs) >= options->disk_free_bytes_min + payload->len);
+    const bool is_long = held_bytes > 2 * truncate_follower_bytes_max(options);
+    const bool takes = !is_long && backend_trouble(&voter->backend, now_ms(voter)) == 0 &&
+                       (statvfs(options->directory, &fs) != 0 ||
+                        disk_free_bytes(&fs) >= options->disk_free_bytes_min + payload->len);
+    if (!takes && !voter->has_refused) {
+        log_warning(
+            "this node only votes until it has a new state: writes need a majority without it",
+            LOG_TEXT("reason", is_long ? "its log is at the limit that follows from log_cache_bytes"
+                                       : "the disk of its log is short of space"));
+    }
+    voter->has_refused |= !takes;
+    return takes;
 }
 
 static int vote_store(void *context, raft_term term, raft_id vote)

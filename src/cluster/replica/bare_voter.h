@@ -1,7 +1,7 @@
 /* Raft without a state, for a node that rebuilds its own (rebuild.h): it votes, and stores the leader's entries.
  * So the cluster bears the loss of another member meanwhile.
  *
- * It applies nothing, and so never shortens its log: it takes as many entries as a follower may hold unapplied. It never
+ * It applies nothing, and so never shortens its log: it takes only as many entries as the next start can load. It never
  * leads, because only a state tells a member from a node that has taken its name. */
 #ifndef TIERKV_CLUSTER_REPLICA_BARE_VOTER_H
 #define TIERKV_CLUSTER_REPLICA_BARE_VOTER_H

@@ -128,11 +128,25 @@ static bool log_continues(struct rebuild *rebuild, raft_index index)
     return continues;
 }
 
+static bool lists(const struct raft_configuration *members, raft_id id)
+{
+    for (unsigned i = 0; i < members->n; i++) {
+        if (members->servers[i].id == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool manifest_fits(struct rebuild *rebuild)
 {
     struct download *download = &rebuild->download;
     if (download->manifest.cluster_id != rebuild->identity.cluster_id) {
         return download_fail(download, "its state is of another cluster");
+    }
+    /* On that state it would take itself for a newcomer, and join. */
+    if (!lists(&download->manifest.configuration, rebuild->identity.raft_id)) {
+        return download_fail(download, "its state does not list this node as a member");
     }
     return log_continues(rebuild, download->manifest.index) ||
            download_fail(download,
@@ -227,6 +241,10 @@ void rebuild_describe(struct rebuild *rebuild, char *ret_text, size_t size)
             n += (size_t)snprintf(ret_text + n, size - n, ". From %s: %s", source->address,
                                   source->refusal);
         }
+    }
+    if (asked == NULL && n < size) {
+        snprintf(ret_text + n, size - n,
+                 ". No member sends one if this node was removed: see tierkv members");
     }
     thread_unlock(&rebuild->download.thread);
 }

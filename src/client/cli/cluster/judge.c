@@ -85,8 +85,9 @@
       "are gone. The warning ends by itself as the history moves on, after up to twice "           \
       "history-age.")                                                                              \
     X(REBUILDING, "rebuilding", true,                                                              \
-      "Wait: it fetches the whole state from a member. Keep the others running, and check its "    \
-      "disk.")                                                                                     \
+      "Wait: it fetches the whole state from a member. It votes meanwhile, but is not counted "    \
+      "here. "                                                                                     \
+      "Keep the others running, and check its disk.")                                              \
     X(ERASURES, "erasures_waiting", false,                                                         \
       "Let a running backup or state transfer end, and check the node's disks and log. Beyond "    \
       "2,048, new erasures get 429.")                                                              \
@@ -139,7 +140,7 @@ struct judge {
     const char *leader; /* NULL: none answers */
     json_t *findings, *members;
     int n_voters, n_working; /* Both count voters */
-    bool states_differ, is_split, refuses_writes, no_memory;
+    bool states_differ, is_split, has_rebuild, refuses_writes, no_memory;
     /* The member that is being judged; NULL: the whole cluster */
     const char *name;
     bool works;
@@ -248,6 +249,7 @@ static bool presence_judge(struct judge *judge, const struct survey_node *node)
     } else if (has_reason(node, "wrong_data")) {
         note(judge, FINDING_WRONG_DATA, "its data is not what the cluster expects");
     } else if (has_reason(node, "rebuilding")) {
+        judge->has_rebuild = true;
         note(judge, FINDING_REBUILDING, "it replaces its damaged state: %s", node->cause);
     } else if (json_is_true(json_object_get(status, "empty"))) {
         note(judge, FINDING_LOST_DATA, "it runs, but has no data");
@@ -643,6 +645,11 @@ static void harm_withdraw(struct judge *judge, bool has_quorum)
     static const char *const harms[] = {"members replace", "empty", "delete", "force-new-cluster"};
     for (size_t i = 0; judge->is_split && i < sizeof(harms) / sizeof(harms[0]); i++) {
         advice_withdraw(judge, harms[i], "Leave this as it is until only one cluster runs.");
+    }
+    if (judge->has_rebuild) {
+        advice_withdraw(judge, "force-new-cluster",
+                        "Start the missing voters, or wait for the rebuild. Do not force a new "
+                        "cluster meanwhile: the rebuilding node may have the last writes.");
     }
     if (!has_quorum) {
         advice_withdraw(judge, "members replace",

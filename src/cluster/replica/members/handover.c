@@ -52,8 +52,10 @@ static int handover_begin(struct replica *replica, struct change *change, const 
     }
     if (target != 0 && driver_peer_health(driver, target) > DRIVER_HEALTHY &&
         driver->health == DRIVER_HEALTHY) {
-        change_explain(change, "%s cannot take writes: a disk is short of space, hangs or fails",
-                       name);
+        change_explain(change, "%s cannot take writes: %s", name,
+                       driver_peer_health(driver, target) == DRIVER_LACKS_STATE
+                           ? "it rebuilds its state"
+                           : "a disk is short of space, hangs or fails");
         return REPLICA_CONFLICT;
     }
     /* A voter that has failed to take over is tried again only if there is no other. */

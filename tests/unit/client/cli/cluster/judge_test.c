@@ -63,6 +63,8 @@ static const struct story {
      .status = "{\"damage\":{\"values\":1,\"lost_values\":1,\"segments\":1}}"},
     {"b", "warning 1 b:history_damaged", .status = "{\"damage\":{\"history_files\":1}}"},
     {"b", "warning 0 b:rebuilding", .error = TIERKV_UNAVAILABLE, .reason = "rebuilding"},
+    {"a", "critical 0 :no_leader a:rebuilding", .status = "{\"role\":\"\"}",
+     .reason = "rebuilding"},
     {"b", "warning 1 b:erasures_waiting", .status = "{\"erasures_pending\":1024}"},
     {"b", "warning 1 b:index_over_budget", .status = "{\"tiers\":{\"warm_index_over_budget\":1}}"},
     {"abcd", "healthy 1", .status = "{\"quotas\":[{\"share\":0.79}]}"},
@@ -146,6 +148,8 @@ static void each_fault_has_its_finding_and_its_cost(void **state)
             assert_null(strstr(row_text(finding, "advice"), "NAME"));
             assert_false(row_says(report, "status", "critical") &&
                          strstr(row_text(finding, "advice"), "members replace") != NULL);
+            assert_false(strstr(stories[i].expected, "rebuilding") != NULL &&
+                         strstr(row_text(finding, "advice"), "--force-new-cluster") != NULL);
             assert_false(strstr(text, "two_clusters") != NULL &&
                          strstr(row_text(finding, "advice"), "empty") != NULL);
         }
