@@ -128,11 +128,12 @@ static void on_replica_damaged(void *context, const char *reason)
     on_damaged(node, "raft", reason);
 }
 
-/* An engine that has stopped takes the replica with it. */
+/* An engine that has stopped takes the replica with it. A rebuild has no engine. */
 static void on_replica_failed(void *context, const char *reason)
 {
     const struct node *node = context;
-    if (!node->damage.is_begun && !tiers_index_is_damaged(node->storage.tiers)) {
+    if (node->storage.tiers == NULL ||
+        (!node->damage.is_begun && !tiers_index_is_damaged(node->storage.tiers))) {
         service_fail("raft", reason);
     }
     on_replica_damaged(context, reason);

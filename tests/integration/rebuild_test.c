@@ -1,8 +1,10 @@
 /* A member whose state is damaged gets a new one from another member, and meanwhile votes and stores entries. */
 #include "lib/damage.h"
 #include "lib/expect.h"
+#include "lib/folder_copy.h"
 #include "lib/load.h"
 #include "lib/process.h"
+#include "lib/temp_folder.h"
 #include "tiers/testing.h"
 
 #include <fcntl.h>
@@ -273,6 +275,45 @@ static void a_rebuilding_node_votes_and_stores_writes(void **state)
     cluster_wait_logged(cluster, 2, REBUILT, 1);
     eventually(NODE(cluster, leader, .follow = true), "GET /key/last?raw", 200, "=2");
     keys_expect(cluster, 2);
+    finish(state);
+}
+
+/* A leader that has not kept the time needs the clocks of a majority. */
+static void after_a_stop_of_all_one_other_member_is_enough(void **state)
+{
+    struct cluster *cluster =
+        filled(state, 3, (const char *const[]){"--transfer-bytes-per-second-max=1", NULL});
+    for (size_t node = 3; node-- > 0;) {
+        cluster_node_stop(cluster, node);
+    }
+    assert_int_equal(unlink(path_of(cluster, 2, "state/1/warm/data.mdb")), 0);
+    cluster_node_start(cluster, 2);
+    cluster_node_start(cluster, 1);
+    eventually(NODE(cluster, 1), "PUT /key/last 1", 200, "");
+    finish(state);
+}
+
+/* Only the leader of that time knows what the node has confirmed. */
+static void an_old_copy_is_not_rebuilt(void **state)
+{
+    static const char *const steady[] = {"--transfer-bytes-per-second-max=1",
+                                         "--election-timeout=10s", NULL};
+    struct cluster *cluster = filled(state, 3, steady);
+    char directory[PATH_MAX], copy[PATH_MAX];
+    snprintf(directory, sizeof(directory), "%s", cluster_directory(cluster, 2));
+    snprintf(copy, sizeof(copy), "%s/copy", cluster_folder(cluster));
+    cluster_node_stop(cluster, 2);
+    folder_copy(directory, copy);
+    cluster_node_run(cluster, 2);
+    keys_put(cluster);
+    cluster_node_stop(cluster, 2);
+    temp_folder_remove(directory);
+    assert_int_equal(rename(copy, directory), 0);
+    assert_int_equal(unlink(path_of(cluster, 2, "state/1/warm/data.mdb")), 0);
+    cluster_node_start(cluster, 2);
+    assert_int_equal(cluster_node_wait_exit(cluster, 2, WAIT_MS_MAX), 1);
+    assert_true(cluster_logged(cluster, 2, "this data directory is too old") > 0);
+    assert_true(has_file(cluster, 2, "node.wrong"));
     finish(state);
 }
 
@@ -637,6 +678,8 @@ int main(void)
                                   cluster_teardown),
         cmocka_unit_test_teardown(a_rebuild_keeps_entries_that_the_sender_lacks, cluster_teardown),
         cmocka_unit_test_teardown(a_rebuilding_node_votes_and_stores_writes, cluster_teardown),
+        cmocka_unit_test_teardown(after_a_stop_of_all_one_other_member_is_enough, cluster_teardown),
+        cmocka_unit_test_teardown(an_old_copy_is_not_rebuilt, cluster_teardown),
         cmocka_unit_test_teardown(its_log_has_a_limit, cluster_teardown),
         cmocka_unit_test_teardown(a_kill_during_a_rebuild_leaves_the_old_state, cluster_teardown),
         cmocka_unit_test_teardown(if_all_are_damaged_each_says_so_and_one_can_be_forced,

@@ -8,7 +8,9 @@
 #include "cluster/raft/backend.h"
 #include "cluster/raft/driver/driver.h"
 #include "cluster/replica/forward/transport.h"
+#include "cluster/replica/lease/timekeeper.h"
 #include "cluster/replica/members/admission.h"
+#include "cluster/replica/members/wrong_data.h"
 #include "cluster/replica/truncate.h"
 #include "runtime/log.h"
 
@@ -32,6 +34,7 @@ struct bare_voter {
     struct backend backend;
     struct driver driver;
     struct wire *wire;
+    struct forward_batch batch; /* Empty between two calls */
 };
 
 /* ---- Called by the driver ---- */
@@ -135,8 +138,14 @@ static const struct driver_callbacks driver_callbacks = {.send = message_send,
 static bool admit(void *context, const struct preamble *preamble)
 {
     struct bare_voter *voter = context;
-    if (admission_is_rolled_back(voter->identity, &voter->driver, preamble)) {
-        driver_fail(&voter->driver, "its log lacks entries that it has confirmed");
+    const struct replica_options *options = voter->options;
+    char reason[ADMISSION_REASON_BYTES];
+    /* No new state mends that: it may come from a member that lacks the same entries. */
+    if (!voter->driver.failed &&
+        admission_finds_old_copy(options, voter->identity, &voter->driver, preamble, reason)) {
+        wrong_data_note(options, reason);
+        options->on_failed(options->context, reason);
+        driver_fail(&voter->driver, "its data directory is too old");
     }
     return !voter->driver.failed && preamble->kind != PREAMBLE_STATE &&
            admission_refusal(voter->identity, &voter->driver, preamble) == NULL;
@@ -152,11 +161,17 @@ static void introduce(void *context, raft_id destination, struct preamble *pream
 /* A rejected batch would tell of an earlier release, and TimeoutNow would make the core stand. */
 static void received(void *context, struct raft_message *message)
 {
-    if (forward_kind(message) != FORWARD_NONE || message->type == RAFT_TIMEOUT_NOW) {
-        message_free(message);
-    } else {
-        driver_receive(&((struct bare_voter *)context)->driver, message);
+    struct bare_voter *voter = context;
+    const enum forward_kind kind = forward_kind(message);
+    if (kind == FORWARD_NONE && message->type != RAFT_TIMEOUT_NOW) {
+        driver_receive(&voter->driver, message);
+        return;
     }
+    if (kind == FORWARD_CLOCK) { /* A new leader may need a majority of clocks */
+        const struct forward_frame frame = forward_frame_of(message, 0);
+        timekeeper_answer_bare(&voter->batch, &voter->driver, &frame);
+    }
+    message_free(message);
 }
 
 static const struct wire_callbacks wire_callbacks = {

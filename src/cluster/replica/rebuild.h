@@ -4,7 +4,7 @@
  * log continues, or that lies beyond its log. So it loses no entry that it has acknowledged. The damaged state stays
  * until the new one is whole.
  *
- * Of the options' functions it calls only those for the state transfer. Main thread. */
+ * Of the options' functions it calls only those for the state transfer, and on_failed if the directory is an old copy. Main thread. */
 #ifndef TIERKV_CLUSTER_REPLICA_REBUILD_H
 #define TIERKV_CLUSTER_REPLICA_REBUILD_H
 

@@ -44,7 +44,10 @@ static int pages_get(struct tierkv_client *client, struct survey_node *node)
     if (tierkv_client_status(client) == 0) {
         return error;
     }
-    json_t *root = json_take(page_get(client, "/readyz", until_ms, &status));
+    /* A node that rebuilds its state has made that call repeat itself for all the time. */
+    const uint64_t least_ms = exchange_now_ms() + client->timeout_ms / 4;
+    json_t *root = json_take(page_get(
+        client, "/readyz", error != 0 && least_ms > until_ms ? least_ms : until_ms, &status));
     node->is_ready = status == 200;
     sscanf(row_text(json_object_get(root, "error"), "message"), "%31[a-z_]: %599[^\n]",
            node->reason, node->cause);

@@ -49,14 +49,8 @@ bool forward_receive(struct replica *replica, struct raft_message *message)
         return false;
     }
     for (unsigned i = 0; i < append->n_entries; i++) {
-        frame_open(replica, &(struct forward_frame){.kind = kind,
-                                                    .from = message->server_id,
-                                                    .address = message->server_address,
-                                                    .term = append->leader_commit,
-                                                    .run = append->prev_log_term,
-                                                    .number = append->entries[i].term,
-                                                    .payload = append->entries[i].buf.base,
-                                                    .bytes = append->entries[i].buf.len});
+        const struct forward_frame frame = forward_frame_of(message, i);
+        frame_open(replica, &frame);
     }
     message_free(message);
     return true;

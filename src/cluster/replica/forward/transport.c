@@ -95,6 +95,19 @@ enum forward_kind forward_kind(const struct raft_message *message)
                                                     : FORWARD_NONE;
 }
 
+struct forward_frame forward_frame_of(const struct raft_message *message, unsigned i)
+{
+    const struct raft_append_entries *append = &message->append_entries;
+    return (struct forward_frame){.kind = forward_kind(message),
+                                  .from = message->server_id,
+                                  .address = message->server_address,
+                                  .term = append->leader_commit,
+                                  .run = append->prev_log_term,
+                                  .number = append->entries[i].term,
+                                  .payload = append->entries[i].buf.base,
+                                  .bytes = append->entries[i].buf.len};
+}
+
 bool forward_is_rejection(const struct raft_message *message, enum forward_kind kind)
 {
     return message->type == RAFT_APPEND_ENTRIES_RESULT &&

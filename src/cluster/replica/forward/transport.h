@@ -83,6 +83,8 @@ void forward_batch_free(struct forward_batch *batch);
 
 /* FORWARD_NONE: the message is Raft's own. */
 enum forward_kind forward_kind(const struct raft_message *message);
+/* The frame in that entry of a batch. */
+struct forward_frame forward_frame_of(const struct raft_message *message, unsigned i);
 /* Whether the message rejects a batch of this kind. A release that does not know the kind answers so. */
 bool forward_is_rejection(const struct raft_message *message, enum forward_kind kind);
 

@@ -82,21 +82,34 @@ void timekeeper_close(struct timekeeper *timekeeper)
 
 /* ---- Messages ---- */
 
-static void frame_send(struct replica *replica, raft_id to, uint64_t run, uint64_t number,
-                       size_t bytes)
+static void time_send(struct forward_batch *batch, struct driver *driver, raft_id to, uint64_t run,
+                      uint64_t number, size_t bytes, uint64_t time_ms)
 {
-    struct forward_batch *batch = &replica->timekeeper.batch;
-    const struct expiry_reading now = clocks_read();
     forward_batch_begin(batch, FORWARD_CLOCK, run);
     unsigned char *frame = forward_batch_add(batch, number, bytes);
     if (frame == NULL) {
         return;
     }
-    little_endian_put(frame, time_of(replica, now), 8);
+    little_endian_put(frame, time_ms, 8);
     if (bytes == ANSWER_BYTES) {
-        little_endian_put(frame + 8, now.wall_ms, 8);
+        little_endian_put(frame + 8, clock_wall_ms(), 8);
     }
-    (void)forward_batch_send(batch, &replica->driver, to);
+    (void)forward_batch_send(batch, driver, to);
+}
+
+static void frame_send(struct replica *replica, raft_id to, uint64_t run, uint64_t number,
+                       size_t bytes)
+{
+    time_send(&replica->timekeeper.batch, &replica->driver, to, run, number, bytes,
+              time_of(replica, clocks_read()));
+}
+
+void timekeeper_answer_bare(struct forward_batch *batch, struct driver *driver,
+                            const struct forward_frame *frame)
+{
+    if (frame->bytes == QUESTION_BYTES) {
+        time_send(batch, driver, frame->from, frame->run, frame->number, ANSWER_BYTES, 0);
+    }
 }
 
 static void members_tell(struct replica *replica, struct expiry_reading now)

@@ -50,6 +50,9 @@ void timekeeper_turn(struct replica *replica);
 void timekeeper_tell(struct replica *replica, raft_id member);
 /* A frame of the kind FORWARD_CLOCK. */
 void timekeeper_receive(struct replica *replica, const struct forward_frame *frame);
+/* The same for a node without a state. It keeps no time, and answers with its wall clock. */
+void timekeeper_answer_bare(struct forward_batch *batch, struct driver *driver,
+                            const struct forward_frame *frame);
 
 /* Whether this node has the time as the leader of the present term. The next two need that. */
 bool timekeeper_is_ready(const struct replica *replica);

@@ -107,8 +107,8 @@ static bool is_known_elsewhere(const struct replica *replica, const struct pream
  * removed them, because the term here is not newer. So the directory comes from a backup or a copy.
  * Clients may have got answers because this node had the missing entries. Its vote could now elect
  * a node that lacks them too. */
-bool admission_is_rolled_back(const struct identity *own, const struct driver *driver,
-                              const struct preamble *preamble)
+static bool is_rolled_back(const struct identity *own, const struct driver *driver,
+                           const struct preamble *preamble)
 {
     return preamble->destination == own->raft_id && preamble->incarnation == own->incarnation &&
            preamble->cluster_id == own->cluster_id &&
@@ -116,32 +116,49 @@ bool admission_is_rolled_back(const struct identity *own, const struct driver *d
            preamble->confirmed_index > driver->log.last;
 }
 
-/* Stops the node for good if the peer shows that this directory is not the member's. */
-static void data_judge(struct replica *replica, const struct preamble *preamble)
+/* The reason has `n` bytes so far. */
+static void advice_add(const struct replica_options *options, const struct identity *own,
+                       char reason[ADMISSION_REASON_BYTES], int n)
 {
-    char reason[1024];
-    int n;
-    if (is_known_elsewhere(replica, preamble)) {
-        n = snprintf(reason, sizeof(reason),
-                     "this node's data was lost and it formed a new cluster, but %s knows it as a "
-                     "member of cluster %" PRIx64,
-                     preamble->address, preamble->cluster_id);
-    } else if (admission_is_rolled_back(&replica->identity, &replica->driver, preamble)) {
-        n = snprintf(reason, sizeof(reason),
-                     "this data directory is too old: the node has confirmed log entry %" PRIu64
-                     ", but the log ends at %llu. It comes from a backup, or another node runs "
-                     "with a copy of it",
-                     preamble->confirmed_index, replica->driver.log.last);
-    } else {
-        return;
-    }
-    snprintf(reason + n, sizeof(reason) - (size_t)n,
+    snprintf(reason + n, ADMISSION_REASON_BYTES - (size_t)n,
              ". First check data-dir: if it is another store's, keep it, and remove only its file "
              "node.wrong. Otherwise start the node with --join%s and with data-dir and cold-dir "
              "empty, then run "
              "tierkv members replace %s. With --rejoin, the next start does that for an old copy",
-             replica->options.restored_cluster_id != 0 ? " instead of --restore" : "",
-             replica->identity.name);
+             options->restored_cluster_id != 0 ? " instead of --restore" : "", own->name);
+}
+
+bool admission_finds_old_copy(const struct replica_options *options, const struct identity *own,
+                              const struct driver *driver, const struct preamble *preamble,
+                              char ret_reason[ADMISSION_REASON_BYTES])
+{
+    if (!is_rolled_back(own, driver, preamble)) {
+        return false;
+    }
+    advice_add(options, own, ret_reason,
+               snprintf(ret_reason, ADMISSION_REASON_BYTES,
+                        "this data directory is too old: the node has confirmed log entry %" PRIu64
+                        ", but the log ends at %llu. It comes from a backup, or another node runs "
+                        "with a copy of it",
+                        preamble->confirmed_index, driver->log.last));
+    return true;
+}
+
+/* Stops the node for good if the peer shows that this directory is not the member's. */
+static void data_judge(struct replica *replica, const struct preamble *preamble)
+{
+    char reason[ADMISSION_REASON_BYTES];
+    if (is_known_elsewhere(replica, preamble)) {
+        advice_add(
+            &replica->options, &replica->identity, reason,
+            snprintf(reason, sizeof(reason),
+                     "this node's data was lost and it formed a new cluster, but %s knows it as a "
+                     "member of cluster %" PRIx64,
+                     preamble->address, preamble->cluster_id));
+    } else if (!admission_finds_old_copy(&replica->options, &replica->identity, &replica->driver,
+                                         preamble, reason)) {
+        return;
+    }
     replica_wrong_data_found(replica, reason);
     driver_fail(&replica->driver, "%s", reason);
 }

@@ -8,9 +8,12 @@
 #include <raft.h>
 #include <stdbool.h>
 
+#define ADMISSION_REASON_BYTES 1024
+
 struct driver;
 struct identity;
 struct replica;
+struct replica_options;
 
 /* The newest row of a member in log entries that are not applied yet. The search remembers its
  * place, so that it looks at each entry once. */
@@ -32,9 +35,10 @@ struct admission {
 /* Why a peer with this preamble may not connect; NULL: it may. */
 const char *admission_refusal(const struct identity *own, const struct driver *driver,
                               const struct preamble *preamble);
-/* Whether the preamble shows that this node's log is an old copy. */
-bool admission_is_rolled_back(const struct identity *own, const struct driver *driver,
-                              const struct preamble *preamble);
+/* Whether the preamble shows that this node's log is an old copy. If so, ret_reason says that, and what to do. */
+bool admission_finds_old_copy(const struct replica_options *options, const struct identity *own,
+                              const struct driver *driver, const struct preamble *preamble,
+                              char ret_reason[ADMISSION_REASON_BYTES]);
 /* Whether a peer with this preamble may connect. `context` is a struct replica. */
 bool admission_admit(void *context, const struct preamble *preamble);
 /* Fills in what this node says of itself and of that peer when it connects. `context` is a struct

@@ -13,15 +13,20 @@
 
 #define REASON_BYTES 1024
 
-static void path_make(const struct replica *replica, char ret_path[static PATH_MAX])
+static void path_make(const struct replica_options *options, char ret_path[static PATH_MAX])
 {
-    snprintf(ret_path, PATH_MAX, "%s.wrong", replica->options.identity_path);
+    snprintf(ret_path, PATH_MAX, "%s.wrong", options->identity_path);
 }
 
 void replica_wrong_data_found(const struct replica *replica, const char *reason)
 {
+    wrong_data_note(&replica->options, reason);
+}
+
+void wrong_data_note(const struct replica_options *options, const char *reason)
+{
     char path[PATH_MAX];
-    path_make(replica, path);
+    path_make(options, path);
     if (file_replace(path, reason, strlen(reason)) != 0) {
         log_error("the next start will not know that the data is wrong", LOG_TEXT("file", path),
                   LOG_TEXT("reason", strerror(errno)));
@@ -31,7 +36,7 @@ void replica_wrong_data_found(const struct replica *replica, const char *reason)
 int wrong_data_open(struct replica *replica, char *error_text, size_t error_text_size)
 {
     char path[PATH_MAX], reason[REASON_BYTES];
-    path_make(replica, path);
+    path_make(&replica->options, path);
     if (file_load(AT_FDCWD, path, reason, sizeof(reason)) < 0) {
         return errno == ENOENT ? 0 : file_explain("read", path, error_text, error_text_size);
     }

@@ -9,7 +9,10 @@
 #include <stddef.h>
 
 struct replica;
+struct replica_options;
 
+/* Writes the file. */
+void wrong_data_note(const struct replica_options *options, const char *reason);
 /* At the start: sets replica.has_wrong_data, and logs the reason. 0, or -1: error_text says why. */
 int wrong_data_open(struct replica *replica, char *error_text, size_t error_text_size);
 
