@@ -389,16 +389,23 @@ bool backend_is_new(const struct backend *backend)
     return backend->last == 0 && backend->vote == 0 && backend->term <= 1;
 }
 
+/* How many of the loaded entries there are up to the newest configuration. 0: that is the base's. */
+static size_t loaded_to_configuration(const struct backend_loaded *loaded)
+{
+    size_t n = loaded->n;
+    while (n > 0 && loaded->entries[n - 1].type != RAFT_CHANGE) {
+        n--;
+    }
+    return n;
+}
+
 int backend_configuration(const struct backend *backend,
                           struct raft_configuration *ret_configuration)
 {
     const struct backend_loaded *loaded = &backend->loaded;
-    for (size_t i = loaded->n; i > 0; i--) {
-        if (loaded->entries[i - 1].type == RAFT_CHANGE) {
-            return raft_configuration_decode(&loaded->entries[i - 1].buf, ret_configuration);
-        }
-    }
-    return driver_configuration_copy(&loaded->base.configuration, ret_configuration);
+    const size_t n = loaded_to_configuration(loaded);
+    return n > 0 ? raft_configuration_decode(&loaded->entries[n - 1].buf, ret_configuration)
+                 : driver_configuration_copy(&loaded->base.configuration, ret_configuration);
 }
 
 static void stored(struct raft_io_append *request, int status)
@@ -563,9 +570,9 @@ fail:
 }
 
 int backend_look(const char *directory, raft_index applied,
-                 struct raft_configuration *ret_configuration, char *error_text,
-                 size_t error_text_size)
+                 struct raft_configuration *ret_configuration, raft_index *ret_index)
 {
+    char ignored[1];
     struct backend backend = {.directory = directory};
     const struct log_options options = {.directory = directory,
                                         .segment_bytes = SEGMENT_BYTES_MIN,
@@ -576,10 +583,12 @@ int backend_look(const char *directory, raft_index applied,
                                         .load_origin = load_origin,
                                         .load_entry = load_entry};
     int result = -1;
-    snprintf(error_text, error_text_size, "%s: no log, no memory or no descriptor", directory);
     if (options.event_fd >= 0 && segment_bases_open(&backend.bases) == 0 &&
         access(directory, F_OK) == 0 &&
-        log_open(&options, &backend.log, error_text, error_text_size) == 0) {
+        log_open(&options, &backend.log, ignored, sizeof(ignored)) == 0) {
+        const size_t n = loaded_to_configuration(&backend.loaded);
+        *ret_index =
+            n > 0 ? backend.loaded.base.index + n : backend.loaded.base.configuration_index;
         result = backend_configuration(&backend, ret_configuration) == 0 ? 0 : -1;
         log_close(backend.log);
     }

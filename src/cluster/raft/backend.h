@@ -53,10 +53,9 @@ int backend_open(struct backend *backend, uv_loop_t *loop, const char *directory
 void backend_close(struct backend *backend);
 
 /* Reads a log that is not open, as a start with a state at `applied` would. Any thread. Returns its newest
- * configuration, which the caller closes. 0, or -1: error_text says why. */
+ * configuration, which the caller closes, and the index of that. 0 or -1. */
 int backend_look(const char *directory, raft_index applied,
-                 struct raft_configuration *ret_configuration, char *error_text,
-                 size_t error_text_size);
+                 struct raft_configuration *ret_configuration, raft_index *ret_index);
 
 /* Waits until all appends have ended. If the disk has no room, they fail, and so do later ones. */
 void backend_settle(struct backend *backend);

@@ -34,6 +34,7 @@ struct rebuild {
     struct bare_voter *voter; /* NULL: it could not start */
     struct source sources[STATE_MEMBERS_MAX];
     size_t n_sources;
+    raft_index sources_index;   /* Of the configuration that names them */
     const struct source *asked; /* It sends its state now; NULL: nobody does */
     bool succeeded;
 };
@@ -53,9 +54,8 @@ static struct rebuild *rebuild_new(const struct replica_options *options)
 {
     struct rebuild *rebuild = calloc(1, sizeof(*rebuild));
     struct raft_configuration members;
-    char ignored[1];
     if (rebuild == NULL || !identity_read(options, &rebuild->identity) ||
-        backend_look(options->directory, BACKEND_ANY_STATE, &members, ignored, sizeof(ignored)) !=
+        backend_look(options->directory, BACKEND_ANY_STATE, &members, &rebuild->sources_index) !=
             0) {
         free(rebuild);
         return NULL;
@@ -113,13 +113,12 @@ bool rebuild_is_needed(const struct replica_options *options)
 static bool log_continues(struct rebuild *rebuild, raft_index index)
 {
     struct raft_configuration members;
-    char ignored[1];
+    raft_index ignored;
     if (rebuild->voter != NULL && index >= bare_voter_base(rebuild->voter)) {
         return true;
     }
     bare_voter_stop(rebuild->voter);
-    const bool continues =
-        backend_look(rebuild->options.directory, index, &members, ignored, sizeof(ignored)) == 0;
+    const bool continues = backend_look(rebuild->options.directory, index, &members, &ignored) == 0;
     if (continues) {
         raft_configuration_close(&members);
     }
@@ -138,14 +137,18 @@ static bool lists(const struct raft_configuration *members, raft_id id)
     return false;
 }
 
+/* After a crash, and until a leader is elected, the sender may have only a state from before this node joined, or from
+ * before the cluster had an id. That election may need this node. */
 static bool manifest_fits(struct rebuild *rebuild)
 {
     struct download *download = &rebuild->download;
-    if (download->manifest.cluster_id != rebuild->identity.cluster_id) {
+    if (download->manifest.cluster_id != 0 &&
+        download->manifest.cluster_id != rebuild->identity.cluster_id) {
         return download_fail(download, "its state is of another cluster");
     }
-    /* On that state it would take itself for a newcomer, and join. */
-    if (!lists(&download->manifest.configuration, rebuild->identity.raft_id)) {
+    /* A node that was removed would take itself for a newcomer, and join. */
+    if (download->manifest.index >= rebuild->sources_index &&
+        !lists(&download->manifest.configuration, rebuild->identity.raft_id)) {
         return download_fail(download, "its state does not list this node as a member");
     }
     return log_continues(rebuild, download->manifest.index) ||

@@ -347,16 +347,16 @@ void transfer_serve_poll(struct replica *replica)
 }
 
 /* Whether the node needs the old log no longer. It needs the log until it has confirmed what this
- * node's engine holds durably. The wait also ends if the node confirms nothing more for a while. */
+ * node's engine holds durably. The wait also ends if the node is removed, or confirms nothing more for a while. */
 static bool hold_is_over(struct replica *replica, struct transfer_serving *serving)
 {
-    if (!driver_is_leader(&replica->driver)) {
+    raft_index match = 0;
+    if (!driver_is_leader(&replica->driver) ||
+        raft_match_index(&replica->driver.raft, serving->peer, &match) != 0) {
         return true;
     }
     uint64_t now = replica_now_ms(replica);
-    raft_index match = 0;
-    if (raft_match_index(&replica->driver.raft, serving->peer, &match) == 0 &&
-        match > serving->hold) {
+    if (match > serving->hold) {
         serving->hold = match;
         serving->hold_until_ms = now + HOLD_MS_MAX;
     }
