@@ -278,6 +278,24 @@ static void a_rebuilding_node_votes_and_stores_writes(void **state)
     finish(state);
 }
 
+/* The other node applies its log only after an election, which only the rebuilt node can win. */
+static void a_state_from_before_the_join_will_do(void **state)
+{
+    for (size_t other = 0; other < 2; other++) {
+        struct cluster *cluster =
+            filled(state, 3, (const char *const[]){"--flush-interval=10m", NULL});
+        cluster_node_kill(cluster, other);
+        eventually(NODE(cluster, 2, .follow = true), "PUT /key/last 1", 200, "");
+        cluster_kill(cluster);
+        assert_int_equal(unlink(path_of(cluster, 2, "state/1/warm/data.mdb")), 0);
+        cluster_node_start(cluster, 2);
+        cluster_node_start(cluster, other);
+        eventually(NODE(cluster, other, .follow = true), "GET /key/last?raw", 200, "=1");
+        keys_expect(cluster, 2);
+        finish(state);
+    }
+}
+
 /* A leader that has not kept the time needs the clocks of a majority. */
 static void after_a_stop_of_all_one_other_member_is_enough(void **state)
 {
@@ -678,6 +696,7 @@ int main(void)
                                   cluster_teardown),
         cmocka_unit_test_teardown(a_rebuild_keeps_entries_that_the_sender_lacks, cluster_teardown),
         cmocka_unit_test_teardown(a_rebuilding_node_votes_and_stores_writes, cluster_teardown),
+        cmocka_unit_test_teardown(a_state_from_before_the_join_will_do, cluster_teardown),
         cmocka_unit_test_teardown(after_a_stop_of_all_one_other_member_is_enough, cluster_teardown),
         cmocka_unit_test_teardown(an_old_copy_is_not_rebuilt, cluster_teardown),
         cmocka_unit_test_teardown(its_log_has_a_limit, cluster_teardown),
