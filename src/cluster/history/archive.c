@@ -58,6 +58,13 @@ void archive_volume_leave(struct archive *archive, size_t i)
 
 /* ---- The list ---- */
 
+static void draft_remove(const struct archive *archive, const char *name)
+{
+    if (faccessat(archive->folder, name, F_OK, 0) == 0) {
+        (void)file_unlink(archive->folder, name);
+    }
+}
+
 static int volume_add(struct archive *archive, const struct volume *volume)
 {
     if (!array_reserve(&archive->volumes, &archive->capacity, archive->n_volumes + 1)) {
@@ -71,7 +78,7 @@ static int volume_add(struct archive *archive, const struct volume *volume)
 }
 
 /* A crash may leave some of them: the next start removes what is before a gap, so the newest of them goes first,
- * and durably. The shelves have no versions for one that comes back. */
+ * and durably. The shelves have no versions for one that comes back. VOLUME_REMOVED tells that gap from a lost file. */
 int archive_remove_oldest(struct archive *archive, size_t n)
 {
     assert(n <= archive->n_volumes);
@@ -83,10 +90,17 @@ int archive_remove_oldest(struct archive *archive, size_t n)
         char name[32];
         volume_close(&archive->volumes[i - 1]);
         volume_name(archive->volumes[i - 1].number, name);
-        if (error == 0 && ((file_unlink(archive->folder, name) != 0 && errno != ENOENT) ||
-                           (i == n && file_sync(archive->folder) != 0))) {
+        /* A full disk may have no room for the new name. */
+        const bool is_renamed =
+            i == n && n > 1 && file_rename(archive->folder, name, VOLUME_REMOVED) == 0;
+        if (error == 0 &&
+            ((!is_renamed && file_unlink(archive->folder, name) != 0 && errno != ENOENT) ||
+             ((i == n || i == 1) && file_sync(archive->folder) != 0))) {
             error = -errno;
         }
+    }
+    if (error == 0 && n > 1) {
+        draft_remove(archive, VOLUME_REMOVED);
     }
     archive->n_volumes -= n;
     memmove(archive->volumes, archive->volumes + n, archive->n_volumes * sizeof(*archive->volumes));
@@ -100,13 +114,6 @@ static void file_remove(const struct archive *archive, uint64_t number)
     char name[32];
     volume_name(number, name);
     (void)file_unlink(archive->folder, name);
-}
-
-static void draft_remove(const struct archive *archive, const char *name)
-{
-    if (faccessat(archive->folder, name, F_OK, 0) == 0) {
-        (void)file_unlink(archive->folder, name);
-    }
 }
 
 /* Takes the volumes that reach the next one without a gap, and removes the others. */
@@ -137,9 +144,13 @@ static int volumes_open(struct archive *archive, const uint64_t *numbers, size_t
         archive->has_lost |= first < n || archive->writer.rows.n > 0;
         error = 0;
     }
+    archive->has_lost |= error == 0 && first > 0 &&
+                         numbers[first - 1] + 1 != volumes[first].number &&
+                         faccessat(archive->folder, VOLUME_REMOVED, F_OK, 0) != 0;
     for (size_t i = 0; i < first && error == 0; i++) {
         file_remove(archive, numbers[i]);
     }
+    error = error == 0 && first > 0 && file_sync(archive->folder) != 0 ? -errno : error;
     for (size_t i = first; i < n && error == 0; i++) {
         error = volume_add(archive, &volumes[i]);
     }
@@ -212,6 +223,9 @@ int archive_open(struct archive *archive, const struct archive_options *options)
     error = error == 0 ? newest_open(archive, numbers, &n) : error;
     error = error == 0 && n > 0 ? volumes_open(archive, numbers, n - 1) : error;
     free(numbers);
+    if (error == 0) {
+        draft_remove(archive, VOLUME_REMOVED);
+    }
     return error;
 }
 
@@ -236,7 +250,8 @@ int archive_restart(struct archive *archive, const struct history_place *place)
     uint64_t former = archive->writer.volume.number;
     int error = archive_remove_oldest(archive, archive->n_volumes);
     error = error == 0 ? writer_restart(&archive->writer, former + 1, place) : error;
-    file_remove(archive, former);
+    file_remove(archive, former); /* If it came back behind new entries, it would look damaged */
+    error = error == 0 && file_sync(archive->folder) != 0 ? -errno : error;
     archive->reader.volume = archive->guessed = 0;
     return error;
 }

@@ -1,6 +1,6 @@
 /* The folder of the history. Only files with the names below are moved or removed: an operator's stay.
  *
- *   NUMBER.history                  volumes, and the drafts draft.history and swept.history (volume.h)
+ *   NUMBER.history                  volumes; also draft.history, swept.history and removed.history (volume.h)
  *   replaced/, quiet-1/, quiet-2/   shelves, with volumes of their own (past.h)
  *   origins-1/, origins-2/          two more
  *   ends                            the summary of deletes (ends.h)
@@ -17,7 +17,7 @@
 #include <stdint.h>
 
 /* For base/named_files.h. */
-#define HISTORY_VOLUME_NAMES "([0-9]{16}|draft|swept)\\.history"
+#define HISTORY_VOLUME_NAMES "([0-9]{16}|draft|swept|removed)\\.history"
 #define HISTORY_ENDS_NAME    "ends"
 #define HISTORY_COPY_PATH    "%s/copy.era"
 /* From the directory, and the era's number as unsigned long long. */

@@ -112,7 +112,7 @@ static bool version_is_as_promised(uint64_t revision)
 static bool promises_hold(void)
 {
     MUST(present() >= promised->durable && present() == past.archive.writer.place.index);
-    MUST(archive_begin(&past.archive) >= promised->begin);
+    MUST(archive_begin(&past.archive) >= promised->begin && !past.archive.has_lost);
     MUST(promised->forgets || knows_deletes());
     for (uint64_t revision = 1; revision <= present(); revision++) {
         MUST(version_is_as_promised(revision));
