@@ -14,6 +14,7 @@
 #include "api/etcd/call.h"
 #include "api/etcd/rpc.h"
 #include "api/routes.h"
+#include "base/number.h"
 #include "cluster/replica/rebuild.h"
 #include "cluster/replica/replica.h"
 #include "core/checks/checker.h"
@@ -63,6 +64,7 @@
 #define CHECK_RUNS_RESERVED  64
 
 #define ERROR_TEXT_BYTES 512
+#define DAMAGED_DRAIN_MS 200
 
 /* Beside 0 and -1, from a step of the start: the state is to be rebuilt, and node.damage says why. */
 #define STATE_DAMAGED 1
@@ -96,6 +98,7 @@ struct node {
     struct rebuild *rebuild; /* NULL: none is under way */
     struct stand_by stand_by;
     uint64_t rebuilds;
+    bool rejoins; /* At the next opening, in place of a rebuild */
     struct storage storage;
     struct backups *backups;
     struct replica *replica;
@@ -275,9 +278,11 @@ static int directory_open(struct node *node)
         return fail_start("security not set up", error_text);
     }
     joining_prepare(&node->joining, config, node->protection.tls);
-    if (rejoin_prepare(config, &node->joining.node_client, error_text, sizeof(error_text)) != 0) {
+    if (rejoin_prepare(config, &node->joining.node_client, node->rejoins, error_text,
+                       sizeof(error_text)) != 0) {
         return fail_start("cluster not rejoined", error_text);
     }
+    node->rejoins = false;
     if (*config->restore != '\0' && !node->restored &&
         restore_run(config, node->joining.founds, error_text, sizeof(error_text)) != 0) {
         return fail_start("backup not restored", error_text);
@@ -804,7 +809,8 @@ static int node_open(struct node *node)
     int result = tiers_open_by_settings(node);
     result = result == 0 ? replica_open(node) : result;
     if (result == STATE_DAMAGED) {
-        return rebuild_open(node);
+        node->rejoins = rejoin_replaces_rebuild(&node->config, &node->joining.node_client);
+        return node->rejoins ? STATE_DAMAGED : rebuild_open(node);
     }
     if (result != 0 || backups_open_for(node) != 0 || monitor_open(node) != 0 ||
         http_open(node) != 0) {
@@ -842,9 +848,13 @@ static int node_close(struct node *node, bool is_final)
     if (node->replica != NULL && node->http != NULL) {
         replica_hand_over(node->replica);
     }
+    /* Requests that wait for a damaged state are better off at another member. */
+    const uint64_t drain_ms = node->damage.is_found
+                                  ? number_least(node->config.drain_timeout, DAMAGED_DRAIN_MS)
+                                  : node->config.drain_timeout;
     storage_closing(&node->storage, node->config.drain_timeout);
     if (node->http != NULL) {
-        http_server_stop(node->http, (uint32_t)node->config.drain_timeout);
+        http_server_stop(node->http, (uint32_t)drain_ms);
     }
     monitor_stop(node->monitor);
     dns_service_close(&node->dns);
@@ -894,11 +904,12 @@ static int node_run(struct node *node, int argc, char **argv)
                                     .apply = tiers_resize_by_settings,
                                     .context = node};
     for (;;) {
-        if (node_open(node) != 0) {
+        const int opened = node_open(node);
+        if (opened < 0) {
             node_close(node, false);
             return -1;
         }
-        bool again = service_run(&service);
+        bool again = opened == STATE_DAMAGED || service_run(&service);
         int result = node_close(node, !again);
         if (!again || result != 0) {
             return result;

@@ -40,7 +40,7 @@ static uint64_t cluster_at(struct node_client *node_client, const char *endpoint
 
 /* Returns the id of the cluster that was asked. */
 static uint64_t leader_find(const struct config *config, struct node_client *node_client,
-                            uint64_t cluster_id, struct membership *ret_membership)
+                            uint64_t cluster_id, unsigned probes, struct membership *ret_membership)
 {
     char endpoints[2 * 4096 + 2];
     snprintf(endpoints, sizeof(endpoints), "%s%s%s", config->initial_cluster,
@@ -49,15 +49,14 @@ static uint64_t leader_find(const struct config *config, struct node_client *nod
                                                .endpoints = endpoints,
                                                .name = config->node_id,
                                                .stopping = never};
-    for (unsigned i = 0; i < PROBES_MAX; i++) {
+    for (;;) {
         options.cluster_id = cluster_id != 0 ? cluster_id : cluster_at(node_client, endpoints);
         membership_probe(&options, ret_membership);
-        if (ret_membership->type != MEMBERSHIP_UNKNOWN) {
-            break;
+        if (ret_membership->type != MEMBERSHIP_UNKNOWN || --probes == 0) {
+            return options.cluster_id;
         }
         poll(NULL, 0, (int)config->election_timeout / 2);
     }
-    return options.cluster_id;
 }
 
 static int place_give_up(const struct config *config, struct node_client *node_client,
@@ -68,7 +67,8 @@ static int place_give_up(const struct config *config, struct node_client *node_c
         .http_address = *config->http_address != '\0' ? config->http_address : config->http_listen,
         .raft_address = *config->raft_address != '\0' ? config->raft_address : config->raft_listen};
     struct membership membership;
-    member->cluster_id = leader_find(config, node_client, member->cluster_id, &membership);
+    member->cluster_id =
+        leader_find(config, node_client, member->cluster_id, PROBES_MAX, &membership);
     if (membership.type == MEMBERSHIP_UNKNOWN) {
         snprintf(ret_reason, size, "%s%s", membership.stranger,
                  *membership.stranger != '\0' ? " belongs to another cluster"
@@ -82,18 +82,38 @@ static int place_give_up(const struct config *config, struct node_client *node_c
                              LEAVE_TIMEOUTS * (uint32_t)config->election_timeout, ret_reason, size);
 }
 
-int rejoin_prepare(const struct config *config, struct node_client *node_client, char *error_text,
-                   size_t error_text_size)
+static int stored_read(const struct config *config, struct replica_stored *ret_stored,
+                       char *error_text, size_t error_text_size)
 {
-    const char *loss = config->rejoin ? datadir_loss(config->data_dir, config->cold_dir) : NULL;
-    char path[PATH_MAX], reason[384];
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/node", config->data_dir);
+    return replica_stored_read(path, config->node_id, NULL, ret_stored, error_text,
+                               error_text_size);
+}
+
+bool rejoin_replaces_rebuild(const struct config *config, struct node_client *node_client)
+{
+    char ignored[1];
+    struct replica_stored stored;
+    struct membership membership = {.type = MEMBERSHIP_UNKNOWN};
+    if (config->rejoin && stored_read(config, &stored, ignored, sizeof(ignored)) == 0) {
+        (void)leader_find(config, node_client, stored.cluster_id, 1, &membership);
+    }
+    return membership.type == MEMBERSHIP_NONE;
+}
+
+int rejoin_prepare(const struct config *config, struct node_client *node_client,
+                   bool replaces_rebuild, char *error_text, size_t error_text_size)
+{
+    const char *loss = replaces_rebuild ? "its state is damaged, and it is no longer a member"
+                       : config->rejoin ? datadir_loss(config->data_dir, config->cold_dir)
+                                        : NULL;
+    char reason[384];
     struct replica_stored stored;
     if (loss == NULL) {
         return 0;
     }
-    snprintf(path, sizeof(path), "%s/node", config->data_dir);
-    if (replica_stored_read(path, config->node_id, NULL, &stored, error_text, error_text_size) !=
-        0) {
+    if (stored_read(config, &stored, error_text, error_text_size) != 0) {
         return -1;
     }
     struct datadir_member member = {.name = config->node_id, .cluster_id = stored.cluster_id};

@@ -10,8 +10,11 @@
 #include "node/node_client.h"
 #include "runtime/settings/config.h"
 
+/* For a node whose state is damaged, at any time: whether it has the setting, and was removed. Then no member would
+ * send it a state. */
+bool rejoin_replaces_rebuild(const struct config *config, struct node_client *node_client);
 /* Does nothing without the setting, or if the data is whole or absent. 0, or -1 with the reason. */
-int rejoin_prepare(const struct config *config, struct node_client *node_client, char *error_text,
-                   size_t error_text_size);
+int rejoin_prepare(const struct config *config, struct node_client *node_client,
+                   bool replaces_rebuild, char *error_text, size_t error_text_size);
 
 #endif

@@ -335,6 +335,22 @@ static void an_old_copy_is_not_rebuilt(void **state)
     finish(state);
 }
 
+static void a_removed_node_waits_unless_it_may_rejoin(void **state)
+{
+    struct cluster *cluster = filled(state, 3, flags);
+    cluster_node_stop(cluster, 2);
+    expect(NODE(cluster, 0, .follow = true, .timeout_ms = WAIT_MS_MAX), "DELETE /members/n2", 200,
+           "");
+    assert_int_equal(unlink(path_of(cluster, 2, "state/1/warm/data.mdb")), 0);
+    cluster_node_start(cluster, 2);
+    eventually(NODE(cluster, 2), "GET /readyz", 503, "~restart it with --rejoin");
+    cluster_node_stop(cluster, 2);
+    cluster_node_flag(cluster, 2, "--rejoin=true");
+    cluster_node_start(cluster, 2);
+    keys_expect(cluster, 2);
+    finish(state);
+}
+
 static void its_log_has_a_limit(void **state)
 {
     static const char *const slow[] = {"--transfer-bytes-per-second-max=1",
@@ -699,6 +715,7 @@ int main(void)
         cmocka_unit_test_teardown(a_state_from_before_the_join_will_do, cluster_teardown),
         cmocka_unit_test_teardown(after_a_stop_of_all_one_other_member_is_enough, cluster_teardown),
         cmocka_unit_test_teardown(an_old_copy_is_not_rebuilt, cluster_teardown),
+        cmocka_unit_test_teardown(a_removed_node_waits_unless_it_may_rejoin, cluster_teardown),
         cmocka_unit_test_teardown(its_log_has_a_limit, cluster_teardown),
         cmocka_unit_test_teardown(a_kill_during_a_rebuild_leaves_the_old_state, cluster_teardown),
         cmocka_unit_test_teardown(if_all_are_damaged_each_says_so_and_one_can_be_forced,

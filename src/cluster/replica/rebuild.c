@@ -247,7 +247,7 @@ void rebuild_describe(struct rebuild *rebuild, char *ret_text, size_t size)
     }
     if (asked == NULL && n < size) {
         snprintf(ret_text + n, size - n,
-                 ". No member sends one if this node was removed: see tierkv members");
+                 ". If tierkv members does not list this node, restart it with --rejoin");
     }
     thread_unlock(&rebuild->download.thread);
 }

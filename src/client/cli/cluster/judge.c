@@ -86,8 +86,7 @@
       "history-age.")                                                                              \
     X(REBUILDING, "rebuilding", true,                                                              \
       "Wait: it fetches the whole state from a member. It votes meanwhile, but is not counted "    \
-      "here. "                                                                                     \
-      "Keep the others running, and check its disk.")                                              \
+      "here. Keep the others running. Check its disks, which need room for a second state.")       \
     X(ERASURES, "erasures_waiting", false,                                                         \
       "Let a running backup or state transfer end, and check the node's disks and log. Beyond "    \
       "2,048, new erasures get 429.")                                                              \
