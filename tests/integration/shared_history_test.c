@@ -200,10 +200,22 @@ static void a_replaced_leader_answers_before_its_copy_has_ended(void **state)
     cluster_node_run(cluster, 0);
     expect_rollback(good);
 
-    cluster_node_kill(cluster, 0);
+    cluster_expect_agreement(cluster);
     cluster_node_kill(cluster, 1);
+    cluster_node_kill(cluster, 0);
     eventually(NODE(cluster, 2), "GET /key/app/db?level=stale&revision=%" PRIu64, 410, "", good);
     assert_true(answered_number("oldest") > good);
+
+    /* A member that rebuilds its state will have the answer. */
+    glob_t index;
+    assert_int_equal(
+        glob(textf("%s/state/*/warm/data.mdb", cluster_directory(cluster, 1)), 0, NULL, &index), 0);
+    for (size_t i = 0; i < index.gl_pathc; i++) {
+        assert_int_equal(unlink(index.gl_pathv[i]), 0);
+    }
+    globfree(&index);
+    cluster_node_start(cluster, 1);
+    eventually(NODE(cluster, 2), "GET /key/app/db?level=stale&revision=%" PRIu64, 503, "", good);
     cluster_stop(cluster);
 }
 

@@ -118,18 +118,23 @@ static const struct history_reach *member_choose(const struct replica *replica,
     return best;
 }
 
-/* No member is left to ask. */
+/* No member is left to ask. A leader that hears from none owes its quorum to one that rebuilds, and answers later. */
 static void inquiry_settle(struct replica *replica, struct history_inquiry *inquiry)
 {
     struct replica_operation *operation = inquiry->lookup.operation;
     const uint64_t own_oldest = replica->status.published.history_oldest;
-    for (size_t i = 0; i < replica->sharing.n_reaches && operation->status == 0; i++) {
+    bool is_early = replica->status.published.history_copying &&
+                    driver_is_leader(&replica->driver) && replica->sharing.n_reaches > 1;
+    for (size_t i = 0; i < replica->sharing.n_reaches; i++) {
         const struct history_reach *reach = &replica->sharing.reaches[i];
-        if (reach->state == REACH_KNOWN && reach->oldest != 0 && !was_asked(inquiry, reach->id)) {
+        is_early &= reach->state == REACH_SILENT;
+        if (operation->status == 0 && reach->state == REACH_KNOWN && reach->oldest != 0 &&
+            !was_asked(inquiry, reach->id)) {
             history_answer_widen(operation, own_oldest, reach->oldest);
         }
     }
-    inquiry_end(replica, inquiry, inquiry->is_missed ? REPLICA_BUSY : operation->status);
+    inquiry_end(replica, inquiry,
+                inquiry->is_missed || is_early ? REPLICA_BUSY : operation->status);
 }
 
 /* False: it has to wait. */
