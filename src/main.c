@@ -14,6 +14,7 @@
 #include "api/etcd/call.h"
 #include "api/etcd/rpc.h"
 #include "api/routes.h"
+#include "base/clock.h"
 #include "base/number.h"
 #include "cluster/replica/rebuild.h"
 #include "cluster/replica/replica.h"
@@ -65,6 +66,7 @@
 
 #define ERROR_TEXT_BYTES 512
 #define DAMAGED_DRAIN_MS 200
+#define ASK_PAUSE_MS     1000
 
 /* Beside 0 and -1, from a step of the start: the state is to be rebuilt, and node.damage says why. */
 #define STATE_DAMAGED 1
@@ -98,7 +100,8 @@ struct node {
     struct rebuild *rebuild; /* NULL: none is under way */
     struct stand_by stand_by;
     uint64_t rebuilds;
-    bool rejoins; /* At the next opening, in place of a rebuild */
+    enum membership_type standing; /* See must_reopen */
+    uint64_t asked_ms;
     struct storage storage;
     struct backups *backups;
     struct replica *replica;
@@ -190,6 +193,18 @@ static bool is_to_rebuild(void *context)
     return node->damage.is_kept;
 }
 
+/* A process that began with a rebuild asks until a leader answers: if the node was removed, `rejoin` takes the place
+ * of the rebuild. A later removal holds until the next start, as for any node. */
+static bool must_reopen(void *context)
+{
+    struct node *node = context;
+    if (node->standing == MEMBERSHIP_UNKNOWN && clock_now_ms() - node->asked_ms >= ASK_PAUSE_MS) {
+        node->standing = rejoin_ask(&node->config, &node->joining.node_client);
+        node->asked_ms = clock_now_ms();
+    }
+    return node->standing == MEMBERSHIP_NONE || is_to_rebuild(node);
+}
+
 static void on_upgraded(void *context, unsigned cluster_version)
 {
     struct node *node = context;
@@ -278,11 +293,10 @@ static int directory_open(struct node *node)
         return fail_start("security not set up", error_text);
     }
     joining_prepare(&node->joining, config, node->protection.tls);
-    if (rejoin_prepare(config, &node->joining.node_client, node->rejoins, error_text,
-                       sizeof(error_text)) != 0) {
+    if (rejoin_prepare(config, &node->joining.node_client, node->standing == MEMBERSHIP_NONE,
+                       error_text, sizeof(error_text)) != 0) {
         return fail_start("cluster not rejoined", error_text);
     }
-    node->rejoins = false;
     if (*config->restore != '\0' && !node->restored &&
         restore_run(config, node->joining.founds, error_text, sizeof(error_text)) != 0) {
         return fail_start("backup not restored", error_text);
@@ -809,9 +823,9 @@ static int node_open(struct node *node)
     int result = tiers_open_by_settings(node);
     result = result == 0 ? replica_open(node) : result;
     if (result == STATE_DAMAGED) {
-        node->rejoins = rejoin_replaces_rebuild(&node->config, &node->joining.node_client);
-        return node->rejoins ? STATE_DAMAGED : rebuild_open(node);
+        return rebuild_open(node);
     }
+    node->standing = MEMBERSHIP_MEMBER;
     if (result != 0 || backups_open_for(node) != 0 || monitor_open(node) != 0 ||
         http_open(node) != 0) {
         return -1;
@@ -900,16 +914,15 @@ static int node_run(struct node *node, int argc, char **argv)
                                     .argc = argc,
                                     .argv = argv,
                                     .is_ready = is_ready,
-                                    .must_reopen = is_to_rebuild,
+                                    .must_reopen = must_reopen,
                                     .apply = tiers_resize_by_settings,
                                     .context = node};
     for (;;) {
-        const int opened = node_open(node);
-        if (opened < 0) {
+        if (node_open(node) != 0) {
             node_close(node, false);
             return -1;
         }
-        bool again = opened == STATE_DAMAGED || service_run(&service);
+        bool again = service_run(&service);
         int result = node_close(node, !again);
         if (!again || result != 0) {
             return result;

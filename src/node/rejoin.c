@@ -3,7 +3,6 @@
 
 #include "cluster/replica/replica.h"
 #include "node/datadir.h"
-#include "node/membership_probe.h"
 #include "node/neighbour.h"
 #include "runtime/log.h"
 
@@ -91,15 +90,15 @@ static int stored_read(const struct config *config, struct replica_stored *ret_s
                                error_text_size);
 }
 
-bool rejoin_replaces_rebuild(const struct config *config, struct node_client *node_client)
+enum membership_type rejoin_ask(const struct config *config, struct node_client *node_client)
 {
     char ignored[1];
     struct replica_stored stored;
-    struct membership membership = {.type = MEMBERSHIP_UNKNOWN};
+    struct membership membership = {.type = MEMBERSHIP_MEMBER};
     if (config->rejoin && stored_read(config, &stored, ignored, sizeof(ignored)) == 0) {
         (void)leader_find(config, node_client, stored.cluster_id, 1, &membership);
     }
-    return membership.type == MEMBERSHIP_NONE;
+    return membership.type;
 }
 
 int rejoin_prepare(const struct config *config, struct node_client *node_client,

@@ -7,12 +7,13 @@
 #ifndef TIERKV_NODE_REJOIN_H
 #define TIERKV_NODE_REJOIN_H
 
+#include "node/membership_probe.h"
 #include "node/node_client.h"
 #include "runtime/settings/config.h"
 
-/* For a node whose state is damaged, at any time: whether it has the setting, and was removed. Then no member would
- * send it a state. */
-bool rejoin_replaces_rebuild(const struct config *config, struct node_client *node_client);
+/* During a rebuild: asks the leader once whether the node was removed, so that no member would send it a state. Without
+ * the setting it counts as a member. */
+enum membership_type rejoin_ask(const struct config *config, struct node_client *node_client);
 /* Does nothing without the setting, or if the data is whole or absent. 0, or -1 with the reason. */
 int rejoin_prepare(const struct config *config, struct node_client *node_client,
                    bool replaces_rebuild, char *error_text, size_t error_text_size);

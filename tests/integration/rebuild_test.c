@@ -344,9 +344,12 @@ static void a_removed_node_waits_unless_it_may_rejoin(void **state)
     assert_int_equal(unlink(path_of(cluster, 2, "state/1/warm/data.mdb")), 0);
     cluster_node_start(cluster, 2);
     eventually(NODE(cluster, 2), "GET /readyz", 503, "~restart it with --rejoin");
-    cluster_node_stop(cluster, 2);
+    all_stop(cluster);
     cluster_node_flag(cluster, 2, "--rejoin=true");
     cluster_node_start(cluster, 2);
+    eventually(NODE(cluster, 2), "GET /readyz", 503, "~rebuilding");
+    cluster_node_start(cluster, 0);
+    cluster_node_start(cluster, 1);
     keys_expect(cluster, 2);
     finish(state);
 }
