@@ -14,6 +14,7 @@
 #include "damage.h"
 #include "mover/private.h"
 #include "warm/holes.h"
+#include "warm/twins.h"
 
 #include <string.h>
 
@@ -43,6 +44,8 @@
 /* Fewer stay on a disk that is short of space. */
 #define DISK_SHORT_BYTES (256u << 20)
 #define FREE_BYTES_SHORT (1u << 20)
+
+#define TWINS_FREE_BYTES_MIN (32u << 20)
 
 static uint64_t most(uint64_t a, uint64_t b)
 {
@@ -213,8 +216,13 @@ static bool runs_step(struct mover *mover, const struct warm_usage *usage, bool 
         return is_litter_due ? step_end(mover, warm_litter_step(warm, step_bytes(mover, usage)))
                              : major_step(mover, usage);
     }
-    return is_minor_due &&
-           minor_end(mover, warm_minor_step(warm, runs_max, step_bytes(mover, usage)));
+    if (is_minor_due) {
+        return minor_end(mover, warm_minor_step(warm, runs_max, step_bytes(mover, usage)));
+    }
+    /* A failure for lack of space would hold the merges up. */
+    return warm_twins_due(warm) && !atomic_load(&mover->tiers->no_space) &&
+           warm_disk_free_bytes(warm) > TWINS_FREE_BYTES_MIN &&
+           step_end(mover, warm_twins_step(warm, step_bytes(mover, usage)));
 }
 
 static bool holes_are_due(struct mover *mover, const struct warm_usage *usage, bool calm)

@@ -6,6 +6,7 @@
 #include "warm/find.h"
 #include "warm/private.h"
 #include "warm/scrub.h"
+#include "warm/twins.h"
 
 void warm_sum_add(struct warm_write *write, enum warm_tree tree, const MDB_val *key, uint64_t part)
 {
@@ -44,7 +45,8 @@ int warm_append_end(struct warm_write *write, struct warm_appender *appender)
         write->format = builder->has_large ? WARM_FORMAT_WIDE : write->format;
         warm_sum_add(write, WARM_TREE_BLOCKS, &name, warm_builder_end(builder, data.mv_data));
     }
-    return warm_write_error(write, rc);
+    return rc == 0 && warm_twin_is_possible(&name) ? warm_twins_add(write, &name)
+                                                   : warm_write_error(write, rc);
 }
 
 int warm_append(struct warm_write *write, struct warm_appender *appender,

@@ -316,6 +316,15 @@ bool warm_builder_add(struct warm_builder *builder, const struct warm_entry *ent
     return true;
 }
 
+uint64_t warm_block_name(const MDB_val *name, const MDB_val *data)
+{
+    unsigned char *out = data->mv_data;
+    const uint64_t check =
+        block_check(name, out, data->mv_size, little_endian_get(out + DIRECTORY_BYTES_AT, 2));
+    little_endian_put(out, check, 8);
+    return check;
+}
+
 uint64_t warm_builder_end(struct warm_builder *builder, void *ret_bytes)
 {
     unsigned char *out = ret_bytes;
@@ -324,9 +333,8 @@ uint64_t warm_builder_end(struct warm_builder *builder, void *ret_bytes)
     memcpy(mempcpy(out + HEADER_BYTES, builder->directory, builder->directory_bytes),
            builder->items, builder->item_bytes);
     const MDB_val name = {.mv_size = builder->name.len, .mv_data = builder->name.bytes};
-    const uint64_t check =
-        block_check(&name, out, warm_builder_size(builder), builder->directory_bytes);
-    little_endian_put(out, check, 8);
+    const MDB_val data = warm_val(out, warm_builder_size(builder));
+    const uint64_t check = warm_block_name(&name, &data);
     warm_builder_begin(builder, builder->name.bytes[0]);
     return check;
 }

@@ -137,6 +137,8 @@ void warm_builder_begin(struct warm_builder *builder, uint8_t run);
 /* The key must be above the last one. False: the block is full, which an empty one never is. */
 bool warm_builder_add(struct warm_builder *builder, const struct warm_entry *entry);
 size_t warm_builder_size(const struct warm_builder *builder);
+/* Sets the check of a sound block for this name, and returns it. */
+uint64_t warm_block_name(const MDB_val *name, const MDB_val *data);
 /* Writes the block, and begins the next one. Returns its check. */
 uint64_t warm_builder_end(struct warm_builder *builder, void *ret_bytes);
 

@@ -223,6 +223,10 @@ int warm_copy_next(struct warm_copy *copy, struct warm_copy_row *ret_row)
             return TIERS_NOT_FOUND;
         }
     }
+    if (rc == 0 && copy->table == WARM_COPY_DICTIONARIES && names_dictionaries(&key)) {
+        const struct warm_view *view = warm_read_view(copy->read);
+        rc = warm_dictionaries_get(view->txn, view->warm->meta, &data);
+    }
     if (rc != 0) {
         return warm_error(rc);
     }

@@ -90,9 +90,31 @@ int warm_dictionaries_load(struct warm_dictionaries *set, const MDB_val *row)
     return error;
 }
 
-int warm_dictionaries_put(const struct warm_dictionaries *set, MDB_txn *txn, MDB_dbi meta)
+static MDB_val key_of(bool is_twin)
 {
-    MDB_val key = warm_val(WARM_META_DICTIONARIES, strlen(WARM_META_DICTIONARIES));
+    const char *name = is_twin ? WARM_META_DICTIONARIES_TWIN : WARM_META_DICTIONARIES;
+    return warm_val(name, strlen(name));
+}
+
+int warm_dictionaries_get(MDB_txn *txn, MDB_dbi meta, MDB_val *ret_row)
+{
+    MDB_val key = key_of(false), twin_key = key_of(true), twin;
+    const int rc = mdb_get(txn, meta, &key, ret_row);
+    if (rc == 0 && !warm_dictionaries_intact(ret_row) &&
+        mdb_get(txn, meta, &twin_key, &twin) == 0) {
+        *ret_row = twin;
+    }
+    return rc;
+}
+
+bool warm_dictionaries_have_twin(MDB_txn *txn, MDB_dbi meta)
+{
+    MDB_val key = key_of(true), row;
+    return mdb_get(txn, meta, &key, &row) == 0;
+}
+
+static int copy_put(const struct warm_dictionaries *set, MDB_val key, MDB_txn *txn, MDB_dbi meta)
+{
     MDB_val row = {.mv_size = set->entries_bytes + CHECK_BYTES};
     int rc = mdb_put(txn, meta, &key, &row, MDB_RESERVE);
     if (rc == 0) {
@@ -104,4 +126,15 @@ int warm_dictionaries_put(const struct warm_dictionaries *set, MDB_txn *txn, MDB
                           CHECK_BYTES);
     }
     return rc;
+}
+
+int warm_dictionaries_put(const struct warm_dictionaries *set, bool with_twin, MDB_txn *txn,
+                          MDB_dbi meta)
+{
+    MDB_val twin_key = key_of(true);
+    int rc = copy_put(set, key_of(false), txn, meta);
+    if (rc == 0) {
+        rc = with_twin ? copy_put(set, twin_key, txn, meta) : mdb_del(txn, meta, &twin_key, NULL);
+    }
+    return rc == MDB_NOTFOUND ? 0 : rc;
 }

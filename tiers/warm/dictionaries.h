@@ -5,7 +5,7 @@
  * Each one takes 60 KiB of memory.
  *
  * The row has, for each dictionary, its size as a little-endian u32 and its bytes. The XXH3-64 of all
- * that follows.
+ * that follows. A second row may be its twin (warm/twins.h).
  */
 #ifndef TIERS_WARM_DICTIONARIES_H
 #define TIERS_WARM_DICTIONARIES_H
@@ -14,8 +14,9 @@
 
 #include <lmdb.h>
 
-#define WARM_META_DICTIONARIES "dictionaries"
-#define WARM_DICTIONARIES_MAX  16
+#define WARM_META_DICTIONARIES      "dictionaries"
+#define WARM_META_DICTIONARIES_TWIN WARM_META_DICTIONARIES "/twin"
+#define WARM_DICTIONARIES_MAX       16
 
 /* Zeroed means empty. */
 struct warm_dictionaries {
@@ -41,7 +42,11 @@ int warm_dictionaries_add(struct warm_dictionaries *set, struct cold_dictionary 
 int warm_dictionaries_load(struct warm_dictionaries *set, const MDB_val *row);
 /* Whether the row passes its check. */
 bool warm_dictionaries_intact(const MDB_val *row);
-/* Writes the row. Returns an error of LMDB. */
-int warm_dictionaries_put(const struct warm_dictionaries *set, MDB_txn *txn, MDB_dbi meta);
+/* The row, or its twin if only that is intact. Returns an error of LMDB. */
+int warm_dictionaries_get(MDB_txn *txn, MDB_dbi meta, MDB_val *ret_row);
+bool warm_dictionaries_have_twin(MDB_txn *txn, MDB_dbi meta);
+/* Writes the row, and writes or deletes its twin. Returns an error of LMDB. */
+int warm_dictionaries_put(const struct warm_dictionaries *set, bool with_twin, MDB_txn *txn,
+                          MDB_dbi meta);
 
 #endif

@@ -9,82 +9,113 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-static const char *path_of(const char *directory, char ret_path[WARM_PATH_BYTES])
+#define META_FILTERS "filters"
+
+static const char *path_of(const struct warm *warm, const struct warm_run *run,
+                           char ret_path[WARM_PATH_BYTES])
 {
-    snprintf(ret_path, WARM_PATH_BYTES, "%s/filters", directory);
+    const char *directory = "";
+    (void)mdb_env_get_path(warm->env, &directory); /* It fails only for NULL arguments */
+    snprintf(ret_path, WARM_PATH_BYTES, "%s/filter.%u", directory, run->id);
     return ret_path;
 }
 
-/* The totals have the sum of the checks of all blocks. So no other index has this seed. */
-static uint64_t check_of(const struct warm_runs *runs, size_t place,
-                         const struct warm_filter *filter, uint64_t n_words)
+static MDB_val words_of(const struct warm_filter *filter)
 {
-    const struct warm_run *run = &runs->runs[place];
-    const uint64_t facts[] = {XXH3_64bits(&runs->totals, sizeof(runs->totals)), runs->transaction,
-                              run->id, run->entries, run->weight};
-    return XXH3_64bits_withSeed((const void *)(uintptr_t)filter->words, n_words * sizeof(uint64_t),
-                                XXH3_64bits(facts, sizeof(facts)));
+    return warm_val((const void *)(uintptr_t)filter->words, filter->n_words * sizeof(uint64_t));
 }
 
-static bool run_save(const struct warm_runs *runs, size_t place, int fd)
+int warm_filter_files_name(const struct warm_view *view)
 {
-    const struct warm_filter *filter = runs->runs[place].filter;
-    const uint64_t n_words = runs->runs[place].is_filtered ? filter->n_words : 0;
-    const uint64_t check = check_of(runs, place, filter, n_words);
-    return file_write(fd, &n_words, sizeof(n_words), FILE_STREAM) == 0 &&
-           file_write(fd, (const void *)(uintptr_t)filter->words, n_words * sizeof(uint64_t),
-                      FILE_STREAM) == 0 &&
-           file_write(fd, &check, sizeof(check), FILE_STREAM) == 0;
+    struct warm_runs *runs = view->runs;
+    uint64_t numbers[WARM_RUNS_MAX] = {mdb_txn_id(view->txn)}, any = 0;
+    for (size_t i = 1; i < runs->n; i++) {
+        struct warm_run *run = &runs->runs[i];
+        if (run->file_check == 0 && run->is_filtered && !warm_runs_is_target(runs, i) &&
+            warm_is_alone(view->warm)) {
+            const MDB_val words = words_of(run->filter);
+            run->file_check = XXH3_64bits(words.mv_data, words.mv_size);
+        }
+        any |= numbers[i] = run->file_check;
+    }
+    if (any == 0) {
+        return 0;
+    }
+    unsigned char bytes[8 * (WARM_RUNS_MAX + 1)];
+    MDB_val key = warm_val(META_FILTERS, strlen(META_FILTERS));
+    MDB_val row = warm_val(bytes, 8 * (runs->n + 1));
+    warm_numbers_encode(&key, numbers, runs->n, bytes);
+    return mdb_put(view->txn, view->warm->meta, &key, &row, 0);
 }
 
-void warm_filter_file_save(const struct warm_runs *runs, const char *directory)
+/* Whether the run has a file that the list does not know. */
+static bool file_is_foreign(const struct warm_run *run, const struct warm_runs *runs)
+{
+    for (size_t i = 1; i < runs->n; i++) {
+        if (runs->runs[i].id == run->id && runs->runs[i].file_check == run->file_check) {
+            return false;
+        }
+    }
+    return run->file_check != 0;
+}
+
+void warm_filter_files_save(const struct warm *warm, const struct warm_runs *before)
 {
     char path[WARM_PATH_BYTES];
-    const int fd = runs->n > 1
-                       ? file_open(AT_FDCWD, path_of(directory, path),
-                                   O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, WARM_FILE_MODE)
-                       : -1;
-    for (size_t i = 1; fd >= 0 && i < runs->n && run_save(runs, i, fd); i++) {
+    for (size_t i = 1; i < before->n; i++) {
+        if (file_is_foreign(&before->runs[i], warm->runs)) {
+            (void)file_unlink(AT_FDCWD, path_of(warm, &before->runs[i], path));
+        }
     }
-    if (fd >= 0) {
-        (void)close(fd);
+    for (size_t i = 1; i < warm->runs->n; i++) {
+        const struct warm_run *run = &warm->runs->runs[i];
+        const int fd = file_is_foreign(run, before)
+                           ? file_open(AT_FDCWD, path_of(warm, run, path),
+                                       O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, WARM_FILE_MODE)
+                           : -1;
+        if (fd >= 0) {
+            const MDB_val words = words_of(run->filter);
+            (void)file_write(fd, words.mv_data, words.mv_size, 0);
+            (void)close(fd);
+        }
     }
 }
 
-static bool bytes_read(int fd, void *bytes, size_t n)
+static void run_load(struct warm_run *run, int fd, uint64_t check)
 {
-    return file_read(fd, bytes, n, FILE_STREAM) == (ssize_t)n;
-}
-
-static bool run_load(struct warm_runs *runs, size_t place, int fd, uint64_t file_bytes)
-{
-    struct warm_run *run = &runs->runs[place];
-    uint64_t n_words, check;
-    if (!bytes_read(fd, &n_words, sizeof(n_words)) || n_words > file_bytes / sizeof(uint64_t)) {
-        return false;
-    }
-    struct warm_filter *filter =
-        warm_filter_new(n_words > 0 ? (n_words - 1) * WARM_FILTER_KEYS_PER_WORD : 0);
-    const bool is_intact =
-        filter != NULL &&
-        bytes_read(fd, (void *)(uintptr_t)filter->words, n_words * sizeof(uint64_t)) &&
-        bytes_read(fd, &check, sizeof(check)) && check == check_of(runs, place, filter, n_words);
-    run->is_filtered = is_intact && n_words > 0;
-    warm_filter_release(run->is_filtered ? run->filter : filter);
-    run->filter = run->is_filtered ? filter : run->filter;
-    return is_intact;
-}
-
-void warm_filter_file_load(struct warm_runs *runs, const char *directory)
-{
-    char path[WARM_PATH_BYTES];
     struct stat status;
-    const int fd = runs->n > 1 ? file_open(AT_FDCWD, path_of(directory, path), O_RDONLY, 0) : -1;
-    if (fd < 0) {
+    const uint64_t n_words =
+        fstat(fd, &status) == 0 ? (uint64_t)status.st_size / sizeof(uint64_t) : 0;
+    struct warm_filter *filter =
+        n_words > 0 ? warm_filter_new((n_words - 1) * WARM_FILTER_KEYS_PER_WORD) : NULL;
+    if (filter == NULL) {
         return;
     }
-    const uint64_t bytes = fstat(fd, &status) == 0 ? (uint64_t)status.st_size : 0;
-    for (size_t i = 1; i < runs->n && run_load(runs, i, fd, bytes); i++) {
+    const MDB_val words = words_of(filter);
+    run->is_filtered = file_read(fd, words.mv_data, words.mv_size, 0) == (ssize_t)words.mv_size &&
+                       XXH3_64bits(words.mv_data, words.mv_size) == check;
+    warm_filter_release(run->is_filtered ? run->filter : filter);
+    if (run->is_filtered) {
+        run->filter = filter;
+        run->file_check = check;
     }
-    (void)close(fd);
+}
+
+void warm_filter_files_load(const struct warm *warm, MDB_txn *txn)
+{
+    struct warm_runs *runs = warm->runs;
+    uint64_t numbers[WARM_RUNS_MAX];
+    MDB_val key = warm_val(META_FILTERS, strlen(META_FILTERS)), row;
+    if (runs->n < 2 || mdb_get(txn, warm->meta, &key, &row) != 0 ||
+        warm_numbers_decode(&key, &row, numbers, runs->n) != 0 || numbers[0] != runs->transaction) {
+        return;
+    }
+    for (size_t i = 1; i < runs->n; i++) {
+        char path[WARM_PATH_BYTES];
+        const int fd = file_open(AT_FDCWD, path_of(warm, &runs->runs[i], path), O_RDONLY, 0);
+        if (fd >= 0) {
+            run_load(&runs->runs[i], fd, numbers[i]);
+            (void)close(fd);
+        }
+    }
 }

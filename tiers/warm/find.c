@@ -6,6 +6,7 @@
 #include "warm/item.h"
 #include "warm/leaves.h"
 #include "warm/private.h"
+#include "warm/twins.h"
 
 int warm_find_block(struct warm_view *view, bool behind, MDB_val *name, MDB_val *ret_data)
 {
@@ -53,7 +54,12 @@ static int run_find(struct warm_view *view, const struct warm_name *name,
         if (view->leaves != NULL) {
             leaves_use(view->leaves, view->runs->transaction, &data);
         }
-        error = warm_find_in_block(name, &block_name, &data, ret_entry, &is_in_gap);
+        MDB_val chosen = block_name;
+        if (warm_twin_is_possible(&chosen)) {
+            warm_twin_choose(view, name->bytes[1] == TIERS_SPACE_SYSTEM || view->passes_damage,
+                             &chosen, &data);
+        }
+        error = warm_find_in_block(name, &chosen, &data, ret_entry, &is_in_gap);
     } else {
         block_name = (MDB_val){0};
     }
@@ -98,6 +104,17 @@ int warm_value_row_decode(const MDB_val *row, struct warm_entry *ret_entry)
     return 0;
 }
 
+bool warm_value_row_holds(const MDB_val *row)
+{
+    struct warm_entry entry;
+    struct warm_item item;
+    if (warm_value_row_decode(row, &entry) != 0) {
+        return false;
+    }
+    const MDB_val key = warm_key_plain(&entry.key);
+    return warm_item_decode(&key, &entry.item, &item) == 0;
+}
+
 int warm_find_item(struct warm_view *view, const struct warm_entry *entry,
                    struct warm_item *ret_item)
 {
@@ -112,6 +129,9 @@ int warm_find_item(struct warm_view *view, const struct warm_entry *entry,
     const int rc = warm_table_get(view, WARM_TREE_VALUES, &entry->item, &row);
     if (rc != 0) {
         return rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
+    }
+    if (warm_key_space(&entry->key) == TIERS_SPACE_SYSTEM) {
+        warm_twin_choose_value(view, &entry->item, &row);
     }
     const int error = warm_value_row_decode(&row, &large);
     return error ? error : warm_item_decode(&key, &large.item, ret_item);

@@ -30,5 +30,7 @@ int warm_find_item(struct warm_view *view, const struct warm_entry *entry,
 
 /* Takes a row of the tree "values" apart. */
 int warm_value_row_decode(const MDB_val *row, struct warm_entry *ret_entry);
+/* Whether its item passes its check. */
+bool warm_value_row_holds(const MDB_val *row);
 
 #endif

@@ -15,6 +15,7 @@
 #include "warm/item.h"
 #include "warm/private.h"
 #include "warm/source.h"
+#include "warm/twins.h"
 
 #include <stdlib.h>
 
@@ -52,8 +53,10 @@ static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool 
                           source->entry.item.mv_size <= WARM_BLOCK_ITEM_BYTES_MAX;
     merge->at_fence = (merge->at_fence & ~(UINT64_C(1) << i)) | (uint64_t)is_fence << i;
     merge->bytes += number_most((uint64_t)(source->block.end - source->copy), WARM_BLOCK_BYTES_MAX);
-    return warm_row_delete(merge->write, WARM_TREE_BLOCKS, &source->block_name,
-                           source->block.check);
+    return warm_twin_is_possible(&source->block_name)
+               ? warm_twins_delete(merge->write, &source->block_name)
+               : warm_row_delete(merge->write, WARM_TREE_BLOCKS, &source->block_name,
+                                 source->block.check);
 }
 
 /* Takes the present entry out of its run. At the end of a block the source is done for now. */

@@ -17,7 +17,7 @@
 #define WARM_PATH_BYTES 4096
 
 /* The index has a higher format from its first item with claims on, from its first frame or
- * dictionary on, from its first long key on, once it may have runs, from its first kept version on, and from its first wide block on. Each format includes those below. An older program
+ * dictionary on, from its first long key on, once it may have runs, from its first kept version or twin on, and from its first wide block on. Each format includes those below. An older program
  * refuses it, instead of taking the item for damage. */
 #define WARM_FORMAT           2
 #define WARM_FORMAT_CLAIMS    3
@@ -67,6 +67,8 @@ struct warm {
     size_t n_frozen;              /* See warm_runs_freeze */
     struct warm_name major_hand;  /* The next key of the major merge */
     struct warm_name filter_hand; /* The last key of a filter that is being filled */
+    struct warm_name
+        twins_hand; /* The last block of warm_twins_step. Without a length, only its run */
     /* The mutex guards the following fields, which only the writer changes, the litter aside. They describe
      * the last committed transaction. */
     pthread_mutex_t mutex;
@@ -115,6 +117,12 @@ struct warm_write {
     enum warm_cause cause;
     bool disk_short; /* At the beginning. By the time of a failure, space may be free again */
 };
+
+/* See warm/twins.h. Earlier releases could not keep twins true, so it takes warm_wide_begin, too. */
+static inline bool warm_is_alone(const struct warm *warm)
+{
+    return warm->may_overwrite && warm->may_be_wide;
+}
 
 /* As warm_open, only for reading. It checks the structure of the whole file, but no block and no item. */
 int warm_open_damaged(const char *directory, struct warm **ret_warm, char *error_text,

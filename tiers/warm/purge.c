@@ -156,8 +156,8 @@ bool warm_dictionaries_may_have(struct warm_read *read, const struct key_ranges 
 {
     const struct warm_view *view = warm_read_view(read);
     struct warm_dictionaries set = {0};
-    MDB_val key = warm_val(WARM_META_DICTIONARIES, strlen(WARM_META_DICTIONARIES)), row;
-    const int rc = mdb_get(view->txn, view->warm->meta, &key, &row);
+    MDB_val row;
+    const int rc = warm_dictionaries_get(view->txn, view->warm->meta, &row);
     bool may_have = rc != 0 ? rc != MDB_NOTFOUND : warm_dictionaries_load(&set, &row) != 0;
     for (unsigned i = 0; i < set.n && !may_have; i++) {
         may_have = warm_origins_may_have(read, set.checksums[i], keys);

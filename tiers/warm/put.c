@@ -14,6 +14,7 @@
 #include "warm/item.h"
 #include "warm/private.h"
 #include "warm/spill.h"
+#include "warm/twins.h"
 
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -208,6 +209,9 @@ static int old_leave(struct warm_write *write, const struct old *old)
     warm_live_count(write, &old->entry, &old->item, -1);
     if (!old->entry.is_elsewhere) {
         return 0;
+    }
+    if (warm_key_space(&old->entry.key) == TIERS_SPACE_SYSTEM) {
+        return warm_twins_delete_value(write, warm_segment_id(&old->entry.item));
     }
     const MDB_val key = warm_val(memcpy(id, old->entry.item.mv_data, sizeof(id)), sizeof(id));
     return warm_row_delete(write, WARM_TREE_VALUES, &key, warm_segment_id(&key));

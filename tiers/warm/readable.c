@@ -139,9 +139,7 @@ static int holes_find(struct warm_readable *readable, size_t place)
 /* By its filter, which is from before the damage. That of a merge's target still grows, and each pass must agree. */
 static bool run_may_have(const struct warm_runs *runs, size_t place, const MDB_val *key)
 {
-    const bool is_target =
-        place + 1 < runs->n && runs->runs[place + 1].into == runs->runs[place].id;
-    return is_target || (warm_runs_select(runs, key) >> place & 1) != 0;
+    return warm_runs_is_target(runs, place) || (warm_runs_select(runs, key) >> place & 1) != 0;
 }
 
 /* Whether a hole in a newer run may hide a later version. */
@@ -391,6 +389,7 @@ int warm_readable_open(struct warm_copy *copy, const struct tiers_salvage_option
     readable->is_damaged = readable->view->warm->has_damaged_pages || readable->is_inexact;
     warm_copy_position(copy, &readable->position);
     int error = losses_report(readable);
+    readable->is_damaged |= readable->view->twins_differ;
     error = error                   ? error
             : readable->lacks_vital ? TIERS_CORRUPT
             : readable->is_damaged  ? 0

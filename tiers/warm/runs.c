@@ -68,7 +68,7 @@ void warm_runs_tidy(struct warm_runs *runs)
     /* From the newest on, since a run follows the one into which it is being merged. */
     for (size_t i = runs->n; i-- > 1;) {
         struct warm_run *run = &runs->runs[i];
-        if (run->entries == 0 && (i + 1 == runs->n || run[1].into != run->id)) {
+        if (run->entries == 0 && !warm_runs_is_target(runs, i)) {
             warm_filter_release(run->filter);
             memmove(run, run + 1, (--runs->n - i) * sizeof(*run));
         }

@@ -28,6 +28,7 @@ struct warm_run {
     uint64_t entries;
     uint64_t weight;            /* See warm_entry_weight */
     struct warm_filter *filter; /* NULL for the base */
+    uint64_t file_check;        /* See warm/filter_file.h */
 };
 
 struct warm_totals {
@@ -52,6 +53,12 @@ struct warm_runs {
 /* A copy of `runs`, or an empty list for NULL. NULL: out of memory. */
 struct warm_runs *warm_runs_copy(const struct warm_runs *runs);
 void warm_runs_release(struct warm_runs *runs); /* NULL is ignored */
+
+/* Whether a minor merge still adds keys to the run at this place. */
+static inline bool warm_runs_is_target(const struct warm_runs *runs, size_t place)
+{
+    return place + 1 < runs->n && runs->runs[place + 1].into == runs->runs[place].id;
+}
 
 /* An id that no run has. */
 uint8_t warm_runs_id_free(const struct warm_runs *runs);

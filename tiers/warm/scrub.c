@@ -15,6 +15,7 @@
 #include "warm/pages.h"
 #include "warm/private.h"
 #include "warm/slack.h"
+#include "warm/twins.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -54,8 +55,10 @@ struct warm_scrub {
     warm_scrub_hidden hidden;   /* May be NULL */
     void *context;
     bool endures, has_endured; /* The second: in this pass, so that it has no sum */
-    unsigned char run;         /* Of the block that is being checked */
-    struct warm_name passed;   /* The name of the last sound block */
+    bool lacks_rows;           /* It has endured damage in the tree "values" */
+    uint64_t n_items_damaged;
+    unsigned char run;       /* Of the block that is being checked */
+    struct warm_name passed; /* The name of the last sound block */
 
     unsigned tree;                           /* The current tree */
     unsigned char hand[TIERS_KEY_BYTES_MAX]; /* The hand: the last key that was checked */
@@ -278,12 +281,31 @@ static void hidden_tell(const struct warm_scrub *scrub, const MDB_val *after, co
     }
 }
 
+/* Whether the look-up of a key with its space meets damage. It does not if a newer run or a twin answers. */
+static bool lookup_fails(const struct warm_scrub *scrub, const MDB_val *key)
+{
+    const MDB_val plain = warm_key_plain(key);
+    struct warm_read *read = NULL;
+    struct warm_item item;
+    if (plain.mv_size > TIERS_LONG_KEY_BYTES_MAX || warm_read_open(scrub->warm, &read) != 0) {
+        return true;
+    }
+    const bool fails =
+        warm_read_begin(read) != 0 ||
+        warm_get(read, warm_key_space(key), plain.mv_data, plain.mv_size, &item) == TIERS_CORRUPT;
+    warm_read_close(read);
+    return fails;
+}
+
 /* A block has the keys of its run behind the block before it, up to its name. */
 static void block_hidden_tell(const struct warm_scrub *scrub, const MDB_val *name)
 {
     const unsigned char *bytes = name->mv_data, *passed = scrub->passed.bytes;
     const bool is_first = scrub->passed.len == 0 || passed[0] != bytes[0];
-    if (name->mv_size > 2 && (is_first || passed[1] == TIERS_SPACE_USER)) {
+    const MDB_val key = warm_key_plain(name);
+    if (name->mv_size > 2 && bytes[0] < WARM_TWIN_RUN &&
+        (is_first || passed[1] == TIERS_SPACE_USER) &&
+        (!warm_twin_is_possible(name) || lookup_fails(scrub, &key))) {
         const MDB_val after = warm_val(passed + 2, is_first ? 0 : scrub->passed.len - 2),
                       last =
                           warm_val(bytes + 2, bytes[1] == TIERS_SPACE_USER ? name->mv_size - 2 : 0);
@@ -297,6 +319,7 @@ static int damage_pass(struct warm_scrub *scrub, int error)
     if (!scrub->endures || scrub->tree < VALUES || error != TIERS_CORRUPT) {
         return error;
     }
+    scrub->lacks_rows |= scrub->tree == VALUES;
     scrub->has_endured = scrub->piece.index_damaged = true;
     return 0;
 }
@@ -324,9 +347,7 @@ static int item_check(struct warm_scrub *scrub, uint64_t number, enum tiers_spac
     struct warm_item item;
     /* No check covers the space in a row of the tree "values". */
     if (warm_item_decode(key, data, &item) != 0 || (space == WARM_SPACE_KEPT && item.until == 0)) {
-        if (scrub->hidden != NULL && space == TIERS_SPACE_USER && !is_garbage(scrub, space, key)) {
-            hidden_tell(scrub, NULL, key);
-        }
+        scrub->n_items_damaged++;
         return damage_pass(
             scrub, warm_pages_damaged(&scrub->pages, number, "has an item that fails its check"));
     }
@@ -364,10 +385,19 @@ static int entry_check(struct warm_scrub *scrub, uint64_t number, const struct w
 {
     const MDB_val key = warm_key_plain(&entry->key);
     uint64_t digest = 0;
-    return entry->is_elsewhere || entry->item.mv_size == 0
-               ? 0
-               : item_check(scrub, number, warm_key_space(&entry->key), &key, &entry->item,
-                            &digest);
+    const uint64_t n_before = scrub->n_items_damaged;
+    const int error =
+        entry->is_elsewhere || entry->item.mv_size == 0
+            ? 0
+            : item_check(scrub, number, warm_key_space(&entry->key), &key, &entry->item, &digest);
+    /* A damaged row in "values" may not tell its key, but the block that refers to it does. */
+    if (scrub->hidden != NULL && scrub->tree == BLOCKS &&
+        warm_key_space(&entry->key) == TIERS_SPACE_USER &&
+        (entry->is_elsewhere ? scrub->lacks_rows : scrub->n_items_damaged > n_before) &&
+        lookup_fails(scrub, &entry->key)) {
+        hidden_tell(scrub, NULL, &key);
+    }
+    return error;
 }
 
 static int scrubbed_block_check(struct warm_scrub *scrub, uint64_t number, const MDB_val *name,
@@ -378,7 +408,7 @@ static int scrubbed_block_check(struct warm_scrub *scrub, uint64_t number, const
     struct warm_entry entry;
     bool is_intact = warm_block_open(name, data, &block) == 0;
     int error = 0;
-    scrub->run = is_intact ? *(const unsigned char *)name->mv_data : 0;
+    scrub->run = is_intact ? *(const unsigned char *)name->mv_data % WARM_TWIN_RUN : 0;
     while (error == 0 && is_intact && !warm_block_is_at_end(&block)) {
         is_intact = warm_block_next(&block, &last, &entry) == 0;
         error = is_intact ? entry_check(scrub, number, &entry) : 0;
@@ -402,7 +432,9 @@ static int scrubbed_value_check(struct warm_scrub *scrub, uint64_t number, const
 {
     struct warm_entry entry;
     if (key->mv_size != WARM_VALUE_KEY_BYTES || warm_value_row_decode(data, &entry) != 0) {
-        return warm_pages_damaged(&scrub->pages, number, "has a row that fails its check");
+        const int error =
+            warm_pages_damaged(&scrub->pages, number, "has a row that fails its check");
+        return key->mv_size == WARM_VALUE_KEY_BYTES ? damage_pass(scrub, error) : error;
     }
     *sum += warm_segment_id(key);
     return entry_check(scrub, number, &entry);
@@ -448,8 +480,8 @@ static int scrubbed_content_check(struct warm_scrub *scrub, uint64_t number, con
         if (warm_long_is_row(key)) {
             return scrubbed_long_row_check(scrub, number, key, data, sum);
         }
-        if (key->mv_size == strlen(WARM_META_DICTIONARIES) &&
-            memcmp(key->mv_data, WARM_META_DICTIONARIES, key->mv_size) == 0 &&
+        if (key->mv_size >= strlen(WARM_META_DICTIONARIES) &&
+            memcmp(key->mv_data, WARM_META_DICTIONARIES, strlen(WARM_META_DICTIONARIES)) == 0 &&
             !warm_dictionaries_intact(data)) {
             scrub->piece.dictionaries_damaged = true;
             scrub->warm->dictionaries_due = true;
@@ -492,12 +524,16 @@ static int elsewhere_read(struct warm_scrub *scrub, uint64_t number, const struc
     if (error == 0) {
         error = warm_page_read(pages, first, PAGE_OVERFLOW, scrub->value);
     }
-    /* A zeroed sector takes the header with the block. Nobody deletes a block that fails its check. */
-    if (error == TIERS_CORRUPT && scrub->endures && scrub->tree == BLOCKS && n == 1 &&
+    /* A zeroed sector takes the header with the row. Nobody deletes a row that fails its check. */
+    if (error == TIERS_CORRUPT && scrub->endures && scrub->tree >= VALUES &&
         !warm_long_is_row(&node->key)) {
         struct warm_block block;
+        memset(scrub->value + page_bytes, 0, (n - 1) * page_bytes);
         *ret_data = warm_val(scrub->value + PAGE_HEADER_BYTES, node->data_len);
-        return warm_block_open(&node->key, ret_data, &block) != 0 ? 0 : error;
+        return (scrub->tree == VALUES ? warm_value_row_holds(ret_data)
+                                      : warm_block_open(&node->key, ret_data, &block) == 0)
+                   ? error
+                   : 0;
     }
     if (error) {
         return error;

@@ -6,6 +6,7 @@
 
 #include "warm/gaps.h"
 #include "warm/private.h"
+#include "warm/twins.h"
 
 #include <sys/mman.h>
 
@@ -66,10 +67,17 @@ static int block_enter(struct warm_source *source, struct warm_view *view, bool 
     if (++source->blocks >= source->blocks_fetched && !atomic_load(&view->warm->is_cached)) {
         blocks_fetch(source, view);
     }
+    MDB_val chosen = source->block_name;
+    if (warm_twin_is_possible(&chosen)) {
+        warm_twin_choose(view,
+                         warm_key_space(&key) == TIERS_SPACE_SYSTEM || source->copy != NULL ||
+                             view->passes_damage,
+                         &chosen, &data);
+    }
     if (source->copy != NULL && data.mv_size <= WARM_WIDE_BYTES_MAX) {
         data.mv_data = memcpy(source->copy, data.mv_data, data.mv_size);
     }
-    error = warm_block_open(&source->block_name, &data, &source->block);
+    error = warm_block_open(&chosen, &data, &source->block);
     if (error == 0 && !warm_block_spans(&source->block, &source->block_name, &key)) {
         error = warm_gap_check(view, &from, behind, &source->block_name);
     }

@@ -23,6 +23,7 @@ struct warm_view {
     struct warm_leaves *leaves;      /* NULL: none were read */
     /* See warm/gaps.h. For warm/readable.h, which counts the entries of each run instead. Look-ups pass damaged blocks. */
     bool passes_damage;
+    bool twins_differ; /* Some row that it has read is unlike its twin (warm/twins.h) */
     uint64_t leaves_checked[WARM_LEAVES_CHECKED]; /* Hashes of two leaves and the transaction */
 };
 

@@ -17,6 +17,7 @@
 #include "warm/layout.h"
 #include "warm/merge.h"
 #include "warm/private.h"
+#include "warm/scrub.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -529,9 +530,8 @@ static int dictionaries_load(struct warm *warm, MDB_txn *txn)
     if (warm->format < WARM_FORMAT_FRAMES) {
         return 0;
     }
-    MDB_val key = warm_val(WARM_META_DICTIONARIES, strlen(WARM_META_DICTIONARIES));
     MDB_val row;
-    int rc = mdb_get(txn, warm->meta, &key, &row);
+    const int rc = warm_dictionaries_get(txn, warm->meta, &row);
     if (rc != 0) {
         return rc == MDB_NOTFOUND ? TIERS_CORRUPT : warm_error(rc);
     }
@@ -565,6 +565,7 @@ static int contents_load(struct warm *warm, const char *directory, char *error_t
     }
     if (error == 0) {
         warm->runs->transaction = mdb_txn_id(txn) - !made; /* LMDB counts none without a change */
+        warm_filter_files_load(warm, txn);
         error = warm_error(mdb_txn_commit(txn));
         txn = NULL;
     }
@@ -613,6 +614,21 @@ static int items_load(struct warm *warm, const char *directory, char *error_text
     return error;
 }
 
+/* Nobody frees a row that fails its check. But a sound one would be freed by the damaged header of its page. The
+ * scrubber tells the two apart. */
+static int pages_endure(struct warm *warm)
+{
+    struct warm_scrub *scrub = NULL;
+    struct warm_scrub_piece piece = {0};
+    int error = warm_scrub_open(warm, &scrub);
+    if (error == 0) {
+        warm_scrub_endure(scrub, NULL);
+        error = warm_scrub_step(scrub, UINT64_MAX, &piece);
+        warm_scrub_close(scrub);
+    }
+    return error != TIERS_NOT_FOUND ? error : piece.index_damaged ? 0 : TIERS_CORRUPT;
+}
+
 enum opening { OPEN_SOUND, OPEN_ENDURED, OPEN_UNREAD };
 
 static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
@@ -646,15 +662,13 @@ static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_
     if (error == 0) {
         error = contents_load(warm, directory, error_text, error_text_size);
     }
-    if (error == 0) {
-        warm_filter_file_load(warm->runs, directory);
-    }
     if (error == 0 && opening != OPEN_UNREAD) {
         error = items_load(warm, directory, error_text, error_text_size);
-        /* A merge leaves a block that fails its check, but would free a sound one by its damaged header. */
         if (opening == OPEN_ENDURED && (error == 0 || error == TIERS_CORRUPT)) {
             warm->adds_up = true;
-            error = error != 0 && warm->runs->totals.rows == 0 ? 0 : TIERS_CORRUPT;
+            error = warm->runs->totals.rows > 0 ? TIERS_CORRUPT
+                    : warm->has_damaged_pages   ? pages_endure(warm)
+                                                : 0;
         }
     }
     if (error == 0) {
@@ -726,11 +740,6 @@ bool warm_checked(const struct warm *warm)
 
 void warm_close(struct warm *warm)
 {
-    const char *directory;
-    /* An earlier release would not remove the file with the index. */
-    if (warm->commits > 0 && warm->may_be_wide && mdb_env_get_path(warm->env, &directory) == 0) {
-        warm_filter_file_save(warm->runs, directory);
-    }
     if (warm->env != NULL) {
         mdb_env_close(warm->env);
     }

@@ -8,6 +8,7 @@
 #include "warm/private.h"
 
 #include "base/file.h"
+#include "warm/filter_file.h"
 #include "warm/merge.h"
 #include "warm/scrub.h"
 #include "warm/spill.h"
@@ -174,7 +175,9 @@ static int meta_rows_put(struct warm_write *write)
     bool is_new = write->format != warm->format;
     int rc = is_new ? warm_format_put(warm, txn, write->format) : 0;
     if (rc == 0 && write->format >= WARM_FORMAT_FRAMES && (is_new || warm->dictionaries_due)) {
-        rc = warm_dictionaries_put(&warm->dictionaries, txn, warm->meta);
+        rc = warm_dictionaries_put(&warm->dictionaries,
+                                   warm_is_alone(warm) && write->format >= WARM_FORMAT_KEPT, txn,
+                                   warm->meta);
     }
     if (rc == 0 && write->format == WARM_FORMAT_LONG_KEYS) {
         rc = warm_long_count_put(warm, txn, write->view.runs->totals.long_keys);
@@ -190,6 +193,7 @@ static int meta_rows_put(struct warm_write *write)
     if (rc == 0 && write->format >= WARM_FORMAT_RUNS) {
         warm_runs_tidy(write->view.runs);
         rc = warm_runs_put(write->view.runs, txn, warm->meta);
+        rc = rc != 0 ? rc : warm_filter_files_name(&write->view);
     }
     write->usage.sums = write->census.sums;
     return warm_write_error(write, rc != 0 ? rc : warm_census_put(&write->census, txn, warm->meta));
@@ -233,6 +237,7 @@ int warm_write_commit(struct warm_write *write)
         warm->dictionaries_due = false;
         atomic_fetch_add(&warm->commits, 1);
         warm_written_count(write, used_bytes);
+        warm_filter_files_save(warm, write->view.runs);
         if (warm->scrub != NULL) {
             warm_scrub_adjust(warm->scrub, write->passed_sum);
         }

@@ -1,0 +1,278 @@
+/* See warm/twins.h. */
+#include "warm/twins.h"
+
+#include "base/number.h"
+#include "record/record.h"
+#include "warm/find.h"
+#include "warm/item.h"
+#include "warm/private.h"
+
+#include <stdlib.h>
+
+#define TWIN_VALUE (UINT64_C(1) << 63)
+
+_Static_assert(WARM_RUNS_MAX < WARM_TWIN_RUN, "no run has the id of a twin");
+
+static MDB_val name_copy(const MDB_val *name, unsigned run_added, struct warm_name *room)
+{
+    room->len = number_least(name->mv_size, sizeof(room->bytes));
+    memcpy(room->bytes, name->mv_data, room->len);
+    room->bytes[0] = (unsigned char)(room->bytes[0] + run_added);
+    return warm_val(room->bytes, room->len);
+}
+
+static MDB_val value_key(uint64_t id, unsigned char room[WARM_VALUE_KEY_BYTES])
+{
+    warm_segment_key(id, room);
+    return warm_val(room, WARM_VALUE_KEY_BYTES);
+}
+
+/* ---- Reading ---- */
+
+/* Values of system keys are never compressed. */
+static bool entry_is_sound(const struct warm_entry *entry)
+{
+    const MDB_val key = warm_key_plain(&entry->key);
+    struct warm_item item;
+    return warm_item_decode(&key, &entry->item, &item) == 0 &&
+           (warm_key_space(&entry->key) != TIERS_SPACE_SYSTEM || item.value == NULL ||
+            record_digest(TIERS_SPACE_SYSTEM, key.mv_data, key.mv_size, item.value, item.value_len,
+                          &item.meta, &item.claims) == item.digest);
+}
+
+static size_t faults_count(struct warm_block block)
+{
+    struct warm_name name;
+    struct warm_entry entry;
+    size_t n = 0;
+    while (!warm_block_is_at_end(&block) && warm_block_next(&block, &name, &entry) == 0) {
+        n += !entry.is_elsewhere && entry.item.mv_size > 0 && !entry_is_sound(&entry);
+    }
+    return n;
+}
+
+static bool items_equal(const struct warm_block *a, const struct warm_block *b)
+{
+    return key_compare(a->item, (size_t)(a->end - a->item), b->item, (size_t)(b->end - b->item)) ==
+           0;
+}
+
+void warm_twin_choose(struct warm_view *view, bool needs_items, MDB_val *name, MDB_val *data)
+{
+    struct warm_block block, twin;
+    struct warm_name room;
+    if (!needs_items && warm_block_open(name, data, &block) == 0) {
+        return;
+    }
+    const MDB_val wanted = name_copy(name, WARM_TWIN_RUN, &room);
+    MDB_val twin_name = wanted, twin_data;
+    if (warm_find_block(view, false, &twin_name, &twin_data) != 0 ||
+        warm_val_compare(&twin_name, &wanted) != 0) {
+        return;
+    }
+    const bool opens = warm_block_open(name, data, &block) == 0;
+    const bool twin_opens = warm_block_open(&twin_name, &twin_data, &twin) == 0;
+    if (opens && twin_opens && items_equal(&block, &twin)) {
+        return;
+    }
+    view->twins_differ = true;
+    if (twin_opens && (!opens || faults_count(twin) < faults_count(block))) {
+        *name = twin_name;
+        *data = twin_data;
+    }
+}
+
+void warm_twin_choose_value(struct warm_view *view, const MDB_val *id, MDB_val *row)
+{
+    unsigned char room[WARM_VALUE_KEY_BYTES];
+    const MDB_val key = value_key(warm_segment_id(id) | TWIN_VALUE, room);
+    MDB_val twin;
+    struct warm_entry entry;
+    if (warm_table_get(view, WARM_TREE_VALUES, &key, &twin) == 0 &&
+        warm_val_compare(row, &twin) != 0) {
+        view->twins_differ = true;
+        *row = warm_value_row_decode(&twin, &entry) == 0 && entry_is_sound(&entry) ? twin : *row;
+    }
+}
+
+/* ---- Writing ---- */
+
+/* A put may move any row. So this makes a copy, which the caller frees. */
+static int row_copy(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
+                    MDB_val *ret_copy)
+{
+    MDB_val row;
+    const int rc = warm_table_get(&write->view, tree, key, &row);
+    void *bytes = rc == 0 ? malloc(row.mv_size) : NULL;
+    if (bytes == NULL) {
+        return rc != 0 ? warm_error(rc) : TIERS_NO_MEMORY;
+    }
+    *ret_copy = warm_val(memcpy(bytes, row.mv_data, row.mv_size), row.mv_size);
+    return 0;
+}
+
+static bool row_is_absent(struct warm_write *write, enum warm_tree tree, const MDB_val *key)
+{
+    MDB_val row;
+    return warm_table_get(&write->view, tree, key, &row) == MDB_NOTFOUND;
+}
+
+static int twin_put(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
+                    const MDB_val *copy, uint64_t part)
+{
+    MDB_val row = {.mv_size = copy->mv_size};
+    const int rc = warm_table_reserve(&write->view, tree, key, &row);
+    if (rc == 0) {
+        memcpy(row.mv_data, copy->mv_data, copy->mv_size);
+        write->changed_bytes += number_most(row.mv_size, WARM_BLOCK_BYTES_MAX);
+        write->format = number_most(write->format, WARM_FORMAT_KEPT);
+        warm_sum_add(write, tree, key, part);
+    }
+    return warm_write_error(write, rc);
+}
+
+static int value_twin_add(struct warm_write *write, const MDB_val *id)
+{
+    unsigned char room[WARM_VALUE_KEY_BYTES];
+    const MDB_val key = value_key(warm_segment_id(id) | TWIN_VALUE, room);
+    MDB_val copy = {0};
+    /* The row of an entry that is garbage has gone. */
+    if (!row_is_absent(write, WARM_TREE_VALUES, &key) ||
+        row_is_absent(write, WARM_TREE_VALUES, id)) {
+        return 0;
+    }
+    int error = row_copy(write, WARM_TREE_VALUES, id, &copy);
+    error = error ? error : twin_put(write, WARM_TREE_VALUES, &key, &copy, warm_segment_id(&key));
+    free(copy.mv_data);
+    return error;
+}
+
+static bool twin_is_wanted(struct warm_view *view, const MDB_val *name)
+{
+    const MDB_val key = warm_key_plain(name);
+    MDB_val first = warm_val(name->mv_data, 2), data;
+    return warm_key_space(&key) == TIERS_SPACE_SYSTEM ||
+           (warm_find_block(view, false, &first, &data) == 0 &&
+            warm_val_compare(&first, name) == 0);
+}
+
+int warm_twins_add(struct warm_write *write, const MDB_val *name)
+{
+    struct warm *warm = write->view.warm;
+    struct warm_name room;
+    struct warm_block block = {0};
+    struct warm_entry entry;
+    MDB_val copy = {0};
+    if (!warm_is_alone(warm)) {
+        warm->twins_hand.bytes[0] = warm->twins_hand.len = 0;
+        return 0;
+    }
+    const MDB_val twin_name = name_copy(name, WARM_TWIN_RUN, &room);
+    if (!twin_is_wanted(&write->view, name) ||
+        !row_is_absent(write, WARM_TREE_BLOCKS, &twin_name)) {
+        return 0;
+    }
+    int error = row_copy(write, WARM_TREE_BLOCKS, name, &copy);
+    if (error == 0 && warm_block_open(name, &copy, &block) == 0) {
+        const uint64_t check = warm_block_name(&twin_name, &copy);
+        error = twin_put(write, WARM_TREE_BLOCKS, &twin_name, &copy, check);
+    }
+    while (error == 0 && !warm_block_is_at_end(&block) &&
+           (error = warm_block_next(&block, &room, &entry)) == 0) {
+        if (entry.is_elsewhere && warm_key_space(&entry.key) == TIERS_SPACE_SYSTEM) {
+            error = value_twin_add(write, &entry.item);
+        }
+    }
+    free(copy.mv_data);
+    return error;
+}
+
+static int block_delete(struct warm_write *write, const MDB_val *name)
+{
+    struct warm_block block;
+    MDB_val data;
+    int error = warm_error(warm_table_get(&write->view, WARM_TREE_BLOCKS, name, &data));
+    error = error ? error : warm_block_open(name, &data, &block);
+    return error ? error : warm_row_delete(write, WARM_TREE_BLOCKS, name, block.check);
+}
+
+int warm_twins_delete(struct warm_write *write, const MDB_val *name)
+{
+    struct warm_name room;
+    const MDB_val twin_name = name_copy(name, WARM_TWIN_RUN, &room);
+    int error = block_delete(write, name);
+    if (error == 0 && !row_is_absent(write, WARM_TREE_BLOCKS, &twin_name)) {
+        error = block_delete(write, &twin_name);
+    }
+    return error == TIERS_NOT_FOUND ? TIERS_CORRUPT : error;
+}
+
+static int value_delete(struct warm_write *write, uint64_t id)
+{
+    unsigned char room[WARM_VALUE_KEY_BYTES];
+    const MDB_val key = value_key(id, room);
+    MDB_val row;
+    const int error = warm_error(warm_table_get(&write->view, WARM_TREE_VALUES, &key, &row));
+    if (error || !warm_value_row_holds(&row)) {
+        return error == TIERS_NOT_FOUND ? 0 : error;
+    }
+    return warm_row_delete(write, WARM_TREE_VALUES, &key, id);
+}
+
+int warm_twins_delete_value(struct warm_write *write, uint64_t id)
+{
+    const int error = value_delete(write, id);
+    return error ? error : value_delete(write, id | TWIN_VALUE);
+}
+
+/* ---- The pass ---- */
+
+bool warm_twins_due(const struct warm *warm)
+{
+    return warm->twins_hand.bytes[0] <= WARM_RUNS_MAX && warm->runs->n > 0 && warm_is_alone(warm);
+}
+
+/* Goes to the next block of the hand's run that should have a twin, or else to the next run. */
+static int hand_move(struct warm_write *write, struct warm_name *hand)
+{
+    if (hand->len == 0) {
+        warm_name_set(hand, TIERS_SPACE_SYSTEM, NULL, 0);
+    }
+    MDB_val name = warm_val(hand->bytes, hand->len), data;
+    if (hand->bytes[1] != TIERS_SPACE_SYSTEM ||
+        warm_find_block(&write->view, true, &name, &data) != 0) {
+        hand->bytes[0]++;
+        hand->len = 0;
+        return 0;
+    }
+    name = name_copy(&name, 0, hand);
+    return warm_twins_add(write, &name);
+}
+
+int warm_twins_step(struct warm *warm, uint64_t bytes)
+{
+    struct warm_write *write = NULL;
+    struct warm_name hand = warm->twins_hand;
+    int error = warm_transaction_begin(warm, &write);
+    if (error) {
+        return error;
+    }
+    warm->dictionaries_due |=
+        warm->dictionaries.n > 0 && !warm_dictionaries_have_twin(write->view.txn, warm->meta);
+    for (size_t n = 0; error == 0 && hand.bytes[0] <= WARM_RUNS_MAX &&
+                       n * WARM_BLOCK_BYTES_MAX + write->changed_bytes < bytes;
+         n++) {
+        error = hand_move(write, &hand);
+    }
+    if (error || (write->changed_bytes == 0 && !warm->dictionaries_due)) {
+        warm_write_abort(write);
+    } else {
+        error = warm_write_commit(write);
+    }
+    if (error == TIERS_CORRUPT) {
+        warm->twins_hand.bytes[0] = WARM_TWIN_RUN;
+    } else if (error == 0 && warm_is_alone(warm)) {
+        warm->twins_hand = hand;
+    }
+    return error;
+}
