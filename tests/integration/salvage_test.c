@@ -323,6 +323,54 @@ static void a_lease_ends_without_its_damaged_record(void **state)
     cluster_stop(cluster);
 }
 
+/* The test cannot tell the record from its twin. So one node has damage in the first, and one in the second. */
+static void a_damaged_record_is_repaired_from_its_twin(void **state)
+{
+    (void)state;
+    for (int copy = 0; copy < 2; copy++) {
+        struct cluster *cluster =
+            cluster_start(1, (const char *const[]){"--flush-interval=1m", NULL});
+        size_t size;
+        expect(NODE(cluster, 0), "PUT /rules/few {'prefix':'of-the-rule/','keys':1}", 200, "");
+        cluster_node_stop(cluster, 0);
+        glob_t files = damage_files(damage_node_of(cluster, 0), DAMAGE_WARM);
+        char *image = whole_file_read(files.gl_pathv[0], &size), *at = image;
+        for (int i = 0; i <= copy; i++) {
+            at = memmem(at + 1, size - (size_t)(at + 1 - image), "of-the-rule/", 12);
+            assert_non_null(at);
+        }
+        assert_int_equal(damage_place(files.gl_pathv[0], (size_t)(at - image), DAMAGE_FLIP), 1);
+        free(image);
+        globfree(&files);
+        cluster_node_run(cluster, 0);
+        expect(NODE(cluster, 0), "GET /rules/few", 200, "{'prefix':'of-the-rule/'}");
+        cluster_wait_logged(cluster, 0, "values_repaired", 1);
+        TIERKV(0, "revision", cluster, "backup", file);
+        cluster_stop(cluster);
+    }
+}
+
+static void a_large_value_without_its_first_sector_fails_only_its_key(void **state)
+{
+    struct cluster *cluster = cluster_start(1, flags);
+    char large[30 * VALUE_BYTES + 1];
+    (void)state;
+    for (size_t i = 0; i < 30; i++) {
+        memcpy(large + i * VALUE_BYTES, value_of((int)i), VALUE_BYTES + 1);
+    }
+    expect(NODE(cluster, 0), "PUT /key/large %s", 200, "", large);
+    cluster_node_stop(cluster, 0);
+    harm(cluster, large, VALUE_BYTES, 0, DAMAGE_ZERO);
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "GET /key/large", 500, "");
+    eventually(NODE(cluster, 0), "GET /status", 200, "{'damage':{'hidden':[{'key':'large'}]}}");
+    expect(NODE(cluster, 0), "PUT /key/large new", 200, "");
+    cluster_node_stop(cluster, 0);
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "GET /key/large?raw", 200, "=new");
+    cluster_stop(cluster);
+}
+
 static void later_damage_is_named_too(void **state)
 {
     struct cluster *cluster = filled();
@@ -368,6 +416,8 @@ int main(void)
         TEST(damaged_records_are_named_and_given_up),
         TEST(a_damaged_key_of_a_lease_leads_to_the_salvage),
         TEST(a_lease_ends_without_its_damaged_record),
+        TEST(a_damaged_record_is_repaired_from_its_twin),
+        TEST(a_large_value_without_its_first_sector_fails_only_its_key),
         TEST(later_damage_is_named_too),
         TEST(root_replaces_a_lost_administrator),
     };

@@ -4,6 +4,7 @@
 #include "warm/block.h"
 #include "warm/pages.h"
 #include "warm/private.h"
+#include "warm/twins.h"
 
 #include <stdlib.h>
 
@@ -147,7 +148,7 @@ bool warm_gap_name_holds(const MDB_val *name, const MDB_val *data)
 }
 
 /* *doubts asks for the check of the pages. */
-static int name_check(const struct warm_gap_row *row, bool *doubts)
+static int name_check(struct warm_view *view, const struct warm_gap_row *row, bool *doubts)
 {
     struct warm_block block;
     struct warm_long_leaf leaf;
@@ -158,7 +159,9 @@ static int name_check(const struct warm_gap_row *row, bool *doubts)
         return 0;
     }
     *doubts = true;
-    return warm_gap_name_holds(&row->name, &row->data) ? 0 : TIERS_CORRUPT;
+    return warm_gap_name_holds(&row->name, &row->data) || warm_twin_exists(view, &row->name)
+               ? 0
+               : TIERS_CORRUPT;
 }
 
 /* The cursor is at `before`, if that is there. A damaged offset in a leaf shows another of its rows, which is then
@@ -210,10 +213,10 @@ static int rows_check(struct warm_view *view, const MDB_val *from, bool behind,
     }
     error = error ? error : order_check(view->cursors[WARM_TREE_BLOCKS], &gap.before, &gap.after);
     if (error == 0 && is_there(&gap.before)) {
-        error = name_check(&gap.before, &doubts);
+        error = name_check(view, &gap.before, &doubts);
     }
     if (error == 0 && is_there(&gap.after) && gap.after.name.mv_data != found->mv_data) {
-        error = name_check(&gap.after, &doubts);
+        error = name_check(view, &gap.after, &doubts);
     }
     if (error) {
         return error;

@@ -13,11 +13,11 @@
 
 _Static_assert(WARM_RUNS_MAX < WARM_TWIN_RUN, "no run has the id of a twin");
 
-static MDB_val name_copy(const MDB_val *name, unsigned run_added, struct warm_name *room)
+static MDB_val name_copy(const MDB_val *name, unsigned run_flipped, struct warm_name *room)
 {
     room->len = number_least(name->mv_size, sizeof(room->bytes));
     memcpy(room->bytes, name->mv_data, room->len);
-    room->bytes[0] = (unsigned char)(room->bytes[0] + run_added);
+    room->bytes[0] = (unsigned char)(room->bytes[0] ^ run_flipped);
     return warm_val(room->bytes, room->len);
 }
 
@@ -93,6 +93,13 @@ void warm_twin_choose_value(struct warm_view *view, const MDB_val *id, MDB_val *
         view->twins_differ = true;
         *row = warm_value_row_decode(&twin, &entry) == 0 && entry_is_sound(&entry) ? twin : *row;
     }
+}
+
+bool warm_twin_exists(struct warm_view *view, const MDB_val *name)
+{
+    struct warm_name room;
+    MDB_val other = name_copy(name, WARM_TWIN_RUN, &room), data;
+    return warm_table_get(view, WARM_TREE_BLOCKS, &other, &data) == 0;
 }
 
 /* ---- Writing ---- */

@@ -26,6 +26,8 @@ static inline bool warm_twin_is_possible(const MDB_val *name)
 void warm_twin_choose(struct warm_view *view, bool needs_items, MDB_val *name, MDB_val *data);
 /* The same for a system key's row in the tree "values". */
 void warm_twin_choose_value(struct warm_view *view, const MDB_val *id, MDB_val *row);
+/* Whether this block has a twin, or is the twin of one. Its name is then right, even if it fails its check. */
+bool warm_twin_exists(struct warm_view *view, const MDB_val *name);
 
 /* The writer. Adds the twins that this block and its rows in "values" should have. `name` must not lie in the map. */
 int warm_twins_add(struct warm_write *write, const MDB_val *name);

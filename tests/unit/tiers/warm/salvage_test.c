@@ -378,10 +378,17 @@ static void the_filter_of_a_sparse_run_clears_the_keys_that_it_lacks(void **stat
     warm_copy_close(copy);
 }
 
+static void alone_set(struct fixture *f)
+{
+    warm_wide_begin(f->warm);
+    warm_overwrite_allow(f->warm, true);
+}
+
+/* A close writes nothing, so this also holds after a crash. */
 static void it_does_so_after_a_close(void **state)
 {
     struct fixture *f = *state;
-    warm_wide_begin(f->warm);
+    alone_set(f);
     keys_write(f, 20, false);
     reopen(f);
     revision_harm(f, story.revisions[100], FLIP_DIRECTORY);
@@ -389,20 +396,27 @@ static void it_does_so_after_a_close(void **state)
     assert_in_range(story.n_keys_lost + rest_expect(f), 20, 60);
 }
 
-/* As after a crash: the run has gone, and another one has its id and its size. */
-static void filters_of_an_earlier_close_do_not_count(void **state)
+/* As after a power failure: the run has gone but not its file, and another one has its id and its size. */
+static void the_filter_of_an_earlier_run_does_not_count(void **state)
 {
     struct fixture *f = *state;
-    bool is_last = false;
-    warm_wide_begin(f->warm);
+    const int fd = open(f->folder, O_RDONLY | O_CLOEXEC);
+    alone_set(f);
     keys_write(f, 1997, false);
-    reopen(f);
-    assert_true(f->warm->runs->runs[1].is_filtered);
-    while (!is_last) {
-        assert_int_equal(warm_major_step(f->warm, WARM_MERGE_BYTES, &is_last), 0);
+    for (int is_alone = 1; is_alone >= 0; is_alone--) {
+        assert_int_equal(linkat(fd, "filter.1", fd, "earlier", 0), 0);
+        for (bool is_last = false; !is_last;) {
+            assert_int_equal(warm_major_step(f->warm, WARM_MERGE_BYTES, &is_last), 0);
+        }
+        assert_int_equal(faccessat(fd, "filter.1", F_OK, 0), -1);
+        warm_overwrite_allow(f->warm, is_alone);
+        keys_write(f, 1995 + (size_t)is_alone, false);
+        assert_int_equal(renameat(fd, "earlier", fd, "filter.1"), 0);
+        assert_int_equal(rest_expect(f), 0);
+        alone_set(f);
+        commit(begin(f));
     }
-    keys_write(f, 1998, false);
-    assert_int_equal(rest_expect(f), 0);
+    close(fd);
 }
 
 static void a_block_of_garbage_loses_nothing(void **state)
@@ -496,7 +510,7 @@ int main(void)
         TEST(nor_does_it_after_a_minor_merge),
         TEST(the_filter_of_a_sparse_run_clears_the_keys_that_it_lacks),
         TEST(it_does_so_after_a_close),
-        TEST(filters_of_an_earlier_close_do_not_count),
+        TEST(the_filter_of_an_earlier_run_does_not_count),
         TEST(a_block_of_garbage_loses_nothing),
         TEST(system_values_go_by_their_roles),
         TEST(a_range_that_may_have_vital_keys_is_refused),
