@@ -2,6 +2,9 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c)
 set(packages PkgConfig::TIERKV_LMDB PkgConfig::TIERKV_URING PkgConfig::TIERKV_XXHASH PkgConfig::TIERKV_ZSTD)
 add_library(tierkv_tiers STATIC ${sources})
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  set_source_files_properties(record/long_hash.c PROPERTIES COMPILE_OPTIONS "-mavx2;-O3")
+endif()
 target_include_directories(tierkv_tiers PUBLIC ${PROJECT_SOURCE_DIR}/include
                            PRIVATE ${PROJECT_SOURCE_DIR}/tiers ${PROJECT_SOURCE_DIR}/src)
 target_link_libraries(tierkv_tiers PUBLIC tierkv_base PRIVATE ${packages} m)

@@ -4,13 +4,13 @@
 
 #include "base/array.h"
 #include "base/bytes.h"
+#include "record/long_hash.h"
 
 #include <stdlib.h>
-#include <xxhash.h>
 
 static uint64_t hash_of(uint32_t type, uint32_t number, const void *payload, size_t n)
 {
-    return XXH3_64bits_withSeed(payload, n, (uint64_t)type << 32 | number);
+    return record_long_hash(payload, n, (uint64_t)type << 32 | number);
 }
 
 int checkpoint_frame_write(struct checkpoint_writer *writer, enum checkpoint_frame_type type,

@@ -7,6 +7,7 @@
 #include "cold/record.h"
 
 #include "base/bytes.h"
+#include "record/long_hash.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -89,9 +90,8 @@ static size_t record_bytes(size_t key_len, size_t stored_len)
 
 static uint64_t record_checksum(const unsigned char *bytes, size_t n_bytes)
 {
-    return XXH3_64bits_withSeed(bytes + COLD_RECORD_HEADER_BYTES,
-                                n_bytes - COLD_RECORD_HEADER_BYTES,
-                                XXH3_64bits(bytes, CHECKSUM_OFFSET));
+    return record_long_hash(bytes + COLD_RECORD_HEADER_BYTES, n_bytes - COLD_RECORD_HEADER_BYTES,
+                            XXH3_64bits(bytes, CHECKSUM_OFFSET));
 }
 
 size_t cold_record_bytes_max(size_t key_len, size_t value_len)
@@ -230,7 +230,7 @@ static bool header_possible(const struct header *header)
     return header->stored_len == header->value_len;
 }
 
-static int header_read(const unsigned char *bytes, struct header *ret_header)
+static inline int header_read(const unsigned char *bytes, struct header *ret_header)
 {
     struct header header = {
         .magic = (uint32_t)little_endian_get(bytes, 4),

@@ -10,7 +10,9 @@
 
 #include "base/bytes.h"
 #include "hot/entry.h"
-#include "record/record_hash.h"
+#include "record/record_hash.h" /* First: it makes xxHash inline */
+
+#include "record/long_hash.h"
 
 #include <assert.h>
 #include <malloc.h>
@@ -82,7 +84,7 @@ uint64_t record_digest(enum tiers_space space, const void *key, size_t key_len, 
         end = append_little_endian(end, claims->lock_token, 8);
     }
     uint64_t seed = XXH3_64bits(header, (size_t)(end - header));
-    return XXH3_64bits_withSeed(value_len > 0 ? value : "", value_len, seed);
+    return record_long_hash(value_len > 0 ? value : "", value_len, seed);
 }
 
 /* The tail, writable while the record is being made. */

@@ -3,6 +3,7 @@
 
 #include "base/bytes.h"
 #include "base/key.h"
+#include "base/number.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -167,11 +168,11 @@ bool warm_block_spans(const struct warm_block *block, const MDB_val *name, const
 /* Goes to the first entry that is not below the key, and puts no key together. The entry before is below the key, and
  * has `matched` bytes of it. An entry that shares more with that one is below the key, too; one that shares less is above it.
  * So the entry that it finds shares bytes only with the key. */
-static inline int line_find(struct warm_block *block, const MDB_val *key, struct line *line,
-                            bool *ret_is_equal)
+__attribute__((always_inline)) static inline int line_find(struct warm_block *block,
+                                                           const MDB_val *key, size_t matched,
+                                                           struct line *line, bool *ret_is_equal)
 {
     const unsigned char *wanted = key->mv_data;
-    size_t matched = 0;
     *ret_is_equal = false;
     while (!warm_block_is_at_end(block)) {
         if (!line_get(block, line)) {
@@ -201,12 +202,29 @@ int warm_block_find(const struct warm_block *block, const MDB_val *key,
     struct warm_block rest = *block; /* In registers */
     struct line line;
     bool is_equal;
-    const int error = line_find(&rest, key, &line, &is_equal);
+    const int error = line_find(&rest, key, 0, &line, &is_equal);
     if (error || !is_equal) {
         return error ? error : TIERS_NOT_FOUND;
     }
     *ret_entry = entry_of(&line, *key);
     return 0;
+}
+
+bool warm_block_advance(struct warm_block *block, const MDB_val *last, const MDB_val *key,
+                        struct warm_entry *ret_entry)
+{
+    const size_t matched =
+        key_shared(last->mv_data, key->mv_data, number_least(last->mv_size, key->mv_size));
+    struct warm_block rest = *block;
+    struct line line;
+    bool is_equal;
+    if (warm_val_compare(last, key) >= 0 || line_find(&rest, key, matched, &line, &is_equal) != 0 ||
+        !is_equal) {
+        return false;
+    }
+    *block = rest;
+    *ret_entry = entry_of(&line, *key);
+    return true;
 }
 
 int warm_block_seek(struct warm_block *block, const MDB_val *key, struct warm_name *name,
@@ -215,7 +233,7 @@ int warm_block_seek(struct warm_block *block, const MDB_val *key, struct warm_na
     struct warm_block rest = *block;
     struct line line;
     bool is_equal;
-    const int error = line_find(&rest, key, &line, &is_equal);
+    const int error = line_find(&rest, key, 0, &line, &is_equal);
     *block = rest;
     if (error) {
         return error;

@@ -121,6 +121,10 @@ bool warm_block_spans(const struct warm_block *block, const MDB_val *name, const
 /* Call it at the first entry. 0, TIERS_NOT_FOUND or TIERS_CORRUPT. */
 int warm_block_find(const struct warm_block *block, const MDB_val *key,
                     struct warm_entry *ret_entry);
+/* Goes on behind the entry of `last`, or from the first one if that is empty, up to that of `key`. False: the rest of the
+ * block lacks it, and nothing has changed. */
+bool warm_block_advance(struct warm_block *block, const MDB_val *last, const MDB_val *key,
+                        struct warm_entry *ret_entry);
 
 /* A block that is being made. */
 struct warm_builder {

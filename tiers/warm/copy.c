@@ -8,6 +8,7 @@
 
 #include "base/array.h"
 #include "base/file.h"
+#include "warm/find.h"
 #include "warm/item.h"
 #include "warm/private.h"
 #include "warm/purge.h"
@@ -21,7 +22,8 @@
 
 struct warm_copy {
     struct warm_read *read;
-    MDB_cursor *cursor; /* Of a table without items; else NULL */
+    struct warm_finger finger; /* Demotion appends cold records in key order */
+    MDB_cursor *cursor;        /* Of a table without items; else NULL */
     enum warm_copy_table table;
     const void *key; /* The last one of the table; NULL: none yet */
     size_t key_len;
@@ -91,6 +93,7 @@ int warm_copy_open(struct warm *warm, struct warm_copy **ret_copy)
         warm_copy_close(copy);
         return error;
     }
+    warm_read_view(copy->read)->finger = &copy->finger;
     *ret_copy = copy;
     return 0;
 }
@@ -252,6 +255,7 @@ struct warm_fill {
     size_t bytes;             /* Of rows in the transaction */
     uint64_t segment_last;
     struct warm_read *read; /* NULL: none */
+    struct warm_finger finger;
 };
 
 int warm_fill_open(const char *directory, enum warm_copy_needs needs, struct warm_fill **ret_fill,
@@ -378,6 +382,7 @@ int warm_fill_read(struct warm_fill *fill, struct warm_read **ret_read)
     error = error ? error : warm_read_open(fill->warm, &fill->read);
     error = error ? error : warm_read_begin(fill->read);
     if (error == 0) {
+        warm_read_view(fill->read)->finger = &fill->finger;
         *ret_read = fill->read;
     }
     return error;

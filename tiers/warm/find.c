@@ -43,11 +43,27 @@ int warm_find_in_block(const struct warm_name *name, const MDB_val *block_name, 
     return error;
 }
 
+static bool finger_advance(struct warm_finger *finger, const struct warm_name *name,
+                           struct warm_entry *ret_entry)
+{
+    const MDB_val last = warm_name_key(&finger->name), key = warm_name_key(name);
+    if (finger->name.len == 0 || finger->name.bytes[0] != name->bytes[0] ||
+        !warm_block_advance(&finger->block, &last, &key, ret_entry)) {
+        return false;
+    }
+    warm_name_key_set(&finger->name, &key);
+    return true;
+}
+
 static int run_find(struct warm_view *view, const struct warm_name *name,
                     struct warm_entry *ret_entry)
 {
     const MDB_val from = warm_val(name->bytes, name->len);
     MDB_val block_name = from, data;
+    struct warm_finger *finger = name->bytes[1] == TIERS_SPACE_USER ? view->finger : NULL;
+    if (finger != NULL && finger_advance(finger, name, ret_entry)) {
+        return 0;
+    }
     int error = warm_find_block(view, false, &block_name, &data);
     bool is_in_gap = error == TIERS_NOT_FOUND;
     if (error == 0) {
@@ -58,6 +74,13 @@ static int run_find(struct warm_view *view, const struct warm_name *name,
         if (warm_twin_is_possible(&chosen)) {
             warm_twin_choose(view, name->bytes[1] == TIERS_SPACE_SYSTEM || view->passes_damage,
                              &chosen, &data);
+        }
+        if (finger != NULL && warm_block_open(&chosen, &data, &finger->block) == 0) {
+            finger->name.bytes[0] = name->bytes[0];
+            finger->name.len = 1;
+            if (finger_advance(finger, name, ret_entry)) {
+                return 0;
+            }
         }
         error = warm_find_in_block(name, &chosen, &data, ret_entry, &is_in_gap);
     } else {

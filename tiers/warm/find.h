@@ -14,6 +14,13 @@
 #define WARM_VALUE_KEY_BYTES  8
 #define WARM_VALUE_HEAD_BYTES 2
 
+/* Where the last look-up of a user key has ended. Keys that come in order are then found without a search. It holds
+ * only within one snapshot, and begins as zeros. */
+struct warm_finger {
+    struct warm_block block;
+    struct warm_name name;
+};
+
 /* The first block of a run that ends at *name or later, or only later. *name becomes that of the block,
  * which is not read. */
 int warm_find_block(struct warm_view *view, bool behind, MDB_val *name, MDB_val *ret_data);

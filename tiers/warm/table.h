@@ -21,6 +21,7 @@ struct warm_view {
     MDB_cursor *cursors[WARM_TREES]; /* Opened on demand */
     bool is_fresh[WARM_TREES];       /* The cursor belongs to the present snapshot */
     struct warm_leaves *leaves;      /* NULL: none were read */
+    struct warm_finger *finger;      /* See warm/find.h. NULL: none */
     /* See warm/gaps.h. For warm/readable.h, which counts the entries of each run instead. Look-ups pass damaged blocks. */
     bool passes_damage;
     bool twins_differ; /* Some row that it has read is unlike its twin (warm/twins.h) */

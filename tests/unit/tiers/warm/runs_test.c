@@ -3,6 +3,7 @@
 
 #include "fixture.h"
 #include "lib/random.h"
+#include "tiers/warm/copy.h"
 #include "tiers/warm/holes.h"
 #include "tiers/warm/merge.h"
 
@@ -179,12 +180,28 @@ static void past_expect(struct story *story, struct past *past)
     warm_read_close(past->read);
 }
 
+/* The look-ups of a copy go on where the last one has ended. These mostly ascend. */
+static void copy_expect(struct story *story)
+{
+    char key[TIERS_LONG_KEY_BYTES_MAX + 1];
+    struct warm_copy *copy = NULL;
+    struct warm_item item;
+    assert_int_equal(warm_copy_open(story->f->warm, &copy), 0);
+    for (size_t n = 0, i = random_below(&story->random, KEYS); n < 300; n++) {
+        i = (i + KEYS - 2 + random_below(&story->random, 8)) % KEYS;
+        const int error = warm_get(warm_copy_read(copy), space_of(i), key, key_make(i, key), &item);
+        assert_int_equal(error == 0 ? item.digest : 0, digest_of(i, &story->keys[i]));
+    }
+    warm_copy_close(copy);
+}
+
 static void story_expect(struct story *story)
 {
     static struct past now;
     uint64_t keys = 0, cold_keys = 0, value_bytes = 0;
     past_take(story, &now);
     past_expect(story, &now);
+    copy_expect(story);
     for (size_t i = 0; i < KEYS; i++) {
         const struct version *version = &story->keys[i];
         keys += version->revision != 0;
