@@ -78,29 +78,22 @@ static int volume_add(struct archive *archive, const struct volume *volume)
 }
 
 /* A crash may leave some of them: the next start removes what is before a gap, so the newest of them goes first,
- * and durably. The shelves have no versions for one that comes back. VOLUME_REMOVED tells that gap from a lost file. */
+ * and durably. The shelves have no versions for one that comes back. */
 int archive_remove_oldest(struct archive *archive, size_t n)
 {
     assert(n <= archive->n_volumes);
-    int error = 0;
     if (n == 0) {
         return 0;
     }
+    int error = inventory_withdraw(archive->options.inventory);
     for (size_t i = n; i > 0; i--) {
         char name[32];
         volume_close(&archive->volumes[i - 1]);
         volume_name(archive->volumes[i - 1].number, name);
-        /* A full disk may have no room for the new name. */
-        const bool is_renamed =
-            i == n && n > 1 && file_rename(archive->folder, name, VOLUME_REMOVED) == 0;
-        if (error == 0 &&
-            ((!is_renamed && file_unlink(archive->folder, name) != 0 && errno != ENOENT) ||
-             ((i == n || i == 1) && file_sync(archive->folder) != 0))) {
+        if (error == 0 && ((file_unlink(archive->folder, name) != 0 && errno != ENOENT) ||
+                           ((i == n || i == 1) && file_sync(archive->folder) != 0))) {
             error = -errno;
         }
-    }
-    if (error == 0 && n > 1) {
-        draft_remove(archive, VOLUME_REMOVED);
     }
     archive->n_volumes -= n;
     memmove(archive->volumes, archive->volumes + n, archive->n_volumes * sizeof(*archive->volumes));
@@ -144,9 +137,6 @@ static int volumes_open(struct archive *archive, const uint64_t *numbers, size_t
         archive->has_lost |= first < n || archive->writer.rows.n > 0;
         error = 0;
     }
-    archive->has_lost |= error == 0 && first > 0 &&
-                         numbers[first - 1] + 1 != volumes[first].number &&
-                         faccessat(archive->folder, VOLUME_REMOVED, F_OK, 0) != 0;
     for (size_t i = 0; i < first && error == 0; i++) {
         file_remove(archive, numbers[i]);
     }
@@ -223,9 +213,6 @@ int archive_open(struct archive *archive, const struct archive_options *options)
     error = error == 0 ? newest_open(archive, numbers, &n) : error;
     error = error == 0 && n > 0 ? volumes_open(archive, numbers, n - 1) : error;
     free(numbers);
-    if (error == 0) {
-        draft_remove(archive, VOLUME_REMOVED);
-    }
     return error;
 }
 
@@ -248,7 +235,11 @@ void archive_close(struct archive *archive)
 int archive_restart(struct archive *archive, const struct history_place *place)
 {
     uint64_t former = archive->writer.volume.number;
-    int error = archive_remove_oldest(archive, archive->n_volumes);
+    int error = inventory_withdraw(archive->options.inventory);
+    if (error != 0) {
+        return error;
+    }
+    error = archive_remove_oldest(archive, archive->n_volumes);
     error = error == 0 ? writer_restart(&archive->writer, former + 1, place) : error;
     file_remove(archive, former); /* If it came back behind new entries, it would look damaged */
     error = error == 0 && file_sync(archive->folder) != 0 ? -errno : error;
@@ -452,7 +443,8 @@ static int draft_publish(struct archive *archive, const char *draft, uint64_t nu
 int archive_cut(struct archive *archive, size_t i, const struct volume *draft)
 {
     const bool is_clean = archive->volumes[i].sweep == VOLUME_CLEAN;
-    const int error = draft_publish(archive, VOLUME_DRAFT, draft->number);
+    int error = inventory_withdraw(archive->options.inventory);
+    error = error == 0 ? draft_publish(archive, VOLUME_DRAFT, draft->number) : error;
     if (error != 0) {
         return error;
     }

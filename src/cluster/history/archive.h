@@ -8,6 +8,7 @@
 #define TIERKV_CLUSTER_HISTORY_ARCHIVE_H
 
 #include "cluster/history/erasures.h"
+#include "cluster/history/inventory.h"
 #include "cluster/history/writer.h"
 
 /* The limits hold to about this part, since whole volumes go. */
@@ -21,6 +22,7 @@ struct archive_options {
     uint64_t log_free_bytes_min;     /* And without them */
     uint8_t command_type;            /* See struct writer */
     const struct erasures *erasures; /* May be NULL */
+    struct inventory *inventory;     /* NULL: none lists its files */
 };
 
 struct archive {

@@ -235,6 +235,11 @@ int ends_check(const struct past *past)
 int ends_remove(struct past *past)
 {
     const int folder = past->archive.folder;
+    const int error =
+        past->ends_bytes > 0 ? inventory_withdraw(past->archive.options.inventory) : 0;
+    if (error != 0) {
+        return error;
+    }
     if (past->ends_bytes > 0 && ((file_unlink(folder, HISTORY_ENDS_NAME) != 0 && errno != ENOENT) ||
                                  file_sync(folder) != 0)) {
         return -errno;

@@ -20,8 +20,9 @@ static int era_remove(struct past **link)
 {
     struct era *era = (struct era *)*link;
     *link = era->past.older;
+    int error = inventory_withdraw(era->past.archive.options.inventory);
     past_close(&era->past);
-    const int error = history_folder_remove(era->directory);
+    error = error == 0 ? history_folder_remove(era->directory) : error;
     free(era);
     return error;
 }
@@ -72,7 +73,8 @@ static int all_open(struct past *past, const struct archive_options *options, bo
     uint64_t *numbers = NULL;
     size_t n = 0;
     *past = (struct past){.archive.folder = -1};
-    int error = sets_aside ? history_folder_set_aside(options->directory) : 0;
+    int error = sets_aside ? inventory_withdraw(options->inventory) : 0;
+    error = error == 0 && sets_aside ? history_folder_set_aside(options->directory) : error;
     error = error == 0 ? past_open(past, options) : error;
     error = error == 0 ? history_folder_eras(options->directory, &numbers, &n) : error;
     for (size_t i = 0; i < n && error == 0; i++) {

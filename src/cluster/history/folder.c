@@ -3,6 +3,7 @@
 
 #include "base/file.h"
 #include "base/named_files.h"
+#include "cluster/history/inventory.h"
 #include "cluster/history/notes.h"
 #include "cluster/history/volume.h"
 #include "cluster/log/files.h"
@@ -114,7 +115,8 @@ bool history_folder_is_torn(const char *directory)
 static int past_remove(const char *directory)
 {
     char path[PATH_MAX];
-    int result = named_files_remove(directory, "(" NOTE_NAMES "|" HISTORY_ENDS_NAME "(\\.new)?)");
+    int result = named_files_remove(directory, "(" NOTE_NAMES "|(" HISTORY_ENDS_NAME
+                                               "|" HISTORY_INVENTORY_NAME ")(\\.new)?)");
     for (size_t i = HISTORY_PARTS; i > 0 && result == 0; i--) {
         result = named_files_remove(PATH_MAKE(path, "%s%s", directory, history_parts[i - 1]),
                                     HISTORY_VOLUME_NAMES);
@@ -128,6 +130,7 @@ int history_folder_remove(const char *directory)
     uint64_t *eras;
     size_t n;
     int error = history_folder_eras(directory, &eras, &n);
+    error = error == 0 ? inventory_withdraw(&(struct inventory){.directory = directory}) : error;
     for (size_t i = 0; i < n && error == 0; i++) {
         error =
             past_remove(PATH_MAKE(path, HISTORY_ERA_PATH, directory, (unsigned long long)eras[i]));

@@ -1,12 +1,13 @@
 /* The folder of the history. Only files with the names below are moved or removed: an operator's stay.
  *
- *   NUMBER.history                  volumes; also draft.history, swept.history and removed.history (volume.h)
+ *   NUMBER.history                  volumes, and the drafts draft.history and swept.history (volume.h)
  *   replaced/, quiet-1/, quiet-2/   shelves, with volumes of their own (past.h)
  *   origins-1/, origins-2/          two more
  *   ends                            the summary of deletes (ends.h)
  *   lacks, resumes, wanted, erased  notes (notes.h)
  *   NUMBER.era/                     all of that, from before a gap (eras.h)
  *   next.era/, copy.era/            such a folder while it is filled, from this one or from a copy
+ *   inventory                       which files there must be (inventory.h)
  *
  * Nothing of it is open meanwhile. The functions block, and return 0 or a negative errno number. Any thread. */
 #ifndef TIERKV_CLUSTER_HISTORY_FOLDER_H
@@ -17,9 +18,10 @@
 #include <stdint.h>
 
 /* For base/named_files.h. */
-#define HISTORY_VOLUME_NAMES "([0-9]{16}|draft|swept|removed)\\.history"
-#define HISTORY_ENDS_NAME    "ends"
-#define HISTORY_COPY_PATH    "%s/copy.era"
+#define HISTORY_VOLUME_NAMES   "([0-9]{16}|draft|swept)\\.history"
+#define HISTORY_ENDS_NAME      "ends"
+#define HISTORY_INVENTORY_NAME "inventory"
+#define HISTORY_COPY_PATH      "%s/copy.era"
 /* From the directory, and the era's number as unsigned long long. */
 #define HISTORY_ERA_PATH "%s/%016llu.era"
 

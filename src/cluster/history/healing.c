@@ -3,10 +3,13 @@
 
 #include "base/number.h"
 #include "cluster/history/ends.h"
+#include "cluster/history/eras.h"
 #include "cluster/history/notes.h"
 #include "runtime/log.h"
 
+#include <limits.h>
 #include <stdio.h>
+#include <string.h>
 
 #define PAUSE_MS_MIN 2000
 #define PAUSE_MS_MAX 600000
@@ -31,6 +34,73 @@ void healing_loss_note(struct healing *healing, const struct past *present)
     healing->loss_revision = past_end(present);
 }
 
+static void copy_want(struct healing *healing, const struct past *present, const char *directory)
+{
+    log_warning("damage has cost the history versions: it is copied again if a member has them",
+                LOG_TEXT("directory", directory));
+    healing_loss_note(healing, present);
+    healing->wants_copy = true;
+}
+
+/* The past must not promise what the missing files had. */
+static int promises_reduce(struct past *past, const struct inventory_gap *gap)
+{
+    const char *name = gap->row.name;
+    const bool is_archive = name[0] == '\0';
+    const int error = is_archive || strcmp(name, history_parts[PART_REPLACED]) == 0 ||
+                              strcmp(name, "/" NOTE_LACKS) == 0
+                          ? past_lack(past, past_end(past))
+                          : 0;
+    if (!is_archive || !gap->has_last || past->resumes == 0) {
+        return error;
+    }
+    past->resumes = 0;
+    return error == 0 ? note_write(past->archive.options.directory, NOTE_RESUMES, 0) : error;
+}
+
+static int gap_tell(struct healing *healing, struct past *present, const struct inventory_gap *gap)
+{
+    const struct inventory_row *row = &gap->row;
+    char directory[PATH_MAX], name[64];
+    snprintf(directory, sizeof(directory), "%s%s", present->archive.options.directory, row->past);
+    snprintf(name, sizeof(name), "%s/" VOLUME_NAME, row->name, (unsigned long long)gap->first);
+    log_error("a file of the history is missing", LOG_TEXT("directory", directory),
+              LOG_TEXT("file", (gap->first != 0 ? name : row->name) + 1), LOG_U64("files", gap->n));
+    healing->damages_total++;
+    struct past *past = present;
+    while (past != NULL && strcmp(past->archive.options.directory, directory) != 0) {
+        past = past->older;
+    }
+    const bool is_cut = past == present && row->name[0] == '\0' && gap->has_last &&
+                        present->archive.writer.volume.number <= row->last;
+    healing->has_cut |= is_cut;
+    if (is_cut && gap->first + gap->n > row->last) { /* All that is left is complete */
+        return 0;
+    }
+    copy_want(healing, present, directory);
+    const int error = past != NULL ? promises_reduce(past, gap) : 0;
+    return error == -ENOSPC ? 0 : error; /* A trim makes room, and the scrubber writes the notes */
+}
+
+int healing_open(struct healing *healing, struct past *present,
+                 const struct archive_options *options)
+{
+    struct inventory_missing missing;
+    *present = (struct past){.archive.folder = -1};
+    int error = inventory_open(options->inventory, options->directory, &missing);
+    error = error == 0 ? eras_open(present, options) : error;
+    if (error == 0 && missing.is_damaged) {
+        damage_tell(healing, options->directory, HISTORY_INVENTORY_NAME);
+    }
+    for (size_t i = 0; i < missing.n && error == 0; i++) {
+        error = gap_tell(healing, present, &missing.gaps[i]);
+    }
+    /* A history that fails is opened again and again, but each finding counts once. */
+    return error == 0 && (missing.n > 0 || missing.is_damaged)
+               ? inventory_withdraw(options->inventory)
+               : error;
+}
+
 /* Once for each folder. */
 static int folder_survey(struct healing *healing, const struct past *present,
                          const struct past_volume *at)
@@ -44,12 +114,9 @@ static int folder_survey(struct healing *healing, const struct past *present,
     if (!archive->has_lost) {
         return 0;
     }
-    log_warning("damage has cost the history versions: it is copied again if a member has them",
-                LOG_TEXT("directory", archive->options.directory));
+    copy_want(healing, present, archive->options.directory);
     archive->has_lost = false;
-    healing_loss_note(healing, present);
     healing->damages_total += healing->n_volumes == 0; /* Else it is counted already */
-    healing->wants_copy = true;
     return at->part <= PART_REPLACED ? past_lack(at->past, past_end(at->past)) : 0;
 }
 

@@ -5,8 +5,8 @@
  *   DAMAGED, LOST   -> SOUND    a sweep has rewritten it, if need be with patches from members (sweep.h)
  *   DAMAGED         -> LOST     no member had some entry. They are asked again, with growing pauses
  *
- * Patches cannot bring back a version of a shelf, the summary of deletes, or a volume that had to go. Such a loss is
- * healed by a new copy of the whole history. Until then it counts as a damaged file.
+ * Patches cannot bring back a version of a shelf, the summary of deletes, or a volume that had to go or is missing.
+ * Such a loss is healed by a new copy of the whole history. Until then it counts as a damaged file.
  *
  * The history's thread. The functions return 0 or a negative errno number. */
 #ifndef TIERKV_CLUSTER_HISTORY_HEALING_H
@@ -21,11 +21,14 @@ struct healing {
     uint64_t n_losses;      /* That wait for a copy */
     uint64_t loss_revision; /* They no longer count once the history begins after it */
     bool wants_copy;
-    bool has_cut; /* The start has cut off damaged entries, which the log may still have */
+    bool has_cut; /* The last entries were damaged or missing at the start. The log may have them */
     bool has_doubt;
     uint64_t retry_at_ms, pause_ms; /* For lost volumes. 0: there are none */
 };
 
+/* eras_open, with options that have an inventory. Logs and counts the files that are missing. */
+int healing_open(struct healing *healing, struct past *present,
+                 const struct archive_options *options);
 /* After each use of the pasts that may have met damage or mended it, and at retry_at_ms. Logs and counts it. */
 int healing_survey(struct healing *healing, struct past *present, uint64_t now_ms);
 /* Counts a loss that was logged already. */

@@ -86,6 +86,7 @@ struct history {
     _Atomic uint64_t damaged_files, damages_total, scrubbed_bytes,
         holes_number; /* See history_status */
     atomic_bool wants_copy;
+    atomic_bool has_inventory; /* See history_inventory_begin */
 
     struct thread thread; /* Its lock is for the following */
     bool stopped;
@@ -111,6 +112,7 @@ struct history {
     uint64_t erase_at_ms, erase_warn_at_ms;
     struct scrub scrub;
     struct healing healing;
+    struct inventory inventory;
     uint64_t n_holes_told;
     uint64_t
         aside_at; /* All is set aside once the archive has the entries before this one; 0: it is not */
@@ -240,6 +242,9 @@ static void settle(struct history *history, int error)
 {
     error = error == 0 ? damage_survey(history) : error;
     error = error == 0 ? engine_follow(history) : error;
+    if (error == 0 && atomic_load(&history->has_inventory)) {
+        error = inventory_store(&history->inventory, &history->past);
+    }
     if (error == 0) {
         atomic_store(&history->durable, history->past.archive.writer.synced);
         atomic_store(&history->bytes, eras_bytes(&history->past));
@@ -443,10 +448,11 @@ static void files_open(struct history *history)
                                                     .log_free_bytes_min =
                                                         options->log_free_bytes_min,
                                                     .command_type = options->command_type,
-                                                    .erasures = &history->erasing.waiting};
+                                                    .erasures = &history->erasing.waiting,
+                                                    .inventory = &history->inventory};
     uint64_t wanted = 0;
     history->news = (struct news){0}; /* Told while the archive was closed */
-    int error = eras_open(&history->past, &archive_options);
+    int error = healing_open(&history->healing, &history->past, &archive_options);
     history->past.tiers = options->tiers;
     error = error == 0 ? kept_note(history, false) : error;
     error = error == 0 ? history_import_drop(&history->import, options->directory) : error;
@@ -492,7 +498,8 @@ static void begin_anew(struct history *history)
     const bool stays = !history->is_wrong && end.index <= from->index &&
                        end.revision <= from->revision &&
                        !is_foreign(history, from->cluster_id, from->cluster_id_before);
-    if (history->healing.has_cut) {
+    const bool has_cut = history->healing.has_cut;
+    if (has_cut) {
         history->healing.has_cut = history->has_adopted = false;
         healing_loss_note(&history->healing, &history->past);
         history->healing.loss_revision = from->revision;
@@ -505,8 +512,11 @@ static void begin_anew(struct history *history)
     history->is_wrong = history->is_wrong && error != 0;
     news->upto = 0;
     if (error == 0 && stays && end.index != 0) {
-        log_warning("the history has a gap: the node was far behind, or its cold disk did not work",
-                    LOG_U64("after", end.revision), LOG_U64("oldest", from->revision + 1));
+        log_warning(
+            has_cut
+                ? "the history has a gap: its newest file was damaged or missing"
+                : "the history has a gap: the node was far behind, or its cold disk did not work",
+            LOG_U64("after", end.revision), LOG_U64("oldest", from->revision + 1));
     }
     if (error == 0) {
         log_info("history begins", LOG_U64("revision", news->from.revision));
@@ -1136,6 +1146,11 @@ void history_copy_end(struct history *history, uint64_t wanted)
     history->copy_ended = wanted;
     thread_notify(&history->thread);
     thread_unlock(&history->thread);
+}
+
+void history_inventory_begin(struct history *history)
+{
+    atomic_store(&history->has_inventory, true);
 }
 
 void history_copy_again(struct history *history)

@@ -118,6 +118,9 @@ void history_copy_end(struct history *history, uint64_t wanted);
 
 /* Sets all that it has aside, and sets history_status.wanted. */
 void history_copy_again(struct history *history);
+/* From now on it keeps an inventory (inventory.h). Only once no downgrade is possible: releases before 0.5.0 would
+ * remove files and leave the inventory as it is. */
+void history_inventory_begin(struct history *history);
 /* A piece is asked for, or no more will be. Erasures wait for it for a while, so that they cover it. */
 void history_copy_expect(struct history *history, bool expects);
 

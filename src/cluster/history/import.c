@@ -38,6 +38,7 @@ static int part_open(struct taking *taking, enum history_part part, uint64_t rev
     snprintf(import->path, sizeof(import->path), HISTORY_COPY_PATH "%s", options.directory,
              history_parts[part]);
     options.directory = import->path;
+    options.inventory = NULL;
     place.index = 0;
     place.revision = revision;
     import->is_open = true;

@@ -79,8 +79,6 @@ static inline int volume_doubt(struct volume *volume, int error)
 /* Of those that are to take the place of another: its end, or all of it without erased values. */
 #define VOLUME_DRAFT "draft" VOLUME_SUFFIX
 #define VOLUME_SWEPT "swept" VOLUME_SUFFIX
-/* Of one that is gone, while those before it are removed. */
-#define VOLUME_REMOVED "removed" VOLUME_SUFFIX
 /* The position of its first entry. */
 #define VOLUME_FIRST BLOCK_BYTES
 

@@ -185,6 +185,9 @@ static void keeping_begin(struct replica *replica)
 {
     if (state_cluster_version(replica->state) >= COMMAND_VERSION_OF_REPAIR) {
         tiers_keep_begin(replica->tiers);
+        if (replica->history_feed.history != NULL) {
+            history_inventory_begin(replica->history_feed.history);
+        }
     }
 }
 

@@ -3,6 +3,7 @@
 #include "lib/test.h"
 
 #include "cluster/history/eras.h"
+#include "cluster/history/healing.h"
 #include "cluster/history/history.h"
 #include "cluster/history/replaced.h"
 #include "lib/faults/crash_points.h"
@@ -33,6 +34,7 @@ static struct promise {
 } * promised;
 
 static struct past past;
+static struct inventory inventory;
 static char keys[sizeof(script) + 1]; /* By revision */
 static uint64_t last_old;
 
@@ -235,8 +237,10 @@ static bool live(size_t n_steps)
     const struct archive_options options = {.directory = crash_story_path("history"),
                                             .bytes_max = 384 << 10,
                                             .age_ms_max = AGE_MS,
-                                            .command_type = 1};
-    bool good = eras_open(&past, &options) == 0;
+                                            .command_type = 1,
+                                            .inventory = &inventory};
+    struct healing healing = {0};
+    bool good = healing_open(&healing, &past, &options) == 0 && healing.damages_total == 0;
     if (good && present() == 0 && past.older != NULL) {
         good = past_restart(&past, &past.older->archive.writer.place) == 0;
     }
@@ -251,7 +255,7 @@ static bool live(size_t n_steps)
         if (n == n_steps || *step == '\0') {
             break;
         }
-        good = step_take(*step++) == 0;
+        good = step_take(*step++) == 0 && inventory_store(&inventory, &past) == 0;
     }
     good = good && (n_steps == 0 || promises_hold());
     eras_close(&past);

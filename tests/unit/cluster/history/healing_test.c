@@ -284,29 +284,6 @@ static void a_start_tells_damage_in_the_newest_volume(void **unused)
     assert_true(healing.has_cut && healing.damages_total == 1);
 }
 
-static int unlink_refuse(void *context, const struct file_op *op)
-{
-    return op->kind == FILE_UNLINK ? EIO : 0;
-}
-
-static void a_missing_volume_is_a_loss_unless_a_removal_was_cut_short(void **unused)
-{
-    static const struct file_faults faults = {.before = unlink_refuse};
-    char name[32];
-    begin(64 << 20, 6 * VOLUME_ENTRIES);
-    file_faults_set(&faults);
-    assert_int_equal(archive_remove_oldest(&own.past.archive, 3), -EIO);
-    file_faults_set(NULL);
-    reopen_and_survey();
-    assert_true(own.past.archive.n_volumes == 3 && healing.damages_total == 0);
-
-    snprintf(name, sizeof(name), VOLUME_NAME,
-             (unsigned long long)own.past.archive.volumes[1].number);
-    assert_int_equal(file_unlink(own.past.archive.folder, name), 0);
-    reopen_and_survey();
-    assert_true(healing.wants_copy && healing.n_losses == 1 && healing.damages_total == 1);
-}
-
 static void a_replaced_value_that_was_lost_costs_that_version_only(void **unused)
 {
     struct archive_change version = {
@@ -339,7 +316,6 @@ int main(void)
         TEST(a_copy_goes_around_a_lost_entry),
         TEST(a_shelf_goes_without_its_damage_and_wants_a_copy),
         TEST(a_start_tells_damage_in_the_newest_volume),
-        TEST(a_missing_volume_is_a_loss_unless_a_removal_was_cut_short),
         TEST(a_replaced_value_that_was_lost_costs_that_version_only)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,8 @@
 /* Which entries of the log's files the history may read. The test takes the place of the Raft loop. */
 #include "cluster/replica/replica_private.h"
 
+#include "base/named_files.h"
+#include "cluster/history/folder.h"
 #include "cluster/history/history.h"
 #include "cluster/history/replaced.h"
 #include "lib/temp_folder.h"
@@ -113,6 +115,15 @@ static void after_a_start_an_entry_of_an_earlier_term_is_read_once_it_is_committ
     expect_read_later(replica);
 }
 
+static void there_is_no_inventory_while_a_downgrade_is_possible(void **state)
+{
+    struct replica *replica = *state;
+
+    expect_read_later(replica);
+    assert_int_equal(named_files_count(replica->options.history_directory, HISTORY_INVENTORY_NAME),
+                     0);
+}
+
 static void a_log_disk_that_hangs_lets_no_flush_overtake_the_history(void **state)
 {
     struct replica *replica = *state;
@@ -218,6 +229,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(
             after_a_start_an_entry_of_an_earlier_term_is_read_once_it_is_committed, setup,
             teardown),
+        cmocka_unit_test_setup_teardown(there_is_no_inventory_while_a_downgrade_is_possible, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(a_log_disk_that_hangs_lets_no_flush_overtake_the_history,
                                         setup, teardown),
         cmocka_unit_test_setup_teardown(only_a_large_outcome_makes_the_next_entry_wait, setup,

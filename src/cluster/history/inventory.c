@@ -1,0 +1,137 @@
+/* See inventory.h. */
+#include "cluster/history/inventory.h"
+
+#include "base/bytes.h"
+#include "base/file.h"
+#include "cluster/history/notes.h"
+#include "cluster/history/past.h"
+
+#include <assert.h>
+#include <endian.h>
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+#include <xxhash.h>
+
+#define CHECKSUM_BYTES 8
+#define FILE_BYTES_MAX (INVENTORY_ROWS_MAX * sizeof(struct inventory_row) + CHECKSUM_BYTES)
+#define OTHER_FILES    3 /* Of a past: see past_put */
+
+static_assert(INVENTORY_ROWS_MAX == (PAST_ERAS_MAX + 1) * (HISTORY_PARTS + OTHER_FILES),
+              "each past has its rows");
+
+static const char *path_of(const struct inventory *inventory, char ret_path[PATH_MAX])
+{
+    snprintf(ret_path, PATH_MAX, "%s/" HISTORY_INVENTORY_NAME, inventory->directory);
+    return ret_path;
+}
+
+static int gap_find(const char *directory, const unsigned char *stored, struct inventory_gap *gap)
+{
+    struct inventory_row *row = &gap->row;
+    memcpy(row, stored, sizeof(*row));
+    row->past[sizeof(row->past) - 1] = row->name[sizeof(row->name) - 1] = '\0';
+    row->first = le64toh(row->first);
+    row->last = le64toh(row->last);
+    for (uint64_t number = row->first; number <= row->last; number++) {
+        char path[PATH_MAX], volume[32];
+        snprintf(volume, sizeof(volume), "/" VOLUME_NAME, (unsigned long long)number);
+        snprintf(path, sizeof(path), "%s%s%s%s", directory, row->past, row->name,
+                 number != 0 ? volume : "");
+        gap->has_last = access(path, F_OK) != 0;
+        if (gap->has_last && errno != ENOENT) {
+            return -errno;
+        }
+        gap->first = gap->n == 0 ? number : gap->first;
+        gap->n += gap->has_last;
+    }
+    return 0;
+}
+
+int inventory_open(struct inventory *inventory, const char *directory,
+                   struct inventory_missing *missing)
+{
+    char path[PATH_MAX];
+    unsigned char file[FILE_BYTES_MAX + 1];
+    *inventory = (struct inventory){.directory = directory};
+    *missing = (struct inventory_missing){0};
+    const ssize_t n = file_load(AT_FDCWD, path_of(inventory, path), file, sizeof(file));
+    if (n < 0 && !volume_is_damage(-errno)) {
+        return errno == ENOENT ? 0 : -errno;
+    }
+    const size_t bytes = (size_t)n - CHECKSUM_BYTES;
+    missing->is_damaged =
+        n < CHECKSUM_BYTES || bytes % sizeof(struct inventory_row) != 0 ||
+        little_endian_get(file + bytes, CHECKSUM_BYTES) != XXH3_64bits(file, bytes);
+    int error = 0;
+    for (size_t at = 0; !missing->is_damaged && error == 0 && at < bytes;
+         at += sizeof(struct inventory_row)) {
+        error = gap_find(directory, file + at, &missing->gaps[missing->n]);
+        missing->n += missing->gaps[missing->n].n > 0;
+    }
+    return error;
+}
+
+int inventory_withdraw(struct inventory *inventory)
+{
+    char path[PATH_MAX];
+    if (inventory == NULL) {
+        return 0;
+    }
+    inventory->checksum = 0;
+    if (access(path_of(inventory, path), F_OK) != 0) {
+        return errno == ENOENT || errno == ENOTDIR ? 0 : -errno;
+    }
+    return file_unlink(AT_FDCWD, path) == 0 && file_parent_sync(path) == 0 ? 0 : -errno;
+}
+
+static void row_put(struct bytes_writer *out, const char *past, const char *name, uint64_t first,
+                    uint64_t last)
+{
+    struct inventory_row row = {.first = htole64(first), .last = htole64(last)};
+    assert(strlen(past) < sizeof(row.past) && strlen(name) < sizeof(row.name));
+    memcpy(row.past, past, strlen(past) + 1);
+    memcpy(row.name, name, strlen(name) + 1);
+    bytes_put_string(out, &row, sizeof(row));
+}
+
+static void past_put(struct bytes_writer *out, const struct inventory *inventory, struct past *past)
+{
+    static const char *const names[OTHER_FILES] = {"/" HISTORY_ENDS_NAME, "/" NOTE_LACKS,
+                                                   "/" NOTE_RESUMES};
+    const uint64_t contents[OTHER_FILES] = {past->ends_bytes, past->lacks, past->resumes};
+    const char *directory = past->archive.options.directory;
+    const char *below = directory + strlen(inventory->directory);
+    for (enum history_part part = PART_ARCHIVE; part < HISTORY_PARTS; part++) {
+        struct archive *archive = past_part(past, part);
+        if (archive != NULL) {
+            row_put(out, below, archive->options.directory + strlen(directory),
+                    archive_volume(archive, 0)->number, archive->writer.volume.number);
+        }
+    }
+    for (size_t i = 0; i < OTHER_FILES; i++) {
+        if (contents[i] != 0) {
+            row_put(out, below, names[i], 0, 0);
+        }
+    }
+}
+
+int inventory_store(struct inventory *inventory, struct past *present)
+{
+    char path[PATH_MAX];
+    unsigned char file[FILE_BYTES_MAX] = {0};
+    struct bytes_writer out = bytes_writer_of(file, sizeof(file));
+    for (struct past *past = present; past != NULL; past = past->older) {
+        past_put(&out, inventory, past);
+    }
+    const uint64_t checksum = XXH3_64bits(file, (size_t)(out.at - file));
+    bytes_put(&out, checksum, CHECKSUM_BYTES);
+    if (checksum != inventory->checksum &&
+        file_replace(path_of(inventory, path), file, (size_t)(out.at - file)) != 0) {
+        return errno == ENOSPC || errno == EDQUOT ? 0 : -errno;
+    }
+    inventory->checksum = checksum;
+    return 0;
+}

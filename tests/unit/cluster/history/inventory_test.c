@@ -1,0 +1,187 @@
+/* A start misses each file that was taken from a history, and none that the history has removed itself. */
+#include "lib/test.h"
+
+#include "base/file.h"
+#include "cluster/history/ends.h"
+#include "cluster/history/healing.h"
+#include "cluster/history/notes.h"
+#include "unit/cluster/history/keeper.h"
+
+#include <glob.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define ERA "0000000000000001.era/"
+
+static struct story story;
+static struct keeper own;
+static struct healing healing;
+static struct inventory inventory;
+
+static const char *path_of(const char *name)
+{
+    static char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/%s", own.directory, name);
+    return path;
+}
+
+/* Returns the number of findings. */
+static uint64_t restart(void)
+{
+    healing = (struct healing){0};
+    eras_close(&own.past);
+    assert_int_equal(healing_open(&healing, &own.past, &own.options), 0);
+    assert_int_equal(healing_survey(&healing, &own.past, 0), 0);
+    assert_int_equal(inventory_store(&inventory, &own.past), 0);
+    return healing.damages_total;
+}
+
+/* Three finished volumes and an empty one, in the archive and on two shelves. */
+static void past_fill(void)
+{
+    const struct archive_change version = {
+        .key = "k", .key_len = 1, .revision = 1, .until = 2, .entry.op.type = COMMAND_OP_PUT};
+    struct shelf *shelves[] = {&own.past.replaced, own.past.origins.kept};
+    for (unsigned n = 0; n < 3; n++) {
+        for (const uint64_t end = past_end(&own.past); past_end(&own.past) == end;) {
+            story_go_on(&story);
+            keeper_follow(&own);
+        }
+        assert_int_equal(archive_finish(&own.past.archive), 0);
+        for (size_t i = 0; i < 2; i++) {
+            assert_int_equal(shelf_add(shelves[i], &version, STORY_TIME_MS, 0), 0);
+            assert_int_equal(shelf_sync(shelves[i], true), 0);
+        }
+    }
+    assert_int_equal(ends_add(&own.past, own.past.archive.volumes, &(struct rows){0}), 0);
+}
+
+static int all_open(void **state)
+{
+    const int result = temp_folder_set_up(state);
+    story_open(&story, false, false);
+    keeper_open(&own, &story, "own", 64 << 20);
+    past_fill();
+    keeper_skip(&own);
+    past_fill();
+    own.options.inventory = &inventory; /* So far as an earlier release */
+    assert_int_equal(restart(), 0);
+    assert_int_equal(past_oldest(&own.past), 1);
+    return result;
+}
+
+static int all_close(void **state)
+{
+    file_faults_set(NULL);
+    keeper_close(&own);
+    story_close(&story);
+    return temp_folder_tear_down(state);
+}
+
+static void files_remove(const char *pattern)
+{
+    glob_t names;
+    assert_int_equal(glob(path_of(pattern), GLOB_BRACE, NULL, &names), 0);
+    for (size_t i = 0; i < names.gl_pathc; i++) {
+        assert_int_equal(remove(names.gl_pathv[i]), 0);
+    }
+    globfree(&names);
+}
+
+static void any_missing_file_is_one_finding_and_wants_a_copy(void **state)
+{
+    static const struct {
+        const char *pattern;
+        bool keeps_oldest;
+    } cases[] = {{"*2.history", false},          {"*3.history", false},
+                 {"*[25].history", false},       {"replaced/*1.history", false},
+                 {"replaced/*4.history", false}, {"replaced{/*,}", false},
+                 {ERA "*1.history", false},      {ERA "*.history", false},
+                 {ERA "origins-1/*", true},      {"ends", true}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        assert_int_equal(all_open(state), 0);
+        files_remove(cases[i].pattern);
+        assert_int_equal(restart(), 1);
+        assert_true(healing.wants_copy && healing.n_losses == 1);
+        assert_int_equal(restart(), 0);
+        assert_int_equal(past_oldest(&own.past) == 1, cases[i].keeps_oldest);
+        keeper_follow(&own);
+        keeper_check(&own);
+        assert_int_equal(all_close(state), 0);
+    }
+}
+
+static void a_missing_era_wants_a_copy(void **unused)
+{
+    assert_int_equal(history_folder_remove(path_of(ERA)), 0);
+    assert_true(restart() > 0 && healing.wants_copy);
+}
+
+static void the_log_may_bring_the_newest_volumes_again(void **unused)
+{
+    files_remove("*[45].history");
+    assert_true(restart() == 1 && healing.has_cut && !healing.wants_copy);
+    keeper_follow(&own);
+    assert_int_equal(past_oldest(&own.past), 1);
+    keeper_check(&own);
+}
+
+static void a_restored_era_without_its_end_does_not_reach_the_present(void **unused)
+{
+    const uint64_t begin = archive_begin(&own.past.archive);
+    assert_int_equal(note_write(path_of(ERA), NOTE_RESUMES, begin), 0);
+    files_remove(ERA "*[34].history");
+    assert_int_equal(restart(), 1);
+    assert_int_equal(restart(), 0);
+    assert_int_equal(past_oldest(&own.past), begin + 1);
+}
+
+static void a_damaged_inventory_costs_no_version(void **unused)
+{
+    assert_int_equal(truncate(path_of(HISTORY_INVENTORY_NAME), sizeof(struct inventory_row) + 8),
+                     0);
+    assert_true(restart() == 1 && !healing.wants_copy);
+    assert_int_equal(restart(), 0);
+}
+
+static int room_refuse(void *context, const struct file_op *op)
+{
+    return op->kind == FILE_WRITE || op->kind == FILE_RENAME ? ENOSPC : 0;
+}
+
+static void files_go_on_a_full_disk_and_are_not_missed(void **unused)
+{
+    static const struct file_faults faults = {.before = room_refuse};
+    for (unsigned i = 0; i < 2; i++) {
+        file_faults_set(&faults);
+        assert_int_equal(
+            i == 0 ? archive_remove_oldest(&own.past.archive, 2) : ends_remove(&own.past), 0);
+        assert_int_equal(inventory_store(&inventory, &own.past), 0);
+        file_faults_set(NULL);
+        assert_int_equal(restart(), 0);
+    }
+    assert_true(own.past.archive.n_volumes == 1 && own.past.ends_bytes == 0);
+}
+
+static void the_inventory_goes_with_the_history(void **unused)
+{
+    assert_int_equal(file_replace(path_of(HISTORY_INVENTORY_NAME ".new"), "", 0), 0);
+    assert_int_equal(history_folder_remove(own.directory), 0);
+    assert_int_equal(access(own.directory, F_OK), -1);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, all_open, all_close)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(any_missing_file_is_one_finding_and_wants_a_copy),
+        TEST(a_missing_era_wants_a_copy),
+        TEST(the_log_may_bring_the_newest_volumes_again),
+        TEST(a_restored_era_without_its_end_does_not_reach_the_present),
+        TEST(a_damaged_inventory_costs_no_version),
+        TEST(files_go_on_a_full_disk_and_are_not_missed),
+        TEST(the_inventory_goes_with_the_history)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
