@@ -380,6 +380,35 @@ static void a_damaged_shelf_is_healed_by_a_copy_beside_erasures(void **state)
     cluster_stop(cluster);
 }
 
+/* The only volume of the journal, and then the first one of the era that the copy has made. */
+static void missing_files_are_reported_and_copied_again(void **state)
+{
+    (void)state;
+    unsigned char mark[MARK_BYTES];
+    cluster = cluster_start(NODES, flags);
+    const uint64_t revision = mark_put("key", 0, mark);
+    put("key", "new");
+    logs_push_out();
+    for (size_t i = 0; i < 2; i++) {
+        glob_t names;
+        cluster_node_kill(cluster, 2);
+        assert_int_equal(glob(textf("%s/cold/history/%s0*.history", cluster_directory(cluster, 2),
+                                    i == 0 ? "" : "0*.era/"),
+                              0, NULL, &names),
+                         0);
+        assert_int_equal(unlink(names.gl_pathv[0]), 0);
+        globfree(&names);
+        cluster_node_run(cluster, 2);
+        cluster_wait_logged(cluster, 2, "a file of the history is missing", i + 1);
+        cluster_wait_logged(cluster, 2, "event=\"history copied\"", i + 1);
+        healed_await(2);
+    }
+    cluster_node_kill(cluster, 0);
+    cluster_node_kill(cluster, 1);
+    expect_mark(2, "key", revision, mark);
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -389,6 +418,7 @@ int main(void)
         cmocka_unit_test_teardown(members_that_are_all_damaged_mend_each_other, teardown),
         cmocka_unit_test_teardown(a_single_node_reports_what_it_cannot_mend, teardown),
         cmocka_unit_test_teardown(a_damaged_shelf_is_healed_by_a_copy_beside_erasures, teardown),
+        cmocka_unit_test_teardown(missing_files_are_reported_and_copied_again, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
