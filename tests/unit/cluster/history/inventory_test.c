@@ -164,6 +164,13 @@ static void files_go_on_a_full_disk_and_are_not_missed(void **unused)
     assert_true(own.past.archive.n_volumes == 1 && own.past.ends_bytes == 0);
 }
 
+/* After the rename, a start removes the volumes before the draft. Here the rename finds no draft. */
+static void a_cut_withdraws_the_inventory_before_its_rename(void **unused)
+{
+    assert_int_equal(archive_cut(&own.past.archive, 1, &own.past.archive.volumes[1]), -ENOENT);
+    assert_int_equal(access(path_of(HISTORY_INVENTORY_NAME), F_OK), -1);
+}
+
 static void the_inventory_goes_with_the_history(void **unused)
 {
     assert_int_equal(file_replace(path_of(HISTORY_INVENTORY_NAME ".new"), "", 0), 0);
@@ -182,6 +189,7 @@ int main(void)
         TEST(a_restored_era_without_its_end_does_not_reach_the_present),
         TEST(a_damaged_inventory_costs_no_version),
         TEST(files_go_on_a_full_disk_and_are_not_missed),
+        TEST(a_cut_withdraws_the_inventory_before_its_rename),
         TEST(the_inventory_goes_with_the_history)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
