@@ -262,7 +262,9 @@ static void a_merge_takes_the_intact_copy(void **state)
     struct fixture *f = *state;
     run_write(f, 1, 0);
     places_add(f, f->warm->trees[WARM_TREE_BLOCKS], "\1\1", 2);
-    bit_flip(f, story.places[1].offset + story.places[1].bytes - 1);
+    for (size_t i = 0; i < story.n_places; i++) {
+        bit_flip(f, story.places[i].offset + story.places[i].bytes - 1);
+    }
     all_merge(f);
     system_keys_expect(f);
 }
