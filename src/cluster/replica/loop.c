@@ -127,14 +127,14 @@ void replica_loop_hooks_set(struct replica *replica)
     state_hooks_set(replica->state, &hooks);
 }
 
-bool replica_loop_trace(struct replica *replica)
+bool replica_loop_replay_bound(struct replica *replica)
 {
     struct replica_loop *loop = &replica->loop;
+    loop->replayed_index = raft_last_index(&replica->driver.raft);
+    loop->replayed_term = replica->driver.disk_term;
     if (replica->options.trace == NULL) {
         return true;
     }
-    loop->replayed_index = raft_last_index(&replica->driver.raft);
-    loop->replayed_term = replica->driver.disk_term;
     loop->trace = access_lane_open(replica->options.trace);
     return loop->trace != NULL;
 }

@@ -31,7 +31,7 @@ struct replica_loop {
     bool observed;             /* What the state machine was last told of that */
     uint64_t revision;         /* The store's after the last command */
     struct access_lane *trace; /* NULL: changes are not traced */
-    /* The log reached this far at the start. Such entries are not traced */
+    /* The log reached this far at the start. Such entries may have been acknowledged, and are not traced */
     raft_index replayed_index;
     raft_term replayed_term;
     bool replays; /* The present entry is one of them */
@@ -51,9 +51,9 @@ void replica_loop_run(void *argument);
 
 /* Raft loop. Tells the state machine what is to be observed. */
 void replica_loop_hooks_set(struct replica *replica);
-/* Once the driver has started: traces the changes of all entries that the log does not have yet, if there is
- * an access trace. False: out of memory. */
-bool replica_loop_trace(struct replica *replica);
+/* Once the driver has started: entries that the log does not have yet are no replay. Their changes are traced, if
+ * there is an access trace. False: out of memory. */
+bool replica_loop_replay_bound(struct replica *replica);
 /* Any thread. The loop returns all operations and ends. */
 void replica_loop_stop(struct replica *replica);
 /* Any thread. Why the replica takes no operations: REPLICA_STOPPED or REPLICA_SHUTDOWN. 0: it takes

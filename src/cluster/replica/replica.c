@@ -283,6 +283,8 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
         return -1;
     }
     replica_loop_hooks_set(replica);
+    replica->loop.replayed_index = replica->loop.replayed_term =
+        UINT64_MAX; /* The start may apply entries */
     uv_update_time(&replica->loop.uv);
     char reason[400];
     if (driver_start(&replica->driver, reason, sizeof(reason)) != 0) {
@@ -307,7 +309,7 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
         recovery_resume(replica, error_text, error_text_size) != 0) {
         return -1;
     }
-    if (!replica_loop_trace(replica)) {
+    if (!replica_loop_replay_bound(replica)) {
         snprintf(error_text, error_text_size, "access trace: out of memory");
         return -1;
     }
