@@ -7,6 +7,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+bool driver_is_alone(const struct driver *driver)
+{
+    const struct raft_configuration *configuration = &driver->raft.configuration;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        if (configuration->servers[i].id != driver->raft.id &&
+            configuration->servers[i].role != RAFT_SPARE) {
+            return false;
+        }
+    }
+    return true;
+}
+
 const struct raft_server *driver_server_find(const struct driver *driver, raft_id id)
 {
     const struct raft_configuration *configuration = &driver->raft.configuration;

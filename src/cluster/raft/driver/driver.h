@@ -346,6 +346,8 @@ int driver_configuration_applied(const struct driver *driver, raft_index index,
                                  struct raft_configuration *ret_configuration,
                                  raft_index *ret_configuration_index);
 const struct raft_server *driver_server_find(const struct driver *driver, raft_id id);
+/* Whether no other server has the state. A spare has only asked to join. */
+bool driver_is_alone(const struct driver *driver);
 /* For a leader: the next entry has a write that this peer has passed on. */
 void driver_prefer(struct driver *driver, raft_id id);
 /* For a leader that has applied this entry: tells the peer that it is committed.

@@ -17,6 +17,7 @@
 #include "cluster/replica/replica_private.h"
 
 #include "runtime/log.h"
+#include "tiers/repair.h"
 
 #include <string.h>
 
@@ -286,6 +287,12 @@ int join_step(struct replica *replica, struct change *change)
         server == NULL) {
         change_explain(change, "there is no member %s", join->name);
         return REPLICA_NO_MEMBER;
+    }
+    if (raft_id != replica->driver.raft.id && tiers_index_is_damaged(replica->tiers) &&
+        driver_is_alone(&replica->driver)) {
+        change_explain(change, "the only member has a damaged index, and cannot send its state. "
+                               "Salvage it first: see tierkv health");
+        return REPLICA_CONFLICT;
     }
     if (conflicts_with_table(replica, change, present)) {
         return REPLICA_CONFLICT;

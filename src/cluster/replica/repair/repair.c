@@ -99,7 +99,7 @@ static void index_check(struct repair *repair)
     const struct replica *replica = repair->replica;
     const struct replica_options *options = &replica->options;
     if (!repair->has_told_of_index && options->on_damaged != NULL &&
-        replica->driver.raft.configuration.n > 1 && tiers_index_is_damaged(replica->tiers)) {
+        tiers_index_is_damaged(replica->tiers) && !driver_is_alone(&replica->driver)) {
         repair->has_told_of_index = true;
         options->on_damaged(options->context, "a read has met damage in the index");
     }
