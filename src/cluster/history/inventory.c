@@ -15,9 +15,12 @@
 #include <unistd.h>
 #include <xxhash.h>
 
+#define MAGIC          "TKVinvt\1"
+#define MAGIC_BYTES    8
 #define CHECKSUM_BYTES 8
-#define FILE_BYTES_MAX (INVENTORY_ROWS_MAX * sizeof(struct inventory_row) + CHECKSUM_BYTES)
-#define OTHER_FILES    3 /* Of a past: see past_put */
+#define FILE_BYTES_MAX                                                                             \
+    (MAGIC_BYTES + INVENTORY_ROWS_MAX * sizeof(struct inventory_row) + CHECKSUM_BYTES)
+#define OTHER_FILES 3 /* Of a past: see past_put */
 
 static_assert(INVENTORY_ROWS_MAX == (PAST_ERAS_MAX + 1) * (HISTORY_PARTS + OTHER_FILES),
               "each past has its rows");
@@ -63,10 +66,11 @@ int inventory_open(struct inventory *inventory, const char *directory,
     }
     const size_t bytes = (size_t)n - CHECKSUM_BYTES;
     missing->is_damaged =
-        n < CHECKSUM_BYTES || bytes % sizeof(struct inventory_row) != 0 ||
+        n < CHECKSUM_BYTES || bytes % sizeof(struct inventory_row) != MAGIC_BYTES ||
+        memcmp(file, MAGIC, MAGIC_BYTES) != 0 ||
         little_endian_get(file + bytes, CHECKSUM_BYTES) != XXH3_64bits(file, bytes);
     int error = 0;
-    for (size_t at = 0; !missing->is_damaged && error == 0 && at < bytes;
+    for (size_t at = MAGIC_BYTES; !missing->is_damaged && error == 0 && at < bytes;
          at += sizeof(struct inventory_row)) {
         error = gap_find(directory, file + at, &missing->gaps[missing->n]);
         missing->n += missing->gaps[missing->n].n > 0;
@@ -123,6 +127,7 @@ int inventory_store(struct inventory *inventory, struct past *present)
     char path[PATH_MAX];
     unsigned char file[FILE_BYTES_MAX] = {0};
     struct bytes_writer out = bytes_writer_of(file, sizeof(file));
+    bytes_put_string(&out, MAGIC, MAGIC_BYTES);
     for (struct past *past = present; past != NULL; past = past->older) {
         past_put(&out, inventory, past);
     }

@@ -3,7 +3,7 @@
  * The list names only files that are durable. It is withdrawn before any of them goes, and stored again afterwards. So no
  * crash makes a file look lost, and a removal needs no room on the disk. Without a list no file is missed.
  *
- * Its file has the rows, with little-endian numbers, and then their XXH3.
+ * Its file has "TKVinvt", a byte with the version 1, the rows with little-endian numbers, and the XXH3 of all that.
  *
  * The history's thread. The functions return 0 or a negative errno number. */
 #ifndef TIERKV_CLUSTER_HISTORY_INVENTORY_H

@@ -139,7 +139,7 @@ static void a_restored_era_without_its_end_does_not_reach_the_present(void **unu
 
 static void a_damaged_inventory_costs_no_version(void **unused)
 {
-    assert_int_equal(truncate(path_of(HISTORY_INVENTORY_NAME), sizeof(struct inventory_row) + 8),
+    assert_int_equal(truncate(path_of(HISTORY_INVENTORY_NAME), sizeof(struct inventory_row) + 16),
                      0);
     assert_true(restart() == 1 && !healing.wants_copy);
     assert_int_equal(restart(), 0);
