@@ -3,7 +3,7 @@
  * The flush takes each pending version from a snapshot of the state before it, and puts it into the kept space. A cold record
  * stays live all along, since both changes are in one transaction.
  *
- * Failures: a version without room is given up, and the same transaction notes that. A removal is repeated. */
+ * Failures: a version without room, or one that damage hides, is given up, and the same transaction notes that. A removal is repeated. */
 #include "mover/kept.h"
 
 #include "base/array.h"
@@ -43,6 +43,7 @@ static uint64_t bytes_allowed(struct tiers *tiers)
 /* ---- The flush ---- */
 
 struct keeping {
+    struct warm *warm;
     struct warm_write *write;
     struct warm_read *before;
     uint64_t bytes_max, index_bytes_max;
@@ -104,7 +105,8 @@ static int pending_keep(struct keeping *keeping, const struct kept_pending *pend
     int error = has_room(keeping, pending)
                     ? warm_get(keeping->before, TIERS_SPACE_USER, key, key_len, &item)
                     : TIERS_NOT_FOUND;
-    if (error == TIERS_NOT_FOUND || (error == 0 && item.meta.mod_revision != pending->revision)) {
+    if (error == TIERS_NOT_FOUND || (error == 0 && item.meta.mod_revision != pending->revision) ||
+        warm_overwrites(keeping->warm, TIERS_SPACE_USER, error)) {
         warm_kept_lose(keeping->write, until_of(pending));
         keeping->n_lost++;
         return 0;
@@ -156,7 +158,7 @@ static int pendings_keep(struct tiers *tiers, struct keeping *keeping,
 int mover_kept_flush(struct tiers *tiers, struct warm_write *write, uint64_t index,
                      uint64_t *ret_n_lost)
 {
-    struct keeping keeping = {.write = write};
+    struct keeping keeping = {.warm = tiers->warm, .write = write};
     struct kept_pending **list = NULL;
     size_t n = 0;
     pthread_mutex_lock(&tiers->kept->mutex);

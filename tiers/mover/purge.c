@@ -224,7 +224,7 @@ static int slack_step(struct mover *mover)
         return TIERS_BUSY;
     }
     error = warm_scrub_step(purge->wiper, WIPED_BYTES, &piece);
-    if (error == TIERS_CORRUPT || error == TIERS_IO) {
+    if ((error == TIERS_CORRUPT && !damage_endure(mover->tiers, error)) || error == TIERS_IO) {
         damage_index_note(mover->tiers);
         engine_fail(mover->tiers, error, warm_scrub_error_text(purge->wiper));
     }
@@ -329,7 +329,8 @@ static void step_failed(struct mover *mover, int error)
         const int releasing = warm_pages_release(warm);
         error = releasing ? releasing : error;
     }
-    if (error != TIERS_NO_SPACE && error != TIERS_NO_MEMORY && error != TIERS_BUSY) {
+    if (error != TIERS_NO_SPACE && error != TIERS_NO_MEMORY && error != TIERS_BUSY &&
+        !damage_endure(mover->tiers, error)) {
         engine_fail(mover->tiers, error, "erased values could not be purged from the warm tier");
     } else if (!purge->has_warned) {
         engine_event(mover->tiers, TIERS_EVENT_WARNING, "purge_paused",

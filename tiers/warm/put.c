@@ -264,8 +264,10 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
     } else if (error == 0) {
         error = old_find(write, name, &old);
     }
-    if (error && flushed != NULL && warm_overwrites(write->view.warm, space, error)) {
+    if (error && (flushed != NULL || space == WARM_SPACE_KEPT) &&
+        warm_overwrites(write->view.warm, space, error)) {
         old = (struct old){.has_entry = true};
+        warm_kept_lose(write, space == WARM_SPACE_KEPT ? write->kept.until_max : 0);
     } else if (error || (item == NULL && !old.has_item)) {
         return error;
     }

@@ -717,7 +717,7 @@ void warm_overwrite_allow(struct warm *warm, bool is_allowed)
 bool warm_overwrites(struct warm *warm, enum tiers_space space, int error)
 {
     struct warm_usage usage;
-    if (error != TIERS_CORRUPT || space != TIERS_SPACE_USER || !warm->may_overwrite) {
+    if (error != TIERS_CORRUPT || space == TIERS_SPACE_SYSTEM || !warm->may_overwrite) {
         return false;
     }
     warm_usage(warm, &usage);

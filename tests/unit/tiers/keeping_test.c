@@ -2,6 +2,7 @@
 #include "unit/tiers/checkpoint/tape.h"
 #include "unit/tiers/small_disk.h"
 
+#include "lib/damage.h"
 #include "lib/whole_file.h"
 #include "mover/private.h"
 #include "tiers/checkpoint.h"
@@ -287,6 +288,40 @@ static void a_full_ssd_gives_them_up_and_says_so(void **state)
     assert_int_equal(status_of(f).lost_until, f->model->revision);
 }
 
+/* Flips a bit in the digest of the key's item. */
+static void item_damage(struct fixture *f, enum tiers_space space, size_t number)
+{
+    char key[MODEL_KEY_BYTES], path[PATH_MAX];
+    struct warm_read *read = NULL;
+    struct warm_item item;
+    size_t size;
+    assert_int_equal(warm_read_open(f->tiers->warm, &read), 0);
+    assert_int_equal(warm_read_begin(read), 0);
+    assert_int_equal(warm_get(read, space, key, f->model->key_make(number, key), &item), 0);
+    warm_read_close(read);
+    snprintf(path, sizeof(path), "%s/data.mdb", f->options.warm_dir);
+    char *image = whole_file_read(path, &size);
+    for (char *at = image; (at = memmem(at, size - (size_t)(at - image), &item.digest, 8)) != NULL;
+         at++) {
+        assert_int_equal(damage_place(path, (size_t)(at - image), DAMAGE_FLIP), 1);
+    }
+    free(image);
+}
+
+static void a_sole_member_flushes_beside_versions_that_damage_hides(void **state)
+{
+    struct fixture *f = *state;
+    warm_overwrite_allow(f->tiers->warm, true);
+    keys_replace(f, 1, 2, 1);
+    assert_int_equal(tiers_flush(f->tiers), 0);
+    tiers_apply_observe_replaced(f->tiers, f->model->revision, replaced_keep, f);
+    keys_replace(f, 1, 4, 2);
+    item_damage(f, WARM_SPACE_KEPT, 1);
+    item_damage(f, TIERS_SPACE_USER, 3);
+    assert_int_equal(tiers_flush(f->tiers), 0);
+    assert_int_equal(status_of(f).lost_until, f->model->revision);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, fixture_tear_down)
 
 int main(void)
@@ -299,6 +334,7 @@ int main(void)
         TEST(a_later_version_of_the_key_takes_the_place_and_the_loss_is_durable),
         TEST(beyond_the_limit_a_large_delete_loses_its_own_first),
         TEST(a_full_ssd_gives_them_up_and_says_so),
+        TEST(a_sole_member_flushes_beside_versions_that_damage_hides),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
