@@ -371,6 +371,49 @@ static void a_large_value_without_its_first_sector_fails_only_its_key(void **sta
     cluster_stop(cluster);
 }
 
+static void a_replay_takes_no_acknowledged_write_back(void **state)
+{
+    struct cluster *cluster = filled();
+    (void)state;
+    cluster_node_drop_flags(cluster, 0, "--flush-interval");
+    cluster_node_flag(cluster, 0, "--flush-interval=10m");
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0, .headers = {"If-Match: *"}), "PUT /key/k100 new", 200, "");
+    cluster_node_kill(cluster, 0);
+    harm(cluster, value_of(100), VALUE_BYTES, 0, DAMAGE_ZERO);
+    start_fails(cluster, "entry cannot be applied");
+    cluster_stop(cluster);
+}
+
+static void neither_a_quota_nor_a_join_spreads_the_failure(void **state)
+{
+    struct cluster *cluster = filled();
+    (void)state;
+    harm(cluster, value_of(100), VALUE_BYTES, 0, DAMAGE_ZERO);
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "PUT /rules/many {'prefix':'k','keys':1000}", 200, "");
+    expect(NODE(cluster, 0),
+           "POST /join {'id':'new','httpAddr':'127.0.0.1:1','raftAddr':'127.0.0.1:2'}", 409,
+           "~Salvage it first");
+    TIERKV(0, "revision", cluster, "put", "k100", "new");
+    TIERKV(0, "", cluster, "del", "--prefix", "k00");
+    expect(NODE(cluster, 0), "PUT /key/k999 new", 200, "");
+    cluster_stop(cluster);
+}
+
+static void a_purge_that_meets_the_damage_first_waits(void **state)
+{
+    struct cluster *cluster = filled();
+    (void)state;
+    cluster_node_run(cluster, 0);
+    WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.warm_scrubs") > 0);
+    harm(cluster, value_of(100), VALUE_BYTES, 0, DAMAGE_ZERO);
+    TIERKV(0, "", cluster, "erase", "k001");
+    cluster_wait_logged(cluster, 0, "purge_paused", 1);
+    expect(NODE(cluster, 0), "PUT /key/k001 new", 200, "");
+    cluster_stop(cluster);
+}
+
 static void later_damage_is_named_too(void **state)
 {
     struct cluster *cluster = filled();
@@ -418,6 +461,9 @@ int main(void)
         TEST(a_lease_ends_without_its_damaged_record),
         TEST(a_damaged_record_is_repaired_from_its_twin),
         TEST(a_large_value_without_its_first_sector_fails_only_its_key),
+        TEST(a_replay_takes_no_acknowledged_write_back),
+        TEST(neither_a_quota_nor_a_join_spreads_the_failure),
+        TEST(a_purge_that_meets_the_damage_first_waits),
         TEST(later_damage_is_named_too),
         TEST(root_replaces_a_lost_administrator),
     };

@@ -48,7 +48,8 @@ int cli_key_shape_keep(struct cli *cli, const struct cli_key_write *write, char 
         status = tierkv_list(cli->client, &options, &page);
     }
     if (status != 0) {
-        return status == TIERKV_UNREACHABLE || status == TIERKV_UNAVAILABLE
+        const bool is_damaged = strcmp(tierkv_client_error_code(cli->client), "corrupt") == 0;
+        return status == TIERKV_UNREACHABLE || (status == TIERKV_UNAVAILABLE && !is_damaged)
                    ? cli_report(cli, status)
                    : CLI_OK;
     }

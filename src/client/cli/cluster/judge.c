@@ -352,7 +352,7 @@ static void hidden_judge(struct judge *judge, const json_t *places)
                                                       : "; further places are not listed",
           out);
     judge->no_memory |= fclose(out) != 0;
-    note(judge, FINDING_INDEX_CORRUPT, "its index is damaged, so some keys cannot be read%s",
+    note(judge, FINDING_INDEX_CORRUPT, "its index is damaged, so some keys may be unreadable%s",
          names != NULL ? names : "");
     free(names);
 }

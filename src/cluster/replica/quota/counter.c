@@ -14,7 +14,8 @@ static void page_done(struct tiers_range *page, int status)
     const uint64_t pause_ms = status != 0  ? AFTER_ERROR_MS
                               : page->more ? full_ms
                                            : full_ms * page->n / PAGE_KEYS;
-    ledger_page_end(counter->ledger, status == 0 ? page : NULL);
+    static const struct tiers_range last = {.position.index = UINT64_MAX};
+    ledger_page_end(counter->ledger, status == 0 ? page : status == TIERS_CORRUPT ? &last : NULL);
     counter->ledger = NULL;
     counter->due_ms = counter->now_ms + (pause_ms < PAUSE_MS_MAX ? pause_ms : PAUSE_MS_MAX);
 }

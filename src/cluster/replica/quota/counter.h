@@ -2,7 +2,8 @@
  * and no key counts as accessed. Pauses keep that to about a quarter of one core. Accounts take turns, so that a large
  * one holds up no other.
  *
- * Failure: a page that cannot be read is tried again. Raft loop. */
+ * Failure: a page that cannot be read is tried again. Damage in the index ends the count, which is then too low: otherwise
+ * no key could be added until a salvage. Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_QUOTA_COUNTER_H
 #define TIERKV_CLUSTER_REPLICA_QUOTA_COUNTER_H
 

@@ -166,6 +166,10 @@ void ledger_changed(struct ledger *ledger, uint64_t index, const void *key, size
         quota_amount_add(&growth, -1, quota_amount_of(key_len, former_len));
         if (has_passed(account, key, key_len)) {
             quota_amount_add(&account->used, 1, growth);
+            /* A count that has met damage lacks keys: see counter.h. */
+            for (size_t m = 0; m < QUOTA_MEASURES; m++) {
+                account->used.of[m] = account->used.of[m] > 0 ? account->used.of[m] : 0;
+            }
             ledger->has_changed = true;
         } else if (account == ledger->paging) {
             late_keep(ledger, &(struct late_change){index, growth, key_len}, key);
