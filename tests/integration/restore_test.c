@@ -168,6 +168,9 @@ static void revisions_rise_if_a_copy_of_a_directory_is_used_twice(void **state)
         cluster_node_run(cluster, 0);
         last = expect_later(cluster, last);
     }
+    /* Its log still begins under the id of the cluster that made the backup. */
+    cluster_node_stop(cluster, 0);
+    cluster_node_run(cluster, 0);
     cluster_stop(cluster);
 }
 

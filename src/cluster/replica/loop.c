@@ -165,17 +165,24 @@ static void changes_tell(struct replica *replica, const struct state_effects *ef
     }
 }
 
+/* `decompressor` may be NULL. */
+static bool entry_open(struct command_decompressor *decompressor, const struct raft_buffer *payload,
+                       struct command_entry_view *ret_view)
+{
+    const void *entry = NULL;
+    size_t bytes = 0;
+    return decompressor != NULL &&
+           command_entry_decompress(decompressor, payload->base, payload->len, &entry, &bytes) ==
+               0 &&
+           command_entry_decode(entry, bytes, ret_view) == 0;
+}
+
 /* No new state helps against an entry that is itself damaged, or has an unknown command. */
 static bool entry_is_sound(const struct raft_buffer *payload)
 {
     struct command_decompressor *decompressor = command_decompressor_new();
     struct command_entry_view view;
-    const void *entry = NULL;
-    size_t bytes = 0;
-    const bool is_sound =
-        decompressor != NULL &&
-        command_entry_decompress(decompressor, payload->base, payload->len, &entry, &bytes) == 0 &&
-        command_entry_decode(entry, bytes, &view) == 0;
+    const bool is_sound = entry_open(decompressor, payload, &view);
     command_decompressor_free(decompressor);
     return is_sound;
 }
@@ -326,12 +333,38 @@ static int stored_read(void *context, raft_index index, size_t bytes_max, unsign
                         ret_n, ret_base);
 }
 
+/* Whether a command of the log has given the cluster this id. */
+static bool log_has_reset(const struct log_cache *log, uint64_t cluster_id)
+{
+    struct command_decompressor *decompressor = command_decompressor_new();
+    bool has = false;
+    for (raft_index index = log->first; index <= log->last && !has; index++) {
+        const struct log_slot *slot = log_cache_at(log, index);
+        struct command_entry_view entry = {0};
+        const bool opens =
+            slot->type == RAFT_COMMAND && entry_open(decompressor, &slot->payload, &entry);
+        for (size_t i = 0; opens && i < entry.count; i++) {
+            struct command_view command;
+            struct command_op op;
+            command_entry_view_next(&entry, &command);
+            if (command.type == COMMAND_CLUSTER_RESET) {
+                command_view_next(&command, &op);
+                has |= command_id_decode(op.key) == cluster_id;
+            }
+        }
+    }
+    command_decompressor_free(decompressor);
+    return has;
+}
+
+/* The state knows only its last two ids. After two restores or recoveries, the log may begin under an earlier one. */
 static bool manifest_fits(void *context, const void *manifest, size_t bytes, raft_index index,
                           char *error_text, size_t error_text_size)
 {
     const struct replica *replica = context;
     return backend_snapshot_check(manifest, bytes, index, replica->state, error_text,
-                                  error_text_size);
+                                  error_text_size) ||
+           log_has_reset(&replica->driver.log, state_cluster_id(replica->state));
 }
 
 static void state_changed(void *context)
