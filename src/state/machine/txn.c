@@ -4,12 +4,16 @@
 
 #include "state/machine/ranges.h"
 #include "state/machine/session.h"
+#include "tiers/repair.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
 /* What a transaction with ranges counts beside its keys: its scans may pass many deleted ones. */
 #define RANGES_WORK 128
+
+/* A range with more live keys is refused. The index may still have as many deleted ones. */
+#define RANGE_KEYS_MAX (2 * COMMAND_RANGE_KEYS_MAX)
 
 /* ---- Guards ---- */
 
@@ -247,8 +251,27 @@ static int check_and_change(struct store *store, struct ranges *ranges, struct c
     return 0;
 }
 
+bool txn_needs_hidden_keys(struct tiers *tiers, struct command_view command)
+{
+    for (size_t i = 0; i < command.n_ops && tiers_index_is_damaged(tiers); i++) {
+        struct command_op op;
+        command_view_next(&command, &op);
+        if ((op.type == COMMAND_OP_GUARD || op.type == COMMAND_OP_LOCK ||
+             op.type == COMMAND_OP_UNLOCK || ranges_has(&op)) &&
+            tiers_index_hides(tiers, op.key, op.key_len, op.value, op.value_len,
+                              ranges_has(&op) ? RANGE_KEYS_MAX : 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int txn_apply(struct store *store, struct command_view command, struct state_result *ret_result)
 {
+    /* An earlier write of the replay may have created such a key anew, with another version than the first time. */
+    if (store->replays && txn_needs_hidden_keys(store->tiers, command)) {
+        return TIERS_CORRUPT;
+    }
     struct ranges ranges = {0};
     const int error = check_and_change(store, &ranges, command, ret_result);
     assert(ret_result->status == 0 || !store->taken); /* A refusal changes nothing */
