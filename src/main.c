@@ -176,20 +176,13 @@ static const char *with_advice(const char *reason)
 static bool is_to_rebuild(void *context)
 {
     struct node *node = context;
-    if (node->replica == NULL ||
-        (!node->damage.is_found && !tiers_index_is_damaged(node->storage.tiers))) {
+    if (node->replica == NULL || !node->damage.is_found) {
         return false;
     }
     if (!has_other_members(node->replica) || replica_has_wrong_data(node->replica)) {
-        if (node->damage.is_found) {
-            service_fail(node->damage.part, with_advice(node->damage.reason));
-        }
-        return false;
+        service_fail(node->damage.part, with_advice(node->damage.reason));
     }
-    on_damaged(node, "tiers", "a read has met damage in the index");
-    if (node->damage.is_found) { /* Or another thread is about to say why */
-        damage_note_keep(&node->damage);
-    }
+    damage_note_keep(&node->damage);
     return node->damage.is_kept;
 }
 

@@ -378,6 +378,7 @@ static void a_replay_takes_no_acknowledged_write_back(void **state)
     cluster_node_drop_flags(cluster, 0, "--flush-interval");
     cluster_node_flag(cluster, 0, "--flush-interval=10m");
     cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "PUT /key/k100 first", 200, "");
     expect(NODE(cluster, 0, .headers = {"If-Match: *"}), "PUT /key/k100 new", 200, "");
     cluster_node_kill(cluster, 0);
     harm(cluster, value_of(100), VALUE_BYTES, 0, DAMAGE_ZERO);
@@ -398,6 +399,26 @@ static void neither_a_quota_nor_a_join_spreads_the_failure(void **state)
     TIERKV(0, "revision", cluster, "put", "k100", "new");
     TIERKV(0, "", cluster, "del", "--prefix", "k00");
     expect(NODE(cluster, 0), "PUT /key/k999 new", 200, "");
+    cluster_stop(cluster);
+}
+
+static void an_observer_without_a_state_causes_no_rebuild(void **state)
+{
+    struct cluster *cluster = filled();
+    struct cluster *joiner =
+        cluster_new(1, (const char *const[]){"--node-id=new", "--observer", NULL});
+    (void)state;
+    cluster_node_run(cluster, 0);
+    WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.warm_scrubs") > 0);
+    harm(cluster, value_of(100), VALUE_BYTES, 0, DAMAGE_ZERO);
+    cluster_node_flag(joiner, 0, textf("--join=%s", cluster_address(cluster, 0)));
+    cluster_node_start(joiner, 0);
+    cluster_wait_logged(cluster, 0, "has a block that fails its check", 1);
+    assert_in_range(keys_expect(cluster, 503), 1, 10);
+    cluster_node_kill(joiner, 0);
+    expect(NODE(cluster, 0), "DELETE /members/new", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/k100 new", 200, "");
+    cluster_stop(joiner);
     cluster_stop(cluster);
 }
 
@@ -463,6 +484,7 @@ int main(void)
         TEST(a_large_value_without_its_first_sector_fails_only_its_key),
         TEST(a_replay_takes_no_acknowledged_write_back),
         TEST(neither_a_quota_nor_a_join_spreads_the_failure),
+        TEST(an_observer_without_a_state_causes_no_rebuild),
         TEST(a_purge_that_meets_the_damage_first_waits),
         TEST(later_damage_is_named_too),
         TEST(root_replaces_a_lost_administrator),

@@ -11,8 +11,11 @@ bool driver_is_alone(const struct driver *driver)
 {
     const struct raft_configuration *configuration = &driver->raft.configuration;
     for (unsigned i = 0; i < configuration->n; i++) {
-        if (configuration->servers[i].id != driver->raft.id &&
-            configuration->servers[i].role != RAFT_SPARE) {
+        const struct raft_server *server = &configuration->servers[i];
+        raft_index match = 0;
+        if (server->id != driver->raft.id && server->role != RAFT_SPARE &&
+            (server->role == RAFT_VOTER ||
+             raft_match_index(&driver->raft, server->id, &match) != 0 || match > 0)) {
             return false;
         }
     }

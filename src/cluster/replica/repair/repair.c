@@ -113,8 +113,8 @@ void repair_turn(struct repair *repair)
     if (atomic_load_explicit(&repair->has_news, memory_order_relaxed) &&
         atomic_exchange(&repair->has_news, false)) {
         repair->asking.may_take = true;
-        index_check(repair);
     }
+    index_check(repair);
     repair_serve_turn(repair);
     repair_ask_turn(repair);
     batch_send(repair);
