@@ -104,7 +104,7 @@ bool warm_twin_exists(struct warm_view *view, const MDB_val *name)
 
 /* ---- Writing ---- */
 
-/* A put may move any row. So this makes a copy, which the caller frees. */
+/* A put may move any row. So this copies one that exists. The caller frees the copy. */
 static int row_copy(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
                     MDB_val *ret_copy)
 {
@@ -112,7 +112,7 @@ static int row_copy(struct warm_write *write, enum warm_tree tree, const MDB_val
     const int rc = warm_table_get(&write->view, tree, key, &row);
     void *bytes = rc == 0 ? malloc(row.mv_size) : NULL;
     if (bytes == NULL) {
-        return rc != 0 ? warm_error(rc) : TIERS_NO_MEMORY;
+        return rc != 0 ? TIERS_CORRUPT : TIERS_NO_MEMORY;
     }
     *ret_copy = warm_val(memcpy(bytes, row.mv_data, row.mv_size), row.mv_size);
     return 0;
