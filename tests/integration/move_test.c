@@ -592,31 +592,24 @@ static void the_last_step_finds_differences_and_undoes_no_write(void **state)
     expect(AT(own), "GET /key/mode", 200, "{'mode':'v'}");
 }
 
-static void *writer_run(void *is_over)
+static void busy_write(void)
 {
-    while (!atomic_load((atomic_bool *)is_over)) {
-        put(etcd.address, "w/busy", 0);
-    }
-    return NULL;
+    put(etcd.address, "w/busy", 0);
 }
 
-/* `option` is one more of the import. */
+/* A write comes before each request of the last step, however short that is. `option` is one more of the import. */
 static int end_under_writer(const char *prefix, const char *option)
 {
-    pthread_t threads[THREADS];
-    atomic_bool is_over = false;
-    const pid_t pid = FOLLOW(IMPORT, "--revisions", "keep", "--prefix", prefix, option);
-    for (size_t i = 0; i < THREADS; i++) {
-        assert_int_equal(pthread_create(&threads[i], NULL, writer_run, &is_over), 0);
+    struct relay *relay = relay_start(etcd.address);
+    const pid_t pid = FOLLOW("import", "--from-etcd", relay_address(relay), "--revisions", "keep",
+                             "--prefix", prefix, option);
+    relay_precede(relay, busy_write);
+    for (int i = 0; i < 100; i++) {
+        busy_write();
     }
-    const uint64_t first = put(etcd.address, "w/busy", 0);
-    REPEAT_UNTIL(put(etcd.address, "w/busy", 0) > first + 100);
     kill(pid, SIGTERM);
     const int status = process_wait(pid, WAIT_MS_MAX);
-    is_over = true;
-    for (size_t i = 0; i < THREADS; i++) {
-        pthread_join(threads[i], NULL);
-    }
+    relay_stop(relay);
     return status;
 }
 

@@ -22,6 +22,7 @@ struct relay {
     char address[32];
     int listener;
     _Atomic uint16_t target;
+    void (*_Atomic precede)(void);
     /* Pairs of a client and its server, or -1. Then the listener */
     struct pollfd ends[ENDS_MAX + 1];
 };
@@ -65,6 +66,10 @@ static void bytes_pass(struct relay *relay, size_t from)
 {
     char bytes[4096];
     const ssize_t n = read(relay->ends[from].fd, bytes, sizeof(bytes));
+    void (*precede)(void) = relay->precede;
+    if (n > 0 && from % 2 == 0 && precede != NULL) {
+        precede();
+    }
     if (n <= 0 || !wire_write(relay->ends[from ^ 1].fd, bytes, (size_t)n)) {
         pair_close(&relay->ends[from - from % 2]);
     }
@@ -122,6 +127,11 @@ const char *relay_address(const struct relay *relay)
 void relay_point(struct relay *relay, const char *target)
 {
     relay->target = (uint16_t)strtoul(target + strlen("127.0.0.1:"), NULL, 10);
+}
+
+void relay_precede(struct relay *relay, void (*precede)(void))
+{
+    relay->precede = precede;
 }
 
 void relay_stop(struct relay *relay)

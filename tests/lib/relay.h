@@ -9,6 +9,8 @@ struct relay *relay_start(const char *target);
 const char *relay_address(const struct relay *relay);
 /* For new connections. The others stay. */
 void relay_point(struct relay *relay, const char *target);
+/* From now on the relay's thread calls this before it passes any bytes of a client on. */
+void relay_precede(struct relay *relay, void (*precede)(void));
 void relay_stop(struct relay *relay);
 
 #endif
