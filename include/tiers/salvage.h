@@ -9,7 +9,7 @@
  *                            runs have in that range may be outdated, so they count as damaged, too.
  *   a system key or value    The caller decides: see tiers_salvage_role.
  *
- * Damaged values of users stay as they are. Damage in LMDB's own structure cannot be salvaged. */
+ * Damaged values of users stay as they are. Damage in LMDB's own structure needs tiers/reindex.h first. */
 #ifndef TIERS_SALVAGE_H
 #define TIERS_SALVAGE_H
 

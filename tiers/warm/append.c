@@ -38,12 +38,14 @@ int warm_append_end(struct warm_write *write, struct warm_appender *appender)
         return 0;
     }
     const MDB_val name = warm_val(builder->name.bytes, builder->name.len);
-    MDB_val data = {.mv_size = warm_builder_size(builder)};
+    MDB_val data = {.mv_size =
+                        number_most(warm_builder_size(builder),
+                                    warm_is_alone(write->view.warm) ? WARM_BLOCK_PADDED_BYTES : 0)};
     const int rc = warm_table_reserve(&write->view, WARM_TREE_BLOCKS, &name, &data);
     if (rc == 0) {
         write->changed_bytes += number_most(data.mv_size, WARM_BLOCK_BYTES_MAX);
         write->format = builder->has_large ? WARM_FORMAT_WIDE : write->format;
-        warm_sum_add(write, WARM_TREE_BLOCKS, &name, warm_builder_end(builder, data.mv_data));
+        warm_sum_add(write, WARM_TREE_BLOCKS, &name, warm_builder_end(builder, &data));
     }
     return rc == 0 && warm_twin_is_possible(&name) ? warm_twins_add(write, &name)
                                                    : warm_write_error(write, rc);

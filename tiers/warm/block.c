@@ -130,29 +130,54 @@ int warm_block_next(struct warm_block *block, struct warm_name *name, struct war
     return line_get(block, &line) ? entry_take(&line, name, ret_entry) : TIERS_CORRUPT;
 }
 
-bool warm_block_is_misnamed(const MDB_val *data)
+/* Tries the ids of all runs, from that of `name` on. */
+static bool run_find(struct warm_name *name, const MDB_val *data)
+{
+    const MDB_val tried = warm_val(name->bytes, name->len);
+    struct warm_block block;
+    for (unsigned i = 0; i <= UINT8_MAX; i++, name->bytes[0]++) {
+        if (warm_block_open(&tried, data, &block) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+uint64_t warm_block_identify(MDB_val *data, struct warm_name *name)
 {
     const unsigned char *in = data->mv_data;
     const size_t n =
         data->mv_size > HEADER_BYTES ? little_endian_get(in + DIRECTORY_BYTES_AT, 2) : 0;
     if (n == 0 || n > data->mv_size - HEADER_BYTES) {
-        return false;
+        return 0;
     }
     struct warm_block block = {.at = in + HEADER_BYTES,
                                .directory_end = in + HEADER_BYTES + n,
                                .item = in + HEADER_BYTES + n,
                                .end = in + data->mv_size};
-    struct warm_name name = {0};
     struct warm_entry entry;
-    while (!warm_block_is_at_end(&block)) {
-        if (warm_block_next(&block, &name, &entry) != 0) {
-            return false;
+    uint64_t entries = 0;
+    for (; !warm_block_is_at_end(&block); entries++) {
+        if (warm_block_next(&block, name, &entry) != 0) {
+            return 0;
         }
     }
-    const MDB_val right = warm_val(name.bytes, name.len);
-    while (warm_block_open(&right, data, &block) != 0 && ++name.bytes[0] != 0) {
+    const size_t size = (size_t)(block.item - in);
+    const bool may_be_padded =
+        size < WARM_BLOCK_PADDED_BYTES && data->mv_size >= WARM_BLOCK_PADDED_BYTES;
+    data->mv_size = may_be_padded ? WARM_BLOCK_PADDED_BYTES : size;
+    if (may_be_padded && run_find(name, data)) {
+        return entries;
     }
-    return warm_block_open(&right, data, &block) == 0;
+    data->mv_size = size;
+    return run_find(name, data) ? entries : 0;
+}
+
+bool warm_block_is_misnamed(const MDB_val *data)
+{
+    struct warm_name name = {0};
+    MDB_val block = *data;
+    return warm_block_identify(&block, &name) > 0;
 }
 
 bool warm_block_spans(const struct warm_block *block, const MDB_val *name, const MDB_val *key)
@@ -343,16 +368,16 @@ uint64_t warm_block_name(const MDB_val *name, const MDB_val *data)
     return check;
 }
 
-uint64_t warm_builder_end(struct warm_builder *builder, void *ret_bytes)
+uint64_t warm_builder_end(struct warm_builder *builder, const MDB_val *ret_data)
 {
-    unsigned char *out = ret_bytes;
+    unsigned char *out = ret_data->mv_data;
     little_endian_put(out + ITEM_CHECKS_AT, builder->item_checks, 4);
     little_endian_put(out + DIRECTORY_BYTES_AT, builder->directory_bytes, 2);
-    memcpy(mempcpy(out + HEADER_BYTES, builder->directory, builder->directory_bytes),
-           builder->items, builder->item_bytes);
+    out = mempcpy(out + HEADER_BYTES, builder->directory, builder->directory_bytes);
+    memset(mempcpy(out, builder->items, builder->item_bytes), 0,
+           ret_data->mv_size - warm_builder_size(builder));
     const MDB_val name = {.mv_size = builder->name.len, .mv_data = builder->name.bytes};
-    const MDB_val data = warm_val(out, warm_builder_size(builder));
-    const uint64_t check = warm_block_name(&name, &data);
+    const uint64_t check = warm_block_name(&name, ret_data);
     warm_builder_begin(builder, builder->name.bytes[0]);
     return check;
 }

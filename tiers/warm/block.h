@@ -15,6 +15,7 @@
  *     varint  only after 8191: further bytes of the item
  *             if it is elsewhere: the key of its row, which has no check of its own
  *   the other items (warm/item.h), in the same order
+ *   zeros, if the block is *padded*
  *
  * So a look-up reads and checks a few hundred bytes, and then one item. A varint has one or two bytes.
  *
@@ -32,6 +33,8 @@
 #define WARM_BLOCK_BYTES_MAX  4080
 #define WARM_BLOCK_PAGE_BYTES 4096
 #define WARM_WIDE_BYTES_MAX   (WARM_BLOCK_BYTES_MAX + 7 * WARM_BLOCK_PAGE_BYTES)
+/* LMDB gives a row of this size a page of its own. So a padded block outlasts damage in its leaf. */
+#define WARM_BLOCK_PADDED_BYTES 2048
 /* Above this an item is large, or lies elsewhere. This one fits on a page beside the longest key. */
 #define WARM_BLOCK_ITEM_BYTES_MAX 2000
 /* That of a value of 8 KiB. */
@@ -102,6 +105,9 @@ struct warm_block {
 /* Checks the directory, and goes to the first entry. 0 or TIERS_CORRUPT. */
 int warm_block_open(const MDB_val *name, const MDB_val *data, struct warm_block *ret_block);
 
+/* For bytes that may begin with a block. Finds the size and the name with which it passes its check, and returns the number
+ * of its entries; 0: there is no block. The run that `name` has is tried first. */
+uint64_t warm_block_identify(MDB_val *data, struct warm_name *name);
 /* For a block that fails its check: whether it would pass under another name. Look-ups may then miss it. */
 bool warm_block_is_misnamed(const MDB_val *data);
 
@@ -143,7 +149,7 @@ bool warm_builder_add(struct warm_builder *builder, const struct warm_entry *ent
 size_t warm_builder_size(const struct warm_builder *builder);
 /* Sets the check of a sound block for this name, and returns it. */
 uint64_t warm_block_name(const MDB_val *name, const MDB_val *data);
-/* Writes the block, and begins the next one. Returns its check. */
-uint64_t warm_builder_end(struct warm_builder *builder, void *ret_bytes);
+/* Writes the block, with zeros up to the size of `ret_data`, and begins the next one. Returns its check. */
+uint64_t warm_builder_end(struct warm_builder *builder, const MDB_val *ret_data);
 
 #endif

@@ -11,11 +11,9 @@
 
 #define META_FILTERS "filters"
 
-static const char *path_of(const struct warm *warm, const struct warm_run *run,
+static const char *path_of(const char *directory, const struct warm_run *run,
                            char ret_path[WARM_PATH_BYTES])
 {
-    const char *directory = "";
-    (void)mdb_env_get_path(warm->env, &directory); /* It fails only for NULL arguments */
     snprintf(ret_path, WARM_PATH_BYTES, "%s/filter.%u", directory, run->id);
     return ret_path;
 }
@@ -62,15 +60,17 @@ static bool file_is_foreign(const struct warm_run *run, const struct warm_runs *
 void warm_filter_files_save(const struct warm *warm, const struct warm_runs *before)
 {
     char path[WARM_PATH_BYTES];
+    const char *directory = "";
+    (void)mdb_env_get_path(warm->env, &directory); /* It fails only for NULL arguments */
     for (size_t i = 1; i < before->n; i++) {
         if (file_is_foreign(&before->runs[i], warm->runs)) {
-            (void)file_unlink(AT_FDCWD, path_of(warm, &before->runs[i], path));
+            (void)file_unlink(AT_FDCWD, path_of(directory, &before->runs[i], path));
         }
     }
     for (size_t i = 1; i < warm->runs->n; i++) {
         const struct warm_run *run = &warm->runs->runs[i];
         const int fd = file_is_foreign(run, before)
-                           ? file_open(AT_FDCWD, path_of(warm, run, path),
+                           ? file_open(AT_FDCWD, path_of(directory, run, path),
                                        O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW, WARM_FILE_MODE)
                            : -1;
         if (fd >= 0) {
@@ -101,18 +101,19 @@ static void run_load(struct warm_run *run, int fd, uint64_t check)
     }
 }
 
-void warm_filter_files_load(const struct warm *warm, MDB_txn *txn)
+void warm_filter_files_load(const struct warm *warm, MDB_txn *txn, const char *directory,
+                            uint64_t transaction)
 {
     struct warm_runs *runs = warm->runs;
     uint64_t numbers[WARM_RUNS_MAX];
     MDB_val key = warm_val(META_FILTERS, strlen(META_FILTERS)), row;
     if (runs->n < 2 || mdb_get(txn, warm->meta, &key, &row) != 0 ||
-        warm_numbers_decode(&key, &row, numbers, runs->n) != 0 || numbers[0] != runs->transaction) {
+        warm_numbers_decode(&key, &row, numbers, runs->n) != 0 || numbers[0] != transaction) {
         return;
     }
     for (size_t i = 1; i < runs->n; i++) {
         char path[WARM_PATH_BYTES];
-        const int fd = file_open(AT_FDCWD, path_of(warm, &runs->runs[i], path), O_RDONLY, 0);
+        const int fd = file_open(AT_FDCWD, path_of(directory, &runs->runs[i], path), O_RDONLY, 0);
         if (fd >= 0) {
             run_load(&runs->runs[i], fd, numbers[i]);
             (void)close(fd);

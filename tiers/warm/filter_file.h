@@ -15,7 +15,8 @@
 int warm_filter_files_name(const struct warm_view *view);
 /* Writes and removes files, after a commit has replaced the list `before`. */
 void warm_filter_files_save(const struct warm *warm, const struct warm_runs *before);
-/* At the opening, for a list that nobody else has seen. */
-void warm_filter_files_load(const struct warm *warm, MDB_txn *txn);
+/* At the opening, for a list that nobody else has seen. The row counts only if it is of that transaction. */
+void warm_filter_files_load(const struct warm *warm, MDB_txn *txn, const char *directory,
+                            uint64_t transaction);
 
 #endif

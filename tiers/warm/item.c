@@ -9,6 +9,7 @@
 #include <string.h>
 #define XXH_INLINE_ALL
 #include <xxhash.h>
+#include <zstd.h>
 
 /* Added up, they make the first byte. */
 enum { FORMAT_2 = 0x20, ITEM_COLD = 1, ITEM_CLAIMED = 2, ITEM_KEPT = 0x40 };
@@ -182,4 +183,23 @@ int warm_item_decode(const MDB_val *key, const MDB_val *data, struct warm_item *
     }
     *ret_item = item;
     return 0;
+}
+
+size_t warm_item_measure(const MDB_val *bytes)
+{
+    struct bytes_reader rest = bytes_reader_of(bytes->mv_data, bytes->mv_size);
+    const uint64_t first = bytes_get(&rest, 1), kind = first & ~(uint64_t)ITEM_KEPT;
+    const bool compressed = kind == FRAME || kind == FRAME_CLAIMED;
+    const bool claimed = compressed ? kind == FRAME_CLAIMED : (kind & ITEM_CLAIMED) != 0;
+    (void)bytes_take(&rest, CHECK_BYTES + 8);
+    uint64_t stored_len = bytes_get_varint_strict(&rest);
+    for (int n = 5 + (kind != first) + 4 * claimed + compressed; n > 0; n--) {
+        (void)bytes_get_varint_strict(&rest);
+    }
+    if (compressed && !rest.failed) {
+        stored_len = ZSTD_findFrameCompressedSize(rest.at, bytes_left(&rest));
+    }
+    return rest.failed || stored_len > bytes_left(&rest)
+               ? 0
+               : bytes->mv_size - bytes_left(&rest) + stored_len;
 }

@@ -42,6 +42,9 @@ void warm_item_encode(const struct warm_item *item, const MDB_val *key, void *re
 /* 0 or TIERS_CORRUPT. An inline value or a frame points into the data. */
 int warm_item_decode(const MDB_val *key, const MDB_val *data, struct warm_item *ret_item);
 
+/* The size of an inline item that begins the bytes, by its own fields and its frame. It checks nothing. 0: they do not tell. */
+size_t warm_item_measure(const MDB_val *bytes);
+
 /* A *marker* is an item without a value: it has a frame that cannot be decoded, one zero byte. It keeps metadata
  * and digest, so the state hash stays, and the value can still be repaired. */
 void warm_item_lose(struct warm_item *item);

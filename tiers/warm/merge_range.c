@@ -4,7 +4,7 @@
  * behind the range go back into its own run. So all runs, the target too, have a source and an appender.
  *
  * A damaged block hides all older keys back to the block before it. So the first entry behind the range becomes a
- * *fence*: a block of its own, which is mostly small enough to lie in LMDB's leaf. The next one then spans few keys.
+ * *fence*: a block of its own. The next one then spans few keys.
  * A minor merge passes the fences of its runs on to the target.
  *
  * Items are copied as they are, and only those of rows are decoded. A damaged one stays damaged. */

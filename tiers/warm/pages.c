@@ -114,8 +114,8 @@ int warm_page_read(struct warm_pages *pages, uint64_t number, unsigned flags, un
     return 0;
 }
 
-static bool node_get(const struct warm_pages *pages, const unsigned char *page, size_t i,
-                     bool branch, struct warm_node *ret_node)
+bool warm_page_node_find(const struct warm_pages *pages, const unsigned char *page, size_t i,
+                         bool branch, struct warm_node *ret_node)
 {
     uint32_t page_bytes = pages->meta.page_bytes;
     size_t at = number_get(page, PAGE_HEADER_BYTES + 2 * i, 2);
@@ -153,7 +153,7 @@ int warm_page_check(struct warm_pages *pages, uint64_t number, const unsigned ch
     size_t bytes = 0;
     for (size_t i = 0; i < n; i++) {
         struct warm_node node = {0};
-        if (!node_get(pages, page, i, branch, &node)) {
+        if (!warm_page_node_find(pages, page, i, branch, &node)) {
             return warm_pages_damaged(pages, number, "has an impossible node");
         }
         bytes += node.bytes;
@@ -169,7 +169,7 @@ struct warm_node warm_page_node(const struct warm_pages *pages, const unsigned c
                                 bool branch)
 {
     struct warm_node node = {0};
-    bool well_formed = node_get(pages, page, i, branch, &node);
+    bool well_formed = warm_page_node_find(pages, page, i, branch, &node);
     assert(well_formed && node.key.mv_data != NULL);
     return node;
 }

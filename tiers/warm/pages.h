@@ -53,6 +53,9 @@ int warm_page_read(struct warm_pages *pages, uint64_t number, unsigned flags, un
 /* Checks all nodes of a page. *ret_n: their number. 0 or TIERS_CORRUPT. */
 int warm_page_check(struct warm_pages *pages, uint64_t number, const unsigned char *page,
                     bool branch, size_t *ret_n);
+/* A node of a page that may be damaged. False: it does not lie within the page's nodes. */
+bool warm_page_node_find(const struct warm_pages *pages, const unsigned char *page, size_t i,
+                         bool branch, struct warm_node *ret_node);
 /* Returns a node. The page must have passed warm_page_check. */
 struct warm_node warm_page_node(const struct warm_pages *pages, const unsigned char *page, size_t i,
                                 bool branch);

@@ -128,6 +128,12 @@ static inline bool warm_is_alone(const struct warm *warm)
 int warm_open_damaged(const char *directory, struct warm **ret_warm, char *error_text,
                       size_t error_text_size);
 
+/* Reads a whole index that is closed. 0: it has no damage, or only such as the engine endures. */
+int warm_structure_check(const char *directory);
+/* Locks the directory against other processes. The caller closes *ret_fd, which is set after some failures, too. */
+int warm_directory_lock(const char *directory, int *ret_fd, char *error_text,
+                        size_t error_text_size);
+
 /* Translates an error of LMDB: 0, an MDB_ code or an errno value. */
 int warm_error(int lmdb_error);
 

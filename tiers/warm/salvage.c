@@ -2,18 +2,13 @@
 #include "tiers/salvage.h"
 
 #include "base/error_text.h"
-#include "base/file.h"
 #include "base/number.h"
+#include "warm/draft.h"
 #include "warm/item.h"
 #include "warm/private.h"
 #include "warm/readable.h"
 
-#include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
-
-#define FOLDER "salvage"
 
 struct salvage {
     const struct tiers_salvage_options *options;
@@ -72,37 +67,20 @@ static int index_write(struct salvage *salvage)
     return error ? error : warm_fill_end(salvage->fill, &position);
 }
 
-static void folder_remove(int fd, const char *path)
-{
-    (void)file_unlink(fd, FOLDER "/data.mdb");
-    (void)file_unlink(fd, FOLDER "/lock.mdb");
-    (void)file_unlink(fd, FOLDER "/LOCK");
-    (void)file_folder_remove(path);
-}
-
 static int index_replace(struct salvage *salvage, char *error_text, size_t error_text_size)
 {
-    char path[WARM_PATH_BYTES];
-    snprintf(path, sizeof(path), "%s/" FOLDER, salvage->options->warm_dir);
-    const int fd = file_folder_open(salvage->options->warm_dir);
-    folder_remove(fd, path); /* Of an earlier try */
-    int error = fd < 0 || file_folder_make(fd, FOLDER, 0700) != 0 ? warm_error(errno) : 0;
-    error = error ? error
-                  : warm_fill_open(path, warm_copy_needs(salvage->copy), &salvage->fill, error_text,
-                                   error_text_size);
+    struct warm_draft draft;
+    int error = warm_draft_begin(&draft, salvage->options->warm_dir);
+    if (error == 0) {
+        warm_draft_forget(&draft);
+        error = warm_fill_open(draft.path, warm_copy_needs(salvage->copy), &salvage->fill,
+                               error_text, error_text_size);
+    }
     if (error == 0) {
         error = index_write(salvage);
         warm_fill_close(salvage->fill);
     }
-    if (error == 0 &&
-        (file_rename(fd, FOLDER "/data.mdb", "data.mdb") != 0 || file_sync(fd) != 0)) {
-        error = warm_error(errno);
-    }
-    folder_remove(fd, path);
-    if (fd >= 0) {
-        (void)close(fd);
-    }
-    return error;
+    return warm_draft_end(&draft, error, false);
 }
 
 int tiers_salvage(const struct tiers_salvage_options *options, char *error_text,

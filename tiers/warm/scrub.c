@@ -11,6 +11,7 @@
 #include "base/number.h"
 #include "record/record.h"
 #include "warm/find.h"
+#include "warm/gaps.h"
 #include "warm/item.h"
 #include "warm/pages.h"
 #include "warm/private.h"
@@ -55,10 +56,12 @@ struct warm_scrub {
     warm_scrub_hidden hidden;   /* May be NULL */
     void *context;
     bool endures, has_endured; /* The second: in this pass, so that it has no sum */
-    bool lacks_rows;           /* It has endured damage in the tree "values" */
+    bool lacks_rows; /* It has endured damage in the tree "values", or rows may be missing */
+    bool hides_gap;  /* The last block is damaged, and hides the keys up to the next one, too */
     uint64_t n_items_damaged;
-    unsigned char run;       /* Of the block that is being checked */
-    struct warm_name passed; /* The name of the last sound block */
+    unsigned char hidden_run; /* Of that last block */
+    unsigned char run;        /* Of the block that is being checked */
+    struct warm_name passed;  /* The name of the last sound block */
 
     unsigned tree;                           /* The current tree */
     unsigned char hand[TIERS_KEY_BYTES_MAX]; /* The hand: the last key that was checked */
@@ -116,6 +119,7 @@ static int scrub_open(struct warm *warm, bool wipes, struct warm_scrub **ret_scr
     }
     scrub->warm = warm;
     scrub->wipes = wipes;
+    scrub->lacks_rows = warm_is_inexact(warm);
     *ret_scrub = scrub;
     return 0;
 }
@@ -303,7 +307,7 @@ static void block_hidden_tell(const struct warm_scrub *scrub, const MDB_val *nam
     const unsigned char *bytes = name->mv_data, *passed = scrub->passed.bytes;
     const bool is_first = scrub->passed.len == 0 || passed[0] != bytes[0];
     const MDB_val key = warm_key_plain(name);
-    if (name->mv_size > 2 && bytes[0] < WARM_TWIN_RUN &&
+    if (name->mv_size >= 2 && bytes[0] < WARM_TWIN_RUN &&
         (is_first || passed[1] == TIERS_SPACE_USER) &&
         (!warm_twin_is_possible(name) || lookup_fails(scrub, &key))) {
         const MDB_val after = warm_val(passed + 2, is_first ? 0 : scrub->passed.len - 2),
@@ -408,9 +412,14 @@ static int scrubbed_block_check(struct warm_scrub *scrub, uint64_t number, const
     struct warm_entry entry;
     bool is_intact = warm_block_open(name, data, &block) == 0;
     int error = 0;
+    last.bytes[0] = *(const unsigned char *)name->mv_data;
     scrub->run = is_intact ? *(const unsigned char *)name->mv_data % WARM_TWIN_RUN : 0;
     while (error == 0 && is_intact && !warm_block_is_at_end(&block)) {
         is_intact = warm_block_next(&block, &last, &entry) == 0;
+        if (is_intact && scrub->hides_gap && scrub->hidden_run == last.bytes[0]) {
+            block_hidden_tell(scrub, &(MDB_val){last.len, last.bytes});
+        }
+        scrub->hides_gap = false;
         error = is_intact ? entry_check(scrub, number, &entry) : 0;
     }
     if (!is_intact) {
@@ -418,7 +427,12 @@ static int scrubbed_block_check(struct warm_scrub *scrub, uint64_t number, const
         if (warm_block_is_misnamed(data)) {
             return error;
         }
-        block_hidden_tell(scrub, name);
+        scrub->hides_gap = !warm_gap_name_holds(name, data);
+        scrub->hidden_run = last.bytes[0];
+        /* A stopgap of warm/reindex_runs.c has no keys before its name. */
+        if (!scrub->hides_gap || data->mv_size > 1) {
+            block_hidden_tell(scrub, name);
+        }
         return damage_pass(scrub, error);
     }
     scrub->passed.len = number_least(name->mv_size, sizeof(scrub->passed.bytes));

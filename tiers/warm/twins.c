@@ -9,8 +9,6 @@
 
 #include <stdlib.h>
 
-#define TWIN_VALUE (UINT64_C(1) << 63)
-
 _Static_assert(WARM_RUNS_MAX < WARM_TWIN_RUN, "no run has the id of a twin");
 
 static MDB_val name_copy(const MDB_val *name, unsigned run_flipped, struct warm_name *room)
@@ -51,10 +49,11 @@ static size_t faults_count(struct warm_block block)
     return n;
 }
 
+/* One of the two may be padded. */
 static bool items_equal(const struct warm_block *a, const struct warm_block *b)
 {
-    return key_compare(a->item, (size_t)(a->end - a->item), b->item, (size_t)(b->end - b->item)) ==
-           0;
+    return memcmp(a->item, b->item,
+                  number_least((size_t)(a->end - a->item), (size_t)(b->end - b->item))) == 0;
 }
 
 void warm_twin_choose(struct warm_view *view, bool needs_items, MDB_val *name, MDB_val *data)
@@ -85,7 +84,7 @@ void warm_twin_choose(struct warm_view *view, bool needs_items, MDB_val *name, M
 void warm_twin_choose_value(struct warm_view *view, const MDB_val *id, MDB_val *row)
 {
     unsigned char room[WARM_VALUE_KEY_BYTES];
-    const MDB_val key = value_key(warm_segment_id(id) | TWIN_VALUE, room);
+    const MDB_val key = value_key(warm_segment_id(id) | WARM_TWIN_VALUE, room);
     MDB_val twin;
     struct warm_entry entry;
     if (warm_table_get(view, WARM_TREE_VALUES, &key, &twin) == 0 &&
@@ -104,13 +103,13 @@ bool warm_twin_exists(struct warm_view *view, const MDB_val *name)
 
 /* ---- Writing ---- */
 
-/* A put may move any row. So this copies one that exists. The caller frees the copy. */
+/* A put may move any row. So this copies one that exists, with room to pad it. The caller frees the copy. */
 static int row_copy(struct warm_write *write, enum warm_tree tree, const MDB_val *key,
                     MDB_val *ret_copy)
 {
     MDB_val row;
     const int rc = warm_table_get(&write->view, tree, key, &row);
-    void *bytes = rc == 0 ? malloc(row.mv_size) : NULL;
+    void *bytes = rc == 0 ? calloc(1, number_most(row.mv_size, WARM_BLOCK_PADDED_BYTES)) : NULL;
     if (bytes == NULL) {
         return rc != 0 ? TIERS_CORRUPT : TIERS_NO_MEMORY;
     }
@@ -141,7 +140,7 @@ static int twin_put(struct warm_write *write, enum warm_tree tree, const MDB_val
 static int value_twin_add(struct warm_write *write, const MDB_val *id)
 {
     unsigned char room[WARM_VALUE_KEY_BYTES];
-    const MDB_val key = value_key(warm_segment_id(id) | TWIN_VALUE, room);
+    const MDB_val key = value_key(warm_segment_id(id) | WARM_TWIN_VALUE, room);
     MDB_val copy = {0};
     /* The row of an entry that is garbage has gone. */
     if (!row_is_absent(write, WARM_TREE_VALUES, &key) ||
@@ -181,6 +180,7 @@ int warm_twins_add(struct warm_write *write, const MDB_val *name)
     }
     int error = row_copy(write, WARM_TREE_BLOCKS, name, &copy);
     if (error == 0 && warm_block_open(name, &copy, &block) == 0) {
+        copy.mv_size = number_most(copy.mv_size, WARM_BLOCK_PADDED_BYTES);
         const uint64_t check = warm_block_name(&twin_name, &copy);
         error = twin_put(write, WARM_TREE_BLOCKS, &twin_name, &copy, check);
     }
@@ -229,7 +229,7 @@ static int value_delete(struct warm_write *write, uint64_t id)
 int warm_twins_delete_value(struct warm_write *write, uint64_t id)
 {
     const int error = value_delete(write, id);
-    return error ? error : value_delete(write, id | TWIN_VALUE);
+    return error ? error : value_delete(write, id | WARM_TWIN_VALUE);
 }
 
 /* ---- The pass ---- */

@@ -14,7 +14,8 @@
 #include "warm/table.h"
 #include "warm/warm.h"
 
-#define WARM_TWIN_RUN 64
+#define WARM_TWIN_RUN   64
+#define WARM_TWIN_VALUE (UINT64_C(1) << 63)
 
 static inline bool warm_twin_is_possible(const MDB_val *name)
 {

@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/error_text.h"
 #include "base/file.h"
+#include "base/number.h"
 #include "record/record.h"
 #include "warm/check.h"
 #include "warm/filter.h"
@@ -115,7 +116,9 @@ int warm_usage_measure(const struct warm_view *view, struct warm_usage *usage)
     const uint64_t weight = runs->runs[0].weight + newer;
     const double bytes_per_weight = weight > 0 ? (double)usage->block_bytes / (double)weight : 0;
     usage->newer_bytes = (uint64_t)((double)newer * bytes_per_weight);
-    usage->garbage_bytes = (uint64_t)((double)(weight - totals->live_weight) * bytes_per_weight);
+    /* An inexact index counts the hidden items that it has overwritten as live. */
+    usage->garbage_bytes =
+        (uint64_t)((double)(weight - number_least(totals->live_weight, weight)) * bytes_per_weight);
     const uint64_t live = usage->used_bytes - usage->garbage_bytes;
     const uint64_t movable = totals->rows > 0 ? usage->sums.stored_bytes : totals->movable_bytes;
     usage->index_bytes = live > movable ? live - movable : 0;
@@ -148,15 +151,14 @@ static int named_open(const char *directory, const char *name, char *error_text,
     return 0;
 }
 
-/* Locks the directory against other processes until the descriptor is closed. */
-static int directory_lock(struct warm *warm, const char *directory, char *error_text,
-                          size_t error_text_size)
+int warm_directory_lock(const char *directory, int *ret_fd, char *error_text,
+                        size_t error_text_size)
 {
-    int error = named_open(directory, "LOCK", error_text, error_text_size, &warm->lock_fd);
+    int error = named_open(directory, "LOCK", error_text, error_text_size, ret_fd);
     if (error) {
         return error;
     }
-    if (flock(warm->lock_fd, LOCK_EX | LOCK_NB) != 0) {
+    if (flock(*ret_fd, LOCK_EX | LOCK_NB) != 0) {
         int cause = errno;
         if (cause == EWOULDBLOCK) {
             error_text_print(error_text, error_text_size, "another process uses %s", directory);
@@ -565,7 +567,7 @@ static int contents_load(struct warm *warm, const char *directory, char *error_t
     }
     if (error == 0) {
         warm->runs->transaction = mdb_txn_id(txn) - !made; /* LMDB counts none without a change */
-        warm_filter_files_load(warm, txn);
+        warm_filter_files_load(warm, txn, directory, warm->runs->transaction);
         error = warm_error(mdb_txn_commit(txn));
         txn = NULL;
     }
@@ -626,7 +628,9 @@ static int pages_endure(struct warm *warm)
         error = warm_scrub_step(scrub, UINT64_MAX, &piece);
         warm_scrub_close(scrub);
     }
-    return error != TIERS_NOT_FOUND ? error : piece.index_damaged ? 0 : TIERS_CORRUPT;
+    return error != TIERS_NOT_FOUND                          ? error
+           : piece.index_damaged || !warm->has_damaged_pages ? 0
+                                                             : TIERS_CORRUPT;
 }
 
 enum opening { OPEN_SOUND, OPEN_ENDURED, OPEN_UNREAD };
@@ -645,7 +649,7 @@ static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_
     warm->lock_fd = -1;
     warm->direct_fd = WARM_NOT_OPENED;
     pthread_mutex_init(&warm->mutex, NULL);
-    int error = directory_lock(warm, directory, error_text, error_text_size);
+    int error = warm_directory_lock(directory, &warm->lock_fd, error_text, error_text_size);
     if (error == 0) {
         error = reader_table_allocate(directory, error_text, error_text_size);
     }
@@ -693,6 +697,17 @@ int warm_open_damaged(const char *directory, struct warm **ret_warm, char *error
                       size_t error_text_size)
 {
     return index_open(directory, 0, UINT64_MAX, OPEN_UNREAD, ret_warm, error_text, error_text_size);
+}
+
+int warm_structure_check(const char *directory)
+{
+    struct warm *warm = NULL;
+    int error = warm_open_damaged(directory, &warm, NULL, 0);
+    if (error == 0) {
+        error = pages_endure(warm);
+        warm_close(warm);
+    }
+    return error;
 }
 
 int warm_open_endured(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,

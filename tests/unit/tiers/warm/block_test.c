@@ -65,7 +65,7 @@ static void block_make(struct random *random, struct made *made)
     }
     made->name = builder.name;
     made->size = warm_builder_size(&builder);
-    (void)warm_builder_end(&builder, made->bytes);
+    (void)warm_builder_end(&builder, &(MDB_val){made->size, made->bytes});
 }
 
 static int made_open(const struct made *made, struct warm_block *ret_block)

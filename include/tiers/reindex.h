@@ -1,0 +1,38 @@
+/* Reindexing: mends damage in LMDB's own pages, for a program that has no other copy of the state.
+ *
+ * Those pages only lead to the rows, and each row has its own check. So this finds the rows without them, and copies them to
+ * a new file. It needs room for that copy, and may be stopped at any time.
+ *
+ *   damaged                         afterwards
+ *   branches, leaves, free lists    Nothing is lost. The keys add up to the same state hash.
+ *   the pages that name the trees   The index is that of the transaction before. Its position may be earlier.
+ *   or have the position
+ *   rows, too                       Their keys are hidden, as by any damaged block (tiers/repair.h). The old file stays as
+ *                                   data.mdb.damaged, until a salvage.
+ *
+ * An index that keeps twins (tiers_index_allow_overwrites) writes no block into a leaf. In others a leaf may take small
+ * blocks with it. */
+#ifndef TIERS_REINDEX_H
+#define TIERS_REINDEX_H
+
+#include "tiers/tiers.h"
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+struct tiers_reindexed {
+    struct tiers_position position;
+    bool is_whole; /* No key is hidden */
+};
+
+/* The engine must be closed. Reads the whole index. TIERS_NOT_FOUND: LMDB's pages are sound. After any other error the
+ * index is unchanged, and error_text says why. TIERS_CORRUPT: too much is damaged, or it still has rows of release 0.3. */
+int tiers_reindex(const char *warm_dir, const char *cold_dir, struct tiers_reindexed *ret_result,
+                  char *error_text, size_t error_text_size);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

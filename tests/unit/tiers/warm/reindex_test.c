@@ -1,0 +1,395 @@
+/* Damage in LMDB's own pages costs an index that is alone no key. Where rows go too, no look-up gets a wrong answer. */
+#include "lib/test.h"
+
+#include "fixture.h"
+#include "lib/random.h"
+#include "lib/whole_file.h"
+#include "tiers/cold/header.h"
+#include "tiers/record/record.h"
+#include "tiers/reindex.h"
+#include "tiers/salvage.h"
+#include "tiers/warm/layout.h"
+#include "tiers/warm/merge.h"
+#include "tiers/warm/private.h"
+#include "tiers/warm/twins.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define SPACES        2
+#define USER_KEYS     1500
+#define SYSTEM_KEYS   60
+#define VALUE_MAX     12000
+#define PAGE_BYTES    4096
+#define SECTOR_BYTES  512
+#define SEGMENT       3
+#define SEGMENT_BYTES (1u << 20)
+#define RECORD_BYTES  128
+
+static struct {
+    struct random random;
+    bool has_long_keys;
+    struct tiers_position position;
+    uint64_t digests[SPACES][USER_KEYS]; /* 0: absent */
+    uint64_t live_bytes;
+    char path[TEMP_FOLDER_PATH_BYTES + 32];
+    unsigned char *image; /* Of the sound file */
+    size_t size;
+    size_t structure[256], n_structure; /* Its pages that are no rows, free ones aside */
+} story;
+
+static size_t keys_in(enum tiers_space space)
+{
+    return space == TIERS_SPACE_USER ? USER_KEYS : SYSTEM_KEYS;
+}
+
+/* Long names, so that the tree has branches. */
+static const char *key_of(enum tiers_space space, size_t number)
+{
+    static char key[1024];
+    const bool is_long = story.has_long_keys && space == TIERS_SPACE_USER && number % 5 == 0;
+    snprintf(key, sizeof(key), "k%04zu/%0*d", number, is_long ? 600 : 100, 1);
+    return key;
+}
+
+static uint64_t key_put(struct warm_write *write, enum tiers_space space, size_t number)
+{
+    static unsigned char value[VALUE_MAX];
+    const char *key = key_of(space, number);
+    struct warm_item item = {
+        .meta = {.create_revision = 1, .mod_revision = ++story.position.revision, .version = 1},
+        .value = value,
+        .value_len = number % 50 == 7    ? VALUE_MAX
+                     : number % 300 == 9 ? 2500
+                                         : 100};
+    random_fill(&story.random, value, item.value_len);
+    item.digest =
+        record_digest(space, key, strlen(key), value, item.value_len, &item.meta, &item.claims);
+    if (space == TIERS_SPACE_USER && number % 10 == 3) {
+        item.cold = true;
+        item.location = (struct cold_location){.segment = SEGMENT,
+                                               .offset = PAGE_BYTES + number * RECORD_BYTES,
+                                               .bytes = RECORD_BYTES};
+    }
+    assert_int_equal(warm_put(write, space, key, strlen(key), &item), 0);
+    return item.digest;
+}
+
+/* One run, which has one key in `share`. */
+static void run_write(struct fixture *f, uint64_t share, uint64_t deleted_eighths)
+{
+    struct warm_write *write = begin(f);
+    story.position.state_hash = 0;
+    for (enum tiers_space space = 0; space < SPACES; space++) {
+        for (size_t i = 0; i < keys_in(space); i++) {
+            uint64_t *digest = &story.digests[space][i];
+            const bool changes = random_below(&story.random, share) == 0;
+            if (changes && random_below(&story.random, 8) < deleted_eighths) {
+                const char *key = key_of(space, i);
+                assert_int_equal(warm_delete(write, space, key, strlen(key)), 0);
+                *digest = 0;
+            } else if (changes) {
+                *digest = key_put(write, space, i);
+            }
+            story.position.state_hash += *digest;
+        }
+    }
+    assert_int_equal(warm_segment_put(write, SEGMENT, SEGMENT_BYTES), 0);
+    assert_int_equal(warm_set_position(write, &story.position), 0);
+    assert_int_equal(warm_write_commit(write), 0);
+}
+
+/* ---- The file ---- */
+
+/* NOLINTNEXTLINE(misc-no-recursion): the file is sound */
+static void structure_add(uint64_t number)
+{
+    const unsigned char *page = story.image + number * PAGE_BYTES;
+    assert_true(story.n_structure < sizeof(story.structure) / sizeof(*story.structure));
+    story.structure[story.n_structure++] = number;
+    for (size_t at = PAGE_HEADER_BYTES; at < number_get(page, PAGE_LOWER_AT, 2); at += 2) {
+        const unsigned char *node = page + number_get(page, at, 2);
+        const unsigned char *data = node + NODE_HEADER_BYTES + number_get(node, 6, 2);
+        if (number_get(page, PAGE_FLAGS_AT, 2) == PAGE_BRANCH) {
+            structure_add(number_get(node, 0, 6));
+        } else if (number_get(node, 4, 2) == NODE_TREE && tree_get(data).root != NO_PAGE) {
+            structure_add(tree_get(data).root);
+        }
+    }
+}
+
+static void file_put(const char *path, const void *bytes, size_t n, size_t size)
+{
+    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    assert_int_equal(write(fd, bytes, n), n);
+    assert_int_equal(ftruncate(fd, (off_t)size), 0);
+    close(fd);
+}
+
+static void alone_set(struct fixture *f)
+{
+    warm_overwrite_allow(f->warm, true);
+    while (warm_twins_due(f->warm)) {
+        assert_int_equal(warm_twins_step(f->warm, UINT32_MAX), 0);
+    }
+}
+
+/* The last two transactions have the same keys. */
+static void store_make(struct fixture *f, bool was_always_alone)
+{
+    struct meta metas[2] = {0};
+    char name[COLD_NAME_BYTES];
+    bool is_last;
+    warm_sync_skip(f->warm);
+    warm_wide_begin(f->warm);
+    warm_overwrite_allow(f->warm, was_always_alone);
+    run_write(f, 1, 0);
+    assert_int_equal(warm_major_step(f->warm, UINT64_MAX, &is_last), 0);
+    for (int i = 0; i < 6; i++) {
+        run_write(f, 5 + random_below(&story.random, 100), 1);
+        assert_int_equal(warm_major_step(f->warm, 30000, &is_last), 0);
+    }
+    alone_set(f);
+    run_write(f, 400, 1);
+    run_write(f, UINT64_MAX, 0);
+    story.live_bytes = live_bytes(f, SEGMENT);
+    warm_close(f->warm);
+    f->warm = NULL;
+    cold_name_print(SEGMENT, name);
+    snprintf(story.path, sizeof(story.path), "%s/%s", f->folder, name);
+    file_put(story.path, "", 0, SEGMENT_BYTES);
+    snprintf(story.path, sizeof(story.path), "%s/data.mdb", f->folder);
+    story.image = (void *)whole_file_read(story.path, &story.size);
+    assert_true(meta_get(story.image, &metas[0]) && meta_get(story.image + PAGE_BYTES, &metas[1]));
+    const struct meta *meta = &metas[metas[1].transaction > metas[0].transaction];
+    story.structure[1] = 1;
+    story.n_structure = 2;
+    structure_add(meta->free.root);
+    structure_add(meta->main.root);
+}
+
+/* Puts the sound file back, with `n` zeros at the offset, or else one flipped bit. */
+static void damage_put(size_t offset, size_t n)
+{
+    unsigned char *copy = malloc(story.size);
+    memcpy(copy, story.image, story.size);
+    copy[offset] ^= (unsigned char)(1u << random_below(&story.random, 8));
+    memset(copy + offset, 0, n < story.size - offset ? n : story.size - offset);
+    file_put(story.path, copy, story.size, story.size);
+    free(copy);
+}
+
+/* Returns how many keys fail. Each other one is right. */
+static size_t keys_expect(struct fixture *f)
+{
+    struct warm_read *read = NULL;
+    size_t n_failed = 0;
+    assert_int_equal(warm_open_endured(f->folder, MAP_BYTES, 0, &f->warm), 0);
+    assert_int_equal(warm_read_open(f->warm, &read), 0);
+    assert_int_equal(warm_read_begin(read), 0);
+    for (enum tiers_space space = 0; space < SPACES; space++) {
+        for (size_t i = 0; i < keys_in(space); i++) {
+            const char *key = key_of(space, i);
+            struct warm_item item = {0};
+            const void *value;
+            int error = warm_get(read, space, key, strlen(key), &item);
+            if (error == 0 && !item.cold) {
+                error = warm_value_checked(read, space, key, strlen(key), &item, &value);
+            }
+            n_failed += error == TIERS_CORRUPT;
+            if (error != TIERS_CORRUPT) {
+                assert_int_equal(error, story.digests[space][i] != 0 ? 0 : TIERS_NOT_FOUND);
+                assert_int_equal(item.digest, story.digests[space][i]);
+            }
+        }
+    }
+    warm_read_close(read);
+    struct warm_segment *segments = NULL;
+    size_t n = 0;
+    assert_int_equal(warm_segments(f->warm, &segments, &n), 0);
+    assert_int_equal(n, 1);
+    assert_int_equal(segments[0].bytes, SEGMENT_BYTES);
+    assert_int_equal(segments[0].live_bytes, story.live_bytes);
+    free(segments);
+    warm_close(f->warm);
+    f->warm = NULL;
+    return n_failed;
+}
+
+static int reindex(struct fixture *f, struct tiers_reindexed *ret_result)
+{
+    return tiers_reindex(f->folder, f->folder, ret_result, f->text, sizeof(f->text));
+}
+
+static void nothing_is_lost(struct fixture *f, size_t offset, size_t n)
+{
+    struct tiers_reindexed result = {0};
+    damage_put(offset, n);
+    const int error = reindex(f, &result);
+    if (error == TIERS_VERSION && n == 0) {
+        return; /* The bit has raised the format, and an older program must leave that file alone */
+    }
+    if (error != TIERS_NOT_FOUND && (error != 0 || !result.is_whole)) {
+        fail_msg("%zu zeros at %zu: %s", n, offset, error != 0 ? f->text : "keys are hidden");
+    }
+    const size_t n_failed = keys_expect(f);
+    /* A wrong length or name of one row can pass for damage in that row, which the engine endures. */
+    assert_true(n_failed == 0 || (error == TIERS_NOT_FOUND && n_failed < USER_KEYS / 10));
+}
+
+static void each_page_damage(struct fixture *f)
+{
+    store_make(f, true);
+    assert_true(story.n_structure >= 10);
+    for (size_t i = 0; i < story.n_structure; i++) {
+        const size_t first = story.structure[i] * PAGE_BYTES;
+        const size_t lower = i < 2 ? META_BYTES : number_get(story.image + first, PAGE_LOWER_AT, 2);
+        const size_t upper = i < 2 ? 0 : number_get(story.image + first, PAGE_UPPER_AT, 2);
+        const size_t in_nodes = first + upper + random_below(&story.random, PAGE_BYTES - upper);
+        nothing_is_lost(f, first, PAGE_BYTES);
+        nothing_is_lost(f, in_nodes - in_nodes % SECTOR_BYTES, SECTOR_BYTES);
+        nothing_is_lost(f, first + random_below(&story.random, lower), 0);
+        nothing_is_lost(f, in_nodes, 0);
+    }
+}
+
+/* ---- Tests ---- */
+
+static int story_set_up(void **state)
+{
+    memset(&story, 0, sizeof(story));
+    story.random = random_new();
+    return set_up(state);
+}
+
+static int story_tear_down(void **state)
+{
+    free(story.image);
+    return tear_down(state);
+}
+
+static void no_damaged_page_costs_a_key(void **state)
+{
+    each_page_damage(*state);
+}
+
+static void nor_a_long_key(void **state)
+{
+    story.has_long_keys = true;
+    each_page_damage(*state);
+}
+
+static enum tiers_salvage_role role_of(const void *key, size_t key_len)
+{
+    return TIERS_SALVAGE_VITAL;
+}
+
+static void on_loss(void *context, const struct tiers_loss *loss)
+{
+}
+
+/* Returns whether keys are hidden. */
+static bool no_answer_is_wrong(struct fixture *f, size_t offset, size_t n)
+{
+    struct tiers_reindexed result = {.is_whole = true};
+    char kept[sizeof(story.path) + 16];
+    size_t size;
+    snprintf(kept, sizeof(kept), "%s.damaged", story.path);
+    (void)unlink(kept);
+    damage_put(offset, n);
+    unsigned char *before = (void *)whole_file_read(story.path, &size);
+    const int error = reindex(f, &result);
+    const bool is_lossy = error == 0 && !result.is_whole;
+    if (error == TIERS_CORRUPT || is_lossy) {
+        unsigned char *after = (void *)whole_file_read(is_lossy ? kept : story.path, &size);
+        assert_memory_equal(after, before, story.size);
+        free(after);
+    }
+    free(before);
+    if (error == 0) {
+        assert_true(keys_expect(f) == 0 || is_lossy);
+    }
+    const struct tiers_salvage_options options = {
+        .warm_dir = f->folder, .role = role_of, .on_loss = on_loss};
+    if (is_lossy && tiers_salvage(&options, f->text, sizeof(f->text)) == 0) {
+        assert_int_equal(access(kept, F_OK), -1);
+        assert_int_equal(warm_structure_check(f->folder), 0);
+        return true;
+    }
+    return false;
+}
+
+/* Such an index has small blocks in its leaves. */
+static void a_leaf_from_a_time_in_a_cluster_brings_no_wrong_answer(void **state)
+{
+    store_make(*state, false);
+    for (size_t i = 0; i < story.n_structure; i++) {
+        (void)no_answer_is_wrong(*state, story.structure[i] * PAGE_BYTES, PAGE_BYTES);
+    }
+}
+
+static void a_leaf_that_goes_with_one_of_its_blocks_hides_few_keys(void **state)
+{
+    struct fixture *f = *state;
+    struct tiers_reindexed result;
+    size_t n_tried = 0;
+    store_make(f, true);
+    for (size_t i = 2; i < story.n_structure; i++) {
+        unsigned char *page = story.image + story.structure[i] * PAGE_BYTES;
+        const unsigned char *node = page + number_get(page, PAGE_HEADER_BYTES, 2);
+        if (number_get(page, PAGE_FLAGS_AT, 2) != PAGE_LEAF ||
+            memcmp(node + NODE_HEADER_BYTES, "\0\0k", 3) != 0) {
+            continue;
+        }
+        unsigned char *block =
+            story.image +
+            PAGE_BYTES * number_get(node, NODE_HEADER_BYTES + number_get(node, 6, 2), 8);
+        unsigned char saved[PAGE_BYTES];
+        memcpy(saved, block, PAGE_BYTES);
+        memset(block, 0, PAGE_BYTES);
+        damage_put(story.structure[i] * PAGE_BYTES, PAGE_BYTES);
+        assert_int_equal(reindex(f, &result), 0);
+        assert_false(result.is_whole);
+        assert_in_range(keys_expect(f), 0, USER_KEYS / 10);
+        assert_true(no_answer_is_wrong(f, story.structure[i] * PAGE_BYTES, PAGE_BYTES));
+        memcpy(block, saved, PAGE_BYTES);
+        n_tried++;
+    }
+    assert_true(n_tried >= 2);
+}
+
+static void many_zeroed_pages_bring_no_wrong_answer(void **state)
+{
+    store_make(*state, true);
+    for (size_t i = 0; i < story.n_structure; i++) {
+        (void)no_answer_is_wrong(*state, story.structure[i] * PAGE_BYTES,
+                                 (2 + random_below(&story.random, 14)) * PAGE_BYTES);
+    }
+}
+
+static void a_sound_index_stays_as_it_is(void **state)
+{
+    struct tiers_reindexed result;
+    size_t size;
+    store_make(*state, true);
+    assert_int_equal(reindex(*state, &result), TIERS_NOT_FOUND);
+    unsigned char *image = (void *)whole_file_read(story.path, &size);
+    assert_memory_equal(image, story.image, story.size);
+    free(image);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, story_set_up, story_tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(no_damaged_page_costs_a_key),
+        TEST(nor_a_long_key),
+        TEST(a_leaf_from_a_time_in_a_cluster_brings_no_wrong_answer),
+        TEST(a_leaf_that_goes_with_one_of_its_blocks_hides_few_keys),
+        TEST(many_zeroed_pages_bring_no_wrong_answer),
+        TEST(a_sound_index_stays_as_it_is),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,52 @@
+/* See warm/draft.h. */
+#include "warm/draft.h"
+
+#include "base/file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define FOLDER "salvage"
+#define OLD    "data.mdb.damaged"
+
+static void folder_remove(const struct warm_draft *draft)
+{
+    (void)file_unlink(draft->fd, FOLDER "/data.mdb");
+    (void)file_unlink(draft->fd, FOLDER "/new.mdb");
+    (void)file_unlink(draft->fd, FOLDER "/lock.mdb");
+    (void)file_unlink(draft->fd, FOLDER "/LOCK");
+    (void)file_folder_remove(draft->path);
+}
+
+int warm_draft_begin(struct warm_draft *draft, const char *directory)
+{
+    snprintf(draft->path, sizeof(draft->path), "%s/" FOLDER, directory);
+    if ((draft->fd = file_folder_open(directory)) < 0) {
+        return warm_error(errno);
+    }
+    folder_remove(draft); /* Of an earlier try */
+    return file_folder_make(draft->fd, FOLDER, 0700) != 0 ? warm_error(errno) : 0;
+}
+
+void warm_draft_forget(const struct warm_draft *draft)
+{
+    (void)file_unlink(draft->fd, OLD);
+}
+
+int warm_draft_end(struct warm_draft *draft, int error, bool keeps_old)
+{
+    if (draft->fd < 0) {
+        return error;
+    }
+    /* The first such file has the most. */
+    if (error == 0 &&
+        ((keeps_old && linkat(draft->fd, "data.mdb", draft->fd, OLD, 0) != 0 && errno != EEXIST) ||
+         file_rename(draft->fd, FOLDER "/data.mdb", "data.mdb") != 0 ||
+         file_sync(draft->fd) != 0)) {
+        error = warm_error(errno);
+    }
+    folder_remove(draft);
+    (void)close(draft->fd);
+    return error;
+}

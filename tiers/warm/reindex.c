@@ -1,0 +1,455 @@
+/* See tiers/reindex.h. The caller's thread.
+ *
+ * The new index gets the rows of "meta" first, so that it knows its runs. Then come the blocks, then the large values, which
+ * find their numbers through the blocks. At the end all keys must add up to the state hash.
+ *
+ * Nothing tells whether a tree is wrong or the list of free pages, and the last transaction may be unreadable. So there
+ * are several *attempts*, the best first. */
+#include "tiers/reindex.h"
+
+#include "base/array.h"
+#include "base/error_text.h"
+#include "base/file.h"
+#include "base/number.h"
+#include "cold/header.h"
+#include "warm/draft.h"
+#include "warm/filter_file.h"
+#include "warm/find.h"
+#include "warm/item.h"
+#include "warm/layout.h"
+#include "warm/reindex.h"
+#include "warm/twins.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define TRANSACTION_BYTES (16u << 20)
+
+struct segment {
+    uint64_t id;
+    struct warm_segment_row stored;  /* Zeros: its row is lost */
+    struct warm_segment_row counted; /* From the items. `bytes` is the end of the last record */
+};
+
+struct attempt {
+    struct warm_reindex reindex;
+    const char *warm_dir, *cold_dir, *new_dir;
+    bool is_whole;
+    struct segment *segments; /* By id */
+    size_t n_segments, segments_capacity;
+    bool lacks_segments;
+};
+
+/* ---- Transactions ---- */
+
+int warm_reindex_commit(struct warm_reindex *reindex)
+{
+    const int error = reindex->write != NULL ? warm_write_commit(reindex->write) : 0;
+    reindex->write = NULL;
+    return error;
+}
+
+int warm_reindex_begin(struct warm_reindex *reindex)
+{
+    const bool is_full =
+        reindex->write != NULL && reindex->write->changed_bytes >= TRANSACTION_BYTES;
+    const int error = is_full ? warm_reindex_commit(reindex) : 0;
+    return error || reindex->write != NULL ? error
+                                           : warm_transaction_begin(reindex->warm, &reindex->write);
+}
+
+int warm_reindex_put(struct warm_reindex *reindex, enum warm_tree tree, const MDB_val *key,
+                     const MDB_val *row, uint64_t part)
+{
+    MDB_val room = {.mv_size = row->mv_size};
+    const int error = warm_reindex_begin(reindex);
+    const int rc = error ? 0 : warm_table_reserve(&reindex->write->view, tree, key, &room);
+    if (error || rc != 0) {
+        return error ? error : warm_write_error(reindex->write, rc);
+    }
+    memcpy(room.mv_data, row->mv_data, row->mv_size);
+    reindex->write->changed_bytes += number_most(row->mv_size, WARM_BLOCK_BYTES_MAX);
+    warm_sum_add(reindex->write, tree, key, part);
+    return 0;
+}
+
+/* ---- The rows of "meta" ---- */
+
+struct meta_copy {
+    MDB_txn *txn;
+    MDB_dbi tree;
+};
+
+/* Opening checks them. Each large one ends with its hash, as that of the dictionaries does. */
+static int meta_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+{
+    const struct meta_copy *copy = context;
+    MDB_val name = *key, row = warm_val(bytes->mv_data, len <= bytes->mv_size ? len : 0);
+    const int error = warm_error(mdb_put(copy->txn, copy->tree, &name, &row, 0));
+    return error || len <= WARM_BLOCK_ITEM_BYTES_MAX || warm_dictionaries_intact(&row)
+               ? error
+               : TIERS_NOT_FOUND;
+}
+
+static int meta_span(void *context, const MDB_val *low, const MDB_val *high)
+{
+    (void)context, (void)low, (void)high;
+    return TIERS_CORRUPT;
+}
+
+/* The first commit makes the trees of the runs. The second is LMDB's alone: ours would write its own rows. */
+static int meta_copy(struct warm_reindex *reindex)
+{
+    struct meta_copy copy = {.tree = reindex->warm->meta};
+    const struct warm_remains_visitor visitor = {meta_take, meta_span, &copy};
+    warm_runs_begin(reindex->warm);
+    int error = warm_reindex_begin(reindex);
+    error = error ? error : warm_reindex_commit(reindex);
+    error = error ? error : warm_error(mdb_txn_begin(reindex->warm->env, NULL, 0, &copy.txn));
+    error = error ? error : warm_error(mdb_drop(copy.txn, copy.tree, 0));
+    error = error ? error : warm_remains_walk(reindex->remains, WARM_META_TREE, &visitor);
+    if (error) {
+        mdb_txn_abort(copy.txn);
+    }
+    return error ? error : warm_error(mdb_txn_commit(copy.txn));
+}
+
+static void index_close(struct warm_reindex *reindex)
+{
+    if (reindex->write != NULL) {
+        warm_write_abort(reindex->write);
+    }
+    if (reindex->warm != NULL) {
+        warm_close(reindex->warm);
+    }
+    reindex->write = NULL;
+    reindex->warm = NULL;
+}
+
+static int index_open(struct attempt *attempt)
+{
+    struct warm_reindex *reindex = &attempt->reindex;
+    int error = warm_open(attempt->new_dir, 0, 0, &reindex->warm, NULL, 0);
+    error = error ? error : meta_copy(reindex);
+    index_close(reindex);
+    error = error ? error : warm_open_damaged(attempt->new_dir, &reindex->warm, NULL, 0);
+    if (error || reindex->warm->runs->n == 0 || reindex->warm->runs->totals.rows > 0) {
+        return error != 0 && error != TIERS_VERSION ? error : TIERS_CORRUPT;
+    }
+    MDB_txn *txn = NULL;
+    if (mdb_txn_begin(reindex->warm->env, NULL, MDB_RDONLY, &txn) == 0) {
+        warm_filter_files_load(reindex->warm, txn, attempt->warm_dir,
+                               warm_remains_transaction(reindex->remains));
+        mdb_txn_abort(txn);
+    }
+    warm_sync_skip(reindex->warm);
+    reindex->warm->runs->totals.sum = 0;
+    return warm_reindex_begin(reindex);
+}
+
+/* ---- Large values ---- */
+
+/* 0: the row fails its check. */
+static uint64_t value_revision(const MDB_val *row)
+{
+    struct warm_entry entry;
+    struct warm_item item;
+    if (warm_value_row_decode(row, &entry) != 0) {
+        return 0;
+    }
+    const MDB_val key = warm_key_plain(&entry.key);
+    return warm_item_decode(&key, &entry.item, &item) == 0 ? item.meta.mod_revision + 1 : 0;
+}
+
+/* A key has two rows if one is the twin, or if damage has hidden the key from a write. */
+static int value_put(struct warm_reindex *reindex, uint64_t id, bool may_have_twin,
+                     const MDB_val *row)
+{
+    unsigned char bytes[WARM_VALUE_KEY_BYTES];
+    const MDB_val key = warm_val(bytes, sizeof(bytes));
+    MDB_val other;
+    warm_segment_key(id, bytes);
+    if (warm_table_get(&reindex->write->view, WARM_TREE_VALUES, &key, &other) != 0) {
+        return warm_reindex_put(reindex, WARM_TREE_VALUES, &key, row, id);
+    }
+    if (value_revision(row) > value_revision(&other)) {
+        return warm_reindex_put(reindex, WARM_TREE_VALUES, &key, row, 0);
+    }
+    warm_segment_key(id | WARM_TWIN_VALUE, bytes);
+    return may_have_twin && value_revision(row) == value_revision(&other) &&
+                   warm_table_get(&reindex->write->view, WARM_TREE_VALUES, &key, &other) != 0
+               ? warm_reindex_put(reindex, WARM_TREE_VALUES, &key, row, id | WARM_TWIN_VALUE)
+               : 0;
+}
+
+static int value_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+{
+    struct warm_reindex *reindex = context;
+    struct warm_entry entry;
+    struct warm_name name;
+    (void)key;
+    if (warm_value_row_decode(bytes, &entry) != 0) {
+        return TIERS_NOT_FOUND;
+    }
+    const size_t head = bytes->mv_size - entry.item.mv_size, item = warm_item_measure(&entry.item);
+    const MDB_val row = warm_val(bytes->mv_data, item > 0 ? head + item : len);
+    if (row.mv_size > bytes->mv_size || value_revision(&row) == 0) {
+        return TIERS_NOT_FOUND;
+    }
+    *bytes = row;
+    warm_name_key_set(&name, &entry.key);
+    int error = warm_reindex_begin(reindex);
+    error = error ? error : warm_find_entry(&reindex->write->view, &name, &entry);
+    if (error || !entry.is_elsewhere) {
+        return error == TIERS_NOT_FOUND || error == TIERS_CORRUPT ? 0 : error;
+    }
+    return value_put(reindex, warm_segment_id(&entry.item), name.bytes[1] == TIERS_SPACE_SYSTEM,
+                     &row);
+}
+
+/* The entry of a missing row fails as that of a damaged one does. */
+static int value_span(void *context, const MDB_val *low, const MDB_val *high)
+{
+    (void)context, (void)low, (void)high;
+    return 0;
+}
+
+static int values_copy(struct warm_reindex *reindex)
+{
+    const struct warm_remains_visitor visitor = {value_take, value_span, reindex};
+    int error = warm_remains_walk(reindex->remains, WARM_VALUES_TREE, &visitor);
+    error = error ? error : warm_remains_strays(reindex->remains, &visitor);
+    return error ? error : warm_reindex_commit(reindex);
+}
+
+/* ---- Segments ---- */
+
+/* Adds it if it is new. NULL: out of memory. */
+static struct segment *segment_find(struct attempt *attempt, uint64_t id)
+{
+    size_t low = 0;
+    for (size_t high = attempt->n_segments; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        *(attempt->segments[middle].id < id ? &low : &high) =
+            middle + (attempt->segments[middle].id < id);
+    }
+    if (low == attempt->n_segments || attempt->segments[low].id != id) {
+        if (!array_reserve(&attempt->segments, &attempt->segments_capacity,
+                           attempt->n_segments + 1)) {
+            return NULL;
+        }
+        memmove(&attempt->segments[low + 1], &attempt->segments[low],
+                (attempt->n_segments++ - low) * sizeof(*attempt->segments));
+        attempt->segments[low] = (struct segment){.id = id};
+    }
+    return &attempt->segments[low];
+}
+
+static int segment_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+{
+    struct attempt *attempt = context;
+    const MDB_val data = warm_val(bytes->mv_data, len <= bytes->mv_size ? len : 0);
+    struct warm_segment_row row;
+    if (warm_segment_row_decode(key, &data, &row) != 0) {
+        attempt->lacks_segments = true;
+        return TIERS_NOT_FOUND;
+    }
+    struct segment *segment = segment_find(attempt, warm_segment_id(key));
+    if (segment != NULL) {
+        segment->stored = row;
+    }
+    return segment != NULL ? 0 : TIERS_NO_MEMORY;
+}
+
+static int segment_span(void *context, const MDB_val *low, const MDB_val *high)
+{
+    (void)low, (void)high;
+    ((struct attempt *)context)->lacks_segments = true;
+    return 0;
+}
+
+static int record_count(struct attempt *attempt, const struct cold_location *place)
+{
+    struct segment *segment = segment_find(attempt, place->segment);
+    if (segment == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    segment->counted.bytes = number_most(segment->counted.bytes, place->offset + place->bytes);
+    segment->counted.live_bytes += place->bytes;
+    segment->counted.live_records++;
+    return 0;
+}
+
+/* Opening cuts each file at the size in its row. */
+static int segment_size_find(const struct attempt *attempt, struct segment *segment)
+{
+    char name[COLD_NAME_BYTES], path[WARM_PATH_BYTES];
+    struct stat status = {.st_size = (off_t)segment->stored.bytes};
+    cold_name_print(segment->id, name);
+    snprintf(path, sizeof(path), "%s/%s", attempt->cold_dir, name);
+    if (segment->stored.bytes < segment->counted.bytes && stat(path, &status) != 0) {
+        return TIERS_IO;
+    }
+    segment->counted.bytes = number_most(cold_align_up(segment->counted.bytes),
+                                         cold_align_down((uint64_t)status.st_size));
+    return 0;
+}
+
+/* The records of hidden keys cannot be counted. Opening deletes a segment that has no row. */
+static int segments_put(struct attempt *attempt)
+{
+    struct warm_reindex *reindex = &attempt->reindex;
+    const struct warm_remains_visitor visitor = {segment_take, segment_span, attempt};
+    int error = warm_remains_walk(reindex->remains, WARM_SEGMENTS_TREE, &visitor);
+    error = error == 0 && attempt->lacks_segments && !attempt->is_whole ? TIERS_CORRUPT : error;
+    error = error ? error : warm_reindex_begin(reindex);
+    for (size_t i = 0; i < attempt->n_segments && error == 0; i++) {
+        struct segment *segment = &attempt->segments[i];
+        unsigned char id[WARM_SEGMENT_KEY_BYTES], bytes[WARM_SEGMENT_ROW_BYTES];
+        MDB_val key = warm_val(id, sizeof(id)), row = warm_val(bytes, sizeof(bytes));
+        error = attempt->is_whole ? segment_size_find(attempt, segment)
+                : segment->stored.bytes < segment->counted.bytes ? TIERS_CORRUPT
+                                                                 : 0;
+        warm_segment_key(segment->id, id);
+        warm_segment_row_encode(attempt->is_whole ? &segment->counted : &segment->stored, id,
+                                bytes);
+        error = error ? error
+                      : warm_write_error(reindex->write,
+                                         mdb_put(reindex->write->view.txn, reindex->warm->segments,
+                                                 &key, &row, 0));
+    }
+    return error;
+}
+
+/* ---- Attempts ---- */
+
+struct sums {
+    uint64_t digests, short_keys;
+};
+
+/* TIERS_CORRUPT: some key is hidden. */
+static int space_sum(struct attempt *attempt, struct warm_read *read, enum tiers_space space,
+                     struct sums *sums)
+{
+    const void *key = NULL;
+    size_t key_len = 0;
+    struct warm_item item;
+    int error = 0;
+    while (error == 0 &&
+           (error = warm_next(read, space, key, key_len, &key, &key_len, &item)) == 0) {
+        sums->digests += item.digest;
+        sums->short_keys += !warm_key_is_long(key_len);
+        error = item.cold ? record_count(attempt, &item.location) : 0;
+    }
+    attempt->is_whole &= error == TIERS_NOT_FOUND;
+    return error == TIERS_NOT_FOUND || error == TIERS_CORRUPT ? 0 : error;
+}
+
+static int keys_check(struct attempt *attempt)
+{
+    struct warm *warm = attempt->reindex.warm;
+    struct warm_read *read = NULL;
+    struct sums sums[WARM_SPACE_KEPT + 1] = {0};
+    int error = warm_read_open(warm, &read);
+    error = error ? error : warm_read_begin(read);
+    attempt->is_whole = !attempt->reindex.lacks_blocks;
+    for (enum tiers_space space = 0; space <= WARM_SPACE_KEPT && error == 0; space++) {
+        error = space_sum(attempt, read, space, &sums[space]);
+    }
+    if (read != NULL) {
+        warm_read_close(read);
+    }
+    const uint64_t digests = sums[TIERS_SPACE_USER].digests + sums[TIERS_SPACE_SYSTEM].digests;
+    if ((attempt->is_whole && !warm->is_inexact && digests != warm->position.state_hash) ||
+        (attempt->reindex.may_lack_system_keys &&
+         sums[TIERS_SPACE_SYSTEM].short_keys != warm->runs->totals.system_keys)) {
+        return error ? error : TIERS_CORRUPT;
+    }
+    warm->is_inexact = warm->is_inexact || !attempt->is_whole;
+    return error;
+}
+
+struct way {
+    unsigned age;
+    bool heeds_free_list;
+    bool is_last; /* Of its kind: it takes a loss that the other kind might have avoided */
+};
+
+static int attempt_make(struct attempt *attempt, int fd, const struct way *way,
+                        struct tiers_reindexed *ret_result)
+{
+    struct warm_reindex *reindex = &attempt->reindex;
+    int error = warm_remains_open(fd, way->age, way->heeds_free_list, &reindex->remains);
+    error = error ? error : index_open(attempt);
+    error = error ? error : warm_reindex_runs(reindex);
+    error = error ? error : values_copy(reindex);
+    error = error ? error : keys_check(attempt);
+    if (error == 0 && !attempt->is_whole && !way->is_last &&
+        (!way->heeds_free_list || warm_remains_conflict(reindex->remains))) {
+        error = TIERS_CORRUPT;
+    }
+    error = error ? error : segments_put(attempt);
+    error = error ? error : warm_reindex_commit(reindex);
+    if (error == 0) {
+        *ret_result = (struct tiers_reindexed){reindex->warm->position, attempt->is_whole};
+        error = warm_error(mdb_env_sync(reindex->warm->env, 1));
+    }
+    index_close(reindex);
+    warm_remains_close(reindex->remains);
+    free(attempt->segments);
+    return error ? error : warm_structure_check(attempt->new_dir);
+}
+
+static int index_replace(const char *warm_dir, const char *cold_dir, int fd,
+                         struct tiers_reindexed *ret_result)
+{
+    static const struct way ways[] = {{0, true, false}, {0, false, false}, {0, true, true},
+                                      {0, false, true}, {1, true, false},  {1, false, false},
+                                      {1, true, true},  {1, false, true}};
+    int error = TIERS_CORRUPT;
+    for (size_t i = 0; i < sizeof(ways) / sizeof(*ways) && error == TIERS_CORRUPT; i++) {
+        struct warm_draft draft;
+        struct attempt attempt = {
+            .warm_dir = warm_dir, .cold_dir = cold_dir, .new_dir = draft.path};
+        error = warm_draft_begin(&draft, warm_dir);
+        error = error ? error : attempt_make(&attempt, fd, &ways[i], ret_result);
+        error = warm_draft_end(&draft, error, error == 0 && !attempt.is_whole);
+    }
+    return error;
+}
+
+int tiers_reindex(const char *warm_dir, const char *cold_dir, struct tiers_reindexed *ret_result,
+                  char *error_text, size_t error_text_size)
+{
+    char path[WARM_PATH_BYTES];
+    struct stat status;
+    int lock_fd = -1;
+    snprintf(path, sizeof(path), "%s/data.mdb", warm_dir);
+    const int fd = file_open(AT_FDCWD, path, O_RDONLY, 0);
+    int error = fd < 0 || fstat(fd, &status) != 0 ? warm_error(errno)
+                : status.st_size == 0             ? TIERS_CORRUPT
+                                                  : warm_structure_check(warm_dir);
+    if (error == TIERS_CORRUPT || (error == TIERS_IO && fd >= 0)) {
+        error = warm_directory_lock(warm_dir, &lock_fd, NULL, 0);
+        error = error ? error : index_replace(warm_dir, cold_dir, fd, ret_result);
+    } else if (error == 0) {
+        error = TIERS_NOT_FOUND;
+    }
+    if (error != 0 && error != TIERS_NOT_FOUND) {
+        error_text_print(error_text, error_text_size, "cannot reindex %s: %s", path,
+                         error == TIERS_CORRUPT    ? "too much of it is damaged"
+                         : error == TIERS_NO_SPACE ? "the disk has no room for a second copy"
+                                                   : tiers_strerror(error));
+    }
+    if (lock_fd >= 0) {
+        (void)close(lock_fd);
+    }
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    return error;
+}

@@ -1,0 +1,287 @@
+/* The blocks of a new index: see warm/reindex.h.
+ *
+ * A sound block tells its own size, run and name, so its leaf is not needed. A run is *whole* when its blocks have as
+ * many entries as the list of runs says. Otherwise it gets a *stopgap* wherever a block may be missing: a row that fails
+ * its check, and so hides the same keys as a damaged block. No look-up then reaches an older version of them. */
+#include "base/array.h"
+#include "base/bytes.h"
+#include "warm/find.h"
+#include "warm/layout.h"
+#include "warm/reindex.h"
+#include "warm/twins.h"
+
+#include <stdlib.h>
+
+/* Of stopgaps, and of what leads to them. A salvage takes no more. */
+#define PLACES_MAX 1024
+
+/* Names of blocks, from `low` on and below `high`. An empty one is no bound. */
+struct span {
+    struct warm_name low, high;
+};
+
+struct gathering {
+    struct warm_reindex *reindex;
+    struct warm_name name;           /* Of the last block */
+    uint64_t entries[WARM_TWIN_RUN]; /* By the id of the run */
+    struct span *spans;              /* Of damaged pages */
+    struct warm_name *failed;        /* Of blocks that fail their check */
+    size_t n_spans, spans_capacity, n_failed, failed_capacity, n_stopgaps;
+    bool may_lack_any; /* A row of a long name is lost, whose place tells nothing */
+    unsigned char block[WARM_WIDE_BYTES_MAX];
+};
+
+static MDB_val whole(const struct warm_name *name)
+{
+    return warm_val(name->bytes, name->len);
+}
+
+static void name_copy(struct warm_name *name, const MDB_val *bytes)
+{
+    name->len = bytes->mv_size;
+    if (name->len > 0) {
+        memcpy(name->bytes, bytes->mv_data, name->len);
+    }
+}
+
+static bool block_exists(struct gathering *gathering, const MDB_val *name)
+{
+    MDB_val data;
+    return warm_table_get(&gathering->reindex->write->view, WARM_TREE_BLOCKS, name, &data) == 0;
+}
+
+/* ---- Blocks that are there ---- */
+
+/* TIERS_NOT_FOUND: the bytes begin with none. */
+static int block_take(struct gathering *gathering, MDB_val *data)
+{
+    const uint64_t entries = warm_block_identify(data, &gathering->name);
+    const MDB_val name = whole(&gathering->name);
+    if (entries == 0) {
+        return TIERS_NOT_FOUND;
+    }
+    if (gathering->name.bytes[0] < WARM_TWIN_RUN) {
+        gathering->entries[gathering->name.bytes[0]] += entries;
+    }
+    return warm_reindex_put(gathering->reindex, WARM_TREE_BLOCKS, &name, data,
+                            little_endian_get(data->mv_data, 8));
+}
+
+static int failure_note(struct gathering *gathering, MDB_val key, size_t len, const MDB_val *bytes)
+{
+    if (warm_long_is_row(&key)) {
+        struct warm_long_leaf leaf;
+        const MDB_val row = warm_val(bytes->mv_data, len <= bytes->mv_size ? len : 0);
+        if (warm_long_is_link(key.mv_size)) {
+            return 0; /* The new index makes its own */
+        }
+        if (warm_long_decode(&key, &row, &leaf) != 0) {
+            gathering->may_lack_any = true;
+            return TIERS_NOT_FOUND;
+        }
+        key = leaf.key;
+    }
+    if (gathering->n_failed == PLACES_MAX) {
+        return TIERS_CORRUPT;
+    }
+    if (!array_reserve(&gathering->failed, &gathering->failed_capacity, gathering->n_failed + 1)) {
+        return TIERS_NO_MEMORY;
+    }
+    name_copy(&gathering->failed[gathering->n_failed++], &key);
+    return TIERS_NOT_FOUND;
+}
+
+/* A long name lies before its block. */
+static int row_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+{
+    const unsigned char *in = bytes->mv_data;
+    const uint64_t name_len = bytes->mv_size > 8 ? little_endian_get(in, 8) : 0;
+    const size_t head = warm_key_is_long(name_len) && name_len <= WARM_NAME_BYTES_MAX
+                            ? WARM_NUMBER_ROW_BYTES + name_len
+                            : 0;
+    MDB_val block =
+        head < bytes->mv_size ? warm_val(in + head, bytes->mv_size - head) : (MDB_val){0};
+    const int error = block_take(context, &block);
+    bytes->mv_size = error == 0 ? head + block.mv_size : bytes->mv_size;
+    return error == TIERS_NOT_FOUND && key->mv_size > 1 ? failure_note(context, *key, len, bytes)
+                                                        : error;
+}
+
+static int span_note(void *context, const MDB_val *low, const MDB_val *high)
+{
+    struct gathering *gathering = context;
+    if (gathering->n_spans == PLACES_MAX) {
+        return TIERS_CORRUPT;
+    }
+    if (!array_reserve(&gathering->spans, &gathering->spans_capacity, gathering->n_spans + 1)) {
+        return TIERS_NO_MEMORY;
+    }
+    name_copy(&gathering->spans[gathering->n_spans].low, low);
+    name_copy(&gathering->spans[gathering->n_spans++].high, high);
+    gathering->may_lack_any |= gathering->reindex->warm->runs->totals.long_keys > 0 &&
+                               (high->mv_size == 0 || warm_long_is_row(high));
+    return 0;
+}
+
+/* Makes each missing block of the run anew from its twin. */
+static int twins_use(struct gathering *gathering, uint8_t run)
+{
+    struct warm_name twin = {.len = 1, .bytes = {run ^ WARM_TWIN_RUN}};
+    for (;;) {
+        MDB_val name = whole(&twin), data;
+        int error = warm_find_block(&gathering->reindex->write->view, true, &name, &data);
+        if (error) {
+            return error == TIERS_NOT_FOUND ? 0 : error;
+        }
+        name_copy(&twin, &name);
+        gathering->name = twin;
+        gathering->name.bytes[0] = run;
+        name = whole(&gathering->name);
+        data.mv_data = memcpy(gathering->block, data.mv_data, data.mv_size);
+        (void)warm_block_name(&name, &data);
+        if (!block_exists(gathering, &name) && (error = block_take(gathering, &data)) != 0) {
+            return error;
+        }
+    }
+}
+
+/* ---- Blocks that are missing ---- */
+
+static int stopgap_put(struct gathering *gathering, const struct warm_name *name)
+{
+    const MDB_val key = whole(name), row = warm_val("", 1);
+    if (block_exists(gathering, &key)) {
+        return 0;
+    }
+    return ++gathering->n_stopgaps <= PLACES_MAX
+               ? warm_reindex_put(gathering->reindex, WARM_TREE_BLOCKS, &key, &row, 0)
+               : TIERS_CORRUPT;
+}
+
+static bool is_in_span(const struct gathering *gathering, const struct warm_name *after,
+                       const struct warm_name *before)
+{
+    const MDB_val first = whole(after), end = whole(before);
+    for (const struct span *at = gathering->spans; at < gathering->spans + gathering->n_spans;
+         at++) {
+        const MDB_val low = whole(&at->low), high = whole(&at->high);
+        if (warm_val_compare(&low, &end) < 0 &&
+            (high.mv_size == 0 || warm_val_compare(&first, &high) < 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Hides the user keys between two keys of a run. A name that ends with a zero hides the gap behind it, too (warm/gaps.h).
+ * The empty system key lies behind all user keys, and hides no other. */
+static int gap_stop(struct gathering *gathering, const struct warm_name *after,
+                    const struct warm_name *before)
+{
+    struct warm_name name = *after;
+    const bool is_of_users = before->bytes[1] == TIERS_SPACE_USER;
+    if (!is_of_users) {
+        gathering->reindex->may_lack_system_keys = true;
+        warm_kept_lose(gathering->reindex->write, gathering->reindex->write->kept.until_max);
+        warm_name_set(&name, TIERS_SPACE_SYSTEM, NULL, 0);
+    }
+    if (is_of_users ? name.len == WARM_NAME_BYTES_MAX : name.bytes[0] != 0) {
+        return TIERS_CORRUPT;
+    }
+    name.bytes[name.len] = 0;
+    name.len += is_of_users;
+    const MDB_val stopgap = whole(&name), end = whole(before);
+    return after->bytes[1] == TIERS_SPACE_USER && warm_val_compare(&stopgap, &end) < 0
+               ? stopgap_put(gathering, &name)
+               : 0;
+}
+
+/* Goes through the gaps before, between and behind the blocks of the run. */
+static int gaps_stop(struct gathering *gathering, uint8_t run, bool *ret_has_any)
+{
+    struct warm_name after = {.bytes = {run}}, before = after, next;
+    warm_name_set(&after, TIERS_SPACE_USER, NULL, 0);
+    for (bool is_last = false; !is_last; after = next) {
+        MDB_val name = whole(&after), data;
+        struct warm_block block;
+        struct warm_entry entry;
+        int error = warm_find_block(&gathering->reindex->write->view, true, &name, &data);
+        is_last = error == TIERS_NOT_FOUND;
+        warm_name_set(&before, (enum tiers_space)(WARM_SPACE_KEPT + 1), NULL, 0);
+        next = before;
+        if (error == 0) {
+            name_copy(&next, &name);
+            error = warm_block_open(&name, &data, &block);
+            error = error ? error : warm_block_next(&block, &before, &entry);
+        }
+        if ((error == 0 || is_last) && is_in_span(gathering, &after, &before)) {
+            *ret_has_any = true;
+            error = gap_stop(gathering, &after, &before);
+        }
+        if (error != 0 && error != TIERS_NOT_FOUND) {
+            return error;
+        }
+    }
+    return 0;
+}
+
+static int run_complete(struct gathering *gathering, size_t place)
+{
+    const struct warm_run run = gathering->reindex->warm->runs->runs[place];
+    const size_t n_stopgaps = gathering->n_stopgaps;
+    bool has_gaps = false;
+    int error = twins_use(gathering, run.id);
+    const uint64_t entries = gathering->entries[run.id];
+    gathering->entries[run.id] = 0;
+    if (error || entries == run.entries) {
+        return error;
+    }
+    gathering->reindex->lacks_blocks = true;
+    error = entries > run.entries || gathering->may_lack_any
+                ? TIERS_CORRUPT
+                : gaps_stop(gathering, run.id, &has_gaps);
+    for (size_t i = 0; i < gathering->n_failed && error == 0; i++) {
+        error = gathering->failed[i].bytes[0] == run.id
+                    ? stopgap_put(gathering, &gathering->failed[i])
+                    : 0;
+    }
+    if (error == 0 && gathering->n_stopgaps == n_stopgaps) {
+        gathering->reindex->write->view.runs->runs[place].entries = entries;
+        return has_gaps && place == 0 ? 0 : TIERS_CORRUPT;
+    }
+    return error;
+}
+
+static bool runs_are_whole(const struct gathering *gathering)
+{
+    const struct warm_runs *runs = gathering->reindex->warm->runs;
+    size_t i = 0;
+    while (i < runs->n && gathering->entries[runs->runs[i].id] == runs->runs[i].entries) {
+        i++;
+    }
+    return i == runs->n;
+}
+
+int warm_reindex_runs(struct warm_reindex *reindex)
+{
+    struct gathering *gathering = calloc(1, sizeof(*gathering));
+    if (gathering == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    const struct warm_remains_visitor visitor = {row_take, span_note, gathering};
+    gathering->reindex = reindex;
+    int error = warm_remains_walk(reindex->remains, WARM_BLOCKS_TREE, &visitor);
+    if (error == 0 && !runs_are_whole(gathering)) {
+        error = warm_remains_strays(reindex->remains, &visitor);
+    }
+    for (size_t i = 0; i < reindex->warm->runs->n && error == 0; i++) {
+        error = run_complete(gathering, i);
+    }
+    for (size_t id = 0; id < WARM_TWIN_RUN && error == 0; id++) {
+        error = gathering->entries[id] == 0 ? 0 : TIERS_CORRUPT; /* Of a run that is gone */
+    }
+    free(gathering->spans);
+    free(gathering->failed);
+    free(gathering);
+    return error ? error : warm_reindex_commit(reindex);
+}

@@ -1,0 +1,343 @@
+/* See warm/remains.h. A page is *taken* once a walk has used it, so that no row is found twice. A damaged leaf is not,
+ * and so the strays include those of its rows that can still be read. */
+#include "warm/remains.h"
+
+#include "base/array.h"
+#include "base/number.h"
+#include "warm/pages.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+/* LMDB has the pages of the machine, up to this size. */
+#define LMDB_PAGE_BYTES_MAX 32768
+#define ROW_BYTES_MAX       (4 * (uint64_t)TIERS_VALUE_BYTES_MAX)
+#define TREES_MAX           8
+
+enum use { USE_NONE, USE_FREE, USE_TAKEN };
+
+struct warm_remains {
+    struct warm_pages pages;
+    bool heeds_free_list, has_conflict;
+    uint64_t last_page;  /* By the meta page. Walks go by the length of the file */
+    unsigned char *uses; /* Two bits for each page */
+    unsigned char *levels;
+    unsigned char *row; /* Overflow pages */
+    size_t row_capacity;
+    struct {
+        char name[16];
+        uint64_t root;
+    } trees[TREES_MAX];
+    size_t n_trees;
+};
+
+static const MDB_val none;
+
+static enum use use_of(const struct warm_remains *remains, uint64_t page)
+{
+    return page < 2 || page >= remains->pages.file_pages
+               ? USE_TAKEN
+               : (enum use)(remains->uses[page / 4] >> page % 4 * 2 & 3);
+}
+
+static void use_set(struct warm_remains *remains, uint64_t first, uint64_t n, enum use use)
+{
+    for (uint64_t page = first; page < number_least(first + n, remains->pages.file_pages); page++) {
+        const unsigned shift = page % 4 * 2;
+        remains->uses[page / 4] =
+            (unsigned char)((remains->uses[page / 4] & ~(3u << shift)) | (unsigned)use << shift);
+    }
+}
+
+static bool may_reach(struct warm_remains *remains, uint64_t page)
+{
+    remains->has_conflict |= use_of(remains, page) == USE_FREE;
+    return use_of(remains, page) == USE_NONE;
+}
+
+/* What the disk cannot read becomes zeros. */
+static void page_load(struct warm_remains *remains, uint64_t number, unsigned char *ret_bytes)
+{
+    const size_t n = remains->pages.meta.page_bytes;
+    if (warm_pages_read(&remains->pages, ret_bytes, n, number * n) != 0) {
+        memset(ret_bytes, 0, n);
+    }
+}
+
+/* ---- Rows ---- */
+
+static uint64_t pages_for(const struct warm_remains *remains, uint64_t row_bytes)
+{
+    return (PAGE_HEADER_BYTES - 1 + row_bytes) / remains->pages.meta.page_bytes + 1;
+}
+
+static int overflow_visit(struct warm_remains *remains, const struct warm_remains_visitor *visitor,
+                          const MDB_val *key, size_t len, uint64_t first, uint64_t n)
+{
+    const size_t page_bytes = remains->pages.meta.page_bytes;
+    if (n * page_bytes > ROW_BYTES_MAX || !may_reach(remains, first)) {
+        return visitor->row(visitor->context, key, len, &(MDB_val){0});
+    }
+    if (!array_reserve(&remains->row, &remains->row_capacity, n * page_bytes)) {
+        return TIERS_NO_MEMORY;
+    }
+    for (uint64_t i = 0; i < n; i++) {
+        page_load(remains, first + i, remains->row + i * page_bytes);
+    }
+    MDB_val bytes = warm_val(remains->row + PAGE_HEADER_BYTES, n * page_bytes - PAGE_HEADER_BYTES);
+    const int error = visitor->row(visitor->context, key, len, &bytes);
+    use_set(remains, first, error == 0 ? pages_for(remains, bytes.mv_size) : 0, USE_TAKEN);
+    return error;
+}
+
+static MDB_val rest_of_page(const struct warm_remains *remains, const unsigned char *page,
+                            const struct warm_node *node)
+{
+    return warm_val(node->data, (size_t)(page + remains->pages.meta.page_bytes - node->data));
+}
+
+/* A leaf without any row that the visitor knows may belong to another tree. */
+static int leaf_visit(struct warm_remains *remains, const struct warm_remains_visitor *visitor,
+                      uint64_t number, const unsigned char *page, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        const struct warm_node node = warm_page_node(&remains->pages, page, i, false);
+        MDB_val rest = rest_of_page(remains, page, &node);
+        const int error =
+            (node.flags & NODE_ELSEWHERE) != 0
+                ? overflow_visit(remains, visitor, &node.key, node.data_len,
+                                 number_get(node.data, 0, 8), pages_for(remains, node.data_len))
+                : visitor->row(visitor->context, &node.key, node.data_len, &rest);
+        if (error == 0) {
+            use_set(remains, number, 1, USE_TAKEN);
+        } else if (error != TIERS_NOT_FOUND) {
+            return error;
+        }
+    }
+    return 0;
+}
+
+/* ---- Walks ---- */
+
+struct walk {
+    struct warm_remains *remains;
+    const struct warm_remains_visitor *visitor;
+    bool has_numbers; /* As keys, which are not in the order of their bytes */
+};
+
+static bool keys_ascend(const struct walk *walk, const unsigned char *page, size_t n, bool branch,
+                        MDB_val low, const MDB_val *high)
+{
+    for (size_t i = branch; i < n && !walk->has_numbers; i++) {
+        const MDB_val key = warm_page_node(&walk->remains->pages, page, i, branch).key;
+        if (key.mv_size == 0 || warm_val_compare(&key, &low) < (i > (size_t)branch) ||
+            (high->mv_size > 0 && warm_val_compare(&key, high) >= 0)) {
+            return false;
+        }
+        low = key;
+    }
+    return true;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): bounded by WARM_PAGES_DEPTH_MAX */
+static int page_walk(const struct walk *walk, uint64_t number, unsigned level, const MDB_val *low,
+                     const MDB_val *high)
+{
+    struct warm_remains *remains = walk->remains;
+    const struct warm_remains_visitor *visitor = walk->visitor;
+    if (level == WARM_PAGES_DEPTH_MAX || !may_reach(remains, number)) {
+        return visitor->span(visitor->context, low, high);
+    }
+    unsigned char *page = remains->levels + (size_t)level * remains->pages.meta.page_bytes;
+    page_load(remains, number, page);
+    const uint64_t flags = number_get(page, PAGE_FLAGS_AT, 2);
+    const bool branch = flags == PAGE_BRANCH;
+    size_t n = 0;
+    if (number_get(page, 0, 8) != number || (!branch && flags != PAGE_LEAF) ||
+        warm_page_check(&remains->pages, number, page, branch, &n) != 0 ||
+        !keys_ascend(walk, page, n, branch, *low, high)) {
+        return visitor->span(visitor->context, low, high);
+    }
+    if (!branch) {
+        return leaf_visit(remains, visitor, number, page, n);
+    }
+    use_set(remains, number, 1, USE_TAKEN);
+    int error = 0;
+    for (size_t i = 0; i < n && error == 0; i++) {
+        const struct warm_node node = warm_page_node(&remains->pages, page, i, true);
+        const MDB_val end =
+            i + 1 < n ? warm_page_node(&remains->pages, page, i + 1, true).key : *high;
+        error = page_walk(walk, node.page, level + 1, i > 0 ? &node.key : low, &end);
+    }
+    return error;
+}
+
+static int tree_walk(struct warm_remains *remains, uint64_t root, bool has_numbers,
+                     const struct warm_remains_visitor *visitor)
+{
+    const struct walk walk = {remains, visitor, has_numbers};
+    return root == NO_PAGE ? 0 : page_walk(&walk, root, 0, &none, &none);
+}
+
+int warm_remains_walk(struct warm_remains *remains, const char *tree,
+                      const struct warm_remains_visitor *visitor)
+{
+    for (size_t i = 0; i < remains->n_trees; i++) {
+        if (strcmp(remains->trees[i].name, tree) == 0) {
+            return tree_walk(remains, remains->trees[i].root, false, visitor);
+        }
+    }
+    return visitor->span(visitor->context, &none, &none);
+}
+
+/* ---- Strays ---- */
+
+/* Its rows on overflow pages are strays of their own. */
+static int stray_leaf_visit(struct warm_remains *remains,
+                            const struct warm_remains_visitor *visitor, const unsigned char *page)
+{
+    const size_t lower =
+        number_least(number_get(page, PAGE_LOWER_AT, 2), remains->pages.meta.page_bytes);
+    int error = 0;
+    for (size_t i = 0; PAGE_HEADER_BYTES + 2 * i + 1 < lower && error == 0; i++) {
+        struct warm_node node;
+        if (warm_page_node_find(&remains->pages, page, i, false, &node)) {
+            MDB_val rest = rest_of_page(remains, page, &node);
+            error = visitor->row(visitor->context, &none, 0, &rest);
+            error = error == TIERS_NOT_FOUND ? 0 : error;
+        }
+    }
+    return error;
+}
+
+int warm_remains_strays(struct warm_remains *remains, const struct warm_remains_visitor *visitor)
+{
+    const uint64_t end = number_least(remains->last_page + 1, remains->pages.file_pages);
+    unsigned char *page = remains->levels;
+    int error = 0;
+    for (uint64_t number = 2; number < end && remains->heeds_free_list && error == 0; number++) {
+        if (use_of(remains, number) != USE_NONE) {
+            continue;
+        }
+        page_load(remains, number, page);
+        const uint64_t n = number_get(page, PAGE_LOWER_AT, 4);
+        if (number_get(page, 0, 8) != number) {
+            continue;
+        }
+        if (number_get(page, PAGE_FLAGS_AT, 2) != PAGE_OVERFLOW) {
+            error = stray_leaf_visit(remains, visitor, page);
+        } else if (n > 0 && n <= end - number) {
+            error = overflow_visit(remains, visitor, &none, 0, number, n);
+            error = error == TIERS_NOT_FOUND ? 0 : error;
+            number += n - 1; /* A value may look like pages */
+        }
+    }
+    return error;
+}
+
+/* ---- Opening ---- */
+
+static int span_refuse(void *context, const MDB_val *low, const MDB_val *high)
+{
+    (void)context, (void)low, (void)high;
+    return TIERS_CORRUPT;
+}
+
+/* Their number, then the pages in descending order. */
+static int free_pages_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+{
+    struct warm_remains *remains = context;
+    const uint64_t n = len >= 8 && len <= bytes->mv_size ? number_get(bytes->mv_data, 0, 8) : len;
+    uint64_t above = remains->last_page + 1;
+    (void)key;
+    if (n >= len / 8) {
+        return TIERS_CORRUPT;
+    }
+    for (uint64_t i = 1; i <= n; i++) {
+        const uint64_t page = number_get(bytes->mv_data, 8 * i, 8);
+        if (page < 2 || page >= above) {
+            return TIERS_CORRUPT;
+        }
+        use_set(remains, page, 1, USE_FREE);
+        above = page;
+    }
+    return 0;
+}
+
+static int tree_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+{
+    struct warm_remains *remains = context;
+    if (len != TREE_BYTES || len > bytes->mv_size || remains->n_trees == TREES_MAX ||
+        key->mv_size >= sizeof(remains->trees->name)) {
+        return TIERS_CORRUPT;
+    }
+    memcpy(remains->trees[remains->n_trees].name, key->mv_data, key->mv_size);
+    remains->trees[remains->n_trees++].root = tree_get(bytes->mv_data).root;
+    return 0;
+}
+
+/* Beside a damaged meta page, the other one has the age 0. */
+static int meta_choose(struct warm_remains *remains, unsigned age)
+{
+    struct meta metas[2];
+    size_t n = 0;
+    for (uint64_t i = 0; i < 2; i++) {
+        page_load(remains, i, remains->levels);
+        n += meta_get(remains->levels, &metas[n]) &&
+             metas[n].page_bytes == remains->pages.meta.page_bytes;
+    }
+    if (age >= n) {
+        return TIERS_CORRUPT;
+    }
+    remains->pages.meta = metas[age ^ (n == 2 && metas[1].transaction > metas[0].transaction)];
+    remains->last_page = remains->pages.meta.last_page;
+    return warm_pages_length_check(&remains->pages);
+}
+
+int warm_remains_open(int fd, unsigned age, bool heeds_free_list, struct warm_remains **ret_remains)
+{
+    struct warm_remains *remains = calloc(1, sizeof(*remains));
+    if (remains == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    const size_t page_bytes = number_least((size_t)getpagesize(), LMDB_PAGE_BYTES_MAX);
+    const struct warm_remains_visitor free_list = {free_pages_take, span_refuse, remains},
+                                      trees = {tree_take, span_refuse, remains};
+    remains->pages = (struct warm_pages){.fd = fd, .meta.page_bytes = (uint32_t)page_bytes};
+    remains->heeds_free_list = heeds_free_list;
+    remains->levels = malloc(WARM_PAGES_DEPTH_MAX * page_bytes);
+    int error = remains->levels != NULL ? meta_choose(remains, age) : TIERS_NO_MEMORY;
+    if (error == 0 && (remains->uses = calloc(remains->pages.file_pages / 4 + 1, 1)) == NULL) {
+        error = TIERS_NO_MEMORY;
+    }
+    if (error == 0 && heeds_free_list) {
+        error = tree_walk(remains, remains->pages.meta.free.root, true, &free_list);
+    }
+    error = error ? error : tree_walk(remains, remains->pages.meta.main.root, false, &trees);
+    if (error) {
+        warm_remains_close(remains);
+        return error;
+    }
+    *ret_remains = remains;
+    return 0;
+}
+
+void warm_remains_close(struct warm_remains *remains)
+{
+    if (remains != NULL) {
+        free(remains->uses);
+        free(remains->levels);
+        free(remains->row);
+        free(remains);
+    }
+}
+
+uint64_t warm_remains_transaction(const struct warm_remains *remains)
+{
+    return remains->pages.meta.transaction;
+}
+
+bool warm_remains_conflict(const struct warm_remains *remains)
+{
+    return remains->has_conflict;
+}
