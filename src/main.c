@@ -145,20 +145,6 @@ static void on_replica_failed(void *context, const char *reason)
     on_replica_damaged(context, reason);
 }
 
-/* A spare has only asked to join. */
-static bool has_other_members(const struct replica *replica)
-{
-    struct replica_status status;
-    replica_status(replica, &status);
-    for (size_t i = 0; i < status.n_members; i++) {
-        if (status.members[i].role != REPLICA_MEMBER_SPARE &&
-            status.members[i].raft_id != replica_raft_id(replica)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* For damage that no rebuild can mend. The text lasts until the next call. */
 static const char *with_advice(const char *reason)
 {
@@ -171,15 +157,15 @@ static const char *with_advice(const char *reason)
     return text;
 }
 
-/* Whether the running node has found its state damaged, and notes that. A sole member serves what it can read, and
- * ends when a part has stopped. */
+/* Whether the running node has found its state damaged, and notes that. A sole member serves what it can read, so it
+ * gets here only when a part has stopped. */
 static bool is_to_rebuild(void *context)
 {
     struct node *node = context;
     if (node->replica == NULL || !node->damage.is_found) {
         return false;
     }
-    if (!has_other_members(node->replica) || replica_has_wrong_data(node->replica)) {
+    if (replica_has_wrong_data(node->replica)) {
         service_fail(node->damage.part, with_advice(node->damage.reason));
     }
     damage_note_keep(&node->damage);
@@ -420,11 +406,26 @@ static bool may_rebuild(struct node *node);
 /* For a step of the start that has met damage. */
 static int fail_damaged(struct node *node, const char *what, const char *reason)
 {
-    if (!may_rebuild(node)) {
-        return fail_start(what, with_advice(reason));
-    }
     on_damaged(node, what, reason);
     return STATE_DAMAGED;
+}
+
+/* For a node that no member can give a state. 0: the index is new. STATE_DAMAGED: LMDB's pages were sound. */
+static int index_mend(struct node *node)
+{
+    char error_text[ERROR_TEXT_BYTES] = "";
+    const struct datadir *datadir = &node->datadir;
+    if (storage_lacks_index(datadir->warm_path, error_text, sizeof(error_text)) ||
+        strcmp(node->config.salvage, "preview") == 0) {
+        return STATE_DAMAGED;
+    }
+    const int error =
+        salvage_reindex(datadir->warm_path, datadir->cold_path, error_text, sizeof(error_text));
+    if (error != 0 && error != TIERS_NOT_FOUND) {
+        return fail_start("index not mended: remove the cause, or restore a backup", error_text);
+    }
+    damage_note_remove(&node->damage);
+    return error == 0 ? 0 : STATE_DAMAGED;
 }
 
 /* A member of a cluster must keep the state of the others. A preview ends the start. */
@@ -457,12 +458,19 @@ static int tiers_open_by_settings(struct node *node)
                                         .on_damaged = on_damaged,
                                         .context = node};
     char error_text[ERROR_TEXT_BYTES] = "";
-    if ((damage_note_open(&node->damage, &node->datadir) ||
+    const bool is_noted = damage_note_open(&node->damage, &node->datadir);
+    if ((is_noted ||
          storage_lacks_index(place.warm_path, node->damage.reason, sizeof(node->damage.reason))) &&
         may_rebuild(node)) {
         return STATE_DAMAGED;
     }
-    node->damage.is_kept = false;
+    if (node->damage.is_kept) {
+        return STATE_DAMAGED; /* It has stopped this process's engine, and would do so again */
+    }
+    if ((is_noted || strcmp(node->config.salvage, "on") == 0) && !may_rebuild(node) &&
+        index_mend(node) < 0) {
+        return -1;
+    }
     if (index_salvage(node) != 0) {
         return -1;
     }
@@ -806,6 +814,25 @@ static int joining_open(struct node *node)
     return node->lookout != NULL ? 0 : fail_start("lookout not started", "out of memory");
 }
 
+static int state_open_once(struct node *node)
+{
+    const int result = tiers_open_by_settings(node);
+    return result == 0 ? replica_open(node) : result;
+}
+
+static int state_open_mended(struct node *node)
+{
+    log_error("the state is damaged: this node checks its index",
+              LOG_TEXT("reason", node->damage.reason));
+    feed_free(node->feed);
+    node->feed = NULL;
+    (void)storage_close(&node->storage);
+    int result = index_mend(node);
+    result = result == 0 ? state_open_once(node) : result;
+    return result == STATE_DAMAGED ? fail_start(node->damage.part, with_advice(node->damage.reason))
+                                   : result;
+}
+
 static int node_open(struct node *node)
 {
     memory_share(node);
@@ -813,10 +840,12 @@ static int node_open(struct node *node)
         ports_open(node) != 0 || trace_open(node) != 0) {
         return -1;
     }
-    int result = tiers_open_by_settings(node);
-    result = result == 0 ? replica_open(node) : result;
-    if (result == STATE_DAMAGED) {
+    int result = state_open_once(node);
+    if (result == STATE_DAMAGED && may_rebuild(node)) {
         return rebuild_open(node);
+    }
+    if (result == STATE_DAMAGED) {
+        result = state_open_mended(node);
     }
     node->standing = MEMBERSHIP_MEMBER;
     if (result != 0 || backups_open_for(node) != 0 || monitor_open(node) != 0 ||
@@ -868,8 +897,8 @@ static int node_close(struct node *node, bool is_final)
     joining_stop(&node->joining, is_final);
     lookout_stop(node->lookout);
     node->lookout = NULL;
-    const bool has_others = node->replica != NULL && has_other_members(node->replica);
-    if (node->replica != NULL) {
+    const bool has_run = node->replica != NULL;
+    if (has_run) {
         storage_lead_to(&node->storage, NULL);
         replica_stop(node->replica);
     }
@@ -878,7 +907,7 @@ static int node_close(struct node *node, bool is_final)
     backups_close(node->backups);
     feed_free(node->feed);
     int error = storage_close(&node->storage);
-    if (node->damage.is_found && has_others) {
+    if (node->damage.is_found && has_run) {
         damage_note_keep(&node->damage); /* The log has all that was not flushed */
     } else if (error != 0) {
         result = fail_start("last flush failed", tiers_strerror(error));

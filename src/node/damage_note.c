@@ -41,3 +41,10 @@ void damage_note_keep(struct damage_note *note)
     }
     note->is_kept = true;
 }
+
+void damage_note_remove(struct damage_note *note)
+{
+    (void)file_unlink(AT_FDCWD,
+                      note->path); /* If it stays, the next start checks the index again */
+    note->is_kept = false;
+}

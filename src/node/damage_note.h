@@ -27,5 +27,7 @@ bool damage_note_open(struct damage_note *note, const struct datadir *datadir);
 void damage_note_found(struct damage_note *note, const char *part, const char *reason);
 /* After a finding: the next start rebuilds the state. */
 void damage_note_keep(struct damage_note *note);
+/* A node without other members has done what it can. */
+void damage_note_remove(struct damage_note *note);
 
 #endif

@@ -141,8 +141,10 @@ static void on_defect(int number, siginfo_t *info, void *context)
                                                 : LOG_I64("from_process", info->si_pid),
                                        LOG_TEXT("backtrace", trace)};
     log_error_at_once("crashed", fields, sizeof(fields) / sizeof(fields[0]));
-    if (is_fault && (number == SIGBUS || number == SIGSEGV) &&
-        watched_has((uintptr_t)info->si_addr)) {
+    const bool is_bad_access = is_fault && (number == SIGBUS || number == SIGSEGV);
+    const bool is_own = is_bad_access || (number == SIGABRT && info->si_pid == getpid());
+    if ((is_bad_access && watched_has((uintptr_t)info->si_addr)) ||
+        (is_own && watched.is_on && strstr(trace, "liblmdb") != NULL)) {
         static const char note[] = "the process crashed while it read the index";
         (void)file_replace(watched.note, note, strlen(note));
     }

@@ -4,6 +4,7 @@
 #include "runtime/log.h"
 #include "state/damage/salvage.h"
 #include "tiers/checkpoint.h"
+#include "tiers/reindex.h"
 
 #include <stdio.h>
 
@@ -59,6 +60,19 @@ static void losses_log(const struct salvage_losses *losses, const char *message)
     log_warning(message, LOG_U64("keys", losses->keys),
                 LOG_U64("ranges_of_unknown_keys", losses->ranges),
                 LOG_U64("records", losses->records));
+}
+
+int salvage_reindex(const char *warm_path, const char *cold_path, char *error_text,
+                    size_t error_text_size)
+{
+    struct tiers_reindexed result;
+    const int error = tiers_reindex(warm_path, cold_path, &result, error_text, error_text_size);
+    if (error == 0) {
+        log_warning(result.is_whole ? "index mended: no key is lost"
+                                    : "index mended, but some keys are damaged",
+                    LOG_U64("revision", result.position.revision));
+    }
+    return error;
 }
 
 int salvage_run(const char *warm_path, bool is_preview, char *error_text, size_t error_text_size)

@@ -11,6 +11,9 @@ struct salvage_losses {
     struct tiers_salvage_options options;
 };
 
+/* Mends LMDB's pages, before the engine opens. Returns the codes of tiers_reindex (tiers/reindex.h). */
+int salvage_reindex(const char *warm_path, const char *cold_path, char *error_text,
+                    size_t error_text_size);
 /* The setting `salvage`, before the engine opens. 0, also if nothing is damaged; or -1 with error_text. A preview changes nothing. */
 int salvage_run(const char *warm_path, bool is_preview, char *error_text, size_t error_text_size);
 /* `losses` must outlast the checkpoint. 0, also if nothing is damaged; or a TIERS_ code. */
