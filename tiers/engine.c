@@ -124,8 +124,9 @@ bool engine_current_hot(struct tiers *tiers, uint64_t hash, enum tiers_space spa
         tiers_record_release(record);
         return true;
     case HOT_TOMBSTONE:
+    case HOT_HIDDEN:
+        *ret_current = (struct engine_current){.is_hidden = tiers_record_is_hidden(record)};
         tiers_record_release(record);
-        *ret_current = (struct engine_current){.exists = false};
         return true;
     case HOT_MISS:
         break;
@@ -139,7 +140,7 @@ static int current_get(struct tiers *tiers, uint64_t hash, enum tiers_space spac
     return engine_current_hot(tiers, hash, space, key, key_len, ret_current) ||
                    (tiers->n_preloaded > 0 &&
                     engine_preloaded(tiers, hash, space, key, key_len, ret_current))
-               ? 0
+               ? (ret_current->is_hidden ? TIERS_CORRUPT : 0)
                : current_from_warm(tiers, space, key, key_len, ret_current);
 }
 
@@ -439,6 +440,23 @@ int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, s
     if (error == 0) {
         *ret_existed = may_exist;
     }
+    return error;
+}
+
+int tiers_hide(struct tiers *tiers, const void *key, size_t key_len, uint64_t revision)
+{
+    const uint64_t hash = record_key_hash(TIERS_SPACE_USER, key, key_len);
+    struct engine_current old;
+    int error = apply_refusal(tiers);
+    error = error ? error : current_get(tiers, hash, TIERS_SPACE_USER, key, key_len, &old);
+    if (error == 0) {
+        error = warm_overwrites(tiers->warm, TIERS_SPACE_USER, TIERS_CORRUPT)
+                    ? record_apply(tiers, hash, record_hidden_new(key, key_len, revision), &old)
+                    : TIERS_CORRUPT;
+    } else if (error == TIERS_CORRUPT) {
+        error = 0; /* It is hidden already */
+    }
+    tiers->apply_error = error;
     return error;
 }
 

@@ -263,6 +263,7 @@ static inline bool engine_key_valid(const struct tiers *tiers, enum tiers_space 
 /* The present version of a key. If it does not exist, the other fields are zero. */
 struct engine_current {
     bool exists;
+    bool is_hidden; /* By tiers_hide */
     uint32_t value_len;
     uint64_t digest;
     struct tiers_meta meta;

@@ -11,6 +11,8 @@
 #include "hot/dirty_view.h"
 #include "reader/rows.h"
 
+enum scan { SCAN_VALUES, SCAN_KEYS, SCAN_READABLE_KEYS };
+
 static int rows_visit(struct tiers *tiers, struct rows *rows, struct tiers_key from,
                       const struct vacancy_start *start, bool values,
                       int (*visit)(void *context, const struct tiers_row *row), void *context)
@@ -41,7 +43,7 @@ static int rows_visit(struct tiers *tiers, struct rows *rows, struct tiers_key f
 }
 
 static int keys_scan(struct tiers *tiers, enum tiers_space space, const void *from, size_t from_len,
-                     const void *to, size_t to_len, bool values,
+                     const void *to, size_t to_len, enum scan scan,
                      int (*visit)(void *context, const struct tiers_row *row), void *context)
 {
     struct dirty_view *view = NULL;
@@ -70,8 +72,15 @@ static int keys_scan(struct tiers *tiers, enum tiers_space space, const void *fr
         error = warm_read_begin(snapshot);
     }
     if (error == 0) {
-        struct rows rows = {.view = view, .snapshot = snapshot, .space = space, .to = {to, to_len}};
-        error = rows_visit(tiers, &rows, first, &start, values, visit, context);
+        struct rows rows = {.view = view,
+                            .snapshot = snapshot,
+                            .space = space,
+                            .to = {to, to_len},
+                            .passes_damage = scan == SCAN_READABLE_KEYS};
+        if (rows.passes_damage) {
+            warm_read_pass_damage(snapshot);
+        }
+        error = rows_visit(tiers, &rows, first, &start, scan == SCAN_VALUES, visit, context);
         warm_read_end(snapshot);
     }
     if (snapshot != NULL) {
@@ -85,12 +94,20 @@ int tiers_scan(struct tiers *tiers, enum tiers_space space, const void *from, si
                const void *to, size_t to_len,
                int (*visit)(void *context, const struct tiers_row *row), void *context)
 {
-    return keys_scan(tiers, space, from, from_len, to, to_len, true, visit, context);
+    return keys_scan(tiers, space, from, from_len, to, to_len, SCAN_VALUES, visit, context);
 }
 
 int tiers_scan_keys(struct tiers *tiers, enum tiers_space space, const void *from, size_t from_len,
                     const void *to, size_t to_len,
                     int (*visit)(void *context, const struct tiers_row *row), void *context)
 {
-    return keys_scan(tiers, space, from, from_len, to, to_len, false, visit, context);
+    return keys_scan(tiers, space, from, from_len, to, to_len, SCAN_KEYS, visit, context);
+}
+
+int tiers_scan_readable(struct tiers *tiers, const void *from, size_t from_len, const void *to,
+                        size_t to_len, int (*visit)(void *context, const struct tiers_row *row),
+                        void *context)
+{
+    return keys_scan(tiers, TIERS_SPACE_USER, from, from_len, to, to_len, SCAN_READABLE_KEYS, visit,
+                     context);
 }

@@ -81,6 +81,20 @@ bool tiers_index_is_damaged(const struct tiers *tiers);
  * Such an index also stores its system keys and dictionaries twice, and reads the copy that is intact. */
 void tiers_index_allow_overwrites(struct tiers *tiers, bool are_allowed);
 
+/* The applier, in a group, where overwrites are allowed. Hides a user key as damage would, for a change whose result is
+ * unknown. Observers get a tombstone for which tiers_record_is_hidden holds. Errors as for tiers_delete. */
+int tiers_hide(struct tiers *tiers, const void *key, size_t key_len, uint64_t revision);
+
+static inline bool tiers_record_is_hidden(const struct tiers_record *record)
+{
+    return record->tombstone && tiers_record_meta(record)->flags != 0;
+}
+
+/* As tiers_scan_keys for user keys, but it passes damage. It may show an outdated version of a hidden key. */
+int tiers_scan_readable(struct tiers *tiers, const void *from, size_t from_len, const void *to,
+                        size_t to_len, int (*visit)(void *context, const struct tiers_row *row),
+                        void *context);
+
 #define TIERS_HIDDEN_MAX       16
 #define TIERS_HIDDEN_KEY_BYTES 256
 

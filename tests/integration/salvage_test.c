@@ -4,7 +4,9 @@
 #include "lib/damage.h"
 #include "lib/expect.h"
 #include "lib/whole_file.h"
+#include "tiers/warm/layout.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #define KEYS        200
@@ -371,19 +373,164 @@ static void a_large_value_without_its_first_sector_fails_only_its_key(void **sta
     cluster_stop(cluster);
 }
 
-static void a_replay_takes_no_acknowledged_write_back(void **state)
+/* A running node that flushes nothing. */
+static struct cluster *unflushed(void)
 {
     struct cluster *cluster = filled();
-    (void)state;
     cluster_node_drop_flags(cluster, 0, "--flush-interval");
     cluster_node_flag(cluster, 0, "--flush-interval=10m");
     cluster_node_run(cluster, 0);
-    expect(NODE(cluster, 0), "PUT /key/k100 first", 200, "");
-    expect(NODE(cluster, 0, .headers = {"If-Match: *"}), "PUT /key/k100 new", 200, "");
+    return cluster;
+}
+
+static void crash_with_damage(struct cluster *cluster)
+{
     cluster_node_kill(cluster, 0);
     harm(cluster, value_of(100), VALUE_BYTES, 0, DAMAGE_ZERO);
-    start_fails(cluster, "entry cannot be applied");
+    cluster_node_run(cluster, 0);
+}
+
+static uint64_t revision_put(const struct cluster *cluster, const char *key, const char *value)
+{
+    expect(NODE(cluster, 0), "PUT /key/%s %s", 200, "", key, value);
+    return cluster_status_number(cluster, 0, "revision");
+}
+
+/* Writes the keys if the first one has that revision. */
+static void guarded_put(const struct cluster *cluster, const char *guarded, uint64_t revision,
+                        const char *key, bool holds)
+{
+    expect(NODE(cluster, 0),
+           "POST /txn {'if':[{'key':'%s','revision':%" PRIu64
+           "}],'then':[{'put':'%s','value':'new'}]}",
+           200, holds ? "{'succeeded':true}" : "{'succeeded':false}", guarded, revision, key);
+}
+
+static void a_replay_hides_only_what_a_damaged_condition_has_written(void **state)
+{
+    struct cluster *cluster = unflushed();
+    (void)state;
+    expect(NODE(cluster, 0), "PUT /key/k099 plain", 200, "");
+    expect(NODE(cluster, 0, .headers = {"If-Match: *"}), "PUT /key/k099 exists", 200, "");
+    expect(NODE(cluster, 0), "GET /key?prefix=k100", 200, "");
+    guarded_put(cluster, "k100", answered_number("keys.0.revision"), "k000", true);
+    guarded_put(cluster, "k000", cluster_status_number(cluster, 0, "revision"), "follows", true);
+    guarded_put(cluster, "counter", revision_put(cluster, "counter", "old"), "counter", true);
+    const uint64_t revision = cluster_status_number(cluster, 0, "revision");
+    crash_with_damage(cluster);
+    for (int start = 0; start < 2; start++) { /* From memory, then from the index */
+        expect(NODE(cluster, 0), "GET /key/k000", 500, "");
+        expect(NODE(cluster, 0), "GET /key/follows", 500, "");
+        expect(NODE(cluster, 0), "GET /key?prefix=f", 500, "");
+        expect(NODE(cluster, 0, .headers = {"If-None-Match: *"}), "PUT /key/follows x", 500, "");
+        expect(NODE(cluster, 0), "GET /key/k099?raw", 200, "=exists");
+        expect(NODE(cluster, 0), "GET /key/counter?raw", 200, "=new");
+        expect(NODE(cluster, 0), "GET /key/k001?raw", 200, "");
+        assert_int_equal(cluster_status_number(cluster, 0, "revision"), revision);
+        cluster_node_stop(cluster, 0);
+        cluster_node_run(cluster, 0);
+    }
+    eventually(NODE(cluster, 0), "GET /status", 200, "~follows");
+    expect(NODE(cluster, 0), "PUT /key/follows again", 200, "");
+    expect(NODE(cluster, 0), "GET /key/follows?raw", 200, "=again");
+    TIERKV(0, "lacks the value of k000", cluster, "backup", file, "--skip-damaged");
     cluster_stop(cluster);
+}
+
+static void a_replay_gives_no_revision_twice_and_takes_no_write_back(void **state)
+{
+    struct cluster *cluster = unflushed();
+    (void)state;
+    const uint64_t before = revision_put(cluster, "k001", "kept");
+    expect(NODE(cluster, 0, .headers = {"If-None-Match: *"}), "PUT /key/k100 never", 412, "");
+    expect(NODE(cluster, 0), "DELETE /key/k100-absent", 200, "");
+    guarded_put(cluster, "counter", revision_put(cluster, "counter", "old"), "counter", true);
+    const uint64_t revision = revision_put(cluster, "last", "x");
+    crash_with_damage(cluster);
+    expect(NODE(cluster, 0), "GET /key/counter", 500, "");
+    expect(NODE(cluster, 0), "GET /key/last?raw", 200, "=x");
+    assert_true(revision_put(cluster, "k001", "later") > revision);
+    eventually(NODE(cluster, 0), "GET /key/k001?raw&revision=%" PRIu64, 200, "=kept", before);
+    cluster_stop(cluster);
+}
+
+static void a_replayed_delete_across_damage_brings_no_key_back(void **state)
+{
+    struct cluster *cluster = unflushed();
+    (void)state;
+    expect(NODE(cluster, 0), "PUT /key/k1-unflushed x", 200, "");
+    TIERKV(0, "", cluster, "del", "--prefix", "k1");
+    crash_with_damage(cluster);
+    expect(NODE(cluster, 0), "GET /key/k1-unflushed", 500, "");
+    assert_in_range(keys_expect(cluster, 500), KEYS / 2, KEYS / 2 + 10);
+    cluster_stop(cluster);
+}
+
+/* Zeros the first sector of each leaf of LMDB that begins with a block: a row on pages of its own, whose key is no number and no text. */
+static void leaves_harm(const struct cluster *cluster)
+{
+    glob_t files = damage_files(damage_node_of(cluster, 0), DAMAGE_WARM);
+    const char *path = files.gl_pathv[files.gl_pathc - 1];
+    size_t size, hits = 0;
+    char *image = whole_file_read(path, &size);
+    for (size_t at = 0; at < size; at += PAGE_BYTES) {
+        const unsigned char *page = (const unsigned char *)image + at;
+        const unsigned char *node =
+            page + number_get(page, PAGE_HEADER_BYTES, 2) % (PAGE_BYTES - 10);
+        if (number_get(page, PAGE_FLAGS_AT, 2) == PAGE_LEAF &&
+            number_get(node, 4, 2) == NODE_ELSEWHERE && number_get(node, 6, 2) != 8 &&
+            node[NODE_HEADER_BYTES] < ' ') {
+            hits += damage_place(path, at, DAMAGE_ZERO);
+        }
+    }
+    assert_true(hits > 0);
+    free(image);
+    globfree(&files);
+}
+
+static void a_damaged_leaf_is_mended_at_a_start_and_while_the_node_runs(void **state)
+{
+    struct cluster *cluster = cluster_start(1, flags);
+    (void)state;
+    expect(NODE(cluster, 0), "POST /lease {'lease':'7','ttl':'1h'}", 200, "");
+    for (int i = 0; i < KEYS; i++) {
+        expect(NODE(cluster, 0), "PUT /key/k%03d?lease=7 %s", 200, "", i, value_of(i));
+    }
+    cluster_node_stop(cluster, 0);
+    leaves_harm(cluster);
+    cluster_node_flag(cluster, 0, "--scrub-interval=1s");
+    cluster_node_run(cluster, 0);
+    assert_int_equal(cluster_logged(cluster, 0, "index mended: no key is lost"), 1);
+    assert_int_equal(keys_expect(cluster, 500), 0);
+
+    WAIT_UNTIL(cluster_status_number(cluster, 0, "tiers.flushes") > 0);
+    leaves_harm(cluster);
+    cluster_wait_logged(cluster, 0, "index mended: no key is lost", 2);
+    eventually(NODE(cluster, 0), "GET /status", 200, "{'damage':{'index':false}}");
+    eventually(NODE(cluster, 0), "GET /lease/7", 200, "");
+    assert_int_equal(keys_expect(cluster, 500), 0);
+    TIERKV(0, "revision", cluster, "backup", file);
+    cluster_stop(cluster);
+}
+
+/* One of the two is the newer. The log then brings the last flush again. */
+static void either_meta_page_may_be_lost(void **state)
+{
+    (void)state;
+    for (size_t page = 0; page < 2; page++) {
+        struct cluster *cluster = unflushed();
+        const uint64_t revision = revision_put(cluster, "last", "x");
+        cluster_node_stop(cluster, 0);
+        glob_t files = damage_files(damage_node_of(cluster, 0), DAMAGE_WARM);
+        assert_int_equal(
+            damage_place(files.gl_pathv[files.gl_pathc - 1], page * PAGE_BYTES, DAMAGE_ZERO), 1);
+        globfree(&files);
+        cluster_node_run(cluster, 0);
+        assert_int_equal(keys_expect(cluster, 500), 0);
+        expect(NODE(cluster, 0), "GET /key/last?raw", 200, "=x");
+        assert_int_equal(cluster_status_number(cluster, 0, "revision"), revision);
+        cluster_stop(cluster);
+    }
 }
 
 static void neither_a_quota_nor_a_join_spreads_the_failure(void **state)
@@ -482,7 +629,11 @@ int main(void)
         TEST(a_lease_ends_without_its_damaged_record),
         TEST(a_damaged_record_is_repaired_from_its_twin),
         TEST(a_large_value_without_its_first_sector_fails_only_its_key),
-        TEST(a_replay_takes_no_acknowledged_write_back),
+        TEST(a_replay_hides_only_what_a_damaged_condition_has_written),
+        TEST(a_replay_gives_no_revision_twice_and_takes_no_write_back),
+        TEST(a_replayed_delete_across_damage_brings_no_key_back),
+        TEST(a_damaged_leaf_is_mended_at_a_start_and_while_the_node_runs),
+        TEST(either_meta_page_may_be_lost),
         TEST(neither_a_quota_nor_a_join_spreads_the_failure),
         TEST(an_observer_without_a_state_causes_no_rebuild),
         TEST(a_purge_that_meets_the_damage_first_waits),

@@ -45,7 +45,12 @@ int hot_open(const struct hot_options *options, struct hot **ret_hot);
 /* No thread may use it any more. Records that are still referenced stay valid. */
 void hot_close(struct hot *hot);
 
-enum hot_found { HOT_MISS, HOT_HIT, HOT_TOMBSTONE };
+enum hot_found {
+    HOT_MISS,
+    HOT_HIT,
+    HOT_TOMBSTONE,
+    HOT_HIDDEN /* See tiers_hide. Only from hot_get */
+};
 
 /* Looks a key up and tells the policy of a hit. HOT_HIT: *ret_record holds a reference. HOT_MISS:
  * *ret_ticket is set. Any thread. */

@@ -16,6 +16,7 @@
 #include "hot/policy.h"
 #include "hot/table.h"
 #include "record/record.h"
+#include "tiers/repair.h"
 
 #include <pthread.h>
 
@@ -72,7 +73,7 @@ static inline enum hot_found hot_get_inline(struct hot *hot, uint64_t hash, enum
         *ret_ticket = *hot_ticket_of(shard, hash);
         found = HOT_MISS;
     } else if (entry->state != HOT_CLEAN && hot_entry_record(entry)->tombstone) {
-        found = HOT_TOMBSTONE;
+        found = tiers_record_is_hidden(hot_entry_record(entry)) ? HOT_HIDDEN : HOT_TOMBSTONE;
     } else {
         if (entry->state == HOT_CLEAN) {
             hot_policy_hit(&shard->policy, entry);

@@ -22,6 +22,7 @@
 
 /* Counts of one flush. */
 struct flushed {
+    bool hides_keys; /* The scrubber must name them */
     uint64_t keys;
     uint64_t bytes; /* Of keys and values */
     uint64_t kept_lost;
@@ -60,6 +61,7 @@ static int records_flush(struct warm_write *write, const struct dirty_generation
         record_prefetch_rest(generation, i + PREFETCH_DISTANCE);
         error = warm_flush_record(write, record);
         flushed->keys++;
+        flushed->hides_keys |= tiers_record_is_hidden(record);
         flushed->bytes += record->key_len + record->value_len;
     }
     return error;
@@ -134,7 +136,7 @@ static void generation_done(struct tiers *tiers, struct dirty_generation *genera
     mover_kept_flushed(tiers, position.index, flushed->kept_lost);
     generation_clean(tiers, generation);
     dirty_done(tiers->dirty, generation);
-    if (warm_is_inexact(tiers->warm) && !tiers_index_is_damaged(tiers)) {
+    if (flushed->hides_keys || (warm_is_inexact(tiers->warm) && !tiers_index_is_damaged(tiers))) {
         damage_index_note(tiers);
     }
     engine_count(&tiers->counters.flushes, 1);

@@ -265,6 +265,8 @@ static int missed_lookup(struct tiers_reader *reader, const struct query *query,
         heat_prefetch(reader->tiers->heat,
                       query->hash); /* access_note needs it after the look-up */
         error = warm_lookup(reader, query, may_wait, &made, ret_item, ret_stage);
+    } else if (found == HOT_HIDDEN) {
+        return TIERS_CORRUPT;
     }
     const struct tiers_record *record = made;
     if (error == TIERS_PENDING && *ret_stage == STAGE_COLD &&

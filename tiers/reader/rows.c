@@ -4,14 +4,16 @@
 
 #include "base/key.h"
 #include "hot/dirty_view.h"
+#include "tiers/repair.h"
 
 #include <string.h>
 
 /* Reads the row behind `after`. */
 static int warm_advance(struct rows *rows, const void *after, size_t after_len)
 {
-    int error = warm_next(rows->snapshot, rows->space, after, after_len, &rows->warm.key,
-                          &rows->warm.key_len, &rows->warm.item);
+    int error = (rows->passes_damage ? warm_next_readable : warm_next)(
+        rows->snapshot, rows->space, after, after_len, &rows->warm.key, &rows->warm.key_len,
+        &rows->warm.item);
     rows->is_warm = error == 0;
     return error == TIERS_NOT_FOUND ? 0 : error;
 }
@@ -26,7 +28,7 @@ int rows_begin(struct rows *rows, struct tiers_key from)
         return warm_advance(rows, NULL, 0);
     }
     const int error = warm_get(rows->snapshot, rows->space, from.bytes, from.len, &rows->warm.item);
-    if (error == TIERS_NOT_FOUND) {
+    if (error == TIERS_NOT_FOUND || (error == TIERS_CORRUPT && rows->passes_damage)) {
         return warm_advance(rows, from.bytes, from.len);
     }
     rows->warm.key = from.bytes;
@@ -70,6 +72,7 @@ int rows_next(struct rows *rows, const struct row **ret_row)
             *ret_row = &rows->dirty_row;
             return 0;
         }
+        error = tiers_record_is_hidden(record) && !rows->passes_damage ? TIERS_CORRUPT : error;
         rows->passed++;
     }
     if (error == 0 && (!rows->is_warm || is_past(rows, &rows->warm))) {
@@ -89,7 +92,7 @@ int rows_begin_first(struct rows *rows, struct tiers *tiers, bool is_applier, st
     error = error ? error : rows_next(rows, ret_row);
     const struct tiers_key first =
         error == 0 ? (struct tiers_key){(*ret_row)->key, (*ret_row)->key_len} : rows->to;
-    if ((error == 0 || error == TIERS_NOT_FOUND) && first.len > 0 &&
+    if ((error == 0 || error == TIERS_NOT_FOUND) && first.len > 0 && !rows->passes_damage &&
         rows->passed + warm_next_passed(rows->snapshot) >= VACANCY_DELETES_MIN) {
         if (!is_applier) {
             pthread_mutex_lock(&tiers->apply_mutex);

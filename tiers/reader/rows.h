@@ -21,6 +21,7 @@ struct rows {
     struct warm_read *snapshot;
     enum tiers_space space;
     struct tiers_key to;              /* Borrowed. Empty: no end */
+    bool passes_damage;               /* May be set. The snapshot must do so, too */
     size_t passed;                    /* Deletes in the view */
     const struct tiers_record *dirty; /* The next one; NULL: none */
     bool is_warm;                     /* `warm` is the next row of the index, or was the last */

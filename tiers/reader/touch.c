@@ -4,6 +4,8 @@
  * A touch reports no failure. A key that it cannot look up now only misses one access. */
 #include "reader/private.h"
 
+#include "tiers/repair.h"
+
 int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const void *key,
                       size_t key_len, struct tiers_read *read,
                       const struct tiers_record **ret_record)
@@ -21,8 +23,9 @@ int tiers_reader_peek(struct tiers_reader *reader, enum tiers_space space, const
         return 0;
     }
     if (found == HOT_TOMBSTONE) {
+        const bool is_hidden = tiers_record_is_hidden(record);
         tiers_record_release(record);
-        return TIERS_NOT_FOUND;
+        return is_hidden ? TIERS_CORRUPT : TIERS_NOT_FOUND;
     }
     const bool was_quiet = reader->quiet;
     reader->quiet = true;

@@ -166,6 +166,15 @@ struct tiers_record *record_tombstone_new(enum tiers_space space, const void *ke
     return record;
 }
 
+struct tiers_record *record_hidden_new(const void *key, size_t key_len, uint64_t revision)
+{
+    struct tiers_record *record = record_tombstone_new(TIERS_SPACE_USER, key, key_len, revision);
+    if (record != NULL) {
+        mutable_tail(record)->meta.flags = 1;
+    }
+    return record;
+}
+
 struct tiers_record *record_note_add(struct tiers_record *record, const void *note, size_t n)
 {
     struct hot_entry *old = hot_entry_of(record);

@@ -38,6 +38,8 @@ struct tiers_record *record_blank_new(enum tiers_space space, const void *key, s
 /* Makes a record that stands for a deleted key. Its digest is 0. */
 struct tiers_record *record_tombstone_new(enum tiers_space space, const void *key, size_t key_len,
                                           uint64_t revision);
+/* The same for tiers_hide (tiers/repair.h). */
+struct tiers_record *record_hidden_new(const void *key, size_t key_len, uint64_t revision);
 
 /* Adds a few bytes behind a record that nobody else has seen yet. Returns its new place. If memory is short, the
  * record stays as it is. */

@@ -9,6 +9,7 @@
  * The changes of a transaction become a new run. An index without runs changes its rows in place. */
 #include "base/array.h"
 #include "record/record.h"
+#include "tiers/repair.h"
 #include "warm/filter.h"
 #include "warm/find.h"
 #include "warm/item.h"
@@ -217,8 +218,9 @@ static int old_leave(struct warm_write *write, const struct old *old)
     return warm_row_delete(write, WARM_TREE_VALUES, &key, warm_segment_id(&key));
 }
 
+/* With `hides` the entry gets an item of one byte, which fails its check. */
 static int entry_change(struct warm_write *write, const MDB_val *key, const struct old *old,
-                        const struct warm_item *item)
+                        const struct warm_item *item, bool hides)
 {
     unsigned char room[WARM_WIDE_ITEM_BYTES_MAX];
     void *place = room;
@@ -233,6 +235,10 @@ static int entry_change(struct warm_write *write, const MDB_val *key, const stru
         const MDB_val plain = warm_key_plain(key);
         warm_item_encode(item, &plain, place);
         warm_live_count(write, &entry, item, 1);
+    }
+    if (hides) {
+        entry.item = warm_val("", 1);
+        write->view.runs->totals.live_weight += warm_entry_weight(&entry);
     }
     if (error == 0 && write->appender.run == &write->run) {
         error = hash_keep(write, key);
@@ -256,6 +262,7 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
     const MDB_val key = warm_name_key(name);
     struct old old;
     const bool fills = write->appender.run != &write->run; /* A new index, in key order */
+    const bool hides = flushed != NULL && tiers_record_is_hidden(flushed);
     int error = flushed == NULL && !fills ? move_note(write, &key) : 0;
     if (fills) {
         old = (struct old){0};
@@ -268,7 +275,7 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
         warm_overwrites(write->view.warm, space, error)) {
         old = (struct old){.has_entry = true};
         warm_kept_lose(write, space == WARM_SPACE_KEPT ? write->kept.until_max : 0);
-    } else if (error || (item == NULL && !old.has_item)) {
+    } else if (error || (item == NULL && !old.has_item && !hides)) {
         return error;
     }
     if (space == WARM_SPACE_KEPT && old.has_item && item != NULL && item->until != old.item.until) {
@@ -277,7 +284,7 @@ static int key_change(struct warm_write *write, enum tiers_space space, const vo
     error = old.has_item ? item_count(write, &key, &old.item, -1) : 0;
     error = error || item == NULL ? error : item_count(write, &key, item, 1);
     if (error == 0) {
-        error = write->view.runs->n > 0 ? entry_change(write, &key, &old, item)
+        error = write->view.runs->n > 0 ? entry_change(write, &key, &old, item, hides)
                                         : row_change(write, &key, &old, item);
     }
     return error ? error : warm_spill_if_due(write);

@@ -298,6 +298,11 @@ size_t warm_next_passed(const struct warm_read *read)
     return read->walk.passed;
 }
 
+void warm_read_pass_damage(struct warm_read *read)
+{
+    read->view.passes_damage = true;
+}
+
 int warm_next_readable(struct warm_read *read, enum tiers_space space, const void *after,
                        size_t after_len, const void **ret_key, size_t *ret_key_len,
                        struct warm_item *ret_item)

@@ -41,24 +41,13 @@ struct warm_readable {
     uint64_t n_unknown;  /* Keys of the pass whose digest is unknown */
 };
 
-/* Goes to the next entry, or with `begins` to the first, and passes damaged blocks. */
-static int source_step(struct warm_source *source, struct warm_view *view, bool begins,
-                       bool *ret_has_passed)
+/* Goes to the next entry, or with `begins` to the first. */
+static int source_step(struct warm_source *source, struct warm_view *view, bool begins)
 {
     static const unsigned char first = TIERS_SPACE_USER;
-    MDB_val key = warm_val(&first, 1);
-    int error =
-        begins ? warm_source_enter(source, view, &key, true) : warm_source_next(source, view);
-    *ret_has_passed = error == TIERS_CORRUPT;
-    while (error == TIERS_CORRUPT && source->name.bytes[0] != WARM_SOURCE_ROWS) {
-        const MDB_val last = warm_name_key(&source->name);
-        key = warm_key_plain(&source->block_name);
-        if (key.mv_size >= WARM_NAME_BYTES_MAX || warm_val_compare(&key, &last) <= 0) {
-            break;
-        }
-        error = warm_source_enter(source, view, &key, true);
-    }
-    return error;
+    const MDB_val key = warm_val(&first, 1);
+    source->has_passed = false;
+    return begins ? warm_source_enter(source, view, &key, true) : warm_source_next(source, view);
 }
 
 /* ---- Holes ---- */
@@ -120,9 +109,8 @@ static int holes_find(struct warm_readable *readable, size_t place)
     warm_source_begin(source, run->id);
     for (uint64_t entries = 0;; entries++) {
         struct warm_item item;
-        bool has_passed;
-        int error = source_step(source, readable->view, entries == 0, &has_passed);
-        error = error == 0 && has_passed ? hole_add(readable, &hole, source) : error;
+        int error = source_step(source, readable->view, entries == 0);
+        error = error == 0 && source->has_passed ? hole_add(readable, &hole, source) : error;
         if (error || source->is_done) {
             return error == 0 && readable->n_holes == n_holes && entries != run->entries
                        ? TIERS_CORRUPT
@@ -177,7 +165,8 @@ static void hole_report(struct warm_readable *readable, const struct hole *hole,
                               .is_range = true,
                               .key = bound_in(&hole->after, space),
                               .before = bound_in(&hole->before, space)};
-    if (space < hole->after.bytes[1] || space > hole->before.bytes[1]) {
+    if (space < hole->after.bytes[1] || space > hole->before.bytes[1] ||
+        key_compare(loss.before.bytes, loss.before.len, "", 1) == 0) { /* No key lies below that */
         return;
     }
     if (space == TIERS_SPACE_SYSTEM) {
@@ -309,20 +298,18 @@ static int keys_pass(struct warm_readable *readable)
 {
     const struct warm_runs *runs = readable->view->runs;
     struct warm_source *sources = readable->sources;
-    bool has_passed;
     int error = 0;
     readable->state_hash = readable->n_unknown = 0;
     for (size_t i = 0; i <= runs->n && error == 0; i++) {
         warm_source_begin(&sources[i], i == 0 ? WARM_SOURCE_ROWS : runs->runs[i - 1].id);
         if (i > 0 || runs->totals.rows > 0) {
-            error = source_step(&sources[i], readable->view, true, &has_passed);
+            error = source_step(&sources[i], readable->view, true);
         }
     }
     for (uint64_t least; error == 0 && (least = warm_sources_least(sources, 1 + runs->n)) != 0;) {
         error = entry_take(readable, (size_t)(63 - __builtin_clzll(least)));
         for (; least != 0 && error == 0; least &= least - 1) {
-            error =
-                source_step(&sources[__builtin_ctzll(least)], readable->view, false, &has_passed);
+            error = source_step(&sources[__builtin_ctzll(least)], readable->view, false);
         }
     }
     return error;

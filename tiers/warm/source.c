@@ -114,8 +114,18 @@ int warm_source_enter(struct warm_source *source, struct warm_view *view, const 
                       bool behind)
 {
     warm_name_key_set(&source->name, key);
-    const int error = source->name.bytes[0] == WARM_SOURCE_ROWS ? row_enter(source, view, behind)
-                                                                : block_enter(source, view, behind);
+    const bool has_rows = source->name.bytes[0] == WARM_SOURCE_ROWS;
+    int error = has_rows ? row_enter(source, view, behind) : block_enter(source, view, behind);
+    while (error == TIERS_CORRUPT && view->passes_damage && !has_rows) {
+        const MDB_val from = warm_name_key(&source->name),
+                      last = warm_key_plain(&source->block_name);
+        if (last.mv_size >= WARM_NAME_BYTES_MAX || warm_val_compare(&last, &from) <= 0) {
+            break;
+        }
+        source->has_passed = true;
+        warm_name_key_set(&source->name, &last);
+        error = block_enter(source, view, true);
+    }
     source->is_done = error != 0;
     return error == TIERS_NOT_FOUND ? 0 : error;
 }

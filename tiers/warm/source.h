@@ -9,7 +9,8 @@
 #define WARM_SOURCE_ROWS UINT8_MAX
 
 struct warm_source {
-    bool is_done;            /* It has no further entry */
+    bool is_done;    /* It has no further entry */
+    bool has_passed; /* A damaged block, in a view that passes damage. The caller resets it */
     struct warm_entry entry; /* The present one */
     struct warm_block block;
     MDB_val block_name;      /* In the map */

@@ -233,6 +233,8 @@ void warm_next_limit(struct warm_read *read, const void *to, size_t to_len);
 /* The deleted keys that warm_next has passed since then. */
 size_t warm_next_passed(const struct warm_read *read);
 
+/* From now on each run goes on behind its damaged blocks, so an older run may answer for their keys. */
+void warm_read_pass_damage(struct warm_read *read);
 /* The same as warm_next, but it passes the keys that a damaged block or item makes unreadable. */
 int warm_next_readable(struct warm_read *read, enum tiers_space space, const void *after,
                        size_t after_len, const void **ret_key, size_t *ret_key_len,

@@ -19,6 +19,7 @@
 #include "cluster/log/reader.h"
 #include "runtime/expiry_time.h"
 #include "runtime/log.h"
+#include "tiers/repair.h"
 #include "tiers/replaced.h"
 #include "tiers/stats.h"
 
@@ -570,14 +571,17 @@ static int entries_add(struct history *history, const struct log_entry *entries,
     struct past *past = &history->past;
     error = error == 0 ? past_lack(past, past->archive.guessed) : error;
     bool differs = error == 0 && place->index == news->applied && place->revision != news->revision;
-    if (differs) {
+    /* A replay beside damage may skip revisions (state/machine/doubts.h). That only leaves a gap. */
+    const bool is_wrong = differs && (place->revision > news->revision ||
+                                      !tiers_index_is_damaged(history->options.tiers));
+    if (is_wrong) {
         log_error("the history has another revision than the store: it begins anew",
                   LOG_U64("history", place->revision), LOG_U64("store", news->revision));
     }
     history->healing.has_cut &= error != 0 || place->index != news->applied;
     if (differs || error == -ENODATA) { /* What these entries did is known no more */
         history->lost = true;
-        history->is_wrong = differs;
+        history->is_wrong = is_wrong;
         history->news.upto = 0;
         return 0;
     }

@@ -212,6 +212,10 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
         return rv;
     }
     replica->loop.has_applied = true;
+    if (effects.has_guessed) {
+        log_warning("a write from before the crash needs a damaged key: its result is unknown",
+                    LOG_U64("revision", effects.revision));
+    }
     if (effects.changes_lost || effects.import_changed) {
         recent_changes_forget(replica->recent, effects.revision);
     } else if (replica->eraser.last != erasure) {

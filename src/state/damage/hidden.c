@@ -1,14 +1,27 @@
 /* See hidden.h. */
 #include "state/damage/hidden.h"
 
-#include "state/machine/txn.h"
+#include "state/machine/ranges.h"
 #include "tiers/repair.h"
+
+/* A range with more live keys is refused. The index may still have as many deleted ones. */
+#define RANGE_KEYS_MAX (2 * COMMAND_RANGE_KEYS_MAX)
 
 bool hidden_keys_are_needed(struct tiers *tiers, const void *command, size_t bytes)
 {
     if (!tiers_index_is_damaged(tiers)) {
         return false;
     }
-    const struct command_view view = command_view_of(command, bytes);
-    return view.type == COMMAND_TXN && txn_needs_hidden_keys(tiers, view);
+    struct command_view view = command_view_of(command, bytes);
+    for (size_t i = 0; i < view.n_ops && view.type == COMMAND_TXN; i++) {
+        struct command_op op;
+        command_view_next(&view, &op);
+        if ((op.type == COMMAND_OP_GUARD || op.type == COMMAND_OP_LOCK ||
+             op.type == COMMAND_OP_UNLOCK || ranges_has(&op)) &&
+            tiers_index_hides(tiers, op.key, op.key_len, op.value, op.value_len,
+                              ranges_has(&op) ? RANGE_KEYS_MAX : 0)) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -181,6 +181,7 @@ void state_close(struct state *state)
     rule_rows_close(&state->rules);
     names_close(&state->names);
     once_free(&state->once);
+    doubts_clear(&state->store.doubts);
     command_decompressor_free(state->decompressor);
     free(state);
 }
@@ -788,6 +789,7 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
 
     state->members_changed = state->import_changed = false;
     state->index = index;
+    const uint64_t guesses = state->store.doubts.guesses;
     store_entry(&state->store);
     names_begin(&state->names, index);
     effects_begin(&state->effects, view);
@@ -806,11 +808,15 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
     effects_end(&state->effects, state->store.revision, ret_effects);
     ret_effects->members_changed = state->members_changed;
     ret_effects->import_changed = state->import_changed;
+    ret_effects->has_guessed = state->store.doubts.guesses != guesses;
     return names_publish(&state->names);
 }
 
 void state_replay_set(struct state *state, bool replays)
 {
+    if (state->store.replays && !replays) {
+        doubts_clear(&state->store.doubts);
+    }
     state->store.replays = replays;
 }
 

@@ -3,6 +3,7 @@
 
 #include "base/array.h"
 #include "base/key.h"
+#include "tiers/repair.h"
 #include "tiers/replaced.h"
 
 #include <assert.h>
@@ -27,6 +28,10 @@ static void changed(void *context, const struct tiers_record *record)
 {
     struct effects *effects = context;
     if (record->space != TIERS_SPACE_USER || effects->is_muted) {
+        return;
+    }
+    if (tiers_record_is_hidden(record)) {
+        effects->changes_lost = true;
         return;
     }
     if (effects->needed) {

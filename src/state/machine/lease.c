@@ -270,7 +270,7 @@ static int keys_collect_up_to(struct store *store, uint64_t id, size_t bytes_max
     const int more = key_rows_scan(store, STORE_ROW_LEASE_KEY, id, id + 1, visit_key,
                                    &(struct key_each){key_collect, ret_ending}, &has_passed);
     if (has_passed) {
-        (void)store_revision(store); /* As the deletion has, if this is a replay */
+        (void)store_revision_guess(store); /* As the deletion has, if this is a replay */
     }
     return more;
 }
@@ -305,8 +305,10 @@ static int key_end(struct store *store, const struct state_lease *lease, const v
     int error = tiers_lookup(store->tiers, TIERS_SPACE_USER, key, key_len, &meta, &claims);
     bool holds = claims.holder == lease->id;
     if (store_endures(store, error)) { /* It may only have been locked, so it stays hidden */
-        (void)store_revision(store);
+        (void)store_revision_guess(store);
         error = TIERS_NOT_FOUND;
+    } else if (error == 0 && doubts_is_anew(&store->doubts, meta.create_revision)) {
+        (void)store_revision_guess(store);
     }
     if (error == 0 && holds && lease->delay_ms > 0) {
         error = session_delay_begin(store, key, key_len, lease->delay_ms);
@@ -435,7 +437,12 @@ int lease_expire(struct store *store, struct command_view *command)
         error = tiers_lookup_meta(store->tiers, TIERS_SPACE_USER, op.key, op.key_len, &meta);
         bool existed;
         const bool is_hidden = store_endures(store, error);
-        if (is_hidden || (error == 0 && meta.mod_revision == op.flags)) {
+        const bool is_shifted = error == 0 && meta.expires_ms == op.expires_ms &&
+                                doubts_may_reach(&store->doubts, meta.mod_revision, op.flags);
+        if (is_shifted) {
+            (void)store_revision_guess(store);
+        }
+        if (is_hidden || is_shifted || (error == 0 && meta.mod_revision == op.flags)) {
             error = store_delete(store, op.key, op.key_len, &existed);
         }
         /* Else it was written again, and has another end. */

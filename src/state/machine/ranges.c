@@ -4,6 +4,7 @@
 
 #include "base/key.h"
 #include "state/machine/state.h"
+#include "tiers/repair.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -87,9 +88,12 @@ static int piece_scan(const struct ranges *ranges, const struct store *store,
                       int (*visit)(void *context, const struct tiers_row *row), void *context)
 {
     const bool is_last = piece + 1 == ranges->pieces + ranges->n;
-    const int error = tiers_scan_keys(store->tiers, TIERS_SPACE_USER, piece->key, piece->key_len,
-                                      is_last ? NULL : piece[1].key, is_last ? 0 : piece[1].key_len,
-                                      visit, context);
+    const struct piece end = is_last ? (struct piece){0} : piece[1];
+    const int error = store->is_doubtful
+                          ? tiers_scan_readable(store->tiers, piece->key, piece->key_len, end.key,
+                                                end.key_len, visit, context)
+                          : tiers_scan_keys(store->tiers, TIERS_SPACE_USER, piece->key,
+                                            piece->key_len, end.key, end.key_len, visit, context);
     return error < 0 ? error : 0;
 }
 
@@ -109,6 +113,11 @@ static int piece_check(struct ranges *ranges, struct store *store, struct piece 
     int error = 0;
     if (!piece->is_scanned) {
         error = piece_scan(ranges, store, piece, key_count, piece);
+        if (store_endures(store, error) && store->replays && !store->is_doubtful) {
+            store->is_doubtful = true;
+            piece->n = piece->bytes = 0;
+            error = piece_scan(ranges, store, piece, key_count, piece);
+        }
         piece->is_scanned = true;
         piece->has_keys = piece->n > 0;
         ranges->n_scanned += piece->n;
@@ -154,8 +163,14 @@ int ranges_check(struct ranges *ranges, struct store *store, const struct comman
             return error;
         }
     }
-    if (op->type == COMMAND_OP_GUARD_RANGE &&
-        ((op->flags != COMMAND_ANY_NUMBER && op->flags != n) || newest > op->expires_ms)) {
+    if (op->type != COMMAND_OP_GUARD_RANGE || store->is_doubtful) {
+        return 0;
+    }
+    if (op->flags != COMMAND_ANY_NUMBER && op->flags != n) {
+        *ret_status = STATE_REFUSED;
+    } else if (doubts_may_reach(&store->doubts, newest, op->expires_ms)) {
+        store->is_doubtful = true;
+    } else if (newest > op->expires_ms) {
         *ret_status = STATE_REFUSED;
     }
     return 0;

@@ -146,6 +146,7 @@ struct state_effects {
     uint64_t revision;    /* The store's after the entry */
     bool members_changed; /* The member table, the cluster id or the cluster version */
     bool import_changed;  /* An import has begun or ended */
+    bool has_guessed;     /* See doubts.h */
     /* If wanted: see command/outcome.h. NULL: there was no memory */
     const void *outcome;
     size_t outcome_bytes;
@@ -171,7 +172,7 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
 /* Tells whether the next entries may have been answered before a restart.
  *
  * A sole member goes on beside damage in its index: it puts and deletes the keys that this hides, and refuses conditions on
- * them. In a replay such a refusal could take back an acknowledged write, so the condition is TIERS_CORRUPT. */
+ * them. In a replay such a refusal could take back an acknowledged write, so it goes by doubts.h. */
 void state_replay_set(struct state *state, bool replays);
 /* Raft loop, but not while an entry is applied. These keep applying from waiting for the SSD: see preload.h.
  * They change no result.

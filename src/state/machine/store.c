@@ -3,6 +3,7 @@
 
 #include "base/array.h"
 #include "base/bytes.h"
+#include "tiers/repair.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -52,6 +53,14 @@ uint64_t store_revision(struct store *store)
         store->taken = true;
     }
     return store->revision;
+}
+
+uint64_t store_revision_guess(struct store *store)
+{
+    if (store->replays && !store->taken) {
+        doubts_guess(&store->doubts, store->revision + 1);
+    }
+    return store_revision(store);
 }
 
 /* ---- Rows ---- */
@@ -201,8 +210,16 @@ int store_put(struct store *store, const struct command_op *op, uint64_t flags,
               const struct tiers_claims *claims, const struct store_key *old)
 {
     const struct bonds was = old != NULL ? bonds_of(old) : (struct bonds){0};
+    if (store->is_doubtful) {
+        /* The end of its lease must meet the key, to take a revision. */
+        const int error = key_bind(store, op, &(struct bonds){0}, 0, claims);
+        return error != 0 ? error : tiers_hide(store->tiers, op->key, op->key_len, store->revision);
+    }
     uint64_t revision = store_revision(store);
     int error = key_bind(store, op, &was, op->expires_ms, claims);
+    if (error == 0 && store->replays && old != NULL && old->is_hidden) {
+        error = doubts_anew_add(&store->doubts, revision);
+    }
     return error != 0
                ? error
                : tiers_put_claimed(store->tiers, TIERS_SPACE_USER, op->key, op->key_len, op->value,
@@ -228,7 +245,10 @@ int store_delete(struct store *store, const void *key, size_t key_len, bool *ret
     if (error != 0 || (!old.exists && !old.is_hidden)) {
         return error;
     }
-    uint64_t revision = store_revision(store);
+    if (store->is_doubtful) {
+        return tiers_hide(store->tiers, key, key_len, store->revision);
+    }
+    uint64_t revision = old.is_hidden ? store_revision_guess(store) : store_revision(store);
     if (store->bound) {
         const struct bonds was = bonds_of(&old);
         error = rows_change(store, key, key_len, &was, &(struct bonds){0});

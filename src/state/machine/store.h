@@ -17,6 +17,7 @@
 #define TIERKV_STATE_MACHINE_STORE_H
 
 #include "state/command/command.h"
+#include "state/machine/doubts.h"
 #include "state/machine/state.h"
 
 #define STORE_ENTRY_WORK 16384
@@ -31,7 +32,9 @@ struct store {
     struct state_clock clock;
     bool bound;      /* Some key may have claims or an end. Before, no row has to be looked for */
     bool has_limits; /* The cluster version is 2 or higher */
-    bool is_alone, replays;      /* See state_replay_set */
+    bool is_alone, replays; /* See state_replay_set */
+    bool is_doubtful;       /* The present command: its changes hide their keys */
+    struct doubts doubts;
     bool has_swept;              /* The present entry has removed the lock delays that are over */
     size_t entry_work;           /* Of the present entry */
     size_t n_ended, ended_bytes; /* Keys that leases have given up in the present command */
@@ -74,10 +77,12 @@ static inline bool store_entry_is_full(const struct store *store)
 /* Begins a command. */
 static inline void store_command(struct store *store)
 {
-    store->taken = false;
+    store->taken = store->is_doubtful = false;
     store->n_ended = store->ended_bytes = 0;
 }
 uint64_t store_revision(struct store *store);
+/* The same, where damage hides whether the command changes anything. */
+uint64_t store_revision_guess(struct store *store);
 
 /* Whether a command goes on after this result of a look-up of a user key. */
 static inline bool store_endures(const struct store *store, int error)

@@ -4,16 +4,12 @@
 
 #include "state/machine/ranges.h"
 #include "state/machine/session.h"
-#include "tiers/repair.h"
 
 #include <assert.h>
 #include <stdlib.h>
 
 /* What a transaction with ranges counts beside its keys: its scans may pass many deleted ones. */
 #define RANGES_WORK 128
-
-/* A range with more live keys is refused. The index may still have as many deleted ones. */
-#define RANGE_KEYS_MAX (2 * COMMAND_RANGE_KEYS_MAX)
 
 /* ---- Guards ---- */
 
@@ -74,11 +70,34 @@ static int check_lock(struct store *store, const struct command_op *op, int *ret
     return error == 0 ? check_lease(store, op->lease, ret_status) : error;
 }
 
+/* Whether the operation may have had another result before this replay. A client names only revisions that it has seen, so
+ * one that still matches is right. */
+static bool is_doubtful(const struct store *store, const struct command_op *op,
+                        const struct store_key *key)
+{
+    const enum command_field field = (enum command_field)(op->options & 15);
+    const bool is_anew = doubts_is_anew(&store->doubts, key->meta.create_revision);
+    if (op->type != COMMAND_OP_GUARD) {
+        return is_anew;
+    }
+    const bool asks_existence =
+        op->flags == 0 && (field == COMMAND_CREATE_REVISION || field == COMMAND_VERSION);
+    const bool is_revision = field == COMMAND_MOD_REVISION || field == COMMAND_CREATE_REVISION ||
+                             field == COMMAND_LOCK_TOKEN;
+    return (is_anew && field != COMMAND_MOD_REVISION && !asks_existence) ||
+           (is_revision && doubts_may_reach(&store->doubts, field_of(key, field),
+                                            op->flags - (op->options >> 4 == COMMAND_LESS)));
+}
+
 static int check_key(struct store *store, const struct command_op *op, struct state_result *result)
 {
     struct store_key key;
     int error = store_look(store, op->key, op->key_len, &key);
     bool holds = true;
+    if (store->replays && error == 0 && (key.is_hidden || is_doubtful(store, op, &key))) {
+        store->is_doubtful = true;
+        return op->type == COMMAND_OP_LOCK ? check_lease(store, op->lease, &result->status) : 0;
+    }
     if (key.is_hidden) {
         return TIERS_CORRUPT;
     }
@@ -131,7 +150,8 @@ static int check(struct store *store, struct ranges *ranges, const struct comman
 static int put(struct store *store, const struct command_op *op)
 {
     struct store_key old = {0};
-    if (!store->bound && op->lease == 0 && op->options == 0) {
+    if (!store->bound && op->lease == 0 && op->options == 0 &&
+        !(store->replays && store->is_alone)) {
         return store_put(store, op, op->flags, &old.claims, NULL);
     }
     int error = store_look(store, op->key, op->key_len, &old);
@@ -229,6 +249,11 @@ static int check_and_change(struct store *store, struct ranges *ranges, struct c
     }
     ret_result->present = 0;
     assert(!store->taken); /* The checks have changed nothing */
+    if (store->is_doubtful) {
+        (void)store_revision_guess(store);
+        ret_result->status = STATE_HIDDEN;
+        deletes = false;
+    }
     if (deletes) {
         ret_result->counts = calloc(command.n_ops, sizeof(*ret_result->counts));
         ret_result->n_counts = command.n_ops;
@@ -251,30 +276,12 @@ static int check_and_change(struct store *store, struct ranges *ranges, struct c
     return 0;
 }
 
-bool txn_needs_hidden_keys(struct tiers *tiers, struct command_view command)
-{
-    for (size_t i = 0; i < command.n_ops && tiers_index_is_damaged(tiers); i++) {
-        struct command_op op;
-        command_view_next(&command, &op);
-        if ((op.type == COMMAND_OP_GUARD || op.type == COMMAND_OP_LOCK ||
-             op.type == COMMAND_OP_UNLOCK || ranges_has(&op)) &&
-            tiers_index_hides(tiers, op.key, op.key_len, op.value, op.value_len,
-                              ranges_has(&op) ? RANGE_KEYS_MAX : 0)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 int txn_apply(struct store *store, struct command_view command, struct state_result *ret_result)
 {
-    /* An earlier write of the replay may have created such a key anew, with another version than the first time. */
-    if (store->replays && txn_needs_hidden_keys(store->tiers, command)) {
-        return TIERS_CORRUPT;
-    }
     struct ranges ranges = {0};
     const int error = check_and_change(store, &ranges, command, ret_result);
-    assert(ret_result->status == 0 || !store->taken); /* A refusal changes nothing */
+    assert(ret_result->status == 0 || !store->taken ||
+           store->is_doubtful); /* A refusal changes nothing */
     if (ranges.n > 0) {
         ranges_close(&ranges);
     }

@@ -12,7 +12,5 @@ int txn_apply(struct store *store, struct command_view command, struct state_res
 
 /* A put of COMMAND_WRITE: the key loses its lease, but a lock on it stays. */
 int txn_put_plain(struct store *store, const struct command_op *op);
-/* Any thread. Whether a condition or a range needs a key that damage hides in the flushed index. */
-bool txn_needs_hidden_keys(struct tiers *tiers, struct command_view command);
 
 #endif
