@@ -475,6 +475,9 @@ static void model_read(struct model *model, unsigned number)
     case HOT_HIT:
         assert_int_equal(version, model->current[number]);
         break;
+    case HOT_HIDDEN:
+        fail();
+        break;
     case HOT_TOMBSTONE:
         assert_true(is_deletion(model->current[number]));
         break;
