@@ -422,7 +422,7 @@ static int index_mend(struct node *node)
     const int error =
         salvage_reindex(datadir->warm_path, datadir->cold_path, error_text, sizeof(error_text));
     if (error != 0 && error != TIERS_NOT_FOUND) {
-        return fail_start("index not mended: remove the cause, or restore a backup", error_text);
+        return fail_start("index not mended", error_text);
     }
     damage_note_remove(&node->damage);
     return error == 0 ? 0 : STATE_DAMAGED;

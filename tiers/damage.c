@@ -295,16 +295,29 @@ uint64_t damage_index_findings(const struct damage *damage)
     return damage->index_findings;
 }
 
+/* Damaged blocks that follow each other begin after the same key. */
+static bool hidden_is_same(const struct tiers_hidden *a, const struct tiers_hidden *b)
+{
+    return key_compare(a->last, a->last_len, b->last, b->last_len) == 0 ||
+           (a->is_range && b->is_range &&
+            key_compare(a->after, a->after_len, b->after, b->after_len) == 0);
+}
+
 void damage_hidden_note(struct damage *damage, const struct tiers_hidden *hidden)
 {
     size_t i = 0;
     pthread_mutex_lock(&damage->mutex);
-    while (i < damage->n_hidden && key_compare(damage->hidden[i].last, damage->hidden[i].last_len,
-                                               hidden->last, hidden->last_len) != 0) {
+    while (i < damage->n_hidden && !hidden_is_same(&damage->hidden[i], hidden)) {
         i++;
     }
-    if (i == damage->n_hidden && i < TIERS_HIDDEN_MAX) {
-        damage->hidden[damage->n_hidden++] = *hidden;
+    struct tiers_hidden *known = &damage->hidden[i];
+    if (i == damage->n_hidden
+            ? i < TIERS_HIDDEN_MAX
+            : known->last_len > 0 &&
+                  (hidden->last_len == 0 ||
+                   key_compare(hidden->last, hidden->last_len, known->last, known->last_len) > 0)) {
+        *known = *hidden;
+        damage->n_hidden += i == damage->n_hidden;
     }
     pthread_mutex_unlock(&damage->mutex);
 }

@@ -287,6 +287,7 @@ static bool generation_has_rows_enough(struct tiers *tiers)
 static int generation_close(struct tiers *tiers)
 {
     const int error = dirty_freeze(tiers->dirty, &tiers->applying);
+    tiers->covers_damage = tiers->covers_damage && error != 0;
     tiers->frozen_revision = error ? tiers->frozen_revision : tiers->applying.revision;
     return error;
 }
@@ -301,8 +302,8 @@ static bool generation_close_if_due(struct tiers *tiers)
     }
     const uint64_t bytes = dirty_active_bytes(tiers->dirty);
     tiers->written_ms = engine_now_ms(tiers);
-    if (bytes < tiers->budgets.flush_bytes && !generation_has_rows_enough(tiers) &&
-        !generation_is_old(tiers, tiers->written_ms)) {
+    if (bytes < tiers->budgets.flush_bytes && !tiers->covers_damage &&
+        !generation_has_rows_enough(tiers) && !generation_is_old(tiers, tiers->written_ms)) {
         return false;
     }
     return generation_close(tiers) == 0;
@@ -349,6 +350,14 @@ void tiers_revision_skip(struct tiers *tiers, uint64_t revision)
     }
 }
 
+/* After a look-up has failed with `error`: whether the change goes on. */
+static bool damage_cover(struct tiers *tiers, enum tiers_space space, int error)
+{
+    const bool goes_on = warm_overwrites(tiers->warm, space, error);
+    tiers->covers_damage |= goes_on;
+    return goes_on;
+}
+
 /* `counts`: the key keeps its creation, and `meta` gets its next version. */
 static int record_put(struct tiers *tiers, enum tiers_space space, const void *key, size_t key_len,
                       const void *value, size_t value_len, struct tiers_meta meta,
@@ -366,7 +375,7 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
     dirty_prefetch(tiers->dirty, hash);
     struct engine_current old;
     error = current_get(tiers, hash, space, key, key_len, &old);
-    if (error == 0 || warm_overwrites(tiers->warm, space, error)) {
+    if (error == 0 || damage_cover(tiers, space, error)) {
         if (old.exists) {
             heat_prefetch(tiers->heat, hash);
         }
@@ -428,7 +437,7 @@ int tiers_delete(struct tiers *tiers, enum tiers_space space, const void *key, s
     uint64_t hash = record_key_hash(space, key, key_len);
     struct engine_current old;
     error = current_get(tiers, hash, space, key, key_len, &old);
-    const bool may_exist = error == 0 ? old.exists : warm_overwrites(tiers->warm, space, error);
+    const bool may_exist = error == 0 ? old.exists : damage_cover(tiers, space, error);
     if (may_exist) {
         if (space == TIERS_SPACE_USER) {
             atomic_store(&tiers->deletion, tiers->applying.revision);
@@ -450,7 +459,7 @@ int tiers_hide(struct tiers *tiers, const void *key, size_t key_len, uint64_t re
     int error = apply_refusal(tiers);
     error = error ? error : current_get(tiers, hash, TIERS_SPACE_USER, key, key_len, &old);
     if (error == 0) {
-        error = warm_overwrites(tiers->warm, TIERS_SPACE_USER, TIERS_CORRUPT)
+        error = damage_cover(tiers, TIERS_SPACE_USER, TIERS_CORRUPT)
                     ? record_apply(tiers, hash, record_hidden_new(key, key_len, revision), &old)
                     : TIERS_CORRUPT;
     } else if (error == TIERS_CORRUPT) {

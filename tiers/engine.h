@@ -143,6 +143,8 @@ struct tiers {
     uint64_t flush_interval_busy_ms;
     struct vacancies vacancies;
     bool apply_group;
+    bool
+        covers_damage; /* The active generation does. A replay could not repeat that, so it is due at once */
     int apply_error; /* A group failed half-way: its generation must never be flushed */
     /* See tiers_apply_observe. NULL: nobody observes */
     void (*changed)(void *context, const struct tiers_record *record);

@@ -44,7 +44,7 @@ void damage_note_keep(struct damage_note *note)
 
 void damage_note_remove(struct damage_note *note)
 {
-    (void)file_unlink(AT_FDCWD,
-                      note->path); /* If it stays, the next start checks the index again */
+    /* If it stays, the next start checks the index again. */
+    (void)file_unlink(AT_FDCWD, note->path);
     note->is_kept = false;
 }

@@ -9,7 +9,8 @@
 void crash_open(const char *version);
 
 /* From now on a bad access within the memory map of `file` writes a line to the file `note`, durably: the disk could
- * not read a page, or the file is short or damaged. So does a crash within LMDB, which trusts its pages. The paths are copied. NULL: no file is watched. Main thread. */
+ * not read a page, or the file is short or damaged. So does a crash within LMDB, which trusts its pages.
+ * The paths are copied. NULL: no file is watched. Main thread. */
 void crash_watch(const char *file, const char *note);
 
 #endif

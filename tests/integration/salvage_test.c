@@ -418,7 +418,8 @@ static void a_replay_hides_only_what_a_damaged_condition_has_written(void **stat
     guarded_put(cluster, "counter", revision_put(cluster, "counter", "old"), "counter", true);
     const uint64_t revision = cluster_status_number(cluster, 0, "revision");
     crash_with_damage(cluster);
-    for (int start = 0; start < 2; start++) { /* From memory, then from the index */
+    eventually(NODE(cluster, 0), "GET /status", 200, "~follows");
+    for (int start = 0; start < 2; start++) {
         expect(NODE(cluster, 0), "GET /key/k000", 500, "");
         expect(NODE(cluster, 0), "GET /key/follows", 500, "");
         expect(NODE(cluster, 0), "GET /key?prefix=f", 500, "");
@@ -430,14 +431,13 @@ static void a_replay_hides_only_what_a_damaged_condition_has_written(void **stat
         cluster_node_stop(cluster, 0);
         cluster_node_run(cluster, 0);
     }
-    eventually(NODE(cluster, 0), "GET /status", 200, "~follows");
     expect(NODE(cluster, 0), "PUT /key/follows again", 200, "");
     expect(NODE(cluster, 0), "GET /key/follows?raw", 200, "=again");
     TIERKV(0, "lacks the value of k000", cluster, "backup", file, "--skip-damaged");
     cluster_stop(cluster);
 }
 
-static void a_replay_gives_no_revision_twice_and_takes_no_write_back(void **state)
+static void a_replay_lowers_no_revision_and_takes_no_write_back(void **state)
 {
     struct cluster *cluster = unflushed();
     (void)state;
@@ -454,14 +454,38 @@ static void a_replay_gives_no_revision_twice_and_takes_no_write_back(void **stat
     cluster_stop(cluster);
 }
 
+static void a_replayed_put_frees_no_lock(void **state)
+{
+    struct cluster *cluster = cluster_start(1, flags);
+    (void)state;
+    expect(NODE(cluster, 0), "POST /lease {'lease':'7','ttl':'1h'}", 200, "");
+    expect(NODE(cluster, 0), "POST /lock/held {'lease':'7'}", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/held %s", 200, "", value_of(100));
+    cluster_node_stop(cluster, 0);
+    cluster_node_drop_flags(cluster, 0, "--flush-interval");
+    cluster_node_flag(cluster, 0, "--flush-interval=10m");
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "PUT /key/held later", 200, "");
+    cluster_node_kill(cluster, 0);
+    harm(cluster, value_of(100), VALUE_BYTES, -1, DAMAGE_FLIP);
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "GET /key/held", 500, "");
+    expect(NODE(cluster, 0), "POST /lock/held {'ttl':'1h'}", 500, "");
+    cluster_stop(cluster);
+}
+
 static void a_replayed_delete_across_damage_brings_no_key_back(void **state)
 {
     struct cluster *cluster = unflushed();
     (void)state;
-    expect(NODE(cluster, 0), "PUT /key/k1-unflushed x", 200, "");
+    const uint64_t before = revision_put(cluster, "k1-unflushed", "x");
     TIERKV(0, "", cluster, "del", "--prefix", "k1");
     crash_with_damage(cluster);
     expect(NODE(cluster, 0), "GET /key/k1-unflushed", 500, "");
+    /* The history may have had the delete. */
+    if (ask(NODE(cluster, 0), "GET /watch?key=k1-unflushed&after=%" PRIu64, before) != 410) {
+        assert_true(answer.status == 200 && answered("~k1-unflushed"));
+    }
     assert_in_range(keys_expect(cluster, 500), KEYS / 2, KEYS / 2 + 10);
     cluster_stop(cluster);
 }
@@ -630,7 +654,8 @@ int main(void)
         TEST(a_damaged_record_is_repaired_from_its_twin),
         TEST(a_large_value_without_its_first_sector_fails_only_its_key),
         TEST(a_replay_hides_only_what_a_damaged_condition_has_written),
-        TEST(a_replay_gives_no_revision_twice_and_takes_no_write_back),
+        TEST(a_replay_lowers_no_revision_and_takes_no_write_back),
+        TEST(a_replayed_put_frees_no_lock),
         TEST(a_replayed_delete_across_damage_brings_no_key_back),
         TEST(a_damaged_leaf_is_mended_at_a_start_and_while_the_node_runs),
         TEST(either_meta_page_may_be_lost),

@@ -426,7 +426,7 @@ int tiers_reindex(const char *warm_dir, const char *cold_dir, struct tiers_reind
                   char *error_text, size_t error_text_size)
 {
     char path[WARM_PATH_BYTES];
-    struct stat status;
+    struct stat status = {0};
     int lock_fd = -1;
     snprintf(path, sizeof(path), "%s/data.mdb", warm_dir);
     const int fd = file_open(AT_FDCWD, path, O_RDONLY, 0);
@@ -439,11 +439,15 @@ int tiers_reindex(const char *warm_dir, const char *cold_dir, struct tiers_reind
     } else if (error == 0) {
         error = TIERS_NOT_FOUND;
     }
-    if (error != 0 && error != TIERS_NOT_FOUND) {
+    if (error == TIERS_NO_SPACE) {
+        error_text_print(error_text, error_text_size,
+                         "cannot reindex %s: free up to %llu MiB on its disk, for a second copy",
+                         path, (unsigned long long)status.st_blocks / 2048 + 1);
+    } else if (error != 0 && error != TIERS_NOT_FOUND) {
         error_text_print(error_text, error_text_size, "cannot reindex %s: %s", path,
-                         error == TIERS_CORRUPT    ? "too much of it is damaged"
-                         : error == TIERS_NO_SPACE ? "the disk has no room for a second copy"
-                                                   : tiers_strerror(error));
+                         error == TIERS_CORRUPT
+                             ? "too many of its pages are damaged. Restore a backup"
+                             : tiers_strerror(error));
     }
     if (lock_fd >= 0) {
         (void)close(lock_fd);

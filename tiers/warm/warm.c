@@ -67,6 +67,7 @@ int warm_error(int lmdb_error)
     case MDB_PAGE_NOTFOUND:
     case MDB_INVALID:
     case MDB_INCOMPATIBLE:
+    case MDB_BAD_TXN: /* An earlier call has met a damaged page, and has kept that to itself */
     case MDB_CURSOR_FULL:
     case MDB_PAGE_FULL:
         return TIERS_CORRUPT;

@@ -235,8 +235,10 @@ void history_feed_applied(struct replica *replica, raft_index index, size_t byte
     if (effects->import_changed && !state_import(replica->state)->is_running) {
         history_restart(feed->history, index, effects->revision);
     }
-    history_outcome(feed->history, index, effects->outcome, effects->outcome_bytes,
-                    feed->needed == index);
+    if (!effects->is_unknown) { /* Else the history has it from before the crash, or gets a gap */
+        history_outcome(feed->history, index, effects->outcome, effects->outcome_bytes,
+                        feed->needed == index);
+    }
     flush_limit(replica);
 }
 

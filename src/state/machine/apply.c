@@ -805,9 +805,11 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
         return error;
     }
     group_end(state, index);
+    state->effects.changes_lost |= state->store.entry_is_doubtful;
     effects_end(&state->effects, state->store.revision, ret_effects);
     ret_effects->members_changed = state->members_changed;
     ret_effects->import_changed = state->import_changed;
+    ret_effects->is_unknown = state->store.entry_is_doubtful;
     ret_effects->has_guessed = state->store.doubts.guesses != guesses;
     return names_publish(&state->names);
 }

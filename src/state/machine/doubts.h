@@ -14,7 +14,7 @@
 /* Begins as zeros. */
 struct doubts {
     uint64_t guesses, first_guess; /* The second is a revision */
-    /* Revisions at which a put has met a hidden key, ascending. That key has lost its former metadata. At most one for each
+    /* Revisions at which a put has met a hidden key, ascending. That key has lost its creation and its count. At most one for each
      * command of the replay */
     uint64_t *anew;
     size_t n_anew, anew_capacity;

@@ -307,8 +307,6 @@ static int key_end(struct store *store, const struct state_lease *lease, const v
     if (store_endures(store, error)) { /* It may only have been locked, so it stays hidden */
         (void)store_revision_guess(store);
         error = TIERS_NOT_FOUND;
-    } else if (error == 0 && doubts_is_anew(&store->doubts, meta.create_revision)) {
-        (void)store_revision_guess(store);
     }
     if (error == 0 && holds && lease->delay_ms > 0) {
         error = session_delay_begin(store, key, key_len, lease->delay_ms);

@@ -206,24 +206,44 @@ static int key_bind(struct store *store, const struct command_op *op, const stru
     return error != 0 ? error : rows_change(store, op->key, op->key_len, old, &new);
 }
 
+/* Whether a row of STORE_ROW_LEASE_KEY is of the same key as the one in `context`. */
+static int row_matches(void *context, const struct tiers_row *row)
+{
+    return row->key_len == STORE_ROW_KEY_BYTES &&
+           memcmp((const char *)row->key + 1 + 8, (const char *)context + 1 + 8,
+                  STORE_ROW_KEY_BYTES - 1 - 8) == 0;
+}
+
+/* A replay has put a hidden key. The first time, that may have kept a lock or more, so the key then stays hidden. */
+static int put_doubt(struct store *store, const struct command_op *op)
+{
+    static const unsigned char from = STORE_ROW_LEASE_KEY, to = STORE_ROW_LEASE_KEY + 1;
+    unsigned char row[STORE_ROW_KEY_BYTES];
+    store_row_key(STORE_ROW_LEASE_KEY, 0, op->key, op->key_len, row);
+    const bool may_have_kept =
+        (op->options & (COMMAND_KEEP_LEASE | COMMAND_KEEP_FLAGS | COMMAND_KEEP_EXPIRY)) != 0 ||
+        tiers_scan_keys(store->tiers, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, row_matches, row) != 0;
+    return may_have_kept ? tiers_hide(store->tiers, op->key, op->key_len, store->revision)
+                         : doubts_anew_add(&store->doubts, store->revision);
+}
+
 int store_put(struct store *store, const struct command_op *op, uint64_t flags,
               const struct tiers_claims *claims, const struct store_key *old)
 {
     const struct bonds was = old != NULL ? bonds_of(old) : (struct bonds){0};
     if (store->is_doubtful) {
-        /* The end of its lease must meet the key, to take a revision. */
-        const int error = key_bind(store, op, &(struct bonds){0}, 0, claims);
+        /* No time may delete the key. The end of its lease only takes a revision. */
+        const int error = key_bind(store, op, &was, 0, claims);
         return error != 0 ? error : tiers_hide(store->tiers, op->key, op->key_len, store->revision);
     }
     uint64_t revision = store_revision(store);
     int error = key_bind(store, op, &was, op->expires_ms, claims);
-    if (error == 0 && store->replays && old != NULL && old->is_hidden) {
-        error = doubts_anew_add(&store->doubts, revision);
-    }
-    return error != 0
-               ? error
-               : tiers_put_claimed(store->tiers, TIERS_SPACE_USER, op->key, op->key_len, op->value,
-                                   op->value_len, flags, op->expires_ms, claims, revision);
+    error = error != 0
+                ? error
+                : tiers_put_claimed(store->tiers, TIERS_SPACE_USER, op->key, op->key_len, op->value,
+                                    op->value_len, flags, op->expires_ms, claims, revision);
+    return error == 0 && store->replays && old != NULL && old->is_hidden ? put_doubt(store, op)
+                                                                         : error;
 }
 
 int store_put_meta(struct store *store, const struct command_op *op, const struct tiers_meta *meta,

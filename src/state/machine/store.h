@@ -35,6 +35,7 @@ struct store {
     bool is_alone, replays; /* See state_replay_set */
     bool is_doubtful;       /* The present command: its changes hide their keys */
     struct doubts doubts;
+    bool entry_is_doubtful;      /* It has hidden keys in this way */
     bool has_swept;              /* The present entry has removed the lock delays that are over */
     size_t entry_work;           /* Of the present entry */
     size_t n_ended, ended_bytes; /* Keys that leases have given up in the present command */
@@ -68,7 +69,7 @@ static inline uint64_t store_time(const struct store *store, uint64_t unix_ms)
 static inline void store_entry(struct store *store)
 {
     store->entry_work = 0;
-    store->has_swept = false;
+    store->has_swept = store->entry_is_doubtful = false;
 }
 static inline bool store_entry_is_full(const struct store *store)
 {

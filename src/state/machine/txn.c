@@ -70,23 +70,19 @@ static int check_lock(struct store *store, const struct command_op *op, int *ret
     return error == 0 ? check_lease(store, op->lease, ret_status) : error;
 }
 
-/* Whether the operation may have had another result before this replay. A client names only revisions that it has seen, so
+/* Whether the guard may have had another result before this replay. A client names only revisions that it has seen, so
  * one that still matches is right. */
 static bool is_doubtful(const struct store *store, const struct command_op *op,
                         const struct store_key *key)
 {
     const enum command_field field = (enum command_field)(op->options & 15);
-    const bool is_anew = doubts_is_anew(&store->doubts, key->meta.create_revision);
-    if (op->type != COMMAND_OP_GUARD) {
-        return is_anew;
-    }
-    const bool asks_existence =
-        op->flags == 0 && (field == COMMAND_CREATE_REVISION || field == COMMAND_VERSION);
     const bool is_revision = field == COMMAND_MOD_REVISION || field == COMMAND_CREATE_REVISION ||
                              field == COMMAND_LOCK_TOKEN;
-    return (is_anew && field != COMMAND_MOD_REVISION && !asks_existence) ||
-           (is_revision && doubts_may_reach(&store->doubts, field_of(key, field),
-                                            op->flags - (op->options >> 4 == COMMAND_LESS)));
+    return op->type == COMMAND_OP_GUARD &&
+           (((field == COMMAND_CREATE_REVISION || field == COMMAND_VERSION) && op->flags != 0 &&
+             doubts_is_anew(&store->doubts, key->meta.create_revision)) ||
+            (is_revision && doubts_may_reach(&store->doubts, field_of(key, field),
+                                             op->flags - (op->options >> 4 == COMMAND_LESS))));
 }
 
 static int check_key(struct store *store, const struct command_op *op, struct state_result *result)
@@ -251,6 +247,7 @@ static int check_and_change(struct store *store, struct ranges *ranges, struct c
     assert(!store->taken); /* The checks have changed nothing */
     if (store->is_doubtful) {
         (void)store_revision_guess(store);
+        store->entry_is_doubtful = true;
         ret_result->status = STATE_HIDDEN;
         deletes = false;
     }

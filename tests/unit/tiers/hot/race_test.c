@@ -185,6 +185,7 @@ static void read_once(struct reader *reader, uint64_t seen[KEYS])
         tiers_record_release(record);
         break;
     case HOT_TOMBSTONE:
+    case HOT_HIDDEN:
         return; /* Does not say of which version */
     case HOT_MISS:
         version = read_warm(reader, number, ticket);
