@@ -382,6 +382,8 @@ static int record_put(struct tiers *tiers, enum tiers_space space, const void *k
         if (counts && old.exists) {
             meta.create_revision = old.meta.create_revision;
             meta.version = old.meta.version + 1;
+        } else if (counts && error != 0) {
+            meta.version = 2; /* A first version would tell that the key was absent before */
         }
         error = record_apply(
             tiers, hash, record_new(space, key, key_len, value, value_len, &meta, claims), &old);

@@ -77,7 +77,7 @@ size_t tiers_repair_lost(struct tiers *tiers, struct tiers_damaged *ret_lost, si
  * or its flush, unless it is allowed below. Other damage stops the engine when the mover meets it. */
 bool tiers_index_is_damaged(const struct tiers *tiers);
 /* For a program without other copies: a put or a delete of a user key then succeeds although damage hides the key. A put
- * creates it anew. The state hash still includes the hidden version, so the index counts as damaged until a salvage.
+ * creates it anew, with version 2. The state hash still includes the hidden version, so the index counts as damaged until a salvage.
  * Such an index also stores its system keys and dictionaries twice, and reads the copy that is intact. */
 void tiers_index_allow_overwrites(struct tiers *tiers, bool are_allowed);
 

@@ -1,5 +1,5 @@
 /* A node whose files were damaged while it was down refuses to start and names the file; once the
- * file is what it was, the node has all its keys. */
+ * file is what it was, the node has all its keys. It mends the head of its index by itself. */
 #include "lib/expect.h"
 
 #include <fcntl.h>
@@ -95,9 +95,10 @@ static void a_node_with_damaged_files_refuses_to_start_and_names_them(void **sta
     snprintf(path, sizeof(path), "%s/state/CURRENT", cluster_directory(cluster, 0));
     expect_refusal(cluster, path, 15, "CURRENT");
     snprintf(path, sizeof(path), "%s/state/1/warm/data.mdb", cluster_directory(cluster, 0));
-    expect_refusal(cluster, path, newer_head(path) + 16 + 8 + 48 + 4, "data.mdb");
+    bit_flip(path, newer_head(path) + 16 + 8 + 48 + 4);
 
     cluster_node_run(cluster, 0);
+    assert_int_equal(cluster_logged(cluster, 0, "data.mdb is damaged"), 1);
     keys_expect(cluster);
     cluster_stop(cluster);
     *state = NULL;

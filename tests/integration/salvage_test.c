@@ -424,6 +424,8 @@ static void a_replay_hides_only_what_a_damaged_condition_has_written(void **stat
         expect(NODE(cluster, 0), "GET /key/follows", 500, "");
         expect(NODE(cluster, 0), "GET /key?prefix=f", 500, "");
         expect(NODE(cluster, 0, .headers = {"If-None-Match: *"}), "PUT /key/follows x", 500, "");
+        expect(NODE(cluster, 0, .headers = {"If-Match: *", "Idempotency-Key: 1"}),
+               "PUT /key/follows x", 500, "{'error':{'outcome':'unknown'}}");
         expect(NODE(cluster, 0), "GET /key/k099?raw", 200, "=exists");
         expect(NODE(cluster, 0), "GET /key/counter?raw", 200, "=new");
         expect(NODE(cluster, 0), "GET /key/k001?raw", 200, "");
@@ -433,6 +435,8 @@ static void a_replay_hides_only_what_a_damaged_condition_has_written(void **stat
     }
     expect(NODE(cluster, 0), "PUT /key/follows again", 200, "");
     expect(NODE(cluster, 0), "GET /key/follows?raw", 200, "=again");
+    const uint64_t later = revision_put(cluster, "k100", "again");
+    assert_int_not_equal(ask(NODE(cluster, 0), "GET /key/k100?revision=%" PRIu64, later - 1), 404);
     TIERKV(0, "lacks the value of k000", cluster, "backup", file, "--skip-damaged");
     cluster_stop(cluster);
 }

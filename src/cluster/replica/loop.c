@@ -212,7 +212,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
         return rv;
     }
     replica->loop.has_applied = true;
-    if (effects.has_guessed) {
+    if (effects.is_unknown) {
         log_warning("a write from before the crash needs a damaged key: its result is unknown",
                     LOG_U64("revision", effects.revision));
     }

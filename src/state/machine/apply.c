@@ -789,7 +789,6 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
 
     state->members_changed = state->import_changed = false;
     state->index = index;
-    const uint64_t guesses = state->store.doubts.guesses;
     store_entry(&state->store);
     names_begin(&state->names, index);
     effects_begin(&state->effects, view);
@@ -810,7 +809,6 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
     ret_effects->members_changed = state->members_changed;
     ret_effects->import_changed = state->import_changed;
     ret_effects->is_unknown = state->store.entry_is_doubtful;
-    ret_effects->has_guessed = state->store.doubts.guesses != guesses;
     return names_publish(&state->names);
 }
 

@@ -143,10 +143,10 @@ void state_hooks_set(struct state *state, const struct state_hooks *hooks);
 
 /* What an entry has done. Valid until the next one is applied. */
 struct state_effects {
-    uint64_t revision;            /* The store's after the entry */
-    bool members_changed;         /* The member table, the cluster id or the cluster version */
-    bool import_changed;          /* An import has begun or ended */
-    bool has_guessed, is_unknown; /* See doubts.h. The second: a transaction was doubtful */
+    uint64_t revision;    /* The store's after the entry */
+    bool members_changed; /* The member table, the cluster id or the cluster version */
+    bool import_changed;  /* An import has begun or ended */
+    bool is_unknown;      /* A replay could not tell what it had changed: see doubts.h */
     /* If wanted: see command/outcome.h. NULL: there was no memory */
     const void *outcome;
     size_t outcome_bytes;

@@ -57,6 +57,7 @@ uint64_t store_revision(struct store *store)
 
 uint64_t store_revision_guess(struct store *store)
 {
+    store->entry_is_doubtful |= store->replays;
     if (store->replays && !store->taken) {
         doubts_guess(&store->doubts, store->revision + 1);
     }

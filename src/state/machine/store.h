@@ -35,7 +35,7 @@ struct store {
     bool is_alone, replays; /* See state_replay_set */
     bool is_doubtful;       /* The present command: its changes hide their keys */
     struct doubts doubts;
-    bool entry_is_doubtful;      /* It has hidden keys in this way */
+    bool entry_is_doubtful;      /* It has guessed */
     bool has_swept;              /* The present entry has removed the lock delays that are over */
     size_t entry_work;           /* Of the present entry */
     size_t n_ended, ended_bytes; /* Keys that leases have given up in the present command */

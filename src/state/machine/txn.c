@@ -247,7 +247,6 @@ static int check_and_change(struct store *store, struct ranges *ranges, struct c
     assert(!store->taken); /* The checks have changed nothing */
     if (store->is_doubtful) {
         (void)store_revision_guess(store);
-        store->entry_is_doubtful = true;
         ret_result->status = STATE_HIDDEN;
         deletes = false;
     }
