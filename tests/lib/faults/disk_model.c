@@ -74,13 +74,14 @@ static void file_reserve(struct file *file, uint64_t bytes)
         return;
     }
     room += room / 2 / DISK_SECTOR_BYTES * DISK_SECTOR_BYTES;
-    unsigned char *durable = realloc(file->durable, room);
+    /* Fresh zeros cost nothing until they are used. */
+    unsigned char *durable = file->room == 0 ? calloc(1, room) : realloc(file->durable, room);
     bool *dirty = realloc(file->dirty, room / DISK_SECTOR_BYTES * sizeof(*dirty));
     if (durable == NULL || dirty == NULL) {
         broken("remember", "a file");
     }
     uint64_t sectors = file->room / DISK_SECTOR_BYTES;
-    memset(durable + file->room, 0, room - file->room);
+    memset(durable + file->room, 0, file->room == 0 ? 0 : room - file->room);
     memset(dirty + sectors, 0, (room / DISK_SECTOR_BYTES - sectors) * sizeof(*dirty));
     file->durable = durable;
     file->dirty = dirty;

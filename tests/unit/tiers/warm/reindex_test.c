@@ -391,5 +391,9 @@ int main(void)
         TEST(many_zeroed_pages_bring_no_wrong_answer),
         TEST(a_sound_index_stays_as_it_is),
     };
+    /* It syncs hundreds of indexes, which memory does faster. */
+    if (access("/dev/shm", W_OK) == 0) {
+        setenv("TMPDIR", "/dev/shm", 0);
+    }
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
