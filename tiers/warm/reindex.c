@@ -412,7 +412,7 @@ static int index_replace(const char *warm_dir, const char *cold_dir, int fd,
                                       {1, true, true},  {1, false, true}};
     int error = TIERS_CORRUPT;
     for (size_t i = 0; i < sizeof(ways) / sizeof(*ways) && error == TIERS_CORRUPT; i++) {
-        struct warm_draft draft;
+        struct warm_draft draft = {0};
         struct attempt attempt = {
             .warm_dir = warm_dir, .cold_dir = cold_dir, .new_dir = draft.path};
         error = warm_draft_begin(&draft, warm_dir);

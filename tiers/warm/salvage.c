@@ -69,7 +69,7 @@ static int index_write(struct salvage *salvage)
 
 static int index_replace(struct salvage *salvage, char *error_text, size_t error_text_size)
 {
-    struct warm_draft draft;
+    struct warm_draft draft = {0};
     int error = warm_draft_begin(&draft, salvage->options->warm_dir);
     if (error == 0) {
         warm_draft_forget(&draft);

@@ -417,7 +417,8 @@ static int scrubbed_block_check(struct warm_scrub *scrub, uint64_t number, const
     while (error == 0 && is_intact && !warm_block_is_at_end(&block)) {
         is_intact = warm_block_next(&block, &last, &entry) == 0;
         if (is_intact && scrub->hides_gap && scrub->hidden_run == last.bytes[0]) {
-            block_hidden_tell(scrub, &(MDB_val){last.len, last.bytes});
+            const MDB_val first = warm_val(last.bytes, last.len);
+            block_hidden_tell(scrub, &first);
         }
         scrub->hides_gap = false;
         error = is_intact ? entry_check(scrub, number, &entry) : 0;

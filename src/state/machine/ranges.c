@@ -88,7 +88,8 @@ static int piece_scan(const struct ranges *ranges, const struct store *store,
                       int (*visit)(void *context, const struct tiers_row *row), void *context)
 {
     const bool is_last = piece + 1 == ranges->pieces + ranges->n;
-    const struct piece end = is_last ? (struct piece){0} : piece[1];
+    static const struct piece none;
+    const struct piece end = is_last ? none : piece[1];
     const int error = store->is_doubtful
                           ? tiers_scan_readable(store->tiers, piece->key, piece->key_len, end.key,
                                                 end.key_len, visit, context)
