@@ -167,11 +167,9 @@ int ranges_check(struct ranges *ranges, struct store *store, const struct comman
     if (op->type != COMMAND_OP_GUARD_RANGE || store->is_doubtful) {
         return 0;
     }
-    if (op->flags != COMMAND_ANY_NUMBER && op->flags != n) {
-        *ret_status = STATE_REFUSED;
-    } else if (doubts_may_reach(&store->doubts, newest, op->expires_ms)) {
-        store->is_doubtful = true;
-    } else if (newest > op->expires_ms) {
+    const bool has_number = op->flags == COMMAND_ANY_NUMBER || op->flags == n;
+    store->is_doubtful = has_number && doubts_may_reach(&store->doubts, newest, op->expires_ms);
+    if (!store->is_doubtful && (!has_number || newest > op->expires_ms)) {
         *ret_status = STATE_REFUSED;
     }
     return 0;
