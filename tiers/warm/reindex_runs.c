@@ -211,8 +211,10 @@ static int gaps_stop(struct gathering *gathering, uint8_t run, bool *ret_has_any
         next = before;
         if (error == 0) {
             name_copy(&next, &name);
-            error = warm_block_open(&name, &data, &block);
-            error = error ? error : warm_block_next(&block, &before, &entry);
+            /* A stopgap hides the gap before it by itself. */
+            error = warm_block_open(&name, &data, &block) == 0
+                        ? warm_block_next(&block, &before, &entry)
+                        : TIERS_NOT_FOUND;
         }
         if ((error == 0 || is_last) && is_in_span(gathering, &after, &before)) {
             *ret_has_any = true;
@@ -237,14 +239,13 @@ static int run_complete(struct gathering *gathering, size_t place)
         return error;
     }
     gathering->reindex->lacks_blocks = true;
-    error = entries > run.entries || gathering->may_lack_any
-                ? TIERS_CORRUPT
-                : gaps_stop(gathering, run.id, &has_gaps);
+    error = entries > run.entries || gathering->may_lack_any ? TIERS_CORRUPT : 0;
     for (size_t i = 0; i < gathering->n_failed && error == 0; i++) {
         error = gathering->failed[i].bytes[0] == run.id
                     ? stopgap_put(gathering, &gathering->failed[i])
                     : 0;
     }
+    error = error ? error : gaps_stop(gathering, run.id, &has_gaps);
     if (error == 0 && gathering->n_stopgaps == n_stopgaps) {
         gathering->reindex->write->view.runs->runs[place].entries = entries;
         return has_gaps && place == 0 ? 0 : TIERS_CORRUPT;

@@ -329,6 +329,19 @@ static void a_leaf_from_a_time_in_a_cluster_brings_no_wrong_answer(void **state)
     }
 }
 
+/* The first page of the block that a leaf has first or last. NULL: it is no leaf of the base's user keys. */
+static unsigned char *edge_block(size_t leaf, bool is_last)
+{
+    const unsigned char *page = story.image + leaf * PAGE_BYTES;
+    const size_t at = is_last ? number_get(page, PAGE_LOWER_AT, 2) - 2 : PAGE_HEADER_BYTES;
+    const unsigned char *node = page + number_get(page, at, 2);
+    return number_get(page, PAGE_FLAGS_AT, 2) == PAGE_LEAF &&
+                   memcmp(node + NODE_HEADER_BYTES, "\0\0k", 3) == 0
+               ? story.image +
+                     PAGE_BYTES * number_get(node, NODE_HEADER_BYTES + number_get(node, 6, 2), 8)
+               : NULL;
+}
+
 static void a_leaf_that_goes_with_one_of_its_blocks_hides_few_keys(void **state)
 {
     struct fixture *f = *state;
@@ -336,15 +349,10 @@ static void a_leaf_that_goes_with_one_of_its_blocks_hides_few_keys(void **state)
     size_t n_tried = 0;
     store_make(f, true);
     for (size_t i = 2; i < story.n_structure; i++) {
-        unsigned char *page = story.image + story.structure[i] * PAGE_BYTES;
-        const unsigned char *node = page + number_get(page, PAGE_HEADER_BYTES, 2);
-        if (number_get(page, PAGE_FLAGS_AT, 2) != PAGE_LEAF ||
-            memcmp(node + NODE_HEADER_BYTES, "\0\0k", 3) != 0) {
+        unsigned char *block = edge_block(story.structure[i], false);
+        if (block == NULL) {
             continue;
         }
-        unsigned char *block =
-            story.image +
-            PAGE_BYTES * number_get(node, NODE_HEADER_BYTES + number_get(node, 6, 2), 8);
         unsigned char saved[PAGE_BYTES];
         memcpy(saved, block, PAGE_BYTES);
         memset(block, 0, PAGE_BYTES);
@@ -357,6 +365,20 @@ static void a_leaf_that_goes_with_one_of_its_blocks_hides_few_keys(void **state)
         n_tried++;
     }
     assert_true(n_tried >= 2);
+}
+
+/* The leaf before still names its last block, which must not vouch for the gap behind it. */
+static void so_it_does_behind_a_damaged_block(void **state)
+{
+    size_t i = 2;
+    store_make(*state, true);
+    while (edge_block(story.structure[i], true) == NULL ||
+           edge_block(story.structure[i + 1], false) == NULL) {
+        assert_true(++i + 1 < story.n_structure);
+    }
+    memset(edge_block(story.structure[i], true), 0, PAGE_BYTES);
+    memset(edge_block(story.structure[i + 1], false), 0, PAGE_BYTES);
+    assert_true(no_answer_is_wrong(*state, story.structure[i + 1] * PAGE_BYTES, PAGE_BYTES));
 }
 
 static void many_zeroed_pages_bring_no_wrong_answer(void **state)
@@ -388,6 +410,7 @@ int main(void)
         TEST(nor_a_long_key),
         TEST(a_leaf_from_a_time_in_a_cluster_brings_no_wrong_answer),
         TEST(a_leaf_that_goes_with_one_of_its_blocks_hides_few_keys),
+        TEST(so_it_does_behind_a_damaged_block),
         TEST(many_zeroed_pages_bring_no_wrong_answer),
         TEST(a_sound_index_stays_as_it_is),
     };
