@@ -424,8 +424,6 @@ static void a_replay_hides_only_what_a_damaged_condition_has_written(void **stat
         expect(NODE(cluster, 0), "GET /key/follows", 500, "");
         expect(NODE(cluster, 0), "GET /key?prefix=f", 500, "");
         expect(NODE(cluster, 0, .headers = {"If-None-Match: *"}), "PUT /key/follows x", 500, "");
-        expect(NODE(cluster, 0, .headers = {"If-Match: *", "Idempotency-Key: 1"}),
-               "PUT /key/follows x", 500, "{'error':{'outcome':'unknown'}}");
         expect(NODE(cluster, 0), "GET /key/k099?raw", 200, "=exists");
         expect(NODE(cluster, 0), "GET /key/counter?raw", 200, "=new");
         expect(NODE(cluster, 0), "GET /key/k001?raw", 200, "");

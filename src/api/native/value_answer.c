@@ -323,8 +323,7 @@ static void damage_answer(h2o_req_t *req, struct loop *loop)
     if (cause == DAMAGE_CAUSE_REBUILDS || cause == DAMAGE_CAUSE_WAITS) {
         respond_unavailable(req, loop, "storage", damage_cause_text(cause), OUTCOME_NOT_APPLIED);
     } else {
-        respond_error(req, loop, 500, "corrupt", damage_cause_text(cause),
-                      respond_damage_outcome(req));
+        respond_error(req, loop, 500, "corrupt", damage_cause_text(cause), OUTCOME_NOT_APPLIED);
     }
 }
 

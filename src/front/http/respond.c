@@ -379,13 +379,6 @@ const char *respond_disk_cause(h2o_req_t *req, struct loop *loop, int error)
                                    : NULL;
 }
 
-enum outcome respond_damage_outcome(const h2o_req_t *req)
-{
-    return h2o_find_header_by_str(&req->headers, H2O_STRLIT("idempotency-key"), -1) != -1
-               ? OUTCOME_UNKNOWN
-               : OUTCOME_NOT_APPLIED;
-}
-
 static void refusal_write(struct text *text, const char *code, const char *message,
                           const struct rule_refusal *refusal)
 {
@@ -525,7 +518,7 @@ void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool w
         respond_error(req, loop, 500, "corrupt",
                       "a part of the index is damaged: see tierkv health. A single node "
                       "needs a backup, or a restart with --salvage=preview",
-                      respond_damage_outcome(req));
+                      not_applied);
         break;
     case REPLICA_BUSY:
         respond_unavailable(req, loop, "busy", replica_strerror(error), not_applied);

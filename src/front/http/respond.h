@@ -12,9 +12,6 @@
 /* The outcome of a write, as a 503 reports it. */
 enum outcome { OUTCOME_NONE, OUTCOME_NOT_APPLIED, OUTCOME_UNKNOWN };
 
-/* That of a write which damage refuses. An earlier try with its Idempotency-Key may have come before the damage. */
-enum outcome respond_damage_outcome(const h2o_req_t *req);
-
 /* The text of a status, as in the answer's first line. */
 const char *respond_reason(int status);
 
