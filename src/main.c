@@ -827,8 +827,7 @@ static int state_open_mended(struct node *node)
     feed_free(node->feed);
     node->feed = NULL;
     (void)storage_close(&node->storage);
-    int result = index_mend(node);
-    result = result == 0 ? state_open_once(node) : result;
+    const int result = index_mend(node) == 0 ? state_open_once(node) : STATE_DAMAGED;
     return result == STATE_DAMAGED ? fail_start(node->damage.part, with_advice(node->damage.reason))
                                    : result;
 }
