@@ -30,6 +30,8 @@ def parts(whole: Any) -> Iterator[dict[str, Any]]:
 
 def outline(value: Any) -> Any:
     if isinstance(value, dict):
+        if isinstance(value.get("left"), int):  # Whole seconds are written without a fraction
+            value = {**value, "left": float(value["left"])}
         return {name: type(part) if name in VARYING else outline(part) for name, part in value.items()}
     return [outline(part) for part in value] if isinstance(value, list) else value
 
