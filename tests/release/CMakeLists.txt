@@ -3,7 +3,7 @@
 set(releases 0.1.0 0.2.0 0.3.0 0.4.0)
 
 # For each test; against those that hang.
-set(time_max_s 1800)
+set(time_max_s 600)
 
 foreach(test data exposure offer workflow)
   add_executable(release_${test}_test ${test}_test.c)

@@ -14,7 +14,7 @@
 
 #define LINE_BYTES     2048
 #define QUESTION_BYTES 16384
-#define TIMEOUT_MS     400000 /* Against hangs. Under a sanitizer one script computes for 20 s */
+#define TIMEOUT_MS     120000
 
 /* The next line without its end; false: there is none. */
 static inline bool list_next_line(FILE *list, char line[LINE_BYTES])
