@@ -23,8 +23,8 @@ add_compile_options(-Wno-unused-parameter)
 
 file(GLOB lib_sources CONFIGURE_DEPENDS lib/*.c)
 add_library(testlib STATIC ${lib_sources})
-# It makes every value of the tests, and has nothing of the product.
-set_source_files_properties(lib/random.c PROPERTIES COMPILE_OPTIONS "-O2;-fno-sanitize=all")
+# It makes every value of the tests.
+set_source_files_properties(lib/random.c PROPERTIES COMPILE_OPTIONS -O2)
 # The cluster harness starts it; a text, since the library comes before the program.
 target_compile_definitions(testlib PRIVATE TIERKVD_PATH="${PROJECT_BINARY_DIR}/src/tierkvd")
 target_include_directories(testlib PUBLIC ${PROJECT_SOURCE_DIR}/src)
