@@ -54,12 +54,14 @@ struct warm {
     atomic_bool may_have_runs;             /* See warm_runs_begin */
     atomic_bool may_be_wide;               /* See warm_wide_begin */
     atomic_bool may_overwrite;             /* See warm_overwrite_allow */
+    atomic_bool has_peers;                 /* The owner has said that it may not overwrite */
     atomic_bool is_inexact;                /* See warm_is_inexact */
     atomic_bool is_cached;                 /* See warm_cached_set */
     atomic_bool has_long_keys[WARM_TREES]; /* Set before the commit of the first one, for good */
     struct warm_dictionaries dictionaries;
     /* These belong to the writer. */
     bool dictionaries_due; /* The next commit must write their row */
+    bool has_spare;        /* See warm/spare.h */
     struct warm_encoder encoder;
     struct warm_census census;
     /* By the hash of a key: the low bits of the last transaction that has changed it, flushes aside. See put.c */

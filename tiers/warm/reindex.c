@@ -1,7 +1,7 @@
 /* See tiers/reindex.h. The caller's thread.
  *
- * The new index gets the rows of "meta" first, so that it knows its runs. Then come the blocks, then the large values, which
- * find their numbers through the blocks. At the end all keys must add up to the state hash.
+ * The new index gets the rows of "meta" first, so that it knows its runs. Then come the blocks, the rows of an
+ * earlier format, and the large values, which find their numbers through the blocks. At the end all keys must add up to the state hash.
  *
  * Nothing tells whether a tree is wrong or the list of free pages, and the last transaction may be unreadable. So there
  * are several *attempts*, the best first. */
@@ -82,14 +82,24 @@ int warm_reindex_put(struct warm_reindex *reindex, enum warm_tree tree, const MD
 struct meta_copy {
     MDB_txn *txn;
     MDB_dbi tree;
+    uint64_t n_long_rows, digests; /* Of the long keys of an earlier format */
 };
 
 /* Opening checks them. Each large one ends with its hash, as that of the dictionaries does. */
 static int meta_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
-    const struct meta_copy *copy = context;
+    struct meta_copy *copy = context;
+    struct warm_long_leaf leaf;
+    struct warm_item item;
     MDB_val name = *key, row = warm_val(bytes->mv_data, len <= bytes->mv_size ? len : 0);
     const int error = warm_error(mdb_put(copy->txn, copy->tree, &name, &row, 0));
+    if (warm_long_is_row(key) && warm_long_decode(key, &row, &leaf) == 0 &&
+        warm_item_decode(&leaf.key, &leaf.item, &item) == 0) {
+        copy->n_long_rows++;
+        copy->digests += item.digest;
+        *bytes = row;
+        return error;
+    }
     return error || len <= WARM_BLOCK_ITEM_BYTES_MAX || warm_dictionaries_intact(&row)
                ? error
                : TIERS_NOT_FOUND;
@@ -102,7 +112,7 @@ static int meta_span(void *context, const MDB_val *low, const MDB_val *high)
 }
 
 /* The first commit makes the trees of the runs. The second is LMDB's alone: ours would write its own rows. */
-static int meta_copy(struct warm_reindex *reindex)
+static int meta_copy(struct warm_reindex *reindex, uint64_t *ret_digests)
 {
     struct meta_copy copy = {.tree = reindex->warm->meta};
     const struct warm_remains_visitor visitor = {meta_take, meta_span, &copy};
@@ -115,6 +125,8 @@ static int meta_copy(struct warm_reindex *reindex)
     if (error) {
         mdb_txn_abort(copy.txn);
     }
+    reindex->n_long_rows = copy.n_long_rows;
+    *ret_digests = copy.digests;
     return error ? error : warm_error(mdb_txn_commit(copy.txn));
 }
 
@@ -130,15 +142,31 @@ static void index_close(struct warm_reindex *reindex)
     reindex->warm = NULL;
 }
 
+/* A format without runs stores no totals: opening has counted the rows of empty trees. */
+static void totals_begin(struct warm_reindex *reindex, uint64_t digests)
+{
+    struct warm *warm = reindex->warm;
+    struct warm_totals *totals = &warm->runs->totals;
+    if (warm->format < WARM_FORMAT_RUNS) {
+        totals->system_keys = warm_remains_entries(reindex->remains, WARM_SYSTEM_TREE);
+        totals->keys +=
+            warm_remains_entries(reindex->remains, WARM_USER_TREE) + totals->system_keys;
+        warm->census.counted = false;
+    }
+    totals->rows = 0;
+    totals->sum = digests;
+}
+
 static int index_open(struct attempt *attempt)
 {
     struct warm_reindex *reindex = &attempt->reindex;
+    uint64_t digests = 0;
     int error = warm_open(attempt->new_dir, 0, 0, &reindex->warm, NULL, 0);
-    error = error ? error : meta_copy(reindex);
+    error = error ? error : meta_copy(reindex, &digests);
     index_close(reindex);
     error = error ? error : warm_open_damaged(attempt->new_dir, &reindex->warm, NULL, 0);
-    if (error || reindex->warm->runs->n == 0 || reindex->warm->runs->totals.rows > 0) {
-        return error != 0 && error != TIERS_VERSION ? error : TIERS_CORRUPT;
+    if (error) {
+        return error != TIERS_VERSION ? error : TIERS_CORRUPT;
     }
     MDB_txn *txn = NULL;
     if (mdb_txn_begin(reindex->warm->env, NULL, MDB_RDONLY, &txn) == 0) {
@@ -147,7 +175,8 @@ static int index_open(struct attempt *attempt)
         mdb_txn_abort(txn);
     }
     warm_sync_skip(reindex->warm);
-    reindex->warm->runs->totals.sum = 0;
+    warm_runs_begin(reindex->warm);
+    totals_begin(reindex, digests);
     return warm_reindex_begin(reindex);
 }
 
@@ -386,6 +415,7 @@ static int attempt_make(struct attempt *attempt, int fd, const struct way *way,
     int error = warm_remains_open(fd, way->age, way->heeds_free_list, &reindex->remains);
     error = error ? error : index_open(attempt);
     error = error ? error : warm_reindex_runs(reindex);
+    error = error ? error : warm_reindex_rows(reindex);
     error = error ? error : values_copy(reindex);
     error = error ? error : keys_check(attempt);
     if (error == 0 && !attempt->is_whole && !way->is_last &&

@@ -12,9 +12,6 @@
 
 #include <stdlib.h>
 
-/* Of stopgaps, and of what leads to them. A salvage takes no more. */
-#define PLACES_MAX 1024
-
 /* Names of blocks, from `low` on and below `high`. An empty one is no bound. */
 struct span {
     struct warm_name low, high;
@@ -26,8 +23,9 @@ struct gathering {
     uint64_t entries[WARM_TWIN_RUN]; /* By the id of the run */
     struct span *spans;              /* Of damaged pages */
     struct warm_name *failed;        /* Of blocks that fail their check */
-    size_t n_spans, spans_capacity, n_failed, failed_capacity, n_stopgaps;
+    size_t n_spans, spans_capacity, n_failed, failed_capacity;
     bool may_lack_any; /* A row of a long name is lost, whose place tells nothing */
+    bool had_all_twins;
     unsigned char block[WARM_WIDE_BYTES_MAX];
 };
 
@@ -44,10 +42,10 @@ static void name_copy(struct warm_name *name, const MDB_val *bytes)
     }
 }
 
-static bool block_exists(struct gathering *gathering, const MDB_val *name)
+static bool block_exists(struct warm_reindex *reindex, const MDB_val *name)
 {
     MDB_val data;
-    return warm_table_get(&gathering->reindex->write->view, WARM_TREE_BLOCKS, name, &data) == 0;
+    return warm_table_get(&reindex->write->view, WARM_TREE_BLOCKS, name, &data) == 0;
 }
 
 /* ---- Blocks that are there ---- */
@@ -81,7 +79,7 @@ static int failure_note(struct gathering *gathering, MDB_val key, size_t len, co
         }
         key = leaf.key;
     }
-    if (gathering->n_failed == PLACES_MAX) {
+    if (gathering->n_failed == WARM_REINDEX_PLACES_MAX) {
         return TIERS_CORRUPT;
     }
     if (!array_reserve(&gathering->failed, &gathering->failed_capacity, gathering->n_failed + 1)) {
@@ -110,7 +108,7 @@ static int row_take(void *context, const MDB_val *key, size_t len, MDB_val *byte
 static int span_note(void *context, const MDB_val *low, const MDB_val *high)
 {
     struct gathering *gathering = context;
-    if (gathering->n_spans == PLACES_MAX) {
+    if (gathering->n_spans == WARM_REINDEX_PLACES_MAX) {
         return TIERS_CORRUPT;
     }
     if (!array_reserve(&gathering->spans, &gathering->spans_capacity, gathering->n_spans + 1)) {
@@ -139,7 +137,8 @@ static int twins_use(struct gathering *gathering, uint8_t run)
         name = whole(&gathering->name);
         data.mv_data = memcpy(gathering->block, data.mv_data, data.mv_size);
         (void)warm_block_name(&name, &data);
-        if (!block_exists(gathering, &name) && (error = block_take(gathering, &data)) != 0) {
+        if (!block_exists(gathering->reindex, &name) &&
+            (error = block_take(gathering, &data)) != 0) {
             return error;
         }
     }
@@ -147,14 +146,14 @@ static int twins_use(struct gathering *gathering, uint8_t run)
 
 /* ---- Blocks that are missing ---- */
 
-static int stopgap_put(struct gathering *gathering, const struct warm_name *name)
+static int stopgap_put(struct warm_reindex *reindex, const struct warm_name *name)
 {
     const MDB_val key = whole(name), row = warm_val("", 1);
-    if (block_exists(gathering, &key)) {
+    if (block_exists(reindex, &key)) {
         return 0;
     }
-    return ++gathering->n_stopgaps <= PLACES_MAX
-               ? warm_reindex_put(gathering->reindex, WARM_TREE_BLOCKS, &key, &row, 0)
+    return ++reindex->n_stopgaps <= WARM_REINDEX_PLACES_MAX
+               ? warm_reindex_put(reindex, WARM_TREE_BLOCKS, &key, &row, 0)
                : TIERS_CORRUPT;
 }
 
@@ -173,27 +172,60 @@ static bool is_in_span(const struct gathering *gathering, const struct warm_name
     return false;
 }
 
-/* Hides the user keys between two keys of a run. A name that ends with a zero hides the gap behind it, too (warm/gaps.h).
- * The empty system key lies behind all user keys, and hides no other. */
+/* Whether the run has all its system keys by now, since it has lost no twin. In the base their number tells later. */
+static bool has_system_keys(const struct gathering *gathering, uint8_t run)
+{
+    const struct warm_name first = {.len = 1, .bytes = {run + WARM_TWIN_RUN}},
+                           end = {.len = 1, .bytes = {run + WARM_TWIN_RUN + 1}};
+    bool has_all = gathering->had_all_twins && !is_in_span(gathering, &first, &end);
+    for (size_t i = 0; i < gathering->n_failed; i++) {
+        has_all &= gathering->failed[i].bytes[0] != first.bytes[0];
+    }
+    return has_all || run == 0;
+}
+
+static bool name_is_below(const struct warm_name *a, const struct warm_name *b)
+{
+    const MDB_val left = whole(a), right = whole(b);
+    return warm_val_compare(&left, &right) < 0;
+}
+
+/* A name that ends with a zero hides the gap behind it, too (warm/gaps.h). A long one does that only for long keys, so
+ * a short one takes its place if that fits. The empty system key lies behind all user keys, and hides no other. */
+int warm_reindex_gap_stop(struct warm_reindex *reindex, const struct warm_name *after,
+                          const struct warm_name *before)
+{
+    struct warm_name name = *after;
+    if (before->bytes[1] != after->bytes[1]) {
+        warm_name_set(&name, TIERS_SPACE_SYSTEM, NULL, 0);
+        return name_is_below(after, &name) ? stopgap_put(reindex, &name) : TIERS_CORRUPT;
+    }
+    if (warm_key_is_long(name.len + 1)) {
+        for (name.len = TIERS_KEY_BYTES_MAX - 1; name.bytes[name.len - 1]++ == UINT8_MAX;) {
+            name.len--;
+        }
+        name = name_is_below(&name, before) ? name : *after;
+    }
+    if (name.len == WARM_NAME_BYTES_MAX) {
+        return TIERS_CORRUPT;
+    }
+    name.bytes[name.len++] = 0;
+    return name_is_below(&name, before) ? stopgap_put(reindex, &name) : 0;
+}
+
+/* Only user keys and kept versions may be missing. */
 static int gap_stop(struct gathering *gathering, const struct warm_name *after,
                     const struct warm_name *before)
 {
-    struct warm_name name = *after;
-    const bool is_of_users = before->bytes[1] == TIERS_SPACE_USER;
-    if (!is_of_users) {
-        gathering->reindex->may_lack_system_keys = true;
-        warm_kept_lose(gathering->reindex->write, gathering->reindex->write->kept.until_max);
-        warm_name_set(&name, TIERS_SPACE_SYSTEM, NULL, 0);
+    struct warm_reindex *reindex = gathering->reindex;
+    if (before->bytes[1] != TIERS_SPACE_USER) {
+        if (!has_system_keys(gathering, after->bytes[0])) {
+            return TIERS_CORRUPT;
+        }
+        reindex->may_lack_system_keys = true;
+        warm_kept_lose(reindex->write, reindex->write->kept.until_max);
     }
-    if (is_of_users ? name.len == WARM_NAME_BYTES_MAX : name.bytes[0] != 0) {
-        return TIERS_CORRUPT;
-    }
-    name.bytes[name.len] = 0;
-    name.len += is_of_users;
-    const MDB_val stopgap = whole(&name), end = whole(before);
-    return after->bytes[1] == TIERS_SPACE_USER && warm_val_compare(&stopgap, &end) < 0
-               ? stopgap_put(gathering, &name)
-               : 0;
+    return after->bytes[1] == TIERS_SPACE_USER ? warm_reindex_gap_stop(reindex, after, before) : 0;
 }
 
 /* Goes through the gaps before, between and behind the blocks of the run. */
@@ -230,7 +262,7 @@ static int gaps_stop(struct gathering *gathering, uint8_t run, bool *ret_has_any
 static int run_complete(struct gathering *gathering, size_t place)
 {
     const struct warm_run run = gathering->reindex->warm->runs->runs[place];
-    const size_t n_stopgaps = gathering->n_stopgaps;
+    const size_t n_stopgaps = gathering->reindex->n_stopgaps;
     bool has_gaps = false;
     int error = twins_use(gathering, run.id);
     const uint64_t entries = gathering->entries[run.id];
@@ -242,13 +274,13 @@ static int run_complete(struct gathering *gathering, size_t place)
     error = entries > run.entries || gathering->may_lack_any ? TIERS_CORRUPT : 0;
     for (size_t i = 0; i < gathering->n_failed && error == 0; i++) {
         error = gathering->failed[i].bytes[0] == run.id
-                    ? stopgap_put(gathering, &gathering->failed[i])
+                    ? stopgap_put(gathering->reindex, &gathering->failed[i])
                     : 0;
     }
     error = error ? error : gaps_stop(gathering, run.id, &has_gaps);
-    if (error == 0 && gathering->n_stopgaps == n_stopgaps) {
+    if (error == 0 && gathering->reindex->n_stopgaps == n_stopgaps) {
         gathering->reindex->write->view.runs->runs[place].entries = entries;
-        return has_gaps && place == 0 ? 0 : TIERS_CORRUPT;
+        return has_gaps && has_system_keys(gathering, run.id) ? 0 : TIERS_CORRUPT;
     }
     return error;
 }
@@ -271,7 +303,8 @@ int warm_reindex_runs(struct warm_reindex *reindex)
     }
     const struct warm_remains_visitor visitor = {row_take, span_note, gathering};
     gathering->reindex = reindex;
-    int error = warm_remains_walk(reindex->remains, WARM_BLOCKS_TREE, &visitor);
+    int error = warm_twins_doubt(reindex->write, &gathering->had_all_twins);
+    error = error ? error : warm_remains_walk(reindex->remains, WARM_BLOCKS_TREE, &visitor);
     if (error == 0 && !runs_are_whole(gathering)) {
         error = warm_remains_strays(reindex->remains, &visitor);
     }

@@ -26,7 +26,7 @@ struct warm_remains {
     size_t row_capacity;
     struct {
         char name[16];
-        uint64_t root;
+        struct tree tree;
     } trees[TREES_MAX];
     size_t n_trees;
 };
@@ -179,15 +179,28 @@ static int tree_walk(struct warm_remains *remains, uint64_t root, bool has_numbe
     return root == NO_PAGE ? 0 : page_walk(&walk, root, 0, &none, &none);
 }
 
+static const struct tree *tree_find(const struct warm_remains *remains, const char *name)
+{
+    for (size_t i = 0; i < remains->n_trees; i++) {
+        if (strcmp(remains->trees[i].name, name) == 0) {
+            return &remains->trees[i].tree;
+        }
+    }
+    return NULL;
+}
+
 int warm_remains_walk(struct warm_remains *remains, const char *tree,
                       const struct warm_remains_visitor *visitor)
 {
-    for (size_t i = 0; i < remains->n_trees; i++) {
-        if (strcmp(remains->trees[i].name, tree) == 0) {
-            return tree_walk(remains, remains->trees[i].root, false, visitor);
-        }
-    }
-    return visitor->span(visitor->context, &none, &none);
+    const struct tree *found = tree_find(remains, tree);
+    return found != NULL ? tree_walk(remains, found->root, false, visitor)
+                         : visitor->span(visitor->context, &none, &none);
+}
+
+uint64_t warm_remains_entries(const struct warm_remains *remains, const char *tree)
+{
+    const struct tree *found = tree_find(remains, tree);
+    return found != NULL ? found->entries : 0;
 }
 
 /* ---- Strays ---- */
@@ -210,7 +223,8 @@ static int stray_leaf_visit(struct warm_remains *remains,
     return error;
 }
 
-int warm_remains_strays(struct warm_remains *remains, const struct warm_remains_visitor *visitor)
+static int strays_visit(struct warm_remains *remains, const struct warm_remains_visitor *visitor,
+                        bool needs_keys)
 {
     const uint64_t end = number_least(remains->last_page + 1, remains->pages.file_pages);
     unsigned char *page = remains->levels;
@@ -224,15 +238,30 @@ int warm_remains_strays(struct warm_remains *remains, const struct warm_remains_
         if (number_get(page, 0, 8) != number) {
             continue;
         }
-        if (number_get(page, PAGE_FLAGS_AT, 2) != PAGE_OVERFLOW) {
-            error = stray_leaf_visit(remains, visitor, page);
-        } else if (n > 0 && n <= end - number) {
-            error = overflow_visit(remains, visitor, &none, 0, number, n);
+        const uint64_t flags = number_get(page, PAGE_FLAGS_AT, 2);
+        size_t n_nodes = 0;
+        if (flags == PAGE_OVERFLOW && n > 0 && n <= end - number) {
+            error = needs_keys ? 0 : overflow_visit(remains, visitor, &none, 0, number, n);
             error = error == TIERS_NOT_FOUND ? 0 : error;
             number += n - 1; /* A value may look like pages */
+        } else if (flags != PAGE_OVERFLOW && !needs_keys) {
+            error = stray_leaf_visit(remains, visitor, page);
+        } else if (flags == PAGE_LEAF &&
+                   warm_page_check(&remains->pages, number, page, false, &n_nodes) == 0) {
+            error = leaf_visit(remains, visitor, number, page, n_nodes);
         }
     }
     return error;
+}
+
+int warm_remains_strays(struct warm_remains *remains, const struct warm_remains_visitor *visitor)
+{
+    return strays_visit(remains, visitor, false);
+}
+
+int warm_remains_leaves(struct warm_remains *remains, const struct warm_remains_visitor *visitor)
+{
+    return strays_visit(remains, visitor, true);
 }
 
 /* ---- Opening ---- */
@@ -272,7 +301,7 @@ static int tree_take(void *context, const MDB_val *key, size_t len, MDB_val *byt
         return TIERS_CORRUPT;
     }
     memcpy(remains->trees[remains->n_trees].name, key->mv_data, key->mv_size);
-    remains->trees[remains->n_trees++].root = tree_get(bytes->mv_data).root;
+    remains->trees[remains->n_trees++].tree = tree_get(bytes->mv_data);
     return 0;
 }
 

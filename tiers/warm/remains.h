@@ -28,11 +28,15 @@ void warm_remains_close(struct warm_remains *remains); /* NULL is ignored */
 uint64_t warm_remains_transaction(const struct warm_remains *remains);
 /* Whether a tree has led to a free page. Then either the tree is damaged, or the list. */
 bool warm_remains_conflict(const struct warm_remains *remains);
+/* The number of rows that a tree should have. */
+uint64_t warm_remains_entries(const struct warm_remains *remains, const char *tree);
 
 /* In key order. Walk each tree once. */
 int warm_remains_walk(struct warm_remains *remains, const char *tree,
                       const struct warm_remains_visitor *visitor);
 /* In the order of the file. */
 int warm_remains_strays(struct warm_remains *remains, const struct warm_remains_visitor *visitor);
+/* Only the strays that are sound leaves, with the keys of their rows. */
+int warm_remains_leaves(struct warm_remains *remains, const struct warm_remains_visitor *visitor);
 
 #endif

@@ -162,6 +162,16 @@ static bool twin_is_wanted(struct warm_view *view, const MDB_val *name)
             warm_val_compare(&first, name) == 0);
 }
 
+int warm_twins_doubt(struct warm_write *write, bool *ret_were_all)
+{
+    MDB_val key = warm_val(WARM_META_TWINS, strlen(WARM_META_TWINS));
+    const int rc = mdb_del(write->view.txn, write->view.warm->meta, &key, NULL);
+    if (ret_were_all != NULL) {
+        *ret_were_all = rc == 0;
+    }
+    return rc == MDB_NOTFOUND ? 0 : warm_write_error(write, rc);
+}
+
 int warm_twins_add(struct warm_write *write, const MDB_val *name)
 {
     struct warm *warm = write->view.warm;
@@ -171,7 +181,7 @@ int warm_twins_add(struct warm_write *write, const MDB_val *name)
     MDB_val copy = {0};
     if (!warm_is_alone(warm)) {
         warm->twins_hand.bytes[0] = warm->twins_hand.len = 0;
-        return 0;
+        return warm_twins_doubt(write, NULL);
     }
     const MDB_val twin_name = name_copy(name, WARM_TWIN_RUN, &room);
     if (!twin_is_wanted(&write->view, name) ||
@@ -270,6 +280,12 @@ int warm_twins_step(struct warm *warm, uint64_t bytes)
                        n * WARM_BLOCK_BYTES_MAX + write->changed_bytes < bytes;
          n++) {
         error = hand_move(write, &hand);
+    }
+    if (error == 0 && hand.bytes[0] > WARM_RUNS_MAX && warm_is_alone(warm)) {
+        MDB_val key = warm_val(WARM_META_TWINS, strlen(WARM_META_TWINS)), row = warm_val("", 0);
+        const int rc = mdb_put(write->view.txn, warm->meta, &key, &row, MDB_NOOVERWRITE);
+        write->changed_bytes += rc == 0;
+        error = rc == MDB_KEYEXIST ? 0 : warm_write_error(write, rc);
     }
     if (error || (write->changed_bytes == 0 && !warm->dictionaries_due)) {
         warm_write_abort(write);

@@ -6,7 +6,8 @@
  *   a system key's row in the tree "values"      the same row, with the highest bit of its key set
  *   the dictionaries                             see warm/dictionaries.h
  *
- * A twin goes in the same transaction as its row. Any row may lack one. Errors as in warm/append.h. */
+ * A twin goes in the same transaction as its row. Any row may lack one, unless the tree "meta" has the empty row
+ * "twins". Errors as in warm/append.h. */
 #ifndef TIERS_WARM_TWINS_H
 #define TIERS_WARM_TWINS_H
 
@@ -14,6 +15,7 @@
 #include "warm/table.h"
 #include "warm/warm.h"
 
+#define WARM_META_TWINS "twins"
 #define WARM_TWIN_RUN   64
 #define WARM_TWIN_VALUE (UINT64_C(1) << 63)
 
@@ -36,6 +38,9 @@ int warm_twins_add(struct warm_write *write, const MDB_val *name);
 int warm_twins_delete(struct warm_write *write, const MDB_val *name);
 /* The same for a row in the tree "values". A copy that fails its check stays, unused. */
 int warm_twins_delete_value(struct warm_write *write, uint64_t id);
+
+/* Deletes the row "twins". *ret_were_all: it was there; may be NULL. */
+int warm_twins_doubt(struct warm_write *write, bool *ret_were_all);
 
 /* The writer. One pass adds the twins of rows from before the index was alone. A step is one transaction. */
 bool warm_twins_due(const struct warm *warm);

@@ -19,6 +19,7 @@
 #include "warm/merge.h"
 #include "warm/private.h"
 #include "warm/scrub.h"
+#include "warm/spare.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -629,9 +630,9 @@ static int pages_endure(struct warm *warm)
         error = warm_scrub_step(scrub, UINT64_MAX, &piece);
         warm_scrub_close(scrub);
     }
-    return error != TIERS_NOT_FOUND                          ? error
-           : piece.index_damaged || !warm->has_damaged_pages ? 0
-                                                             : TIERS_CORRUPT;
+    const bool is_endured =
+        piece.index_damaged ? warm->runs->totals.rows == 0 : !warm->has_damaged_pages;
+    return error != TIERS_NOT_FOUND ? error : is_endured ? 0 : TIERS_CORRUPT;
 }
 
 enum opening { OPEN_SOUND, OPEN_ENDURED, OPEN_UNREAD };
@@ -648,6 +649,7 @@ static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_
     }
     warm_name_set(&warm->major_hand, TIERS_SPACE_USER, NULL, 0);
     warm->lock_fd = -1;
+    warm->has_spare = warm_spare_exists(directory);
     warm->direct_fd = WARM_NOT_OPENED;
     pthread_mutex_init(&warm->mutex, NULL);
     int error = warm_directory_lock(directory, &warm->lock_fd, error_text, error_text_size);
@@ -727,6 +729,7 @@ bool warm_adds_up(const struct warm *warm)
 void warm_overwrite_allow(struct warm *warm, bool is_allowed)
 {
     warm->may_overwrite = is_allowed;
+    warm->has_peers = !is_allowed;
 }
 
 /* Only a new run can cover the damage. */

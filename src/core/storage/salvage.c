@@ -62,17 +62,31 @@ static void losses_log(const struct salvage_losses *losses, const char *message)
                 LOG_U64("records", losses->records));
 }
 
+bool salvage_pages_restore(const char *warm_path)
+{
+    size_t n = 0;
+    const int error = tiers_spare_restore(warm_path, &n);
+    if (error != 0 && error != TIERS_LOCKED) {
+        log_warning("the index is not compared with its spare",
+                    LOG_TEXT("reason", tiers_strerror(error)));
+    } else if (n > 0) {
+        log_warning("damaged pages of the index are restored from its spare", LOG_U64("pages", n));
+    }
+    return n > 0;
+}
+
 int salvage_reindex(const char *warm_path, const char *cold_path, char *error_text,
                     size_t error_text_size)
 {
     struct tiers_reindexed result;
+    const bool is_restored = salvage_pages_restore(warm_path);
     const int error = tiers_reindex(warm_path, cold_path, &result, error_text, error_text_size);
     if (error == 0) {
         log_warning(result.is_whole ? "index mended: no key is lost"
                                     : "index mended, but some keys are damaged",
                     LOG_U64("revision", result.position.revision));
     }
-    return error;
+    return error == TIERS_NOT_FOUND && is_restored ? 0 : error;
 }
 
 int salvage_run(const char *warm_path, bool is_preview, char *error_text, size_t error_text_size)

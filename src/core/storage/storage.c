@@ -2,6 +2,7 @@
 #include "core/storage/storage.h"
 
 #include "core/storage/cold_watch.h"
+#include "core/storage/salvage.h"
 #include "runtime/log.h"
 #include "runtime/service.h"
 #include "runtime/settings/config_prefixes.h"
@@ -201,6 +202,7 @@ int storage_open(struct storage *storage, const struct config *config,
 {
     struct tiers_options options = options_make(storage, config, place);
     storage->place = *place;
+    (void)salvage_pages_restore(place->warm_path);
     const int error =
         options_apply(storage, &options, config->keep_warm, error_text, error_text_size);
     if (error != 0) {

@@ -11,6 +11,7 @@
 #include "tiers/warm/layout.h"
 #include "tiers/warm/merge.h"
 #include "tiers/warm/private.h"
+#include "tiers/warm/spare.h"
 #include "tiers/warm/twins.h"
 
 #include <fcntl.h>
@@ -33,10 +34,11 @@ static struct {
     struct tiers_position position;
     uint64_t digests[SPACES][USER_KEYS]; /* 0: absent */
     uint64_t live_bytes;
+    size_t n_failed[SPACES]; /* By keys_expect */
     char path[TEMP_FOLDER_PATH_BYTES + 32];
     unsigned char *image; /* Of the sound file */
     size_t size;
-    size_t structure[256], n_structure; /* Its pages that are no rows, free ones aside */
+    size_t structure[512], n_structure; /* Its pages that are no rows, free ones aside */
 } story;
 
 static size_t keys_in(enum tiers_space space)
@@ -136,22 +138,10 @@ static void alone_set(struct fixture *f)
 }
 
 /* The last two transactions have the same keys. */
-static void store_make(struct fixture *f, bool was_always_alone)
+static void store_end(struct fixture *f)
 {
     struct meta metas[2] = {0};
     char name[COLD_NAME_BYTES];
-    bool is_last;
-    warm_sync_skip(f->warm);
-    warm_wide_begin(f->warm);
-    warm_overwrite_allow(f->warm, was_always_alone);
-    run_write(f, 1, 0);
-    assert_int_equal(warm_major_step(f->warm, UINT64_MAX, &is_last), 0);
-    for (int i = 0; i < 6; i++) {
-        run_write(f, 5 + random_below(&story.random, 100), 1);
-        assert_int_equal(warm_major_step(f->warm, 30000, &is_last), 0);
-    }
-    alone_set(f);
-    run_write(f, 400, 1);
     run_write(f, UINT64_MAX, 0);
     story.live_bytes = live_bytes(f, SEGMENT);
     warm_close(f->warm);
@@ -169,6 +159,23 @@ static void store_make(struct fixture *f, bool was_always_alone)
     structure_add(meta->main.root);
 }
 
+static void store_make(struct fixture *f, bool was_always_alone)
+{
+    bool is_last;
+    warm_sync_skip(f->warm);
+    warm_wide_begin(f->warm);
+    warm_overwrite_allow(f->warm, was_always_alone);
+    run_write(f, 1, 0);
+    assert_int_equal(warm_major_step(f->warm, UINT64_MAX, &is_last), 0);
+    for (int i = 0; i < 6; i++) {
+        run_write(f, 5 + random_below(&story.random, 100), 1);
+        assert_int_equal(warm_major_step(f->warm, 30000, &is_last), 0);
+    }
+    alone_set(f);
+    run_write(f, 400, 1);
+    store_end(f);
+}
+
 /* Puts the sound file back, with `n` zeros at the offset, or else one flipped bit. */
 static void damage_put(size_t offset, size_t n)
 {
@@ -184,7 +191,7 @@ static void damage_put(size_t offset, size_t n)
 static size_t keys_expect(struct fixture *f)
 {
     struct warm_read *read = NULL;
-    size_t n_failed = 0;
+    memset(story.n_failed, 0, sizeof(story.n_failed));
     assert_int_equal(warm_open_endured(f->folder, MAP_BYTES, 0, &f->warm), 0);
     assert_int_equal(warm_read_open(f->warm, &read), 0);
     assert_int_equal(warm_read_begin(read), 0);
@@ -197,7 +204,7 @@ static size_t keys_expect(struct fixture *f)
             if (error == 0 && !item.cold) {
                 error = warm_value_checked(read, space, key, strlen(key), &item, &value);
             }
-            n_failed += error == TIERS_CORRUPT;
+            story.n_failed[space] += error == TIERS_CORRUPT;
             if (error != TIERS_CORRUPT) {
                 assert_int_equal(error, story.digests[space][i] != 0 ? 0 : TIERS_NOT_FOUND);
                 assert_int_equal(item.digest, story.digests[space][i]);
@@ -214,7 +221,7 @@ static size_t keys_expect(struct fixture *f)
     free(segments);
     warm_close(f->warm);
     f->warm = NULL;
-    return n_failed;
+    return story.n_failed[TIERS_SPACE_USER] + story.n_failed[TIERS_SPACE_SYSTEM];
 }
 
 static int reindex(struct fixture *f, struct tiers_reindexed *ret_result)
@@ -261,6 +268,13 @@ static int story_set_up(void **state)
     memset(&story, 0, sizeof(story));
     story.random = random_new();
     return set_up(state);
+}
+
+static int story_set_up_rows(void **state)
+{
+    memset(&story, 0, sizeof(story));
+    story.random = random_new();
+    return set_up_rows(state);
 }
 
 static int story_tear_down(void **state)
@@ -390,6 +404,181 @@ static void many_zeroed_pages_bring_no_wrong_answer(void **state)
     }
 }
 
+/* ---- With the spare ---- */
+
+static const char *spare_path(const struct fixture *f)
+{
+    static char path[sizeof(story.path)];
+    snprintf(path, sizeof(path), "%s/" WARM_SPARE_FILE, f->folder);
+    return path;
+}
+
+static size_t pages_restore(const struct fixture *f)
+{
+    size_t n = 0;
+    assert_int_equal(tiers_spare_restore(f->folder, &n), 0);
+    return n;
+}
+
+static void no_zeroed_stretch_takes_more_than_user_keys(void **state)
+{
+    struct fixture *f = *state;
+    struct tiers_reindexed result;
+    size_t size;
+    store_make(f, true);
+    assert_int_equal(pages_restore(f), 0);
+    char *spare = whole_file_read(spare_path(f), &size);
+    for (size_t at = 0; at < story.size; at += (1 + random_below(&story.random, 8)) * PAGE_BYTES) {
+        const size_t n = (2 + random_below(&story.random, 31)) * PAGE_BYTES;
+        file_put(spare_path(f), spare, size, size);
+        damage_put(at, n);
+        (void)pages_restore(f);
+        const int error = reindex(f, &result);
+        if (error != 0 && error != TIERS_NOT_FOUND) {
+            fail_msg("%zu zeros at %zu: %s", n, at, f->text);
+        }
+        (void)keys_expect(f);
+        assert_int_equal(story.n_failed[TIERS_SPACE_SYSTEM], 0);
+    }
+    free(spare);
+}
+
+static void a_spare_of_an_earlier_commit_changes_nothing(void **state)
+{
+    struct fixture *f = *state;
+    size_t size;
+    store_make(f, true);
+    char *spare = whole_file_read(spare_path(f), &size);
+    for (int commits = 1; commits <= 3; commits++) {
+        reopen(f);
+        run_write(f, 10, 1);
+        warm_close(f->warm);
+        f->warm = NULL;
+        file_put(spare_path(f), spare, size, size);
+        assert_int_equal(pages_restore(f), 0);
+    }
+    free(spare);
+}
+
+static void later_commits_do_not_copy_damage_into_the_spare(void **state)
+{
+    struct fixture *f = *state;
+    struct warm_write *write = NULL;
+    size_t n_zeroed = 0;
+    store_make(f, true);
+    reopen(f);
+    const int fd = open(story.path, O_WRONLY | O_CLOEXEC);
+    for (size_t at = 0; at < story.size; at += PAGE_BYTES) {
+        static const char zeros[PAGE_BYTES];
+        struct warm_name name = {0};
+        MDB_val block = warm_val(story.image + at + PAGE_HEADER_BYTES, WARM_BLOCK_BYTES_MAX);
+        if (warm_block_identify(&block, &name) > 0 && name.bytes[1] == TIERS_SPACE_SYSTEM) {
+            n_zeroed += pwrite(fd, zeros, PAGE_BYTES, (off_t)at) == PAGE_BYTES;
+        }
+    }
+    close(fd);
+    assert_true(n_zeroed >= 2);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(warm_transaction_begin(f->warm, &write), 0);
+        assert_int_equal(warm_write_commit(write), 0);
+    }
+    warm_close(f->warm);
+    f->warm = NULL;
+    assert_true(pages_restore(f) > 0);
+    (void)keys_expect(f);
+    assert_int_equal(story.n_failed[TIERS_SPACE_SYSTEM], 0);
+}
+
+static void a_check_writes_a_damaged_spare_again(void **state)
+{
+    struct fixture *f = *state;
+    size_t size;
+    store_make(f, true);
+    char *spare = whole_file_read(spare_path(f), &size);
+    damage_put(0, story.size);
+    const size_t n_pages = pages_restore(f);
+    memset(spare + size / 2, 0xff, size - size / 2);
+    file_put(spare_path(f), spare, size, size);
+    free(spare);
+    file_put(story.path, story.image, story.size, story.size);
+    reopen(f);
+    warm_wide_begin(f->warm);
+    warm_overwrite_allow(f->warm, true);
+    warm_spare_save(f->warm, true);
+    warm_close(f->warm);
+    f->warm = NULL;
+    damage_put(0, story.size);
+    assert_int_equal(pages_restore(f), n_pages);
+}
+
+static void a_member_of_a_cluster_keeps_no_spare(void **state)
+{
+    struct fixture *f = *state;
+    store_make(f, true);
+    reopen(f);
+    warm_overwrite_allow(f->warm, false);
+    run_write(f, 10, 1);
+    assert_int_equal(access(spare_path(f), F_OK), -1);
+}
+
+/* ---- Rows of an earlier format ---- */
+
+static void rows_damage(struct fixture *f, bool is_migrating)
+{
+    struct tiers_reindexed result;
+    size_t n_whole = 0, n_lossy = 0;
+    bool is_last;
+    warm_sync_skip(f->warm);
+    run_write(f, 1, 0);
+    run_write(f, 5, 1);
+    if (is_migrating) {
+        warm_runs_begin(f->warm);
+        run_write(f, 20, 1);
+        assert_int_equal(warm_major_step(f->warm, 100000, &is_last), 0);
+        run_write(f, 20, 1);
+    }
+    store_end(f);
+    for (size_t i = 0; i < story.n_structure; i++) {
+        const size_t first = story.structure[i] * PAGE_BYTES;
+        const unsigned char *page = story.image + first;
+        const bool is_leaf = number_get(page, PAGE_FLAGS_AT, 2) == PAGE_LEAF;
+        const bool is_zeroed = !is_leaf || random_below(&story.random, 2) == 0;
+        damage_put(first + (is_zeroed ? 0 : random_below(&story.random, PAGE_BYTES)),
+                   is_zeroed ? PAGE_BYTES : 0);
+        const int error = reindex(f, &result);
+        /* Without twins, the small blocks of runs lie in their leaves. */
+        const bool has_blocks =
+            is_leaf && page[number_get(page, PAGE_HEADER_BYTES, 2) + NODE_HEADER_BYTES] < ' ';
+        if (error == 0) {
+            const size_t n_failed = keys_expect(f);
+            assert_true(has_blocks || n_failed <= (result.is_whole ? 0 : USER_KEYS / 10));
+            assert_true(is_leaf || result.is_whole);
+            *(result.is_whole ? &n_whole : &n_lossy) += 1;
+        } else if (error != TIERS_NOT_FOUND) {
+            /* No state does without its last system keys, and nothing tells which long keys a page had. */
+            assert_true(has_blocks || story.has_long_keys ||
+                        memmem(page, PAGE_BYTES, "k005", 4) != NULL);
+        }
+    }
+    assert_true(n_whole >= 4 && n_lossy >= 20);
+}
+
+static void a_damaged_page_of_rows_hides_only_its_keys(void **state)
+{
+    rows_damage(*state, false);
+}
+
+static void so_it_does_while_the_rows_move_into_runs(void **state)
+{
+    rows_damage(*state, true);
+}
+
+static void and_among_long_keys(void **state)
+{
+    story.has_long_keys = true;
+    rows_damage(*state, true);
+}
+
 static void a_sound_index_stays_as_it_is(void **state)
 {
     struct tiers_reindexed result;
@@ -401,6 +590,7 @@ static void a_sound_index_stays_as_it_is(void **state)
     free(image);
 }
 
+#define ROWS(name) cmocka_unit_test_setup_teardown(name, story_set_up_rows, story_tear_down)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, story_set_up, story_tear_down)
 
 int main(void)
@@ -412,6 +602,14 @@ int main(void)
         TEST(a_leaf_that_goes_with_one_of_its_blocks_hides_few_keys),
         TEST(so_it_does_behind_a_damaged_block),
         TEST(many_zeroed_pages_bring_no_wrong_answer),
+        TEST(no_zeroed_stretch_takes_more_than_user_keys),
+        TEST(a_spare_of_an_earlier_commit_changes_nothing),
+        TEST(later_commits_do_not_copy_damage_into_the_spare),
+        TEST(a_check_writes_a_damaged_spare_again),
+        TEST(a_member_of_a_cluster_keeps_no_spare),
+        ROWS(a_damaged_page_of_rows_hides_only_its_keys),
+        ROWS(so_it_does_while_the_rows_move_into_runs),
+        ROWS(and_among_long_keys),
         TEST(a_sound_index_stays_as_it_is),
     };
     /* It syncs hundreds of indexes, which memory does faster. */

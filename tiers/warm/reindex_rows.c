@@ -1,0 +1,195 @@
+/* The rows of an earlier format: see warm/reindex.h.
+ *
+ * Only a run can hide keys. So the sound rows are copied, and then merged into the base. Wherever rows are lost, the base
+ * gets a gap between two blocks, and a stopgap in it (warm/reindex_runs.c). A damaged row counts as lost, since its key may
+ * be wrong. */
+#include "base/array.h"
+#include "warm/find.h"
+#include "warm/item.h"
+#include "warm/layout.h"
+#include "warm/merge.h"
+#include "warm/merge_range.h"
+#include "warm/reindex.h"
+
+#include <stdlib.h>
+
+/* The sound neighbours of lost rows. */
+struct loss {
+    struct warm_name after, before;
+};
+
+struct rows {
+    struct warm_reindex *reindex;
+    enum tiers_space space;
+    uint64_t n_found[2]; /* By space */
+    uint64_t n_copied;
+    struct warm_name last;     /* The highest key so far. At first that of the base */
+    bool is_in_loss, is_mixed; /* The second: the base has keys behind some row */
+    struct loss *losses;
+    size_t n_losses, losses_capacity;
+};
+
+static const char *const trees[] = {WARM_USER_TREE, WARM_SYSTEM_TREE};
+
+static int name_compare(const struct warm_name *a, const struct warm_name *b)
+{
+    const MDB_val left = warm_name_key(a), right = warm_name_key(b);
+    return warm_val_compare(&left, &right);
+}
+
+/* ---- Copying ---- */
+
+static bool row_is_sound(const MDB_val *key, size_t len, MDB_val *bytes, struct warm_item *ret_item)
+{
+    bytes->mv_size = len <= bytes->mv_size ? len : 0;
+    return key->mv_size > 0 && warm_item_decode(key, bytes, ret_item) == 0;
+}
+
+static int loss_begin(void *context, const MDB_val *low, const MDB_val *high)
+{
+    struct rows *rows = context;
+    (void)low, (void)high;
+    if (rows->is_in_loss) {
+        return 0;
+    }
+    if (rows->n_losses == WARM_REINDEX_PLACES_MAX) {
+        return TIERS_CORRUPT;
+    }
+    if (!array_reserve(&rows->losses, &rows->losses_capacity, rows->n_losses + 1)) {
+        return TIERS_NO_MEMORY;
+    }
+    struct loss *loss = &rows->losses[rows->n_losses++];
+    *loss = (struct loss){.after = rows->last};
+    warm_name_set(&loss->before, (enum tiers_space)(rows->space + 1), NULL, 0);
+    rows->is_in_loss = true;
+    return 0;
+}
+
+/* Leaves out a row that a run has replaced. */
+static int row_copy(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+{
+    struct rows *rows = context;
+    struct warm_item item;
+    struct warm_entry entry;
+    struct warm_name name;
+    if (!row_is_sound(key, len, bytes, &item)) {
+        return TIERS_NOT_FOUND;
+    }
+    rows->n_found[rows->space]++;
+    warm_name_set(&name, rows->space, key->mv_data, key->mv_size);
+    int error = warm_reindex_begin(rows->reindex);
+    error = error ? error : warm_find_entry(&rows->reindex->write->view, &name, &entry);
+    if (error != TIERS_NOT_FOUND && error != TIERS_CORRUPT) {
+        return error;
+    }
+    rows->n_copied++;
+    return warm_reindex_put(rows->reindex, (enum warm_tree)rows->space, key, bytes, item.digest);
+}
+
+static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+{
+    struct rows *rows = context;
+    struct warm_name name = {0}; /* Of the base */
+    const int error = row_copy(rows, key, len, bytes);
+    if (error) {
+        const int loss_error = error == TIERS_NOT_FOUND ? loss_begin(rows, NULL, NULL) : 0;
+        return loss_error ? loss_error : error;
+    }
+    warm_name_set(&name, rows->space, key->mv_data, key->mv_size);
+    rows->is_mixed |= name_compare(&name, &rows->last) <= 0;
+    if (rows->is_in_loss) {
+        rows->losses[rows->n_losses - 1].before = name;
+    }
+    rows->is_in_loss = false;
+    rows->last = name;
+    return 0;
+}
+
+static int stray_count(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+{
+    struct warm_item item;
+    *(uint64_t *)context += row_is_sound(key, len, bytes, &item);
+    return TIERS_NOT_FOUND;
+}
+
+/* The leaves below a damaged branch. Nothing tells their tree, or what lies between them. So they count only if they
+ * make one tree whole. */
+static int strays_copy(struct rows *rows)
+{
+    struct warm_remains *remains = rows->reindex->remains;
+    uint64_t missing[2], n = 0;
+    for (size_t i = 0; i < 2; i++) {
+        missing[i] = warm_remains_entries(remains, trees[i]) - rows->n_found[i];
+    }
+    rows->space = missing[TIERS_SPACE_USER] > 0 ? TIERS_SPACE_USER : TIERS_SPACE_SYSTEM;
+    const int error =
+        warm_remains_leaves(remains, &(struct warm_remains_visitor){stray_count, NULL, &n});
+    if (error || missing[!rows->space] > 0 || n != missing[rows->space]) {
+        return error;
+    }
+    rows->n_losses = 0;
+    return warm_remains_leaves(remains, &(struct warm_remains_visitor){row_copy, NULL, rows});
+}
+
+static int rows_copy(struct rows *rows)
+{
+    int error = warm_reindex_begin(rows->reindex);
+    warm_name_set(&rows->last, TIERS_SPACE_USER, NULL, 0);
+    while (error == 0) {
+        MDB_val name = warm_val(rows->last.bytes, rows->last.len), data;
+        if ((error = warm_find_block(&rows->reindex->write->view, true, &name, &data)) == 0) {
+            const MDB_val key = warm_key_plain(&name);
+            warm_name_key_set(&rows->last, &key);
+        }
+    }
+    error = error == TIERS_NOT_FOUND ? 0 : error;
+    for (rows->space = 0; rows->space <= TIERS_SPACE_SYSTEM && error == 0; rows->space++) {
+        if (rows->last.bytes[1] < rows->space) {
+            warm_name_set(&rows->last, rows->space, NULL, 0);
+        }
+        rows->is_in_loss = false;
+        error = warm_remains_walk(rows->reindex->remains, trees[rows->space],
+                                  &(struct warm_remains_visitor){row_walk, loss_begin, rows});
+    }
+    return error == 0 && rows->n_losses > 0 ? strays_copy(rows) : error;
+}
+
+/* ---- Merging ---- */
+
+/* Ends the last block. Long keys that lie within a loss stay behind, where nothing finds them. */
+static int rows_merge(struct rows *rows, struct warm_name hand, const struct warm_name *last)
+{
+    const MDB_val key = last != NULL ? warm_name_key(last) : (MDB_val){0};
+    struct warm_range range = {
+        .end = 1, .bytes = WARM_MERGE_BYTES, .last = last != NULL ? &key : NULL, .hand = &hand};
+    int error = 0;
+    while (error == 0 && !range.is_done && (error = warm_reindex_begin(rows->reindex)) == 0) {
+        error = warm_merge_range(rows->reindex->write, &range);
+    }
+    return error;
+}
+
+int warm_reindex_rows(struct warm_reindex *reindex)
+{
+    struct rows rows = {.reindex = reindex};
+    struct warm_name hand;
+    int error = rows_copy(&rows);
+    error = error == 0 && rows.n_losses > 0 && rows.is_mixed ? TIERS_CORRUPT : error;
+    if (error == 0) {
+        reindex->write->view.runs->totals.rows = rows.n_copied + reindex->n_long_rows;
+    }
+    warm_name_set(&hand, TIERS_SPACE_USER, NULL, 0);
+    for (size_t i = 0; i < rows.n_losses && error == 0; hand = rows.losses[i++].before) {
+        error = rows_merge(&rows, hand, &rows.losses[i].after);
+    }
+    error = error ? error : rows_merge(&rows, hand, NULL);
+    for (size_t i = 0; i < rows.n_losses && error == 0; i++) {
+        reindex->lacks_blocks = true;
+        error = warm_reindex_gap_stop(reindex, &rows.losses[i].after, &rows.losses[i].before);
+    }
+    if (error == 0) {
+        reindex->write->view.runs->totals.rows = 0;
+    }
+    free(rows.losses);
+    return error ? error : warm_reindex_commit(reindex);
+}
