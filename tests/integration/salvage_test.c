@@ -492,6 +492,126 @@ static void a_replayed_delete_across_damage_brings_no_key_back(void **state)
     cluster_stop(cluster);
 }
 
+#define ONCE(cluster, id) NODE(cluster, 0, .headers = {"Idempotency-Key: " id})
+
+static const char forgotten[] = "{'error':{'code':'result_forgotten','outcome':'unknown'}}";
+static const char not_applied[] = "{'error':{'code':'corrupt','outcome':'not applied'}}";
+
+struct retry {
+    const char *request;
+    long status;
+    bool needs_data; /* Its response cannot be built without the damaged keys */
+    char response[256];
+};
+
+static void tries_send(const struct cluster *cluster, struct retry *retries)
+{
+    for (struct retry *retry = retries; retry->request != NULL; retry++) {
+        expect(ONCE(cluster, "first"), "%s", retry->status, "", retry->request);
+        snprintf(retry->response, sizeof(retry->response), "%s", answer.body);
+    }
+}
+
+/* A request with a new id is refused, however often it comes. */
+static void retries_expect(const struct cluster *cluster, const struct retry *retries)
+{
+    const uint64_t revision = cluster_status_number(cluster, 0, "revision");
+    for (const struct retry *retry = retries; retry->request != NULL; retry++) {
+        expect(ONCE(cluster, "new"), "%s", 500, not_applied, retry->request);
+        expect(ONCE(cluster, "new"), "%s", 500, not_applied, retry->request);
+        if (retry->needs_data) {
+            expect(ONCE(cluster, "first"), "%s", 503, forgotten, retry->request);
+        } else {
+            expect(ONCE(cluster, "first"), "%s", retry->status, "", retry->request);
+            assert_string_equal(answer.body, retry->response);
+        }
+    }
+    assert_int_equal(cluster_status_number(cluster, 0, "revision"), revision);
+}
+
+static void a_retry_beside_a_damaged_block_gets_its_first_result(void **state)
+{
+    struct cluster *cluster = cluster_start(1, (const char *const[]){"--flush-interval=1m", NULL});
+    char rollback[64];
+    struct retry retries[] = {
+        {"PUT /key/k100-a\nIf-None-Match: *\n\n{}", .status = 200},
+        {"PUT /key/k100-a\nIf-None-Match: *\n\nsecond", .status = 412},
+        {"PUT /key/k100-b?lease=7\nIf-None-Match: *\n\nx", .status = 200},
+        {"PATCH /key/k100-a {\"a\":1}", .status = 200},
+        {rollback, .status = 200},
+        {"DELETE /key/k100-b\nIf-Match: *", .status = 200},
+        {"DELETE /key?prefix=k100-c", .status = 200},
+        {"POST /txn {\"if\":[{\"key\":\"k100-d\",\"revision\":0}],"
+         "\"then\":[{\"put\":\"k100-d\",\"value\":\"x\"}]}",
+         .status = 200},
+        {"POST /txn {\"if\":[{\"key\":\"k100-d\",\"value\":\"x\"}],"
+         "\"then\":[{\"put\":\"z\",\"value\":\"x\"}]}",
+         .status = 200, .needs_data = true},
+        {"POST /txn {\"then\":[{\"get\":\"k100-d\"},{\"put\":\"z\",\"value\":\"y\"}]}",
+         .status = 200, .needs_data = true},
+        {"POST /lock/k100-e {\"ttl\":\"1h\"}", .status = 200, .needs_data = true},
+        {"POST /lock/k100-f {\"lease\":\"7\",\"wait\":\"1s\"}", .status = 200, .needs_data = true},
+        {"DELETE /lock/k100-f?lease=7", .status = 200},
+        {NULL}};
+    (void)state;
+    expect(NODE(cluster, 0), "POST /lease {'lease':'7','ttl':'1h'}", 200, "");
+    for (int i = 0; i < KEYS; i++) {
+        expect(NODE(cluster, 0), "PUT /key/k%03d %s", 200, "", i, value_of(i));
+    }
+    snprintf(rollback, sizeof(rollback), "PUT /key/k100-c?from=%" PRIu64,
+             revision_put(cluster, "k100-c", "old"));
+    tries_send(cluster, retries);
+    cluster_node_stop(cluster, 0);
+    harm(cluster, value_of(100), VALUE_BYTES, 0, DAMAGE_ZERO);
+    cluster_node_run(cluster, 0);
+    retries_expect(cluster, retries);
+    TIERKV(3, "salvage", cluster, "del", "--prefix", "k100");
+    cluster_stop(cluster);
+}
+
+static void a_retry_beside_a_lost_value_gets_its_first_result(void **state)
+{
+    struct cluster *cluster = cluster_start(1, (const char *const[]){"--flush-interval=1m", NULL});
+    char large[30 * VALUE_BYTES + 1];
+    struct retry retries[] = {
+        {"PATCH /key/large {\"a\":1}", .status = 200},
+        {"POST /txn {\"if\":[{\"key\":\"large\",\"value\":\"x\"}],"
+         "\"else\":[{\"put\":\"z\",\"value\":\"x\"}]}",
+         .status = 200, .needs_data = true},
+        {"POST /txn {\"then\":[{\"get\":\"large\"},{\"put\":\"z\",\"value\":\"y\"}]}",
+         .status = 200, .needs_data = true},
+        {NULL}};
+    (void)state;
+    expect(NODE(cluster, 0), "PUT /key/large {}", 200, "");
+    tries_send(cluster, retries);
+    for (size_t i = 0; i < 30; i++) {
+        memcpy(large + i * VALUE_BYTES, value_of((int)i), VALUE_BYTES + 1);
+    }
+    expect(NODE(cluster, 0), "PUT /key/large %s", 200, "", large);
+    cluster_node_stop(cluster, 0);
+    harm(cluster, value_of(15), 16, 0, DAMAGE_FLIP);
+    cluster_node_run(cluster, 0);
+    retries_expect(cluster, retries);
+    cluster_stop(cluster);
+}
+
+static void a_retry_of_a_doubtful_write_has_an_unknown_outcome(void **state)
+{
+    struct cluster *cluster = unflushed();
+    struct retry retries[] = {
+        {"PUT /key/k100\nIf-Match: *\n\nnew", .status = 200, .needs_data = true},
+        {"DELETE /key?prefix=k10", .status = 200, .needs_data = true},
+        {NULL}};
+    (void)state;
+    tries_send(cluster, retries);
+    crash_with_damage(cluster);
+    retries_expect(cluster, retries);
+    /* No damage is in its way any more. */
+    expect(NODE(cluster, 0), "PUT /key/k100 again", 200, "");
+    expect(ONCE(cluster, "first"), "%s", 503, forgotten, retries[0].request);
+    cluster_stop(cluster);
+}
+
 /* Zeros the first sector of each leaf of LMDB that begins with a block: a row on pages of its own, whose key is no number and no text. */
 static void leaves_harm(const struct cluster *cluster)
 {
@@ -659,6 +779,9 @@ int main(void)
         TEST(a_replay_lowers_no_revision_and_takes_no_write_back),
         TEST(a_replayed_put_frees_no_lock),
         TEST(a_replayed_delete_across_damage_brings_no_key_back),
+        TEST(a_retry_beside_a_damaged_block_gets_its_first_result),
+        TEST(a_retry_beside_a_lost_value_gets_its_first_result),
+        TEST(a_retry_of_a_doubtful_write_has_an_unknown_outcome),
         TEST(a_damaged_leaf_is_mended_at_a_start_and_while_the_node_runs),
         TEST(either_meta_page_may_be_lost),
         TEST(neither_a_quota_nor_a_join_spreads_the_failure),

@@ -110,6 +110,15 @@ void change_answer(h2o_req_t *req, struct loop *loop, uint64_t revision)
     respond_json(req, loop, 200, text, (size_t)(end - text));
 }
 
+bool change_failed(struct runner *runner, bool is_write)
+{
+    if (runner->call.recalled == 0) {
+        return native_call_failed(runner, is_write);
+    }
+    change_answer(request_take(runner->request), runner->loop, runner->call.recalled);
+    return true;
+}
+
 /* ---- Carrying it out ---- */
 
 static void op_complete(const struct write_query *query, struct kv_change *op)
@@ -277,7 +286,7 @@ static void put_continue(struct runner *runner)
         repetition_ask(put);
         return;
     }
-    if (native_call_failed(runner, false)) {
+    if (change_failed(runner, runner->request->id_is_added)) { /* Only a recall has written */
         return;
     }
     if (put->change.query.from != 0 && put->asked != ASKED_PAST) {

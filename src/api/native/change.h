@@ -4,6 +4,8 @@
 
 #include "front/http/write.h"
 
+struct runner;
+
 #define CHANGE_GIVEN_FLAGS 1 /* In write_query.given: the first parameter of a PUT */
 
 /* It points into the request's pool. */
@@ -24,5 +26,7 @@ void change_submit(h2o_req_t *req, struct loop *loop, const struct change *chang
 /* The 200 of a write, and its 412. `present` is the revision of the key; 0: it is absent. */
 void change_answer(h2o_req_t *req, struct loop *loop, uint64_t revision);
 void change_refuse(h2o_req_t *req, struct loop *loop, bool is_lock_lost, uint64_t present);
+/* As native_call_failed(). A retry that damage stops gets the revision of its first try: see kv/recall.h. */
+bool change_failed(struct runner *runner, bool is_write);
 
 #endif

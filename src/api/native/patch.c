@@ -54,7 +54,7 @@ static void patch_done(struct runner *runner)
     struct loop *loop = runner->loop;
 
     key_turn_end(patching->turn);
-    if (native_call_failed(runner, true)) {
+    if (change_failed(runner, true)) {
         return;
     }
     kv_call_answered(&runner->call);

@@ -130,6 +130,8 @@ static void written(struct request *request, const struct replica_operation *ope
     } else if (operation->status == REPLICA_REFUSED) {
         change_refuse(request_take(request), loop, fence != NULL && operation->refused_at == *fence,
                       operation->present);
+    } else if (operation->status == REPLICA_DAMAGED && operation->only_repeats) {
+        value_answer_error(request_take(request), loop, TIERS_CORRUPT);
     } else {
         respond_replica_error(request, operation->status, true);
     }
@@ -138,17 +140,20 @@ static void written(struct request *request, const struct replica_operation *ope
 void short_path_write(h2o_req_t *req, struct loop *loop, struct replica_operation *operation,
                       size_t fence)
 {
-    if (operation != NULL && hidden_keys_are_needed(loop->server->options.tiers, operation->command,
-                                                    operation->command_bytes)) {
-        replica_operation_free(operation);
-        value_answer_error(req, loop, TIERS_CORRUPT);
-        return;
-    }
     struct request *request = request_new(req, loop);
 
     if (request == NULL) {
         replica_operation_free(operation);
         return;
+    }
+    if (operation != NULL && hidden_keys_are_needed(loop->server->options.tiers, operation->command,
+                                                    operation->command_bytes)) {
+        operation->only_repeats = true;
+        if (request->id == NULL) {
+            replica_operation_free(operation);
+            value_answer_error(request_take(request), loop, TIERS_CORRUPT);
+            return;
+        }
     }
     if (fence != SHORT_PATH_NO_FENCE) {
         size_t *own = h2o_mem_alloc_pool(&req->pool, sizeof(*own));

@@ -127,6 +127,9 @@ struct replica_operation {
             /* The command is not proposed. The leader only says whether the quotas would take it, and uses
              * up nothing */
             bool is_dry;
+            /* With a client's id. It is proposed only to fetch the result of an earlier request with that id. If this
+             * node knows of none, it returns as REPLICA_DAMAGED */
+            bool only_repeats;
             bool deletes; /* Only deletes: accepted even if there is no space for other writes */
             /* If another lease holds the lock that the command takes: how long to wait for it, in the
              * order of arrival. Then REPLICA_REFUSED */

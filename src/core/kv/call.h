@@ -76,6 +76,7 @@ struct kv_call {
     bool wants_secret; /* It has failed for an earlier value of a secret key */
     uint64_t oldest;
     uint64_t revision; /* Of the store, for the answer */
+    uint64_t recalled; /* After REPLICA_FORGOTTEN: see recall.h. 0: not known */
     bool is_confirmed; /* This node has applied all that was committed when the reading began */
     /* If a stale read needed no leader: this node's state before it. `index` 0: it was none */
     struct {
@@ -110,6 +111,7 @@ struct kv_call {
     kv_resume *resume;
     kv_resume *confirmed; /* Follows kv_confirm() */
     kv_resume *again;     /* Begins the attempt anew, after a wait for memory. NULL: it cannot */
+    bool has_no_result;   /* Of an earlier request with its id: see recall.h */
     unsigned waits, losses;
     unsigned conflicts; /* Commands in a row that a write of others has overtaken */
     uint64_t contender; /* Of its commands, after a few of these: see struct replica_operation */

@@ -74,6 +74,7 @@ static void pool_disposed(void *pointer)
     if (request->outlasts && request->waits && request->no_timeout && request->vanished == NULL) {
         metrics_add(METRIC_REQUESTS_VANISHED, 1);
         request->req = NULL;
+        request->id = NULL; /* It lies in the pool */
     } else {
         request_end(request);
     }

@@ -231,7 +231,8 @@ int gate_submit(struct request *request, struct replica_operation *operation)
     struct form_job job = {
         .operation = operation, .rules = loop_rules(request->loop), .is_light = true};
 
-    if ((job.rules->kinds & (operation->is_dry ? RULE_FORM | RULE_ROOM : RULE_FORM)) != 0) {
+    if (!operation->only_repeats &&
+        (job.rules->kinds & (operation->is_dry ? RULE_FORM | RULE_ROOM : RULE_FORM)) != 0) {
         loop_view_renew(request->loop);
         job.is_former = request->loop->view.cluster_version < RULES_SETTINGS_CLUSTER_VERSION;
         form_checker_survey(&job);

@@ -9,6 +9,7 @@
 #include "front/loop/runner_private.h"
 
 #include "base/clock.h"
+#include "core/kv/recall.h"
 #include "front/loop/caller.h"
 #include "front/loop/watching_private.h"
 #include "runtime/metrics.h"
@@ -357,6 +358,10 @@ static void replied(struct request *request, const struct replica_operation *ope
 
     runner->call.status = operation->status;
     runner->call.reply = operation;
+    if (operation->status == REPLICA_DAMAGED && operation->type == REPLICA_WRITE &&
+        operation->only_repeats) {
+        runner->call.resume = kv_recall_missed;
+    }
     runner_run(runner);
 }
 
@@ -391,8 +396,11 @@ static void step_next(struct runner *runner)
     if (runner->step == KV_STEP_SUBMIT && call->operation->type == REPLICA_WRITE &&
         hidden_keys_are_needed(call->tiers, call->operation->command,
                                call->operation->command_bytes)) {
-        replica_operation_free(call->operation);
-        runner->step = kv_fail_with(call, KV_TIERS, TIERS_CORRUPT);
+        call->operation->only_repeats = true;
+        if (call->request_id.n == 0) {
+            replica_operation_free(call->operation);
+            runner->step = kv_fail_with(call, KV_TIERS, TIERS_CORRUPT);
+        }
     }
     const bool is_denied = call->error == KV_DENIED || call->error == KV_UNKNOWN_CALLER ||
                            call->error == KV_LEASE_DENIED;
@@ -460,6 +468,9 @@ static bool step_begin(struct runner *runner)
     cold_turn_end(runner);
     scan_end(runner);
     shared_range_leave(runner);
+    if (kv_recall(&runner->call)) {
+        return true;
+    }
     runner->done(runner);
     return false;
 }

@@ -1,6 +1,6 @@
 /* Whether a command has a condition or a range that needs a user key which damage in the index hides (tiers/repair.h).
- * A replay of it would stop the node, so it should not get into the log. Any thread. It waits for the SSD only while the
- * index is damaged. */
+ * A replay could not tell its result, so it should get into the log only to fetch a saved one. Any thread. It waits for
+ * the SSD only while the index is damaged. */
 #ifndef TIERKV_STATE_DAMAGE_HIDDEN_H
 #define TIERKV_STATE_DAMAGE_HIDDEN_H
 

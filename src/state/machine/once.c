@@ -145,7 +145,8 @@ static struct requests *table_of(struct once *once, const struct command_op *req
 bool once_has(struct once *once, const struct command_view *command)
 {
     const struct command_op request = request_of(*command);
-    return requests_find(table_of(once, &request), request.key) != NULL;
+    return requests_find(table_of(once, &request), request.key) != NULL ||
+           (request.flags == 0 && forgotten_has(&once->forgotten, request.key));
 }
 
 int once_check(struct once *once, const struct store *store, uint64_t index,

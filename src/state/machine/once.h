@@ -43,7 +43,7 @@ void once_free(struct once *once);
 int once_check(struct once *once, const struct store *store, uint64_t index,
                const struct command_view *command, struct state_result *ret_result,
                bool *ret_is_new);
-/* Whether a command with an id would get a saved result. */
+/* Whether a command with an id would get a saved result, or has left a fingerprint. */
 bool once_has(struct once *once, const struct command_view *command);
 /* Keeps a copy of the result of a new command. */
 int once_save(struct once *once, uint64_t index, const struct command_view *command,

@@ -220,7 +220,7 @@ const struct state_clock *state_clock(const struct state *state);
 /* The same. */
 const struct state_import *state_import(const struct state *state);
 const struct state_copies *state_copies(const struct state *state);
-/* Raft loop. For a command with an id: whether it repeats one whose result is saved, and so changes nothing. */
+/* Raft loop. For a command with an id: whether it repeats one that is remembered, and so changes nothing. */
 bool state_is_repetition(struct state *state, const struct command_view *command);
 /* How many members the table takes at this cluster version. */
 size_t state_members_max(const struct state *state);

@@ -247,7 +247,7 @@ static int check_and_change(struct store *store, struct ranges *ranges, struct c
     assert(!store->taken); /* The checks have changed nothing */
     if (store->is_doubtful) {
         (void)store_revision_guess(store);
-        ret_result->status = STATE_HIDDEN;
+        ret_result->status = STATE_FORGOTTEN; /* For a retry of its request */
         deletes = false;
     }
     if (deletes) {

@@ -11,6 +11,7 @@
 
 /* In their order. */
 enum write_stage {
+    WRITE_REPETITION,
     WRITE_VERSION,
     WRITE_LEADER,
     WRITE_LOCK,

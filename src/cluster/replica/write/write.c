@@ -3,7 +3,20 @@
 
 #include "cluster/replica/replica_private.h"
 
+#include "state/command/codec.h"
+#include "state/command/request.h"
+
 #include <assert.h>
+
+static int repetition_stage(struct replica *replica, const struct replica_operation *write)
+{
+    const struct command_view command = command_view_of(write->command, write->command_bytes);
+    if (command_has_request(write->command) && state_is_repetition(replica->state, &command)) {
+        return STAGE_PASS;
+    }
+    /* After a start, the earlier request may be in the part of the log that is not yet applied. */
+    return atomic_load(&replica->catch_up.current_ms) != 0 ? REPLICA_DAMAGED : REPLICA_BUSY;
+}
 
 static int version_stage(struct replica *replica, struct replica_operation *write)
 {
@@ -24,6 +37,8 @@ static int stage_run(struct replica *replica, struct replica_operation *write,
                      enum write_stage stage)
 {
     switch (stage) {
+    case WRITE_REPETITION:
+        return write->only_repeats ? repetition_stage(replica, write) : STAGE_PASS;
     case WRITE_VERSION:
         return version_stage(replica, write);
     case WRITE_LEADER:
@@ -75,7 +90,7 @@ static void released_run(struct replica *replica)
 void write_take(struct replica *replica, struct replica_operation *write)
 {
     released_run(replica);
-    stages_run(replica, write, WRITE_VERSION);
+    stages_run(replica, write, WRITE_REPETITION);
 }
 
 /* A new leader takes writes before it has applied the rules. Writes in the log cannot be refused any more, but take room. */
