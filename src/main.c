@@ -21,7 +21,6 @@
 #include "core/checks/checker.h"
 #include "core/monitor/monitor.h"
 #include "core/storage/backups.h"
-#include "core/storage/salvage.h"
 #include "core/storage/storage.h"
 #include "core/watch/feed.h"
 #include "front/server/server.h"
@@ -33,6 +32,7 @@
 #include "node/dns_service.h"
 #include "node/joining.h"
 #include "node/lookout.h"
+#include "node/mending.h"
 #include "node/protection.h"
 #include "node/rejoin.h"
 #include "node/restore.h"
@@ -68,9 +68,6 @@
 #define DAMAGED_DRAIN_MS 200
 #define ASK_PAUSE_MS     1000
 
-/* Beside 0 and -1, from a step of the start: the state is to be rebuilt, and node.damage says why. */
-#define STATE_DAMAGED 1
-
 #define DECAY_S_MAX 10 /* jemalloc's default */
 #define ARENAS      4  /* As in malloc_conf */
 
@@ -97,6 +94,7 @@ struct node {
     uint64_t restored_cluster_id;
     struct access_trace *trace; /* Stays open while the node starts anew; NULL: there is none */
     struct damage_note damage;
+    bool follows_salvage;    /* See replica_options */
     struct rebuild *rebuild; /* NULL: none is under way */
     struct stand_by stand_by;
     uint64_t rebuilds;
@@ -145,18 +143,6 @@ static void on_replica_failed(void *context, const char *reason)
     on_replica_damaged(context, reason);
 }
 
-/* For damage that no rebuild can mend. The text lasts until the next call. */
-static const char *with_advice(const char *reason)
-{
-    static char text[2 * ERROR_TEXT_BYTES];
-    snprintf(
-        text, sizeof(text),
-        "%s. This node cannot get a new state from another member, and leaves its files unchanged. "
-        "If it is the only member, restore a backup, or start it with --salvage=preview",
-        reason);
-    return text;
-}
-
 /* Whether the running node has found its state damaged, and notes that. A sole member serves what it can read, so it
  * gets here only when a part has stopped. */
 static bool is_to_rebuild(void *context)
@@ -166,7 +152,7 @@ static bool is_to_rebuild(void *context)
         return false;
     }
     if (replica_has_wrong_data(node->replica)) {
-        service_fail(node->damage.part, with_advice(node->damage.reason));
+        service_fail(node->damage.part, mending_advice(node->damage.reason));
     }
     damage_note_keep(&node->damage);
     return node->damage.is_kept;
@@ -407,45 +393,7 @@ static bool may_rebuild(struct node *node);
 static int fail_damaged(struct node *node, const char *what, const char *reason)
 {
     on_damaged(node, what, reason);
-    return STATE_DAMAGED;
-}
-
-/* For a node that no member can give a state. 0: the index is new. STATE_DAMAGED: LMDB's pages were sound. */
-static int index_mend(struct node *node)
-{
-    char error_text[ERROR_TEXT_BYTES] = "";
-    const struct datadir *datadir = &node->datadir;
-    if (storage_lacks_index(datadir->warm_path, error_text, sizeof(error_text)) ||
-        strcmp(node->config.salvage, "preview") == 0) {
-        return STATE_DAMAGED;
-    }
-    const int error =
-        salvage_reindex(datadir->warm_path, datadir->cold_path, error_text, sizeof(error_text));
-    if (error != 0 && error != TIERS_NOT_FOUND) {
-        return fail_start("index not mended", error_text);
-    }
-    damage_note_remove(&node->damage);
-    return error == 0 ? 0 : STATE_DAMAGED;
-}
-
-/* A member of a cluster must keep the state of the others. A preview ends the start. */
-static int index_salvage(struct node *node)
-{
-    char error_text[ERROR_TEXT_BYTES] = "";
-    const char *warm_path = node->datadir.warm_path;
-    const bool is_preview = strcmp(node->config.salvage, "preview") == 0;
-    if (strcmp(node->config.salvage, "off") == 0) {
-        return 0;
-    }
-    if (may_rebuild(node)) {
-        log_warning("salvage is ignored: this node heals from other members");
-        return 0;
-    }
-    if (!storage_lacks_index(warm_path, error_text, sizeof(error_text)) &&
-        salvage_run(warm_path, is_preview, error_text, sizeof(error_text)) != 0) {
-        return fail_start("index not salvaged: remove the cause, or restore a backup", error_text);
-    }
-    return is_preview ? fail_start("node not started", "salvage=preview changes nothing") : 0;
+    return START_DAMAGED;
 }
 
 static int tiers_open_by_settings(struct node *node)
@@ -458,22 +406,6 @@ static int tiers_open_by_settings(struct node *node)
                                         .on_damaged = on_damaged,
                                         .context = node};
     char error_text[ERROR_TEXT_BYTES] = "";
-    const bool is_noted = damage_note_open(&node->damage, &node->datadir);
-    if ((is_noted ||
-         storage_lacks_index(place.warm_path, node->damage.reason, sizeof(node->damage.reason))) &&
-        may_rebuild(node)) {
-        return STATE_DAMAGED;
-    }
-    if (node->damage.is_kept) {
-        return STATE_DAMAGED; /* It has stopped this process's engine, and would do so again */
-    }
-    if ((is_noted || strcmp(node->config.salvage, "on") == 0) && !may_rebuild(node) &&
-        index_mend(node) < 0) {
-        return -1;
-    }
-    if (index_salvage(node) != 0) {
-        return -1;
-    }
     const int result =
         storage_open(&node->storage, &node->config, &place, error_text, sizeof(error_text));
     if (result != 0) {
@@ -607,6 +539,7 @@ static struct replica_options replica_options_of(struct node *node)
         .bootstrap = joining_bootstraps(&node->joining),
         .founder = node->joining.founder,
         .force_new_cluster = config->force_new_cluster,
+        .follows_salvage = node->follows_salvage,
         .restored_cluster_id = node->restored_cluster_id,
         .boot_id = boot_id_read(),
         .neighbour_ask = on_neighbour_ask,
@@ -814,24 +747,93 @@ static int joining_open(struct node *node)
     return node->lookout != NULL ? 0 : fail_start("lookout not started", "out of memory");
 }
 
-static int state_open_once(struct node *node)
+static int node_state_open(struct node *node)
 {
     const int result = tiers_open_by_settings(node);
     return result == 0 ? replica_open(node) : result;
 }
 
-static int state_open_mended(struct node *node)
+static int state_open_for_mending(void *context, struct tiers **ret_tiers,
+                                  struct replica **ret_replica)
 {
-    log_error("the state is damaged: this node checks its index",
-              LOG_TEXT("reason", node->damage.reason));
-    feed_free(node->feed);
-    node->feed = NULL;
-    (void)storage_close(&node->storage);
-    const int result = index_mend(node) == 0 ? state_open_once(node) : STATE_DAMAGED;
-    return result == STATE_DAMAGED ? fail_start(node->damage.part, with_advice(node->damage.reason))
-                                   : result;
+    struct node *node = context;
+    const int result = node_state_open(node);
+    *ret_tiers = node->storage.tiers;
+    *ret_replica = node->replica;
+    return result;
 }
 
+/* Before any client is served. */
+static void node_state_close(void *context)
+{
+    struct node *node = context;
+    if (node->replica != NULL) {
+        storage_lead_to(&node->storage, NULL);
+        replica_stop(node->replica);
+    }
+    feed_free(node->feed);
+    (void)storage_close(&node->storage);
+    node->replica = NULL;
+    node->feed = NULL;
+}
+
+static struct mending mending_of(struct node *node)
+{
+    return (struct mending){.config = &node->config,
+                            .datadir = &node->datadir,
+                            .damage = &node->damage,
+                            .state_open = state_open_for_mending,
+                            .state_close = node_state_close,
+                            .context = node};
+}
+
+/* Acts on known damage and on the setting `salvage`. A member of a cluster must keep the state of the others. */
+static int state_prepare(struct node *node)
+{
+    const struct mending mending = mending_of(node);
+    const char *salvage = node->config.salvage;
+    const bool is_noted = damage_note_open(&node->damage, &node->datadir);
+    if ((is_noted || storage_lacks_index(node->datadir.warm_path, node->damage.reason,
+                                         sizeof(node->damage.reason))) &&
+        may_rebuild(node)) {
+        return START_DAMAGED;
+    }
+    if (node->damage.is_kept) {
+        return START_DAMAGED; /* It has stopped this process's engine, and would do so again */
+    }
+    if ((is_noted || strcmp(salvage, "on") == 0) && !may_rebuild(node) &&
+        mending_reindex(&mending) < 0) {
+        return -1;
+    }
+    if (strcmp(salvage, "off") == 0) {
+        return 0;
+    }
+    if (may_rebuild(node)) {
+        log_warning("salvage is ignored: this node heals from other members");
+        return 0;
+    }
+    return mending_salvage(&mending, &node->follows_salvage);
+}
+
+static int state_open_once(struct node *node)
+{
+    const int result = state_prepare(node);
+    return result == 0 ? node_state_open(node) : result;
+}
+
+static int state_open_mended(struct node *node)
+{
+    const struct mending mending = mending_of(node);
+    log_error("the state is damaged: this node checks its index",
+              LOG_TEXT("reason", node->damage.reason));
+    node_state_close(node);
+    const int result = mending_reindex(&mending) == 0 ? state_open_once(node) : START_DAMAGED;
+    return result == START_DAMAGED
+               ? fail_start(node->damage.part, mending_advice(node->damage.reason))
+               : result;
+}
+
+/* 0, -1 or START_STOPPED. */
 static int node_open(struct node *node)
 {
     memory_share(node);
@@ -840,15 +842,18 @@ static int node_open(struct node *node)
         return -1;
     }
     int result = state_open_once(node);
-    if (result == STATE_DAMAGED && may_rebuild(node)) {
+    if (result == START_DAMAGED && may_rebuild(node)) {
         return rebuild_open(node);
     }
-    if (result == STATE_DAMAGED) {
+    if (result == START_DAMAGED) {
         result = state_open_mended(node);
     }
     node->standing = MEMBERSHIP_MEMBER;
-    if (result != 0 || backups_open_for(node) != 0 || monitor_open(node) != 0 ||
-        http_open(node) != 0) {
+    node->follows_salvage = false;
+    if (result != 0) {
+        return result;
+    }
+    if (backups_open_for(node) != 0 || monitor_open(node) != 0 || http_open(node) != 0) {
         return -1;
     }
     if (replica_has_wrong_data(node->replica)) {
@@ -939,11 +944,12 @@ static int node_run(struct node *node, int argc, char **argv)
                                     .apply = tiers_resize_by_settings,
                                     .context = node};
     for (;;) {
-        if (node_open(node) != 0) {
+        const int opened = node_open(node);
+        if (opened < 0) {
             node_close(node, false);
             return -1;
         }
-        bool again = service_run(&service);
+        bool again = opened != START_STOPPED && service_run(&service);
         int result = node_close(node, !again);
         if (!again || result != 0) {
             return result;

@@ -492,6 +492,88 @@ static void a_replayed_delete_across_damage_brings_no_key_back(void **state)
     cluster_stop(cluster);
 }
 
+/* Two conditions on a key that a crash then damages: one fails, and one holds. */
+static void conditions_crash(struct cluster *cluster)
+{
+    expect(NODE(cluster, 0), "GET /key?prefix=k100", 200, "");
+    guarded_put(cluster, "k100", answered_number("keys.0.revision"), "k000", true);
+    expect(NODE(cluster, 0), "PUT /key/plain x", 200, "");
+    guarded_put(cluster, "k100", 0, "never", false);
+    cluster_node_kill(cluster, 0);
+    harm(cluster, value_of(100), VALUE_BYTES, 0, DAMAGE_ZERO);
+}
+
+static void conditions_expect_unknown(const struct cluster *cluster)
+{
+    expect(NODE(cluster, 0), "GET /key/k000", 500, "");
+    expect(NODE(cluster, 0), "GET /key/never", 500, "");
+    expect(NODE(cluster, 0), "GET /key/k100", 404, "");
+    expect(NODE(cluster, 0), "GET /key/plain?raw", 200, "=x");
+}
+
+static uint64_t index_hash(const struct cluster *cluster)
+{
+    glob_t files = damage_files(damage_node_of(cluster, 0), DAMAGE_WARM);
+    uint64_t hash = 0;
+    size_t size;
+    char *image = whole_file_read(files.gl_pathv[files.gl_pathc - 1], &size);
+    for (size_t i = 0; i < size; i++) {
+        hash = hash * 31 + (unsigned char)image[i];
+    }
+    free(image);
+    globfree(&files);
+    return hash;
+}
+
+static void a_salvage_after_a_crash_turns_no_condition(void **state)
+{
+    struct cluster *cluster = unflushed();
+    (void)state;
+    conditions_crash(cluster);
+    const uint64_t hash = index_hash(cluster);
+    salvage_set(cluster, "preview");
+    start_fails(cluster, "keys in a range are lost");
+    assert_int_equal(index_hash(cluster), hash);
+    salvage_set(cluster, "on");
+    cluster_node_run(cluster, 0);
+    conditions_expect_unknown(cluster);
+    expect(NODE(cluster, 0), "GET /status", 200, "{'damage':{'index':false}}");
+    cluster_stop(cluster);
+}
+
+static void a_signal_stops_the_replay_before_a_salvage(void **state)
+{
+    struct cluster *cluster = unflushed();
+    (void)state;
+    conditions_crash(cluster);
+    salvage_set(cluster, "on");
+    cluster_node_start(cluster, 0);
+    cluster_wait_logged(cluster, 0, "applies its log before the salvage", 1);
+    cluster_node_stop(cluster, 0);
+    cluster_node_run(cluster, 0);
+    conditions_expect_unknown(cluster);
+    cluster_stop(cluster);
+}
+
+static void a_replay_after_a_salvage_doubts_lost_keys(void **state)
+{
+    struct cluster *cluster = unflushed();
+    (void)state;
+    expect(NODE(cluster, 0), "PUT /rules/few {'prefix':'of-the-rule/','keys':1}", 200, "");
+    expect(NODE(cluster, 0), "PUT /key/last x", 200, "");
+    cluster_node_stop(cluster, 0);
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0, .headers = {"If-Match: *"}), "PUT /key/k001 kept", 200, "");
+    conditions_crash(cluster);
+    harm(cluster, "of-the-rule/", 12, 0, DAMAGE_FLIP); /* The node cannot start without it */
+    salvage_set(cluster, "on");
+    cluster_node_run(cluster, 0);
+    conditions_expect_unknown(cluster);
+    expect(NODE(cluster, 0), "GET /key/k001?raw", 200, "=kept");
+    assert_int_equal(cluster_logged(cluster, 0, "log not applied before the salvage"), 1);
+    cluster_stop(cluster);
+}
+
 #define ONCE(cluster, id) NODE(cluster, 0, .headers = {"Idempotency-Key: " id})
 
 static const char forgotten[] = "{'error':{'code':'result_forgotten','outcome':'unknown'}}";
@@ -779,6 +861,9 @@ int main(void)
         TEST(a_replay_lowers_no_revision_and_takes_no_write_back),
         TEST(a_replayed_put_frees_no_lock),
         TEST(a_replayed_delete_across_damage_brings_no_key_back),
+        TEST(a_salvage_after_a_crash_turns_no_condition),
+        TEST(a_signal_stops_the_replay_before_a_salvage),
+        TEST(a_replay_after_a_salvage_doubts_lost_keys),
         TEST(a_retry_beside_a_damaged_block_gets_its_first_result),
         TEST(a_retry_beside_a_lost_value_gets_its_first_result),
         TEST(a_retry_of_a_doubtful_write_has_an_unknown_outcome),

@@ -46,6 +46,8 @@ struct replica_options {
      * The replica does this once, and again only after a start without this option. It refuses
      * while another member runs. */
     bool force_new_cluster;
+    /* A salvage has lost keys, and the log may have writes from before it: see state_salvage_follow */
+    bool follows_salvage;
     /* The state comes from a backup of the cluster with this id. If it still has that id, this node
      * founds a new cluster with it. 0: it comes from none */
     uint64_t restored_cluster_id;

@@ -378,6 +378,9 @@ static int files_open(struct replica *replica, char *error_text, size_t error_te
         snprintf(error_text, error_text_size, "the state cannot be read: %s", tiers_strerror(rv));
         return -1;
     }
+    if (options->follows_salvage) {
+        state_salvage_follow(replica->state);
+    }
     return 0;
 }
 

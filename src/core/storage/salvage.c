@@ -102,7 +102,10 @@ int salvage_run(const char *warm_path, bool is_preview, char *error_text, size_t
         losses_log(&losses,
                    is_preview ? "the index can be salvaged with these losses" : "index salvaged");
     }
-    return error == 0 || error == TIERS_NOT_FOUND ? 0 : -1;
+    if (error != 0 && error != TIERS_NOT_FOUND) {
+        return -1;
+    }
+    return losses.keys + losses.ranges > 0 ? SALVAGE_KEYS_LOST : 0;
 }
 
 int salvage_checkpoint(struct tiers_checkpoint *checkpoint, struct salvage_losses *losses)

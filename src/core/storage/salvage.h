@@ -4,6 +4,8 @@
 
 #include "tiers/salvage.h"
 
+#define SALVAGE_KEYS_LOST 1
+
 struct tiers_checkpoint;
 
 struct salvage_losses {
@@ -16,7 +18,8 @@ bool salvage_pages_restore(const char *warm_path);
 /* Mends LMDB's pages, before the engine opens. Returns the codes of tiers_reindex (tiers/reindex.h). */
 int salvage_reindex(const char *warm_path, const char *cold_path, char *error_text,
                     size_t error_text_size);
-/* The setting `salvage`, before the engine opens. 0, also if nothing is damaged; or -1 with error_text. A preview changes nothing. */
+/* The setting `salvage`, before the engine opens. SALVAGE_KEYS_LOST; 0 if no key is lost, also if nothing is damaged; or -1
+ * with error_text. A preview changes nothing. */
 int salvage_run(const char *warm_path, bool is_preview, char *error_text, size_t error_text_size);
 /* `losses` must outlast the checkpoint. 0, also if nothing is damaged; or a TIERS_ code. */
 int salvage_checkpoint(struct tiers_checkpoint *checkpoint, struct salvage_losses *losses);

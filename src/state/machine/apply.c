@@ -820,6 +820,12 @@ void state_replay_set(struct state *state, bool replays)
     state->store.replays = replays;
 }
 
+void state_salvage_follow(struct state *state)
+{
+    state->store.doubts.follows_salvage = true;
+    state->store.doubts.salvage_revision = state->store.revision;
+}
+
 void state_effects_release(struct state *state)
 {
     assert(!state->is_applying);

@@ -18,6 +18,8 @@ struct doubts {
      * command of the replay */
     uint64_t *anew;
     size_t n_anew, anew_capacity;
+    bool follows_salvage;      /* See state_salvage_follow */
+    uint64_t salvage_revision; /* The salvage has given it to the keys whose metadata is lost */
 };
 
 /* Leaves it as it began. */

@@ -174,6 +174,8 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
  * A sole member goes on beside damage in its index: it puts and deletes the keys that this hides, and refuses conditions on
  * them. In a replay such a refusal could take back an acknowledged write, so it goes by doubts.h. */
 void state_replay_set(struct state *state, bool replays);
+/* Before a replay on a state from which a salvage has just dropped keys. It then doubts each key that is absent or new. */
+void state_salvage_follow(struct state *state);
 /* Raft loop, but not while an entry is applied. These keep applying from waiting for the SSD: see preload.h.
  * They change no result.
  *

@@ -263,6 +263,7 @@ int store_delete(struct store *store, const void *key, size_t key_len, bool *ret
     struct store_key old = {0};
     int error = store_look(store, key, key_len, &old);
     *ret_existed = old.exists;
+    old.is_hidden |= !old.exists && store_may_have_lost(store, 0);
     if (error != 0 || (!old.exists && !old.is_hidden)) {
         return error;
     }

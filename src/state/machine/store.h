@@ -91,6 +91,13 @@ static inline bool store_endures(const struct store *store, int error)
     return error == TIERS_CORRUPT && store->is_alone;
 }
 
+/* Whether a salvage may have dropped the key that a replayed command met the first time. An absent key has revision 0. */
+static inline bool store_may_have_lost(const struct store *store, uint64_t create_revision)
+{
+    return store->doubts.follows_salvage && store->replays && store->is_alone &&
+           (create_revision == 0 || create_revision >= store->doubts.salvage_revision);
+}
+
 /* A key with the claims that hold: a lease that is over holds no lock. */
 struct store_key {
     bool exists;

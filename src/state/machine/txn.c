@@ -90,7 +90,9 @@ static int check_key(struct store *store, const struct command_op *op, struct st
     struct store_key key;
     int error = store_look(store, op->key, op->key_len, &key);
     bool holds = true;
-    if (store->replays && error == 0 && (key.is_hidden || is_doubtful(store, op, &key))) {
+    if (store->replays && error == 0 &&
+        (key.is_hidden || store_may_have_lost(store, key.meta.create_revision) ||
+         is_doubtful(store, op, &key))) {
         store->is_doubtful = true;
         return op->type == COMMAND_OP_LOCK ? check_lease(store, op->lease, &result->status) : 0;
     }
