@@ -32,6 +32,7 @@
 #include "node/dns_service.h"
 #include "node/joining.h"
 #include "node/lookout.h"
+#include "node/memory.h"
 #include "node/mending.h"
 #include "node/protection.h"
 #include "node/rejoin.h"
@@ -41,21 +42,18 @@
 #include "runtime/crash.h"
 #include "runtime/listeners.h"
 #include "runtime/log.h"
-#include "runtime/memory_budget.h"
 #include "runtime/service.h"
 #include "runtime/settings/config.h"
 #include "runtime/signals.h"
 #include "tiers/repair.h"
 #include "tiers/tiers.h"
 
-#include <dlfcn.h>
 #include <errno.h>
 #include <sched.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 
 #define EXIT_USAGE 2
 
@@ -67,22 +65,6 @@
 #define ERROR_TEXT_BYTES 512
 #define DAMAGED_DRAIN_MS 200
 #define ASK_PAUSE_MS     1000
-
-#define DECAY_S_MAX 10 /* jemalloc's default */
-#define ARENAS      4  /* As in malloc_conf */
-
-/* Read by jemalloc before main.
- *
- * - The budget of the hot tier is a promise about resident memory. So a thread of jemalloc's own gives
- *   freed pages back: see allocator_fit.
- * - Few arenas: records are allocated on one thread and freed on another, and each arena keeps pages.
- * - libh2o takes 4 KiB for each request. A thread would cache only 20 of those, and hundreds of
- *   requests are under way.
- * - Huge pages, where the kernel leaves that to programs: a look-up in a large hot tier misses fewer
- *   translations. */
-extern const char *malloc_conf;
-const char *malloc_conf = "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,narenas:4,"
-                          "tcache_nslots_small_min:512,tcache_nslots_small_max:512,thp:always";
 
 struct node {
     struct config config;
@@ -300,11 +282,6 @@ static int figures_read(struct node *node)
     return 0;
 }
 
-static struct memory_part memory_part(uint64_t setting)
-{
-    return (struct memory_part){.bytes = setting, .fixed = setting != 0};
-}
-
 static unsigned cores(void)
 {
     cpu_set_t set;
@@ -317,63 +294,6 @@ static unsigned cores(void)
 static unsigned http_loops(const struct node *node)
 {
     return node->config.http_loops != 0 ? (unsigned)node->config.http_loops : cores();
-}
-
-/* The reserve must hold freed pages until they go back, and the unused parts of huge pages. A page that is used
- * again before that costs no fault. So pages stay a second for each GiB, but no longer than one beside a hot tier of a set size. */
-static void allocator_fit(uint64_t memory_bytes, bool hot_is_fixed)
-{
-    int (*control)(const char *, void *, size_t *, void *, size_t);
-    const uint64_t gib = memory_bytes >> 30, seconds_max = hot_is_fixed ? 1 : DECAY_S_MAX;
-    ssize_t decay_ms = 1000 * (ssize_t)(gib < seconds_max ? gib : seconds_max);
-
-    if (gib == 0) {
-        (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
-    }
-    *(void **)&control = dlsym(RTLD_DEFAULT, "mallctl");
-    if (control == NULL) {
-        return; /* Built without jemalloc */
-    }
-    (void)control("arenas.dirty_decay_ms", NULL, NULL, &decay_ms, sizeof(decay_ms));
-    for (int i = 0; i < ARENAS; i++) { /* It fails for an arena that is not made yet */
-        char name[48];
-        snprintf(name, sizeof(name), "arena.%d.dirty_decay_ms", i);
-        (void)control(name, NULL, NULL, &decay_ms, sizeof(decay_ms));
-    }
-}
-
-/* Of the whole process. */
-static uint64_t memory_bytes_of(const struct config *config)
-{
-    uint64_t container_bytes, machine_bytes;
-    if (config->memory_bytes != 0) {
-        return config->memory_bytes;
-    }
-    tiers_memory_limits(&container_bytes, &machine_bytes);
-    return memory_budget_default(container_bytes, machine_bytes, config->hot_bytes != 0);
-}
-
-/* Settings that are left to `auto` share what memory there is. */
-static void memory_share(struct node *node)
-{
-    const struct config *config = &node->config;
-    const uint64_t bytes = memory_bytes_of(config);
-    node->memory = (struct memory_budget){.hot = memory_part(config->hot_bytes),
-                                          .buffers = memory_part(config->buffers_bytes_max),
-                                          .operations = memory_part(config->operations_bytes_max),
-                                          .log_cache = memory_part(config->log_cache_bytes)};
-    const uint64_t needed =
-        memory_budget_share(bytes, config_write_bytes_max(config), http_loops(node), &node->memory);
-    allocator_fit(bytes, node->memory.hot.fixed);
-    log_info("memory", LOG_U64("memory_bytes", bytes), LOG_U64("hot_bytes", node->memory.hot.bytes),
-             LOG_U64("buffers_bytes_max", node->memory.buffers.bytes),
-             LOG_U64("operations_bytes_max", node->memory.operations.bytes),
-             LOG_U64("log_cache_bytes", node->memory.log_cache.bytes));
-    if (needed > bytes) {
-        log_warning("the settings may need more memory than there is: lower hot_bytes, or raise "
-                    "memory_bytes or the container's limit",
-                    LOG_U64("needed_bytes", needed), LOG_U64("memory_bytes", bytes));
-    }
 }
 
 /* Unflushed writes at which applying pauses. A large hot tier must not make the way back after a
@@ -426,37 +346,27 @@ static int tiers_open_by_settings(struct node *node)
     return 0;
 }
 
-/* After a reload. Only the hot tier changes its share of the memory. It may always shrink, even if
- * the node was started with too much. */
+/* After a reload. */
 static int tiers_resize_by_settings(void *context, char *error_text, size_t error_text_size)
 {
     struct node *node = context;
     const struct config *config = &node->config;
     const struct memory_budget before = node->memory;
-    struct memory_budget *memory = &node->memory;
-    const uint64_t bytes = memory_bytes_of(config);
 
     if (node->rebuild != NULL) {
         return 0; /* The next start shares the memory anew */
     }
-    memory->hot = memory_part(config->hot_bytes);
-    memory->buffers.fixed = memory->operations.fixed = memory->log_cache.fixed = true;
-    const uint64_t needed =
-        memory_budget_share(bytes, config_write_bytes_max(config), http_loops(node), memory);
-    const struct storage_place place = {.hot_bytes = memory->hot.bytes,
-                                        .dirty_bytes_max = dirty_bytes_max(node)};
-    if (needed > bytes && memory->hot.fixed && memory->hot.bytes > before.hot.bytes) {
-        snprintf(
-            error_text, error_text_size,
-            "hot_bytes does not fit: the node would need %llu MiB of memory, and has %llu MiB. "
-            "Lower hot_bytes, or restart with more memory_bytes",
-            (unsigned long long)(needed >> 20) + 1, (unsigned long long)(bytes >> 20));
-    } else if (storage_resize(&node->storage, config, &place, error_text, error_text_size) == 0) {
-        allocator_fit(bytes, memory->hot.fixed);
-        return 0;
+    if (memory_reshare(config, http_loops(node), &node->memory, error_text, error_text_size) != 0) {
+        return -1;
     }
-    *memory = before;
-    return -1;
+    const struct storage_place place = {.hot_bytes = node->memory.hot.bytes,
+                                        .dirty_bytes_max = dirty_bytes_max(node)};
+    if (storage_resize(&node->storage, config, &place, error_text, error_text_size) != 0) {
+        node->memory = before;
+        return -1;
+    }
+    memory_allocator_fit(config);
+    return 0;
 }
 
 static int ports_open(struct node *node)
@@ -836,7 +746,7 @@ static int state_open_mended(struct node *node)
 /* 0, -1 or START_STOPPED. */
 static int node_open(struct node *node)
 {
-    memory_share(node);
+    memory_share(&node->config, http_loops(node), &node->memory);
     if (figures_read(node) != 0 || descriptors_open(node) != 0 || directory_open(node) != 0 ||
         ports_open(node) != 0 || trace_open(node) != 0) {
         return -1;

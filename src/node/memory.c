@@ -1,0 +1,109 @@
+/* See memory.h. */
+#include "node/memory.h"
+
+#include "runtime/log.h"
+#include "tiers/tiers.h"
+
+#include <dlfcn.h>
+#include <stdio.h>
+#include <sys/prctl.h>
+#include <sys/types.h>
+
+#define DECAY_S_MAX 10 /* jemalloc's default */
+#define ARENAS      4  /* As in malloc_conf */
+
+/* Read by jemalloc before main.
+ *
+ * - The budget of the hot tier is a promise about resident memory. So a thread of jemalloc's own gives
+ *   freed pages back: see memory_allocator_fit.
+ * - Few arenas: records are allocated on one thread and freed on another, and each arena keeps pages.
+ * - libh2o takes 4 KiB for each request. A thread would cache only 20 of those, and hundreds of
+ *   requests are under way.
+ * - Huge pages, where the kernel leaves that to programs: a look-up in a large hot tier misses fewer
+ *   translations. */
+extern const char *malloc_conf;
+const char *malloc_conf = "background_thread:true,dirty_decay_ms:1000,muzzy_decay_ms:0,narenas:4,"
+                          "tcache_nslots_small_min:512,tcache_nslots_small_max:512,thp:always";
+
+static struct memory_part memory_part(uint64_t setting)
+{
+    return (struct memory_part){.bytes = setting, .fixed = setting != 0};
+}
+
+/* Of the whole process. */
+static uint64_t memory_bytes_of(const struct config *config)
+{
+    uint64_t container_bytes, machine_bytes;
+    if (config->memory_bytes != 0) {
+        return config->memory_bytes;
+    }
+    tiers_memory_limits(&container_bytes, &machine_bytes);
+    return memory_budget_default(container_bytes, machine_bytes, config->hot_bytes != 0);
+}
+
+/* The reserve must hold freed pages until they go back, and the unused parts of huge pages. A page that is used
+ * again before that costs no fault. So pages stay a second for each GiB, but no longer than one beside a hot tier of a set size. */
+void memory_allocator_fit(const struct config *config)
+{
+    int (*control)(const char *, void *, size_t *, void *, size_t);
+    const uint64_t gib = memory_bytes_of(config) >> 30;
+    const uint64_t seconds_max = config->hot_bytes != 0 ? 1 : DECAY_S_MAX;
+    ssize_t decay_ms = 1000 * (ssize_t)(gib < seconds_max ? gib : seconds_max);
+
+    if (gib == 0) {
+        (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
+    }
+    *(void **)&control = dlsym(RTLD_DEFAULT, "mallctl");
+    if (control == NULL) {
+        return; /* Built without jemalloc */
+    }
+    (void)control("arenas.dirty_decay_ms", NULL, NULL, &decay_ms, sizeof(decay_ms));
+    for (int i = 0; i < ARENAS; i++) { /* It fails for an arena that is not made yet */
+        char name[48];
+        snprintf(name, sizeof(name), "arena.%d.dirty_decay_ms", i);
+        (void)control(name, NULL, NULL, &decay_ms, sizeof(decay_ms));
+    }
+}
+
+void memory_share(const struct config *config, unsigned loops, struct memory_budget *ret_budget)
+{
+    const uint64_t bytes = memory_bytes_of(config);
+    *ret_budget = (struct memory_budget){.hot = memory_part(config->hot_bytes),
+                                         .buffers = memory_part(config->buffers_bytes_max),
+                                         .operations = memory_part(config->operations_bytes_max),
+                                         .log_cache = memory_part(config->log_cache_bytes)};
+    const uint64_t needed =
+        memory_budget_share(bytes, config_write_bytes_max(config), loops, ret_budget);
+    memory_allocator_fit(config);
+    log_info("memory", LOG_U64("memory_bytes", bytes), LOG_U64("hot_bytes", ret_budget->hot.bytes),
+             LOG_U64("buffers_bytes_max", ret_budget->buffers.bytes),
+             LOG_U64("operations_bytes_max", ret_budget->operations.bytes),
+             LOG_U64("log_cache_bytes", ret_budget->log_cache.bytes));
+    if (needed > bytes) {
+        log_warning("the settings may need more memory than there is: lower hot_bytes, or raise "
+                    "memory_bytes or the container's limit",
+                    LOG_U64("needed_bytes", needed), LOG_U64("memory_bytes", bytes));
+    }
+}
+
+int memory_reshare(const struct config *config, unsigned loops, struct memory_budget *budget,
+                   char *error_text, size_t error_text_size)
+{
+    struct memory_budget next = *budget;
+    const uint64_t bytes = memory_bytes_of(config);
+
+    next.hot = memory_part(config->hot_bytes);
+    next.buffers.fixed = next.operations.fixed = next.log_cache.fixed = true;
+    const uint64_t needed =
+        memory_budget_share(bytes, config_write_bytes_max(config), loops, &next);
+    if (needed > bytes && next.hot.fixed && next.hot.bytes > budget->hot.bytes) {
+        snprintf(
+            error_text, error_text_size,
+            "hot_bytes does not fit: the node would need %llu MiB of memory, and has %llu MiB. "
+            "Lower hot_bytes, or restart with more memory_bytes",
+            (unsigned long long)(needed >> 20) + 1, (unsigned long long)(bytes >> 20));
+        return -1;
+    }
+    *budget = next;
+    return 0;
+}
