@@ -664,6 +664,7 @@ static void a_retry_beside_a_lost_value_gets_its_first_result(void **state)
          .status = 200, .needs_data = true},
         {NULL}};
     (void)state;
+    expect(ONCE(cluster, "refused"), "PATCH /key/large {}", 404, "");
     expect(NODE(cluster, 0), "PUT /key/large {}", 200, "");
     tries_send(cluster, retries);
     for (size_t i = 0; i < 30; i++) {
@@ -674,6 +675,7 @@ static void a_retry_beside_a_lost_value_gets_its_first_result(void **state)
     harm(cluster, value_of(15), 16, 0, DAMAGE_FLIP);
     cluster_node_run(cluster, 0);
     retries_expect(cluster, retries);
+    expect(ONCE(cluster, "refused"), "PATCH /key/large {}", 500, not_applied);
     cluster_stop(cluster);
 }
 
