@@ -26,10 +26,10 @@ struct tiers_reindexed {
     bool is_whole; /* No key is hidden */
 };
 
-/* The engine must be closed. An index that keeps twins has a *spare*: a small file with copies of the pages that all keys
+/* The engine must be closed. An index that keeps twins has a small file with copies of the pages that all keys
  * depend on. This writes those back that differ, and counts them. It is quick, so call it before each opening, and before
- * tiers_reindex. Without a spare of the last transaction it does nothing. */
-int tiers_spare_restore(const char *warm_dir, size_t *ret_n_pages);
+ * tiers_reindex. Without such a file of the last transaction it does nothing. */
+int tiers_vital_restore(const char *warm_dir, size_t *ret_n_pages);
 
 /* The engine must be closed. Reads the whole index. TIERS_NOT_FOUND: LMDB's pages are sound. After any other error the
  * index is unchanged, and error_text says why. TIERS_CORRUPT: too much is damaged. */

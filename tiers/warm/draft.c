@@ -2,7 +2,7 @@
 #include "warm/draft.h"
 
 #include "base/file.h"
-#include "warm/spare.h"
+#include "warm/vital.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -43,7 +43,7 @@ int warm_draft_end(struct warm_draft *draft, int error, bool keeps_old)
     /* The first such file has the most. */
     if (error == 0 &&
         ((keeps_old && linkat(draft->fd, "data.mdb", draft->fd, OLD, 0) != 0 && errno != EEXIST) ||
-         (file_unlink(draft->fd, WARM_SPARE_FILE) != 0 && errno != ENOENT) ||
+         (file_unlink(draft->fd, WARM_VITAL_FILE) != 0 && errno != ENOENT) ||
          file_rename(draft->fd, FOLDER "/data.mdb", "data.mdb") != 0 ||
          file_sync(draft->fd) != 0)) {
         error = warm_error(errno);

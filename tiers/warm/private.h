@@ -61,7 +61,7 @@ struct warm {
     struct warm_dictionaries dictionaries;
     /* These belong to the writer. */
     bool dictionaries_due; /* The next commit must write their row */
-    bool has_spare;        /* See warm/spare.h */
+    bool has_vital;        /* See warm/vital.h */
     struct warm_encoder encoder;
     struct warm_census census;
     /* By the hash of a key: the low bits of the last transaction that has changed it, flushes aside. See put.c */

@@ -16,8 +16,8 @@
 #include "warm/pages.h"
 #include "warm/private.h"
 #include "warm/slack.h"
-#include "warm/spare.h"
 #include "warm/twins.h"
+#include "warm/vital.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -752,7 +752,7 @@ static int scrub_pass_end(struct warm_scrub *scrub)
     scrub->tree = 0;
     scrub->passed.len = 0;
     scrub->sum = 0;
-    warm_spare_save(scrub->warm, true);
+    warm_vital_save(scrub->warm, true);
     if (scrub->wipes || scrub->has_endured || sum == scrub->warm->runs->totals.sum) {
         return TIERS_NOT_FOUND;
     }

@@ -19,7 +19,7 @@
 #include "warm/merge.h"
 #include "warm/private.h"
 #include "warm/scrub.h"
-#include "warm/spare.h"
+#include "warm/vital.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -649,7 +649,7 @@ static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_
     }
     warm_name_set(&warm->major_hand, TIERS_SPACE_USER, NULL, 0);
     warm->lock_fd = -1;
-    warm->has_spare = warm_spare_exists(directory);
+    warm->has_vital = warm_vital_exists(directory);
     warm->direct_fd = WARM_NOT_OPENED;
     pthread_mutex_init(&warm->mutex, NULL);
     int error = warm_directory_lock(directory, &warm->lock_fd, error_text, error_text_size);

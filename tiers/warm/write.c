@@ -11,8 +11,8 @@
 #include "warm/filter_file.h"
 #include "warm/merge.h"
 #include "warm/scrub.h"
-#include "warm/spare.h"
 #include "warm/spill.h"
+#include "warm/vital.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -239,7 +239,7 @@ int warm_write_commit(struct warm_write *write)
         atomic_fetch_add(&warm->commits, 1);
         warm_written_count(write, used_bytes);
         warm_filter_files_save(warm, write->view.runs);
-        warm_spare_save(warm, false);
+        warm_vital_save(warm, false);
         if (warm->scrub != NULL) {
             warm_scrub_adjust(warm->scrub, write->passed_sum);
         }

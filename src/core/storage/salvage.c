@@ -65,12 +65,13 @@ static void losses_log(const struct salvage_losses *losses, const char *message)
 bool salvage_pages_restore(const char *warm_path)
 {
     size_t n = 0;
-    const int error = tiers_spare_restore(warm_path, &n);
+    const int error = tiers_vital_restore(warm_path, &n);
     if (error != 0 && error != TIERS_LOCKED) {
-        log_warning("the index is not compared with its spare",
+        log_warning("vital pages of the index not checked",
                     LOG_TEXT("reason", tiers_strerror(error)));
     } else if (n > 0) {
-        log_warning("damaged pages of the index are restored from its spare", LOG_U64("pages", n));
+        log_warning("damaged pages of the index are restored from their copies",
+                    LOG_U64("pages", n));
     }
     return n > 0;
 }

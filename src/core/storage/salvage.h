@@ -13,7 +13,7 @@ struct salvage_losses {
     struct tiers_salvage_options options;
 };
 
-/* Before the engine opens: see tiers_spare_restore. Returns whether it has restored a page. */
+/* Before the engine opens: see tiers_vital_restore. Returns whether it has restored a page. */
 bool salvage_pages_restore(const char *warm_path);
 /* Mends LMDB's pages, before the engine opens. Returns the codes of tiers_reindex (tiers/reindex.h). */
 int salvage_reindex(const char *warm_path, const char *cold_path, char *error_text,

@@ -11,8 +11,8 @@
 #include "tiers/warm/layout.h"
 #include "tiers/warm/merge.h"
 #include "tiers/warm/private.h"
-#include "tiers/warm/spare.h"
 #include "tiers/warm/twins.h"
+#include "tiers/warm/vital.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -404,19 +404,19 @@ static void many_zeroed_pages_bring_no_wrong_answer(void **state)
     }
 }
 
-/* ---- With the spare ---- */
+/* ---- With copies of the vital pages ---- */
 
-static const char *spare_path(const struct fixture *f)
+static const char *vital_path(const struct fixture *f)
 {
     static char path[sizeof(story.path)];
-    snprintf(path, sizeof(path), "%s/" WARM_SPARE_FILE, f->folder);
+    snprintf(path, sizeof(path), "%s/" WARM_VITAL_FILE, f->folder);
     return path;
 }
 
 static size_t pages_restore(const struct fixture *f)
 {
     size_t n = 0;
-    assert_int_equal(tiers_spare_restore(f->folder, &n), 0);
+    assert_int_equal(tiers_vital_restore(f->folder, &n), 0);
     return n;
 }
 
@@ -427,10 +427,10 @@ static void no_zeroed_stretch_takes_more_than_user_keys(void **state)
     size_t size;
     store_make(f, true);
     assert_int_equal(pages_restore(f), 0);
-    char *spare = whole_file_read(spare_path(f), &size);
+    char *copies = whole_file_read(vital_path(f), &size);
     for (size_t at = 0; at < story.size; at += (1 + random_below(&story.random, 8)) * PAGE_BYTES) {
         const size_t n = (2 + random_below(&story.random, 31)) * PAGE_BYTES;
-        file_put(spare_path(f), spare, size, size);
+        file_put(vital_path(f), copies, size, size);
         damage_put(at, n);
         (void)pages_restore(f);
         const int error = reindex(f, &result);
@@ -440,27 +440,27 @@ static void no_zeroed_stretch_takes_more_than_user_keys(void **state)
         (void)keys_expect(f);
         assert_int_equal(story.n_failed[TIERS_SPACE_SYSTEM], 0);
     }
-    free(spare);
+    free(copies);
 }
 
-static void a_spare_of_an_earlier_commit_changes_nothing(void **state)
+static void copies_of_an_earlier_commit_change_nothing(void **state)
 {
     struct fixture *f = *state;
     size_t size;
     store_make(f, true);
-    char *spare = whole_file_read(spare_path(f), &size);
+    char *copies = whole_file_read(vital_path(f), &size);
     for (int commits = 1; commits <= 3; commits++) {
         reopen(f);
         run_write(f, 10, 1);
         warm_close(f->warm);
         f->warm = NULL;
-        file_put(spare_path(f), spare, size, size);
+        file_put(vital_path(f), copies, size, size);
         assert_int_equal(pages_restore(f), 0);
     }
-    free(spare);
+    free(copies);
 }
 
-static void later_commits_do_not_copy_damage_into_the_spare(void **state)
+static void later_commits_copy_no_damage(void **state)
 {
     struct fixture *f = *state;
     struct warm_write *write = NULL;
@@ -489,36 +489,36 @@ static void later_commits_do_not_copy_damage_into_the_spare(void **state)
     assert_int_equal(story.n_failed[TIERS_SPACE_SYSTEM], 0);
 }
 
-static void a_check_writes_a_damaged_spare_again(void **state)
+static void a_check_writes_damaged_copies_again(void **state)
 {
     struct fixture *f = *state;
     size_t size;
     store_make(f, true);
-    char *spare = whole_file_read(spare_path(f), &size);
+    char *copies = whole_file_read(vital_path(f), &size);
     damage_put(0, story.size);
     const size_t n_pages = pages_restore(f);
-    memset(spare + size / 2, 0xff, size - size / 2);
-    file_put(spare_path(f), spare, size, size);
-    free(spare);
+    memset(copies + size / 2, 0xff, size - size / 2);
+    file_put(vital_path(f), copies, size, size);
+    free(copies);
     file_put(story.path, story.image, story.size, story.size);
     reopen(f);
     warm_wide_begin(f->warm);
     warm_overwrite_allow(f->warm, true);
-    warm_spare_save(f->warm, true);
+    warm_vital_save(f->warm, true);
     warm_close(f->warm);
     f->warm = NULL;
     damage_put(0, story.size);
     assert_int_equal(pages_restore(f), n_pages);
 }
 
-static void a_member_of_a_cluster_keeps_no_spare(void **state)
+static void a_member_of_a_cluster_keeps_no_copies(void **state)
 {
     struct fixture *f = *state;
     store_make(f, true);
     reopen(f);
     warm_overwrite_allow(f->warm, false);
     run_write(f, 10, 1);
-    assert_int_equal(access(spare_path(f), F_OK), -1);
+    assert_int_equal(access(vital_path(f), F_OK), -1);
 }
 
 /* ---- Rows of an earlier format ---- */
@@ -603,10 +603,10 @@ int main(void)
         TEST(so_it_does_behind_a_damaged_block),
         TEST(many_zeroed_pages_bring_no_wrong_answer),
         TEST(no_zeroed_stretch_takes_more_than_user_keys),
-        TEST(a_spare_of_an_earlier_commit_changes_nothing),
-        TEST(later_commits_do_not_copy_damage_into_the_spare),
-        TEST(a_check_writes_a_damaged_spare_again),
-        TEST(a_member_of_a_cluster_keeps_no_spare),
+        TEST(copies_of_an_earlier_commit_change_nothing),
+        TEST(later_commits_copy_no_damage),
+        TEST(a_check_writes_damaged_copies_again),
+        TEST(a_member_of_a_cluster_keeps_no_copies),
         ROWS(a_damaged_page_of_rows_hides_only_its_keys),
         ROWS(so_it_does_while_the_rows_move_into_runs),
         ROWS(and_among_long_keys),

@@ -1,0 +1,367 @@
+/* See warm/vital.h. LMDB changes no page that two transactions in a row use. So a page keeps its slot from one commit to
+ * the next, and later damage in the index never reaches its copy. */
+#include "warm/vital.h"
+
+#include "base/file.h"
+#include "base/number.h"
+#include "tiers/reindex.h"
+#include "warm/pages.h"
+#include "warm/private.h"
+#include "warm/twins.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#define MAGIC      UINT64_C(0x014c415449564b54) /* "TKVITAL", version 1 */
+#define LIST_BYTES 32768
+#define SLOTS_MAX  1020
+
+struct slot {
+    uint64_t page; /* NO_PAGE: the slot is free */
+    uint64_t slack_from, slack_to;
+    uint64_t check;
+};
+
+struct list {
+    uint64_t magic, page_bytes, transaction, n;
+    struct slot slots[SLOTS_MAX];
+};
+
+struct vital {
+    int fd;
+    struct warm_pages pages; /* Of the index */
+    struct list list;
+    struct slot wanted[SLOTS_MAX];
+    size_t n_wanted;
+    unsigned char row[LIST_BYTES], page[PAGE_MAX];
+};
+
+/* The first bytes of the keys that are copied, by tree. */
+struct part {
+    const char *tree; /* NULL: that of the free pages */
+    unsigned char first, last;
+};
+
+static const struct part parts[] = {{WARM_META_TREE, 0, 0xFE},
+                                    {WARM_SEGMENTS_TREE, 0, 0xFF},
+                                    {WARM_SYSTEM_TREE, 0, 0xFF},
+                                    {WARM_BLOCKS_TREE, WARM_TWIN_RUN, 2 * WARM_TWIN_RUN},
+                                    {WARM_VALUES_TREE, WARM_TWIN_VALUE >> 56, 0xFF},
+                                    {NULL, 0, 0xFF}};
+
+static const MDB_val seed = {0};
+
+static int named_open(const char *directory, const char *name, int flags)
+{
+    char path[WARM_PATH_BYTES];
+    snprintf(path, sizeof(path), "%s/%s", directory, name);
+    return file_open(AT_FDCWD, path, flags, WARM_FILE_MODE);
+}
+
+/* ---- The list and the slots ---- */
+
+static size_t numbers_in(const struct list *list)
+{
+    return offsetof(struct list, slots) / 8 + list->n * sizeof(struct slot) / 8;
+}
+
+static bool list_read(struct vital *vital)
+{
+    struct list *list = &vital->list;
+    if (file_read(vital->fd, vital->row, LIST_BYTES, 0) != LIST_BYTES) {
+        return false;
+    }
+    list->n = number_least(number_get(vital->row, offsetof(struct list, n), 8), SLOTS_MAX);
+    const MDB_val row = warm_val(vital->row, 8 * (numbers_in(list) + 1));
+    return warm_numbers_decode(&seed, &row, (uint64_t *)list, numbers_in(list)) == 0 &&
+           list->magic == MAGIC && list->n <= SLOTS_MAX && list->page_bytes >= PAGE_MIN &&
+           list->page_bytes <= PAGE_MAX;
+}
+
+/* list->n: no slot has it. */
+static size_t slot_of(const struct list *list, uint64_t page)
+{
+    size_t i = 0;
+    while (i < list->n && list->slots[i].page != page) {
+        i++;
+    }
+    return i;
+}
+
+static bool slot_read(struct vital *vital, size_t i, unsigned char *ret_bytes)
+{
+    const size_t n = vital->list.page_bytes;
+    return i < vital->list.n &&
+           file_read(vital->fd, ret_bytes, n, LIST_BYTES + i * n) == (ssize_t)n &&
+           XXH3_64bits(ret_bytes, n) == vital->list.slots[i].check;
+}
+
+/* Reads a page of the index, and clears its slack. */
+static bool index_read(struct vital *vital, struct slot slot, unsigned char *ret_bytes)
+{
+    const size_t n = vital->list.page_bytes;
+    if (slot.slack_from > slot.slack_to || slot.slack_to > n ||
+        warm_pages_read(&vital->pages, ret_bytes, n, slot.page * n) != 0) {
+        return false;
+    }
+    memset(ret_bytes + slot.slack_from, 0, slot.slack_to - slot.slack_from);
+    return true;
+}
+
+/* Whether the index has the page as its slot has it. */
+static bool index_matches(struct vital *vital, size_t i)
+{
+    const struct list *list = &vital->list;
+    return i < list->n && index_read(vital, list->slots[i], vital->page) &&
+           XXH3_64bits(vital->page, list->page_bytes) == list->slots[i].check;
+}
+
+static bool meta_read(struct vital *vital, uint64_t page, struct meta *ret_meta)
+{
+    return index_read(vital, (struct slot){.page = page}, vital->page) &&
+           meta_get(vital->page, ret_meta);
+}
+
+/* ---- Finding the pages ---- */
+
+static bool page_want(struct vital *vital, uint64_t page, uint64_t slack_from, uint64_t slack_to)
+{
+    if (page > vital->pages.meta.last_page || vital->n_wanted == SLOTS_MAX) {
+        return false;
+    }
+    vital->wanted[vital->n_wanted++] = (struct slot){page, slack_from, slack_to, 0};
+    return true;
+}
+
+/* Returns the number of its nodes. 0: it is damaged, or gets no slot. */
+static size_t page_enter(struct vital *vital, uint64_t number, unsigned char *ret_page)
+{
+    size_t n = 0;
+    if (number == NO_PAGE || (!slot_read(vital, slot_of(&vital->list, number), ret_page) &&
+                              !index_read(vital, (struct slot){.page = number}, ret_page))) {
+        return 0;
+    }
+    const bool is_branch = number_get(ret_page, PAGE_FLAGS_AT, 2) == PAGE_BRANCH;
+    return warm_page_check(&vital->pages, number, ret_page, is_branch, &n) == 0 &&
+                   page_want(vital, number, number_get(ret_page, PAGE_LOWER_AT, 2),
+                             number_get(ret_page, PAGE_UPPER_AT, 2))
+               ? n
+               : 0;
+}
+
+static void overflow_want(struct vital *vital, const struct warm_node *node)
+{
+    const uint64_t n = vital->list.page_bytes, end = PAGE_HEADER_BYTES + (uint64_t)node->data_len;
+    uint64_t page = number_get(node->data, 0, 8);
+    for (uint64_t at = 0; at < end && page_want(vital, page, number_least(end - at, n), n);
+         at += n) {
+        page++;
+    }
+}
+
+/* From the last key down: if the slots run out, a run's records of the cluster have come before its leases.
+ * NOLINTNEXTLINE(misc-no-recursion): bounded by WARM_PAGES_DEPTH_MAX */
+static void tree_want(struct vital *vital, const struct part *part, uint64_t number, unsigned level)
+{
+    unsigned char *page = level < WARM_PAGES_DEPTH_MAX ? malloc(vital->list.page_bytes) : NULL;
+    for (size_t i = page != NULL ? page_enter(vital, number, page) : 0; i-- > 0;) {
+        const bool is_branch = number_get(page, PAGE_FLAGS_AT, 2) == PAGE_BRANCH;
+        const struct warm_node node = warm_page_node(&vital->pages, page, i, is_branch);
+        const unsigned first = (is_branch && i == 0) || node.key.mv_size == 0
+                                   ? 0
+                                   : *(const unsigned char *)node.key.mv_data;
+        if (is_branch && first <= part->last) {
+            tree_want(vital, part, node.page, level + 1);
+        }
+        if (first < part->first) {
+            break;
+        }
+        if (first <= part->last && node.flags == NODE_ELSEWHERE) {
+            overflow_want(vital, &node);
+        }
+    }
+    free(page);
+}
+
+static void pages_want(struct vital *vital)
+{
+    const struct meta *meta = &vital->pages.meta;
+    (void)page_want(vital, 0, 0, 0);
+    (void)page_want(vital, 1, 0, 0);
+    const size_t n = page_enter(vital, meta->main.root, vital->page);
+    for (const struct part *part = parts; part < parts + sizeof(parts) / sizeof(*parts); part++) {
+        uint64_t root = part->tree == NULL ? meta->free.root : NO_PAGE;
+        for (size_t i = 0; i < n && part->tree != NULL; i++) {
+            const struct warm_node node = warm_page_node(&vital->pages, vital->page, i, false);
+            const MDB_val name = warm_val(part->tree, strlen(part->tree));
+            if (node.flags == NODE_TREE && node.data_len == TREE_BYTES &&
+                warm_val_compare(&node.key, &name) == 0) {
+                root = tree_get(node.data).root;
+            }
+        }
+        tree_want(vital, part, root, 0);
+    }
+}
+
+/* ---- Saving ---- */
+
+/* Keeps the list if it is that of this transaction or of the one before. Its meta page is then still in the index. */
+static bool list_begin(struct vital *vital, const struct warm *warm)
+{
+    struct list *list = &vital->list;
+    const uint64_t transaction = warm->runs->transaction;
+    if (!list_read(vital) || transaction - list->transaction > 1 ||
+        !index_matches(vital, slot_of(list, list->transaction % 2))) {
+        *list = (struct list){.magic = MAGIC, .page_bytes = warm->page_bytes};
+        if (file_truncate(vital->fd, 0) != 0) {
+            return false;
+        }
+    }
+    const size_t replaced = slot_of(list, transaction % 2);
+    if (list->transaction != transaction && replaced < list->n) {
+        list->slots[replaced].page = NO_PAGE - 1; /* Which nobody wants */
+    }
+    list->transaction = transaction;
+    return meta_read(vital, transaction % 2, &vital->pages.meta);
+}
+
+static bool slot_write(struct vital *vital, size_t i, struct slot slot)
+{
+    struct list *list = &vital->list;
+    slot.check = XXH3_64bits(vital->page, list->page_bytes);
+    list->slots[i] = slot;
+    list->n += i == list->n;
+    return file_write(vital->fd, vital->page, list->page_bytes,
+                      LIST_BYTES + i * list->page_bytes) == 0;
+}
+
+/* A slot that nobody takes gets zeros, since its page may have an erased key. */
+static bool slots_write(struct vital *vital, bool checks)
+{
+    struct list *list = &vital->list;
+    bool is_taken[SLOTS_MAX + 1] = {0}, is_there[SLOTS_MAX], is_written = true;
+    for (size_t k = 0; k < vital->n_wanted; k++) {
+        const size_t i = slot_of(list, vital->wanted[k].page);
+        is_there[k] = i < list->n && (!checks || slot_read(vital, i, vital->page));
+        is_taken[i] = is_there[k];
+    }
+    size_t i = 0;
+    for (size_t k = 0; k < vital->n_wanted && is_written; k++) {
+        if (!is_there[k] && index_read(vital, vital->wanted[k], vital->page)) {
+            while (is_taken[i]) {
+                i++;
+            }
+            is_written = slot_write(vital, i++, vital->wanted[k]);
+        }
+    }
+    memset(vital->page, 0, list->page_bytes);
+    for (; i < list->n && is_written; i++) {
+        is_written = is_taken[i] || list->slots[i].page == NO_PAGE ||
+                     slot_write(vital, i, (struct slot){.page = NO_PAGE});
+    }
+    warm_numbers_encode(&seed, (const uint64_t *)list, numbers_in(list), vital->row);
+    return is_written && file_write(vital->fd, vital->row, 8 * (numbers_in(list) + 1), 0) == 0;
+}
+
+static bool vital_write(struct warm *warm, const char *directory, bool checks)
+{
+    struct vital *vital = malloc(sizeof(*vital));
+    bool is_saved = false;
+    if (vital != NULL &&
+        (vital->fd = named_open(directory, WARM_VITAL_FILE, O_RDWR | O_CREAT)) >= 0) {
+        vital->pages = (struct warm_pages){.meta.page_bytes = (uint32_t)warm->page_bytes};
+        vital->n_wanted = 0;
+        if (checks) {
+            (void)posix_fadvise(vital->fd, 0, 0, POSIX_FADV_DONTNEED);
+        }
+        if (mdb_env_get_fd(warm->env, &vital->pages.fd) == 0 && list_begin(vital, warm)) {
+            pages_want(vital);
+            is_saved = slots_write(vital, checks) && file_sync_data(vital->fd) == 0;
+        }
+        (void)close(vital->fd);
+    }
+    free(vital);
+    return is_saved;
+}
+
+/* Until its owner tells whether the index is alone, an existing file stays up to date. */
+void warm_vital_save(struct warm *warm, bool checks)
+{
+    char path[WARM_PATH_BYTES];
+    const char *directory = "";
+    if (!warm_is_alone(warm) && (checks || !warm->has_vital)) {
+        return;
+    }
+    (void)mdb_env_get_path(warm->env, &directory); /* It fails only for NULL arguments */
+    warm->has_vital = !warm->has_peers && vital_write(warm, directory, checks);
+    if (!warm->has_vital) {
+        snprintf(path, sizeof(path), "%s/" WARM_VITAL_FILE, directory);
+        (void)file_unlink(AT_FDCWD, path);
+    }
+}
+
+bool warm_vital_exists(const char *directory)
+{
+    const int fd = named_open(directory, WARM_VITAL_FILE, O_RDONLY);
+    return fd >= 0 && close(fd) == 0;
+}
+
+/* ---- Restoring ---- */
+
+/* One of the meta pages that are left must be known, and none may be of a later commit. */
+static bool vital_fits(struct vital *vital)
+{
+    bool has_any = false, is_known = false;
+    for (uint64_t page = 0; page < 2; page++) {
+        struct meta meta;
+        if (meta_read(vital, page, &meta)) {
+            if (meta.transaction == vital->list.transaction + 1) {
+                return false;
+            }
+            has_any = true;
+            is_known |= index_matches(vital, slot_of(&vital->list, page));
+        }
+    }
+    return is_known || !has_any;
+}
+
+static int pages_restore(struct vital *vital, size_t *n_pages)
+{
+    const struct list *list = &vital->list;
+    for (size_t i = 0; i < list->n; i++) {
+        const uint64_t page = list->slots[i].page, n = list->page_bytes;
+        if (page != NO_PAGE && !index_matches(vital, i) && slot_read(vital, i, vital->page)) {
+            if (file_write(vital->pages.fd, vital->page, n, page * n) != 0) {
+                return warm_error(errno);
+            }
+            ++*n_pages;
+        }
+    }
+    return *n_pages > 0 && file_sync_data(vital->pages.fd) != 0 ? warm_error(errno) : 0;
+}
+
+int tiers_vital_restore(const char *warm_dir, size_t *ret_n_pages)
+{
+    struct vital *vital = calloc(1, sizeof(*vital));
+    int error = vital != NULL ? 0 : TIERS_NO_MEMORY, lock_fd = -1;
+    *ret_n_pages = 0;
+    if (error == 0 && (vital->fd = named_open(warm_dir, WARM_VITAL_FILE, O_RDONLY)) >= 0) {
+        error = warm_directory_lock(warm_dir, &lock_fd, NULL, 0);
+        if (error == 0 && list_read(vital) &&
+            (vital->pages.fd = named_open(warm_dir, "data.mdb", O_RDWR)) >= 0) {
+            vital->pages.meta.page_bytes = (uint32_t)vital->list.page_bytes;
+            error = vital_fits(vital) ? pages_restore(vital, ret_n_pages) : 0;
+            (void)close(vital->pages.fd);
+        }
+        (void)close(vital->fd);
+    }
+    if (lock_fd >= 0) {
+        (void)close(lock_fd);
+    }
+    free(vital);
+    return error;
+}
