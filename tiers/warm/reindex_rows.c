@@ -65,7 +65,7 @@ static int loss_begin(void *context, const MDB_val *low, const MDB_val *high)
     return 0;
 }
 
-/* Leaves out a row that a run has replaced. */
+/* Leaves out a row that a run has replaced, unless the gap of a loss must end at it. */
 static int row_copy(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct rows *rows = context;
@@ -79,7 +79,7 @@ static int row_copy(void *context, const MDB_val *key, size_t len, MDB_val *byte
     warm_name_set(&name, rows->space, key->mv_data, key->mv_size);
     int error = warm_reindex_begin(rows->reindex);
     error = error ? error : warm_find_entry(&rows->reindex->write->view, &name, &entry);
-    if (error != TIERS_NOT_FOUND && error != TIERS_CORRUPT) {
+    if (error == 0 ? !rows->is_in_loss : error != TIERS_NOT_FOUND && error != TIERS_CORRUPT) {
         return error;
     }
     rows->n_copied++;
@@ -128,6 +128,7 @@ static int strays_copy(struct rows *rows)
         return error;
     }
     rows->n_losses = 0;
+    rows->is_in_loss = false;
     return warm_remains_leaves(remains, &(struct warm_remains_visitor){row_copy, NULL, rows});
 }
 

@@ -65,19 +65,56 @@ static int block_take(struct gathering *gathering, MDB_val *data)
                             little_endian_get(data->mv_data, 8));
 }
 
+/* The new index makes its own links. Meanwhile the empty tree "user" has the old ones, by the node that they lead to. */
+static int link_note(struct gathering *gathering, const MDB_val *key, const MDB_val *row)
+{
+    unsigned char node[WARM_LONG_NODE_BYTES];
+    uint64_t number = 0;
+    if (warm_number_decode(key, row, &number) != 0) {
+        return 0;
+    }
+    warm_segment_key(number, node);
+    const MDB_val child = warm_val(node, sizeof(node)),
+                  link = warm_val(key->mv_data, key->mv_size - 1);
+    return warm_reindex_put(gathering->reindex, WARM_TREE_USER, &child, &link, 0);
+}
+
+/* Joins the pieces on the way to a leaf, from the last to the first. Those links have come before it. */
+static bool name_recall(struct gathering *gathering, MDB_val *key, struct warm_name *room)
+{
+    static const unsigned char root[WARM_LONG_NODE_BYTES] = {0xFF};
+    size_t at = sizeof(room->bytes);
+    for (MDB_val row_key = *key; row_key.mv_size - WARM_LONG_NODE_BYTES <= at;) {
+        const MDB_val node = warm_val(row_key.mv_data, WARM_LONG_NODE_BYTES);
+        const size_t n = row_key.mv_size - node.mv_size;
+        memcpy(room->bytes + (at -= n), (const char *)node.mv_data + node.mv_size, n);
+        if (memcmp(node.mv_data, root, sizeof(root)) == 0) {
+            *key = warm_val(room->bytes + at, sizeof(room->bytes) - at);
+            return warm_key_is_long(key->mv_size);
+        }
+        if (warm_table_get(&gathering->reindex->write->view, WARM_TREE_USER, &node, &row_key) !=
+            0) {
+            break;
+        }
+    }
+    return false;
+}
+
 static int failure_note(struct gathering *gathering, MDB_val key, size_t len, const MDB_val *bytes)
 {
+    struct warm_name room;
     if (warm_long_is_row(&key)) {
         struct warm_long_leaf leaf;
         const MDB_val row = warm_val(bytes->mv_data, len <= bytes->mv_size ? len : 0);
         if (warm_long_is_link(key.mv_size)) {
-            return 0; /* The new index makes its own */
+            return link_note(gathering, &key, &row);
         }
-        if (warm_long_decode(&key, &row, &leaf) != 0) {
+        if (warm_long_decode(&key, &row, &leaf) == 0) {
+            key = leaf.key;
+        } else if (!name_recall(gathering, &key, &room)) {
             gathering->may_lack_any = true;
             return TIERS_NOT_FOUND;
         }
-        key = leaf.key;
     }
     if (gathering->n_failed == WARM_REINDEX_PLACES_MAX) {
         return TIERS_CORRUPT;
@@ -305,6 +342,9 @@ int warm_reindex_runs(struct warm_reindex *reindex)
     gathering->reindex = reindex;
     int error = warm_twins_doubt(reindex->write, &gathering->had_all_twins);
     error = error ? error : warm_remains_walk(reindex->remains, WARM_BLOCKS_TREE, &visitor);
+    error = error ? error
+                  : warm_error(mdb_drop(reindex->write->view.txn,
+                                        reindex->warm->trees[WARM_TREE_USER], 0));
     if (error == 0 && !runs_are_whole(gathering)) {
         error = warm_remains_strays(reindex->remains, &visitor);
     }

@@ -30,7 +30,7 @@
 
 static struct {
     struct random random;
-    bool has_long_keys;
+    bool has_long_keys, are_all_long;
     struct tiers_position position;
     uint64_t digests[SPACES][USER_KEYS]; /* 0: absent */
     uint64_t live_bytes;
@@ -50,7 +50,8 @@ static size_t keys_in(enum tiers_space space)
 static const char *key_of(enum tiers_space space, size_t number)
 {
     static char key[1024];
-    const bool is_long = story.has_long_keys && space == TIERS_SPACE_USER && number % 5 == 0;
+    const bool is_long = space == TIERS_SPACE_USER &&
+                         (story.are_all_long || (story.has_long_keys && number % 5 == 0));
     snprintf(key, sizeof(key), "k%04zu/%0*d", number, is_long ? 600 : 100, 1);
     return key;
 }
@@ -395,6 +396,28 @@ static void so_it_does_behind_a_damaged_block(void **state)
     assert_true(no_answer_is_wrong(*state, story.structure[i + 1] * PAGE_BYTES, PAGE_BYTES));
 }
 
+static void a_block_with_a_long_name_takes_only_its_keys(void **state)
+{
+    struct tiers_reindexed result;
+    size_t n_lossy = 0;
+    story.are_all_long = true;
+    store_make(*state, true);
+    for (size_t at = 0; at < story.size && n_lossy < 10; at += PAGE_BYTES) {
+        if (number_get(story.image + at, PAGE_FLAGS_AT, 2) != PAGE_OVERFLOW ||
+            !warm_key_is_long(number_get(story.image + at, PAGE_HEADER_BYTES, 8)) ||
+            number_get(story.image + at, PAGE_HEADER_BYTES, 8) > WARM_NAME_BYTES_MAX) {
+            continue;
+        }
+        damage_put(at, SECTOR_BYTES);
+        const int error = reindex(*state, &result);
+        assert_true(error == 0 || error == TIERS_NOT_FOUND); /* The page may be free */
+        (void)keys_expect(*state);
+        assert_int_equal(story.n_failed[TIERS_SPACE_SYSTEM], 0);
+        n_lossy += error == 0 && !result.is_whole;
+    }
+    assert_int_equal(n_lossy, 10);
+}
+
 static void many_zeroed_pages_bring_no_wrong_answer(void **state)
 {
     store_make(*state, true);
@@ -601,6 +624,7 @@ int main(void)
         TEST(a_leaf_from_a_time_in_a_cluster_brings_no_wrong_answer),
         TEST(a_leaf_that_goes_with_one_of_its_blocks_hides_few_keys),
         TEST(so_it_does_behind_a_damaged_block),
+        TEST(a_block_with_a_long_name_takes_only_its_keys),
         TEST(many_zeroed_pages_bring_no_wrong_answer),
         TEST(no_zeroed_stretch_takes_more_than_user_keys),
         TEST(copies_of_an_earlier_commit_change_nothing),
