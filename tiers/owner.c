@@ -99,6 +99,7 @@ struct tally {
     uint64_t placed, placed_bytes; /* It points to the record */
     bool contradicted;             /* It points there for another value */
     bool damaged;
+    bool hidden; /* The index is damaged where it has some key */
 };
 
 static int record_compare(struct warm_read *read, const struct cold_item *record,
@@ -108,7 +109,8 @@ static int record_compare(struct warm_read *read, const struct cold_item *record
     const int error = warm_get(read, record->space, record->key, record->key_len, &item);
     tally->records++;
     if (error != 0) {
-        return error == TIERS_NOT_FOUND ? 0 : error;
+        tally->hidden |= error == TIERS_CORRUPT;
+        return error == TIERS_NOT_FOUND || error == TIERS_CORRUPT ? 0 : error;
     }
     const bool same =
         item.digest == record_digest(record->space, record->key, record->key_len, record->value,
@@ -150,9 +152,12 @@ static int live_segment_judge(struct cold *cold, struct warm_read *read,
     const int error = segment_compare(cold, read, segment->id, &tally);
     *ret_is_own = !tally.contradicted &&
                   (tally.placed == MATCHES_ENOUGH || tally.placed_bytes == segment->live_bytes ||
-                   (tally.damaged && (tally.placed > 0 || tally.records == 0)));
+                   ((tally.damaged || tally.hidden) && (tally.placed > 0 || tally.records == 0)));
     /* cold_open names a segment that is missing, or of a later format. */
     *ret_is_own |= error == TIERS_STALE || error == TIERS_VERSION;
+    if (error == 0 && !*ret_is_own && tally.hidden) {
+        return TIERS_CORRUPT;
+    }
     return error == TIERS_STALE || error == TIERS_VERSION ? 0 : error;
 }
 
@@ -176,7 +181,7 @@ static int leftovers_judge(struct cold *cold, struct warm_read *read,
     }
     *ret_is_own = tally.records == 0 ||
                   (tally.held > 0 && !is_marked && cold_segments(cold) <= n + COLD_TOUCHED_MAX);
-    return error;
+    return error == 0 && !*ret_is_own && tally.hidden ? TIERS_CORRUPT : error;
 }
 
 /* Replicas may begin with the same records. They differ most in their newest segments. */

@@ -94,6 +94,9 @@ static void a_node_with_damaged_files_refuses_to_start_and_names_them(void **sta
     expect_refusal(cluster, path, 40, "/node");
     snprintf(path, sizeof(path), "%s/state/CURRENT", cluster_directory(cluster, 0));
     expect_refusal(cluster, path, 15, "CURRENT");
+    /* An index of release 0.4 has no such copies. */
+    snprintf(path, sizeof(path), "%s/state/1/warm/vital", cluster_directory(cluster, 0));
+    assert_int_equal(unlink(path), 0);
     snprintf(path, sizeof(path), "%s/state/1/warm/data.mdb", cluster_directory(cluster, 0));
     bit_flip(path, newer_head(path) + 16 + 8 + 48 + 4);
 

@@ -481,6 +481,7 @@ static void a_sole_member_does_not_rebuild_and_changes_nothing(void **state)
     const size_t advised = cluster_logged(cluster, 0, "restore a backup");
     assert_false(has_file(cluster, 0, "state/1/damaged"));
     assert_int_equal(truncate(path_of(cluster, 0, "state/1/warm/data.mdb"), 3 * 4096), 0);
+    assert_int_equal(unlink(path_of(cluster, 0, "state/1/warm/vital")), 0);
     const uint64_t log = files_sum(path_of(cluster, 0, "log/*"));
     cluster_node_start(cluster, 0);
     assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 1);

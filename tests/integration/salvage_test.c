@@ -25,6 +25,16 @@ static const char *value_of(int key)
     return value;
 }
 
+/* As if the damage had taken the copies of the vital pages, too. */
+static void vital_lose(const struct cluster *cluster)
+{
+    glob_t files = damage_files(damage_node_of(cluster, 0), DAMAGE_VITAL);
+    for (size_t i = 0; i < files.gl_pathc; i++) {
+        (void)damage_place(files.gl_pathv[i], 0, DAMAGE_ZERO);
+    }
+    globfree(&files);
+}
+
 /* Of a stopped node. Damages each copy of the bytes at a distance, or the beginning of its page. */
 static void harm(const struct cluster *cluster, const void *bytes, size_t n, int distance,
                  enum damage_way way)
@@ -42,6 +52,7 @@ static void harm(const struct cluster *cluster, const void *bytes, size_t n, int
     assert_true(hits > 0);
     free(image);
     globfree(&files);
+    vital_lose(cluster);
 }
 
 static void start_fails(struct cluster *cluster, const char *text)
@@ -344,6 +355,7 @@ static void a_damaged_record_is_repaired_from_its_twin(void **state)
         assert_int_equal(damage_place(files.gl_pathv[0], (size_t)(at - image), DAMAGE_FLIP), 1);
         free(image);
         globfree(&files);
+        vital_lose(cluster);
         cluster_node_run(cluster, 0);
         expect(NODE(cluster, 0), "GET /rules/few", 200, "{'prefix':'of-the-rule/'}");
         cluster_wait_logged(cluster, 0, "values_repaired", 1);
@@ -716,6 +728,7 @@ static void leaves_harm(const struct cluster *cluster)
     assert_true(hits > 0);
     free(image);
     globfree(&files);
+    vital_lose(cluster);
 }
 
 static void a_damaged_leaf_is_mended_at_a_start_and_while_the_node_runs(void **state)
@@ -755,12 +768,39 @@ static void either_meta_page_may_be_lost(void **state)
         assert_int_equal(
             damage_place(files.gl_pathv[files.gl_pathc - 1], page * PAGE_BYTES, DAMAGE_ZERO), 1);
         globfree(&files);
+        vital_lose(cluster);
         cluster_node_run(cluster, 0);
         assert_int_equal(keys_expect(cluster, 500), 0);
         expect(NODE(cluster, 0), "GET /key/last?raw", 200, "=x");
         assert_int_equal(cluster_status_number(cluster, 0, "revision"), revision);
         cluster_stop(cluster);
     }
+}
+
+static void both_meta_pages_and_both_twins_may_be_lost(void **state)
+{
+    struct cluster *cluster = unflushed();
+    size_t size;
+    (void)state;
+    expect(NODE(cluster, 0), "PUT /rules/few {'prefix':'of-the-rule/','keys':1}", 200, "");
+    cluster_node_stop(cluster, 0);
+    glob_t files = damage_files(damage_node_of(cluster, 0), DAMAGE_WARM);
+    const char *path = files.gl_pathv[files.gl_pathc - 1];
+    char *image = whole_file_read(path, &size);
+    size_t hits = 0;
+    for (size_t at = 0; at < size; at += PAGE_BYTES) {
+        if (at < 2 * PAGE_BYTES || memmem(image + at, PAGE_BYTES, "of-the-rule/", 12) != NULL) {
+            hits += damage_place(path, at, DAMAGE_ZERO);
+        }
+    }
+    assert_true(hits >= 4);
+    free(image);
+    globfree(&files);
+    cluster_node_run(cluster, 0);
+    assert_int_equal(cluster_logged(cluster, 0, "restored from their copies"), 1);
+    expect(NODE(cluster, 0), "GET /rules/few", 200, "{'prefix':'of-the-rule/'}");
+    assert_int_equal(keys_expect(cluster, 500), 0);
+    cluster_stop(cluster);
 }
 
 static void neither_a_quota_nor_a_join_spreads_the_failure(void **state)
@@ -871,6 +911,7 @@ int main(void)
         TEST(a_retry_of_a_doubtful_write_has_an_unknown_outcome),
         TEST(a_damaged_leaf_is_mended_at_a_start_and_while_the_node_runs),
         TEST(either_meta_page_may_be_lost),
+        TEST(both_meta_pages_and_both_twins_may_be_lost),
         TEST(neither_a_quota_nor_a_join_spreads_the_failure),
         TEST(an_observer_without_a_state_causes_no_rebuild),
         TEST(a_purge_that_meets_the_damage_first_waits),

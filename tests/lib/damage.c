@@ -22,6 +22,7 @@ static const struct {
     [DAMAGE_HISTORY] = {"history", NULL,
                         "history/{,*/,*/*/}{*.history,ends,lacks,resumes,wanted,erased}"},
     [DAMAGE_HEAT] = {"heat", "state/*/warm/heat", NULL},
+    [DAMAGE_VITAL] = {"vital pages", "state/*/warm/vital", NULL},
     [DAMAGE_LOG] = {"log", "log/[0-9]*.log", NULL},
     [DAMAGE_VOTE] = {"vote", "log/vote", NULL},
     [DAMAGE_IDENTITY] = {"identity", "node", NULL},

@@ -25,6 +25,7 @@ enum damage_kind {
     DAMAGE_SEGMENTS,
     DAMAGE_HISTORY,
     DAMAGE_HEAT,
+    DAMAGE_VITAL,
     DAMAGE_LOG,
     DAMAGE_VOTE,
     DAMAGE_IDENTITY,

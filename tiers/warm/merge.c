@@ -19,7 +19,7 @@
 /* With this many runs any group will do. */
 #define RUNS_CROWDED 32
 /* More would leave no room for a group. */
-#define FROZEN_MAX (RUNS_CROWDED - GROUP_MIN)
+#define FROZEN_MAX (WARM_RUNS_URGENT - GROUP_MIN)
 
 static int range_step(struct warm_write *write, struct warm_range *range)
 {
@@ -33,12 +33,6 @@ static int range_step(struct warm_write *write, struct warm_range *range)
 }
 
 /* ---- Minor merges ---- */
-
-bool warm_runs_freeze(struct warm *warm)
-{
-    warm->n_frozen = warm->runs->n;
-    return warm->n_frozen <= FROZEN_MAX;
-}
 
 /* The place of the oldest run that a minor merge may take. */
 static size_t free_first(const struct warm *warm)
@@ -54,6 +48,19 @@ static size_t merged_end(const struct warm *warm, const struct warm_runs *runs)
         end--;
     }
     return end;
+}
+
+/* A merge that is under way cannot be divided. */
+bool warm_runs_freeze(struct warm *warm)
+{
+    const struct warm_runs *runs = warm->runs;
+    size_t place = free_first(warm);
+    while (place < runs->n && runs->runs[place].id != warm->unreadable_run) {
+        place++;
+    }
+    warm->n_frozen = number_most(number_least(place + 1, runs->n), merged_end(warm, runs));
+    warm->unreadable_run = 0;
+    return warm->n_frozen <= FROZEN_MAX;
 }
 
 /* The place of the oldest run of a new merge; 0: none is due. Runs that come during a long merge get
@@ -285,6 +292,7 @@ int warm_filters_step(struct warm *warm, uint64_t bytes)
         error = filter_fill(warm_read_view(read), run, &warm->filter_hand, &bytes);
         run->is_filtered = error == TIERS_NOT_FOUND;
         error = run->is_filtered ? 0 : error;
+        warm->unreadable_run = error ? run->id : 0;
     }
     if (read != NULL) {
         warm_read_close(read);

@@ -19,8 +19,8 @@
 bool warm_minor_due(const struct warm *warm, size_t runs_max);
 int warm_minor_step(struct warm *warm, size_t runs_max, uint64_t bytes);
 
-/* After a minor merge or a filter has met damage: these leave the present runs alone from now on. False: there are
- * too many. */
+/* After a minor merge or a filter has met damage: these leave that run and the older ones alone from now on.
+ * False: there are too many. */
 bool warm_runs_freeze(struct warm *warm);
 
 /* A *major* merge moves the entries of all runs, and the rows of an earlier format, into the base. Its hand

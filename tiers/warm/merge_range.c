@@ -45,6 +45,9 @@ static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool 
 {
     struct warm_source *source = &merge->sources[i];
     const int error = warm_source_enter(source, &merge->write->view, key, behind);
+    if (error && i != ROWS) {
+        merge->write->view.warm->unreadable_run = merge->sides[i].appender.run->id;
+    }
     if (error || source->is_done || i == ROWS) {
         return error;
     }
@@ -256,6 +259,7 @@ int warm_merge_range(struct warm_write *write, struct warm_range *range)
 {
     struct merge merge = {
         .write = write, .n = TARGET + range->end - range->target, .is_major = range->target == 0};
+    write->view.warm->unreadable_run = 0;
     merge.sources = malloc(merge.n * sizeof(*merge.sources));
     merge.sides = malloc(merge.n * sizeof(*merge.sides));
     const int error = merge.sources != NULL && merge.sides != NULL ? sources_merge(&merge, range)

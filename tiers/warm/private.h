@@ -28,7 +28,9 @@
 #define WARM_FORMAT_WIDE      8
 
 #define WARM_NOT_OPENED (-2)
-#define WARM_MOVES      (1u << 18)
+/* A transaction that may add a run first merges, if there are this many. */
+#define WARM_RUNS_URGENT (WARM_RUNS_MAX - 8)
+#define WARM_MOVES       (1u << 18)
 
 /* See warm/merge.h. */
 struct warm_span {
@@ -67,6 +69,7 @@ struct warm {
     /* By the hash of a key: the low bits of the last transaction that has changed it, flushes aside. See put.c */
     uint32_t *moves;
     size_t n_frozen;              /* See warm_runs_freeze */
+    uint8_t unreadable_run;       /* Where the last merge or filter has met damage; 0: unknown */
     struct warm_name major_hand;  /* The next key of the major merge */
     struct warm_name filter_hand; /* The last key of a filter that is being filled */
     struct warm_name

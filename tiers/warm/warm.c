@@ -68,7 +68,8 @@ int warm_error(int lmdb_error)
     case MDB_PAGE_NOTFOUND:
     case MDB_INVALID:
     case MDB_INCOMPATIBLE:
-    case MDB_BAD_TXN: /* An earlier call has met a damaged page, and has kept that to itself */
+    case MDB_BAD_TXN:     /* An earlier call has met a damaged page, and has kept that to itself */
+    case MDB_MAP_RESIZED: /* No other process writes, so a meta page has an impossible size */
     case MDB_CURSOR_FULL:
     case MDB_PAGE_FULL:
         return TIERS_CORRUPT;

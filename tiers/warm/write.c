@@ -25,8 +25,6 @@
 
 /* With less free space than this, a file system may refuse a transaction. */
 #define DISK_FREE_BYTES_MIN (64u << 20)
-/* A transaction that may add a run first merges, if there are this many. */
-#define RUNS_URGENT (WARM_RUNS_MAX - 8)
 
 uint64_t warm_disk_free_bytes(const struct warm *warm)
 {
@@ -140,8 +138,9 @@ int warm_transaction_begin(struct warm *warm, struct warm_write **ret_write)
 int warm_write_begin(struct warm *warm, struct warm_write **ret_write)
 {
     int error = 0;
-    while (error == 0 && warm->runs->n >= RUNS_URGENT) {
+    while (error == 0 && warm->runs->n >= WARM_RUNS_URGENT) {
         error = warm_minor_step(warm, 0, WARM_MERGE_BYTES);
+        error = error == TIERS_CORRUPT && warm->may_overwrite && warm_runs_freeze(warm) ? 0 : error;
     }
     /* One place stays free for the target of a merge. */
     if (error && (error != TIERS_NO_SPACE || warm->runs->n + 1 >= WARM_RUNS_MAX)) {

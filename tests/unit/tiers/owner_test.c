@@ -1,7 +1,11 @@
 /* An engine never changes the cold directory of another store, with marks or, as releases 0.1 to 0.3 left it, without. */
 #include "engine_fixture.h"
 
+#include "lib/damage.h"
 #include "lib/folder_copy.h"
+#include "lib/whole_file.h"
+#include "tiers/repair.h"
+#include "tiers/warm/warm.h"
 
 #include <unistd.h>
 
@@ -84,6 +88,37 @@ static void a_replica_with_the_same_values_is_another_store(void **state)
     fixture_free(behind);
 }
 
+static void a_damaged_item_of_a_cold_key_makes_no_folder_foreign(void **state)
+{
+    struct fixture *f = store_make(0, KEYS_COLD);
+    struct warm *warm = NULL;
+    struct warm_read *read = NULL;
+    struct warm_item item, newest = {0};
+    const void *key = NULL;
+    size_t key_len = 0, size;
+    assert_int_equal(warm_open(f->warm_dir, 0, 0, &warm, NULL, 0), 0);
+    assert_int_equal(warm_read_open(warm, &read), 0);
+    assert_int_equal(warm_read_begin(read), 0);
+    while (warm_next(read, TIERS_SPACE_USER, key, key_len, &key, &key_len, &item) == 0) {
+        newest = item.cold && item.location.segment > newest.location.segment ? item : newest;
+    }
+    warm_read_close(read);
+    warm_close(warm);
+    char *image = whole_file_read(path_in(f->warm_dir, "data.mdb"), &size);
+    for (size_t at = 0; at + 8 <= size; at++) {
+        if (memcmp(image + at, &newest.digest, 8) == 0) {
+            assert_int_equal(damage_place(path_in(f->warm_dir, "data.mdb"), at, DAMAGE_FLIP), 1);
+        }
+    }
+    free(image);
+    marks_remove(f);
+    f->options.repairs = true;
+    fixture_open(f, false);
+    assert_true(tiers_index_is_damaged(f->tiers));
+    fixture_close(f);
+    fixture_free(f);
+}
+
 /* The index is that of before the first demotion, and the segments those of after it. */
 static void what_a_crash_left_of_the_first_demotion_is_deleted(void **state)
 {
@@ -155,6 +190,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_segments_of_another_store_are_refused_and_stay_whole),
         cmocka_unit_test(a_replica_with_the_same_values_is_another_store),
+        cmocka_unit_test(a_damaged_item_of_a_cold_key_makes_no_folder_foreign),
         cmocka_unit_test(what_a_crash_left_of_the_first_demotion_is_deleted),
         cmocka_unit_test(an_older_copy_of_the_index_is_refused),
         cmocka_unit_test(a_cold_directory_without_records_serves_one_open_store),

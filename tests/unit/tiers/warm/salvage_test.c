@@ -464,6 +464,20 @@ static void a_range_that_may_have_vital_keys_is_refused(void **state)
     assert_true(story.n_records > 0);
 }
 
+static void damage_behind_a_crowd_of_runs_stops_no_write(void **state)
+{
+    struct fixture *f = *state;
+    struct warm_usage usage;
+    keys_write(f, 7, false);
+    revision_harm(f, story.revisions[1001], FLIP_DIRECTORY);
+    warm_overwrite_allow(f->warm, true);
+    for (int i = 0; i < 100; i++) {
+        keys_write(f, KEYS - 1, false); /* At 40 runs, a write merges first */
+    }
+    warm_usage(f->warm, &usage);
+    assert_true(usage.runs <= 40);
+}
+
 static void merges_and_walks_go_on_beside_a_damaged_run(void **state)
 {
     struct fixture *f = *state;
@@ -515,6 +529,7 @@ int main(void)
         TEST(system_values_go_by_their_roles),
         TEST(a_range_that_may_have_vital_keys_is_refused),
         TEST(merges_and_walks_go_on_beside_a_damaged_run),
+        TEST(damage_behind_a_crowd_of_runs_stops_no_write),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
