@@ -646,7 +646,7 @@ static void a_retry_beside_a_damaged_block_gets_its_first_result(void **state)
         {"POST /lock/k100-e {\"ttl\":\"1h\"}", .status = 200, .needs_data = true},
         {"POST /lock/k100-f {\"lease\":\"7\",\"wait\":\"1s\"}", .status = 200, .needs_data = true},
         {"DELETE /lock/k100-f?lease=7", .status = 200},
-        {NULL}};
+        {0}};
     (void)state;
     expect(NODE(cluster, 0), "POST /lease {'lease':'7','ttl':'1h'}", 200, "");
     for (int i = 0; i < KEYS; i++) {
@@ -674,7 +674,7 @@ static void a_retry_beside_a_lost_value_gets_its_first_result(void **state)
          .status = 200, .needs_data = true},
         {"POST /txn {\"then\":[{\"get\":\"large\"},{\"put\":\"z\",\"value\":\"y\"}]}",
          .status = 200, .needs_data = true},
-        {NULL}};
+        {0}};
     (void)state;
     expect(ONCE(cluster, "refused"), "PATCH /key/large {}", 404, "");
     expect(NODE(cluster, 0), "PUT /key/large {}", 200, "");
@@ -697,7 +697,7 @@ static void a_retry_of_a_doubtful_write_has_an_unknown_outcome(void **state)
     struct retry retries[] = {
         {"PUT /key/k100\nIf-Match: *\n\nnew", .status = 200, .needs_data = true},
         {"DELETE /key?prefix=k10", .status = 200, .needs_data = true},
-        {NULL}};
+        {0}};
     (void)state;
     tries_send(cluster, retries);
     crash_with_damage(cluster);

@@ -46,7 +46,7 @@ static int source_enter(struct merge *merge, size_t i, const MDB_val *key, bool 
     struct warm_source *source = &merge->sources[i];
     const int error = warm_source_enter(source, &merge->write->view, key, behind);
     if (error && i != ROWS) {
-        merge->write->view.warm->unreadable_run = merge->sides[i].appender.run->id;
+        merge->write->view.warm->unreadable_run = source->name.bytes[0];
     }
     if (error || source->is_done || i == ROWS) {
         return error;

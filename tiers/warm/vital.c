@@ -243,7 +243,7 @@ static bool slot_write(struct vital *vital, size_t i, struct slot slot)
 static bool slots_write(struct vital *vital, bool checks)
 {
     struct list *list = &vital->list;
-    bool is_taken[SLOTS_MAX + 1] = {0}, is_there[SLOTS_MAX], is_written = true;
+    bool is_taken[SLOTS_MAX + 1] = {0}, is_there[SLOTS_MAX] = {0}, is_written = true;
     for (size_t k = 0; k < vital->n_wanted; k++) {
         const size_t i = slot_of(list, vital->wanted[k].page);
         is_there[k] = i < list->n && (!checks || slot_read(vital, i, vital->page));
