@@ -80,7 +80,7 @@ int warm_pages_length_check(struct warm_pages *pages)
 
 int warm_pages_tree_check(struct warm_pages *pages, const struct tree *tree, bool numbers)
 {
-    if ((tree->flags & TREE_FLAGS) != (numbers ? TREE_NUMBERS : 0)) {
+    if (numbers ? (tree->flags & TREE_FLAGS) != TREE_NUMBERS : tree->flags != 0) {
         return warm_pages_damaged(pages, tree->root,
                                   "is the root of a tree with the wrong key order");
     }

@@ -5,6 +5,7 @@
  * its check, and so hides the same keys as a damaged block. No look-up then reaches an older version of them. */
 #include "base/array.h"
 #include "base/bytes.h"
+#include "base/number.h"
 #include "warm/find.h"
 #include "warm/layout.h"
 #include "warm/reindex.h"
@@ -24,7 +25,6 @@ struct gathering {
     struct span *spans;              /* Of damaged pages */
     struct warm_name *failed;        /* Of blocks that fail their check */
     size_t n_spans, spans_capacity, n_failed, failed_capacity;
-    bool may_lack_any; /* A row of a long name is lost, whose place tells nothing */
     bool had_all_twins;
     unsigned char block[WARM_WIDE_BYTES_MAX];
 };
@@ -65,21 +65,7 @@ static int block_take(struct gathering *gathering, MDB_val *data)
                             little_endian_get(data->mv_data, 8));
 }
 
-/* The new index makes its own links. Meanwhile the empty tree "user" has the old ones, by the node that they lead to. */
-static int link_note(struct gathering *gathering, const MDB_val *key, const MDB_val *row)
-{
-    unsigned char node[WARM_LONG_NODE_BYTES];
-    uint64_t number = 0;
-    if (warm_number_decode(key, row, &number) != 0) {
-        return 0;
-    }
-    warm_segment_key(number, node);
-    const MDB_val child = warm_val(node, sizeof(node)),
-                  link = warm_val(key->mv_data, key->mv_size - 1);
-    return warm_reindex_put(gathering->reindex, WARM_TREE_USER, &child, &link, 0);
-}
-
-/* Joins the pieces on the way to a leaf, from the last to the first. Those links have come before it. */
+/* Joins the pieces on the way to a row or a node, from the last to the first. Those links have come before it. */
 static bool name_recall(struct gathering *gathering, MDB_val *key, struct warm_name *room)
 {
     static const unsigned char root[WARM_LONG_NODE_BYTES] = {0xFF};
@@ -90,7 +76,7 @@ static bool name_recall(struct gathering *gathering, MDB_val *key, struct warm_n
         memcpy(room->bytes + (at -= n), (const char *)node.mv_data + node.mv_size, n);
         if (memcmp(node.mv_data, root, sizeof(root)) == 0) {
             *key = warm_val(room->bytes + at, sizeof(room->bytes) - at);
-            return warm_key_is_long(key->mv_size);
+            return true;
         }
         if (warm_table_get(&gathering->reindex->write->view, WARM_TREE_USER, &node, &row_key) !=
             0) {
@@ -98,6 +84,67 @@ static bool name_recall(struct gathering *gathering, MDB_val *key, struct warm_n
         }
     }
     return false;
+}
+
+static int span_add(struct gathering *gathering, const MDB_val *low, const MDB_val *high)
+{
+    if (gathering->n_spans == WARM_REINDEX_PLACES_MAX) {
+        return TIERS_CORRUPT;
+    }
+    if (!array_reserve(&gathering->spans, &gathering->spans_capacity, gathering->n_spans + 1)) {
+        return TIERS_NO_MEMORY;
+    }
+    name_copy(&gathering->spans[gathering->n_spans].low, low);
+    name_copy(&gathering->spans[gathering->n_spans++].high, high);
+    return 0;
+}
+
+/* The piece of a bound that lies in the node. Otherwise it is empty. */
+static MDB_val piece_in(const MDB_val *bound, const MDB_val *node)
+{
+    return bound->mv_size > node->mv_size &&
+                   memcmp(bound->mv_data, node->mv_data, node->mv_size) == 0
+               ? warm_val((const char *)bound->mv_data + node->mv_size,
+                          number_least(bound->mv_size - node->mv_size, WARM_LONG_PIECE_BYTES))
+               : (MDB_val){0};
+}
+
+/* Adds the names that the rows of one node may have between the bounds. */
+static int node_span_add(struct gathering *gathering, const MDB_val *node, const MDB_val *low,
+                         const MDB_val *high)
+{
+    struct warm_name room, ends[2];
+    MDB_val prefix = *node;
+    if (!name_recall(gathering, &prefix, &room)) {
+        return 0; /* The span of a lost link has them */
+    }
+    for (int i = 0; i < 2; i++) {
+        const MDB_val piece = piece_in(i == 0 ? low : high, node);
+        const size_t n = number_least(piece.mv_size, sizeof(room.bytes) - prefix.mv_size);
+        memset(ends[i].bytes, UINT8_MAX, sizeof(room.bytes));
+        name_copy(&ends[i], &prefix);
+        if (n > 0) {
+            memcpy(ends[i].bytes + prefix.mv_size, piece.mv_data, n);
+        }
+        ends[i].len = i == 0 ? prefix.mv_size + n : sizeof(room.bytes);
+    }
+    const MDB_val first = whole(&ends[0]), last = whole(&ends[1]);
+    return span_add(gathering, &first, &last);
+}
+
+/* The new index makes its own links. Meanwhile the empty tree "user" has the old ones, by the node that they lead to. */
+static int link_note(struct gathering *gathering, const MDB_val *key, const MDB_val *row)
+{
+    unsigned char node[WARM_LONG_NODE_BYTES];
+    uint64_t number = 0;
+    if (warm_number_decode(key, row, &number) != 0) {
+        const MDB_val parent = warm_val(key->mv_data, WARM_LONG_NODE_BYTES);
+        return node_span_add(gathering, &parent, key, key);
+    }
+    warm_segment_key(number, node);
+    const MDB_val child = warm_val(node, sizeof(node)),
+                  link = warm_val(key->mv_data, key->mv_size - 1);
+    return warm_reindex_put(gathering->reindex, WARM_TREE_USER, &child, &link, 0);
 }
 
 static int failure_note(struct gathering *gathering, MDB_val key, size_t len, const MDB_val *bytes)
@@ -111,9 +158,8 @@ static int failure_note(struct gathering *gathering, MDB_val key, size_t len, co
         }
         if (warm_long_decode(&key, &row, &leaf) == 0) {
             key = leaf.key;
-        } else if (!name_recall(gathering, &key, &room)) {
-            gathering->may_lack_any = true;
-            return TIERS_NOT_FOUND;
+        } else if (!name_recall(gathering, &key, &room) || !warm_key_is_long(key.mv_size)) {
+            return TIERS_NOT_FOUND; /* The span of a lost link has it */
         }
     }
     if (gathering->n_failed == WARM_REINDEX_PLACES_MAX) {
@@ -145,17 +191,21 @@ static int row_take(void *context, const MDB_val *key, size_t len, MDB_val *byte
 static int span_note(void *context, const MDB_val *low, const MDB_val *high)
 {
     struct gathering *gathering = context;
-    if (gathering->n_spans == WARM_REINDEX_PLACES_MAX) {
-        return TIERS_CORRUPT;
+    unsigned char number[WARM_LONG_NODE_BYTES] = {0xFF};
+    MDB_val node = warm_val(number, sizeof(number)), link;
+    int error = span_add(gathering, low, high);
+    while (error == 0 && gathering->reindex->warm->runs->totals.long_keys > 0 &&
+           (high->mv_size == 0 || warm_val_compare(&node, high) < 0)) {
+        const MDB_val first = warm_val(low->mv_data, number_least(low->mv_size, sizeof(number)));
+        error =
+            warm_val_compare(&node, &first) >= 0 ? node_span_add(gathering, &node, low, high) : 0;
+        if (warm_table_seek(&gathering->reindex->write->view, WARM_TREE_USER, true, &node, &link) !=
+            0) {
+            break;
+        }
+        node.mv_data = memcpy(number, node.mv_data, sizeof(number));
     }
-    if (!array_reserve(&gathering->spans, &gathering->spans_capacity, gathering->n_spans + 1)) {
-        return TIERS_NO_MEMORY;
-    }
-    name_copy(&gathering->spans[gathering->n_spans].low, low);
-    name_copy(&gathering->spans[gathering->n_spans++].high, high);
-    gathering->may_lack_any |= gathering->reindex->warm->runs->totals.long_keys > 0 &&
-                               (high->mv_size == 0 || warm_long_is_row(high));
-    return 0;
+    return error;
 }
 
 /* Makes each missing block of the run anew from its twin. */
@@ -227,8 +277,8 @@ static bool name_is_below(const struct warm_name *a, const struct warm_name *b)
     return warm_val_compare(&left, &right) < 0;
 }
 
-/* A name that ends with a zero hides the gap behind it, too (warm/gaps.h). A long one does that only for long keys, so
- * a short one takes its place if that fits. The empty system key lies behind all user keys, and hides no other. */
+/* A short name that ends with a zero hides the gap behind it, too (warm/gaps.h). Behind a long key, the stopgap has the
+ * highest name that fits. The empty system key lies behind all user keys, and hides no other. */
 int warm_reindex_gap_stop(struct warm_reindex *reindex, const struct warm_name *after,
                           const struct warm_name *before)
 {
@@ -237,17 +287,17 @@ int warm_reindex_gap_stop(struct warm_reindex *reindex, const struct warm_name *
         warm_name_set(&name, TIERS_SPACE_SYSTEM, NULL, 0);
         return name_is_below(after, &name) ? stopgap_put(reindex, &name) : TIERS_CORRUPT;
     }
-    if (warm_key_is_long(name.len + 1)) {
-        for (name.len = TIERS_KEY_BYTES_MAX - 1; name.bytes[name.len - 1]++ == UINT8_MAX;) {
-            name.len--;
-        }
-        name = name_is_below(&name, before) ? name : *after;
+    if (!warm_key_is_long(after->len + 1)) {
+        name.bytes[name.len++] = 0;
+    } else if ((name = *before).bytes[before->len - 1] == 0) {
+        name.len--;
+    } else {
+        name.bytes[name.len - 1]--;
+        memset(name.bytes + name.len, UINT8_MAX, sizeof(name.bytes) - name.len);
+        name.len = sizeof(name.bytes);
     }
-    if (name.len == WARM_NAME_BYTES_MAX) {
-        return TIERS_CORRUPT;
-    }
-    name.bytes[name.len++] = 0;
-    return name_is_below(&name, before) ? stopgap_put(reindex, &name) : 0;
+    return name_is_below(after, &name) && name_is_below(&name, before) ? stopgap_put(reindex, &name)
+                                                                       : 0;
 }
 
 /* Only user keys and kept versions may be missing. */
@@ -308,7 +358,7 @@ static int run_complete(struct gathering *gathering, size_t place)
         return error;
     }
     gathering->reindex->lacks_blocks = true;
-    error = entries > run.entries || gathering->may_lack_any ? TIERS_CORRUPT : 0;
+    error = entries > run.entries ? TIERS_CORRUPT : 0;
     for (size_t i = 0; i < gathering->n_failed && error == 0; i++) {
         error = gathering->failed[i].bytes[0] == run.id
                     ? stopgap_put(gathering->reindex, &gathering->failed[i])

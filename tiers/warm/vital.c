@@ -40,18 +40,24 @@ struct vital {
     unsigned char row[LIST_BYTES], page[PAGE_MAX];
 };
 
-/* The first bytes of the keys that are copied, by tree. */
+/* The keys of a tree that are copied: from the first bound on, and below the second. An empty one is open. */
 struct part {
     const char *tree; /* NULL: that of the free pages */
-    unsigned char first, last;
+    struct {
+        size_t len;
+        unsigned char bytes[WARM_LONG_NODE_BYTES + 1];
+    } from, to;
 };
 
-static const struct part parts[] = {{WARM_META_TREE, 0, 0xFE},
-                                    {WARM_SEGMENTS_TREE, 0, 0xFF},
-                                    {WARM_SYSTEM_TREE, 0, 0xFF},
-                                    {WARM_BLOCKS_TREE, WARM_TWIN_RUN, 2 * WARM_TWIN_RUN},
-                                    {WARM_VALUES_TREE, WARM_TWIN_VALUE >> 56, 0xFF},
-                                    {NULL, 0, 0xFF}};
+static const struct part parts[] = {
+    {.tree = WARM_META_TREE, .to = {1, {0xFF}}},
+    {.tree = WARM_SEGMENTS_TREE},
+    {.tree = WARM_SYSTEM_TREE},
+    {WARM_BLOCKS_TREE, {1, {WARM_TWIN_RUN}}, {1, {0xFF}}},
+    /* The first links to twins with long names */
+    {WARM_BLOCKS_TREE, {9, {0xFF, [8] = WARM_TWIN_RUN}}, {8, {0xFF, [7] = 1}}},
+    {.tree = WARM_VALUES_TREE, .from = {1, {WARM_TWIN_VALUE >> 56}}},
+    {.tree = NULL}};
 
 static const MDB_val seed = {0};
 
@@ -133,7 +139,12 @@ static bool page_want(struct vital *vital, uint64_t page, uint64_t slack_from, u
     if (page > vital->pages.meta.last_page || vital->n_wanted == SLOTS_MAX) {
         return false;
     }
-    vital->wanted[vital->n_wanted++] = (struct slot){page, slack_from, slack_to, 0};
+    size_t i = 0;
+    while (i < vital->n_wanted && vital->wanted[i].page != page) {
+        i++;
+    }
+    vital->wanted[i] = (struct slot){page, slack_from, slack_to, 0};
+    vital->n_wanted += i == vital->n_wanted;
     return true;
 }
 
@@ -167,20 +178,21 @@ static void overflow_want(struct vital *vital, const struct warm_node *node)
  * NOLINTNEXTLINE(misc-no-recursion): bounded by WARM_PAGES_DEPTH_MAX */
 static void tree_want(struct vital *vital, const struct part *part, uint64_t number, unsigned level)
 {
+    const MDB_val from = warm_val(part->from.bytes, part->from.len),
+                  to = warm_val(part->to.bytes, part->to.len);
     unsigned char *page = level < WARM_PAGES_DEPTH_MAX ? malloc(vital->list.page_bytes) : NULL;
     for (size_t i = page != NULL ? page_enter(vital, number, page) : 0; i-- > 0;) {
         const bool is_branch = number_get(page, PAGE_FLAGS_AT, 2) == PAGE_BRANCH;
         const struct warm_node node = warm_page_node(&vital->pages, page, i, is_branch);
-        const unsigned first = (is_branch && i == 0) || node.key.mv_size == 0
-                                   ? 0
-                                   : *(const unsigned char *)node.key.mv_data;
-        if (is_branch && first <= part->last) {
+        const MDB_val key = is_branch && i == 0 ? (MDB_val){0} : node.key;
+        const bool is_below_end = to.mv_size == 0 || warm_val_compare(&key, &to) < 0;
+        if (is_branch && is_below_end) {
             tree_want(vital, part, node.page, level + 1);
         }
-        if (first < part->first) {
+        if (warm_val_compare(&key, &from) < 0) {
             break;
         }
-        if (first <= part->last && node.flags == NODE_ELSEWHERE) {
+        if (is_below_end && node.flags == NODE_ELSEWHERE) {
             overflow_want(vital, &node);
         }
     }

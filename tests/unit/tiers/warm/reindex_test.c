@@ -466,6 +466,13 @@ static void no_zeroed_stretch_takes_more_than_user_keys(void **state)
     free(copies);
 }
 
+static void nor_does_one_among_long_keys(void **state)
+{
+    story.has_long_keys = true;
+    story.are_all_long = random_below(&story.random, 2) == 0;
+    no_zeroed_stretch_takes_more_than_user_keys(state);
+}
+
 static void copies_of_an_earlier_commit_change_nothing(void **state)
 {
     struct fixture *f = *state;
@@ -571,7 +578,8 @@ static void rows_damage(struct fixture *f, bool is_migrating)
         const int error = reindex(f, &result);
         /* Without twins, the small blocks of runs lie in their leaves. */
         const bool has_blocks =
-            is_leaf && page[number_get(page, PAGE_HEADER_BYTES, 2) + NODE_HEADER_BYTES] < ' ';
+            is_leaf &&
+            (signed char)page[number_get(page, PAGE_HEADER_BYTES, 2) + NODE_HEADER_BYTES] < ' ';
         if (error == 0) {
             const size_t n_failed = keys_expect(f);
             assert_true(has_blocks || n_failed <= (result.is_whole ? 0 : USER_KEYS / 10));
@@ -627,6 +635,7 @@ int main(void)
         TEST(a_block_with_a_long_name_takes_only_its_keys),
         TEST(many_zeroed_pages_bring_no_wrong_answer),
         TEST(no_zeroed_stretch_takes_more_than_user_keys),
+        TEST(nor_does_one_among_long_keys),
         TEST(copies_of_an_earlier_commit_change_nothing),
         TEST(later_commits_copy_no_damage),
         TEST(a_check_writes_damaged_copies_again),
