@@ -4,6 +4,7 @@
  * gets a gap between two blocks, and a stopgap in it (warm/reindex_runs.c). A damaged row counts as lost, since its key may
  * be wrong. */
 #include "base/array.h"
+#include "record/record.h"
 #include "warm/find.h"
 #include "warm/item.h"
 #include "warm/layout.h"
@@ -21,7 +22,8 @@ struct loss {
 struct rows {
     struct warm_reindex *reindex;
     enum tiers_space space;
-    uint64_t n_found[2]; /* By space */
+    uint64_t n_missing[2]; /* By space */
+    bool is_in_leaf;       /* The last loss begins behind a stray of the present leaf */
     uint64_t n_copied;
     struct warm_name last;     /* The highest key so far. At first that of the base */
     bool is_in_loss, is_mixed; /* The second: the base has keys behind some row */
@@ -75,7 +77,6 @@ static int row_copy(void *context, const MDB_val *key, size_t len, MDB_val *byte
     if (!row_is_sound(key, len, bytes, &item)) {
         return TIERS_NOT_FOUND;
     }
-    rows->n_found[rows->space]++;
     warm_name_set(&name, rows->space, key->mv_data, key->mv_size);
     int error = warm_reindex_begin(rows->reindex);
     error = error ? error : warm_find_entry(&rows->reindex->write->view, &name, &entry);
@@ -96,6 +97,7 @@ static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *byte
         return loss_error ? loss_error : error;
     }
     warm_name_set(&name, rows->space, key->mv_data, key->mv_size);
+    rows->n_missing[rows->space]--;
     rows->is_mixed |= name_compare(&name, &rows->last) <= 0;
     if (rows->is_in_loss) {
         rows->losses[rows->n_losses - 1].before = name;
@@ -105,31 +107,97 @@ static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *byte
     return 0;
 }
 
-static int stray_count(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+/* The leaves below a damaged branch are *strays*. Only the digest tells their tree. System values are never compressed. */
+static bool stray_is_sound(const MDB_val *key, size_t len, MDB_val *bytes,
+                           struct warm_name *ret_name)
 {
     struct warm_item item;
-    *(uint64_t *)context += row_is_sound(key, len, bytes, &item);
+    if (!row_is_sound(key, len, bytes, &item)) {
+        return false;
+    }
+    const bool is_system = !item.cold && item.frame == NULL &&
+                           record_digest(TIERS_SPACE_SYSTEM, key->mv_data, key->mv_size, item.value,
+                                         item.value_len, &item.meta, &item.claims) == item.digest;
+    warm_name_set(ret_name, is_system ? TIERS_SPACE_SYSTEM : TIERS_SPACE_USER, key->mv_data,
+                  key->mv_size);
+    return true;
+}
+
+static int stray_count(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+{
+    struct rows *rows = context;
+    struct warm_name name;
+    if (stray_is_sound(key, len, bytes, &name)) {
+        rows->n_missing[name.bytes[1]]--;
+    }
     return TIERS_NOT_FOUND;
 }
 
-/* The leaves below a damaged branch. Nothing tells their tree, or what lies between them. So they count only if they
- * make one tree whole. */
+static int leaf_end(void *context, const MDB_val *low, const MDB_val *high)
+{
+    (void)low, (void)high;
+    ((struct rows *)context)->is_in_leaf = false;
+    return 0;
+}
+
+/* Unless its tree is whole, rows may be missing before and behind the leaf. So it divides its loss, while there is room. */
+static int stray_copy(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+{
+    struct rows *rows = context;
+    struct warm_name name = {0};
+    if (!stray_is_sound(key, len, bytes, &name)) {
+        rows->is_in_leaf = false;
+        return TIERS_NOT_FOUND;
+    }
+    rows->space = (enum tiers_space)name.bytes[1];
+    rows->is_in_loss = rows->n_missing[rows->space] != 0;
+    for (size_t i = 0; rows->is_in_loss && !rows->is_in_leaf; i++) {
+        if (i == rows->n_losses || rows->n_losses >= WARM_REINDEX_PLACES_MAX / 2) {
+            return TIERS_NOT_FOUND;
+        }
+        if (name_compare(&rows->losses[i].after, &name) < 0 &&
+            name_compare(&name, &rows->losses[i].before) < 0) {
+            if (!array_reserve(&rows->losses, &rows->losses_capacity, rows->n_losses + 1)) {
+                return TIERS_NO_MEMORY;
+            }
+            rows->losses[rows->n_losses++] = (struct loss){name, rows->losses[i].before};
+            rows->losses[i].before = name;
+            rows->is_in_leaf = true;
+        }
+    }
+    if (rows->is_in_loss) {
+        struct loss *behind = &rows->losses[rows->n_losses - 1];
+        if (name_compare(&name, &behind->after) < 0 || name_compare(&name, &behind->before) >= 0) {
+            rows->is_in_leaf = false;
+            return TIERS_NOT_FOUND;
+        }
+        behind->after = name;
+    }
+    return row_copy(rows, key, len, bytes);
+}
+
+static int loss_compare(const void *a, const void *b)
+{
+    return name_compare(&((const struct loss *)a)->after, &((const struct loss *)b)->after);
+}
+
 static int strays_copy(struct rows *rows)
 {
     struct warm_remains *remains = rows->reindex->remains;
-    uint64_t missing[2], n = 0;
-    for (size_t i = 0; i < 2; i++) {
-        missing[i] = warm_remains_entries(remains, trees[i]) - rows->n_found[i];
+    int error =
+        warm_remains_leaves(remains, &(struct warm_remains_visitor){stray_count, leaf_end, rows});
+    size_t n = 0;
+    for (size_t i = 0; i < rows->n_losses; i++) {
+        if (rows->n_missing[rows->losses[i].after.bytes[1]] != 0) {
+            memmove(&rows->losses[n++], &rows->losses[i], sizeof(*rows->losses));
+        }
     }
-    rows->space = missing[TIERS_SPACE_USER] > 0 ? TIERS_SPACE_USER : TIERS_SPACE_SYSTEM;
-    const int error =
-        warm_remains_leaves(remains, &(struct warm_remains_visitor){stray_count, NULL, &n});
-    if (error || missing[!rows->space] > 0 || n != missing[rows->space]) {
-        return error;
-    }
-    rows->n_losses = 0;
-    rows->is_in_loss = false;
-    return warm_remains_leaves(remains, &(struct warm_remains_visitor){row_copy, NULL, rows});
+    rows->n_losses = n;
+    error = error ? error
+                  : warm_remains_leaves(remains,
+                                        &(struct warm_remains_visitor){stray_copy, leaf_end, rows});
+    qsort(rows->losses, rows->n_losses, sizeof(*rows->losses), loss_compare);
+    return error;
 }
 
 static int rows_copy(struct rows *rows)
@@ -149,6 +217,8 @@ static int rows_copy(struct rows *rows)
             warm_name_set(&rows->last, rows->space, NULL, 0);
         }
         rows->is_in_loss = false;
+        rows->n_missing[rows->space] =
+            warm_remains_entries(rows->reindex->remains, trees[rows->space]);
         error = warm_remains_walk(rows->reindex->remains, trees[rows->space],
                                   &(struct warm_remains_visitor){row_walk, loss_begin, rows});
     }

@@ -249,6 +249,7 @@ static int strays_visit(struct warm_remains *remains, const struct warm_remains_
         } else if (flags == PAGE_LEAF &&
                    warm_page_check(&remains->pages, number, page, false, &n_nodes) == 0) {
             error = leaf_visit(remains, visitor, number, page, n_nodes);
+            error = error ? error : visitor->span(visitor->context, &none, &none);
         }
     }
     return error;

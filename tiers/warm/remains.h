@@ -36,7 +36,7 @@ int warm_remains_walk(struct warm_remains *remains, const char *tree,
                       const struct warm_remains_visitor *visitor);
 /* In the order of the file. */
 int warm_remains_strays(struct warm_remains *remains, const struct warm_remains_visitor *visitor);
-/* Only the strays that are sound leaves, with the keys of their rows. */
+/* Only the strays that are sound leaves, with the keys of their rows. An open span follows each. */
 int warm_remains_leaves(struct warm_remains *remains, const struct warm_remains_visitor *visitor);
 
 #endif

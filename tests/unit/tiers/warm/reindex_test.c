@@ -447,6 +447,8 @@ static void no_zeroed_stretch_takes_more_than_user_keys(void **state)
 {
     struct fixture *f = *state;
     struct tiers_reindexed result;
+    const struct tiers_salvage_options options = {
+        .warm_dir = f->folder, .is_preview = true, .role = role_of, .on_loss = on_loss};
     size_t size;
     store_make(f, true);
     assert_int_equal(pages_restore(f), 0);
@@ -462,6 +464,10 @@ static void no_zeroed_stretch_takes_more_than_user_keys(void **state)
         }
         (void)keys_expect(f);
         assert_int_equal(story.n_failed[TIERS_SPACE_SYSTEM], 0);
+        const int salvaged = tiers_salvage(&options, f->text, sizeof(f->text));
+        if (salvaged != 0 && salvaged != TIERS_NOT_FOUND) {
+            fail_msg("%zu zeros at %zu: %s", n, at, f->text);
+        }
     }
     free(copies);
 }
@@ -599,6 +605,33 @@ static void a_damaged_page_of_rows_hides_only_its_keys(void **state)
     rows_damage(*state, false);
 }
 
+static void so_does_one_below_a_damaged_branch(void **state)
+{
+    struct fixture *f = *state;
+    struct tiers_reindexed result;
+    size_t n_branches = 0, n_lossy = 0;
+    warm_sync_skip(f->warm);
+    run_write(f, 1, 0);
+    store_end(f);
+    for (size_t i = 2; i + 1 < story.n_structure; i++) {
+        unsigned char *branch = story.image + story.structure[i] * PAGE_BYTES, saved[PAGE_BYTES];
+        if (number_get(branch, PAGE_FLAGS_AT, 2) == PAGE_BRANCH) {
+            memcpy(saved, branch, PAGE_BYTES);
+            memset(branch, 0, PAGE_BYTES);
+            damage_put(story.structure[i + 1] * PAGE_BYTES, PAGE_BYTES);
+            memcpy(branch, saved, PAGE_BYTES);
+            /* The system keys come first. Nothing tells whether their last ones are lost. */
+            assert_int_equal(reindex(f, &result), n_branches++ == 0 ? TIERS_CORRUPT : 0);
+            if (n_branches == 1) {
+                continue;
+            }
+            assert_in_range(keys_expect(f), 0, result.is_whole ? 0 : USER_KEYS / 20);
+            n_lossy += !result.is_whole;
+        }
+    }
+    assert_true(n_lossy >= 2);
+}
+
 static void so_it_does_while_the_rows_move_into_runs(void **state)
 {
     rows_damage(*state, true);
@@ -641,6 +674,7 @@ int main(void)
         TEST(a_check_writes_damaged_copies_again),
         TEST(a_member_of_a_cluster_keeps_no_copies),
         ROWS(a_damaged_page_of_rows_hides_only_its_keys),
+        ROWS(so_does_one_below_a_damaged_branch),
         ROWS(so_it_does_while_the_rows_move_into_runs),
         ROWS(and_among_long_keys),
         TEST(a_sound_index_stays_as_it_is),
