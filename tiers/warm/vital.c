@@ -37,6 +37,7 @@ struct vital {
     struct list list;
     struct slot wanted[SLOTS_MAX];
     size_t n_wanted;
+    uint64_t root; /* Of the tree that is being walked */
     unsigned char row[LIST_BYTES], page[PAGE_MAX];
 };
 
@@ -54,7 +55,7 @@ static const struct part parts[] = {
     {.tree = WARM_SEGMENTS_TREE},
     {.tree = WARM_SYSTEM_TREE},
     {WARM_BLOCKS_TREE, {1, {WARM_TWIN_RUN}}, {1, {0xFF}}},
-    /* The first links to twins with long names */
+    /* Twins with long names, by their first links */
     {WARM_BLOCKS_TREE, {9, {0xFF, [8] = WARM_TWIN_RUN}}, {8, {0xFF, [7] = 1}}},
     {.tree = WARM_VALUES_TREE, .from = {1, {WARM_TWIN_VALUE >> 56}}},
     {.tree = NULL}};
@@ -184,7 +185,7 @@ static void tree_want(struct vital *vital, const struct part *part, uint64_t num
     for (size_t i = page != NULL ? page_enter(vital, number, page) : 0; i-- > 0;) {
         const bool is_branch = number_get(page, PAGE_FLAGS_AT, 2) == PAGE_BRANCH;
         const struct warm_node node = warm_page_node(&vital->pages, page, i, is_branch);
-        const MDB_val key = is_branch && i == 0 ? (MDB_val){0} : node.key;
+        const MDB_val key = warm_val(node.key.mv_data, is_branch && i == 0 ? 0 : node.key.mv_size);
         const bool is_below_end = to.mv_size == 0 || warm_val_compare(&key, &to) < 0;
         if (is_branch && is_below_end) {
             tree_want(vital, part, node.page, level + 1);
@@ -194,6 +195,13 @@ static void tree_want(struct vital *vital, const struct part *part, uint64_t num
         }
         if (is_below_end && node.flags == NODE_ELSEWHERE) {
             overflow_want(vital, &node);
+        } else if (is_below_end && !is_branch && warm_long_is_row(&from) &&
+                   warm_long_is_link(key.mv_size) && node.data_len == WARM_NUMBER_ROW_BYTES) {
+            struct part below = {.from.len = WARM_LONG_NODE_BYTES + 1,
+                                 .to.len = WARM_LONG_NODE_BYTES};
+            warm_segment_key(number_get(node.data, 0, 8), below.from.bytes);
+            warm_segment_key(number_get(node.data, 0, 8) + 1, below.to.bytes);
+            tree_want(vital, &below, vital->root, level + 1);
         }
     }
     free(page);
@@ -206,16 +214,16 @@ static void pages_want(struct vital *vital)
     (void)page_want(vital, 1, 0, 0);
     const size_t n = page_enter(vital, meta->main.root, vital->page);
     for (const struct part *part = parts; part < parts + sizeof(parts) / sizeof(*parts); part++) {
-        uint64_t root = part->tree == NULL ? meta->free.root : NO_PAGE;
+        vital->root = part->tree == NULL ? meta->free.root : NO_PAGE;
         for (size_t i = 0; i < n && part->tree != NULL; i++) {
             const struct warm_node node = warm_page_node(&vital->pages, vital->page, i, false);
             const MDB_val name = warm_val(part->tree, strlen(part->tree));
             if (node.flags == NODE_TREE && node.data_len == TREE_BYTES &&
                 warm_val_compare(&node.key, &name) == 0) {
-                root = tree_get(node.data).root;
+                vital->root = tree_get(node.data).root;
             }
         }
-        tree_want(vital, part, root, 0);
+        tree_want(vital, part, vital->root, 0);
     }
 }
 

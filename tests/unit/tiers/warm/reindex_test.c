@@ -50,8 +50,8 @@ static size_t keys_in(enum tiers_space space)
 static const char *key_of(enum tiers_space space, size_t number)
 {
     static char key[1024];
-    const bool is_long = space == TIERS_SPACE_USER &&
-                         (story.are_all_long || (story.has_long_keys && number % 5 == 0));
+    const bool is_long =
+        story.are_all_long || (story.has_long_keys && space == TIERS_SPACE_USER && number % 5 == 0);
     snprintf(key, sizeof(key), "k%04zu/%0*d", number, is_long ? 600 : 100, 1);
     return key;
 }
