@@ -277,8 +277,8 @@ static bool name_is_below(const struct warm_name *a, const struct warm_name *b)
     return warm_val_compare(&left, &right) < 0;
 }
 
-/* A short name that ends with a zero hides the gap behind it, too (warm/gaps.h). Behind a long key, the stopgap has the
- * highest name that fits. The empty system key lies behind all user keys, and hides no other. */
+/* A short name that ends with a zero hides all up to the next short name, too (warm/gaps.h). So among long names the
+ * stopgap has the highest name that fits. The empty system key lies behind all user keys, and hides no other. */
 int warm_reindex_gap_stop(struct warm_reindex *reindex, const struct warm_name *after,
                           const struct warm_name *before)
 {
@@ -287,7 +287,7 @@ int warm_reindex_gap_stop(struct warm_reindex *reindex, const struct warm_name *
         warm_name_set(&name, TIERS_SPACE_SYSTEM, NULL, 0);
         return name_is_below(after, &name) ? stopgap_put(reindex, &name) : TIERS_CORRUPT;
     }
-    if (!warm_key_is_long(after->len + 1)) {
+    if (!warm_key_is_long(after->len + 1) && !reindex->warm->has_long_keys[WARM_TREE_BLOCKS]) {
         name.bytes[name.len++] = 0;
     } else if ((name = *before).bytes[before->len - 1] == 0) {
         name.len--;
