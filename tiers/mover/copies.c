@@ -159,7 +159,8 @@ void mover_index_failed(struct mover *mover, int error, const char *what)
     }
     mover->copies.retry_ms = engine_now_ms(tiers) + RETRY_MS;
     engine_event(tiers, TIERS_EVENT_WARNING, "warm_paused", "%s: %s; nothing is lost", what,
-                 tiers_strerror(error));
+                 error == TIERS_BUSY && tiers_index_is_damaged(tiers) ? "the index is damaged"
+                                                                      : tiers_strerror(error));
 }
 
 int copies_owner_find(struct warm_read *read, const struct cold_item *record)
