@@ -118,6 +118,14 @@ static uint64_t step_bytes(const struct mover *mover, const struct warm_usage *u
            1;
 }
 
+static void merge_fail(struct mover *mover, int error)
+{
+    engine_fail(mover->tiers, error,
+                error == TIERS_CORRUPT
+                    ? "data.mdb is damaged: the runs of the warm tier could not be merged"
+                    : "the runs of the warm tier could not be merged");
+}
+
 /* Returns whether the step has succeeded. */
 static bool step_end(struct mover *mover, int error)
 {
@@ -139,7 +147,7 @@ static bool step_end(struct mover *mover, int error)
         error = releasing ? releasing : error;
     }
     if (error != TIERS_NO_SPACE && error != TIERS_NO_MEMORY && error != TIERS_BUSY) {
-        engine_fail(mover->tiers, error, "the runs of the warm tier could not be merged");
+        merge_fail(mover, error);
     } else if (merges->halvings == 0) {
         engine_event(mover->tiers, TIERS_EVENT_WARNING, "warm_paused",
                      "the runs of the warm tier could not be merged: %s; nothing is lost",
@@ -157,7 +165,7 @@ static bool step_end(struct mover *mover, int error)
 static bool minor_end(struct mover *mover, int error)
 {
     if (error == TIERS_CORRUPT && !warm_runs_freeze(mover->tiers->warm)) {
-        engine_fail(mover->tiers, error, "the runs of the warm tier could not be merged");
+        merge_fail(mover, error);
     }
     return step_end(mover, error);
 }
