@@ -168,8 +168,6 @@ static void sigterm_waits_for_a_body_that_is_under_way(void **state)
 
     assert_true(wire_write(fd, head, sizeof(head) - 1));
     assert_true(wire_write(fd, "12345", 5));
-    /* Another request is answered only after these bytes have been read. */
-    expect(NODE(cluster, 0), "GET /livez", 200, "");
     cluster_node_signal(cluster, 0, SIGTERM);
     /* Idle connections are kept for a tenth of a second; this one is not idle. */
     assert_int_equal(poll(&polled, 1, 500), 0);
@@ -177,6 +175,29 @@ static void sigterm_waits_for_a_body_that_is_under_way(void **state)
     assert_true(recv(fd, reply, sizeof(reply) - 1, 0) > 0);
     assert_non_null(strstr(reply, "HTTP/1.1 200 "));
     close(fd);
+    assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 0);
+    cluster_stop(cluster);
+}
+
+static void sigterm_answers_the_clients_that_wait_to_be_accepted(void **state)
+{
+    static const char request[] = "GET /status HTTP/1.1\r\nHost: x\r\n\r\n";
+    struct cluster *cluster = cluster_start(1, (const char *const[]){"--drain-timeout=1m", NULL});
+    int fds[800];
+
+    cluster_node_signal(cluster, 0, SIGSTOP);
+    for (size_t i = 0; i < sizeof(fds) / sizeof(*fds); i++) {
+        fds[i] = wire_connect(cluster_address(cluster, 0));
+        assert_true(wire_write(fds[i], request, sizeof(request) - 1));
+    }
+    cluster_node_signal(cluster, 0, SIGTERM);
+    cluster_node_signal(cluster, 0, SIGCONT);
+    for (size_t i = 0; i < sizeof(fds) / sizeof(*fds); i++) {
+        char reply[16] = "";
+        assert_true(recv(fds[i], reply, sizeof(reply) - 1, 0) > 0);
+        assert_non_null(strstr(reply, "HTTP/1.1 "));
+        close(fds[i]);
+    }
     assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 0);
     cluster_stop(cluster);
 }
@@ -237,6 +258,7 @@ int main(void)
         TEST(whoever_takes_nothing_makes_room_for_those_who_do),
         TEST(an_etcd_write_whose_answer_has_no_room_changes_nothing),
         TEST(sigterm_waits_for_a_body_that_is_under_way),
+        TEST(sigterm_answers_the_clients_that_wait_to_be_accepted),
         TEST(a_stop_that_cuts_an_answer_says_so),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -34,6 +34,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -227,11 +228,11 @@ static void accept_pause(struct loop *loop, int error)
     log_warning("connections cannot be accepted at the moment", LOG_TEXT("cause", strerror(error)));
 }
 
-static void connections_accept(h2o_socket_t *listener, bool any)
+static void connections_accept(h2o_socket_t *listener, bool any, int most)
 {
     struct loop *loop = listener->data;
 
-    for (int i = 0; i < ACCEPTS_MAX; i++) {
+    for (int i = 0; i < most; i++) {
         h2o_socket_t *socket = h2o_evloop_socket_accept(listener);
         if (socket == NULL) {
             if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
@@ -246,14 +247,14 @@ static void connections_accept(h2o_socket_t *listener, bool any)
 static void on_accept(h2o_socket_t *listener, const char *error)
 {
     if (error == NULL) {
-        connections_accept(listener, false);
+        connections_accept(listener, false, ACCEPTS_MAX);
     }
 }
 
 static void on_accept_any(h2o_socket_t *listener, const char *error)
 {
     if (error == NULL) {
-        connections_accept(listener, true);
+        connections_accept(listener, true, ACCEPTS_MAX);
     }
 }
 
@@ -338,6 +339,20 @@ static int is_under_way(h2o_req_t *req, void *unused)
     return req->input.method.base != NULL; /* Set while there is a request */
 }
 
+/* A loop that is busy, or short of processor time, has not read all requests that have arrived. */
+static bool any_unread(const struct loop *loop)
+{
+    for (struct connection *connection = loop->connections; connection != NULL;
+         connection = connection->next) {
+        int n = 0;
+        if (h2o_socket_is_reading(connection->socket) &&
+            ioctl(h2o_socket_get_fd(connection->socket), FIONREAD, &n) == 0 && n > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Whether any request waits, or any answer is not completely sent. */
 static bool any_under_way(struct loop *loop)
 {
@@ -345,7 +360,8 @@ static bool any_under_way(struct loop *loop)
 
     return grpc_is_busy(loop) ||
            config->http1.callbacks.foreach_request(&loop->context, is_under_way, NULL) != 0 ||
-           config->http2.callbacks.foreach_request(&loop->context, is_under_way, NULL) != 0;
+           config->http2.callbacks.foreach_request(&loop->context, is_under_way, NULL) != 0 ||
+           any_unread(loop);
 }
 
 static void connections_cut(struct loop *loop)
@@ -427,6 +443,10 @@ static void connections_drain(struct loop *loop)
 {
     const uint64_t began = clock_now_ms(), until = atomic_load(&loop->drain_until);
 
+    /* The kernel resets the connections that a listener still has. Their clients may have sent requests. */
+    for (size_t i = 0; i < loop->n_listeners; i++) {
+        connections_accept(loop->listeners[i], i >= loop->n_http_listeners, SOMAXCONN);
+    }
     stop_listening(loop);
     requests_drain(loop, began, until);
     /* Answers that wait for a window of HTTP/2 end with the input. */
