@@ -4,15 +4,6 @@
 #include <assert.h>
 #include <string.h>
 
-#define ROOT_NODE (UINT64_C(0xFF) << 56)
-
-/* The number of a node is encoded like the id of a segment. */
-static uint64_t node_of(const void *row_key)
-{
-    const MDB_val node = warm_val(row_key, WARM_LONG_NODE_BYTES);
-    return warm_segment_id(&node);
-}
-
 static void row_make(uint64_t node, const MDB_val *key, size_t at, struct warm_long_row *ret_row)
 {
     const bool is_link = key->mv_size - at > WARM_LONG_PIECE_BYTES;
@@ -45,7 +36,7 @@ int warm_long_decode(const MDB_val *row_key, const MDB_val *data, struct warm_lo
         return MDB_CORRUPTED;
     }
     *ret_leaf = (struct warm_long_leaf){
-        .space = (enum tiers_space)(node_of(row_key->mv_data) & 1),
+        .space = (enum tiers_space)(warm_long_node(row_key) & 1),
         .key = warm_val(bytes + head.mv_size, n),
         .item = warm_val(bytes + head.mv_size + n, data->mv_size - head.mv_size - n)};
     return 0;
@@ -55,7 +46,7 @@ int warm_long_decode(const MDB_val *row_key, const MDB_val *data, struct warm_lo
 
 void warm_long_row_first(enum tiers_space space, const MDB_val *key, struct warm_long_row *ret_row)
 {
-    row_make(ROOT_NODE | space, key, 0, ret_row);
+    row_make(WARM_LONG_ROOT | space, key, 0, ret_row);
 }
 
 int warm_long_row_next(const struct warm_long_keys *keys, const MDB_val *key,
@@ -134,7 +125,7 @@ static int row_step(const struct warm_long_keys *keys, MDB_val *row_key, MDB_val
     if (rc == 0 && !warm_long_is_row(row_key)) {
         return MDB_CORRUPTED;
     }
-    return rc == 0 && node_of(row_key->mv_data) != node_of(after.mv_data) ? MDB_NOTFOUND : rc;
+    return rc == 0 && warm_long_node(row_key) != warm_long_node(&after) ? MDB_NOTFOUND : rc;
 }
 
 static int node_first(const struct warm_long_keys *keys, uint64_t node, MDB_val *ret_row_key,
@@ -201,7 +192,7 @@ static int node_last(MDB_txn *txn, MDB_dbi tree, uint64_t *ret_node)
     if (rc != 0 || !warm_long_is_row(&last)) {
         return rc != 0 ? rc : MDB_NOTFOUND;
     }
-    *ret_node = node_of(last.mv_data);
+    *ret_node = warm_long_node(&last);
     return 0;
 }
 
@@ -218,7 +209,8 @@ bool warm_long_any(MDB_txn *txn, MDB_dbi tree)
 static int link_put(const struct warm_long_keys *keys, const MDB_val *key,
                     struct warm_long_row *row)
 {
-    uint64_t node = node_of(row->bytes), last = 0;
+    MDB_val row_key = warm_val(row->bytes, row->len);
+    uint64_t node = warm_long_node(&row_key), last = 0;
     int rc = node_last(keys->txn, keys->tree, &last);
     if (rc != 0 && rc != MDB_NOTFOUND) {
         return rc;
@@ -226,7 +218,6 @@ static int link_put(const struct warm_long_keys *keys, const MDB_val *key,
     node = last > node ? last : node;
     node = (node | 1) + 1 + keys->space;
     unsigned char bytes[WARM_NUMBER_ROW_BYTES];
-    MDB_val row_key = warm_val(row->bytes, row->len);
     MDB_val data = warm_val(bytes, sizeof(bytes));
     warm_number_encode(&row_key, node, bytes);
     rc = mdb_put(keys->txn, keys->tree, &row_key, &data, 0);
@@ -264,7 +255,7 @@ int warm_long_delete(const struct warm_long_keys *keys, const MDB_val *key)
         MDB_val data;
         rc = mdb_del(keys->txn, keys->tree, &row_key, NULL);
         if (rc != 0 || path.n == 0 ||
-            (rc = node_first(keys, node_of(row->bytes), &row_key, &data)) != MDB_NOTFOUND) {
+            (rc = node_first(keys, warm_long_node(&row_key), &row_key, &data)) != MDB_NOTFOUND) {
             break;
         }
         rc = 0;

@@ -22,6 +22,7 @@
 #include "warm/row.h"
 
 #define WARM_LONG_NODE_BYTES  8
+#define WARM_LONG_ROOT        (UINT64_C(0xFF) << 56) /* Of the first space */
 #define WARM_LONG_PIECE_BYTES (TIERS_KEY_BYTES_MAX - WARM_LONG_NODE_BYTES - 1)
 /* The id of a run, a space and a key. */
 #define WARM_NAME_BYTES_MAX (2 + TIERS_LONG_KEY_BYTES_MAX)
@@ -58,6 +59,12 @@ static inline MDB_val warm_short_bound(const MDB_val *key)
 static inline bool warm_long_is_row(const MDB_val *row_key)
 {
     return row_key->mv_size > WARM_LONG_NODE_BYTES && *(unsigned char *)row_key->mv_data == 0xFF;
+}
+
+/* The number of a node is encoded like the id of a segment. */
+static inline uint64_t warm_long_node(const MDB_val *row_key)
+{
+    return warm_segment_id(&(MDB_val){WARM_LONG_NODE_BYTES, row_key->mv_data});
 }
 
 static inline bool warm_long_is_link(size_t row_key_len)

@@ -82,37 +82,24 @@ int warm_reindex_put(struct warm_reindex *reindex, enum warm_tree tree, const MD
 struct meta_copy {
     MDB_txn *txn;
     MDB_dbi tree;
-    uint64_t n_long_rows, digests; /* Of the long keys of an earlier format */
 };
 
-/* Opening checks them. Each large one ends with its hash, as that of the dictionaries does. */
+/* Opening checks them. Long keys come later. */
 static int meta_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
-    struct meta_copy *copy = context;
-    struct warm_long_leaf leaf;
-    struct warm_item item;
+    const struct meta_copy *copy = context;
     MDB_val name = *key, row = warm_val(bytes->mv_data, len <= bytes->mv_size ? len : 0);
-    const int error = warm_error(mdb_put(copy->txn, copy->tree, &name, &row, 0));
-    if (warm_long_is_row(key) && warm_long_decode(key, &row, &leaf) == 0 &&
-        warm_item_decode(&leaf.key, &leaf.item, &item) == 0) {
-        copy->n_long_rows++;
-        copy->digests += item.digest;
-        *bytes = row;
-        return error;
-    }
-    return error || len <= WARM_BLOCK_ITEM_BYTES_MAX || warm_dictionaries_intact(&row)
-               ? error
-               : TIERS_NOT_FOUND;
+    return warm_long_is_row(key) ? 0 : warm_error(mdb_put(copy->txn, copy->tree, &name, &row, 0));
 }
 
 static int meta_span(void *context, const MDB_val *low, const MDB_val *high)
 {
-    (void)context, (void)low, (void)high;
-    return TIERS_CORRUPT;
+    (void)context, (void)high;
+    return warm_long_is_row(low) ? 0 : TIERS_CORRUPT;
 }
 
 /* The first commit makes the trees of the runs. The second is LMDB's alone: ours would write its own rows. */
-static int meta_copy(struct warm_reindex *reindex, uint64_t *ret_digests)
+static int meta_copy(struct warm_reindex *reindex)
 {
     struct meta_copy copy = {.tree = reindex->warm->meta};
     const struct warm_remains_visitor visitor = {meta_take, meta_span, &copy};
@@ -125,8 +112,6 @@ static int meta_copy(struct warm_reindex *reindex, uint64_t *ret_digests)
     if (error) {
         mdb_txn_abort(copy.txn);
     }
-    reindex->n_long_rows = copy.n_long_rows;
-    *ret_digests = copy.digests;
     return error ? error : warm_error(mdb_txn_commit(copy.txn));
 }
 
@@ -143,26 +128,27 @@ static void index_close(struct warm_reindex *reindex)
 }
 
 /* A format without runs stores no totals: opening has counted the rows of empty trees. */
-static void totals_begin(struct warm_reindex *reindex, uint64_t digests)
+static void totals_begin(struct warm_reindex *reindex)
 {
     struct warm *warm = reindex->warm;
     struct warm_totals *totals = &warm->runs->totals;
+    const uint64_t n_system = warm_remains_entries(reindex->remains, WARM_SYSTEM_TREE),
+                   n_short = warm_remains_entries(reindex->remains, WARM_USER_TREE) + n_system;
     if (warm->format < WARM_FORMAT_RUNS) {
-        totals->system_keys = warm_remains_entries(reindex->remains, WARM_SYSTEM_TREE);
-        totals->keys +=
-            warm_remains_entries(reindex->remains, WARM_USER_TREE) + totals->system_keys;
+        totals->system_keys = n_system;
+        totals->rows = totals->keys += n_short;
         warm->census.counted = false;
     }
+    reindex->n_long_rows = totals->rows - number_least(totals->rows, n_short);
     totals->rows = 0;
-    totals->sum = digests;
+    totals->sum = 0;
 }
 
 static int index_open(struct attempt *attempt)
 {
     struct warm_reindex *reindex = &attempt->reindex;
-    uint64_t digests = 0;
     int error = warm_open(attempt->new_dir, 0, 0, &reindex->warm, NULL, 0);
-    error = error ? error : meta_copy(reindex, &digests);
+    error = error ? error : meta_copy(reindex);
     index_close(reindex);
     error = error ? error : warm_open_damaged(attempt->new_dir, &reindex->warm, NULL, 0);
     if (error) {
@@ -176,7 +162,7 @@ static int index_open(struct attempt *attempt)
     }
     warm_sync_skip(reindex->warm);
     warm_runs_begin(reindex->warm);
-    totals_begin(reindex, digests);
+    totals_begin(reindex);
     return warm_reindex_begin(reindex);
 }
 
@@ -241,15 +227,9 @@ static int value_take(void *context, const MDB_val *key, size_t len, MDB_val *by
 }
 
 /* The entry of a missing row fails as that of a damaged one does. */
-static int value_span(void *context, const MDB_val *low, const MDB_val *high)
-{
-    (void)context, (void)low, (void)high;
-    return 0;
-}
-
 static int values_copy(struct warm_reindex *reindex)
 {
-    const struct warm_remains_visitor visitor = {value_take, value_span, reindex};
+    const struct warm_remains_visitor visitor = {value_take, warm_remains_pass, reindex};
     int error = warm_remains_walk(reindex->remains, WARM_VALUES_TREE, &visitor);
     error = error ? error : warm_remains_strays(reindex->remains, &visitor);
     return error ? error : warm_reindex_commit(reindex);
@@ -414,6 +394,11 @@ static int attempt_make(struct attempt *attempt, int fd, const struct way *way,
     struct warm_reindex *reindex = &attempt->reindex;
     int error = warm_remains_open(fd, way->age, way->heeds_free_list, &reindex->remains);
     error = error ? error : index_open(attempt);
+    /* The long keys need a second walk through "meta". */
+    warm_remains_close(reindex->remains);
+    reindex->remains = NULL;
+    error =
+        error ? error : warm_remains_open(fd, way->age, way->heeds_free_list, &reindex->remains);
     error = error ? error : warm_reindex_runs(reindex);
     error = error ? error : warm_reindex_rows(reindex);
     error = error ? error : values_copy(reindex);

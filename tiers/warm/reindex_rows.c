@@ -5,16 +5,18 @@
  * be wrong. */
 #include "base/array.h"
 #include "record/record.h"
+#include "warm/append.h"
 #include "warm/find.h"
 #include "warm/item.h"
 #include "warm/layout.h"
 #include "warm/merge.h"
 #include "warm/merge_range.h"
 #include "warm/reindex.h"
+#include "warm/source.h"
 
 #include <stdlib.h>
 
-/* The sound neighbours of lost rows. */
+/* Lost rows lie between the two names. */
 struct loss {
     struct warm_name after, before;
 };
@@ -25,7 +27,8 @@ struct rows {
     uint64_t n_missing[2]; /* By space */
     bool is_in_leaf;       /* The last loss begins behind a stray of the present leaf */
     uint64_t n_copied;
-    struct warm_name last;     /* The highest key so far. At first that of the base */
+    struct warm_name base_end; /* The last key of the base */
+    struct warm_name last;     /* The highest key so far. At first that one */
     bool is_in_loss, is_mixed; /* The second: the base has keys behind some row */
     struct loss *losses;
     size_t n_losses, losses_capacity;
@@ -47,6 +50,26 @@ static bool row_is_sound(const MDB_val *key, size_t len, MDB_val *bytes, struct 
     return key->mv_size > 0 && warm_item_decode(key, bytes, ret_item) == 0;
 }
 
+static int loss_add(struct rows *rows, struct loss loss)
+{
+    if (rows->n_losses == WARM_REINDEX_PLACES_MAX) {
+        return TIERS_CORRUPT;
+    }
+    if (!array_reserve(&rows->losses, &rows->losses_capacity, rows->n_losses + 1)) {
+        return TIERS_NO_MEMORY;
+    }
+    rows->losses[rows->n_losses++] = loss;
+    return 0;
+}
+
+/* The name ends the loss, and a new one follows it. */
+static int loss_divide(struct rows *rows, size_t i, const struct warm_name *name)
+{
+    const int error = loss_add(rows, (struct loss){*name, rows->losses[i].before});
+    rows->losses[i].before = *name;
+    return error;
+}
+
 static int loss_begin(void *context, const MDB_val *low, const MDB_val *high)
 {
     struct rows *rows = context;
@@ -54,17 +77,10 @@ static int loss_begin(void *context, const MDB_val *low, const MDB_val *high)
     if (rows->is_in_loss) {
         return 0;
     }
-    if (rows->n_losses == WARM_REINDEX_PLACES_MAX) {
-        return TIERS_CORRUPT;
-    }
-    if (!array_reserve(&rows->losses, &rows->losses_capacity, rows->n_losses + 1)) {
-        return TIERS_NO_MEMORY;
-    }
-    struct loss *loss = &rows->losses[rows->n_losses++];
-    *loss = (struct loss){.after = rows->last};
-    warm_name_set(&loss->before, (enum tiers_space)(rows->space + 1), NULL, 0);
     rows->is_in_loss = true;
-    return 0;
+    return loss_add(
+        rows,
+        (struct loss){rows->last, {.len = 2, .bytes = {0, (unsigned char)(rows->space + 1)}}});
 }
 
 /* Leaves out a row that a run has replaced, unless the gap of a loss must end at it. */
@@ -157,11 +173,10 @@ static int stray_copy(void *context, const MDB_val *key, size_t len, MDB_val *by
         }
         if (name_compare(&rows->losses[i].after, &name) < 0 &&
             name_compare(&name, &rows->losses[i].before) < 0) {
-            if (!array_reserve(&rows->losses, &rows->losses_capacity, rows->n_losses + 1)) {
-                return TIERS_NO_MEMORY;
+            const int error = loss_divide(rows, i, &name);
+            if (error) {
+                return error;
             }
-            rows->losses[rows->n_losses++] = (struct loss){name, rows->losses[i].before};
-            rows->losses[i].before = name;
             rows->is_in_leaf = true;
         }
     }
@@ -176,11 +191,6 @@ static int stray_copy(void *context, const MDB_val *key, size_t len, MDB_val *by
     return row_copy(rows, key, len, bytes);
 }
 
-static int loss_compare(const void *a, const void *b)
-{
-    return name_compare(&((const struct loss *)a)->after, &((const struct loss *)b)->after);
-}
-
 static int strays_copy(struct rows *rows)
 {
     struct warm_remains *remains = rows->reindex->remains;
@@ -193,11 +203,9 @@ static int strays_copy(struct rows *rows)
         }
     }
     rows->n_losses = n;
-    error = error ? error
-                  : warm_remains_leaves(remains,
-                                        &(struct warm_remains_visitor){stray_copy, leaf_end, rows});
-    qsort(rows->losses, rows->n_losses, sizeof(*rows->losses), loss_compare);
-    return error;
+    return error ? error
+                 : warm_remains_leaves(remains,
+                                       &(struct warm_remains_visitor){stray_copy, leaf_end, rows});
 }
 
 static int rows_copy(struct rows *rows)
@@ -212,6 +220,7 @@ static int rows_copy(struct rows *rows)
         }
     }
     error = error == TIERS_NOT_FOUND ? 0 : error;
+    rows->base_end = rows->last;
     for (rows->space = 0; rows->space <= TIERS_SPACE_SYSTEM && error == 0; rows->space++) {
         if (rows->last.bytes[1] < rows->space) {
             warm_name_set(&rows->last, rows->space, NULL, 0);
@@ -225,9 +234,72 @@ static int rows_copy(struct rows *rows)
     return error == 0 && rows->n_losses > 0 ? strays_copy(rows) : error;
 }
 
+/* ---- Losses ---- */
+
+/* Its bounds lie just outside the span, and need not be keys. */
+static int span_lose(struct rows *rows, const struct warm_names *span)
+{
+    struct loss loss = {span->low, span->high};
+    if (loss.after.len > 2) {
+        warm_reindex_name_lower(&loss.after);
+    }
+    while (++loss.before.bytes[loss.before.len - 1] == 0) {
+        loss.before.len--;
+    }
+    if (name_compare(&loss.after, &rows->base_end) < 0) {
+        loss.after = rows->base_end;
+    }
+    return name_compare(&loss.after, &loss.before) < 0 ? loss_add(rows, loss) : TIERS_CORRUPT;
+}
+
+static int loss_compare(const void *a, const void *b)
+{
+    return name_compare(&((const struct loss *)a)->after, &((const struct loss *)b)->after);
+}
+
+/* Goes to the first row behind the name. */
+static int row_next(struct rows *rows, const struct warm_name *name, struct warm_source *ret_row)
+{
+    const MDB_val key = warm_name_key(name);
+    warm_source_begin(ret_row, WARM_SOURCE_ROWS);
+    const int error = warm_source_enter(ret_row, &rows->reindex->write->view, &key, true);
+    ret_row->name.bytes[0] = 0;
+    return error;
+}
+
+/* Short keys may lie in a loss of long ones, and long keys in one of short ones. They divide it, while there is room. */
+static int losses_settle(struct rows *rows)
+{
+    struct warm_source row;
+    size_t n = 1;
+    int error = row_next(rows, &(struct warm_name){.len = 2}, &row);
+    if (error || rows->is_mixed ||
+        (!row.is_done && name_compare(&row.name, &rows->base_end) <= 0)) {
+        return error ? error : TIERS_CORRUPT;
+    }
+    qsort(rows->losses, rows->n_losses, sizeof(*rows->losses), loss_compare);
+    for (size_t i = 1; i < rows->n_losses; i++) {
+        if (name_compare(&rows->losses[i].after, &rows->losses[n - 1].before) >= 0) {
+            memmove(&rows->losses[n++], &rows->losses[i], sizeof(*rows->losses));
+        } else if (name_compare(&rows->losses[i].before, &rows->losses[n - 1].before) > 0) {
+            rows->losses[n - 1].before = rows->losses[i].before;
+        }
+    }
+    rows->n_losses = n;
+    for (size_t i = 0;
+         i < rows->n_losses && rows->n_losses < WARM_REINDEX_PLACES_MAX / 2 && error == 0; i++) {
+        error = row_next(rows, &rows->losses[i].after, &row);
+        if (error == 0 && !row.is_done && name_compare(&row.name, &rows->losses[i].before) < 0) {
+            error = loss_divide(rows, i, &row.name);
+        }
+    }
+    qsort(rows->losses, rows->n_losses, sizeof(*rows->losses), loss_compare);
+    return error;
+}
+
 /* ---- Merging ---- */
 
-/* Ends the last block. Long keys that lie within a loss stay behind, where nothing finds them. */
+/* Ends the last block. */
 static int rows_merge(struct rows *rows, struct warm_name hand, const struct warm_name *last)
 {
     const MDB_val key = last != NULL ? warm_name_key(last) : (MDB_val){0};
@@ -240,12 +312,36 @@ static int rows_merge(struct rows *rows, struct warm_name hand, const struct war
     return error;
 }
 
+/* Those that lie within a loss. Nothing would find them. */
+static int rows_drop(struct rows *rows)
+{
+    struct warm_source row;
+    int error;
+    while ((error = warm_reindex_begin(rows->reindex)) == 0 &&
+           (error = row_next(rows, &(struct warm_name){.len = 2}, &row)) == 0 && !row.is_done) {
+        const MDB_val key = warm_key_plain(&row.entry.key);
+        struct warm_item item;
+        if ((error = warm_item_decode(&key, &row.entry.item, &item)) != 0 ||
+            (error = warm_row_delete(rows->reindex->write, (enum warm_tree)row.name.bytes[1], &key,
+                                     item.digest)) != 0) {
+            break;
+        }
+    }
+    return error;
+}
+
 int warm_reindex_rows(struct warm_reindex *reindex)
 {
     struct rows rows = {.reindex = reindex};
+    struct warm_spans spans;
     struct warm_name hand;
-    int error = rows_copy(&rows);
-    error = error == 0 && rows.n_losses > 0 && rows.is_mixed ? TIERS_CORRUPT : error;
+    int error = warm_reindex_long_rows(reindex, &spans);
+    error = error ? error : rows_copy(&rows);
+    for (size_t i = 0; i < spans.n && error == 0; i++) {
+        error = span_lose(&rows, &spans.all[i]);
+    }
+    free(spans.all);
+    error = error || rows.n_losses == 0 ? error : losses_settle(&rows);
     if (error == 0) {
         reindex->write->view.runs->totals.rows = rows.n_copied + reindex->n_long_rows;
     }
@@ -254,6 +350,7 @@ int warm_reindex_rows(struct warm_reindex *reindex)
         error = rows_merge(&rows, hand, &rows.losses[i].after);
     }
     error = error ? error : rows_merge(&rows, hand, NULL);
+    error = error ? error : rows_drop(&rows);
     for (size_t i = 0; i < rows.n_losses && error == 0; i++) {
         reindex->lacks_blocks = true;
         error = warm_reindex_gap_stop(reindex, &rows.losses[i].after, &rows.losses[i].before);

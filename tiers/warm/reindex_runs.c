@@ -13,34 +13,16 @@
 
 #include <stdlib.h>
 
-/* Names of blocks, from `low` on and below `high`. An empty one is no bound. */
-struct span {
-    struct warm_name low, high;
-};
-
 struct gathering {
     struct warm_reindex *reindex;
     struct warm_name name;           /* Of the last block */
     uint64_t entries[WARM_TWIN_RUN]; /* By the id of the run */
-    struct span *spans;              /* Of damaged pages */
+    struct warm_spans spans;         /* Of damaged pages */
     struct warm_name *failed;        /* Of blocks that fail their check */
-    size_t n_spans, spans_capacity, n_failed, failed_capacity;
+    size_t n_failed, failed_capacity;
     bool had_all_twins;
     unsigned char block[WARM_WIDE_BYTES_MAX];
 };
-
-static MDB_val whole(const struct warm_name *name)
-{
-    return warm_val(name->bytes, name->len);
-}
-
-static void name_copy(struct warm_name *name, const MDB_val *bytes)
-{
-    name->len = bytes->mv_size;
-    if (name->len > 0) {
-        memcpy(name->bytes, bytes->mv_data, name->len);
-    }
-}
 
 static bool block_exists(struct warm_reindex *reindex, const MDB_val *name)
 {
@@ -54,7 +36,7 @@ static bool block_exists(struct warm_reindex *reindex, const MDB_val *name)
 static int block_take(struct gathering *gathering, MDB_val *data)
 {
     const uint64_t entries = warm_block_identify(data, &gathering->name);
-    const MDB_val name = whole(&gathering->name);
+    const MDB_val name = warm_name_whole(&gathering->name);
     if (entries == 0) {
         return TIERS_NOT_FOUND;
     }
@@ -65,88 +47,6 @@ static int block_take(struct gathering *gathering, MDB_val *data)
                             little_endian_get(data->mv_data, 8));
 }
 
-/* Joins the pieces on the way to a row or a node, from the last to the first. Those links have come before it. */
-static bool name_recall(struct gathering *gathering, MDB_val *key, struct warm_name *room)
-{
-    static const unsigned char root[WARM_LONG_NODE_BYTES] = {0xFF};
-    size_t at = sizeof(room->bytes);
-    for (MDB_val row_key = *key; row_key.mv_size - WARM_LONG_NODE_BYTES <= at;) {
-        const MDB_val node = warm_val(row_key.mv_data, WARM_LONG_NODE_BYTES);
-        const size_t n = row_key.mv_size - node.mv_size;
-        memcpy(room->bytes + (at -= n), (const char *)node.mv_data + node.mv_size, n);
-        if (memcmp(node.mv_data, root, sizeof(root)) == 0) {
-            *key = warm_val(room->bytes + at, sizeof(room->bytes) - at);
-            return true;
-        }
-        if (warm_table_get(&gathering->reindex->write->view, WARM_TREE_USER, &node, &row_key) !=
-            0) {
-            break;
-        }
-    }
-    return false;
-}
-
-static int span_add(struct gathering *gathering, const MDB_val *low, const MDB_val *high)
-{
-    if (gathering->n_spans == WARM_REINDEX_PLACES_MAX) {
-        return TIERS_CORRUPT;
-    }
-    if (!array_reserve(&gathering->spans, &gathering->spans_capacity, gathering->n_spans + 1)) {
-        return TIERS_NO_MEMORY;
-    }
-    name_copy(&gathering->spans[gathering->n_spans].low, low);
-    name_copy(&gathering->spans[gathering->n_spans++].high, high);
-    return 0;
-}
-
-/* The piece of a bound that lies in the node. Otherwise it is empty. */
-static MDB_val piece_in(const MDB_val *bound, const MDB_val *node)
-{
-    return bound->mv_size > node->mv_size &&
-                   memcmp(bound->mv_data, node->mv_data, node->mv_size) == 0
-               ? warm_val((const char *)bound->mv_data + node->mv_size,
-                          number_least(bound->mv_size - node->mv_size, WARM_LONG_PIECE_BYTES))
-               : (MDB_val){0};
-}
-
-/* Adds the names that the rows of one node may have between the bounds. */
-static int node_span_add(struct gathering *gathering, const MDB_val *node, const MDB_val *low,
-                         const MDB_val *high)
-{
-    struct warm_name room, ends[2];
-    MDB_val prefix = *node;
-    if (!name_recall(gathering, &prefix, &room)) {
-        return 0; /* The span of a lost link has them */
-    }
-    for (int i = 0; i < 2; i++) {
-        const MDB_val piece = piece_in(i == 0 ? low : high, node);
-        const size_t n = number_least(piece.mv_size, sizeof(room.bytes) - prefix.mv_size);
-        memset(ends[i].bytes, UINT8_MAX, sizeof(room.bytes));
-        name_copy(&ends[i], &prefix);
-        if (n > 0) {
-            memcpy(ends[i].bytes + prefix.mv_size, piece.mv_data, n);
-        }
-        ends[i].len = i == 0 ? prefix.mv_size + n : sizeof(room.bytes);
-    }
-    const MDB_val first = whole(&ends[0]), last = whole(&ends[1]);
-    return span_add(gathering, &first, &last);
-}
-
-/* The new index makes its own links. Meanwhile the empty tree "user" has the old ones, by the node that they lead to. */
-static int link_note(struct gathering *gathering, const MDB_val *key, const MDB_val *row)
-{
-    unsigned char node[WARM_LONG_NODE_BYTES];
-    uint64_t number = 0;
-    if (warm_number_decode(key, row, &number) != 0) {
-        const MDB_val parent = warm_val(key->mv_data, WARM_LONG_NODE_BYTES);
-        return node_span_add(gathering, &parent, key, key);
-    }
-    warm_segment_key(number, node);
-    const MDB_val child = warm_val(node, sizeof(node)),
-                  link = warm_val(key->mv_data, key->mv_size - 1);
-    return warm_reindex_put(gathering->reindex, WARM_TREE_USER, &child, &link, 0);
-}
-
 static int failure_note(struct gathering *gathering, MDB_val key, size_t len, const MDB_val *bytes)
 {
     struct warm_name room;
@@ -154,11 +54,15 @@ static int failure_note(struct gathering *gathering, MDB_val key, size_t len, co
         struct warm_long_leaf leaf;
         const MDB_val row = warm_val(bytes->mv_data, len <= bytes->mv_size ? len : 0);
         if (warm_long_is_link(key.mv_size)) {
-            return link_note(gathering, &key, &row);
+            const int error = warm_spans_link_note(&gathering->spans, &key, &row);
+            return error == TIERS_NOT_FOUND
+                       ? warm_spans_node_add(&gathering->spans, warm_long_node(&key), &key, &key)
+                       : error;
         }
         if (warm_long_decode(&key, &row, &leaf) == 0) {
             key = leaf.key;
-        } else if (!name_recall(gathering, &key, &room) || !warm_key_is_long(key.mv_size)) {
+        } else if (!warm_spans_name_recall(&gathering->spans, &key, &room) ||
+                   !warm_key_is_long(key.mv_size)) {
             return TIERS_NOT_FOUND; /* The span of a lost link has it */
         }
     }
@@ -168,7 +72,7 @@ static int failure_note(struct gathering *gathering, MDB_val key, size_t len, co
     if (!array_reserve(&gathering->failed, &gathering->failed_capacity, gathering->n_failed + 1)) {
         return TIERS_NO_MEMORY;
     }
-    name_copy(&gathering->failed[gathering->n_failed++], &key);
+    warm_name_copy(&gathering->failed[gathering->n_failed++], &key);
     return TIERS_NOT_FOUND;
 }
 
@@ -191,21 +95,10 @@ static int row_take(void *context, const MDB_val *key, size_t len, MDB_val *byte
 static int span_note(void *context, const MDB_val *low, const MDB_val *high)
 {
     struct gathering *gathering = context;
-    unsigned char number[WARM_LONG_NODE_BYTES] = {0xFF};
-    MDB_val node = warm_val(number, sizeof(number)), link;
-    int error = span_add(gathering, low, high);
-    while (error == 0 && gathering->reindex->warm->runs->totals.long_keys > 0 &&
-           (high->mv_size == 0 || warm_val_compare(&node, high) < 0)) {
-        const MDB_val first = warm_val(low->mv_data, number_least(low->mv_size, sizeof(number)));
-        error =
-            warm_val_compare(&node, &first) >= 0 ? node_span_add(gathering, &node, low, high) : 0;
-        if (warm_table_seek(&gathering->reindex->write->view, WARM_TREE_USER, true, &node, &link) !=
-            0) {
-            break;
-        }
-        node.mv_data = memcpy(number, node.mv_data, sizeof(number));
-    }
-    return error;
+    const int error = warm_spans_add(&gathering->spans, low, high);
+    return error || gathering->reindex->warm->runs->totals.long_keys == 0
+               ? error
+               : warm_spans_nodes_add(&gathering->spans, low, high, true);
 }
 
 /* Makes each missing block of the run anew from its twin. */
@@ -213,15 +106,15 @@ static int twins_use(struct gathering *gathering, uint8_t run)
 {
     struct warm_name twin = {.len = 1, .bytes = {run ^ WARM_TWIN_RUN}};
     for (;;) {
-        MDB_val name = whole(&twin), data;
+        MDB_val name = warm_name_whole(&twin), data;
         int error = warm_find_block(&gathering->reindex->write->view, true, &name, &data);
         if (error) {
             return error == TIERS_NOT_FOUND ? 0 : error;
         }
-        name_copy(&twin, &name);
+        warm_name_copy(&twin, &name);
         gathering->name = twin;
         gathering->name.bytes[0] = run;
-        name = whole(&gathering->name);
+        name = warm_name_whole(&gathering->name);
         data.mv_data = memcpy(gathering->block, data.mv_data, data.mv_size);
         (void)warm_block_name(&name, &data);
         if (!block_exists(gathering->reindex, &name) &&
@@ -235,7 +128,7 @@ static int twins_use(struct gathering *gathering, uint8_t run)
 
 static int stopgap_put(struct warm_reindex *reindex, const struct warm_name *name)
 {
-    const MDB_val key = whole(name), row = warm_val("", 1);
+    const MDB_val key = warm_name_whole(name), row = warm_val("", 1);
     if (block_exists(reindex, &key)) {
         return 0;
     }
@@ -247,10 +140,10 @@ static int stopgap_put(struct warm_reindex *reindex, const struct warm_name *nam
 static bool is_in_span(const struct gathering *gathering, const struct warm_name *after,
                        const struct warm_name *before)
 {
-    const MDB_val first = whole(after), end = whole(before);
-    for (const struct span *at = gathering->spans; at < gathering->spans + gathering->n_spans;
-         at++) {
-        const MDB_val low = whole(&at->low), high = whole(&at->high);
+    const MDB_val first = warm_name_whole(after), end = warm_name_whole(before);
+    for (size_t i = 0; i < gathering->spans.n; i++) {
+        const struct warm_names *at = &gathering->spans.all[i];
+        const MDB_val low = warm_name_whole(&at->low), high = warm_name_whole(&at->high);
         if (warm_val_compare(&low, &end) < 0 &&
             (high.mv_size == 0 || warm_val_compare(&first, &high) < 0)) {
             return true;
@@ -273,8 +166,18 @@ static bool has_system_keys(const struct gathering *gathering, uint8_t run)
 
 static bool name_is_below(const struct warm_name *a, const struct warm_name *b)
 {
-    const MDB_val left = whole(a), right = whole(b);
+    const MDB_val left = warm_name_whole(a), right = warm_name_whole(b);
     return warm_val_compare(&left, &right) < 0;
+}
+
+void warm_reindex_name_lower(struct warm_name *name)
+{
+    if (name->bytes[name->len - 1]-- == 0) {
+        name->len--;
+        return;
+    }
+    memset(name->bytes + name->len, UINT8_MAX, sizeof(name->bytes) - name->len);
+    name->len = sizeof(name->bytes);
 }
 
 /* A short name that ends with a zero hides all up to the next short name, too (warm/gaps.h). So among long names the
@@ -289,12 +192,9 @@ int warm_reindex_gap_stop(struct warm_reindex *reindex, const struct warm_name *
     }
     if (!warm_key_is_long(after->len + 1) && !reindex->warm->has_long_keys[WARM_TREE_BLOCKS]) {
         name.bytes[name.len++] = 0;
-    } else if ((name = *before).bytes[before->len - 1] == 0) {
-        name.len--;
     } else {
-        name.bytes[name.len - 1]--;
-        memset(name.bytes + name.len, UINT8_MAX, sizeof(name.bytes) - name.len);
-        name.len = sizeof(name.bytes);
+        name = *before;
+        warm_reindex_name_lower(&name);
     }
     return name_is_below(after, &name) && name_is_below(&name, before) ? stopgap_put(reindex, &name)
                                                                        : 0;
@@ -321,7 +221,7 @@ static int gaps_stop(struct gathering *gathering, uint8_t run, bool *ret_has_any
     struct warm_name after = {.bytes = {run}}, before = after, next;
     warm_name_set(&after, TIERS_SPACE_USER, NULL, 0);
     for (bool is_last = false; !is_last; after = next) {
-        MDB_val name = whole(&after), data;
+        MDB_val name = warm_name_whole(&after), data;
         struct warm_block block;
         struct warm_entry entry;
         int error = warm_find_block(&gathering->reindex->write->view, true, &name, &data);
@@ -329,7 +229,7 @@ static int gaps_stop(struct gathering *gathering, uint8_t run, bool *ret_has_any
         warm_name_set(&before, (enum tiers_space)(WARM_SPACE_KEPT + 1), NULL, 0);
         next = before;
         if (error == 0) {
-            name_copy(&next, &name);
+            warm_name_copy(&next, &name);
             /* A stopgap hides the gap before it by itself. */
             error = warm_block_open(&name, &data, &block) == 0
                         ? warm_block_next(&block, &before, &entry)
@@ -390,11 +290,10 @@ int warm_reindex_runs(struct warm_reindex *reindex)
     }
     const struct warm_remains_visitor visitor = {row_take, span_note, gathering};
     gathering->reindex = reindex;
-    int error = warm_twins_doubt(reindex->write, &gathering->had_all_twins);
+    int error = warm_spans_begin(&gathering->spans, reindex, false);
+    error = error ? error : warm_twins_doubt(reindex->write, &gathering->had_all_twins);
     error = error ? error : warm_remains_walk(reindex->remains, WARM_BLOCKS_TREE, &visitor);
-    error = error ? error
-                  : warm_error(mdb_drop(reindex->write->view.txn,
-                                        reindex->warm->trees[WARM_TREE_USER], 0));
+    error = error ? error : warm_spans_links_drop(&gathering->spans);
     if (error == 0 && !runs_are_whole(gathering)) {
         error = warm_remains_strays(reindex->remains, &visitor);
     }
@@ -404,7 +303,7 @@ int warm_reindex_runs(struct warm_reindex *reindex)
     for (size_t id = 0; id < WARM_TWIN_RUN && error == 0; id++) {
         error = gathering->entries[id] == 0 ? 0 : TIERS_CORRUPT; /* Of a run that is gone */
     }
-    free(gathering->spans);
+    free(gathering->spans.all);
     free(gathering->failed);
     free(gathering);
     return error ? error : warm_reindex_commit(reindex);

@@ -119,6 +119,12 @@ static int leaf_visit(struct warm_remains *remains, const struct warm_remains_vi
 
 /* ---- Walks ---- */
 
+int warm_remains_pass(void *context, const MDB_val *low, const MDB_val *high)
+{
+    (void)context, (void)low, (void)high;
+    return 0;
+}
+
 struct walk {
     struct warm_remains *remains;
     const struct warm_remains_visitor *visitor;

@@ -20,6 +20,9 @@ struct warm_remains_visitor {
     void *context;
 };
 
+/* The `span` of a visitor that needs none. */
+int warm_remains_pass(void *context, const MDB_val *low, const MDB_val *high);
+
 /* `age` 0: the last transaction that the meta pages name; 1: the one before. With `heeds_free_list`, a page in that
  * list belongs to no tree. Without it there are no strays. TIERS_CORRUPT: the meta page or the list is damaged. */
 int warm_remains_open(int fd, unsigned age, bool heeds_free_list,

@@ -2,6 +2,7 @@
 #include "lib/test.h"
 
 #include "fixture.h"
+#include "lib/damage.h"
 #include "lib/random.h"
 #include "lib/whole_file.h"
 #include "tiers/cold/header.h"
@@ -30,7 +31,7 @@
 
 static struct {
     struct random random;
-    bool has_long_keys, are_all_long;
+    bool has_long_keys, are_all_long, begin_alike;
     struct tiers_position position;
     uint64_t digests[SPACES][USER_KEYS]; /* 0: absent */
     uint64_t live_bytes;
@@ -51,8 +52,11 @@ static const char *key_of(enum tiers_space space, size_t number)
 {
     static char key[1024];
     const bool is_long =
-        story.are_all_long || (story.has_long_keys && space == TIERS_SPACE_USER && number % 5 == 0);
-    snprintf(key, sizeof(key), "k%04zu/%0*d", number, is_long ? 600 : 100, 1);
+        story.are_all_long || (story.has_long_keys && space == TIERS_SPACE_USER &&
+                               (story.begin_alike ? number / 100 : number) % 5 == 0);
+    snprintf(key, sizeof(key), "k%04zu/%0*zu",
+             is_long && story.begin_alike ? number / 100 * 100 : number, is_long ? 600 : 100,
+             number);
     return key;
 }
 
@@ -547,6 +551,25 @@ static void a_check_writes_damaged_copies_again(void **state)
     assert_int_equal(pages_restore(f), n_pages);
 }
 
+static void damaged_copies_harm_no_sound_index(void **state)
+{
+    struct fixture *f = *state;
+    size_t size, index_size;
+    store_make(f, true);
+    char *copies = whole_file_read(vital_path(f), &size);
+    for (size_t i = 0; i < 200; i++) {
+        /* Half of them hit the head of the file. */
+        const size_t at = random_below(&story.random, i % 2 == 0 ? SECTOR_BYTES : size);
+        file_put(vital_path(f), copies, size, size);
+        (void)damage_place(vital_path(f), at, i % 4 < 3 ? DAMAGE_FLIP : DAMAGE_ZERO);
+        assert_int_equal(pages_restore(f), 0);
+    }
+    char *image = whole_file_read(story.path, &index_size);
+    assert_memory_equal(image, story.image, story.size);
+    free(image);
+    free(copies);
+}
+
 static void a_member_of_a_cluster_keeps_no_copies(void **state)
 {
     struct fixture *f = *state;
@@ -592,9 +615,8 @@ static void rows_damage(struct fixture *f, bool is_migrating)
             assert_true(is_leaf || result.is_whole);
             *(result.is_whole ? &n_whole : &n_lossy) += 1;
         } else if (error != TIERS_NOT_FOUND) {
-            /* No state does without its last system keys, and nothing tells which long keys a page had. */
-            assert_true(has_blocks || story.has_long_keys ||
-                        memmem(page, PAGE_BYTES, "k005", 4) != NULL);
+            /* No state does without its last system keys. */
+            assert_true(has_blocks || memmem(page, PAGE_BYTES, "k005", 4) != NULL);
         }
     }
     assert_true(n_whole >= 4 && n_lossy >= 20);
@@ -640,7 +662,13 @@ static void so_it_does_while_the_rows_move_into_runs(void **state)
 static void and_among_long_keys(void **state)
 {
     story.has_long_keys = true;
-    rows_damage(*state, true);
+    rows_damage(*state, random_below(&story.random, 2) == 0);
+}
+
+static void also_if_they_begin_alike(void **state)
+{
+    story.begin_alike = true;
+    and_among_long_keys(state);
 }
 
 static void a_sound_index_stays_as_it_is(void **state)
@@ -672,11 +700,13 @@ int main(void)
         TEST(copies_of_an_earlier_commit_change_nothing),
         TEST(later_commits_copy_no_damage),
         TEST(a_check_writes_damaged_copies_again),
+        TEST(damaged_copies_harm_no_sound_index),
         TEST(a_member_of_a_cluster_keeps_no_copies),
         ROWS(a_damaged_page_of_rows_hides_only_its_keys),
         ROWS(so_does_one_below_a_damaged_branch),
         ROWS(so_it_does_while_the_rows_move_into_runs),
         ROWS(and_among_long_keys),
+        ROWS(also_if_they_begin_alike),
         TEST(a_sound_index_stays_as_it_is),
     };
     /* It syncs hundreds of indexes, which memory does faster. */

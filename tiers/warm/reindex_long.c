@@ -1,0 +1,127 @@
+/* The long keys of an earlier format: see warm/reindex.h.
+ *
+ * A leaf has its whole key, so a lost link alone costs nothing. The links only tell the names of lost leaves. */
+#include "warm/item.h"
+#include "warm/layout.h"
+#include "warm/reindex.h"
+
+#include <stdlib.h>
+
+struct copy {
+    struct warm_reindex *reindex;
+    struct warm_spans *spans;
+    struct warm_spans holes; /* Between the keys of two sound rows of "meta" */
+    struct warm_name last;   /* The key of the last sound row */
+    bool is_in_hole;
+    uint64_t n_copied, n_others; /* The second: links and named rows */
+};
+
+static const MDB_val none;
+
+static int leaf_copy(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+{
+    struct copy *copy = context;
+    struct warm_long_leaf leaf;
+    struct warm_item item;
+    bytes->mv_size = len <= bytes->mv_size ? len : 0;
+    if (!warm_long_is_row(key) || warm_long_decode(key, bytes, &leaf) != 0 ||
+        warm_item_decode(&leaf.key, &leaf.item, &item) != 0) {
+        return TIERS_NOT_FOUND;
+    }
+    copy->n_copied++;
+    return warm_reindex_put(copy->reindex, (enum warm_tree)leaf.space, &leaf.key, &leaf.item,
+                            item.digest);
+}
+
+static int hole_begin(void *context, const MDB_val *low, const MDB_val *high)
+{
+    struct copy *copy = context;
+    const MDB_val last = warm_name_whole(&copy->last);
+    (void)low, (void)high;
+    const int error = copy->is_in_hole ? 0 : warm_spans_add(&copy->holes, &last, &none);
+    copy->is_in_hole = true;
+    return error;
+}
+
+static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+{
+    struct copy *copy = context;
+    if (!warm_long_is_row(key)) {
+        copy->n_others++;
+        return TIERS_NOT_FOUND;
+    }
+    int error = leaf_copy(copy, key, len, bytes);
+    if (error == TIERS_NOT_FOUND && warm_long_is_link(key->mv_size)) {
+        error = warm_spans_link_note(copy->spans, key, bytes);
+        copy->n_others += error == 0;
+    }
+    if (error) {
+        const int hole_error = error == TIERS_NOT_FOUND ? hole_begin(copy, NULL, NULL) : 0;
+        return hole_error ? hole_error : error;
+    }
+    if (copy->is_in_hole) {
+        warm_name_copy(&copy->holes.all[copy->holes.n - 1].high, key);
+    }
+    copy->is_in_hole = false;
+    warm_name_copy(&copy->last, key);
+    return 0;
+}
+
+/* Whether some sound key lies below a link of a root. */
+static bool node_has_keys(struct copy *copy, uint64_t node)
+{
+    struct warm_name room;
+    unsigned char number[WARM_LONG_NODE_BYTES];
+    MDB_val name = warm_val(number, sizeof(number)), key, item;
+    warm_segment_key(node, number);
+    (void)warm_spans_name_recall(copy->spans, &name, &room);
+    const MDB_val with_space = warm_key_plain(&name), prefix = warm_key_plain(&with_space);
+    const struct warm_long_keys keys = warm_table_long_keys(
+        &copy->reindex->write->view, (enum warm_tree)warm_key_space(&with_space));
+    return warm_long_seek(&keys, &prefix, false, &key, &item) == 0 &&
+           memcmp(key.mv_data, prefix.mv_data, prefix.mv_size) == 0;
+}
+
+/* No node is empty. So if as many links lead to no sound key as keys are missing, the holes had no other. */
+static int spans_find(struct copy *copy, uint64_t n_missing, bool lacks_links)
+{
+    int error = 0;
+    for (uint64_t node = 0, parent = 0;
+         error == 0 && warm_spans_node_next(copy->spans, &node, &parent);) {
+        if ((parent | 1) == (WARM_LONG_ROOT | 1) && !node_has_keys(copy, node)) {
+            error = warm_spans_node_add(copy->spans, node, &none, &none);
+        }
+    }
+    if (error || copy->spans->n == n_missing) {
+        return error;
+    }
+    copy->spans->n = 0;
+    for (size_t i = 0; i < copy->holes.n && error == 0; i++) {
+        const MDB_val low = warm_name_whole(&copy->holes.all[i].low),
+                      high = warm_name_whole(&copy->holes.all[i].high);
+        error = warm_spans_nodes_add(copy->spans, &low, &high, lacks_links);
+    }
+    return error == 0 && copy->spans->n == 0 ? TIERS_CORRUPT : error;
+}
+
+int warm_reindex_long_rows(struct warm_reindex *reindex, struct warm_spans *ret_spans)
+{
+    const uint64_t n = reindex->n_long_rows;
+    struct copy copy = {.reindex = reindex, .spans = ret_spans};
+    int error = warm_spans_begin(ret_spans, reindex, true);
+    if (error == 0 && n > 0) {
+        error = warm_remains_walk(reindex->remains, WARM_META_TREE,
+                                  &(struct warm_remains_visitor){row_walk, hole_begin, &copy});
+    }
+    if (error == 0 && copy.n_copied < n) {
+        error = warm_remains_leaves(
+            reindex->remains, &(struct warm_remains_visitor){leaf_copy, warm_remains_pass, &copy});
+    }
+    if (error == 0 && copy.n_copied < n) {
+        const uint64_t n_rows = warm_remains_entries(reindex->remains, WARM_META_TREE);
+        error = spans_find(&copy, n - copy.n_copied, copy.n_others + n != n_rows);
+    }
+    reindex->n_long_rows = copy.n_copied;
+    free(copy.holes.all);
+    return error ? error : warm_spans_links_drop(ret_spans);
+}

@@ -1,0 +1,142 @@
+/* The names that lost rows may have had: see warm/reindex.h.
+ *
+ * The key of a long row has only its node and one piece (warm/long_keys.h). The links on the way to it have the other
+ * pieces, and a walk meets them earlier. The new index makes its own links. So the tree "values", which is still empty,
+ * keeps the old ones meanwhile, by the node that they lead to. A root has a link from the node 0. */
+#include "base/array.h"
+#include "base/number.h"
+#include "warm/reindex.h"
+
+#include <stdlib.h>
+
+#define LINKS WARM_TREE_VALUES
+
+static const MDB_val none;
+
+static int link_put(struct warm_spans *spans, uint64_t child, const MDB_val *link)
+{
+    unsigned char number[WARM_LONG_NODE_BYTES];
+    const MDB_val node = warm_val(number, sizeof(number));
+    warm_segment_key(child, number);
+    return warm_reindex_put(spans->reindex, LINKS, &node, link, 0);
+}
+
+int warm_spans_begin(struct warm_spans *spans, struct warm_reindex *reindex, bool of_rows)
+{
+    unsigned char bytes[WARM_LONG_NODE_BYTES + 2] = {0};
+    const MDB_val link = warm_val(bytes, of_rows ? sizeof(bytes) : WARM_LONG_NODE_BYTES);
+    int error = 0;
+    *spans = (struct warm_spans){.reindex = reindex};
+    for (unsigned space = 0; space <= (unsigned)of_rows && error == 0; space++) {
+        bytes[sizeof(bytes) - 1] = (unsigned char)space;
+        error = link_put(spans, WARM_LONG_ROOT | space, &link);
+    }
+    return error;
+}
+
+int warm_spans_links_drop(struct warm_spans *spans)
+{
+    return warm_error(
+        mdb_drop(spans->reindex->write->view.txn, spans->reindex->warm->trees[LINKS], 0));
+}
+
+int warm_spans_link_note(struct warm_spans *spans, const MDB_val *key, const MDB_val *row)
+{
+    const MDB_val link = warm_val(key->mv_data, key->mv_size - 1);
+    uint64_t child = 0;
+    return warm_number_decode(key, row, &child) == 0 ? link_put(spans, child, &link)
+                                                     : TIERS_NOT_FOUND;
+}
+
+bool warm_spans_node_next(struct warm_spans *spans, uint64_t *node, uint64_t *ret_parent)
+{
+    unsigned char number[WARM_LONG_NODE_BYTES];
+    MDB_val key = warm_val(number, sizeof(number)), link;
+    warm_segment_key(*node, number);
+    if (warm_table_seek(&spans->reindex->write->view, LINKS, true, &key, &link) != 0) {
+        return false;
+    }
+    *node = warm_long_node(&key);
+    *ret_parent = warm_long_node(&link);
+    return true;
+}
+
+/* Joins the pieces from the last to the first. */
+bool warm_spans_name_recall(struct warm_spans *spans, MDB_val *key, struct warm_name *room)
+{
+    size_t at = sizeof(room->bytes);
+    for (MDB_val row_key = *key; row_key.mv_size - WARM_LONG_NODE_BYTES <= at;) {
+        const MDB_val node = warm_val(row_key.mv_data, WARM_LONG_NODE_BYTES);
+        const size_t n = row_key.mv_size - node.mv_size;
+        memcpy(room->bytes + (at -= n), (const char *)node.mv_data + node.mv_size, n);
+        if (warm_long_node(&node) == 0) {
+            *key = warm_val(room->bytes + at, sizeof(room->bytes) - at);
+            return true;
+        }
+        if (warm_table_get(&spans->reindex->write->view, LINKS, &node, &row_key) != 0) {
+            break;
+        }
+    }
+    return false;
+}
+
+int warm_spans_add(struct warm_spans *spans, const MDB_val *low, const MDB_val *high)
+{
+    if (spans->n == WARM_REINDEX_PLACES_MAX) {
+        return TIERS_CORRUPT;
+    }
+    if (!array_reserve(&spans->all, &spans->capacity, spans->n + 1)) {
+        return TIERS_NO_MEMORY;
+    }
+    warm_name_copy(&spans->all[spans->n].low, low);
+    warm_name_copy(&spans->all[spans->n++].high, high);
+    return 0;
+}
+
+/* The piece of a bound that lies in the node. Otherwise it is empty. */
+static MDB_val piece_in(const MDB_val *bound, uint64_t node)
+{
+    return warm_long_is_row(bound) && warm_long_node(bound) == node
+               ? warm_val(
+                     (const char *)bound->mv_data + WARM_LONG_NODE_BYTES,
+                     number_least(bound->mv_size - WARM_LONG_NODE_BYTES, WARM_LONG_PIECE_BYTES))
+               : none;
+}
+
+int warm_spans_node_add(struct warm_spans *spans, uint64_t node, const MDB_val *low,
+                        const MDB_val *high)
+{
+    struct warm_name room, ends[2];
+    unsigned char number[WARM_LONG_NODE_BYTES];
+    MDB_val prefix = warm_val(number, sizeof(number));
+    warm_segment_key(node, number);
+    if (!warm_spans_name_recall(spans, &prefix, &room)) {
+        return 0; /* The span of a lost link has them */
+    }
+    for (int i = 0; i < 2; i++) {
+        const MDB_val piece = piece_in(i == 0 ? low : high, node);
+        const size_t n = number_least(piece.mv_size, sizeof(room.bytes) - prefix.mv_size);
+        memset(ends[i].bytes, UINT8_MAX, sizeof(room.bytes));
+        warm_name_copy(&ends[i], &prefix);
+        if (n > 0) {
+            memcpy(ends[i].bytes + prefix.mv_size, piece.mv_data, n);
+        }
+        ends[i].len = i == 0 ? prefix.mv_size + n : sizeof(room.bytes);
+    }
+    const MDB_val first = warm_name_whole(&ends[0]), last = warm_name_whole(&ends[1]);
+    return warm_spans_add(spans, &first, &last);
+}
+
+int warm_spans_nodes_add(struct warm_spans *spans, const MDB_val *low, const MDB_val *high,
+                         bool with_roots)
+{
+    const uint64_t last = high->mv_size == 0       ? UINT64_MAX
+                          : warm_long_is_row(high) ? warm_long_node(high)
+                                                   : 0;
+    uint64_t node = warm_long_is_row(low) ? warm_long_node(low) - 1 : 0, parent = 0;
+    int error = 0;
+    while (error == 0 && warm_spans_node_next(spans, &node, &parent) && node <= last) {
+        error = parent != 0 || with_roots ? warm_spans_node_add(spans, node, low, high) : 0;
+    }
+    return error;
+}
