@@ -37,6 +37,13 @@ bool command_has_request(const void *command)
     return ((const unsigned char *)command)[HEAD_BYTES] == COMMAND_OP_REQUEST;
 }
 
+bool command_shares_request(const void *command, const void *other)
+{
+    const size_t at = HEAD_BYTES + OP_HEAD_BYTES;
+    return command_has_request(command) &&
+           memcmp((const char *)command + at, (const char *)other + at, COMMAND_REQUEST_BYTES) == 0;
+}
+
 bool command_takes_request(const void *command)
 {
     return type_of(command) == COMMAND_WRITE ||

@@ -16,6 +16,8 @@
 
 /* Whether the command carries an id. It must be valid. */
 bool command_has_request(const void *command);
+/* Whether it carries the id of the other command, which has one. */
+bool command_shares_request(const void *command, const void *other);
 /* Whether command_with_request can add an id: the command writes user keys, names or grants. */
 bool command_takes_request(const void *command);
 /* The same for a client's id, which the beginning and the end of a lease take, too. */

@@ -41,16 +41,17 @@ void batcher_take(struct replica *replica, struct replica_operation *write)
     queue_push(&replica->queue, &replica->batcher.pending, write, OPERATION_PENDING);
 }
 
-uint64_t batcher_count(const struct batcher *batcher, enum command_type type)
+uint64_t batcher_count(const struct batcher *batcher, bool (*is_like)(const void *, const void *),
+                       const void *command)
 {
     uint64_t n = 0;
     for (const struct replica_operation *at = batcher->pending.first; at != NULL;
          at = queue_next(at)) {
-        n += *(const unsigned char *)at->command == type;
+        n += is_like(at->command, command);
     }
     for (const struct write_batch *batch = batcher->batches; batch != NULL; batch = batch->next) {
         for (size_t i = 0; i < batch->n; i++) {
-            n += *(const unsigned char *)batch->operations[i]->command == type;
+            n += is_like(batch->operations[i]->command, command);
         }
     }
     return n;

@@ -50,8 +50,9 @@ void batcher_close(struct replica *replica);
 
 /* Takes an active write that has passed all stages. If this node does not lead, batcher_suspend must follow. */
 void batcher_take(struct replica *replica, struct replica_operation *write);
-/* The writes with that type of command that are pending or in flight. */
-uint64_t batcher_count(const struct batcher *batcher, enum command_type type);
+/* The writes that are pending or in flight, and whose command is like that one. */
+uint64_t batcher_count(const struct batcher *batcher, bool (*is_like)(const void *, const void *),
+                       const void *command);
 /* Puts pending writes into entries, as far as the log and the engine take them. Call it again at
  * lingers_until_ms and at throttle_until_ms. */
 void batcher_pump(struct replica *replica);

@@ -11,7 +11,9 @@
 static int repetition_stage(struct replica *replica, const struct replica_operation *write)
 {
     const struct command_view command = command_view_of(write->command, write->command_bytes);
-    if (command_has_request(write->command) && state_is_repetition(replica->state, &command)) {
+    if (command_has_request(write->command) &&
+        (state_is_repetition(replica->state, &command) ||
+         batcher_count(&replica->batcher, command_shares_request, write->command) > 0)) {
         return STAGE_PASS;
     }
     /* After a start, the earlier request may be in the part of the log that is not yet applied. */
@@ -25,10 +27,16 @@ static int version_stage(struct replica *replica, struct replica_operation *writ
     return replica->recovery.due ? REPLICA_NO_LEADER : cluster_version_check(replica, write);
 }
 
+static bool is_erasure(const void *command, const void *unused)
+{
+    (void)unused;
+    return *(const unsigned char *)command == COMMAND_ERASE;
+}
+
 static int erasures_stage(struct replica *replica, const struct replica_operation *write)
 {
-    return *(const unsigned char *)write->command == COMMAND_ERASE &&
-                   eraser_is_full(replica, batcher_count(&replica->batcher, COMMAND_ERASE))
+    return is_erasure(write->command, NULL) &&
+                   eraser_is_full(replica, batcher_count(&replica->batcher, is_erasure, NULL))
                ? REPLICA_TOO_MANY_ERASURES
                : STAGE_PASS;
 }

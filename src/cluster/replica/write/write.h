@@ -1,6 +1,6 @@
 /* The one way of a write through the Raft loop. stage_run() in write.c lists its stages:
  *
- *   repetition   With `only_repeats`: is its id known?
+ *   repetition   With `only_repeats`: is its id known, or on its way through the log?
  *   version      Do all members know the command?                      members/cluster_version.h
  *   leader       Does this node lead?
  *   lock         It may wait behind others for the same lock           locks.h
