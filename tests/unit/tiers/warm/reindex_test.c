@@ -39,7 +39,7 @@ static struct {
     char path[TEMP_FOLDER_PATH_BYTES + 32];
     unsigned char *image; /* Of the sound file */
     size_t size;
-    size_t structure[512], n_structure; /* Its pages that are no rows, free ones aside */
+    size_t structure[1024], n_structure; /* Its pages that are no rows, free ones aside */
 } story;
 
 static size_t keys_in(enum tiers_space space)
@@ -671,6 +671,27 @@ static void also_if_they_begin_alike(void **state)
     and_among_long_keys(state);
 }
 
+/* A stretch may take a link together with its leaf. */
+static void zeroed_stretches_of_long_rows_bring_no_wrong_answer(void **state)
+{
+    struct fixture *f = *state;
+    size_t n_lossy = 0;
+    story.has_long_keys = true;
+    story.are_all_long = random_below(&story.random, 3) == 0;
+    story.begin_alike = !story.are_all_long && random_below(&story.random, 2) == 0;
+    warm_sync_skip(f->warm);
+    for (int i = 0; i < 4; i++) {
+        run_write(f, 8, 1);
+    }
+    store_end(f);
+    for (size_t i = 0; i < story.n_structure;
+         i += 1 + random_below(&story.random, story.n_structure / 20)) {
+        n_lossy += no_answer_is_wrong(f, story.structure[i] * PAGE_BYTES,
+                                      (1 + random_below(&story.random, 12)) * PAGE_BYTES);
+    }
+    assert_true(n_lossy >= 10);
+}
+
 static void a_sound_index_stays_as_it_is(void **state)
 {
     struct tiers_reindexed result;
@@ -707,6 +728,7 @@ int main(void)
         ROWS(so_it_does_while_the_rows_move_into_runs),
         ROWS(and_among_long_keys),
         ROWS(also_if_they_begin_alike),
+        ROWS(zeroed_stretches_of_long_rows_bring_no_wrong_answer),
         TEST(a_sound_index_stays_as_it_is),
     };
     /* It syncs hundreds of indexes, which memory does faster. */
