@@ -737,7 +737,8 @@ static int state_open_mended(struct node *node)
     log_error("the state is damaged: this node checks its index",
               LOG_TEXT("reason", node->damage.reason));
     node_state_close(node);
-    const int result = mending_reindex(&mending) == 0 ? state_open_once(node) : START_DAMAGED;
+    int result = mending_reindex(&mending);
+    result = result == 0 ? state_open_once(node) : result;
     return result == START_DAMAGED
                ? fail_start(node->damage.part, mending_advice(node->damage.reason))
                : result;
