@@ -5,6 +5,7 @@ import json
 import random
 import statistics
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from typing import Any
@@ -223,14 +224,25 @@ class OperationsTest(ConsoleCase):
             rates = [100 * cost[split]["share_hot"] for split in ("now", "asked", "cheapest")]
             return self.agree(".comparison td", rates)
 
-        self.see("--hot-bytes 2MiB")
-        self.see("data/", card("Most read"))
+        def with_reads(probe: Callable[[], bool], wanted: str) -> None:
+            """The sample shrinks once the reads have ended, and a busy machine may be slow with the page."""
+            def try_once() -> bool:
+                if any(point["reads_in_view"] < 2000 for point in leader.api("GET", "/tiers/curve")["points"]):
+                    self.read_until_predicted()
+                return probe()
+            wait(try_once, lambda: self.describe(wanted))
+
+        def see(text: str, within: str) -> None:
+            with_reads(lambda: any(text in shown for shown in self.texts(within)), text)
+
+        see("data/", card("Most read"))
+        see("--hot-bytes 2MiB", ".comparison")
         self.browser.evaluate("document.querySelector('[type=range]').focus()")
         self.assert_cost("slider step", lambda: statistics.median(self.drag_step_ms() for _ in range(3)), 16)
         self.browser.press(*["ArrowRight"] * 4)
-        self.see("Memory 1 MiB 4 MiB", ".comparison")
-        wait(predicted, lambda: self.describe("the predicted figures"))
-        wait(measured, lambda: self.describe("the measured figures"))
+        see("Memory 1 MiB 4 MiB", ".comparison")
+        with_reads(predicted, "the predicted figures")
+        with_reads(measured, "the measured figures")
         self.assertEqual(self.browser.evaluate("document.activeElement.type"), "range")
         self.assert_accessible("overview")
         self.click("Table: Measured")
