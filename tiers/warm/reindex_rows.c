@@ -19,6 +19,7 @@
 /* Lost rows lie between the two names. */
 struct loss {
     struct warm_name after, before;
+    bool has_long_keys; /* Otherwise short ones */
 };
 
 struct rows {
@@ -65,7 +66,8 @@ static int loss_add(struct rows *rows, struct loss loss)
 /* The name ends the loss, and a new one follows it. */
 static int loss_divide(struct rows *rows, size_t i, const struct warm_name *name)
 {
-    const int error = loss_add(rows, (struct loss){*name, rows->losses[i].before});
+    const int error =
+        loss_add(rows, (struct loss){*name, rows->losses[i].before, rows->losses[i].has_long_keys});
     rows->losses[i].before = *name;
     return error;
 }
@@ -79,8 +81,8 @@ static int loss_begin(void *context, const MDB_val *low, const MDB_val *high)
     }
     rows->is_in_loss = true;
     return loss_add(
-        rows,
-        (struct loss){rows->last, {.len = 2, .bytes = {0, (unsigned char)(rows->space + 1)}}});
+        rows, (struct loss){.after = rows->last,
+                            .before = {.len = 2, .bytes = {0, (unsigned char)(rows->space + 1)}}});
 }
 
 /* Leaves out a row that a run has replaced, unless the gap of a loss must end at it. */
@@ -239,7 +241,7 @@ static int rows_copy(struct rows *rows)
 /* Its bounds lie just outside the span, and need not be keys. */
 static int span_lose(struct rows *rows, const struct warm_names *span)
 {
-    struct loss loss = {span->low, span->high};
+    struct loss loss = {span->low, span->high, true};
     if (loss.after.len > 2) {
         warm_reindex_name_lower(&loss.after);
     }
@@ -268,15 +270,32 @@ static int row_next(struct rows *rows, const struct warm_name *name, struct warm
 }
 
 /* Short keys may lie in a loss of long ones, and long keys in one of short ones. They divide it, while there is room. */
-static int losses_settle(struct rows *rows)
+static int losses_divide(struct rows *rows)
 {
+    const size_t short_len = 2 + TIERS_KEY_BYTES_MAX;
     struct warm_source row;
-    size_t n = 1;
-    int error = row_next(rows, &(struct warm_name){.len = 2}, &row);
-    if (error || rows->is_mixed ||
-        (!row.is_done && name_compare(&row.name, &rows->base_end) <= 0)) {
-        return error ? error : TIERS_CORRUPT;
+    int error = 0;
+    for (size_t i = 0;
+         i < rows->n_losses && rows->n_losses < WARM_REINDEX_PLACES_MAX / 2 && error == 0; i++) {
+        error = row_next(rows, &rows->losses[i].after, &row);
+        if (error || row.is_done || name_compare(&row.name, &rows->losses[i].before) >= 0 ||
+            (error = loss_divide(rows, i, &row.name)) != 0) {
+            continue;
+        }
+        struct loss *behind = &rows->losses[rows->n_losses - 1];
+        if (!behind->has_long_keys && row.name.len > short_len) {
+            /* No short key lies among those that begin like this one. */
+            memset(behind->after.bytes + short_len, UINT8_MAX, sizeof(row.name.bytes) - short_len);
+            behind->after.len = sizeof(row.name.bytes);
+        }
     }
+    return error;
+}
+
+/* Sorts them, and joins those that overlap. */
+static void losses_order(struct rows *rows)
+{
+    size_t n = 1;
     qsort(rows->losses, rows->n_losses, sizeof(*rows->losses), loss_compare);
     for (size_t i = 1; i < rows->n_losses; i++) {
         if (name_compare(&rows->losses[i].after, &rows->losses[n - 1].before) >= 0) {
@@ -286,14 +305,18 @@ static int losses_settle(struct rows *rows)
         }
     }
     rows->n_losses = n;
-    for (size_t i = 0;
-         i < rows->n_losses && rows->n_losses < WARM_REINDEX_PLACES_MAX / 2 && error == 0; i++) {
-        error = row_next(rows, &rows->losses[i].after, &row);
-        if (error == 0 && !row.is_done && name_compare(&row.name, &rows->losses[i].before) < 0) {
-            error = loss_divide(rows, i, &row.name);
-        }
+}
+
+static int losses_settle(struct rows *rows)
+{
+    struct warm_source first;
+    int error = row_next(rows, &(struct warm_name){.len = 2}, &first);
+    if (error == 0 &&
+        (rows->is_mixed || (!first.is_done && name_compare(&first.name, &rows->base_end) <= 0))) {
+        return TIERS_CORRUPT;
     }
-    qsort(rows->losses, rows->n_losses, sizeof(*rows->losses), loss_compare);
+    error = error ? error : losses_divide(rows);
+    losses_order(rows);
     return error;
 }
 
@@ -357,6 +380,8 @@ int warm_reindex_rows(struct warm_reindex *reindex)
     }
     if (error == 0) {
         reindex->write->view.runs->totals.rows = 0;
+        /* Or else the base would seem whole, and the next reindexing would drop its stopgaps. */
+        reindex->write->view.runs->runs[0].entries += rows.n_losses;
     }
     free(rows.losses);
     return error ? error : warm_reindex_commit(reindex);

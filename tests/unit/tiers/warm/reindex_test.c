@@ -142,10 +142,21 @@ static void alone_set(struct fixture *f)
     }
 }
 
+static void image_take(void)
+{
+    struct meta metas[2] = {0};
+    story.image = (void *)whole_file_read(story.path, &story.size);
+    assert_true(meta_get(story.image, &metas[0]) && meta_get(story.image + PAGE_BYTES, &metas[1]));
+    const struct meta *meta = &metas[metas[1].transaction > metas[0].transaction];
+    story.structure[1] = 1;
+    story.n_structure = 2;
+    structure_add(meta->free.root);
+    structure_add(meta->main.root);
+}
+
 /* The last two transactions have the same keys. */
 static void store_end(struct fixture *f)
 {
-    struct meta metas[2] = {0};
     char name[COLD_NAME_BYTES];
     run_write(f, UINT64_MAX, 0);
     story.live_bytes = live_bytes(f, SEGMENT);
@@ -155,13 +166,7 @@ static void store_end(struct fixture *f)
     snprintf(story.path, sizeof(story.path), "%s/%s", f->folder, name);
     file_put(story.path, "", 0, SEGMENT_BYTES);
     snprintf(story.path, sizeof(story.path), "%s/data.mdb", f->folder);
-    story.image = (void *)whole_file_read(story.path, &story.size);
-    assert_true(meta_get(story.image, &metas[0]) && meta_get(story.image + PAGE_BYTES, &metas[1]));
-    const struct meta *meta = &metas[metas[1].transaction > metas[0].transaction];
-    story.structure[1] = 1;
-    story.n_structure = 2;
-    structure_add(meta->free.root);
-    structure_add(meta->main.root);
+    image_take();
 }
 
 static void store_make(struct fixture *f, bool was_always_alone)
@@ -654,6 +659,27 @@ static void so_does_one_below_a_damaged_branch(void **state)
     assert_true(n_lossy >= 2);
 }
 
+static void a_second_reindexing_keeps_them_hidden(void **state)
+{
+    struct fixture *f = *state;
+    struct tiers_reindexed result;
+    warm_sync_skip(f->warm);
+    run_write(f, 1, 0);
+    store_end(f);
+    damage_put(story.structure[story.n_structure / 2] * PAGE_BYTES, 2 * PAGE_BYTES);
+    assert_int_equal(reindex(f, &result), 0);
+    assert_true(keys_expect(f) > 0);
+    free(story.image);
+    image_take();
+    for (size_t i = 2; i < story.n_structure; i++) {
+        damage_put(story.structure[i] * PAGE_BYTES, PAGE_BYTES);
+        if (reindex(f, &result) == 0) {
+            assert_false(result.is_whole);
+            assert_true(keys_expect(f) > 0);
+        }
+    }
+}
+
 static void so_it_does_while_the_rows_move_into_runs(void **state)
 {
     rows_damage(*state, true);
@@ -725,6 +751,7 @@ int main(void)
         TEST(a_member_of_a_cluster_keeps_no_copies),
         ROWS(a_damaged_page_of_rows_hides_only_its_keys),
         ROWS(so_does_one_below_a_damaged_branch),
+        ROWS(a_second_reindexing_keeps_them_hidden),
         ROWS(so_it_does_while_the_rows_move_into_runs),
         ROWS(and_among_long_keys),
         ROWS(also_if_they_begin_alike),
