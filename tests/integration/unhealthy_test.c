@@ -98,14 +98,15 @@ static void a_leader_whose_disk_hangs_gives_no_old_values(void **state)
     lead_there();
     expect(NODE(cluster, MOUNTED), "PUT /key/a old", 200, "");
     disk_freeze(cluster_directory(cluster, MOUNTED));
-    /* Its outcome is unknown: the thread that would store it hangs now. */
-    expect(NODE(cluster, MOUNTED), "PUT /key/b 1", 503, "");
+    /* The other two store it. The leader then finds that its own write hangs, and hands over. */
+    expect(NODE(cluster, MOUNTED), "PUT /key/b 1", 200, "");
     for (uint64_t end = clock_now_ms() + WAIT_MS_MAX; status != 200 && clock_now_ms() < end;) {
         leader = 1 + leader % (NODES - 1);
         status = ask(NODE(cluster, leader), "PUT /key/a new");
     }
     assert_int_equal(status, 200);
     expect(NODE(cluster, MOUNTED), "GET /key/a", 503, "");
+    expect(NODE(cluster, MOUNTED), "GET /key/absent?level=stale", 404, "");
     expect(NODE(cluster, MOUNTED), "GET /key/a?level=stale&max_stale=100ms", 503, "");
     expect(NODE(cluster, MOUNTED), "PUT /key/a 2", 503, "");
     expect(NODE(cluster, MOUNTED), "GET /readyz", 503, "");

@@ -121,24 +121,31 @@ static size_t copies_visit(struct damage_node node, enum damage_kind kind,
     return hits;
 }
 
-/* LMDB's lock file has the writer's mutex there. Its first word is 0 while it is free. */
+/* LMDB's table of readers has the writer's mutex there. Its first word is 0 while it is free. */
 static bool is_in_transaction(struct damage_node node)
 {
     enum { WRITER_MUTEX_AT = 64 };
-    char pattern[PATH_MAX];
-    glob_t files = {0};
+    char path[64], line[PATH_MAX + 128];
     uint32_t word = 0;
 
-    snprintf(pattern, sizeof(pattern), "%s/state/*/warm/lock.mdb", node.directory);
-    const int fd =
-        glob(pattern, 0, NULL, &files) == 0 ? open(files.gl_pathv[0], O_RDONLY | O_CLOEXEC) : -1;
-    globfree(&files);
-    const bool is_held =
-        fd >= 0 && pread(fd, &word, sizeof(word), WRITER_MUTEX_AT) == sizeof(word) && word != 0;
+    snprintf(path, sizeof(path), "/proc/%d/maps", node.pid);
+    FILE *maps = fopen(path, "re");
+    snprintf(path, sizeof(path), "/proc/%d/mem", node.pid);
+    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    while (maps != NULL && word == 0 && fgets(line, sizeof(line), maps) != NULL) {
+        const off_t at = (off_t)strtoull(line, NULL, 16) + WRITER_MUTEX_AT;
+        if (strstr(line, "lock.mdb") == NULL ||
+            pread(fd, &word, sizeof(word), at) != sizeof(word)) {
+            word = 0;
+        }
+    }
+    if (maps != NULL) {
+        fclose(maps);
+    }
     if (fd >= 0) {
         close(fd);
     }
-    return is_held;
+    return word != 0;
 }
 
 size_t damage_value(struct damage_node node, enum damage_kind kind, enum damage_way way,

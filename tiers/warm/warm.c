@@ -18,6 +18,7 @@
 #include "warm/layout.h"
 #include "warm/merge.h"
 #include "warm/private.h"
+#include "warm/reader_table.h"
 #include "warm/scrub.h"
 #include "warm/vital.h"
 
@@ -314,6 +315,7 @@ static int environment_open(struct warm *warm, const char *directory, uint64_t m
                          directory, mdb_strerror(rc));
         return warm_error(rc);
     }
+    warm_reader_table_detach(directory);
     return file_pad(warm, directory, error_text, error_text_size);
 }
 
