@@ -445,6 +445,24 @@ static void later_damage_is_named_too(void **state)
     cluster_stop(cluster);
 }
 
+static void so_are_long_keys(void **state)
+{
+    struct cluster *cluster = cluster_start(1, (const char *const[]){"--flush-interval=10m", NULL});
+    (void)state;
+    for (int i = 0; i < KEYS; i++) {
+        expect(NODE(cluster, 0), "PUT /key/k%03d/%0600d %s", 200, "", i, 0, value_of(i));
+    }
+    expect(NODE(cluster, 0), "PUT /key/short x", 200, "");
+    cluster_node_stop(cluster, 0);
+    harm(cluster, value_of(100), VALUE_BYTES, 0, DAMAGE_ZERO);
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "GET /key/k100/%0600d", 500, "", 0);
+    eventually(NODE(cluster, 0), "GET /status", 200, "~after");
+    assert_in_range(strtol(answered_text("damage.hidden.0.after") + 1, NULL, 10), 50, 99);
+    assert_in_range(strtol(answered_text("damage.hidden.0.last") + 1, NULL, 10), 100, 150);
+    cluster_stop(cluster);
+}
+
 static void root_replaces_a_lost_administrator(void **state)
 {
     struct cluster *cluster = cluster_new(1, flags);
@@ -485,6 +503,7 @@ int main(void)
         TEST(an_observer_without_a_state_causes_no_rebuild),
         TEST(a_purge_that_meets_the_damage_first_waits),
         TEST(later_damage_is_named_too),
+        TEST(so_are_long_keys),
         TEST(root_replaces_a_lost_administrator),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -277,6 +277,12 @@ static void hidden_tell(const struct warm_scrub *scrub, const MDB_val *after, co
     struct tiers_hidden hidden = {.is_range = after != NULL,
                                   .last_len = number_least(last->mv_size, TIERS_HIDDEN_KEY_BYTES)};
     memcpy(hidden.last, last->mv_data, hidden.last_len);
+    /* The name of a stopgap may end with bytes 0xFF. The bound behind it is easier to read. */
+    for (bool carries = after != NULL && hidden.last_len == TIERS_HIDDEN_KEY_BYTES &&
+                        hidden.last[hidden.last_len - 1] == UINT8_MAX;
+         carries && hidden.last_len > 0; hidden.last_len -= carries) {
+        carries = ++hidden.last[hidden.last_len - 1] == 0;
+    }
     if (after != NULL) {
         hidden.after_len = number_least(after->mv_size, TIERS_HIDDEN_KEY_BYTES);
         memcpy(hidden.after, after->mv_data, hidden.after_len);
@@ -300,6 +306,30 @@ static bool lookup_fails(const struct warm_scrub *scrub, const MDB_val *key)
         warm_get(read, warm_key_space(key), plain.mv_data, plain.mv_size, &item) == TIERS_CORRUPT;
     warm_read_close(read);
     return fails;
+}
+
+/* Long names do not come in their order. So this looks for a block shortly before one, which differs in what is told. */
+static void passed_find(struct warm_scrub *scrub, const MDB_val *name)
+{
+    enum { STEPS_MAX = 256 };
+    const MDB_val told = warm_val(name->mv_data, 2 + TIERS_HIDDEN_KEY_BYTES);
+    struct warm_read *read = NULL;
+    scrub->passed.len = 0;
+    if (warm_read_open(scrub->warm, &read) != 0) {
+        return;
+    }
+    for (size_t n = warm_read_begin(read) == 0 ? told.mv_size - 1 : 0;
+         n > 0 && scrub->passed.len == 0; n--) {
+        MDB_val at = warm_val(name->mv_data, n), data;
+        for (int i = 0;
+             i < STEPS_MAX && warm_find_block(warm_read_view(read), i > 0, &at, &data) == 0 &&
+             warm_val_compare(&at, &told) < 0;
+             i++) {
+            scrub->passed.len = at.mv_size;
+            memcpy(scrub->passed.bytes, at.mv_data, at.mv_size);
+        }
+    }
+    warm_read_close(read);
 }
 
 /* A block has the keys of its run behind the block before it, up to its name. */
@@ -428,6 +458,9 @@ static int scrubbed_block_check(struct warm_scrub *scrub, uint64_t number, const
         error = warm_pages_damaged(&scrub->pages, number, "has a block that fails its check");
         if (warm_block_is_misnamed(data)) {
             return error;
+        }
+        if (scrub->hidden != NULL && warm_key_is_long(name->mv_size)) {
+            passed_find(scrub, name);
         }
         scrub->hides_gap = !warm_gap_name_holds(name, data);
         scrub->hidden_run = last.bytes[0];
