@@ -460,9 +460,9 @@ int tiers_reindex(const char *warm_dir, const char *cold_dir, struct tiers_reind
                          path, (unsigned long long)status.st_blocks / 2048 + 1);
     } else if (error != 0 && error != TIERS_NOT_FOUND) {
         error_text_print(error_text, error_text_size, "cannot reindex %s: %s", path,
-                         error == TIERS_CORRUPT
-                             ? "too many of its pages are damaged. Restore a backup"
-                             : tiers_strerror(error));
+                         error == TIERS_CORRUPT ? "the damage may have taken something vital, or "
+                                                  "lies in too many places. Restore a backup"
+                                                : tiers_strerror(error));
     }
     if (lock_fd >= 0) {
         (void)close(lock_fd);
