@@ -227,7 +227,8 @@ class OperationsTest(ConsoleCase):
         def with_reads(probe: Callable[[], bool], wanted: str) -> None:
             """The sample shrinks once the reads have ended, and a busy machine may be slow with the page."""
             def try_once() -> bool:
-                if any(point["reads_in_view"] < 2000 for point in leader.api("GET", "/tiers/curve")["points"]):
+                points = leader.api("GET", "/tiers/curve")["points"]
+                if any(point["reads_in_view"] < 2000 for point in points):
                     self.read_until_predicted()
                 return probe()
             wait(try_once, lambda: self.describe(wanted))
