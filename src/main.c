@@ -134,7 +134,7 @@ static bool is_to_rebuild(void *context)
         return false;
     }
     if (replica_has_wrong_data(node->replica)) {
-        service_fail(node->damage.part, mending_advice(node->damage.reason));
+        service_fail(node->damage.part, mending_advice(node->damage.reason, true));
     }
     damage_note_keep(&node->damage);
     return node->damage.is_kept;
@@ -737,10 +737,10 @@ static int state_open_mended(struct node *node)
     log_error("the state is damaged: this node checks its index",
               LOG_TEXT("reason", node->damage.reason));
     node_state_close(node);
-    int result = mending_reindex(&mending);
-    result = result == 0 ? state_open_once(node) : result;
+    const int mended = mending_reindex(&mending);
+    const int result = mended == 0 ? state_open_once(node) : START_DAMAGED;
     return result == START_DAMAGED
-               ? fail_start(node->damage.part, mending_advice(node->damage.reason))
+               ? fail_start(node->damage.part, mending_advice(node->damage.reason, mended >= 0))
                : result;
 }
 

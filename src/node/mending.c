@@ -28,14 +28,15 @@ static bool is_preview(const struct mending *mending)
     return strcmp(mending->config->salvage, "preview") == 0;
 }
 
-const char *mending_advice(const char *reason)
+const char *mending_advice(const char *reason, bool may_salvage)
 {
     static char text[2 * ERROR_TEXT_BYTES];
     snprintf(
         text, sizeof(text),
-        "%s. This node cannot get a new state from another member, and leaves its files unchanged. "
-        "If it is the only member, restore a backup, or start it with --salvage=preview",
-        reason);
+        "%s. This node cannot get a new state from another member. If it is the only member, %s",
+        reason,
+        may_salvage ? "restore a backup, or start it with --salvage=preview"
+                    : "remove the cause that the line before names, or restore a backup");
     return text;
 }
 

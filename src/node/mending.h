@@ -34,6 +34,6 @@ int mending_reindex(const struct mending *mending);
  * *ret_doubts: keys are lost, and the log may still have writes from before. */
 int mending_salvage(const struct mending *mending, bool *ret_doubts);
 /* Adds what to do about damage that no rebuild can mend. The text lasts until the next call. */
-const char *mending_advice(const char *reason);
+const char *mending_advice(const char *reason, bool may_salvage);
 
 #endif
