@@ -64,11 +64,11 @@ int warm_spans_link_note(struct warm_spans *spans, const MDB_val *key, const MDB
 bool warm_spans_node_next(struct warm_spans *spans, uint64_t *node, uint64_t *ret_parent);
 /* Replaces the key of a long row, or the number of a node, by its name. False: a link on its way is lost. */
 bool warm_spans_name_recall(struct warm_spans *spans, MDB_val *key, struct warm_name *room);
-/* Add the names that long rows between two keys of their tree may have: those of one node, or of all. Of the roots, only the first `n_roots` count. */
+/* Add the names that long rows between two keys of their tree may have: those of one node, or of all. */
 int warm_spans_node_add(struct warm_spans *spans, uint64_t node, const MDB_val *low,
                         const MDB_val *high);
 int warm_spans_nodes_add(struct warm_spans *spans, const MDB_val *low, const MDB_val *high,
-                         unsigned n_roots);
+                         bool with_roots);
 /* Call it before the first large value is copied. The spans stay. */
 int warm_spans_links_drop(struct warm_spans *spans);
 

@@ -12,7 +12,7 @@ struct copy {
     struct warm_spans *spans;
     struct warm_spans holes; /* Between the keys of two sound rows of "meta" */
     struct warm_name last;   /* The key of the last sound row */
-    bool is_in_hole, has_system_keys;
+    bool is_in_hole;
     uint64_t n_copied, n_others; /* The second: links and named rows */
 };
 
@@ -29,7 +29,6 @@ static int leaf_copy(void *context, const MDB_val *key, size_t len, MDB_val *byt
         return TIERS_NOT_FOUND;
     }
     copy->n_copied++;
-    copy->has_system_keys |= leaf.space == TIERS_SPACE_SYSTEM;
     return warm_reindex_put(copy->reindex, (enum warm_tree)leaf.space, &leaf.key, &leaf.item,
                             item.digest);
 }
@@ -96,13 +95,11 @@ static int spans_find(struct copy *copy, uint64_t n_missing, bool lacks_links)
     if (error || copy->spans->n == n_missing) {
         return error;
     }
-    /* A lost link may have had any name. Few stores have long system keys, and none can do without that whole space. */
-    const unsigned n_roots = lacks_links ? 1 + copy->has_system_keys : 0;
     copy->spans->n = 0;
     for (size_t i = 0; i < copy->holes.n && error == 0; i++) {
         const MDB_val low = warm_name_whole(&copy->holes.all[i].low),
                       high = warm_name_whole(&copy->holes.all[i].high);
-        error = warm_spans_nodes_add(copy->spans, &low, &high, n_roots);
+        error = warm_spans_nodes_add(copy->spans, &low, &high, lacks_links);
     }
     return error == 0 && copy->spans->n == 0 ? TIERS_CORRUPT : error;
 }

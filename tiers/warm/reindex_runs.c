@@ -98,7 +98,7 @@ static int span_note(void *context, const MDB_val *low, const MDB_val *high)
     const int error = warm_spans_add(&gathering->spans, low, high);
     return error || gathering->reindex->warm->runs->totals.long_keys == 0
                ? error
-               : warm_spans_nodes_add(&gathering->spans, low, high, 1);
+               : warm_spans_nodes_add(&gathering->spans, low, high, true);
 }
 
 /* Makes each missing block of the run anew from its twin. */

@@ -128,7 +128,7 @@ int warm_spans_node_add(struct warm_spans *spans, uint64_t node, const MDB_val *
 }
 
 int warm_spans_nodes_add(struct warm_spans *spans, const MDB_val *low, const MDB_val *high,
-                         unsigned n_roots)
+                         bool with_roots)
 {
     const uint64_t last = high->mv_size == 0       ? UINT64_MAX
                           : warm_long_is_row(high) ? warm_long_node(high)
@@ -136,9 +136,7 @@ int warm_spans_nodes_add(struct warm_spans *spans, const MDB_val *low, const MDB
     uint64_t node = warm_long_is_row(low) ? warm_long_node(low) - 1 : 0, parent = 0;
     int error = 0;
     while (error == 0 && warm_spans_node_next(spans, &node, &parent) && node <= last) {
-        error = parent != 0 || node - WARM_LONG_ROOT < n_roots
-                    ? warm_spans_node_add(spans, node, low, high)
-                    : 0;
+        error = parent != 0 || with_roots ? warm_spans_node_add(spans, node, low, high) : 0;
     }
     return error;
 }
