@@ -32,9 +32,12 @@ struct tiers_reindexed {
 int tiers_vital_restore(const char *warm_dir, size_t *ret_n_pages);
 
 /* The engine must be closed. Reads the whole index. TIERS_NOT_FOUND: LMDB's pages are sound. After any other error the
- * index is unchanged, and error_text says why. TIERS_CORRUPT: too much is damaged. */
-int tiers_reindex(const char *warm_dir, const char *cold_dir, struct tiers_reindexed *ret_result,
-                  char *error_text, size_t error_text_size);
+ * index is unchanged, and error_text says why. TIERS_CORRUPT: too much is damaged.
+ *
+ * The caller vouches that no system key is longer than `system_key_bytes_max`. The index counts its long keys, but not by
+ * space. So with a limit above TIERS_KEY_BYTES_MAX, a lost key without a name may be vital, which is TIERS_CORRUPT. */
+int tiers_reindex(const char *warm_dir, const char *cold_dir, size_t system_key_bytes_max,
+                  struct tiers_reindexed *ret_result, char *error_text, size_t error_text_size);
 
 #ifdef __cplusplus
 }

@@ -142,6 +142,7 @@ static int major_step(struct warm *warm, struct warm_range *range)
         return error;
     }
     range->end = write->view.runs->n;
+    range->takes_rows = true;
     range->is_done = range->end == 0;
     return range->is_done ? warm_write_commit(write) : range_step(write, range);
 }

@@ -235,7 +235,7 @@ static int sources_merge(struct merge *merge, struct warm_range *range)
     const MDB_val first = warm_name_key(range->hand);
     warm_source_begin(&merge->sources[ROWS], WARM_SOURCE_ROWS);
     int error =
-        merge->is_major && runs->totals.rows > 0 ? source_enter(merge, ROWS, &first, false) : 0;
+        range->takes_rows && runs->totals.rows > 0 ? source_enter(merge, ROWS, &first, false) : 0;
     for (size_t i = TARGET; i < merge->n && error == 0; i++) {
         struct warm_run *run = &runs->runs[range->target + i - TARGET];
         warm_appender_begin(&merge->sides[i].appender, run);

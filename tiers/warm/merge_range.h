@@ -6,9 +6,10 @@
 #include "warm/warm.h"
 
 struct warm_range {
-    size_t target;  /* The place of the run that gets the entries. The base also gets the rows */
-    size_t end;     /* The runs between the two give theirs */
-    uint64_t bytes; /* It stops after this many, even within the range */
+    size_t target;        /* The place of the run that gets the entries */
+    size_t end;           /* The runs between the two give theirs */
+    bool takes_rows;      /* So do the rows of an earlier format */
+    uint64_t bytes;       /* It stops after this many, even within the range */
     const MDB_val *pause; /* It also stops behind this key, with its space. May be NULL */
     const MDB_val *last;  /* The last key, with its space; NULL: there is no end */
     /* The first key. It becomes the first one that was not merged, or the very first after the range */

@@ -419,8 +419,7 @@ static int attempt_make(struct attempt *attempt, int fd, const struct way *way,
     return error ? error : warm_structure_check(attempt->new_dir);
 }
 
-static int index_replace(const char *warm_dir, const char *cold_dir, int fd,
-                         struct tiers_reindexed *ret_result)
+static int index_replace(const struct attempt *blank, int fd, struct tiers_reindexed *ret_result)
 {
     static const struct way ways[] = {{0, true, false}, {0, false, false}, {0, true, true},
                                       {0, false, true}, {1, true, false},  {1, false, false},
@@ -428,18 +427,22 @@ static int index_replace(const char *warm_dir, const char *cold_dir, int fd,
     int error = TIERS_CORRUPT;
     for (size_t i = 0; i < sizeof(ways) / sizeof(*ways) && error == TIERS_CORRUPT; i++) {
         struct warm_draft draft = {0};
-        struct attempt attempt = {
-            .warm_dir = warm_dir, .cold_dir = cold_dir, .new_dir = draft.path};
-        error = warm_draft_begin(&draft, warm_dir);
+        struct attempt attempt = *blank;
+        attempt.new_dir = draft.path;
+        error = warm_draft_begin(&draft, attempt.warm_dir);
         error = error ? error : attempt_make(&attempt, fd, &ways[i], ret_result);
         error = warm_draft_end(&draft, error, error == 0 && !attempt.is_whole);
     }
     return error;
 }
 
-int tiers_reindex(const char *warm_dir, const char *cold_dir, struct tiers_reindexed *ret_result,
-                  char *error_text, size_t error_text_size)
+int tiers_reindex(const char *warm_dir, const char *cold_dir, size_t system_key_bytes_max,
+                  struct tiers_reindexed *ret_result, char *error_text, size_t error_text_size)
 {
+    const struct attempt blank = {.reindex.may_have_long_system_keys =
+                                      warm_key_is_long(system_key_bytes_max),
+                                  .warm_dir = warm_dir,
+                                  .cold_dir = cold_dir};
     char path[WARM_PATH_BYTES];
     struct stat status = {0};
     int lock_fd = -1;
@@ -450,7 +453,7 @@ int tiers_reindex(const char *warm_dir, const char *cold_dir, struct tiers_reind
                                                   : warm_structure_check(warm_dir);
     if (error == TIERS_CORRUPT || (error == TIERS_IO && fd >= 0)) {
         error = warm_directory_lock(warm_dir, &lock_fd, NULL, 0);
-        error = error ? error : index_replace(warm_dir, cold_dir, fd, ret_result);
+        error = error ? error : index_replace(&blank, fd, ret_result);
     } else if (error == 0) {
         error = TIERS_NOT_FOUND;
     }

@@ -18,7 +18,8 @@ struct warm_reindex {
     uint64_t n_long_rows;     /* Of an earlier format. At first all, then those that were copied */
     size_t n_stopgaps;
     bool lacks_blocks;
-    bool may_lack_system_keys; /* In the base, so that their number tells */
+    bool may_have_long_system_keys; /* See tiers_reindex */
+    bool may_lack_system_keys;      /* In the base, so that their number tells */
 };
 
 /* Names of blocks, from `low` to `high`. An empty one is no bound. The owner frees `all`. */

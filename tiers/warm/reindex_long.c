@@ -33,6 +33,17 @@ static int leaf_copy(void *context, const MDB_val *key, size_t len, MDB_val *byt
                             item.digest);
 }
 
+static int row_take(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+{
+    struct copy *copy = context;
+    int error = leaf_copy(copy, key, len, bytes);
+    if (error == TIERS_NOT_FOUND && warm_long_is_row(key) && warm_long_is_link(key->mv_size)) {
+        error = warm_spans_link_note(copy->spans, key, bytes);
+        copy->n_others += error == 0;
+    }
+    return error;
+}
+
 static int hole_begin(void *context, const MDB_val *low, const MDB_val *high)
 {
     struct copy *copy = context;
@@ -50,11 +61,7 @@ static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *byte
         copy->n_others++;
         return TIERS_NOT_FOUND;
     }
-    int error = leaf_copy(copy, key, len, bytes);
-    if (error == TIERS_NOT_FOUND && warm_long_is_link(key->mv_size)) {
-        error = warm_spans_link_note(copy->spans, key, bytes);
-        copy->n_others += error == 0;
-    }
+    const int error = row_take(copy, key, len, bytes);
     if (error) {
         const int hole_error = error == TIERS_NOT_FOUND ? hole_begin(copy, NULL, NULL) : 0;
         return hole_error ? hole_error : error;
@@ -114,8 +121,11 @@ int warm_reindex_long_rows(struct warm_reindex *reindex, struct warm_spans *ret_
                                   &(struct warm_remains_visitor){row_walk, hole_begin, &copy});
     }
     if (error == 0 && copy.n_copied < n) {
-        error = warm_remains_leaves(
-            reindex->remains, &(struct warm_remains_visitor){leaf_copy, warm_remains_pass, &copy});
+        /* Nothing tells a stray link from one of the tree "blocks". */
+        const bool has_blocks = warm_remains_entries(reindex->remains, WARM_BLOCKS_TREE) > 0;
+        const struct warm_remains_visitor visitor = {has_blocks ? leaf_copy : row_take,
+                                                     warm_remains_pass, &copy};
+        error = warm_remains_leaves(reindex->remains, &visitor);
     }
     if (error == 0 && copy.n_copied < n) {
         const uint64_t n_rows = warm_remains_entries(reindex->remains, WARM_META_TREE);

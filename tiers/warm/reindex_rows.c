@@ -2,10 +2,10 @@
  *
  * Only a run can hide keys. So the sound rows are copied, and then merged into the base. Wherever rows are lost, the base
  * gets a gap between two blocks, and a stopgap in it (warm/reindex_runs.c). A damaged row counts as lost, since its key may
- * be wrong. */
+ * be wrong. Sound rows may lie within such a gap, in any number. They get a run of their own, right above the base. */
 #include "base/array.h"
 #include "record/record.h"
-#include "warm/append.h"
+#include "warm/filter.h"
 #include "warm/find.h"
 #include "warm/item.h"
 #include "warm/layout.h"
@@ -19,14 +19,12 @@
 /* Lost rows lie between the two names. */
 struct loss {
     struct warm_name after, before;
-    bool has_long_keys; /* Otherwise short ones */
 };
 
 struct rows {
     struct warm_reindex *reindex;
     enum tiers_space space;
     uint64_t n_missing[2]; /* By space */
-    bool is_in_leaf;       /* The last loss begins behind a stray of the present leaf */
     uint64_t n_copied;
     struct warm_name base_end; /* The last key of the base */
     struct warm_name last;     /* The highest key so far. At first that one */
@@ -61,15 +59,6 @@ static int loss_add(struct rows *rows, struct loss loss)
     }
     rows->losses[rows->n_losses++] = loss;
     return 0;
-}
-
-/* The name ends the loss, and a new one follows it. */
-static int loss_divide(struct rows *rows, size_t i, const struct warm_name *name)
-{
-    const int error =
-        loss_add(rows, (struct loss){*name, rows->losses[i].before, rows->losses[i].has_long_keys});
-    rows->losses[i].before = *name;
-    return error;
 }
 
 static int loss_begin(void *context, const MDB_val *low, const MDB_val *high)
@@ -125,79 +114,42 @@ static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *byte
     return 0;
 }
 
-/* The leaves below a damaged branch are *strays*. Only the digest tells their tree. System values are never compressed. */
-static bool stray_is_sound(const MDB_val *key, size_t len, MDB_val *bytes,
-                           struct warm_name *ret_name)
+/* Only the digest tells the tree of a stray (warm/remains.h). System values are never cold or compressed. */
+static bool stray_is_of(enum tiers_space space, const MDB_val *key, const struct warm_item *item)
 {
-    struct warm_item item;
-    if (!row_is_sound(key, len, bytes, &item)) {
-        return false;
-    }
-    const bool is_system = !item.cold && item.frame == NULL &&
-                           record_digest(TIERS_SPACE_SYSTEM, key->mv_data, key->mv_size, item.value,
-                                         item.value_len, &item.meta, &item.claims) == item.digest;
-    warm_name_set(ret_name, is_system ? TIERS_SPACE_SYSTEM : TIERS_SPACE_USER, key->mv_data,
-                  key->mv_size);
-    return true;
+    return item->cold || item->frame != NULL
+               ? space == TIERS_SPACE_USER
+               : record_digest(space, key->mv_data, key->mv_size, item->value, item->value_len,
+                               &item->meta, &item->claims) == item->digest;
 }
 
-static int stray_count(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
+static int stray_copy(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
 {
     struct rows *rows = context;
+    struct warm_item item;
     struct warm_name name;
-    if (stray_is_sound(key, len, bytes, &name)) {
-        rows->n_missing[name.bytes[1]]--;
+    if (!row_is_sound(key, len, bytes, &item)) {
+        return TIERS_NOT_FOUND;
+    }
+    rows->space = stray_is_of(TIERS_SPACE_USER, key, &item) ? TIERS_SPACE_USER : TIERS_SPACE_SYSTEM;
+    warm_name_set(&name, rows->space, key->mv_data, key->mv_size);
+    for (size_t i = 0; i < rows->n_losses; i++) {
+        if (name_compare(&rows->losses[i].after, &name) < 0 &&
+            name_compare(&name, &rows->losses[i].before) < 0 &&
+            stray_is_of(rows->space, key, &item)) {
+            rows->n_missing[rows->space]--;
+            return row_copy(rows, key, len, bytes);
+        }
     }
     return TIERS_NOT_FOUND;
 }
 
-static int leaf_end(void *context, const MDB_val *low, const MDB_val *high)
-{
-    (void)low, (void)high;
-    ((struct rows *)context)->is_in_leaf = false;
-    return 0;
-}
-
-/* Unless its tree is whole, rows may be missing before and behind the leaf. So it divides its loss, while there is room. */
-static int stray_copy(void *context, const MDB_val *key, size_t len, MDB_val *bytes)
-{
-    struct rows *rows = context;
-    struct warm_name name = {0};
-    if (!stray_is_sound(key, len, bytes, &name)) {
-        rows->is_in_leaf = false;
-        return TIERS_NOT_FOUND;
-    }
-    rows->space = (enum tiers_space)name.bytes[1];
-    rows->is_in_loss = rows->n_missing[rows->space] != 0;
-    for (size_t i = 0; rows->is_in_loss && !rows->is_in_leaf; i++) {
-        if (i == rows->n_losses || rows->n_losses >= WARM_REINDEX_PLACES_MAX / 2) {
-            return TIERS_NOT_FOUND;
-        }
-        if (name_compare(&rows->losses[i].after, &name) < 0 &&
-            name_compare(&name, &rows->losses[i].before) < 0) {
-            const int error = loss_divide(rows, i, &name);
-            if (error) {
-                return error;
-            }
-            rows->is_in_leaf = true;
-        }
-    }
-    if (rows->is_in_loss) {
-        struct loss *behind = &rows->losses[rows->n_losses - 1];
-        if (name_compare(&name, &behind->after) < 0 || name_compare(&name, &behind->before) >= 0) {
-            rows->is_in_leaf = false;
-            return TIERS_NOT_FOUND;
-        }
-        behind->after = name;
-    }
-    return row_copy(rows, key, len, bytes);
-}
-
+/* A tree that has all its rows again has no losses. */
 static int strays_copy(struct rows *rows)
 {
-    struct warm_remains *remains = rows->reindex->remains;
-    int error =
-        warm_remains_leaves(remains, &(struct warm_remains_visitor){stray_count, leaf_end, rows});
+    const struct warm_remains_visitor visitor = {stray_copy, warm_remains_pass, rows};
+    rows->is_in_loss = false;
+    const int error = warm_remains_leaves(rows->reindex->remains, &visitor);
     size_t n = 0;
     for (size_t i = 0; i < rows->n_losses; i++) {
         if (rows->n_missing[rows->losses[i].after.bytes[1]] != 0) {
@@ -205,9 +157,7 @@ static int strays_copy(struct rows *rows)
         }
     }
     rows->n_losses = n;
-    return error ? error
-                 : warm_remains_leaves(remains,
-                                       &(struct warm_remains_visitor){stray_copy, leaf_end, rows});
+    return error;
 }
 
 static int rows_copy(struct rows *rows)
@@ -241,7 +191,7 @@ static int rows_copy(struct rows *rows)
 /* Its bounds lie just outside the span, and need not be keys. */
 static int span_lose(struct rows *rows, const struct warm_names *span)
 {
-    struct loss loss = {span->low, span->high, true};
+    struct loss loss = {span->low, span->high};
     if (loss.after.len > 2) {
         warm_reindex_name_lower(&loss.after);
     }
@@ -259,39 +209,6 @@ static int loss_compare(const void *a, const void *b)
     return name_compare(&((const struct loss *)a)->after, &((const struct loss *)b)->after);
 }
 
-/* Goes to the first row behind the name. */
-static int row_next(struct rows *rows, const struct warm_name *name, struct warm_source *ret_row)
-{
-    const MDB_val key = warm_name_key(name);
-    warm_source_begin(ret_row, WARM_SOURCE_ROWS);
-    const int error = warm_source_enter(ret_row, &rows->reindex->write->view, &key, true);
-    ret_row->name.bytes[0] = 0;
-    return error;
-}
-
-/* Short keys may lie in a loss of long ones, and long keys in one of short ones. They divide it, while there is room. */
-static int losses_divide(struct rows *rows)
-{
-    const size_t short_len = 2 + TIERS_KEY_BYTES_MAX;
-    struct warm_source row;
-    int error = 0;
-    for (size_t i = 0;
-         i < rows->n_losses && rows->n_losses < WARM_REINDEX_PLACES_MAX / 2 && error == 0; i++) {
-        error = row_next(rows, &rows->losses[i].after, &row);
-        if (error || row.is_done || name_compare(&row.name, &rows->losses[i].before) >= 0 ||
-            (error = loss_divide(rows, i, &row.name)) != 0) {
-            continue;
-        }
-        struct loss *behind = &rows->losses[rows->n_losses - 1];
-        if (!behind->has_long_keys && row.name.len > short_len) {
-            /* No short key lies among those that begin like this one. */
-            memset(behind->after.bytes + short_len, UINT8_MAX, sizeof(row.name.bytes) - short_len);
-            behind->after.len = sizeof(row.name.bytes);
-        }
-    }
-    return error;
-}
-
 /* Sorts them, and joins those that overlap. */
 static void losses_order(struct rows *rows)
 {
@@ -307,50 +224,57 @@ static void losses_order(struct rows *rows)
     rows->n_losses = n;
 }
 
+/* A gap can be left only behind the blocks that the base has already. */
 static int losses_settle(struct rows *rows)
 {
+    static const unsigned char space = TIERS_SPACE_USER;
+    const MDB_val start = warm_val(&space, 1);
     struct warm_source first;
-    int error = row_next(rows, &(struct warm_name){.len = 2}, &first);
-    if (error == 0 &&
-        (rows->is_mixed || (!first.is_done && name_compare(&first.name, &rows->base_end) <= 0))) {
-        return TIERS_CORRUPT;
-    }
-    error = error ? error : losses_divide(rows);
     losses_order(rows);
-    return error;
+    warm_source_begin(&first, WARM_SOURCE_ROWS);
+    const int error = warm_source_enter(&first, &rows->reindex->write->view, &start, true);
+    rows->is_mixed |= !first.is_done && name_compare(&first.name, &rows->base_end) <= 0;
+    return error == 0 && rows->is_mixed ? TIERS_CORRUPT : error;
 }
 
 /* ---- Merging ---- */
 
-/* Ends the last block. */
-static int rows_merge(struct rows *rows, struct warm_name hand, const struct warm_name *last)
+/* Moves rows into the run at that place, and ends its last block. */
+static int rows_merge(struct warm_reindex *reindex, size_t place, struct warm_name hand,
+                      const struct warm_name *last)
 {
     const MDB_val key = last != NULL ? warm_name_key(last) : (MDB_val){0};
-    struct warm_range range = {
-        .end = 1, .bytes = WARM_MERGE_BYTES, .last = last != NULL ? &key : NULL, .hand = &hand};
+    struct warm_range range = {.target = place,
+                               .end = place + 1,
+                               .takes_rows = true,
+                               .bytes = WARM_MERGE_BYTES,
+                               .last = last != NULL ? &key : NULL,
+                               .hand = &hand};
     int error = 0;
-    while (error == 0 && !range.is_done && (error = warm_reindex_begin(rows->reindex)) == 0) {
-        error = warm_merge_range(rows->reindex->write, &range);
+    while (error == 0 && !range.is_done && (error = warm_reindex_begin(reindex)) == 0) {
+        error = warm_merge_range(reindex->write, &range);
     }
     return error;
 }
 
-/* Those that lie within a loss. Nothing would find them. */
-static int rows_drop(struct rows *rows)
+/* The rows that are left lie within losses. A look-up finds them before it meets the stopgap. */
+static int rows_lift(struct warm_reindex *reindex)
 {
-    struct warm_source row;
-    int error;
-    while ((error = warm_reindex_begin(rows->reindex)) == 0 &&
-           (error = row_next(rows, &(struct warm_name){.len = 2}, &row)) == 0 && !row.is_done) {
-        const MDB_val key = warm_key_plain(&row.entry.key);
-        struct warm_item item;
-        if ((error = warm_item_decode(&key, &row.entry.item, &item)) != 0 ||
-            (error = warm_row_delete(rows->reindex->write, (enum warm_tree)row.name.bytes[1], &key,
-                                     item.digest)) != 0) {
-            break;
-        }
+    const int error = warm_reindex_begin(reindex);
+    if (error || reindex->write->view.runs->totals.rows == 0) {
+        return error;
     }
-    return error;
+    struct warm_runs *runs = reindex->write->view.runs;
+    if (runs->n == WARM_RUNS_MAX) {
+        return TIERS_CORRUPT;
+    }
+    const struct warm_run run = {.id = warm_runs_id_free(runs),
+                                 .filter = warm_filter_new(runs->totals.rows)};
+    if (run.filter == NULL) {
+        return TIERS_NO_MEMORY;
+    }
+    warm_runs_insert(runs, 1, &run);
+    return rows_merge(reindex, 1, (struct warm_name){.len = 2}, NULL);
 }
 
 int warm_reindex_rows(struct warm_reindex *reindex)
@@ -370,16 +294,15 @@ int warm_reindex_rows(struct warm_reindex *reindex)
     }
     warm_name_set(&hand, TIERS_SPACE_USER, NULL, 0);
     for (size_t i = 0; i < rows.n_losses && error == 0; hand = rows.losses[i++].before) {
-        error = rows_merge(&rows, hand, &rows.losses[i].after);
+        error = rows_merge(reindex, 0, hand, &rows.losses[i].after);
     }
-    error = error ? error : rows_merge(&rows, hand, NULL);
-    error = error ? error : rows_drop(&rows);
+    error = error ? error : rows_merge(reindex, 0, hand, NULL);
+    error = error ? error : rows_lift(reindex);
     for (size_t i = 0; i < rows.n_losses && error == 0; i++) {
         reindex->lacks_blocks = true;
         error = warm_reindex_gap_stop(reindex, &rows.losses[i].after, &rows.losses[i].before);
     }
     if (error == 0) {
-        reindex->write->view.runs->totals.rows = 0;
         /* Or else the base would seem whole, and the next reindexing would drop its stopgaps. */
         reindex->write->view.runs->runs[0].entries += rows.n_losses;
     }

@@ -152,7 +152,8 @@ static bool is_in_span(const struct gathering *gathering, const struct warm_name
     return false;
 }
 
-/* Whether the run has all its system keys by now, since it has lost no twin. In the base their number tells later. */
+/* Whether the run has all its system keys by now, since it has lost no twin. In the base their number tells later,
+ * but it leaves out the long ones. */
 static bool has_system_keys(const struct gathering *gathering, uint8_t run)
 {
     const struct warm_name first = {.len = 1, .bytes = {run + WARM_TWIN_RUN}},
@@ -161,7 +162,7 @@ static bool has_system_keys(const struct gathering *gathering, uint8_t run)
     for (size_t i = 0; i < gathering->n_failed; i++) {
         has_all &= gathering->failed[i].bytes[0] != first.bytes[0];
     }
-    return has_all || run == 0;
+    return has_all || (run == 0 && !gathering->reindex->may_have_long_system_keys);
 }
 
 static bool name_is_below(const struct warm_name *a, const struct warm_name *b)

@@ -25,9 +25,10 @@ int warm_spans_begin(struct warm_spans *spans, struct warm_reindex *reindex, boo
 {
     unsigned char bytes[WARM_LONG_NODE_BYTES + 2] = {0};
     const MDB_val link = warm_val(bytes, of_rows ? sizeof(bytes) : WARM_LONG_NODE_BYTES);
+    const unsigned n_roots = of_rows && reindex->may_have_long_system_keys ? 2 : 1;
     int error = 0;
     *spans = (struct warm_spans){.reindex = reindex};
-    for (unsigned space = 0; space <= (unsigned)of_rows && error == 0; space++) {
+    for (unsigned space = 0; space < n_roots && error == 0; space++) {
         bytes[sizeof(bytes) - 1] = (unsigned char)space;
         error = link_put(spans, WARM_LONG_ROOT | space, &link);
     }

@@ -96,12 +96,28 @@ static MDB_val rest_of_page(const struct warm_remains *remains, const unsigned c
     return warm_val(node->data, (size_t)(page + remains->pages.meta.page_bytes - node->data));
 }
 
+/* The nodes that a page claims to have. */
+static size_t nodes_count(const struct warm_remains *remains, const unsigned char *page)
+{
+    const size_t lower =
+        number_least(number_get(page, PAGE_LOWER_AT, 2), remains->pages.meta.page_bytes);
+    return lower > PAGE_HEADER_BYTES ? (lower - PAGE_HEADER_BYTES) / 2 : 0;
+}
+
 /* A leaf without any row that the visitor knows may belong to another tree. */
 static int leaf_visit(struct warm_remains *remains, const struct warm_remains_visitor *visitor,
-                      uint64_t number, const unsigned char *page, size_t n)
+                      uint64_t number, const unsigned char *page)
 {
-    for (size_t i = 0; i < n; i++) {
-        const struct warm_node node = warm_page_node(&remains->pages, page, i, false);
+    const unsigned char *offsets = page + PAGE_HEADER_BYTES;
+    for (size_t i = 0; i < nodes_count(remains, page); i++) {
+        struct warm_node node;
+        size_t first = 0; /* A damaged offset may show a row twice */
+        while (memcmp(offsets + 2 * first, offsets + 2 * i, 2) != 0) {
+            first++;
+        }
+        if (first < i || !warm_page_node_find(&remains->pages, page, i, false, &node)) {
+            continue;
+        }
         MDB_val rest = rest_of_page(remains, page, &node);
         const int error =
             (node.flags & NODE_ELSEWHERE) != 0
@@ -145,6 +161,17 @@ static bool keys_ascend(const struct walk *walk, const unsigned char *page, size
     return true;
 }
 
+static bool page_is_sound(const struct walk *walk, uint64_t number, const unsigned char *page,
+                          const MDB_val *low, const MDB_val *high)
+{
+    const uint64_t flags = number_get(page, PAGE_FLAGS_AT, 2);
+    const bool branch = flags == PAGE_BRANCH;
+    size_t n = 0;
+    return number_get(page, 0, 8) == number && (branch || flags == PAGE_LEAF) &&
+           warm_page_check(&walk->remains->pages, number, page, branch, &n) == 0 &&
+           keys_ascend(walk, page, n, branch, *low, high);
+}
+
 /* NOLINTNEXTLINE(misc-no-recursion): bounded by WARM_PAGES_DEPTH_MAX */
 static int page_walk(const struct walk *walk, uint64_t number, unsigned level, const MDB_val *low,
                      const MDB_val *high)
@@ -156,17 +183,13 @@ static int page_walk(const struct walk *walk, uint64_t number, unsigned level, c
     }
     unsigned char *page = remains->levels + (size_t)level * remains->pages.meta.page_bytes;
     page_load(remains, number, page);
-    const uint64_t flags = number_get(page, PAGE_FLAGS_AT, 2);
-    const bool branch = flags == PAGE_BRANCH;
-    size_t n = 0;
-    if (number_get(page, 0, 8) != number || (!branch && flags != PAGE_LEAF) ||
-        warm_page_check(&remains->pages, number, page, branch, &n) != 0 ||
-        !keys_ascend(walk, page, n, branch, *low, high)) {
+    if (!page_is_sound(walk, number, page, low, high)) {
         return visitor->span(visitor->context, low, high);
     }
-    if (!branch) {
-        return leaf_visit(remains, visitor, number, page, n);
+    if (number_get(page, PAGE_FLAGS_AT, 2) == PAGE_LEAF) {
+        return leaf_visit(remains, visitor, number, page);
     }
+    const size_t n = nodes_count(remains, page);
     use_set(remains, number, 1, USE_TAKEN);
     int error = 0;
     for (size_t i = 0; i < n && error == 0; i++) {
@@ -211,14 +234,30 @@ uint64_t warm_remains_entries(const struct warm_remains *remains, const char *tr
 
 /* ---- Strays ---- */
 
+/* The header and the offsets only repeat what the nodes say. So a flipped bit in them can be found by trying each.
+ * Walks do not rely on that: if a node has the damage, a wrong bit could drop a row unseen. */
+static void header_mend(struct warm_remains *remains, uint64_t number, unsigned char *page)
+{
+    const struct walk walk = {.remains = remains};
+    if (__builtin_popcountll(number_get(page, 0, 8) ^ number) > 1 ||
+        page_is_sound(&walk, number, page, &none, &none)) {
+        return;
+    }
+    for (size_t bit = 0; bit / 8 < PAGE_HEADER_BYTES + 2 * nodes_count(remains, page); bit++) {
+        page[bit / 8] ^= 1u << bit % 8;
+        if (page_is_sound(&walk, number, page, &none, &none)) {
+            return;
+        }
+        page[bit / 8] ^= 1u << bit % 8;
+    }
+}
+
 /* Its rows on overflow pages are strays of their own. */
 static int stray_leaf_visit(struct warm_remains *remains,
                             const struct warm_remains_visitor *visitor, const unsigned char *page)
 {
-    const size_t lower =
-        number_least(number_get(page, PAGE_LOWER_AT, 2), remains->pages.meta.page_bytes);
     int error = 0;
-    for (size_t i = 0; PAGE_HEADER_BYTES + 2 * i + 1 < lower && error == 0; i++) {
+    for (size_t i = 0; i < nodes_count(remains, page) && error == 0; i++) {
         struct warm_node node;
         if (warm_page_node_find(&remains->pages, page, i, false, &node)) {
             MDB_val rest = rest_of_page(remains, page, &node);
@@ -240,22 +279,20 @@ static int strays_visit(struct warm_remains *remains, const struct warm_remains_
             continue;
         }
         page_load(remains, number, page);
+        header_mend(remains, number, page);
         const uint64_t n = number_get(page, PAGE_LOWER_AT, 4);
         if (number_get(page, 0, 8) != number) {
             continue;
         }
         const uint64_t flags = number_get(page, PAGE_FLAGS_AT, 2);
-        size_t n_nodes = 0;
         if (flags == PAGE_OVERFLOW && n > 0 && n <= end - number) {
             error = needs_keys ? 0 : overflow_visit(remains, visitor, &none, 0, number, n);
             error = error == TIERS_NOT_FOUND ? 0 : error;
             number += n - 1; /* A value may look like pages */
         } else if (flags != PAGE_OVERFLOW && !needs_keys) {
             error = stray_leaf_visit(remains, visitor, page);
-        } else if (flags == PAGE_LEAF &&
-                   warm_page_check(&remains->pages, number, page, false, &n_nodes) == 0) {
-            error = leaf_visit(remains, visitor, number, page, n_nodes);
-            error = error ? error : visitor->span(visitor->context, &none, &none);
+        } else if (flags == PAGE_LEAF) {
+            error = leaf_visit(remains, visitor, number, page);
         }
     }
     return error;

@@ -1,7 +1,7 @@
 /* Finds the rows of an LMDB file whose pages may be damaged, as of one of its two transactions. One thread.
  *
  * A walk follows a tree as far as its pages are sound. The pages that no walk has reached, and that are not free, are
- * *strays*: they lay below a damaged page. Only the caller can tell what a row is, by the row's own check.
+ * *strays*: they are damaged, or lay below a damaged page. Only the caller can tell what a row is, by the row's own check.
  *
  * A page that the disk cannot read counts as damaged. Errors: TIERS_NO_MEMORY, and those of the visitor. */
 #ifndef TIERS_WARM_REMAINS_H
@@ -39,7 +39,7 @@ int warm_remains_walk(struct warm_remains *remains, const char *tree,
                       const struct warm_remains_visitor *visitor);
 /* In the order of the file. */
 int warm_remains_strays(struct warm_remains *remains, const struct warm_remains_visitor *visitor);
-/* Only the strays that are sound leaves, with the keys of their rows. An open span follows each. */
+/* Only the strays that are leaves, with the keys of their rows. Any row of a damaged leaf may be missing. */
 int warm_remains_leaves(struct warm_remains *remains, const struct warm_remains_visitor *visitor);
 
 #endif

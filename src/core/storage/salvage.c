@@ -3,6 +3,7 @@
 
 #include "runtime/log.h"
 #include "state/damage/salvage.h"
+#include "state/machine/store.h"
 #include "tiers/checkpoint.h"
 #include "tiers/reindex.h"
 
@@ -81,7 +82,8 @@ int salvage_reindex(const char *warm_path, const char *cold_path, char *error_te
 {
     struct tiers_reindexed result;
     const bool is_restored = salvage_pages_restore(warm_path);
-    const int error = tiers_reindex(warm_path, cold_path, &result, error_text, error_text_size);
+    const int error = tiers_reindex(warm_path, cold_path, STORE_ROW_KEY_BYTES_MAX, &result,
+                                    error_text, error_text_size);
     if (error == 0) {
         log_warning(result.is_whole ? "index mended: no key is lost"
                                     : "index mended, but some keys are damaged",

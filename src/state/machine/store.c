@@ -69,6 +69,7 @@ uint64_t store_revision_guess(struct store *store)
 int store_row_put(struct store *store, const void *key, size_t key_len, const void *value,
                   size_t value_len)
 {
+    assert(key_len <= STORE_ROW_KEY_BYTES_MAX);
     return tiers_put(store->tiers, TIERS_SPACE_SYSTEM, key, key_len, value, value_len, 0, 0,
                      store->revision);
 }

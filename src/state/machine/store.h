@@ -117,6 +117,9 @@ int store_put_meta(struct store *store, const struct command_op *op, const struc
                    const struct tiers_claims *claims, const struct store_key *old);
 int store_delete(struct store *store, const void *key, size_t key_len, bool *ret_existed);
 
+/* No release has written a longer one. Reindexing relies on that: see tiers/reindex.h. */
+#define STORE_ROW_KEY_BYTES_MAX TIERS_KEY_BYTES_MAX
+
 /* Rows in TIERS_SPACE_SYSTEM. They take no revision of their own. */
 int store_row_put(struct store *store, const void *key, size_t key_len, const void *value,
                   size_t value_len);

@@ -22,6 +22,7 @@
 #define SPACES        2
 #define USER_KEYS     1500
 #define SYSTEM_KEYS   60
+#define FEW_KEYS      6
 #define VALUE_MAX     12000
 #define PAGE_BYTES    4096
 #define SECTOR_BYTES  512
@@ -31,7 +32,7 @@
 
 static struct {
     struct random random;
-    bool has_long_keys, are_all_long, begin_alike;
+    bool has_long_keys, are_few_long, are_all_long, begin_alike;
     struct tiers_position position;
     uint64_t digests[SPACES][USER_KEYS]; /* 0: absent */
     uint64_t live_bytes;
@@ -53,7 +54,9 @@ static const char *key_of(enum tiers_space space, size_t number)
     static char key[1024];
     const bool is_long =
         story.are_all_long || (story.has_long_keys && space == TIERS_SPACE_USER &&
-                               (story.begin_alike ? number / 100 : number) % 5 == 0);
+                               (story.begin_alike ? number / 100 : number) %
+                                       (story.are_few_long ? USER_KEYS / FEW_KEYS : 5) ==
+                                   0);
     snprintf(key, sizeof(key), "k%04zu/%0*zu",
              is_long && story.begin_alike ? number / 100 * 100 : number, is_long ? 600 : 100,
              number);
@@ -202,7 +205,9 @@ static size_t keys_expect(struct fixture *f)
 {
     struct warm_read *read = NULL;
     memset(story.n_failed, 0, sizeof(story.n_failed));
-    assert_int_equal(warm_open_endured(f->folder, MAP_BYTES, 0, &f->warm), 0);
+    /* Only a sound index may still have rows of an earlier format. */
+    assert_true(warm_open_endured(f->folder, MAP_BYTES, 0, &f->warm) == 0 ||
+                warm_open(f->folder, MAP_BYTES, 0, &f->warm, NULL, 0) == 0);
     assert_int_equal(warm_read_open(f->warm, &read), 0);
     assert_int_equal(warm_read_begin(read), 0);
     for (enum tiers_space space = 0; space < SPACES; space++) {
@@ -236,7 +241,8 @@ static size_t keys_expect(struct fixture *f)
 
 static int reindex(struct fixture *f, struct tiers_reindexed *ret_result)
 {
-    return tiers_reindex(f->folder, f->folder, ret_result, f->text, sizeof(f->text));
+    return tiers_reindex(f->folder, f->folder, strlen(key_of(TIERS_SPACE_SYSTEM, 0)), ret_result,
+                         f->text, sizeof(f->text));
 }
 
 static void nothing_is_lost(struct fixture *f, size_t offset, size_t n)
@@ -587,6 +593,13 @@ static void a_member_of_a_cluster_keeps_no_copies(void **state)
 
 /* ---- Rows of an earlier format ---- */
 
+static void rows_make(struct fixture *f)
+{
+    warm_sync_skip(f->warm);
+    run_write(f, 1, 0);
+    store_end(f);
+}
+
 static void rows_damage(struct fixture *f, bool is_migrating)
 {
     struct tiers_reindexed result;
@@ -637,9 +650,7 @@ static void so_does_one_below_a_damaged_branch(void **state)
     struct fixture *f = *state;
     struct tiers_reindexed result;
     size_t n_branches = 0, n_lossy = 0;
-    warm_sync_skip(f->warm);
-    run_write(f, 1, 0);
-    store_end(f);
+    rows_make(f);
     for (size_t i = 2; i + 1 < story.n_structure; i++) {
         unsigned char *branch = story.image + story.structure[i] * PAGE_BYTES, saved[PAGE_BYTES];
         if (number_get(branch, PAGE_FLAGS_AT, 2) == PAGE_BRANCH) {
@@ -663,9 +674,7 @@ static void a_second_reindexing_keeps_them_hidden(void **state)
 {
     struct fixture *f = *state;
     struct tiers_reindexed result;
-    warm_sync_skip(f->warm);
-    run_write(f, 1, 0);
-    store_end(f);
+    rows_make(f);
     damage_put(story.structure[story.n_structure / 2] * PAGE_BYTES, 2 * PAGE_BYTES);
     assert_int_equal(reindex(f, &result), 0);
     assert_true(keys_expect(f) > 0);
@@ -718,6 +727,73 @@ static void zeroed_stretches_of_long_rows_bring_no_wrong_answer(void **state)
     assert_true(n_lossy >= 10);
 }
 
+/* Zeros each page with long rows only. So the names of most long keys are gone, and any key may be missing. */
+static void long_rows_lose(struct fixture *f)
+{
+    story.has_long_keys = story.are_few_long = true;
+    rows_make(f);
+    for (size_t i = 2; i < story.n_structure; i++) {
+        unsigned char *page = story.image + story.structure[i] * PAGE_BYTES;
+        const unsigned char *node = page + number_get(page, PAGE_HEADER_BYTES, 2);
+        const MDB_val first = warm_val(node + NODE_HEADER_BYTES, number_get(node, 6, 2));
+        if (number_get(page, PAGE_FLAGS_AT, 2) == PAGE_LEAF && warm_long_is_row(&first)) {
+            memset(page, 0, PAGE_BYTES);
+        }
+    }
+    file_put(story.path, story.image, story.size, story.size);
+}
+
+static void a_long_key_without_a_name_takes_no_other_key(void **state)
+{
+    struct fixture *f = *state;
+    struct tiers_reindexed result;
+    const struct tiers_salvage_options options = {
+        .warm_dir = f->folder, .role = role_of, .on_loss = on_loss};
+    long_rows_lose(f);
+    assert_int_equal(reindex(f, &result), 0);
+    assert_int_equal(keys_expect(f), FEW_KEYS);
+    assert_int_equal(tiers_salvage(&options, f->text, sizeof(f->text)), 0);
+    for (size_t i = 0; i < USER_KEYS; i += USER_KEYS / FEW_KEYS) {
+        story.digests[TIERS_SPACE_USER][i] = 0;
+    }
+    assert_int_equal(keys_expect(f), 0);
+}
+
+static void it_is_vital_if_system_keys_may_be_long(void **state)
+{
+    struct fixture *f = *state;
+    struct tiers_reindexed result;
+    long_rows_lose(f);
+    assert_int_equal(
+        tiers_reindex(f->folder, f->folder, TIERS_LONG_KEY_BYTES_MAX, &result, NULL, 0),
+        TIERS_CORRUPT);
+}
+
+static void a_flipped_bit_before_the_rows_of_a_leaf_costs_none(void **state)
+{
+    story.has_long_keys = story.are_few_long = true;
+    rows_make(*state);
+    for (size_t i = 2; i < story.n_structure; i += i < 20 ? 1 : 10) {
+        const size_t first = story.structure[i] * PAGE_BYTES;
+        const size_t lower = number_get(story.image + first, PAGE_LOWER_AT, 2);
+        nothing_is_lost(*state, first + random_below(&story.random, lower), 0);
+    }
+}
+
+/* A sector has parts of five rows at most. The last leaves have the users' rows. */
+static void a_zeroed_sector_of_a_leaf_costs_only_its_rows(void **state)
+{
+    struct tiers_reindexed result;
+    rows_make(*state);
+    for (size_t i = story.n_structure - 20; i < story.n_structure; i++) {
+        const size_t sector = 1 + random_below(&story.random, PAGE_BYTES / SECTOR_BYTES - 1);
+        damage_put(story.structure[i] * PAGE_BYTES + sector * SECTOR_BYTES, SECTOR_BYTES);
+        const int error = reindex(*state, &result);
+        assert_true(error == 0 || error == TIERS_NOT_FOUND);
+        assert_in_range(keys_expect(*state), 0, 5);
+    }
+}
+
 static void a_sound_index_stays_as_it_is(void **state)
 {
     struct tiers_reindexed result;
@@ -756,6 +832,10 @@ int main(void)
         ROWS(and_among_long_keys),
         ROWS(also_if_they_begin_alike),
         ROWS(zeroed_stretches_of_long_rows_bring_no_wrong_answer),
+        ROWS(a_long_key_without_a_name_takes_no_other_key),
+        ROWS(it_is_vital_if_system_keys_may_be_long),
+        ROWS(a_flipped_bit_before_the_rows_of_a_leaf_costs_none),
+        ROWS(a_zeroed_sector_of_a_leaf_costs_only_its_rows),
         TEST(a_sound_index_stays_as_it_is),
     };
     /* It syncs hundreds of indexes, which memory does faster. */
