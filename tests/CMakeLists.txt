@@ -40,7 +40,7 @@ set(libs_tiers tierkv_tiers m PkgConfig::TIERKV_LMDB PkgConfig::TIERKV_XXHASH Pk
                PkgConfig::TIERKV_URING)
 set(libs_base tierkv_form)
 set(libs_runtime tierkv_access_trace tierkv_tiers)
-set(libs_state tierkv_state tierkv_backup)
+set(libs_state tierkv_state tierkv_backup tierkv_damage)
 set(libs_security tierkv_security)
 set(libs_cluster tierkv_replica)
 set(libs_core tierkv_checks tierkv_monitor tierkv_storage)

@@ -39,8 +39,10 @@ struct tiers_loss {
 struct tiers_salvage_options {
     const char *warm_dir;
     bool is_preview; /* It only reports */
-    /* The role of a system key. For a range it gets the common beginning of the keys, which may be empty. */
+    /* The role of a system key. */
     enum tiers_salvage_role (*role)(const void *key, size_t key_len);
+    /* Whether a range of system keys may go, although nobody knows them. NULL: none may. */
+    bool (*range_is_spare)(const struct tiers_loss *range);
     /* Makes the value of a key that is TIERS_SALVAGE_REPLACED, and returns its length. */
     size_t (*stand_in)(const void *key, size_t key_len, uint64_t revision,
                        unsigned char ret_value[TIERS_STAND_IN_BYTES_MAX]);

@@ -7,7 +7,6 @@
 
 #include "base/array.h"
 #include "base/key.h"
-#include "base/number.h"
 #include "record/record.h"
 #include "warm/find.h"
 #include "warm/gaps.h"
@@ -169,12 +168,9 @@ static void hole_report(struct warm_readable *readable, const struct hole *hole,
         key_compare(loss.before.bytes, loss.before.len, "", 1) == 0) { /* No key lies below that */
         return;
     }
-    if (space == TIERS_SPACE_SYSTEM) {
-        const enum tiers_salvage_role role = readable->options->role(
-            loss.key.bytes, key_shared(loss.key.bytes, loss.before.bytes,
-                                       number_least(loss.key.len, loss.before.len)));
-        loss.is_vital = role == TIERS_SALVAGE_VITAL || role == TIERS_SALVAGE_REPLACED;
-    }
+    const struct tiers_salvage_options *options = readable->options;
+    loss.is_vital = space == TIERS_SPACE_SYSTEM &&
+                    (options->range_is_spare == NULL || !options->range_is_spare(&loss));
     loss_report(readable, &loss);
 }
 

@@ -12,6 +12,7 @@
 /* Further keys of users are only counted. `tierkv health` names them later. */
 #define KEYS_LOGGED_MAX 100
 #define TEXT_BYTES      (3 * TIERS_LONG_KEY_BYTES_MAX + 1)
+#define BOUND_BYTES     (SALVAGE_KINDS_BYTES + TEXT_BYTES)
 
 /* As in a URL. */
 static const char *text_of(struct tiers_key key, char text[static TEXT_BYTES])
@@ -27,17 +28,31 @@ static const char *text_of(struct tiers_key key, char text[static TEXT_BYTES])
     return text;
 }
 
+/* The kind of a record and its name. An open bound is empty. */
+static const char *bound_text(struct tiers_key key, char text[static BOUND_BYTES])
+{
+    char name[TEXT_BYTES], digits[SALVAGE_DIGITS_BYTES];
+    snprintf(text, BOUND_BYTES, "%s %s", salvage_row_kind(key.bytes, key.len),
+             text_of(salvage_row_name(key, digits), name));
+    return key.len > 0 ? text : "";
+}
+
 static void on_loss(void *context, const struct tiers_loss *loss)
 {
     struct salvage_losses *losses = context;
-    char key[TEXT_BYTES], before[TEXT_BYTES], digits[SALVAGE_DIGITS_BYTES];
+    char key[BOUND_BYTES], before[BOUND_BYTES], kinds[SALVAGE_KINDS_BYTES],
+        digits[SALVAGE_DIGITS_BYTES];
     const bool is_user = loss->space == TIERS_SPACE_USER;
     const enum log_level level = loss->is_vital ? LOG_LEVEL_ERROR : LOG_LEVEL_WARNING;
-    if (loss->is_range) {
-        losses->ranges++;
-        log_at(level, is_user ? "keys in a range are lost" : "records in a range are lost",
-               LOG_TEXT("after", text_of(loss->key, key)),
-               LOG_TEXT("before", text_of(loss->before, before)));
+    losses->ranges += loss->is_range;
+    if (loss->is_range && is_user) {
+        log_warning("keys in a range are lost", LOG_TEXT("after", text_of(loss->key, key)),
+                    LOG_TEXT("before", text_of(loss->before, before)));
+    } else if (loss->is_range) {
+        log_at(level, "records in a range are lost",
+               LOG_TEXT("kinds", salvage_range_kinds(loss, kinds)),
+               LOG_TEXT("after", bound_text(loss->key, key)),
+               LOG_TEXT("before", bound_text(loss->before, before)));
     } else if (!is_user) {
         losses->records++;
         log_at(level, "a record is lost",
@@ -51,6 +66,7 @@ static void on_loss(void *context, const struct tiers_loss *loss)
 static void losses_begin(struct salvage_losses *losses)
 {
     *losses = (struct salvage_losses){.options = {.role = salvage_role,
+                                                  .range_is_spare = salvage_range_is_spare,
                                                   .stand_in = salvage_stand_in,
                                                   .on_loss = on_loss,
                                                   .context = losses}};

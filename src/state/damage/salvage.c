@@ -2,6 +2,8 @@
 #include "state/damage/salvage.h"
 
 #include "base/bytes.h"
+#include "base/key.h"
+#include "base/number.h"
 #include "state/grants/draft.h"
 #include "state/machine/erasure_rows.h"
 #include "state/machine/lease.h"
@@ -31,10 +33,11 @@ static const struct kind {
     {{STORE_ROW_ORPHAN}, TIERS_SALVAGE_REFERS, "lock of an ended session", true},
     {{STORE_ROW_DELAY}, TIERS_SALVAGE_SPARE, "lock delay", true},
     {{STORE_ROW_REQUESTS}, TIERS_SALVAGE_SPARE, "results of requests", true},
-    {{STORE_ROW_FORWARDED}, TIERS_SALVAGE_SPARE, "results of requests", true},
+    {{STORE_ROW_FORWARDED}, TIERS_SALVAGE_SPARE, "results of forwarded requests", true},
     {{STORE_ROW_FORGOTTEN}, TIERS_SALVAGE_SPARE, "ids of requests", true},
     {"", TIERS_SALVAGE_VITAL, "record of the cluster", false},
 };
+#define KINDS_END (kinds + sizeof(kinds) / sizeof(*kinds))
 
 static const struct kind *kind_of(const void *key, size_t key_len)
 {
@@ -48,6 +51,41 @@ static const struct kind *kind_of(const void *key, size_t key_len)
 enum tiers_salvage_role salvage_role(const void *key, size_t key_len)
 {
     return kind_of(key, key_len)->role;
+}
+
+/* The last kind has all keys from the small letters on. */
+static bool range_may_have(const struct tiers_loss *range, const struct kind *kind)
+{
+    const size_t n = strlen(kind->head);
+    const char *first = n > 0 ? kind->head : "a";
+    return key_compare(range->key.bytes, number_least(range->key.len, n), kind->head, n) <= 0 &&
+           (range->before.len == 0 ||
+            key_compare(first, strlen(first), range->before.bytes, range->before.len) < 0);
+}
+
+/* An unknown key gets no stand-in. A lease can do without, but an unfinished erasure cannot. */
+bool salvage_range_is_spare(const struct tiers_loss *range)
+{
+    for (const struct kind *kind = kinds; kind < KINDS_END; kind++) {
+        if ((kind->role == TIERS_SALVAGE_VITAL || kind->head[0] == STORE_ROW_ERASURE) &&
+            range_may_have(range, kind)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+const char *salvage_range_kinds(const struct tiers_loss *range,
+                                char text[static SALVAGE_KINDS_BYTES])
+{
+    *text = '\0';
+    for (const struct kind *kind = kinds; kind < KINDS_END; kind++) {
+        const size_t n = strlen(text);
+        if (range_may_have(range, kind)) {
+            snprintf(text + n, SALVAGE_KINDS_BYTES - n, "%s%s", n > 0 ? ", " : "", kind->name);
+        }
+    }
+    return text;
 }
 
 size_t salvage_stand_in(const void *key, size_t key_len, uint64_t revision,

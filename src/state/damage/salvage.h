@@ -4,6 +4,7 @@
  *   a user, a role                        its rights are gone
  *   a rule, an item of the catalog        it is gone
  *   a lease                               it becomes a plain lease of a day, and keeps its keys
+ *   leases whose ids are unknown          they are gone, but their keys and locks stay
  *   an erasure                            if it has not finished, it erases the earlier versions of all keys
  *   the end, lease or lock delay of a key the key stays, or the lock is free
  *   results of requests                   a repeated request runs again
@@ -15,12 +16,17 @@
 #include "tiers/salvage.h"
 
 #define SALVAGE_DIGITS_BYTES 21
+#define SALVAGE_KINDS_BYTES  256
 
 enum tiers_salvage_role salvage_role(const void *key, size_t key_len);
+bool salvage_range_is_spare(const struct tiers_loss *range);
 size_t salvage_stand_in(const void *key, size_t key_len, uint64_t revision,
                         unsigned char ret_value[TIERS_STAND_IN_BYTES_MAX]);
 /* What the row is, for people. */
 const char *salvage_row_kind(const void *key, size_t key_len);
+/* The same for all rows that a range may have had. */
+const char *salvage_range_kinds(const struct tiers_loss *range,
+                                char text[static SALVAGE_KINDS_BYTES]);
 /* The part of the key that tells people which one it is. A number is written to `digits`. */
 struct tiers_key salvage_row_name(struct tiers_key key, char digits[static SALVAGE_DIGITS_BYTES]);
 

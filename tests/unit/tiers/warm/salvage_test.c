@@ -212,7 +212,7 @@ static void lookups_expect(const struct tiers_salvage_options *options)
 
 static int salvage(struct fixture *f, bool is_preview)
 {
-    const struct tiers_salvage_options options = {f->folder, is_preview, role_of,
+    const struct tiers_salvage_options options = {f->folder, is_preview, role_of, NULL,
                                                   stand_in,  on_loss,    NULL};
     if (f->warm != NULL) {
         warm_close(f->warm);
@@ -361,7 +361,7 @@ static int lost_count(void *context, enum tiers_space space, const MDB_val *key,
 static void the_filter_of_a_sparse_run_clears_the_keys_that_it_lacks(void **state)
 {
     struct fixture *f = *state;
-    const struct tiers_salvage_options options = {f->folder, false,   role_of,
+    const struct tiers_salvage_options options = {f->folder, false,   role_of, NULL,
                                                   stand_in,  on_loss, NULL};
     struct warm_readable *readable = NULL;
     struct warm_copy *copy = NULL;
