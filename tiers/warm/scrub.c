@@ -8,11 +8,10 @@
 #include "warm/scrub.h"
 
 #include "base/file.h"
-#include "base/number.h"
 #include "record/record.h"
 #include "warm/find.h"
-#include "warm/gaps.h"
 #include "warm/item.h"
+#include "warm/namer.h"
 #include "warm/pages.h"
 #include "warm/private.h"
 #include "warm/slack.h"
@@ -54,15 +53,12 @@ struct warm_scrub {
     uint64_t decoded_bytes; /* In this step, beyond those that were read */
     struct warm_scrub_piece piece;
     warm_scrub_damaged damaged; /* May be NULL */
-    warm_scrub_hidden hidden;   /* May be NULL */
     void *context;
     bool endures, has_endured; /* The second: in this pass, so that it has no sum */
     bool lacks_rows; /* It has endured damage in the tree "values", or rows may be missing */
-    bool hides_gap;  /* The last block is damaged, and hides the keys up to the next one, too */
     uint64_t n_items_damaged;
-    unsigned char hidden_run; /* Of that last block */
-    unsigned char run;        /* Of the block that is being checked */
-    struct warm_name passed;  /* The name of the last sound block */
+    unsigned char run; /* Of the block that is being checked */
+    struct warm_namer namer;
 
     unsigned tree;                           /* The current tree */
     unsigned char hand[TIERS_KEY_BYTES_MAX]; /* The hand: the last key that was checked */
@@ -118,7 +114,7 @@ static int scrub_open(struct warm *warm, bool wipes, struct warm_scrub **ret_scr
         free(scrub);
         return error;
     }
-    scrub->warm = warm;
+    scrub->warm = scrub->namer.warm = warm;
     scrub->wipes = wipes;
     scrub->lacks_rows = warm_is_inexact(warm);
     *ret_scrub = scrub;
@@ -262,90 +258,13 @@ static int scrubbed_free_list_check(struct warm_scrub *scrub, uint64_t number, c
 void warm_scrub_observe(struct warm_scrub *scrub, warm_scrub_damaged damaged, void *context)
 {
     scrub->damaged = damaged;
-    scrub->context = context;
+    scrub->context = scrub->namer.context = context;
 }
 
 void warm_scrub_endure(struct warm_scrub *scrub, warm_scrub_hidden hidden)
 {
     scrub->endures = true;
-    scrub->hidden = hidden;
-}
-
-/* `after` NULL: only the key `last`. */
-static void hidden_tell(const struct warm_scrub *scrub, const MDB_val *after, const MDB_val *last)
-{
-    struct tiers_hidden hidden = {.is_range = after != NULL,
-                                  .last_len = number_least(last->mv_size, TIERS_HIDDEN_KEY_BYTES)};
-    memcpy(hidden.last, last->mv_data, hidden.last_len);
-    /* The name of a stopgap may end with bytes 0xFF. The bound behind it is easier to read. */
-    for (bool carries = after != NULL && hidden.last_len == TIERS_HIDDEN_KEY_BYTES &&
-                        hidden.last[hidden.last_len - 1] == UINT8_MAX;
-         carries && hidden.last_len > 0; hidden.last_len -= carries) {
-        carries = ++hidden.last[hidden.last_len - 1] == 0;
-    }
-    if (after != NULL) {
-        hidden.after_len = number_least(after->mv_size, TIERS_HIDDEN_KEY_BYTES);
-        memcpy(hidden.after, after->mv_data, hidden.after_len);
-    }
-    if (scrub->hidden != NULL) {
-        scrub->hidden(scrub->context, &hidden);
-    }
-}
-
-/* Whether the look-up of a key with its space meets damage. It does not if a newer run or a twin answers. */
-static bool lookup_fails(const struct warm_scrub *scrub, const MDB_val *key)
-{
-    const MDB_val plain = warm_key_plain(key);
-    struct warm_read *read = NULL;
-    struct warm_item item;
-    if (plain.mv_size > TIERS_LONG_KEY_BYTES_MAX || warm_read_open(scrub->warm, &read) != 0) {
-        return true;
-    }
-    const bool fails =
-        warm_read_begin(read) != 0 ||
-        warm_get(read, warm_key_space(key), plain.mv_data, plain.mv_size, &item) == TIERS_CORRUPT;
-    warm_read_close(read);
-    return fails;
-}
-
-/* Long names do not come in their order. So this looks for a block shortly before one, which differs in what is told. */
-static void passed_find(struct warm_scrub *scrub, const MDB_val *name)
-{
-    enum { STEPS_MAX = 256 };
-    const MDB_val told = warm_val(name->mv_data, 2 + TIERS_HIDDEN_KEY_BYTES);
-    struct warm_read *read = NULL;
-    scrub->passed.len = 0;
-    if (warm_read_open(scrub->warm, &read) != 0) {
-        return;
-    }
-    for (size_t n = warm_read_begin(read) == 0 ? told.mv_size - 1 : 0;
-         n > 0 && scrub->passed.len == 0; n--) {
-        MDB_val at = warm_val(name->mv_data, n), data;
-        for (int i = 0;
-             i < STEPS_MAX && warm_find_block(warm_read_view(read), i > 0, &at, &data) == 0 &&
-             warm_val_compare(&at, &told) < 0;
-             i++) {
-            scrub->passed.len = at.mv_size;
-            memcpy(scrub->passed.bytes, at.mv_data, at.mv_size);
-        }
-    }
-    warm_read_close(read);
-}
-
-/* A block has the keys of its run behind the block before it, up to its name. */
-static void block_hidden_tell(const struct warm_scrub *scrub, const MDB_val *name)
-{
-    const unsigned char *bytes = name->mv_data, *passed = scrub->passed.bytes;
-    const bool is_first = scrub->passed.len == 0 || passed[0] != bytes[0];
-    const MDB_val key = warm_key_plain(name);
-    if (name->mv_size >= 2 && bytes[0] < WARM_TWIN_RUN &&
-        (is_first || passed[1] == TIERS_SPACE_USER) &&
-        (!warm_twin_is_possible(name) || lookup_fails(scrub, &key))) {
-        const MDB_val after = warm_val(passed + 2, is_first ? 0 : scrub->passed.len - 2),
-                      last =
-                          warm_val(bytes + 2, bytes[1] == TIERS_SPACE_USER ? name->mv_size - 2 : 0);
-        hidden_tell(scrub, &after, &last);
-    }
+    scrub->namer.tell = hidden;
 }
 
 /* For a block or an item that fails its check, after its sentence. Everyone who needs it notices that. */
@@ -426,11 +345,9 @@ static int entry_check(struct warm_scrub *scrub, uint64_t number, const struct w
             ? 0
             : item_check(scrub, number, warm_key_space(&entry->key), &key, &entry->item, &digest);
     /* A damaged row in "values" may not tell its key, but the block that refers to it does. */
-    if (scrub->hidden != NULL && scrub->tree == BLOCKS &&
-        warm_key_space(&entry->key) == TIERS_SPACE_USER &&
-        (entry->is_elsewhere ? scrub->lacks_rows : scrub->n_items_damaged > n_before) &&
-        lookup_fails(scrub, &entry->key)) {
-        hidden_tell(scrub, NULL, &key);
+    if (scrub->tree == BLOCKS &&
+        (entry->is_elsewhere ? scrub->lacks_rows : scrub->n_items_damaged > n_before)) {
+        warm_namer_item_doubt(&scrub->namer, &entry->key);
     }
     return error;
 }
@@ -447,31 +364,20 @@ static int scrubbed_block_check(struct warm_scrub *scrub, uint64_t number, const
     scrub->run = is_intact ? *(const unsigned char *)name->mv_data % WARM_TWIN_RUN : 0;
     while (error == 0 && is_intact && !warm_block_is_at_end(&block)) {
         is_intact = warm_block_next(&block, &last, &entry) == 0;
-        if (is_intact && scrub->hides_gap && scrub->hidden_run == last.bytes[0]) {
-            const MDB_val first = warm_val(last.bytes, last.len);
-            block_hidden_tell(scrub, &first);
+        if (is_intact) {
+            warm_namer_entry_pass(&scrub->namer, &last);
+            error = entry_check(scrub, number, &entry);
         }
-        scrub->hides_gap = false;
-        error = is_intact ? entry_check(scrub, number, &entry) : 0;
     }
     if (!is_intact) {
         error = warm_pages_damaged(&scrub->pages, number, "has a block that fails its check");
         if (warm_block_is_misnamed(data)) {
             return error;
         }
-        if (scrub->hidden != NULL && warm_key_is_long(name->mv_size)) {
-            passed_find(scrub, name);
-        }
-        scrub->hides_gap = !warm_gap_name_holds(name, data);
-        scrub->hidden_run = last.bytes[0];
-        /* A stopgap of warm/reindex_runs.c has no keys before its name. */
-        if (!scrub->hides_gap || data->mv_size > 1) {
-            block_hidden_tell(scrub, name);
-        }
+        warm_namer_block_fail(&scrub->namer, name, data);
         return damage_pass(scrub, error);
     }
-    scrub->passed.len = number_least(name->mv_size, sizeof(scrub->passed.bytes));
-    memcpy(scrub->passed.bytes, name->mv_data, scrub->passed.len);
+    warm_namer_block_pass(&scrub->namer, name);
     *sum += block.check;
     return error;
 }
@@ -783,7 +689,7 @@ static int scrub_pass_end(struct warm_scrub *scrub)
 {
     uint64_t sum = scrub->sum;
     scrub->tree = 0;
-    scrub->passed.len = 0;
+    scrub->namer.passed.len = 0;
     scrub->sum = 0;
     warm_vital_save(scrub->warm, true);
     if (scrub->wipes || scrub->has_endured || sum == scrub->warm->runs->totals.sum) {
