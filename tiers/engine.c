@@ -258,7 +258,7 @@ void tiers_apply_begin(struct tiers *tiers, uint64_t index)
 {
     pthread_mutex_lock(&tiers->apply_mutex);
     assert(!tiers->apply_group);
-    assert(index > tiers->applying.index);
+    assert(index >= tiers->applying.index);
     tiers->apply_group = true;
     tiers->applying.index = index;
 }

@@ -49,6 +49,8 @@ struct tiers_salvage_options {
     /* Runs for each loss, before anything is written. */
     void (*on_loss)(void *context, const struct tiers_loss *loss);
     void *context;
+    /* This system key gets an empty value, so that the program knows a salvaged state. May be NULL */
+    const char *mark;
 };
 
 /* The engine must be closed. Reads the whole index. 0: it was damaged, and is sound now unless this is a preview.

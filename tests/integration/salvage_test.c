@@ -189,30 +189,6 @@ static void damaged_records_are_named_and_given_up(void **state)
     cluster_stop(cluster);
 }
 
-static void a_lost_block_of_leases_is_not_vital(void **state)
-{
-    static const unsigned char ttl_ms[8] = {0x18, 0xfa, 0x4a}; /* 4,913,688 */
-    struct cluster *cluster = cluster_start(1, (const char *const[]){"--flush-interval=10m", NULL});
-    (void)state;
-    for (int i = 0; i < KEYS; i++) {
-        expect(NODE(cluster, 0), "POST /lease {'lease':'%d','ttl':'%s'}", 200, "", i + 1,
-               i == 100 ? "4913688ms" : "1h");
-        expect(NODE(cluster, 0), "PUT /key/k%03d?lease=%d %s", 200, "", i, i + 1, value_of(i));
-    }
-    cluster_node_stop(cluster, 0);
-    harm(cluster, ttl_ms, sizeof(ttl_ms), 0, DAMAGE_ZERO);
-    salvage_set(cluster, "on");
-    cluster_node_run(cluster, 0);
-    assert_int_equal(cluster_logged(cluster, 0, "kinds=lease after=\"lease "), 1);
-    assert_int_equal(keys_expect(cluster, 500), 0);
-    expect(NODE(cluster, 0), "GET /lease/101", 404, "");
-    expect(NODE(cluster, 0), "DELETE /key/k100", 200, "");
-    expect(NODE(cluster, 0), "DELETE /lease/1", 200, "");
-    assert_int_equal(keys_expect(cluster, 404), 2);
-    TIERKV(0, "revision", cluster, "backup", file);
-    cluster_stop(cluster);
-}
-
 static void a_damaged_key_of_a_lease_leads_to_the_salvage(void **state)
 {
     struct cluster *cluster = cluster_start(1, (const char *const[]){"--flush-interval=1m", NULL});
@@ -516,7 +492,6 @@ int main(void)
         TEST(an_overwritten_item_can_still_be_salvaged),
         TEST(hidden_keys_do_not_stop_leases_and_expiry),
         TEST(damaged_records_are_named_and_given_up),
-        TEST(a_lost_block_of_leases_is_not_vital),
         TEST(a_damaged_key_of_a_lease_leads_to_the_salvage),
         TEST(a_lease_ends_without_its_damaged_record),
         TEST(a_damaged_record_is_repaired_from_its_twin),

@@ -36,8 +36,9 @@ struct warm_readable {
     bool is_inexact, reports;
     warm_readable_keep keep; /* NULL: the pass only weighs the losses */
     void *context;
-    uint64_t state_hash; /* Of the pass */
-    uint64_t n_unknown;  /* Keys of the pass whose digest is unknown */
+    struct warm_name mark; /* Empty, unless the pass has yet to give it */
+    uint64_t state_hash;   /* Of the pass */
+    uint64_t n_unknown;    /* Keys of the pass whose digest is unknown */
 };
 
 /* Goes to the next entry, or with `begins` to the first. */
@@ -290,6 +291,22 @@ static int entry_take(struct warm_readable *readable, size_t source)
                                        : item_keep(readable, space, &key, &item);
 }
 
+/* Gives the mark before the first key that is not below it, or with NULL at the end. */
+static int mark_keep(struct warm_readable *readable, const MDB_val *next, bool *ret_replaces)
+{
+    const MDB_val mark = warm_name_key(&readable->mark), key = warm_key_plain(&mark);
+    const int order = readable->mark.len == 0 ? 1
+                      : next != NULL          ? warm_val_compare(&mark, next)
+                                              : -1;
+    if (order > 0) {
+        return 0;
+    }
+    const struct warm_item item = item_new(readable, TIERS_SPACE_SYSTEM, &key, "", 0);
+    readable->mark.len = 0;
+    *ret_replaces = order == 0;
+    return item_keep(readable, TIERS_SPACE_SYSTEM, &key, &item);
+}
+
 static int keys_pass(struct warm_readable *readable)
 {
     const struct warm_runs *runs = readable->view->runs;
@@ -303,12 +320,15 @@ static int keys_pass(struct warm_readable *readable)
         }
     }
     for (uint64_t least; error == 0 && (least = warm_sources_least(sources, 1 + runs->n)) != 0;) {
-        error = entry_take(readable, (size_t)(63 - __builtin_clzll(least)));
+        const size_t newest = (size_t)(63 - __builtin_clzll(least));
+        bool is_replaced = false;
+        error = mark_keep(readable, &sources[newest].entry.key, &is_replaced);
+        error = error || is_replaced ? error : entry_take(readable, newest);
         for (; least != 0 && error == 0; least &= least - 1) {
             error = source_step(&sources[__builtin_ctzll(least)], readable->view, false);
         }
     }
-    return error;
+    return error ? error : mark_keep(readable, NULL, &(bool){false});
 }
 
 static bool adds_up(const struct warm_readable *readable)
@@ -400,6 +420,10 @@ int warm_readable_pass(struct warm_readable *readable, warm_readable_keep keep, 
 {
     readable->keep = keep;
     readable->context = context;
+    if (readable->options->mark != NULL) {
+        warm_name_set(&readable->mark, TIERS_SPACE_SYSTEM, readable->options->mark,
+                      strlen(readable->options->mark));
+    }
     const int error = keys_pass(readable);
     *ret_state_hash = readable->state_hash;
     return error;

@@ -102,6 +102,8 @@ void log_trim(struct log *log, uint64_t settled, uint64_t first);
 uint64_t log_purge(struct log *log, uint64_t serial);
 /* The serial of the last purge that is done, also before a restart; 0: none. */
 uint64_t log_purged(const struct log *log);
+/* As log_purge, until log_first is above `index`. The bytes of the entries may stay in the files. */
+uint64_t log_leave(struct log *log, uint64_t index);
 
 /* The first entry on disk, and the last durable one. last = first - 1: there are none. */
 uint64_t log_first(const struct log *log);

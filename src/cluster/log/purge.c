@@ -33,6 +33,16 @@ static void removal_reap(struct log *log)
     }
 }
 
+/* Steps 1 to 3. `segment` is the first that may stay; NULL: there is none yet. */
+static uint64_t old_leave(struct log *log, const struct log_segment *segment)
+{
+    const uint64_t last_old = segment != NULL ? segment->first - 1 : 0;
+    if (segment == NULL || (log->settled >= last_old && log->settled_stored < last_old)) {
+        log_roll(log);
+    }
+    return last_old;
+}
+
 uint64_t log_purge(struct log *log, uint64_t serial)
 {
     struct log_purge *purge = &log->purge;
@@ -54,11 +64,16 @@ uint64_t log_purge(struct log *log, uint64_t serial)
         purge->is_removing = true;
         return 0;
     }
-    const uint64_t last_old = segment != NULL ? segment->first - 1 : 0;
-    if (segment == NULL || (log->settled >= last_old && log->settled_stored < last_old)) {
-        log_roll(log);
+    return old_leave(log, segment);
+}
+
+uint64_t log_leave(struct log *log, uint64_t index)
+{
+    size_t i = 0;
+    while (i < log->n_segments && log->segments[i].first <= index) {
+        i++;
     }
-    return last_old;
+    return log->error == 0 ? old_leave(log, i < log->n_segments ? &log->segments[i] : NULL) : 0;
 }
 
 uint64_t log_purged(const struct log *log)

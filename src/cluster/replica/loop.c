@@ -619,6 +619,7 @@ static void on_housekeeping(uv_timer_t *timer)
     transfer_serve_poll(replica);
     transfer_fetch_poll(replica);
     truncate_log_if_long(replica);
+    truncate_salvage_turn(replica);
     eraser_turn(replica);
     history_memory_tick(replica);
     status_publish(replica);

@@ -271,6 +271,22 @@ void truncate_up_to(struct replica *replica, raft_index index)
     }
 }
 
+bool truncate_salvage_is_due(const struct replica *replica)
+{
+    return log_first(replica->backend.log) <= state_salvaged(replica->state);
+}
+
+void truncate_salvage_turn(struct replica *replica)
+{
+    const raft_index last_old =
+        truncate_salvage_is_due(replica)
+            ? log_leave(replica->backend.log, state_salvaged(replica->state))
+            : 0;
+    if (last_old != 0) {
+        truncate_up_to(replica, last_old);
+    }
+}
+
 void truncate_log_if_long(struct replica *replica)
 {
     /* Read first: a flush that ends during the truncation has made room that is not free yet. */

@@ -4,6 +4,7 @@
 
 #include <raft.h>
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -36,6 +37,10 @@ raft_index truncate_wanted_by_members(const struct replica *replica);
 /* Works towards a log that begins after that entry, however short it is, and whichever members lack the entry. Call it
  * again until then: it waits for the engine, the history and state transfers. */
 void truncate_up_to(struct replica *replica, raft_index index);
+/* Whether the log still has entries from before a salvage. A new member that applied them would get another state. The turn
+ * gives them up; call it every REPLICA_HOUSEKEEPING_MS. */
+bool truncate_salvage_is_due(const struct replica *replica);
+void truncate_salvage_turn(struct replica *replica);
 /* Bytes of the log in memory that a flush and a truncation can free, and a leader's limit for them. The
  * log then takes twice log_cache_bytes. */
 size_t truncate_unflushed_bytes(const struct replica *replica);

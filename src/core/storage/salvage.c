@@ -3,7 +3,7 @@
 
 #include "runtime/log.h"
 #include "state/damage/salvage.h"
-#include "state/machine/store.h"
+#include "state/machine/reconcile.h"
 #include "tiers/checkpoint.h"
 #include "tiers/reindex.h"
 
@@ -46,7 +46,7 @@ static void on_loss(void *context, const struct tiers_loss *loss)
     const enum log_level level = loss->is_vital ? LOG_LEVEL_ERROR : LOG_LEVEL_WARNING;
     losses->ranges += loss->is_range;
     if (loss->is_range && is_user) {
-        log_warning("keys in a range are lost", LOG_TEXT("after", text_of(loss->key, key)),
+        log_warning("some keys in a range are lost", LOG_TEXT("after", text_of(loss->key, key)),
                     LOG_TEXT("before", text_of(loss->before, before)));
     } else if (loss->is_range) {
         log_at(level, "records in a range are lost",
@@ -69,7 +69,8 @@ static void losses_begin(struct salvage_losses *losses)
                                                   .range_is_spare = salvage_range_is_spare,
                                                   .stand_in = salvage_stand_in,
                                                   .on_loss = on_loss,
-                                                  .context = losses}};
+                                                  .context = losses,
+                                                  .mark = SALVAGED_KEY}};
 }
 
 static void losses_log(const struct salvage_losses *losses, const char *message)

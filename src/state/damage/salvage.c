@@ -6,14 +6,10 @@
 #include "base/number.h"
 #include "state/grants/draft.h"
 #include "state/machine/erasure_rows.h"
-#include "state/machine/lease.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-
-/* So long that no holder still trusts a lease that has ended. */
-#define LEASE_TTL_MS (24 * 3600 * 1000)
 
 static const struct kind {
     char head[3];
@@ -26,7 +22,7 @@ static const struct kind {
     {{STORE_ROW_ACCESS, GRANTS_ROW_SWITCH}, TIERS_SALVAGE_VITAL, "switch of access control", false},
     {{STORE_ROW_RULE}, TIERS_SALVAGE_SPARE, "rule", false},
     {{STORE_ROW_NAMING}, TIERS_SALVAGE_SPARE, "item of the catalog", false},
-    {{STORE_ROW_LEASE}, TIERS_SALVAGE_REPLACED, "lease", true},
+    {{STORE_ROW_LEASE}, TIERS_SALVAGE_SPARE, "lease", true},
     {{STORE_ROW_ERASURE}, TIERS_SALVAGE_REPLACED, "erasure", true},
     {{STORE_ROW_LEASE_KEY}, TIERS_SALVAGE_REFERS, "key of a lease", true},
     {{STORE_ROW_EXPIRES}, TIERS_SALVAGE_REFERS, "end of a key", true},
@@ -63,11 +59,11 @@ static bool range_may_have(const struct tiers_loss *range, const struct kind *ki
             key_compare(first, strlen(first), range->before.bytes, range->before.len) < 0);
 }
 
-/* An unknown key gets no stand-in. A lease can do without, but an unfinished erasure cannot. */
+/* An unknown key gets no stand-in. */
 bool salvage_range_is_spare(const struct tiers_loss *range)
 {
     for (const struct kind *kind = kinds; kind < KINDS_END; kind++) {
-        if ((kind->role == TIERS_SALVAGE_VITAL || kind->head[0] == STORE_ROW_ERASURE) &&
+        if ((kind->role == TIERS_SALVAGE_VITAL || kind->role == TIERS_SALVAGE_REPLACED) &&
             range_may_have(range, kind)) {
             return false;
         }
@@ -91,9 +87,8 @@ const char *salvage_range_kinds(const struct tiers_loss *range,
 size_t salvage_stand_in(const void *key, size_t key_len, uint64_t revision,
                         unsigned char ret_value[TIERS_STAND_IN_BYTES_MAX])
 {
-    return kind_of(key, key_len)->head[0] == STORE_ROW_LEASE
-               ? lease_row_plain(LEASE_TTL_MS, ret_value)
-               : erasure_row_of_all(revision, ret_value);
+    (void)key, (void)key_len;
+    return erasure_row_of_all(revision, ret_value);
 }
 
 const char *salvage_row_kind(const void *key, size_t key_len)

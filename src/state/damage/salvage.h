@@ -2,11 +2,11 @@
  *
  *   row                                   what happens without it
  *   a user, a role                        its rights are gone
- *   a rule, an item of the catalog        it is gone
- *   a lease                               it becomes a plain lease of a day, and keeps its keys
- *   leases whose ids are unknown          they are gone, but their keys and locks stay
+ *   a rule                                it is gone
+ *   an item of the catalog, a lease,      see state/machine/reconcile.h
+ *   the end or lease of a key
  *   an erasure                            if it has not finished, it erases the earlier versions of all keys
- *   the end, lease or lock delay of a key the key stays, or the lock is free
+ *   a lock delay                          the lock is free
  *   results of requests                   a repeated request runs again
  *   all others                            there is no right state
  */

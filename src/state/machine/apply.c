@@ -20,6 +20,7 @@
 #include "state/machine/names.h"
 #include "state/machine/once.h"
 #include "state/machine/preload.h"
+#include "state/machine/reconcile.h"
 #include "state/machine/rule_rows.h"
 #include "state/machine/state.h"
 #include "state/machine/store.h"
@@ -46,6 +47,7 @@ struct state {
     struct command_decompressor *decompressor;
     uint64_t cluster_version;
     uint64_t compacted;    /* See COMMAND_COMPACT */
+    uint64_t salvaged;     /* See state_salvaged. UINT64_MAX: the state is yet to be reconciled */
     uint64_t erasures;     /* The serial of the last one */
     uint64_t index;        /* Of the current entry */
     uint64_t skipped_last; /* Of the current COMMAND_CLUSTER_RESET */
@@ -92,6 +94,11 @@ static int row_load(void *context, const struct tiers_row *row)
         uint64_t number = command_id_decode(row->value);
         *(is_cluster_version ? &state->cluster_version : &state->compacted) = number;
         return is_cluster_version && number > COMMAND_CLUSTER_VERSION_NOW ? TIERS_VERSION : 0;
+    }
+    if (row_has_key(row, SALVAGED_KEY)) {
+        state->salvaged =
+            row->value_len == COMMAND_ID_BYTES ? command_id_decode(row->value) : UINT64_MAX;
+        return 0;
     }
     if (row_has_key(row, IMPORT_KEY)) {
         return import_load(&state->import, row);
@@ -147,6 +154,10 @@ int state_open(struct tiers *tiers, struct state **ret_state)
                     : TIERS_NO_MEMORY;
     cluster_version_follow(state);
     members_follow(state);
+    if (error == 0 && state->salvaged == UINT64_MAX) {
+        state->salvaged = position.index;
+        error = reconcile_run(&state->store, position.index);
+    }
     error = error == 0 ? preload_open(&state->preload, &state->store) : error;
     error = error == 0 ? preload_open(&state->leases, &state->store) : error;
     error = error == 0 ? preload_open(&state->expiring, &state->store) : error;
@@ -824,6 +835,11 @@ void state_salvage_follow(struct state *state)
 {
     state->store.doubts.follows_salvage = true;
     state->store.doubts.salvage_revision = state->store.revision;
+}
+
+uint64_t state_salvaged(const struct state *state)
+{
+    return state->salvaged;
 }
 
 void state_effects_release(struct state *state)

@@ -123,14 +123,6 @@ static int row_write(struct store *store, const struct state_lease *lease)
     return store_row_put(store, key.bytes, sizeof(key.bytes), value, ROW_BYTES + lease->text_len);
 }
 
-size_t lease_row_plain(uint64_t ttl_ms, unsigned char *ret_value)
-{
-    little_endian_put(ret_value, ttl_ms, 8);
-    little_endian_put(ret_value + 8, ttl_ms, 8);
-    little_endian_put(ret_value + 16, 0, 8);
-    return ROW_BYTES;
-}
-
 /* A row's text is gone after the scan. */
 struct copy {
     struct state_lease *lease;

@@ -20,9 +20,6 @@ int lease_left(struct store *store, const struct command_op *op, struct state_le
                int *ret_status);
 int lease_expire(struct store *store, struct command_view *command);
 
-/* The value of a row for a lease without a text or a kind. Returns its size. */
-size_t lease_row_plain(uint64_t ttl_ms, unsigned char *ret_value);
-
 /* 0, or TIERS_NOT_FOUND, or another TIERS_ code. The lease's text is copied to `text`. */
 int lease_get(struct store *store, uint64_t id, struct state_lease *ret_lease,
               unsigned char text[static COMMAND_LEASE_TEXT_MAX]);

@@ -59,17 +59,21 @@ static int row_load(void *context, const struct tiers_row *row)
     return naming_catalog_add(context, &item) ? 0 : TIERS_NO_MEMORY;
 }
 
+int names_load(struct store *store, struct naming_catalog *catalog)
+{
+    static const char from = STORE_ROW_NAMING, to = STORE_ROW_NAMING + 1;
+    return tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, row_load, catalog);
+}
+
 int names_open(struct names *names, struct store *store, const struct state_hooks *hooks,
                const struct member_table *members)
 {
-    static const char from = STORE_ROW_NAMING, to = STORE_ROW_NAMING + 1;
     *names = (struct names){
         .store = store, .hooks = hooks, .registry = naming_registry_new(store->revision)};
     if (names->registry == NULL) {
         return TIERS_NO_MEMORY;
     }
-    int error =
-        tiers_scan(store->tiers, TIERS_SPACE_SYSTEM, &from, 1, &to, 1, row_load, &names->stored);
+    int error = names_load(store, &names->stored);
     error = error == 0 ? names_members_changed(names, members) : error;
     return error == 0 ? names_publish(names) : error;
 }

@@ -28,6 +28,8 @@ int names_open(struct names *names, struct store *store, const struct state_hook
                const struct member_table *members);
 void names_close(struct names *names);
 
+/* Adds the items of all rows to a catalog. */
+int names_load(struct store *store, struct naming_catalog *catalog);
 /* Writes the key of the item's row. Returns its length. */
 size_t names_row_key(const struct naming_item *item, unsigned char key[TIERS_KEY_BYTES_MAX]);
 

@@ -176,6 +176,8 @@ int state_apply_entry(struct state *state, uint64_t index, const void *entry, si
 void state_replay_set(struct state *state, bool replays);
 /* Before a replay on a state from which a salvage has just dropped keys. It then doubts each key that is absent or new. */
 void state_salvage_follow(struct state *state);
+/* The index at which the last salvage has changed the state; 0: none has. The entries up to it lead to another state. */
+uint64_t state_salvaged(const struct state *state);
 /* Raft loop, but not while an entry is applied. These keep applying from waiting for the SSD: see preload.h.
  * They change no result.
  *

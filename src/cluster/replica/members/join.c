@@ -294,6 +294,9 @@ int join_step(struct replica *replica, struct change *change)
                                "Salvage it first: see tierkv health");
         return REPLICA_CONFLICT;
     }
+    if (raft_id != replica->driver.raft.id && truncate_salvage_is_due(replica)) {
+        return CHANGE_WAITS;
+    }
     if (conflicts_with_table(replica, change, present)) {
         return REPLICA_CONFLICT;
     }

@@ -213,7 +213,7 @@ static void lookups_expect(const struct tiers_salvage_options *options)
 static int salvage(struct fixture *f, bool is_preview)
 {
     const struct tiers_salvage_options options = {f->folder, is_preview, role_of, NULL,
-                                                  stand_in,  on_loss,    NULL};
+                                                  stand_in,  on_loss,    NULL,    NULL};
     if (f->warm != NULL) {
         warm_close(f->warm);
         f->warm = NULL;
@@ -362,7 +362,7 @@ static void the_filter_of_a_sparse_run_clears_the_keys_that_it_lacks(void **stat
 {
     struct fixture *f = *state;
     const struct tiers_salvage_options options = {f->folder, false,   role_of, NULL,
-                                                  stand_in,  on_loss, NULL};
+                                                  stand_in,  on_loss, NULL,    NULL};
     struct warm_readable *readable = NULL;
     struct warm_copy *copy = NULL;
     uint64_t state_hash;

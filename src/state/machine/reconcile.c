@@ -1,0 +1,150 @@
+/* See reconcile.h. A scan must not change the store, so each part first collects. */
+#include "state/machine/reconcile.h"
+
+#include "state/machine/lease.h"
+#include "state/machine/names.h"
+#include "state/naming/catalog_txn.h"
+
+#include <string.h>
+
+/* So long that no holder still trusts a lease that has ended. */
+#define LEASE_TTL_MS (24 * 3600 * 1000)
+#define BATCH_KEYS   128
+
+/* Leaves a lease that exists as it is. */
+static int lease_supply(struct store *store, uint64_t id, uint64_t ttl_ms)
+{
+    unsigned char key[COMMAND_ID_BYTES];
+    const struct command_op op = {.key = key, .key_len = sizeof(key), .flags = ttl_ms};
+    struct state_lease lease;
+    int status;
+    command_id_encode(id, key);
+    return id != 0 ? lease_set(store, &op, &lease, &status) : 0;
+}
+
+/* ---- Keys ---- */
+
+/* The number 0 has no row. */
+static int row_supply(struct store *store, enum store_row kind, uint64_t number, const void *key,
+                      size_t key_len)
+{
+    unsigned char row[STORE_ROW_KEY_BYTES];
+    struct tiers_meta meta;
+    store_row_key(kind, number, key, key_len, row);
+    const int error =
+        number != 0 ? tiers_lookup_meta(store->tiers, TIERS_SPACE_SYSTEM, row, sizeof(row), &meta)
+                    : 0;
+    return error == TIERS_NOT_FOUND ? store_row_put(store, row, sizeof(row), key, key_len) : error;
+}
+
+/* A key may name a holder that is over. So a lock is held if either its row or its lease is left. */
+static int key_reconcile(struct store *store, const void *key, size_t key_len)
+{
+    struct store_key found;
+    bool lasts = false;
+    int error = store_look(store, key, key_len, &found);
+    if (error == 0 && found.former_holder != 0) {
+        error = store_lease_exists(store, found.former_holder, &lasts);
+    }
+    const uint64_t leases[] = {found.claims.lease,
+                               lasts ? found.former_holder : found.claims.holder};
+    for (size_t i = 0; i < 2 && error == 0; i++) {
+        error = lease_supply(store, leases[i], LEASE_TTL_MS);
+        error = error ? error : row_supply(store, STORE_ROW_LEASE_KEY, leases[i], key, key_len);
+    }
+    return error ? error
+                 : row_supply(store, STORE_ROW_EXPIRES, found.meta.expires_ms, key, key_len);
+}
+
+static int key_collect(void *context, const struct tiers_row *row)
+{
+    struct store_keys *keys = context;
+    if (row->meta.expires_ms == 0 && row->claims.lease == 0 && row->claims.holder == 0) {
+        return 0;
+    }
+    return keys->n == BATCH_KEYS ? 1 : store_keys_add(keys, row->key, row->key_len);
+}
+
+/* A batch begins with the last key of the one before. */
+static int keys_reconcile(struct store *store)
+{
+    unsigned char key[TIERS_LONG_KEY_BYTES_MAX] = {0};
+    size_t key_len = 0;
+    int error = 0;
+    for (int more = store->bound; more > 0 && error == 0;) {
+        struct store_keys keys = {0};
+        more = tiers_scan_keys(store->tiers, TIERS_SPACE_USER, key, key_len, NULL, 0, key_collect,
+                               &keys);
+        error = more < 0 ? more : 0;
+        for (size_t at = 0; at < keys.used && error == 0;) {
+            const void *next = store_keys_next(&keys, &at, &key_len);
+            error = key_reconcile(store, memcpy(key, next, key_len), key_len);
+        }
+        store_keys_free(&keys);
+    }
+    return error;
+}
+
+/* ---- The catalog ---- */
+
+static bool has_parent(const struct naming_catalog *catalog, const struct naming_item *item)
+{
+    if (item->kind == NAMING_CHECK && *item->service != '\0') {
+        return naming_find(catalog, NAMING_SERVICES, item->node, item->service) != NULL;
+    }
+    if (item->kind == NAMING_SESSION_CHECK && *item->id != '\0') {
+        return naming_find(catalog, NAMING_CHECKS, item->node, item->id) != NULL;
+    }
+    return naming_find(catalog, NAMING_NODES, item->node, NULL) != NULL;
+}
+
+static int item_reconcile(struct store *store, struct naming_catalog *kept,
+                          const struct naming_item *item)
+{
+    unsigned char key[TIERS_KEY_BYTES_MAX];
+    bool stays = has_parent(kept, item);
+    int error = 0;
+    if (stays && item->kind == NAMING_CHECK) {
+        error = lease_supply(store, item->lease, naming_timer_ms(item));
+    } else if (stays && item->kind == NAMING_SESSION_CHECK) {
+        error = store_lease_exists(store, item->lease, &stays);
+    }
+    if (error || stays) {
+        return error;
+    }
+    return naming_catalog_replace(kept, item, NULL)
+               ? store_row_delete(store, key, names_row_key(item, key))
+               : TIERS_NO_MEMORY;
+}
+
+/* Each kind depends only on those before it. */
+static int catalog_reconcile(struct store *store)
+{
+    struct naming_catalog all = {0};
+    int error = names_load(store, &all);
+    struct naming_catalog kept = error ? (struct naming_catalog){0} : naming_catalog_copy(&all);
+    for (enum naming_index kind = NAMING_SERVICES; kind <= NAMING_SESSION_CHECKS && error == 0;
+         kind++) {
+        struct naming_cursor cursor;
+        naming_seek(&all, kind, NULL, NULL, &cursor);
+        for (const struct naming_item *item; error == 0 && (item = naming_next(&cursor)) != NULL;) {
+            error = item_reconcile(store, &kept, item);
+        }
+    }
+    naming_catalog_free(&kept);
+    naming_catalog_free(&all);
+    return error;
+}
+
+int reconcile_run(struct store *store, uint64_t index)
+{
+    unsigned char value[COMMAND_ID_BYTES];
+    command_id_encode(index, value);
+    tiers_apply_begin(store->tiers, index);
+    int error = keys_reconcile(store);
+    error = error ? error : catalog_reconcile(store);
+    error = error ? error
+                  : store_row_put(store, SALVAGED_KEY, strlen(SALVAGED_KEY), value, sizeof(value));
+    tiers_apply_end(store->tiers);
+    return error;
+}
