@@ -4,6 +4,7 @@
 #include "lib/cluster.h"
 #include "lib/http.h"
 #include "lib/test.h"
+#include "lib/wait.h"
 #include "lib/whole_file.h"
 
 #include <fcntl.h>
@@ -43,12 +44,26 @@ struct damage_node damage_node_of(const struct cluster *cluster, size_t index)
         .pid = cluster_node_running(cluster, index) ? cluster_node_pid(cluster, index) : 0};
 }
 
+static bool stops_soon(pid_t pid)
+{
+    const uint64_t end_ms = clock_now_ms() + 1000;
+    siginfo_t info = {0};
+    kill(pid, SIGSTOP);
+    while (waitid(P_PID, (id_t)pid, &info, WSTOPPED | WEXITED | WNOWAIT | WNOHANG) == 0 &&
+           info.si_pid == 0) {
+        if (clock_now_ms() > end_ms) {
+            kill(pid, SIGCONT);
+            return false;
+        }
+        usleep(200);
+    }
+    return true;
+}
+
+/* A thread that ends waits for its workers of io_uring. If those have stopped first, the process never stops as a whole. */
 void damage_pause(struct damage_node node)
 {
-    siginfo_t info;
-    if (node.pid != 0 && kill(node.pid, SIGSTOP) == 0) {
-        waitid(P_PID, (id_t)node.pid, &info, WSTOPPED | WEXITED | WNOWAIT);
-    }
+    WAIT_UNTIL(node.pid == 0 || stops_soon(node.pid));
 }
 
 void damage_resume(struct damage_node node)
