@@ -637,7 +637,9 @@ size_t damage_losses_take(struct damage *damage, struct tiers_damaged *ret_first
 {
     size_t n = 0;
     pthread_mutex_lock(&damage->mutex);
-    for (size_t i = 0; i < damage->n; i++) {
+    /* A program that has stopped its attempts has asked nobody for those values. */
+    const bool has_left = damage->was_attended && damage->found == NULL;
+    for (size_t i = 0; i < damage->n && !has_left; i++) {
         struct damaged *damaged = damage->list[i];
         if (is_lost(damaged) && !damaged->is_told) {
             damaged->is_told = true;

@@ -16,6 +16,7 @@ struct story {
     unsigned damaged; /* Events */
     unsigned kept;
     unsigned met;
+    unsigned lost;
 };
 
 static inline void event_count(void *context, enum tiers_event_level level, const char *event,
@@ -28,6 +29,7 @@ static inline void event_count(void *context, enum tiers_event_level level, cons
     story->damaged += strcmp(event, "segment_damaged") == 0;
     story->kept += strcmp(event, "segment_kept") == 0;
     story->met += strcmp(event, "warm_item_damaged") == 0;
+    story->lost += strcmp(event, "values_lost") == 0;
 }
 
 static inline uint64_t clock_read(void *context)

@@ -422,6 +422,8 @@ static void reads_fail_when_nobody_attends_any_more(void **state)
     tiers_repair_attend(story->f->tiers, NULL, NULL);
     assert_int_equal(client_await(&client, ANSWER), TIERS_CORRUPT);
     tiers_reader_close(client.reader);
+    time_pass(story, 1000);
+    assert_int_equal(story->lost, 0); /* Nobody was asked for a copy */
 }
 
 static void damage_in_an_item_is_damage_of_the_index(void **state)
