@@ -70,6 +70,32 @@ static void a_lock_outlasts_its_record_also_in_a_backup(void **state)
     cluster_stop(cluster);
 }
 
+/* The second one also loses the record of its lock. */
+static void a_lost_session_frees_its_keys_for_all_to_see(void **state)
+{
+    struct cluster *cluster = started();
+    char ids[2][64];
+    expect(NODE(cluster, 0), "PUT /key/" LONG_NAME " x", 200, "");
+    for (int i = 0; i < 2; i++) {
+        eventually(NODE(cluster, 0), "PUT /v1/session/create {'Name':'of-the-session'}", 200, "");
+        snprintf(ids[i], sizeof(ids[i]), "%s", answered_text("ID"));
+        expect(NODE(cluster, 0), "PUT /v1/kv/" LONG_NAME "%d?acquire=%s x", 200, "~true", i,
+               ids[i]);
+    }
+    cluster_node_stop(cluster, 0);
+    harm(cluster, "of-the-session", 14, 0, DAMAGE_FLIP);
+    harm(cluster, LONG_NAME "1", strlen(LONG_NAME "1"), 0, DAMAGE_FLIP);
+    salvage_run(cluster, "kind=lease");
+    expect(NODE(cluster, 0), "PUT /v1/session/renew/%s", 200, "[{'Name':'salvaged'}]", ids[0]);
+    expect(NODE(cluster, 0), "PUT /v1/session/renew/%s", 404, "", ids[1]);
+    expect(NODE(cluster, 0), "PUT /v1/session/destroy/%s", 200, "", ids[0]);
+    for (int i = 0; i < 2; i++) {
+        WAIT_UNTIL(ask(NODE(cluster, 0), "GET /v1/kv/" LONG_NAME "%d", i) == 200 &&
+                   strstr(answer.body, ids[i]) == NULL);
+    }
+    cluster_stop(cluster);
+}
+
 static void a_key_ends_without_its_record(void **state)
 {
     struct cluster *cluster = started();
@@ -124,6 +150,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(lost_leases_keep_their_keys_and_locks),
         TEST(a_lock_outlasts_its_record_also_in_a_backup),
+        TEST(a_lost_session_frees_its_keys_for_all_to_see),
         TEST(a_key_ends_without_its_record),
         TEST(a_lost_node_of_the_catalog_takes_its_services),
         TEST(a_new_member_gets_the_salvaged_state),

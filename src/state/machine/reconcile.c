@@ -3,6 +3,7 @@
 
 #include "state/machine/lease.h"
 #include "state/machine/names.h"
+#include "state/machine/session.h"
 #include "state/naming/catalog_txn.h"
 
 #include <string.h>
@@ -11,11 +12,21 @@
 #define LEASE_TTL_MS (24 * 3600 * 1000)
 #define BATCH_KEYS   128
 
+/* The text of a session: see core/kv/lease_rule.h. Its holder can renew it, and an operator finds it by its name. */
+static const char session_text[] =
+    ",\"Name\":\"salvaged\",\"Node\":\"\",\"LockDelay\":0,\"Behavior\":\"release\","
+    "\"TTL\":\"86400s\",\"NodeChecks\":[],\"ServiceChecks\":null,\"Checks\":[]";
+
 /* Leaves a lease that exists as it is. */
-static int lease_supply(struct store *store, uint64_t id, uint64_t ttl_ms)
+static int lease_supply(struct store *store, uint64_t id, uint64_t ttl_ms, bool is_session)
 {
     unsigned char key[COMMAND_ID_BYTES];
-    const struct command_op op = {.key = key, .key_len = sizeof(key), .flags = ttl_ms};
+    const struct command_op op = {.key = key,
+                                  .key_len = sizeof(key),
+                                  .value = session_text,
+                                  .value_len = is_session ? strlen(session_text) : 0,
+                                  .flags = ttl_ms,
+                                  .expires_ms = is_session ? COMMAND_LEASE_SESSION : 0};
     struct state_lease lease;
     int status;
     command_id_encode(id, key);
@@ -37,23 +48,31 @@ static int row_supply(struct store *store, enum store_row kind, uint64_t number,
     return error == TIERS_NOT_FOUND ? store_row_put(store, row, sizeof(row), key, key_len) : error;
 }
 
-/* A key may name a holder that is over. So a lock is held if either its row or its lease is left. */
+/* The key names a holder, but has no row of it. Either that row is lost, or the holder is over. */
+static int holder_reconcile(struct store *store, uint64_t holder, const void *key, size_t key_len)
+{
+    bool lasts = false, is_over = false;
+    int error = store_lease_exists(store, holder, &lasts);
+    error = error ? error : session_has_orphans(store, holder, &is_over);
+    return error ? error
+                 : row_supply(store, lasts && !is_over ? STORE_ROW_LEASE_KEY : STORE_ROW_ORPHAN,
+                              holder, key, key_len);
+}
+
+/* A key may outlive its holder. Only a session then frees it for all to see. */
 static int key_reconcile(struct store *store, const void *key, size_t key_len)
 {
     struct store_key found;
-    bool lasts = false;
     int error = store_look(store, key, key_len, &found);
-    if (error == 0 && found.former_holder != 0) {
-        error = store_lease_exists(store, found.former_holder, &lasts);
-    }
-    const uint64_t leases[] = {found.claims.lease,
-                               lasts ? found.former_holder : found.claims.holder};
-    for (size_t i = 0; i < 2 && error == 0; i++) {
-        error = lease_supply(store, leases[i], LEASE_TTL_MS);
-        error = error ? error : row_supply(store, STORE_ROW_LEASE_KEY, leases[i], key, key_len);
-    }
-    return error ? error
-                 : row_supply(store, STORE_ROW_EXPIRES, found.meta.expires_ms, key, key_len);
+    error = error ? error : lease_supply(store, found.claims.lease, LEASE_TTL_MS, false);
+    error = error ? error : lease_supply(store, found.claims.holder, LEASE_TTL_MS, true);
+    error =
+        error ? error : row_supply(store, STORE_ROW_LEASE_KEY, found.claims.lease, key, key_len);
+    error =
+        error ? error : row_supply(store, STORE_ROW_EXPIRES, found.meta.expires_ms, key, key_len);
+    return error || found.former_holder == 0
+               ? error
+               : holder_reconcile(store, found.former_holder, key, key_len);
 }
 
 static int key_collect(void *context, const struct tiers_row *row)
@@ -105,7 +124,7 @@ static int item_reconcile(struct store *store, struct naming_catalog *kept,
     bool stays = has_parent(kept, item);
     int error = 0;
     if (stays && item->kind == NAMING_CHECK) {
-        error = lease_supply(store, item->lease, naming_timer_ms(item));
+        error = lease_supply(store, item->lease, naming_timer_ms(item), false);
     } else if (stays && item->kind == NAMING_SESSION_CHECK) {
         error = store_lease_exists(store, item->lease, &stays);
     }
@@ -140,11 +159,13 @@ int reconcile_run(struct store *store, uint64_t index)
 {
     unsigned char value[COMMAND_ID_BYTES];
     command_id_encode(index, value);
+    store->taken = true; /* No change takes a new revision */
     tiers_apply_begin(store->tiers, index);
     int error = keys_reconcile(store);
     error = error ? error : catalog_reconcile(store);
     error = error ? error
                   : store_row_put(store, SALVAGED_KEY, strlen(SALVAGED_KEY), value, sizeof(value));
     tiers_apply_end(store->tiers);
+    store->taken = false;
     return error;
 }

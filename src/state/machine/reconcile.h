@@ -2,7 +2,8 @@
  *
  *   missing                                    afterwards
  *   the row of a key's end, lease or holder    made anew from the key
- *   a lease that has a key or a lock           a plain lease of a day
+ *   a lease that has a key or a lock           a lease or a session of a day
+ *   both the row and the lease of a holder     the key is an orphan (session.h)
  *   the timer of a check                       begins again
  *   a node, service, check or session          the items of the catalog that depend on it are gone, too
  *
