@@ -8,6 +8,7 @@
 
 #include "base/array.h"
 #include "base/file.h"
+#include "warm/cursor.h"
 #include "warm/find.h"
 #include "warm/item.h"
 #include "warm/private.h"
@@ -219,7 +220,7 @@ int warm_copy_next(struct warm_copy *copy, struct warm_copy_row *ret_row)
     }
     MDB_val key = {0}, data = {0};
     int rc;
-    while ((rc = mdb_cursor_get(copy->cursor, &key, &data, MDB_NEXT)) == 0 &&
+    while ((rc = warm_cursor_get(copy->cursor, &key, &data, MDB_NEXT)) == 0 &&
            copy->table == WARM_COPY_DICTIONARIES && !names_dictionaries(&key) &&
            !(copy->format >= WARM_FORMAT_RUNS && warm_purge_has_row(key.mv_data, key.mv_size))) {
         if (warm_long_is_row(&key)) {

@@ -2,6 +2,7 @@
 #include "warm/gaps.h"
 
 #include "warm/block.h"
+#include "warm/cursor.h"
 #include "warm/pages.h"
 #include "warm/private.h"
 #include "warm/twins.h"
@@ -114,7 +115,7 @@ static int leaves_check(const struct warm_view *view, const MDB_val *key)
 
 static int row_get(MDB_cursor *cursor, MDB_cursor_op move, struct warm_gap_row *row)
 {
-    const int rc = mdb_cursor_get(cursor, &row->name, &row->data, move);
+    const int rc = warm_cursor_get(cursor, &row->name, &row->data, move);
     if (rc == MDB_NOTFOUND) {
         *row = (struct warm_gap_row){0};
         return 0;

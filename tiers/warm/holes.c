@@ -6,6 +6,7 @@
 #include "warm/holes.h"
 
 #include "base/file.h"
+#include "warm/cursor.h"
 #include "warm/layout.h"
 #include "warm/private.h"
 
@@ -76,7 +77,7 @@ static int free_pages_find(struct warm *warm, uint64_t first, uint64_t end, bool
         return warm_error(rc);
     }
     rc = mdb_cursor_open(txn, FREE_TREE, &cursor);
-    while (rc == 0 && (rc = mdb_cursor_get(cursor, &key, &row, MDB_NEXT)) == 0 &&
+    while (rc == 0 && (rc = warm_cursor_get(cursor, &key, &row, MDB_NEXT)) == 0 &&
            key.mv_size == 8 && number_get(key.mv_data, 0, 8) < oldest) {
         rc = pages_mark(&row, first, end, is_free);
     }

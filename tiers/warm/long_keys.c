@@ -1,6 +1,8 @@
 /* See warm/long_keys.h. */
 #include "warm/long_keys.h"
 
+#include "warm/cursor.h"
+
 #include <assert.h>
 #include <string.h>
 
@@ -117,9 +119,9 @@ static int row_step(const struct warm_long_keys *keys, MDB_val *row_key, MDB_val
     if (rc != 0) {
         return rc;
     }
-    rc = mdb_cursor_get(cursor, row_key, ret_data, MDB_SET_RANGE);
+    rc = warm_cursor_get(cursor, row_key, ret_data, MDB_SET_RANGE);
     if (rc == 0 && mdb_cmp(keys->txn, keys->tree, row_key, &after) == 0) {
-        rc = mdb_cursor_get(cursor, row_key, ret_data, MDB_NEXT);
+        rc = warm_cursor_get(cursor, row_key, ret_data, MDB_NEXT);
     }
     mdb_cursor_close(cursor);
     if (rc == 0 && !warm_long_is_row(row_key)) {
@@ -187,7 +189,7 @@ static int node_last(MDB_txn *txn, MDB_dbi tree, uint64_t *ret_node)
     if (rc != 0) {
         return rc;
     }
-    rc = mdb_cursor_get(cursor, &last, NULL, MDB_LAST);
+    rc = warm_cursor_get(cursor, &last, NULL, MDB_LAST);
     mdb_cursor_close(cursor);
     if (rc != 0 || !warm_long_is_row(&last)) {
         return rc != 0 ? rc : MDB_NOTFOUND;

@@ -2,6 +2,7 @@
 #include "warm/purge.h"
 
 #include "base/bytes.h"
+#include "warm/cursor.h"
 #include "warm/private.h"
 
 #include <xxhash.h>
@@ -95,12 +96,12 @@ static int origins_delete(struct warm_write *write, const struct key_ranges *key
     MDB_cursor *cursor = NULL;
     MDB_val key = warm_val(META_ORIGINS, PREFIX_BYTES), row;
     int rc = mdb_cursor_open(write->view.txn, write->view.warm->meta, &cursor);
-    rc = rc != 0 ? rc : mdb_cursor_get(cursor, &key, &row, MDB_SET_RANGE);
+    rc = rc != 0 ? rc : warm_cursor_get(cursor, &key, &row, MDB_SET_RANGE);
     for (size_t rows = 0; rc == 0 && names_origins(&key);) {
         if (origins_may_have(&row, keys) || ++rows > rows_max) {
             rc = mdb_cursor_del(cursor, 0);
         }
-        rc = rc != 0 ? rc : mdb_cursor_get(cursor, &key, &row, MDB_NEXT);
+        rc = rc != 0 ? rc : warm_cursor_get(cursor, &key, &row, MDB_NEXT);
     }
     mdb_cursor_close(cursor);
     return rc == MDB_NOTFOUND ? 0 : rc;

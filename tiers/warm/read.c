@@ -7,6 +7,7 @@
 #include "warm/private.h"
 
 #include "record/record.h"
+#include "warm/cursor.h"
 #include "warm/leaves.h"
 #include "warm/read_ahead.h"
 #include "warm/walk.h"
@@ -332,7 +333,7 @@ static int segments_collect(struct warm *warm, MDB_txn *txn, struct warm_segment
     int error = 0;
     MDB_val key;
     MDB_val data;
-    while (n < n_max && (rc = mdb_cursor_get(cursor, &key, &data, MDB_NEXT)) == 0) {
+    while (n < n_max && (rc = warm_cursor_get(cursor, &key, &data, MDB_NEXT)) == 0) {
         struct warm_segment_row row;
         error = warm_segment_row_decode(&key, &data, &row);
         if (error) {

@@ -8,6 +8,7 @@
 
 #include "base/error_text.h"
 #include "base/file.h"
+#include "warm/cursor.h"
 #include "warm/pages.h"
 #include "warm/private.h"
 
@@ -30,7 +31,7 @@ static int page_change(struct warm *warm, MDB_txn *txn, unsigned char **ret_page
     rc = rc != 0              ? rc
          : stat.ms_depth == 1 ? mdb_cursor_open(txn, warm->main, &cursor)
                               : MDB_CORRUPTED;
-    while (rc == 0 && (rc = mdb_cursor_get(cursor, &key, &data, MDB_NEXT)) == 0) {
+    while (rc == 0 && (rc = warm_cursor_get(cursor, &key, &data, MDB_NEXT)) == 0) {
         unsigned char *behind = (unsigned char *)data.mv_data + data.mv_size;
         end = end == NULL || behind > end ? behind : end;
     }

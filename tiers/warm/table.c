@@ -1,6 +1,7 @@
 /* See warm/table.h. */
 #include "warm/table.h"
 
+#include "warm/cursor.h"
 #include "warm/private.h"
 
 struct warm_long_keys warm_table_long_keys(const struct warm_view *view, enum warm_tree tree)
@@ -32,13 +33,13 @@ int warm_table_get(struct warm_view *view, enum warm_tree tree, const MDB_val *k
     }
     MDB_val wanted = *key;
     const int rc = cursor_prepare(view, tree);
-    return rc != 0 ? rc : mdb_cursor_get(view->cursors[tree], &wanted, ret_data, MDB_SET);
+    return rc != 0 ? rc : warm_cursor_get(view->cursors[tree], &wanted, ret_data, MDB_SET);
 }
 
 int warm_table_step(struct warm_view *view, enum warm_tree tree, MDB_val *ret_key,
                     MDB_val *ret_data)
 {
-    return mdb_cursor_get(view->cursors[tree], ret_key, ret_data, MDB_NEXT);
+    return warm_cursor_get(view->cursors[tree], ret_key, ret_data, MDB_NEXT);
 }
 
 static int short_seek(struct warm_view *view, enum warm_tree tree, bool behind, MDB_val *key,
@@ -49,8 +50,8 @@ static int short_seek(struct warm_view *view, enum warm_tree tree, bool behind, 
     *key = from;
     int rc = cursor_prepare(view, tree);
     if (rc == 0) {
-        rc = mdb_cursor_get(view->cursors[tree], key, ret_data,
-                            from.mv_size > 0 ? MDB_SET_RANGE : MDB_FIRST);
+        rc = warm_cursor_get(view->cursors[tree], key, ret_data,
+                             from.mv_size > 0 ? MDB_SET_RANGE : MDB_FIRST);
     }
     if (rc == 0 && behind && warm_val_compare(key, &from) == 0) {
         rc = warm_table_step(view, tree, key, ret_data);

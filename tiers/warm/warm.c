@@ -13,6 +13,7 @@
 #include "base/number.h"
 #include "record/record.h"
 #include "warm/check.h"
+#include "warm/cursor.h"
 #include "warm/filter.h"
 #include "warm/filter_file.h"
 #include "warm/layout.h"
@@ -203,7 +204,7 @@ static int environment_create(struct warm *warm, const char *directory, uint64_t
     }
     if ((rc = mdb_env_set_mapsize(env, map_bytes)) != 0 ||
         (rc = mdb_env_set_maxreaders(env, READERS_MAX)) != 0 ||
-        (rc = mdb_env_set_maxdbs(env, 8)) != 0 ||
+        (rc = mdb_env_set_maxdbs(env, 8)) != 0 || (rc = warm_cursors_guard(env)) != 0 ||
         (rc = mdb_env_open(env, directory, MDB_NOTLS | MDB_NORDAHEAD, WARM_FILE_MODE)) != 0) {
         mdb_env_close(env);
         return rc;
@@ -508,7 +509,7 @@ static int cold_usage_load(struct warm *warm, MDB_txn *txn)
     int error = 0;
     MDB_val key;
     MDB_val data;
-    while (error == 0 && (rc = mdb_cursor_get(cursor, &key, &data, MDB_NEXT)) == 0) {
+    while (error == 0 && (rc = warm_cursor_get(cursor, &key, &data, MDB_NEXT)) == 0) {
         struct warm_segment_row row;
         error = warm_segment_row_decode(&key, &data, &row);
         if (error == 0) {

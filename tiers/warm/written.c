@@ -6,6 +6,7 @@
 #include "warm/written.h"
 
 #include "base/number.h"
+#include "warm/cursor.h"
 #include "warm/layout.h"
 #include "warm/private.h"
 
@@ -28,7 +29,7 @@ static uint64_t freed_pages(const struct warm *warm)
         return 0;
     }
     if (mdb_cursor_open(txn, FREE_TREE, &cursor) == 0) {
-        const bool is_found = mdb_cursor_get(cursor, &key, &row, MDB_SET) == 0 && row.mv_size >= 8;
+        const bool is_found = warm_cursor_get(cursor, &key, &row, MDB_SET) == 0 && row.mv_size >= 8;
         n = is_found ? number_get(row.mv_data, 0, 8) : 0;
         mdb_cursor_close(cursor);
     }

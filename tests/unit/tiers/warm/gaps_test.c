@@ -19,7 +19,7 @@
 #define PAGE_BYTES   4096
 #define SECTOR_BYTES 512
 
-enum verdict { RIGHT = 10, NOTICED, WRONG };
+enum verdict { RIGHT = 10, NOTICED, WRONG, CRASHED };
 
 static uint64_t revisions[KEYS];
 static size_t key_bytes, n_keys;
@@ -95,7 +95,6 @@ static enum verdict keys_read(struct fixture *f)
     return verdict;
 }
 
-/* LMDB follows a damaged offset or length wherever it leads. To end by a signal is no wrong answer. */
 static enum verdict keys_read_apart(struct fixture *f)
 {
     int status = 0;
@@ -107,15 +106,16 @@ static enum verdict keys_read_apart(struct fixture *f)
         _exit((int)keys_read(f));
     }
     assert_int_equal(waitpid(child, &status, 0), child);
-    return WIFEXITED(status) ? (enum verdict)WEXITSTATUS(status) : NOTICED;
+    return WIFEXITED(status) ? (enum verdict)WEXITSTATUS(status) : CRASHED;
 }
 
-/* Returns whether a read has noticed it. */
+/* Returns whether a read has noticed it. LMDB follows a flipped offset or length wherever it leads, so that may crash. */
 static bool damage_try(struct fixture *f, int fd, off_t at, const unsigned char *page,
-                       const unsigned char *damaged)
+                       const unsigned char *damaged, bool may_crash)
 {
     assert_int_equal(pwrite(fd, damaged, PAGE_BYTES, at), PAGE_BYTES);
-    const enum verdict verdict = keys_read_apart(f);
+    enum verdict verdict = keys_read_apart(f);
+    verdict = verdict == CRASHED && may_crash ? NOTICED : verdict;
     assert_int_equal(pwrite(fd, page, PAGE_BYTES, at), PAGE_BYTES);
     for (size_t i = 0; i < PAGE_BYTES; i++) {
         if (page[i] != damaged[i] && verdict != RIGHT && verdict != NOTICED) {
@@ -147,7 +147,7 @@ static void pages_damage(struct fixture *f, unsigned flips)
         for (size_t in = 0; in < PAGE_BYTES; in += SECTOR_BYTES) {
             memcpy(damaged, page, PAGE_BYTES);
             memset(damaged + in, 0, SECTOR_BYTES);
-            n_noticed += damage_try(f, fd, at, page, damaged);
+            n_noticed += damage_try(f, fd, at, page, damaged, false);
         }
         for (unsigned i = 0; i < flips; i++) {
             const size_t in = i % 8 == 0   ? PAGE_LOWER_AT
@@ -155,7 +155,7 @@ static void pages_damage(struct fixture *f, unsigned flips)
                                            : upper + random_below(&random, PAGE_BYTES - upper);
             memcpy(damaged, page, PAGE_BYTES);
             damaged[in] ^= (unsigned char)(1u << random_below(&random, 8));
-            n_noticed += damage_try(f, fd, at, page, damaged);
+            n_noticed += damage_try(f, fd, at, page, damaged, true);
         }
     }
     close(fd);
