@@ -258,9 +258,16 @@ void tiers_apply_begin(struct tiers *tiers, uint64_t index)
 {
     pthread_mutex_lock(&tiers->apply_mutex);
     assert(!tiers->apply_group);
-    assert(index >= tiers->applying.index);
+    assert(index > tiers->applying.index);
     tiers->apply_group = true;
     tiers->applying.index = index;
+}
+
+void tiers_amend_begin(struct tiers *tiers)
+{
+    pthread_mutex_lock(&tiers->apply_mutex);
+    assert(!tiers->apply_group);
+    tiers->apply_group = true;
 }
 
 /* Whether the active generation has waited long enough. While many keys keep coming, it may wait

@@ -81,6 +81,10 @@ bool tiers_index_is_damaged(const struct tiers *tiers);
  * Such an index also stores its system keys and dictionaries twice, and reads the copy that is intact. */
 void tiers_index_allow_overwrites(struct tiers *tiers, bool are_allowed);
 
+/* As tiers_apply_begin, for the first group on a salvaged state: the index stays. The group is durable no later than the
+ * next one. */
+void tiers_amend_begin(struct tiers *tiers);
+
 /* The applier, in a group, where overwrites are allowed. Hides a user key as damage would, for a change whose result is
  * unknown. Observers get a tombstone for which tiers_record_is_hidden holds. Errors as for tiers_delete. */
 int tiers_hide(struct tiers *tiers, const void *key, size_t key_len, uint64_t revision);

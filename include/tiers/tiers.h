@@ -319,8 +319,7 @@ void tiers_wide_begin(struct tiers *tiers);
 
 /* Begin and end a group: the changes of one log entry. In between, call any of the functions below.
  * Each `index` must be higher than the one before. After a crash either all changes of a group are
- * there or none. Only the first group after tiers_open may repeat the index, to amend the state. That
- * group is durable no later than the next one. */
+ * there or none. */
 void tiers_apply_begin(struct tiers *tiers, uint64_t index);
 void tiers_apply_end(struct tiers *tiers);
 /* For an applier that cannot finish its group. Ends the open group, if there is one, so that none of its changes

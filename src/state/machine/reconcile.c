@@ -5,6 +5,7 @@
 #include "state/machine/names.h"
 #include "state/machine/session.h"
 #include "state/naming/catalog_txn.h"
+#include "tiers/repair.h"
 
 #include <string.h>
 
@@ -160,7 +161,7 @@ int reconcile_run(struct store *store, uint64_t index)
     unsigned char value[COMMAND_ID_BYTES];
     command_id_encode(index, value);
     store->taken = true; /* No change takes a new revision */
-    tiers_apply_begin(store->tiers, index);
+    tiers_amend_begin(store->tiers);
     int error = keys_reconcile(store);
     error = error ? error : catalog_reconcile(store);
     error = error ? error
