@@ -187,6 +187,26 @@ static void a_replay_after_a_salvage_doubts_lost_keys(void **state)
     cluster_stop(cluster);
 }
 
+/* The index has no key of that lease, so nothing brings it back. */
+static void it_doubts_a_write_whose_lease_is_lost(void **state)
+{
+    static const unsigned char ttl_ms[8] = {0x18, 0xfa, 0x4a}; /* 4,913,688 */
+    struct cluster *cluster = unflushed();
+    (void)state;
+    expect(NODE(cluster, 0), "POST /lease {'lease':'7','ttl':'4913688ms'}", 200, "");
+    expect(NODE(cluster, 0), "PUT /rules/few {'prefix':'of-the-rule/','keys':1}", 200, "");
+    cluster_node_stop(cluster, 0);
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "PUT /key/k001?lease=7 acknowledged", 200, "");
+    cluster_node_kill(cluster, 0);
+    harm(cluster, ttl_ms, sizeof(ttl_ms), 0, DAMAGE_FLIP);
+    harm(cluster, "of-the-rule/", 12, 0, DAMAGE_FLIP);
+    salvage_set(cluster, "on");
+    cluster_node_run(cluster, 0);
+    expect(NODE(cluster, 0), "GET /key/k001", 500, "");
+    cluster_stop(cluster);
+}
+
 #define ONCE(cluster, id) NODE(cluster, 0, .headers = {"Idempotency-Key: " id})
 
 static const char forgotten[] = "{'error':{'code':'result_forgotten','outcome':'unknown'}}";
@@ -319,6 +339,7 @@ int main(void)
         TEST(a_salvage_after_a_crash_turns_no_condition),
         TEST(a_signal_stops_the_replay_before_a_salvage),
         TEST(a_replay_after_a_salvage_doubts_lost_keys),
+        TEST(it_doubts_a_write_whose_lease_is_lost),
         TEST(a_retry_beside_a_damaged_block_gets_its_first_result),
         TEST(a_retry_beside_a_lost_value_gets_its_first_result),
         TEST(a_retry_of_a_doubtful_write_has_an_unknown_outcome),

@@ -55,6 +55,7 @@ static void on_loss(void *context, const struct tiers_loss *loss)
                LOG_TEXT("before", bound_text(loss->before, before)));
     } else if (!is_user) {
         losses->records++;
+        losses->leases += *(const char *)loss->key.bytes == STORE_ROW_LEASE;
         log_at(level, "a record is lost",
                LOG_TEXT("kind", salvage_row_kind(loss->key.bytes, loss->key.len)),
                LOG_TEXT("name", text_of(salvage_row_name(loss->key, digits), key)));
@@ -125,7 +126,7 @@ int salvage_run(const char *warm_path, bool is_preview, char *error_text, size_t
     if (error != 0 && error != TIERS_NOT_FOUND) {
         return -1;
     }
-    return losses.keys + losses.ranges > 0 ? SALVAGE_KEYS_LOST : 0;
+    return losses.keys + losses.ranges + losses.leases > 0 ? SALVAGE_KEYS_LOST : 0;
 }
 
 int salvage_checkpoint(struct tiers_checkpoint *checkpoint, struct salvage_losses *losses)

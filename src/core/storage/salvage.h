@@ -10,6 +10,7 @@ struct tiers_checkpoint;
 
 struct salvage_losses {
     uint64_t keys, ranges, records;
+    uint64_t leases; /* Among the records */
     struct tiers_salvage_options options;
 };
 
@@ -18,7 +19,7 @@ bool salvage_pages_restore(const char *warm_path);
 /* Mends LMDB's pages, before the engine opens. Returns the codes of tiers_reindex (tiers/reindex.h). */
 int salvage_reindex(const char *warm_path, const char *cold_path, char *error_text,
                     size_t error_text_size);
-/* The setting `salvage`, before the engine opens. SALVAGE_KEYS_LOST; 0 if no key is lost, also if nothing is damaged; or -1
+/* The setting `salvage`, before the engine opens. SALVAGE_KEYS_LOST; 0 if no key or lease is lost, also if nothing is damaged; or -1
  * with error_text. A preview changes nothing. */
 int salvage_run(const char *warm_path, bool is_preview, char *error_text, size_t error_text_size);
 /* `losses` must outlast the checkpoint. 0, also if nothing is damaged; or a TIERS_ code. */

@@ -55,7 +55,11 @@ static int check_lease(struct store *store, uint64_t lease, int *ret_status)
 {
     bool exists = true;
     int error = lease != 0 ? store_lease_exists(store, lease, &exists) : 0;
-    *ret_status = exists ? *ret_status : STATE_NO_LEASE;
+    if (!exists && store_may_have_lost(store, 0)) {
+        store->is_doubtful = true;
+    } else if (!exists) {
+        *ret_status = STATE_NO_LEASE;
+    }
     return error;
 }
 
