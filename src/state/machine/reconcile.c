@@ -140,9 +140,11 @@ static int item_reconcile(struct store *store, struct naming_catalog *kept,
 /* Each kind depends only on those before it. */
 static int catalog_reconcile(struct store *store)
 {
-    struct naming_catalog all = {0};
+    struct naming_catalog all = {0}, kept = {0};
     int error = names_load(store, &all);
-    struct naming_catalog kept = error ? (struct naming_catalog){0} : naming_catalog_copy(&all);
+    if (error == 0) {
+        kept = naming_catalog_copy(&all);
+    }
     for (enum naming_index kind = NAMING_SERVICES; kind <= NAMING_SESSION_CHECKS && error == 0;
          kind++) {
         struct naming_cursor cursor;
