@@ -1,15 +1,16 @@
 /* Replaces a lost leader sooner than libraft's random timeouts do.
  *
- * A follower loses its leader when the leader's port is closed, or after one election timeout of silence. It then
- * forgets the leader, and so grants votes. The other voters stand one step after each other, in the order of their
- * ids: that is their rank. A step is long enough for a pre-vote.
+ * A follower loses its leader when the leader's port is closed, when the leader asks for votes again, or after one
+ * election timeout of silence. It then forgets the leader, and so grants votes. The other voters stand one step after
+ * each other, in the order of their ids: that is their rank. A step is long enough for a pre-vote.
  *
  *   event                                        this node's next turn
  *   it loses the leader                          after `rank` steps
  *   it stands, or grants a pre-vote              after a round, which has a step for each voter
  *   it begins a term, or votes                   none: the election lasts as long as the disks need
  *   it is refused a vote, as in a split vote     after `rank` + 1 steps
- *   it refuses a vote                            after a round
+ *   it is refused by one that still has a leader after a round
+ *   it refuses a vote, or is deposed             after a round
  *
  * Each turn begins with a pre-vote, so a leader that a majority hears stays. Turns end an election timeout after the
  * loss. The core's own timer runs beside them, and takes over. Only timing changes: the core decides each vote.
@@ -151,11 +152,18 @@ static void leader_lose(struct driver *driver, const char *cause)
     early_request_answer(driver, now);
 }
 
+static void leader_lose_now(struct driver *driver, const char *cause)
+{
+    if (is_enabled(driver)) {
+        leader_lose(driver, cause);
+        driver_timer_arm(driver);
+    }
+}
+
 void driver_peer_refused(struct driver *driver, raft_id id)
 {
-    if (id != 0 && id == followed(driver) && is_enabled(driver)) {
-        leader_lose(driver, "its port is closed");
-        driver_timer_arm(driver);
+    if (id != 0 && id == followed(driver)) {
+        leader_lose_now(driver, "its port is closed");
     }
 }
 
@@ -225,21 +233,44 @@ static void leader_heard(struct driver *driver, const struct raft_append_entries
     }
 }
 
-void driver_failover_received(struct driver *driver, const struct raft_message *message)
+/* The core has refused the request, because this node has a leader. */
+static void early_request_keep(struct driver *driver, const struct raft_request_vote *request)
+{
+    driver->failover.early = *request;
+    driver->failover.early_ms = driver->callbacks->now_ms(driver->context);
+    if (request->candidate_id == followed(driver) && request->term > driver->raft.current_term) {
+        leader_lose_now(driver, "it has stepped down");
+    }
+}
+
+/* If the message shows that the term may have no leader: the steps until this node's turn. Otherwise 0. */
+static unsigned steps_after_setback(const struct driver *driver, const struct raft_message *message)
 {
     const struct raft *raft = &driver->raft;
     const struct raft_request_vote_result *result = &message->request_vote_result;
-    if (message->type == RAFT_APPEND_ENTRIES && followed(driver) != 0) {
+    if (raft->state == RAFT_FOLLOWER) {
+        return raft->voted_for == 0 ? round_steps(driver) : 0;
+    }
+    if (message->type != RAFT_REQUEST_VOTE_RESULT || raft->state != RAFT_CANDIDATE ||
+        raft->candidate_state.in_pre_vote || result->pre_vote || result->vote_granted ||
+        result->term == 0) {
+        return 0;
+    }
+    return result->term == raft->current_term ? rank(driver) + 1 : round_steps(driver);
+}
+
+void driver_failover_received(struct driver *driver, const struct raft_message *message)
+{
+    if (followed(driver) == 0) {
+        const unsigned steps = steps_after_setback(driver, message);
+        if (steps != 0 && driver->failover.turn_ms == 0) {
+            turn_set(driver, steps);
+            driver_timer_arm(driver);
+        }
+    } else if (message->type == RAFT_APPEND_ENTRIES) {
         leader_heard(driver, &message->append_entries);
-    } else if (message->type == RAFT_REQUEST_VOTE && message->request_vote.pre_vote &&
-               followed(driver) != 0) {
-        driver->failover.early = message->request_vote;
-        driver->failover.early_ms = driver->callbacks->now_ms(driver->context);
-    } else if (message->type == RAFT_REQUEST_VOTE_RESULT && raft->state == RAFT_CANDIDATE &&
-               !raft->candidate_state.in_pre_vote && !result->pre_vote && !result->vote_granted &&
-               result->term == raft->current_term && driver->failover.turn_ms == 0) {
-        turn_set(driver, rank(driver) + 1);
-        driver_timer_arm(driver);
+    } else if (message->type == RAFT_REQUEST_VOTE && message->request_vote.pre_vote) {
+        early_request_keep(driver, &message->request_vote);
     }
 }
 

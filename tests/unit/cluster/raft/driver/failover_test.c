@@ -9,6 +9,9 @@
 #define STEP_MS     19
 #define ROUNDS      10
 
+#define STORIES         60
+#define LONG_TIMEOUT_MS 60000 /* Longer than the simulation waits for a leader */
+
 static struct sim *sim;
 static struct sim_node *leader;
 static struct sim_node *ranks[SIM_NODES_MAX]; /* The others; NULL ends them */
@@ -160,6 +163,83 @@ static void a_candidate_that_is_cut_off_after_a_split_vote_begins_no_term(void *
     assert_int_equal(ranks[0]->driver.raft.current_term, term + 1);
 }
 
+static void tell(struct sim_node *node, const struct sim_node *sender, struct raft_message message)
+{
+    message.server_id = sender->id;
+    message.server_address = sender->address;
+    driver_receive(&node->driver, &message);
+}
+
+/* A rival that took the vote for split has begun the next term. The followers know nothing of that. */
+static void a_winner_that_is_deposed_stands_again(void **state)
+{
+    cluster_open(state, 5);
+    leader_crash();
+    all_find_port_closed();
+    sim_run(sim, 2 * ELECTION_MS);
+    assert_int_equal(leader_of(ranks[2]), ranks[0]->id);
+    tell(ranks[0], ranks[1],
+         (struct raft_message){.type = RAFT_APPEND_ENTRIES_RESULT,
+                               .append_entries_result.term = term + 2});
+    assert_false(driver_is_leader(&ranks[0]->driver));
+    expect_leader(ranks[0], 5 * 2 * STEP_MS + ELECTION_MS, 3);
+}
+
+/* The leader's last message reaches a voter between the pre-vote and the vote. */
+static void a_vote_that_is_refused_for_the_former_leader_is_repeated(void **state)
+{
+    cluster_open(state, 3);
+    ranks[1]->may_not_stand = true;
+    leader_crash();
+    all_find_port_closed();
+    for (int i = 0; i < ELECTION_MS && ranks[0]->driver.raft.current_term == term; i++) {
+        sim_turn(sim);
+    }
+    tell(ranks[1], leader,
+         (struct raft_message){.type = RAFT_APPEND_ENTRIES, .append_entries.term = term});
+    sim_run(sim, ELECTION_MS);
+    assert_int_equal(leader_of(ranks[1]), leader->id);
+    all_find_port_closed();
+    expect_leader(ranks[0], 3 * STEP_MS + ELECTION_MS, 2);
+}
+
+/* For two seconds, nodes stand still at random, as on a busy machine or while a slow disk stores a vote. */
+static void run_with_stalls(uint64_t stall_ms_max)
+{
+    uint64_t until_ms[SIM_NODES_MAX] = {0};
+    for (int left_ms = 2000; left_ms >= 0; left_ms--) {
+        for (size_t i = 0; i < sim->n; i++) {
+            struct sim_node *node = &sim->nodes[i];
+            if (sim->now_ms > until_ms[i] && random_below(&sim->random, 4) == 0) {
+                until_ms[i] = sim->now_ms + random_below(&sim->random, stall_ms_max);
+            }
+            node->running = node->endpoint.up && (sim->now_ms >= until_ms[i] || left_ms == 0);
+            if (node->running && random_below(&sim->random, 4) == 0) {
+                driver_peer_refused(&node->driver, leader->id);
+            }
+        }
+        sim_turn(sim);
+    }
+}
+
+static void no_order_of_events_makes_the_voters_wait_for_a_timeout(void **state)
+{
+    for (int story = 0; story < STORIES; story++) {
+        cluster_open(state, 3 + (size_t)story % 3);
+        random_init(&sim->random, random_next(&sim->random) + (uint64_t)story);
+        for (size_t i = 0; i < sim->n; i++) {
+            raft_set_election_timeout(&sim->nodes[i].driver.raft, LONG_TIMEOUT_MS);
+        }
+        sim->network.delay_ms_max = 1 + random_below(&sim->random, 10 * STEP_MS);
+        for (size_t n_alive = sim->n - 1; n_alive > sim->n / 2; n_alive--) {
+            sim_write_many(leader, 2, 8, random_below(&sim->random, 4));
+            sim_crash(leader);
+            run_with_stalls(1 + random_below(&sim->random, 5 * STEP_MS));
+            leader = sim_wait_for_leader(sim);
+        }
+    }
+}
+
 static void steps_grow_with_the_round_trip(void **state)
 {
     cluster_open(state, 3);
@@ -290,6 +370,9 @@ int main(void)
         SIM_TEST(a_turn_waits_until_the_entries_are_stored),
         SIM_TEST(a_split_vote_is_repeated_by_rank),
         SIM_TEST(a_candidate_that_is_cut_off_after_a_split_vote_begins_no_term),
+        SIM_TEST(a_winner_that_is_deposed_stands_again),
+        SIM_TEST(a_vote_that_is_refused_for_the_former_leader_is_repeated),
+        SIM_TEST(no_order_of_events_makes_the_voters_wait_for_a_timeout),
         SIM_TEST(steps_grow_with_the_round_trip),
         SIM_TEST(a_minority_that_finds_the_port_closed_causes_no_election),
         SIM_TEST(an_ended_connection_or_another_closed_port_loses_no_leader),
