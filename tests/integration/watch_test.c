@@ -195,11 +195,12 @@ static void expect_whole_state(struct cluster *cluster, struct load *load, uint6
         i++;
     }
     assert_true(i > 2000);
-    for (size_t k = 0; k < n; k++) {
-        for (size_t later = k + 1; later < n && (k > i || later > i); later++) {
-            assert_true(strcmp(changes[k].key, changes[later].key) != 0 ||
-                        changes[k].revision < changes[later].revision);
+    for (size_t k = i + 1; k < n; k++) {
+        size_t at = k;
+        while (at > 0 && strcmp(changes[at - 1].key, changes[k].key) != 0) {
+            at--;
         }
+        assert_true(at == 0 || changes[at - 1].revision < changes[k].revision);
     }
     /* Each key ends with its last change. The others go on writing. */
     while (n_all > 0 && all_changes[n_all - 1].revision > end) {
