@@ -90,7 +90,8 @@ static double number(const json_t *object, const char *path)
 }
 
 /* Waits until the curve knows of so many reads that they are like all of them. The load goes on: the profiler
- * has the lowest priority, and its samples are dropped or fade if it comes late. */
+ * has the lowest priority, and its samples are dropped or fade if it comes late. Reads whose samples still wait for it
+ * count as hits, so it must have seen misses. */
 static json_t *wait_for_curve(void)
 {
     uint64_t until_ms = clock_now_ms() + WAIT_MS_MAX;
@@ -98,8 +99,10 @@ static json_t *wait_for_curve(void)
     for (;;) {
         json_t *curve = get_json(200, "/tiers/curve");
         const json_t *now = json_array_get(json_object_get(curve, "points"), 3);
+        const json_t *least = json_array_get(json_object_get(curve, "points"), 0);
         assert_non_null(now);
-        if (number(now, "reads_in_view") >= READS_KNOWN && number(curve, "samples") > N_KEYS) {
+        if (number(now, "reads_in_view") >= READS_KNOWN && number(curve, "samples") > N_KEYS &&
+            number(least, "hit_rate.lru") < 0.9) {
             return curve;
         }
         json_decref(curve);
