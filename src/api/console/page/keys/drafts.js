@@ -21,7 +21,10 @@ import {endOf} from './store.js';
 
 /** The most keys that one transaction can depend on. */
 export const DRAFTS_MAX = 4096;
+/** Storing and checking large drafts blocks the page, and so waits for a longer pause. */
 const TYPING_PAUSE_MS = 250;
+const TYPING_PAUSE_MS_MAX = 1500;
+const LENGTH_PER_PAUSE_MS = 800;
 
 /** @param {string | null | undefined} value */
 const pack = value => value && field('value', value);
@@ -31,6 +34,9 @@ const unpack = packed => packed && fieldOf(packed, 'value');
 /** @param {import('./store.js').Entry} entry @param {string | null} value @returns {Draft} */
 export const draftOf = (entry, value) =>
   ({key: entry.key, revision: entry.revision, base: entry.value, value, end: endOf(entry)});
+
+/** @param {Draft[]} some */
+export const lengthOf = some => some.reduce((sum, {value}) => sum + (value?.length ?? 0), 0);
 
 /** Sends the events `change` and `published`. */
 class Drafts extends EventTarget {
@@ -113,7 +119,8 @@ class Drafts extends EventTarget {
   type(draft) {
     this.#put(draft);
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.#commit(), TYPING_PAUSE_MS);
+    const pauseMs = Math.min(TYPING_PAUSE_MS + lengthOf(this.all) / LENGTH_PER_PAUSE_MS, TYPING_PAUSE_MS_MAX);
+    this.#timer = setTimeout(() => this.#commit(), pauseMs);
   }
 
   /** @param {{key: string}[]} unwanted */

@@ -12,7 +12,7 @@ import {keyLink, mayWrite, onSession, session} from '../session.js';
 import {announce, failure, icon, spelled, success, visible, warning} from '../widgets.js';
 import {conflictView} from './conflict.js';
 import {diffView} from './diff.js';
-import {drafts} from './drafts.js';
+import {drafts, lengthOf} from './drafts.js';
 import {faultyLine} from './json.js';
 import {goTo, placeOf} from './place.js';
 import {publish, rehearse} from './publish.js';
@@ -98,8 +98,7 @@ export class Review {
     this.#check = new Source(signal, async until => {
       if (drafts.all.length) await rules.load();
       const checked = session.leaderless ? [] : drafts.all;
-      const length = checked.reduce((sum, {value}) => sum + (value?.length ?? 0), 0);
-      this.#check.everyMs = length > LARGE_LENGTH ? LARGE_CHECK_MS : CHECK_MS;
+      this.#check.everyMs = lengthOf(checked) > LARGE_LENGTH ? LARGE_CHECK_MS : CHECK_MS;
       const {refusal, conflicts} = await rehearse(checked, CONFLICTS_MAX, until);
       return {checked, refusal, theirs: await Promise.all(conflicts.map(({key}) => readKey(key)))};
     }, CHECK_MS);
