@@ -105,6 +105,10 @@ class Chromium:
             raise RuntimeError(f"{expression[:200]}: {answer['exceptionDetails']}")
         return answer["result"].get("value")
 
+    def draw(self, rest_ms: int = 0) -> None:
+        """Waits for the next frame, and then for the page's timers of up to `rest_ms`."""
+        self.evaluate(f"new Promise(done => requestAnimationFrame(() => setTimeout(done, {rest_ms})))")
+
     def emulate(self, width: int = 1000, scheme: str = "light") -> None:
         self.call("Emulation.setDeviceMetricsOverride", width=width, height=800, deviceScaleFactor=1,
                   mobile=False)

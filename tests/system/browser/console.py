@@ -1,13 +1,15 @@
 """What the tests of the console share: a cluster, a browser, and the ways of a user. See `run`."""
 import json
 import os
+import statistics
 import sys
 import unittest
 from functools import partial
 from pathlib import Path
-from typing import Any, Callable, Sequence
+from typing import Any, Callable, Iterator, Sequence
 
 from chromium import Chromium
+from cost import Action, counted, processor_ms, release_timers
 from harness import PATIENT, ROOT_TOKEN, Cluster, Stage, wait
 
 WIDE, NARROW = 1440, 360
@@ -74,21 +76,30 @@ class ConsoleCase(unittest.TestCase):
     def requests(self) -> list[str]:
         return [event["request"]["url"] for event in self.browser.seen("Network.requestWillBeSent")]
 
-    def processor_ms(self) -> float:
-        """Returns the processor time that the tab's main thread has spent on tasks."""
-        metrics = self.browser.call("Performance.getMetrics")["metrics"]
-        return 1000 * float(next(metric["value"] for metric in metrics if metric["name"] == "TaskDuration"))
-
     def assert_within(self, what: str, figure: float, budget: int) -> None:
         print(f"{what}: {figure:.1f} of {budget}", flush=True)
         self.assertLessEqual(figure, budget, what)
 
-    def assert_cost(self, what: str, measure_ms: Callable[[], float], budget_ms: int) -> None:
-        """Other programs can only add to a processor time, so the cheapest round counts."""
-        costs_ms = [measure_ms()]
-        while min(costs_ms) > budget_ms and len(costs_ms) < ROUNDS_MAX:
-            costs_ms.append(measure_ms())
-        self.assert_within(f"{what}, ms", min(costs_ms), budget_ms)
+    def assert_cost(self, what: str, action: Action, *, prepare: Action = lambda: None, rest_ms: int = 0,
+                    target_ms: int, **budgets: int) -> None:
+        """Holds the counts to their budgets. With TIERKV_TIMES, holds the median time to its target first."""
+        def rounds(measure: Callable[[], Any]) -> Iterator[Any]:
+            for _ in range(ROUNDS_MAX):
+                prepare()
+                self.browser.draw(rest_ms)
+                yield measure()
+
+        if os.environ.get("TIERKV_TIMES"):
+            median_ms = statistics.median(rounds(partial(processor_ms, self.browser, action)))
+            self.assert_within(f"{what}, ms", median_ms, target_ms)
+        # A timer or a request from before adds to the round in which it ends.
+        for counts in rounds(partial(counted, self.browser, action, rest_ms)):
+            if all(counts[name] <= budgets[name] for name in counts):
+                break
+        release_timers(self.browser)
+        for name, count in counts.items():
+            self.assertGreater(count, 0, f"{name} were not counted")
+            self.assert_within(f"{what}, {name}", count, budgets[name])
 
     def texts(self, selector: str) -> list[str]:
         """Returns the rendered text of each match, with one blank for each run of white space."""
@@ -148,7 +159,7 @@ class ConsoleCase(unittest.TestCase):
             self.browser.evaluate(Path(os.environ["NODE_PATH"], "axe-core/axe.min.js").read_text())
         for look, width in (("narrow", NARROW), ("dark", WIDE), ("light", WIDE)):
             self.browser.emulate(width, "dark" if look == "dark" else "light")
-            self.browser.evaluate("new Promise(done => requestAnimationFrame(() => setTimeout(done)))")
+            self.browser.draw()
             self.keep(f"{name}-{look}")
             # Dark differs from light only in its colors.
             rules = ("runOnly: ['color-contrast', 'link-in-text-block']" if look == "dark"

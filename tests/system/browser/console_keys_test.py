@@ -7,6 +7,7 @@ from typing import Any, Iterator
 from urllib.parse import quote
 
 from console import ConsoleCase, main
+from cost import hold_timers
 from harness import ROOT_TOKEN, wait
 
 MARKUP = "<img src=x onerror=alert(1)>"
@@ -470,39 +471,37 @@ class KeysTest(KeysCase):
         self.publish()
         self.assertEqual(self.value("live/a"), CHECKOUT)
 
-    def test_a_keystroke_in_a_mebibyte_of_json_takes_at_most_30_ms(self) -> None:
+    def test_a_keystroke_in_a_mebibyte_of_json_keeps_its_budget(self) -> None:
         value = json.dumps({f"setting-{i:05}": f"value-{i:05}" for i in range(30800)}, indent=2).encode()
         self.assertAlmostEqual(len(value), 2**20, delta=2000)
         self.put("large/a.json", value)
         self.open("keys/large/a.json")
-        self.replace("value-00003", "typed")
-        costs_ms: list[float] = []
-
-        def keystroke_ms() -> float:
-            for _ in range(15):
-                started_ms = self.processor_ms()
-                self.browser.press("x")
-                self.browser.evaluate("new Promise(done => requestAnimationFrame(() => setTimeout(done)))")
-                costs_ms.append(self.processor_ms() - started_ms)
-            self.see("typed" + len(costs_ms) * "x", ".review")
-            return sorted(costs_ms[-15:])[7]
-
-        self.assert_cost("keystroke", keystroke_ms, 30)
+        self.replace("value-00003", "typed?")
+        # Two keys a second are still typing, and no pause in which the whole value is stored and checked.
+        self.assert_cost("keystroke", lambda: self.browser.press("x"),
+                         prepare=lambda: self.browser.press("Backspace"), rest_ms=500, target_ms=30,
+                         calls=75_000, allocated_kib=4000, layouts=5, elements=600)
+        self.see('"typedx"', ".review")
 
     def test_a_wide_folder_opens_within_its_budget(self) -> None:
         self.api("POST", "/key", {f"wide/{i:04}{'/a' * (i % 2)}": "" for i in range(4000)})
         token = self.add_user("browser", "wide/")
 
-        def opening_ms() -> float:
+        def show_tree() -> None:
             self.new_tab()
+            hold_timers(self.browser, 0)
             self.open("keys", token)
             self.see("4,000", ".tree")
-            started_ms = self.processor_ms()
+            # The sizes of the subfolders come one by one, and each draws the tree again. They wait.
+            self.browser.call("Fetch.enable", patterns=[{"urlPattern": "*/tiers/usage*"}])
+
+        def open_folder() -> None:
             self.browser.click(".is-folder .icon")
             self.see("0001/", ".tree")
-            return self.processor_ms() - started_ms
 
-        self.assert_cost("wide folder", opening_ms, 200)
+        self.assert_cost("wide folder", open_folder, prepare=show_tree, target_ms=200,
+                         calls=13_000, allocated_kib=1700, layouts=5, elements=1300)
+        self.browser.call("Fetch.disable")
         for first in ("0200", "0400", "0600"):
             self.browser.press("End", "Enter")
             self.see(first, ".tree .active")

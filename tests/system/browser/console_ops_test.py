@@ -3,7 +3,6 @@ import gzip
 import http.client
 import json
 import random
-import statistics
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -191,17 +190,14 @@ class OperationsTest(ConsoleCase):
         self.confirm("Delete")
         self.assertEqual(self.entry.request("GET", "/roles/odd")[0], 404)
 
-    def drag_step_ms(self) -> float:
-        """Moves the focused slider there and back, a step a frame. Returns the processor time of a step."""
-        steps = [2] * 4 + [-2] * 4
-        before_ms = self.processor_ms()
-        self.browser.evaluate(f"""(async slider => {{
-            for (const step of {steps}) {{
+    def drag(self) -> None:
+        """Moves the focused slider there and back, a step a frame."""
+        self.browser.evaluate("""(async slider => {
+            for (const step of [2, 2, 2, 2, -2, -2, -2, -2]) {
                 slider.stepUp(step);
                 slider.dispatchEvent(new Event('input'));
                 await new Promise(done => requestAnimationFrame(() => setTimeout(done)));
-            }} }})(document.activeElement)""")
-        return (self.processor_ms() - before_ms) / len(steps)
+            } })(document.activeElement)""")
 
     def test_the_overview_shows_the_figures_of_the_leader(self) -> None:
         leader = self.cluster.leader()
@@ -239,7 +235,8 @@ class OperationsTest(ConsoleCase):
         see("data/", card("Most read"))
         see("--hot-bytes 2MiB", ".comparison")
         self.browser.evaluate("document.querySelector('[type=range]').focus()")
-        self.assert_cost("slider step", lambda: statistics.median(self.drag_step_ms() for _ in range(3)), 16)
+        self.assert_cost("8 steps of the slider", self.drag, target_ms=8 * 16,
+                         calls=4500, allocated_kib=550, layouts=12, elements=550)
         self.browser.press(*["ArrowRight"] * 4)
         see("Memory 1 MiB 4 MiB", ".comparison")
         with_reads(predicted, "the predicted figures")
@@ -340,14 +337,18 @@ class OperationsTest(ConsoleCase):
             headers = {"accept-encoding": "gzip"}
             return b"".join(self.entry.request("GET", path, headers=headers)[1] for path in paths)
 
-        def first_screen_ms() -> float:
+        def forget() -> None:
             self.new_tab()
             self.browser.call("Network.clearBrowserCache")
+
+        def first_screen() -> None:
             self.open("overview")
             self.settle()
-            return self.processor_ms()
 
-        self.assert_cost("first screen", first_screen_ms, 500)
+        # The chart of the last hour grows with the age of the node.
+        steps = len(self.cluster.leader().api("GET", "/status/series")["steps"])
+        self.assert_cost("first screen", first_screen, prepare=forget, target_ms=500,
+                         calls=7000 + 150 * steps, allocated_kib=1800 + 20 * steps, layouts=15, elements=550)
         self.assert_within("first screen, bytes", len(gzipped(loaded())), 60_000)
         base = next(path for path in loaded() if path.endswith("/main.js")).removesuffix("main.js")
         libraries = {f"{base}lib/{name}" for name in LIBRARIES}
