@@ -7,7 +7,7 @@ from typing import Any, Iterator
 from urllib.parse import quote
 
 from console import ConsoleCase, main
-from cost import hold_timers
+from cost import hold_timers, release_timers
 from harness import ROOT_TOKEN, wait
 
 MARKUP = "<img src=x onerror=alert(1)>"
@@ -204,6 +204,43 @@ class KeysTest(KeysCase):
         self.click("Merge both")
         self.publish()
         self.assertEqual(self.value("race/b"), theirs.replace(b"32", b"48"))
+
+    def test_a_conflict_and_a_download_take_what_was_typed_just_now(self) -> None:
+        theirs = CHECKOUT.replace(b"2500", b"4000")
+        self.browser.call("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(self.folder))
+        for name, choice, rest in (("merged", "Merge both", theirs), ("kept", "Keep mine", CHECKOUT)):
+            self.put(f"hasty/{name}.json", CHECKOUT)
+            self.new_tab()
+            self.open(f"keys/hasty/{name}.json")
+            self.replace("32", "48")
+            self.put(f"hasty/{name}.json", theirs)
+            self.see(choice)
+            hold_timers(self.browser, 0)
+            self.browser.type("9")
+            self.click("More actions")
+            self.click("Download", ".menu")
+            self.click(choice)
+            release_timers(self.browser)
+            self.publish()
+            self.assertEqual(self.value(f"hasty/{name}.json"), rest.replace(b"32", b"489"))
+        file = self.folder / "kept.json"
+        self.assertEqual(wait(lambda: file.exists() and file.read_bytes()), CHECKOUT.replace(b"32", b"489"))
+
+    def test_publish_writes_no_key_that_the_review_has_not_shown(self) -> None:
+        self.api("POST", "/key", {"unseen/a": "first", "unseen/b": "second"})
+        self.open("keys/unseen/a")
+        self.replace("first", "seen")
+        self.go("keys/unseen/b")
+        self.see("second", ".editor")
+        self.click("Edit")
+        self.assertEqual(self.browser.evaluate(f"""{{
+            const button = () => document.querySelector('.review .primary');
+            {EDITOR}.replaceSelection('the ');
+            button().click();
+            button().innerText }}"""), "Publish 2 keys")
+        self.publish("Both were shown")
+        self.assertEqual(self.revisions("unseen/")[0]["note"], "Both were shown")
+        self.assertEqual(self.value("unseen/b"), b"the second")
 
     def test_a_leader_that_dies_during_publish_leaves_one_revision(self) -> None:
         self.put("failover/a", b"before")

@@ -18,13 +18,23 @@ function pane(name, about, content) {
 export function conflictView(draft, theirs) {
   const {base = null, value: mine, revision} = draft;
   const lostEnd = theirs.revision ? '' : draft.end;
-  /** @param {string} label @param {string | null} value */
-  const choice = (label, value) => h('button', {click: () => drafts.set({...draftOf(theirs, value), lostEnd})}, label);
+  /** The user may have typed on since this view was drawn. */
+  const latest = () => (drafts.get(draft.key) ?? {value: base}).value;
+  /** @param {string | null} value */
+  const choose = value => drafts.set({...draftOf(theirs, value), lostEnd});
+  /** @param {string} label @param {() => void} click */
+  const choice = (label, click) => h('button', {click}, label);
   if (mine === theirs.value) {
     return keep(h('div.conflict', null, h('div.tools', null,
-      warning('The key is already as you want it.'), choice('Drop the draft', mine))));
+      warning('The key is already as you want it.'), choice('Drop the draft', () => choose(latest())))));
   }
-  const merged = base && mine && theirs.value && !whyNotText(base) && merge(base, theirs.value, mine);
+  /** @param {string | null} value */
+  const merged = value => base && value && theirs.value && !whyNotText(base) && merge(base, theirs.value, value);
+  function mergeBoth() {
+    const value = merged(latest());
+    if (value) choose(value);
+    else drafts.commit();
+  }
   return keep(h('div.conflict', null,
     h('p', null, warning(h('b', null, 'Conflict.'), ' This key has changed since your draft began.')),
     veiled(draft.key, () => h('div.panes', null,
@@ -32,5 +42,6 @@ export function conflictView(draft, theirs) {
       pane('Theirs', theirs.revision ? `revision ${count(theirs.revision)}` : 'deleted', diffView(base, theirs.value)),
       pane('Mine', mine === null ? 'deleted' : 'draft', base !== mine && diffView(base, mine)))),
     h('div.tools', null,
-      merged && choice('Merge both', merged), choice('Keep mine', mine), choice('Take theirs', theirs.value))));
+      merged(mine) && choice('Merge both', mergeBoth), choice('Keep mine', () => choose(latest())),
+      choice('Take theirs', () => choose(theirs.value)))));
 }

@@ -83,7 +83,8 @@ class Drafts extends EventTarget {
     }
   }
 
-  #commit() {
+  /** Stores and draws the drafts now. */
+  commit() {
     clearTimeout(this.#timer);
     if (!this.#byKey.size) this.note = '';
     this.#save();
@@ -112,7 +113,7 @@ class Drafts extends EventTarget {
   /** A draft that changes nothing is dropped. @param {Draft[]} changed */
   set(...changed) {
     for (const draft of changed) this.#put(draft);
-    this.#commit();
+    this.commit();
   }
 
   /** Like `set`, but leaves storing and drawing until the user pauses. @param {Draft} draft */
@@ -120,13 +121,13 @@ class Drafts extends EventTarget {
     this.#put(draft);
     clearTimeout(this.#timer);
     const pauseMs = Math.min(TYPING_PAUSE_MS + lengthOf(this.all) / LENGTH_PER_PAUSE_MS, TYPING_PAUSE_MS_MAX);
-    this.#timer = setTimeout(() => this.#commit(), pauseMs);
+    this.#timer = setTimeout(() => this.commit(), pauseMs);
   }
 
   /** @param {{key: string}[]} unwanted */
   discard(...unwanted) {
     for (const {key} of unwanted) this.#byKey.delete(key);
-    this.#commit();
+    this.commit();
   }
 
   /** What the user has typed since they were sent stays a draft. @param {Draft[]} sent @param {number} revision */
@@ -136,7 +137,7 @@ class Drafts extends EventTarget {
       if (draft) this.#put({key, revision: base === null ? 0 : revision, base, value: draft.value});
     }
     this.dispatchEvent(new Event('published'));
-    this.#commit();
+    this.commit();
   }
 }
 

@@ -50,14 +50,14 @@ function facts({tier, heat = 0, size = 0, revision, flags, lease, lock, expires_
 /** @param {Entry} entry */
 function actions(entry) {
   const {key} = entry;
-  const {value} = drafts.get(key) ?? entry;
+  const value = () => (drafts.get(key) ?? entry).value;
   const disabled = !mayWrite(key);
   return [
     h('button', {click: () => copy(curl(`key/${encode(key)}?raw`))}, icon('copy'), 'Copy as curl'),
     menu('More actions', icon('more'),
-      value !== null && h('button', {click: () => download(key, value)}, 'Download'),
+      value() !== null && h('button', {click: () => download(key, value() ?? '')}, 'Download'),
       h('button', {click: () => upload(entry), disabled}, 'Upload…'),
-      value !== null && h('button', {click: () => drafts.set(draftOf(entry, null)), disabled}, 'Delete')),
+      value() !== null && h('button', {click: () => drafts.set(draftOf(entry, null)), disabled}, 'Delete')),
   ];
 }
 

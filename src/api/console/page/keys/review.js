@@ -162,8 +162,11 @@ export class Review {
     if (drafts.all.length || !this.element.isConnected) announce(success(text));
   }
 
-  async #publish() {
+  /** A key that was edited just now is shown first. @param {Draft[]} shown */
+  async #publish(shown) {
     const sent = drafts.all;
+    const reviewed = new Set(shown.map(draft => draft.key));
+    if (!sent.every(draft => reviewed.has(draft.key))) return drafts.commit();
     if (this.#publishing || this.#obstacle() || !sent.length || !await confirmJson(sent)) return;
     this.#publishing = true;
     this.#outcome = () => null;
@@ -224,7 +227,7 @@ export class Review {
       h('p.notice', null, drafts.volatile && warning('The drafts exceed the browser’s storage: a reload loses them.')),
       h('p.notice', null, drafts.hasSecrets && 'The browser does not store drafts of secrets: a reload loses them.'),
       h('div.row.foot', null, this.#note, h('button', {click: discard, disabled: this.#publishing}, 'Discard'),
-        h('button.primary', {'aria-disabled': this.#publishing || Boolean(obstacle), click: () => this.#publish()},
+        h('button.primary', {'aria-disabled': this.#publishing || Boolean(obstacle), click: () => this.#publish(all)},
           this.#publishing ? 'Publishing…' : `Publish ${plural(all.length, 'key')}`)),
     ];
   }
