@@ -520,25 +520,36 @@ class KeysTest(KeysCase):
                          calls=75_000, allocated_kib=4000, layouts=5, elements=600)
         self.see('"typedx"', ".review")
 
+        # When the longest line changes, CodeMirror measures all lines.
+        self.new_tab()
+        self.open("keys/large/a.json")
+        self.replace("value-00003", "the longest of all")
+        self.assert_cost("keystroke in the longest line", lambda: self.browser.press("x"), rest_ms=500,
+                         target_ms=30, calls=320_000, allocated_kib=4000, layouts=6, elements=600)
+        self.see("of allx", ".review")
+
     def test_a_wide_folder_opens_within_its_budget(self) -> None:
         self.api("POST", "/key", {f"wide/{i:04}{'/a' * (i % 2)}": "" for i in range(4000)})
         token = self.add_user("browser", "wide/")
 
-        def show_tree() -> None:
+        def show_tree(only_names: bool = False) -> None:
+            """The sizes of the subfolders come one by one, and each draws the tree again."""
             self.new_tab()
-            hold_timers(self.browser, 0)
+            if only_names:
+                hold_timers(self.browser, 0)
             self.open("keys", token)
             self.see("4,000", ".tree")
-            # The sizes of the subfolders come one by one, and each draws the tree again. They wait.
-            self.browser.call("Fetch.enable", patterns=[{"urlPattern": "*/tiers/usage*"}])
+            if only_names:
+                self.browser.call("Fetch.enable", patterns=[{"urlPattern": "*/tiers/usage*"}])
 
         def open_folder() -> None:
             self.browser.click(".is-folder .icon")
             self.see("0001/", ".tree")
 
-        self.assert_cost("wide folder", open_folder, prepare=show_tree, target_ms=200,
+        self.assert_cost("names of a folder", open_folder, prepare=lambda: show_tree(True), target_ms=200,
                          calls=13_000, allocated_kib=1700, layouts=5, elements=1300)
-        self.browser.call("Fetch.disable")
+        self.assert_cost("wide folder", open_folder, prepare=show_tree, target_ms=200,
+                         calls=80_000, allocated_kib=11_000, layouts=18, elements=1300)
         for first in ("0200", "0400", "0600"):
             self.browser.press("End", "Enter")
             self.see(first, ".tree .active")
