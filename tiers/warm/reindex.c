@@ -185,9 +185,9 @@ static int value_put(struct warm_reindex *reindex, uint64_t id, bool may_have_tw
                      const MDB_val *row)
 {
     unsigned char bytes[WARM_VALUE_KEY_BYTES];
+    warm_segment_key(id, bytes);
     const MDB_val key = warm_val(bytes, sizeof(bytes));
     MDB_val other;
-    warm_segment_key(id, bytes);
     if (warm_table_get(&reindex->write->view, WARM_TREE_VALUES, &key, &other) != 0) {
         return warm_reindex_put(reindex, WARM_TREE_VALUES, &key, row, id);
     }

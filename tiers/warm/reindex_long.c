@@ -79,8 +79,8 @@ static bool node_has_keys(struct copy *copy, uint64_t node)
 {
     struct warm_name room;
     unsigned char number[WARM_LONG_NODE_BYTES];
-    MDB_val name = warm_val(number, sizeof(number)), key, item;
     warm_segment_key(node, number);
+    MDB_val name = warm_val(number, sizeof(number)), key, item;
     (void)warm_spans_name_recall(copy->spans, &name, &room);
     const MDB_val with_space = warm_key_plain(&name), prefix = warm_key_plain(&with_space);
     const struct warm_long_keys keys = warm_table_long_keys(

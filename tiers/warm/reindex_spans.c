@@ -16,8 +16,8 @@ static const MDB_val none;
 static int link_put(struct warm_spans *spans, uint64_t child, const MDB_val *link)
 {
     unsigned char number[WARM_LONG_NODE_BYTES];
-    const MDB_val node = warm_val(number, sizeof(number));
     warm_segment_key(child, number);
+    const MDB_val node = warm_val(number, sizeof(number));
     return warm_reindex_put(spans->reindex, LINKS, &node, link, 0);
 }
 
@@ -52,8 +52,8 @@ int warm_spans_link_note(struct warm_spans *spans, const MDB_val *key, const MDB
 bool warm_spans_node_next(struct warm_spans *spans, uint64_t *node, uint64_t *ret_parent)
 {
     unsigned char number[WARM_LONG_NODE_BYTES];
-    MDB_val key = warm_val(number, sizeof(number)), link;
     warm_segment_key(*node, number);
+    MDB_val key = warm_val(number, sizeof(number)), link;
     if (warm_table_seek(&spans->reindex->write->view, LINKS, true, &key, &link) != 0) {
         return false;
     }
@@ -109,8 +109,8 @@ int warm_spans_node_add(struct warm_spans *spans, uint64_t node, const MDB_val *
 {
     struct warm_name room, ends[2];
     unsigned char number[WARM_LONG_NODE_BYTES];
-    MDB_val prefix = warm_val(number, sizeof(number));
     warm_segment_key(node, number);
+    MDB_val prefix = warm_val(number, sizeof(number));
     if (!warm_spans_name_recall(spans, &prefix, &room)) {
         return 0; /* The span of a lost link has them */
     }
