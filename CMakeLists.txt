@@ -31,15 +31,10 @@ if(PROJECT_IS_TOP_LEVEL)
 endif()
 
 # ccache, where it is installed. With paths relative to the sources another clone finds the same objects.
-# It hashes the locale, which tests/run sets: without a fixed one, that and a build by hand would share nothing.
 if(PROJECT_IS_TOP_LEVEL AND NOT DEFINED CMAKE_C_COMPILER_LAUNCHER)
-  find_program(TIERKV_CCACHE ccache)
-  if(TIERKV_CCACHE)
-    set(CMAKE_C_COMPILER_LAUNCHER env -u LC_ALL -u LC_CTYPE -u LC_MESSAGES LANG=C.UTF-8
-                                  CCACHE_BASEDIR=${PROJECT_SOURCE_DIR} CCACHE_DEPEND=1 ${TIERKV_CCACHE})
-    file(RELATIVE_PATH build_folder ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
-    add_compile_options(-fdebug-prefix-map=${PROJECT_BINARY_DIR}=./${build_folder})
-  endif()
+  set(CMAKE_C_COMPILER_LAUNCHER sh ${PROJECT_SOURCE_DIR}/cmake/compile.sh)
+  file(RELATIVE_PATH build_folder ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR})
+  add_compile_options(-fdebug-prefix-map=${PROJECT_BINARY_DIR}=./${build_folder})
 endif()
 
 if(TIERKV_WERROR)
