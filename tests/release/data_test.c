@@ -5,6 +5,7 @@
  *
  *   KEY REVISION LENGTH PATTERN    the value is PATTERN over and over, up to LENGTH bytes
  *   KEY -                          there is no such key (any more)
+ *   KEY damaged                    reads of the key fail
  *
  * KEY and PATTERN are percent-encoded. RELEASE/NAME.answers, if there is one, has the rest: leases, locks,
  * sessions, services, users and the history. Each line is AUTHORIZATION, PATH and the JSON that the release
@@ -33,12 +34,13 @@
 /* The history of an archive must not end by the calendar. */
 #define KEEPS_HISTORY "--history-age=800000h"
 
-/* What a node knows of the time before its start. A restore ends all watches. */
+/* What a node knows of the time before its start. A restore ends all watches, and may end rollouts. */
 enum past { PAST_NONE, PAST_VERSIONS, PAST_ALL };
 
 struct line {
     char key[KEY_BYTES]; /* Encoded */
     uint64_t revision;   /* 0: absent */
+    bool is_damaged;
     size_t length;
     unsigned char pattern[PATTERN_BYTES];
     size_t pattern_len;
@@ -70,7 +72,8 @@ static bool read_line(FILE *list, struct line *ret_line)
     *ret_line = (struct line){.revision = 0};
     int n = sscanf(text, "%6144s %" SCNu64 " %zu %255s", ret_line->key, &ret_line->revision,
                    &ret_line->length, pattern);
-    assert_true(n == 4 || (n == 1 && strstr(text, " -\n") != NULL) ||
+    ret_line->is_damaged = n == 1 && strstr(text, " damaged\n") != NULL;
+    assert_true(n == 4 || ret_line->is_damaged || (n == 1 && strstr(text, " -\n") != NULL) ||
                 (n == 3 && ret_line->length == 0));
     ret_line->pattern_len = decode(pattern, ret_line->pattern);
     return true;
@@ -101,7 +104,9 @@ static bool check_key(const char *address, const struct line *line)
     http_run(&(struct http_request){.address = address, .path = path}, &answer);
     const char *found = answer.status == 200 ? http_header(&answer, "etag") : NULL;
     const char *wrong = NULL;
-    if (line->revision == 0) {
+    if (line->is_damaged) {
+        wrong = answer.status == 500 ? NULL : "should be damaged";
+    } else if (line->revision == 0) {
         wrong = answer.status == 404 ? NULL : "should be absent";
     } else if (found == NULL) {
         wrong = "is lost";
@@ -163,7 +168,7 @@ static bool json_contains(json_t *whole, json_t *part)
 
 static enum past past_needed(const char *path)
 {
-    return strncmp(path, "/watch", 6) == 0                                          ? PAST_ALL
+    return strncmp(path, "/watch", 6) == 0 || strstr(path, ".rollout/") != NULL     ? PAST_ALL
            : strncmp(path, "/history", 8) == 0 || strstr(path, "revision=") != NULL ? PAST_VERSIONS
                                                                                     : PAST_NONE;
 }
@@ -318,8 +323,8 @@ static void check_backups(const char *suffix, enum past past)
     assert_int_equal(glob(pattern, 0, NULL, &backups), 0);
     for (size_t i = 0; i < backups.gl_pathc; i++) {
         snprintf(flag, sizeof(flag), "--restore=%s", backups.gl_pathv[i]);
-        check_cluster(cluster_new(1, (const char *const[]){flag, NULL}), backups.gl_pathv[i],
-                      suffix, past);
+        check_cluster(cluster_new(1, (const char *const[]){flag, KEEPS_HISTORY, NULL}),
+                      backups.gl_pathv[i], suffix, past);
     }
     globfree(&backups);
 }
@@ -331,10 +336,63 @@ static void a_backup_of_each_release_is_restored_whole(void **state)
     check_backups(".backup-with-history", PAST_VERSIONS);
 }
 
+/* A node on data of release 0.5.0, not yet started, and the last of its files that match the pattern. */
+static struct cluster *node_with_file(const char *pattern, char ret_path[PATH_BYTES])
+{
+    struct cluster *cluster = cluster_of(RELEASES_FOLDER "/0.5.0/stopped.tar.zst");
+    glob_t files;
+
+    snprintf(ret_path, PATH_BYTES, "%s/%s", cluster_directory(cluster, 0), pattern);
+    assert_int_equal(glob(ret_path, 0, NULL, &files), 0);
+    snprintf(ret_path, PATH_BYTES, "%s", files.gl_pathv[files.gl_pathc - 1]);
+    globfree(&files);
+    return cluster;
+}
+
+static void the_vital_pages_of_a_release_mend_its_index(void **state)
+{
+    static const char meta_pages[2 * 4096];
+    char path[PATH_BYTES];
+    struct cluster *cluster = node_with_file("state/*/warm/data.mdb", path);
+    FILE *index = fopen(path, "r+e");
+
+    (void)state;
+    assert_non_null(index);
+    assert_int_equal(fwrite(meta_pages, sizeof(meta_pages), 1, index), 1);
+    assert_int_equal(fclose(index), 0);
+    cluster_restart(cluster);
+    check_keys(cluster_address(cluster, 0), RELEASES_FOLDER "/0.5.0/stopped.keys");
+    cluster_stop(cluster);
+}
+
+static bool has_damaged_history(struct cluster *cluster)
+{
+    json_t *status = cluster_status(cluster, 0);
+    const json_int_t n =
+        json_integer_value(json_object_get(json_object_get(status, "damage"), "history_files"));
+    json_decref(status);
+    return n > 0;
+}
+
+static void the_inventory_of_a_release_reveals_a_missing_file(void **state)
+{
+    char path[PATH_BYTES];
+    struct cluster *cluster = node_with_file("cold/history/quiet-*/*.history", path);
+
+    (void)state;
+    assert_int_equal(unlink(path), 0);
+    cluster_restart(cluster);
+    WAIT_UNTIL(has_damaged_history(cluster));
+    cluster_stop(cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(data_of_each_release_is_opened_whole, cluster_teardown),
-        cmocka_unit_test_teardown(a_backup_of_each_release_is_restored_whole, cluster_teardown)};
+        cmocka_unit_test_teardown(a_backup_of_each_release_is_restored_whole, cluster_teardown),
+        cmocka_unit_test_teardown(the_vital_pages_of_a_release_mend_its_index, cluster_teardown),
+        cmocka_unit_test_teardown(the_inventory_of_a_release_reveals_a_missing_file,
+                                  cluster_teardown)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
