@@ -1,6 +1,6 @@
 # What a release offers keeps working. A folder for each release; `gather` makes most of it from the release's
 # own programs.
-set(releases 0.1.0 0.2.0 0.3.0 0.4.0)
+set(releases 0.1.0 0.2.0 0.3.0 0.4.0 0.5.0)
 
 # For each test; against those that hang.
 set(time_max_s 600)

@@ -33,6 +33,21 @@ serve() {
         await curl -sf "$other/readyz"
 }
 
+# unpack RELEASE/NAME: the data directory of that archive, as NAME
+unpack() { tar --zstd --no-same-owner -xf "$releases/$1.tar.zst" ./n0 && mv n0 "${1#*/}"; }
+
+# host NAME PREFIX [OPTION…]: starts a host that keeps NAME.yaml and takes part in rollouts
+host() {
+    tierkv -e "$node" render "$2" --to "$1.yaml" --follow --rollout --instance "$1" --settle 1ms "${@:3}" >/dev/null &
+    await reports "$1" "$2" '.applied > 0' && await reports "$1" ".rollout/$2" '.applied > 0 and .rollout.health != "starting"'
+}
+
+# reports NAME PREFIX CONDITION: whether jq finds that in a report of the host
+reports() {
+    curl -sf "$node/watchers?prefix=$2" ${TIERKV_TOKEN_FILE:+-H "Authorization: Bearer $(<"$TIERKV_TOKEN_FILE")"} |
+        jq -ne "input | any(.watchers[].delivery; .host == \"$1\" and ($3))"
+}
+
 # revision: prints the one that a write has printed
 revision() { grep -oP 'revision \K[0-9]+'; }
 
