@@ -4,7 +4,8 @@
  * Each node gets the present program on its own data. Nodes of both releases are killed meanwhile,
  * above all during the first start of the present program. After such a kill the former release
  * either refuses the data, or goes on with them. In the end every acknowledged write must be on every
- * node, and the former release must refuse the upgraded data. TIERKV_SEED repeats a run. */
+ * node, and the former release must refuse the upgraded data, unless it has the present cluster version.
+ * TIERKV_SEED repeats a run. */
 #include "lib/cluster.h"
 #include "lib/http.h"
 #include "lib/load.h"
@@ -58,6 +59,11 @@ static void writes_pass(struct story *story)
 
 /* ---- The former release on data that the present program has had ---- */
 
+static bool raises_level(void)
+{
+    return former_level < COMMAND_CLUSTER_VERSION_NOW;
+}
+
 /* Whether the leader lists all members with the present version. */
 static bool all_have_joined(struct story *story)
 {
@@ -88,7 +94,7 @@ static bool former_goes_on(struct story *story, size_t node)
     start(story, node, false);
     while (!cluster_node_ended(story->cluster, node, &status)) {
         if (http_get_status(cluster_address(story->cluster, node), "/readyz") == 200 &&
-            !all_have_joined(story)) {
+            !(raises_level() && all_have_joined(story))) {
             return true;
         }
         assert_true(clock_now_ms() < deadline);
@@ -96,6 +102,9 @@ static bool former_goes_on(struct story *story, size_t node)
     }
     log = cluster_log(story->cluster, node);
     const char *said = log + log_len;
+    if (!raises_level()) {
+        fail_msg("the former release has this cluster version, but refuses the data: %s", said);
+    }
     if (status == 0 || status > 128 || strstr(said, "format") == NULL ||
         (former_level == 0 && strstr(said, cluster_directory(story->cluster, node)) == NULL)) {
         fail_msg("the former release ended with status %d, and does not name the format: %s",
@@ -305,7 +314,12 @@ static void an_upgrade_under_load_loses_no_acknowledged_write(void **unused)
         WAIT_UNTIL(cluster_status_number(story.cluster, i, "cluster_version") ==
                    COMMAND_CLUSTER_VERSION_NOW);
         stop(&story, i);
-        assert_false(former_goes_on(&story, i));
+        if (former_goes_on(&story, i)) {
+            assert_false(raises_level());
+            writes_pass(&story);
+            check(&story);
+            stop(&story, i);
+        }
         start(&story, i, true);
         cluster_node_wait_ready(story.cluster, i);
     }
