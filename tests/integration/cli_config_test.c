@@ -456,7 +456,7 @@ static void long_lists_come_without_a_pause(void **state)
     uint64_t began_ms = clock_now_ms();
     EXPECT("20000 keys", 0, "", "import", path);
     EXPECT("g/00000\n", 0, "", "list", "g/", "--keys");
-    assert_true(clock_now_ms() - began_ms < PAGES * 1000);
+    assert_true(clock_now_ms() - began_ms < wait_bound_ms(PAGES * 1000));
     free(RUN(0, "", "del", "--prefix", "g/"));
 }
 

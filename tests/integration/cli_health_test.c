@@ -68,7 +68,8 @@ static void health_follows_a_cluster_to_its_end(void **state)
     cluster_node_signal(cluster, 2, SIGSTOP);
     const uint64_t began_ms = clock_now_ms();
     EXPECT(3, "n2: it does not answer", "health", "-t", "4s");
-    assert_in_range(clock_now_ms() - began_ms, 1900, 3999); /* 2 s for both together */
+    /* It waits 2 s for both together. */
+    assert_in_range(clock_now_ms() - began_ms, 1900, wait_bound_ms(3999));
     cluster_node_kill(cluster, 1);
     cluster_node_kill(cluster, 2);
     WAIT_UNTIL(SAYS("\"leader\":null,\"voters\":3,\"voters_working\":1", "health", "--json"));

@@ -289,7 +289,7 @@ static void a_node_that_is_cut_off_sends_its_leases_elsewhere(void **state)
                                    .address = grant.address,
                                    .path = "/lease/5",
                                    .headers = {"tierkv-forward: true"},
-                                   .timeout_ms = 7000};
+                                   .timeout_ms = (uint32_t)wait_bound_ms(7000)};
     assert_int_equal(http_status(grant), 200);
     struct grpc_client *client = grpc_client_open(addresses[node]);
     struct grpc_client_call *unused = grpc_client_begin(client, WATCH_PATH, needs_leader);

@@ -82,8 +82,10 @@ static void leases_are_made_renewed_read_and_ended_through_any_node(void **state
     expect(observer, "GET /lease/7", 200, "~{'key_base64':'Yv8='}");
     expect(observer, "GET /lease/7", 200, "~{'key':'c'}");
     WAIT_UNTIL(seconds_left() < 599);
+    const uint64_t began_ms = clock_now_ms();
     expect(observer, "POST /lease/7", 200, "~{'lease':'7','ttl':600}");
-    assert_true(seconds_left() > 599);
+    const double left_s = seconds_left();
+    assert_true(left_s + (double)(clock_now_ms() - began_ms) / 1000 > 599.9);
     expect(observer, "DELETE /lease/7", 200, "~revision");
     expect(observer, "GET /key/c", 404, "~not_found");
     expect(observer, "POST /lease/7", 404, "~no_such_lease");

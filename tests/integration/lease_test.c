@@ -86,7 +86,7 @@ static void a_renewed_lease_outlasts_leaders_and_then_ends_with_its_locks(void *
     cluster_node_kill(cluster, cluster_wait_leader(cluster));
     eventually(NODE(cluster, cluster_wait_leader(cluster)), "GET /key/a", 404, "");
     assert_in_range(clock_now_ms() - keeper.renewed_ms, TTL_MS,
-                    2 * TTL_MS + 3 * ELECTION_MS + SLACK_MS);
+                    wait_bound_ms(2 * TTL_MS + 3 * ELECTION_MS + SLACK_MS));
     assert_int_equal(end_of(cluster, "/history/a"), end_of(cluster, "/history/b"));
     expect(node_at(cluster, cluster_wait_leader(cluster)), "POST /lease/1000", 404, "{}");
     cluster_restart(cluster);

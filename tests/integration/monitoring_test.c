@@ -72,7 +72,7 @@ static void the_port_is_open_to_all_and_gives_nothing_else_away(void **state)
     for (size_t i = 0; i < CROWD; i++) {
         crowd[i] = wire_connect(ports[0]);
     }
-    assert_true(wire_wait_closed(crowd[CROWD / 2], 5000));
+    assert_true(wire_wait_closed(crowd[CROWD / 2], wait_bound_ms(5000)));
     put(cluster, 0, "/users/root", "{\"roles\":[\"root\"]}");
     put(cluster, 0, "/users/hidden-user", "{}");
     put(cluster, 0, "/auth", "{\"enabled\":true}");

@@ -1,5 +1,6 @@
 /* `tierbench run` as its user meets it: how it ends, what it refuses, what it says. */
 #include "lib/test.h"
+#include "lib/wait.h"
 
 #include "lib/http.h"
 #include "lib/process.h"
@@ -122,7 +123,7 @@ static void the_engine_does_not_outlive_the_run(void **state)
     pid_t pid = start_run();
     assert_int_equal(kill(pid, SIGKILL), 0);
     assert_int_equal(process_wait(pid, TIMEOUT_MS), 128 + SIGKILL);
-    assert_int_equal(wait_for_any(10000), 128 + SIGKILL);
+    assert_int_equal(wait_for_any(wait_bound_ms(10000)), 128 + SIGKILL);
 }
 
 static void values_too_large_to_be_under_way_together_are_read(void **state)

@@ -434,12 +434,12 @@ static void quiet_clients_are_not_cut(void **state)
 
 static void a_stop_answers_at_once(void **state)
 {
-    struct cluster *cluster = cluster_start(1, NULL);
+    struct cluster *cluster = cluster_start(1, (const char *const[]){"--drain-timeout=10m", NULL});
     struct asker askers[4];
     askers_start(askers, cluster_address(cluster, 0), "/watch?key=a&wait=5m", "/watch?key=a");
     uint64_t began = clock_now_ms();
     cluster_node_stop(cluster, 0);
-    assert_true(clock_now_ms() - began < 5000); /* drain_timeout */
+    assert_true(clock_now_ms() - began < wait_bound_ms(5000));
     askers_join(askers, 200, "\"events\":[]", "event: progress");
     cluster_stop(cluster);
 }

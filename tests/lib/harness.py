@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 ROOT = Path(__file__).resolve().parents[2]
 HOST = "127.0.0.1"
 WAIT_S_MAX = 180
+TIMES = bool(os.environ.get("TIERKV_TIMES"))
 ROOT_TOKEN = "the-token-of-root-in-all-of-these-tests"
 # Flags of a node that suit a busy machine.
 PATIENT = ("--election-timeout=3s", f"--request-timeout={WAIT_S_MAX}s")
@@ -32,6 +33,11 @@ class Refused(Exception):
 def expect(what: str, found: object, wanted: object) -> None:
     if found != wanted:
         raise AssertionError(f"{what}: {found!r:.500}, and not {wanted!r:.500}")
+
+
+def bound_s(seconds: int) -> int:
+    """For an upper bound on a wall time, which only an idle machine can hold. It needs TIERKV_TIMES."""
+    return seconds if TIMES else WAIT_S_MAX
 
 
 def wait(probe: Callable[[], Result], describe: Callable[[], str] = str,

@@ -1,6 +1,7 @@
 /* See wait.h. */
 #include "lib/wait.h"
 
+#include <stdlib.h>
 #include <sys/param.h>
 #include <time.h>
 
@@ -8,6 +9,13 @@
 /* A pause is at most so many times as long as the look before it, and at most this part of the wait so far. */
 #define LOOKS_PER_PAUSE 40
 #define PAUSES_PER_WAIT 16
+
+uint64_t wait_bound_ms(uint64_t ms)
+{
+    const char *times = getenv("TIERKV_TIMES");
+
+    return times != NULL && *times != '\0' ? ms : WAIT_MS_MAX;
+}
 
 static uint64_t busy_us(void)
 {

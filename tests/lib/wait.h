@@ -10,6 +10,10 @@
 /* Nobody waits for so long where all is well. */
 #define WAIT_MS_MAX 120000
 
+/* For an upper bound on a wall time, which only an idle machine can hold. Returns `ms` if the environment has
+ * TIERKV_TIMES, and else WAIT_MS_MAX. */
+uint64_t wait_bound_ms(uint64_t ms);
+
 struct wait {
     uint64_t end_ms;
     uint64_t busy_us; /* The thread's processor time after the last pause; 0 before the first */

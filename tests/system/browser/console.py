@@ -10,7 +10,7 @@ from typing import Any, Callable, Iterator, Sequence
 
 from chromium import Chromium
 from cost import Action, counted, processor_ms, release_timers
-from harness import PATIENT, ROOT_TOKEN, Cluster, Stage, wait
+from harness import PATIENT, ROOT_TOKEN, TIMES, Cluster, Stage, wait
 
 WIDE, NARROW = 1440, 360
 ROUNDS_MAX = 10
@@ -89,7 +89,7 @@ class ConsoleCase(unittest.TestCase):
                 self.browser.draw(rest_ms)
                 yield measure()
 
-        if os.environ.get("TIERKV_TIMES"):
+        if TIMES:
             median_ms = statistics.median(rounds(partial(processor_ms, self.browser, action)))
             self.assert_within(f"{what}, ms", median_ms, target_ms)
         # A timer or a request from before adds to the round in which it ends.

@@ -299,7 +299,9 @@ class OperationsTest(ConsoleCase):
             hidden.append(self.hide())
         self.open("overview")
         self.settle()
-        first, started = len(self.browser.events), time.monotonic()
+        started = time.monotonic()
+        self.browser.evaluate("0")  # Receives the earlier events.
+        first = len(self.browser.events)
 
         def senders() -> list[Any]:
             self.browser.evaluate("0")

@@ -13,7 +13,7 @@ import time
 import unittest
 from pathlib import Path
 
-from harness import ROOT, WAIT_S_MAX, Cluster, Node, Refused, Stage, ask, wait
+from harness import ROOT, TIMES, WAIT_S_MAX, Cluster, Node, Refused, Stage, ask, wait
 
 GUIDES = ROOT / "docs/guides"
 EXAMPLES = ("node config.mjs", "python3 config.py", "./config-go")
@@ -77,12 +77,13 @@ class Guide(unittest.TestCase):
         return self.finish(self.start(command))
 
     def harm_watch(self, command: str, pattern: str) -> None:
-        """One nginx fails, and serves again within 2 s after its host has noticed that."""
+        """One nginx fails, and serves again. With TIERKV_TIMES, within 2 s after its host has noticed."""
         process = self.start(command)
         failed: dict[str, float] = {}
         noticed: dict[str, float] = {}
 
         def look() -> bool:
+            has_ended = process.poll() is not None
             for name, address in self.hosts.items():
                 if "returning to the base" in (self.folder / name / "render.log").read_text():
                     noticed.setdefault(name, time.monotonic())
@@ -92,12 +93,16 @@ class Guide(unittest.TestCase):
                     failed[name] = time.monotonic()
                 except (OSError, http.client.HTTPException):  # A worker has just ended
                     pass
-            return process.poll() is not None
+            return has_ended
 
         wait(look)
         self.assertRegex(self.finish(process), pattern)
-        self.assertEqual((len(failed), failed.keys()), (1, noticed.keys()))
-        self.assertLess(max(failed.values()) - max(noticed.values()), 2)
+        self.assertEqual(len(noticed), 1)
+        self.assertLessEqual(set(failed), set(noticed))
+        if TIMES:  # On a busy machine all looks may miss the failure.
+            self.assertEqual(failed.keys(), noticed.keys())
+            self.assertLess(max(failed.values()) - max(noticed.values()), 2)
+        self.cluster.stage.wait("all serve", lambda: [ask(at, "GET", "/") for at in self.hosts.values()])
         self.assertEqual(self.shell("tierkv get web/status || echo absent"), "absent")
 
     def type_line(self, line: str, revisions: dict[str, str]) -> None:

@@ -17,7 +17,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
-from harness import HOST, ROOT_TOKEN, WAIT_S_MAX, Cluster, Stage, wait
+from harness import HOST, ROOT_TOKEN, WAIT_S_MAX, Cluster, Stage, bound_s, wait
 
 TIERKV = os.path.abspath(sys.argv.pop(1))
 TIERKVD = sys.argv.pop(1)
@@ -160,7 +160,7 @@ class Fixture(unittest.TestCase):
 
 
 class Returns(Fixture):
-    """These bound a time, so no other test runs beside them."""
+    """A host that fails returns to the base. With TIERKV_TIMES, within 2 s."""
 
     def test_a_harmful_value_touches_one_host_which_returns(self) -> None:
         health = "! grep -q sick app.env || { date +%s.%N > detected; exit 22; }"
@@ -177,7 +177,7 @@ class Returns(Fixture):
                     (_, harmed_s), (_, back_s) = host.history()[-2:]
                     detected = host.folder / "detected"
                     detected_s = float(detected.read_text()) if value == "sick" else harmed_s
-                    self.assertLess(back_s - detected_s, 2)
+                    self.assertLess(back_s - detected_s, bound_s(2))
                 for host in hosts:
                     self.assertTrue(host.has("old"))
                     self.assertNotIn(value, (host.folder / "cache").read_text())
@@ -194,12 +194,15 @@ class Returns(Fixture):
 
         folder = self.stage.folder / "dies"
         folder.mkdir()
+        (folder / "starts").touch()
         self.tierkv(0, "", "put", "dies/v", "old")
         host = start()
         self.await_hosts("dies", 1)
+        wait(starts)
         self.tierkv(1, "a: the command ended with exit code 1", "put", "dies/v", "fatal", "--rollout=100%")
+        wait(lambda: len(starts()) >= 6)  # The host reports a start before the command has written
         self.assertEqual(starts()[::2], ["old", "fatal", "old"])
-        self.assertLess(float(starts()[5]) - float(starts()[3]), 2)
+        self.assertLess(float(starts()[5]) - float(starts()[3]), bound_s(2))
         self.tierkv(0, "held", "put", "dies/v", "fatal", "--hosts=a")
         wait(lambda: len(starts()) == 10)
         host.terminate()
@@ -243,7 +246,7 @@ class Rollouts(Fixture):
         driver.communicate()
         wanted = "new" if n_gates < 0 else "old"
         self.assertEqual(sum("new" in host.values() for host in hosts), n_gates if n_gates >= 0 else 2)
-        wait(lambda: all(host.has(wanted) for host in hosts), seconds=35)
+        wait(lambda: all(host.has(wanted) for host in hosts), seconds=bound_s(35))
         self.assertEqual(self.row(f"{prefix}/v")["value"], wanted)
 
     def canary_is_cut_off(self) -> None:
@@ -478,7 +481,7 @@ class Rollouts(Fixture):
             else:
                 self.tierkv(0, "", "rollout", action, "manual")
             self.finish(driver, code, '"aborted":true' if code else '"revision":')
-        wait(lambda: chosen.has("b"), seconds=20)  # Before the lease would end
+        wait(lambda: chosen.has("b"), seconds=bound_s(20))  # Before the lease would end
 
     def test_a_host_that_ends_or_cannot_read_the_plan_has_the_base(self) -> None:
         host, = self.fleet("leave", 1)
@@ -604,7 +607,8 @@ class Rollouts(Fixture):
                          f"Authorization: Bearer {ROOT_TOKEN}\r\n"
                          f"tierkv-delivery: command=sync&run=1&host=a&applied={applied}\r\n\r\n".encode())
             wait(lambda: self.reports("prefix=elder/"))
-            self.tierkv(0, "1 of 1 hosts", "import", file, "--into=elder/", "--wait", "--step-timeout=5s")
+            self.tierkv(0, "1 of 1 hosts", "import", file, "--into=elder/", "--wait",
+                        f"--step-timeout={bound_s(5)}s")
 
     def test_a_failure_names_its_cause_beside_other_writers(self) -> None:
         def named() -> list[int]:

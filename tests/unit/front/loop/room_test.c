@@ -29,7 +29,7 @@ static void budget_fill(const struct fixture *f)
 static void *budget_empty(void *fixture)
 {
     struct budget *budget = ((struct fixture *)fixture)->server->budget;
-    const uint64_t until_ms = clock_now_ms() + 10000;
+    const uint64_t until_ms = clock_now_ms() + WAIT_MS_MAX;
 
     while (budget_wanted(budget) == 0 && clock_now_ms() < until_ms) {
         test_sleep_ms(1);

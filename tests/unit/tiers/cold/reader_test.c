@@ -2,6 +2,8 @@
  * those that wait in order of place, and none that outlives its reader. */
 #include "unit/tiers/cold/fixture.h"
 
+#include "lib/wait.h"
+
 #include "tiers/cold/files.h"
 
 #include <dirent.h>
@@ -264,7 +266,7 @@ static void completion_makes_the_eventfd_readable(void **state)
     assert_int_equal(submit(reader, &samples[0], &answer), 0);
     while (answer.status == 1) {
         struct pollfd poll_fd = {.fd = event_fd, .events = POLLIN};
-        assert_int_equal(poll(&poll_fd, 1, 10000), 1);
+        assert_int_equal(poll(&poll_fd, 1, WAIT_MS_MAX), 1);
         uint64_t signals;
         assert_int_equal(read(event_fd, &signals, sizeof(signals)), sizeof(signals));
         (void)cold_reader_reap(reader);

@@ -252,7 +252,7 @@ static void page_begin_and_fill(struct story *story, struct page_read *page)
 {
     page_begin(story, page, 0, KEYS, 10000, true);
     struct pollfd fd = {.fd = tiers_reader_fd(story->reader), .events = POLLIN};
-    assert_int_equal(poll(&fd, 1, 10000), 1);
+    assert_int_equal(poll(&fd, 1, WAIT_MS_MAX), 1);
 }
 
 static void compact(struct story *story)

@@ -5,6 +5,7 @@
 #include "unit/tiers/engine_fixture.h"
 
 #include "lib/random.h"
+#include "lib/wait.h"
 #include "unit/tiers/evict.h"
 
 #include <poll.h>
@@ -91,7 +92,7 @@ static inline void complete_until(struct story *story, const bool *done)
 {
     while (!*done) {
         struct pollfd fd = {.fd = tiers_reader_fd(story->reader), .events = POLLIN};
-        assert_int_equal(poll(&fd, 1, 10000), 1);
+        assert_int_equal(poll(&fd, 1, WAIT_MS_MAX), 1);
         tiers_reader_complete(story->reader);
     }
 }

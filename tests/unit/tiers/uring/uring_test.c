@@ -1,6 +1,8 @@
 /* The small io_uring: operations complete once, with the kernel's result or an injected one. */
 #include "unit/tiers/cold/fixture.h"
 
+#include "lib/wait.h"
+
 #include <poll.h>
 #include <sys/eventfd.h>
 
@@ -106,7 +108,7 @@ static void a_ring_takes_its_depth_and_signals_its_eventfd(void **state)
     }
     while (done < 8) {
         struct pollfd poll_fd = {.fd = f->event_fd, .events = POLLIN};
-        assert_int_equal(poll(&poll_fd, 1, 10000), 1);
+        assert_int_equal(poll(&poll_fd, 1, WAIT_MS_MAX), 1);
         uint64_t signals;
         assert_int_equal(read(f->event_fd, &signals, sizeof(signals)), sizeof(signals));
         (void)uring_reap(f->ring);
@@ -142,7 +144,7 @@ static void completions_come_a_few_at_a_time_and_the_eventfd_tells_of_the_rest(v
         struct pollfd poll_fd = {.fd = f->event_fd, .events = POLLIN};
         uint64_t signals;
         unsigned before = done;
-        assert_int_equal(poll(&poll_fd, 1, 10000), 1);
+        assert_int_equal(poll(&poll_fd, 1, WAIT_MS_MAX), 1);
         assert_int_equal(read(f->event_fd, &signals, sizeof(signals)), sizeof(signals));
         unsigned reaped = uring_reap(ring);
         assert_int_equal(reaped, done - before);

@@ -110,7 +110,7 @@ static void a_lease_lasts_while_it_is_renewed_and_then_ends_with_its_keys(void *
     uint64_t renewed_ms = clock_now_ms();
     assert_int_equal(lease_renew(node, 77), 0);
     assert_int_equal(revision_without(node, "a"), revision + 1);
-    assert_in_range(clock_now_ms() - renewed_ms, TTL_MS, TTL_MS + LATE_MS);
+    assert_in_range(clock_now_ms() - renewed_ms, TTL_MS, wait_bound_ms(TTL_MS + LATE_MS));
     assert_false(has_key(node, "b"));
     assert_true(has_key(node, "c"));
     assert_int_equal(lease_renew(node, 77), REPLICA_NO_LEASE);
