@@ -187,8 +187,8 @@ static void expect_found(const char *defect, enum cut cut, int spells, const cha
     }
     assert_int_equal(setenv("BROKEN", defect, 1), 0);
     cluster_use_program(BROKEN_PATH);
+    struct random random = random_new();
     for (int trials = 0; trials < FINDING_TRIALS && !found; trials++) {
-        struct random random = random_new();
         struct cluster *cluster = cluster_on_trial(random_next(&random));
         cut_and_heal(cluster, cut, &random);
         for (int i = 0; i < spells; i++) {

@@ -1,3 +1,4 @@
+#include "lib/random.h"
 #include "lib/test.h"
 
 #include "runtime/log.h"
@@ -102,8 +103,7 @@ static void utf8_is_kept_and_anything_else_replaced(void **unused)
 
 static void json_lines_are_valid_for_any_bytes(void **unused)
 {
-    unsigned seed = (unsigned)getpid();
-    print_message("seed %u\n", seed);
+    unsigned seed = (unsigned)random_seed();
     log_configure(LOG_LEVEL_INFO, LOG_FORMAT_JSON);
     for (unsigned round = 0; round < 300; round++) {
         char value[6000];

@@ -8,7 +8,6 @@
 #include "tiers/replaced.h"
 
 #include "unit/cluster/history/story.h"
-#include <sys/random.h>
 
 #include <errno.h>
 #include <fcntl.h>
@@ -587,7 +586,7 @@ static bool version_offer(const char *key, uint64_t now_ms)
 {
     unsigned char value[1000];
     const uint64_t n_lost = past.n_lost;
-    assert_int_equal(getrandom(value, sizeof(value), 0), sizeof(value));
+    random_fill(&story.random, value, sizeof(value));
     const struct tiers_record *record = tiers_record_make(
         key, strlen(key), value, sizeof(value), &(struct tiers_meta){1, 1, 1, 0, 0}, NULL);
     const struct archive_change version = replaced_change(

@@ -1,3 +1,4 @@
+#include "lib/random.h"
 #include "lib/test.h"
 
 #include "state/machine/state.h"
@@ -505,8 +506,7 @@ static void user_keys_and_bookkeeping_do_not_meet(void **unused)
 static void two_nodes_that_apply_the_same_entries_are_equal(void **unused)
 {
     struct node *nodes[2] = {node_new(), node_new()};
-    unsigned seed = (unsigned)getpid();
-    print_message("seed %u\n", seed);
+    unsigned seed = (unsigned)random_seed();
     for (unsigned round = 0; round < 200; round++) {
         char key[16], value[16];
         snprintf(key, sizeof(key), "k%d", rand_r(&seed) % 50);
