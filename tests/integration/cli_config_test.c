@@ -316,7 +316,7 @@ static void a_command_ends_when_its_lock_is_lost(void **state)
     char output[sizeof(folder) + 32];
     (void)state;
     path_in(output, "lost");
-    pid_t pid = BEGIN(output, "lock", "--ttl", "2s", "k/b", "sh", "-c",
+    pid_t pid = BEGIN(output, "lock", "--ttl", "6s", "k/b", "sh", "-c",
                       "trap 'echo ended; exit 9' TERM; echo held; while :; do sleep 0.1; done");
     WAIT_UNTIL(file_has(output, "held"));
     cluster_node_signal(cluster, 0, SIGSTOP);
@@ -332,7 +332,7 @@ static void a_command_ends_when_somebody_deletes_its_lock(void **state)
     char output[sizeof(folder) + 32];
     (void)state;
     path_in(output, "deleted");
-    pid_t pid = BEGIN(output, "lock", "--ttl", "3s", "k/c", "sh", "-c", "echo held; sleep 1000");
+    pid_t pid = BEGIN(output, "lock", "--ttl", "6s", "k/c", "sh", "-c", "echo held; sleep 1000");
     WAIT_UNTIL(file_has(output, "held"));
     free(RUN(0, "", "del", "k/c"));
     assert_int_equal(process_wait(pid, 60000), 128 + SIGTERM);

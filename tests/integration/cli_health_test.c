@@ -97,7 +97,7 @@ static void one_command_brings_back_a_voter_or_an_observer(void **state)
     cluster = cluster_start(3, quick);
     EXPECT(0, "revision", "put", "key", "kept");
     volume_lose(2);
-    WAIT_UNTIL(SAYS("warning", "health"));
+    WAIT_UNTIL(SAYS("warning", "health") && said("Run: tierkv members replace n2"));
     expect(1, "Run: tierkv members replace n2");
     terminal_open(COMMAND("members", "replace", "n2"), &terminal);
     terminal_await(&terminal, "replace: waiting for");

@@ -24,7 +24,7 @@ static void port_add(const char *setting, char address[static 32])
 
 static int set_up(void **state)
 {
-    cluster = cluster_new(2, NULL);
+    cluster = cluster_new(2, (const char *const[]){CLUSTER_STEADY, NULL});
     cluster_use_tls(cluster);
     port_add("consul-listen", consul);
     port_add("etcd-listen", etcd);

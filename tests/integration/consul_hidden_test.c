@@ -338,7 +338,7 @@ static void a_query_of_services_wakes_for_readable_ones_and_for_its_rights(void 
 
 static int start(void **state)
 {
-    consul_cluster = cluster_new(2, NULL);
+    consul_cluster = cluster_new(2, (const char *const[]){CLUSTER_STEADY, NULL});
     cluster_node_flag(consul_cluster, 1, "--observer=true");
     cluster_node_run(consul_cluster, 0);
     cluster_node_run(consul_cluster, 1);

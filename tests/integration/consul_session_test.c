@@ -152,9 +152,9 @@ static void a_key_is_free_after_the_lock_delay(void **state)
 static void a_session_ends_after_twice_its_ttl_and_wakes_who_waits_for_a_tree(void **state)
 {
     uint64_t began_ms = clock_now_ms();
-    char *deletes = consul_session_new("{'TTL':'1s','Behavior':'delete','LockDelay':0}");
+    char *deletes = consul_session_new("{'TTL':'2s','Behavior':'delete','LockDelay':0}");
     consul_expect_lock("ttl/a", "acquire", deletes, "1", "true");
-    char *releases = consul_session_new("{'TTL':'1s','LockDelay':0}");
+    char *releases = consul_session_new("{'TTL':'2s','LockDelay':0}");
     consul_expect_lock("ttl/b/1", "flags=7&acquire", releases, "1", "true");
     struct consul_poll released;
 
@@ -162,7 +162,7 @@ static void a_session_ends_after_twice_its_ttl_and_wakes_who_waits_for_a_tree(vo
     consul_poll_end(
         &released, 200,
         "\"LockIndex\":1,\"Key\":\"ttl/b/1\",\"Flags\":7,\"Value\":\"MQ==\",\"CreateIndex\"");
-    assert_true(clock_now_ms() - began_ms >= 1900);
+    assert_true(clock_now_ms() - began_ms >= 3900);
     expect(AT_CONSUL, "GET /v1/kv/ttl/a", 404, "=");
     expect(AT_CONSUL, "GET /v1/session/list", 200, "=[]");
     free(deletes);

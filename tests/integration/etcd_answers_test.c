@@ -155,7 +155,7 @@ static void the_answers_are_those_of_etcd(void **state)
     if (!etcd_start(&etcd)) {
         skip();
     }
-    struct cluster *cluster = cluster_start(NODES, NULL);
+    struct cluster *cluster = cluster_start(NODES, (const char *const[]){CLUSTER_STEADY, NULL});
     uint64_t etcd_began = gateway_revision(etcd.address);
     uint64_t began = gateway_revision(cluster_address(cluster, 0));
     for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++) {
@@ -253,7 +253,7 @@ static void a_watch_tells_what_etcd_tells(void **state)
     if (!etcd_start(&etcd)) {
         skip();
     }
-    struct cluster *cluster = cluster_start(NODES, NULL);
+    struct cluster *cluster = cluster_start(NODES, (const char *const[]){CLUSTER_STEADY, NULL});
     const char *const addresses[] = {etcd.address, cluster_address(cluster, 1)};
     const uint64_t began[] = {gateway_revision(addresses[0]), gateway_revision(addresses[1])};
     for (size_t i = 0; i < 2; i++) {

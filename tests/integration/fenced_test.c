@@ -7,6 +7,7 @@
 #include "lib/http.h"
 #include "lib/random.h"
 #include "lib/test.h"
+#include "lib/wait.h"
 
 #include <jansson.h>
 #include <pthread.h>
@@ -189,8 +190,8 @@ static void disturb(struct trial *trial, uint64_t kind, uint64_t each_round)
     }
 }
 
-/* Returns how many increments were refused. */
-static uint64_t count_together(void (*increment)(struct worker *worker), uint64_t each_round)
+/* At least one increment must be refused. */
+static void count_together(void (*increment)(struct worker *worker), uint64_t each_round)
 {
     struct trial trial = {.cluster = cluster_start(NODES, flags), .increment = increment};
     uint64_t seed = random_seed(), rounds = environment_number("TIERKV_ROUNDS", 3);
@@ -207,6 +208,7 @@ static uint64_t count_together(void (*increment)(struct worker *worker), uint64_
         disturb(&trial, seed + round, each_round);
     }
     counts_wait(&trial, each_round);
+    WAIT_UNTIL(atomic_load(&trial.refused) > 0);
     atomic_store(&trial.ending, true);
     for (size_t i = 0; i < WORKERS; i++) {
         pthread_join(trial.workers[i].thread, NULL);
@@ -216,17 +218,16 @@ static uint64_t count_together(void (*increment)(struct worker *worker), uint64_
     assert_int_equal(counter_read(&trial.workers[0], etag), trial.counted);
     cluster_expect_agreement(trial.cluster);
     cluster_stop(trial.cluster);
-    return trial.refused;
 }
 
 static void increments_that_compare_and_set_count_once(void **state)
 {
-    assert_true(count_together(compare_and_set, 50) > 0);
+    count_together(compare_and_set, 50);
 }
 
 static void who_has_lost_a_lock_cannot_write_with_its_token(void **state)
 {
-    assert_true(count_together(count_with_a_lock, 5) > 0);
+    count_together(count_with_a_lock, 5);
 }
 
 static int teardown(void **state)

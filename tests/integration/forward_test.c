@@ -13,18 +13,19 @@
 #define KILLS      4
 #define WRITES_MAX 900 /* As one page of the history has */
 
-static const char *const flags[] = {"--election-timeout=500ms", "--heartbeat=50ms", NULL};
+static const char *const flags[] = {CLUSTER_STEADY, "--heartbeat=50ms", NULL};
 
 static struct http_request observer; /* Of cluster_that_forwards() */
 
-static struct cluster *cluster_observed(void)
+static struct cluster *cluster_observed(size_t n_voters)
 {
     struct cluster *cluster = cluster_new(VOTERS + 1, flags);
 
     cluster_node_flag(cluster, OBSERVER, "--observer=true");
-    for (size_t i = 0; i <= VOTERS; i++) {
+    for (size_t i = 0; i < n_voters; i++) {
         cluster_node_run(cluster, i);
     }
+    cluster_node_run(cluster, OBSERVER);
     return cluster;
 }
 
@@ -33,7 +34,7 @@ static struct cluster *cluster_observed(void)
 
 static void any_node_answers_without_a_redirect(void **state)
 {
-    struct cluster *cluster = cluster_observed();
+    struct cluster *cluster = cluster_observed(VOTERS);
 
     /* Until the cluster knows that all nodes have this version, they redirect. */
     for (size_t i = 0; i <= VOTERS; i++) {
@@ -55,10 +56,10 @@ static void any_node_answers_without_a_redirect(void **state)
 
 /* ---- Every route that needs the leader ---- */
 
-/* Through an observer, since that never leads. */
-static struct cluster *cluster_that_forwards(void)
+/* Through an observer, since that never leads. With one voter there is no election. */
+static struct cluster *cluster_that_forwards(size_t n_voters)
 {
-    struct cluster *cluster = cluster_observed();
+    struct cluster *cluster = cluster_observed(n_voters);
 
     observer = FORWARDER(cluster, OBSERVER);
     eventually(observer, "PUT /key/a 0", 200, "");
@@ -73,7 +74,7 @@ static double seconds_left(void)
 
 static void leases_are_made_renewed_read_and_ended_through_any_node(void **state)
 {
-    struct cluster *cluster = cluster_that_forwards();
+    struct cluster *cluster = cluster_that_forwards(1);
 
     expect(observer, "POST /lease {'ttl':'10m','lease':'7'}", 200, "~'lease':'7'");
     expect(observer, "POST /lease {'ttl':'10m','lease':'7'}", 409, "~lease_exists");
@@ -95,7 +96,7 @@ static void leases_are_made_renewed_read_and_ended_through_any_node(void **state
 
 static void locks_are_taken_and_released_through_any_node(void **state)
 {
-    struct cluster *cluster = cluster_that_forwards();
+    struct cluster *cluster = cluster_that_forwards(1);
 
     expect(observer, "POST /lock/job {'ttl':'10m','value':'me'}", 200, "");
     char lease[32];
@@ -111,7 +112,7 @@ static void locks_are_taken_and_released_through_any_node(void **state)
 
 static void who_leaves_any_node_does_not_get_the_lock(void **state)
 {
-    struct cluster *cluster = cluster_that_forwards();
+    struct cluster *cluster = cluster_that_forwards(1);
 
     expect(observer, "POST /lease {'ttl':'10m','lease':'7'}", 200, "~lease");
     expect(observer, "POST /lock/job {'lease':'7'}", 200, "~token");
@@ -126,7 +127,7 @@ static void who_leaves_any_node_does_not_get_the_lock(void **state)
 
 static void transactions_go_through_any_node(void **state)
 {
-    struct cluster *cluster = cluster_that_forwards();
+    struct cluster *cluster = cluster_that_forwards(1);
 
     expect(observer,
            "POST /txn {'if':[{'key':'b','exists':false}],'then':[{'put':'b','value':'1'}]}", 200,
@@ -146,7 +147,7 @@ static void transactions_go_through_any_node(void **state)
 
 static void lists_and_earlier_versions_come_from_any_node(void **state)
 {
-    struct cluster *cluster = cluster_that_forwards();
+    struct cluster *cluster = cluster_that_forwards(1);
 
     expect(observer, "POST /key {'l/1':'x','l/2':'y'}", 200, "~revision");
     expect(observer, "POST /key?rows {'keys':[{'key':'l/3','value':'z'}]}", 200, "~revision");
@@ -175,7 +176,7 @@ static void *change_wait(void *argument)
 
 static void who_waits_for_a_key_at_any_node_gets_the_change(void **state)
 {
-    struct waiting waiting = {.cluster = cluster_that_forwards()};
+    struct waiting waiting = {.cluster = cluster_that_forwards(1)};
     ask(observer, "GET /key/a");
     const char *etag = http_header(&answer, "ETag");
 
@@ -190,7 +191,7 @@ static void who_waits_for_a_key_at_any_node_gets_the_change(void **state)
 
 static void who_waits_in_vain_at_any_node_hears_that_nothing_is_new(void **state)
 {
-    struct cluster *cluster = cluster_that_forwards();
+    struct cluster *cluster = cluster_that_forwards(1);
     ask(observer, "GET /key/a");
 
     expect(observer, "GET /key/a?wait=200ms&after=%ld", 304, "",
@@ -208,7 +209,7 @@ static void any_node_refuses_a_revision_that_the_store_has_not_reached(void **st
     static const char *const paths[] = {
         "/key/a?revision=99999", "/key/a?revision=99999&level=stale",
         "/key?prefix=a&revision=99999", "/key?prefix=a&revision=99999&level=stale"};
-    struct cluster *cluster = cluster_that_forwards();
+    struct cluster *cluster = cluster_that_forwards(1);
 
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
         expect(observer, "GET %s", 400, "~future_revision", paths[i]);
@@ -223,6 +224,8 @@ struct writer {
     struct cluster *cluster;
     _Atomic bool stopping;
     _Atomic size_t n;
+    _Atomic size_t
+        n_max; /* Rises before each kill, so that a slow restart cannot use up the writes */
     bool acknowledged[WRITES_MAX];
 };
 
@@ -231,7 +234,11 @@ static void *values_write(void *argument)
 {
     struct writer *writer = argument;
 
-    while (!writer->stopping && writer->n < WRITES_MAX) {
+    while (!writer->stopping) {
+        if (writer->n == writer->n_max) {
+            test_sleep_ms(5);
+            continue;
+        }
         char value[16];
         snprintf(value, sizeof(value), "%zu", writer->n);
         long status = ask(observer, "PUT /key/count %s", value);
@@ -267,13 +274,14 @@ static void expect_each_once(struct cluster *cluster, const struct writer *write
 
 static void a_write_is_done_once_although_the_leader_is_killed(void **state)
 {
-    struct cluster *cluster = cluster_that_forwards();
+    struct cluster *cluster = cluster_that_forwards(VOTERS);
     struct writer writer = {.cluster = cluster};
     pthread_t thread;
 
     assert_int_equal(pthread_create(&thread, NULL, values_write, &writer), 0);
     for (int i = 0; i < KILLS; i++) {
         size_t leader = cluster_wait_leader(cluster), n = writer.n;
+        writer.n_max += WRITES_MAX / KILLS;
         WAIT_UNTIL(writer.n > n + 10);
         cluster_node_kill(cluster, leader);
         cluster_wait_leader(cluster);

@@ -292,7 +292,7 @@ static void a_quota_refuses_in_all_apis_and_in_dry_runs(void **state)
 
 static int leader_open(void **state)
 {
-    cluster = cluster_new(2, NULL);
+    cluster = cluster_new(2, (const char *const[]){CLUSTER_STEADY, NULL});
     cluster_node_flag(cluster, 1, "--observer=true");
     for (size_t i = 0; i < 2; i++) {
         snprintf(etcd_addresses[i], sizeof(etcd_addresses[i]), "127.0.0.1:%u", port_free());

@@ -164,7 +164,7 @@ static void a_foreign_key_takes_a_lease_from_its_maker_but_no_session(void **sta
 
 static int start(void **state)
 {
-    consul_cluster = cluster_new(2, NULL);
+    consul_cluster = cluster_new(2, (const char *const[]){CLUSTER_STEADY, NULL});
     cluster_node_flag(consul_cluster, 1, "--observer=true");
     cluster_node_run(consul_cluster, 0);
     cluster_node_run(consul_cluster, 1);

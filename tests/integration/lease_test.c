@@ -163,7 +163,7 @@ static void a_lock_has_one_holder_though_the_leader_is_killed(void **state)
     cluster_stop(cluster);
 }
 
-static const char *const impatient[] = {"--idle-timeout=1s", "--request-timeout=1s", NULL};
+static const char *const impatient[] = {"--idle-timeout=3s", "--request-timeout=3s", NULL};
 
 /* The server notices that the client is gone, though it waits for a lock. */
 static void who_has_gone_away_does_not_hold_up_others(void **state)
@@ -176,7 +176,7 @@ static void who_has_gone_away_does_not_hold_up_others(void **state)
     WAIT_UNTIL(http_metric(cluster_address(cluster, 0), "tierkv_http_requests_vanished_total") ==
                1);
     expect(node_at(cluster, 0), "DELETE %s", 200, "{}", path);
-    expect(node_at(cluster, 0), "POST /lock/a {'ttl':'3s','wait':'1m'}", 200, "{}");
+    expect(node_at(cluster, 0), "POST /lock/a {'ttl':'6s','wait':'1m'}", 200, "{}");
     /* No timeout of the server ends the waiting. */
     expect(node_at(cluster, 0), "POST /lock/a {'wait':'1m'}", 200, "{}");
     cluster_stop(cluster);

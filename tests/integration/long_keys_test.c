@@ -110,7 +110,7 @@ static void each_api_takes_long_keys_and_names_the_limit(void **state)
 /* Each byte takes three in the path, and again in the redirect of a follower. */
 static void the_longest_path_passes_both_versions_of_http(void **state)
 {
-    struct cluster *cluster = cluster_start(2, NULL);
+    struct cluster *cluster = cluster_start(2, (const char *const[]){CLUSTER_STEADY, NULL});
     const char *follower = cluster_address(cluster, 1 - cluster_wait_leader(cluster));
     char escaped[3 * LONGEST + 1];
 

@@ -319,7 +319,7 @@ static long join_as(const struct cluster *secure, const char *as, const char *pa
 
 static void the_certificate_of_a_node_joins_only_under_its_own_name(void **state)
 {
-    struct cluster *secure = cluster_new(2, NULL);
+    struct cluster *secure = cluster_new(2, (const char *const[]){CLUSTER_STEADY, NULL});
     cluster_use_tls(secure);
     cluster_node_run(secure, 0);
     http_use_tls(cluster_folder(secure), NULL);

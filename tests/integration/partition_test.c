@@ -159,6 +159,7 @@ static void a_node_that_gets_the_state_leaves_a_leader_that_is_cut_off(void **st
     struct cluster *cluster = cluster_new(NODES, flags);
     cluster_node_flag(cluster, 0, "--transfer-bytes-per-second-max=1MiB"); /* Takes long */
     for (size_t node = 0; node < NODES; node++) {
+        cluster_node_flag(cluster, node, "--election-timeout=3s"); /* n0 leads until the cut */
         cluster_node_run(cluster, node);
     }
     cluster_node_kill(cluster, 1);

@@ -17,6 +17,8 @@
 
 static const char *const flags[] = {"--election-timeout=500ms", "--heartbeat=50ms",
                                     "--flush-interval=50ms", NULL};
+static const char *const steady[] = {CLUSTER_STEADY, "--heartbeat=50ms", "--flush-interval=50ms",
+                                     NULL};
 
 /* Waits until the node belongs to another cluster than `before`; NULL: to any. json_decref it. */
 static json_t *cluster_id_other_than(const struct cluster *cluster, size_t node, json_t *before)
@@ -138,7 +140,7 @@ static void only_a_member_blocks_a_recovery_wherever_it_is(void **state)
 /* The second survivor has no token, and so cannot ask for the first one's status. */
 static void only_one_survivor_forms_a_new_cluster(void **state)
 {
-    struct cluster *cluster = cluster_start(2, flags);
+    struct cluster *cluster = cluster_start(2, steady);
     struct rights rights;
     cluster_expect_agreement(cluster);
     rights_open(&rights, cluster_address(cluster, cluster_wait_leader(cluster)));
@@ -177,7 +179,7 @@ static uint64_t key_put(struct cluster *cluster, const char *path)
 
 static void who_knows_a_revision_that_is_lost_learns_it(void **state)
 {
-    struct cluster *cluster = cluster_start(3, flags);
+    struct cluster *cluster = cluster_start(3, steady);
     char path[64];
     (void)state;
     cluster_expect_agreement(cluster);

@@ -367,7 +367,7 @@ static void a_repetition_needs_no_history(void **state)
 
 static int set_up(void **state)
 {
-    cluster = cluster_start(NODES, (const char *[]){"--request-timeout=60s", NULL});
+    cluster = cluster_start(NODES, (const char *[]){CLUSTER_STEADY, "--request-timeout=60s", NULL});
     leader = cluster_wait_leader(cluster);
     for (size_t node = 0; node < NODES; node++) {
         WAIT_UNTIL(takes_all_ids(node));

@@ -85,7 +85,7 @@ static void redirects_to_the_leader_are_followed(void **state)
 {
     static const char *const levels[] = {"default", "consistent", "stale"};
     char urls[URLS_BYTES];
-    struct cluster *cluster = cluster_start(3, NULL);
+    struct cluster *cluster = cluster_start(3, (const char *const[]){CLUSTER_STEADY, NULL});
     size_t leader = cluster_wait_leader(cluster);
 
     for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++) {

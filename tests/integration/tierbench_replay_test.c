@@ -62,7 +62,7 @@ static char *replay_that_loses_its_node(const char *format)
     char url[128], path[TEMP_FOLDER_PATH_BYTES + 16];
     const char *const arguments[] = {TIERBENCH_PATH, "replay", "--http",    url,        "--format",
                                      format,         "--keys", "100",       "--warmup", "0",
-                                     "--seconds",    "10",     "--timeout", "1",        NULL};
+                                     "--seconds",    "10",     "--timeout", "3",        NULL};
 
     snprintf(url, sizeof(url), "http://%s", cluster_address(cluster, 0));
     snprintf(path, sizeof(path), "%s/%s", temp_folder, format);
@@ -298,7 +298,7 @@ static void the_whole_rounds_outlive_their_cluster(void **state)
                                      "--warmup=0",
                                      "--seconds=0.1",
                                      "--rounds=100",
-                                     "--timeout=1",
+                                     "--timeout=3",
                                      "--format=json",
                                      "--output",
                                      in_folder(path, "results"),

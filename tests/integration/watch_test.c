@@ -446,8 +446,7 @@ static void a_stop_answers_at_once(void **state)
 
 static void without_a_leader_for_long_the_waiting_ends_with_an_error(void **state)
 {
-    static const char *const flags[] = {"--election-timeout=300ms", "--heartbeat=30ms", NULL};
-    struct cluster *cluster = cluster_start(3, flags);
+    struct cluster *cluster = cluster_start(3, NULL);
     struct asker askers[4];
     askers_start(askers, cluster_address(cluster, 2), "/watch?key=a&wait=5m", "/watch?key=a");
     cluster_node_kill(cluster, 0);

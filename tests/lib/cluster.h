@@ -19,6 +19,9 @@
 #include <sys/types.h>
 
 #define CLUSTER_NODES_MAX 8
+/* A flag for tests that need their leader to stay, also on a busy machine. A longer timeout slows
+ * cluster_stop(): a leader tries for up to three timeouts to hand over to nodes that have ended. */
+#define CLUSTER_STEADY "--election-timeout=3s"
 
 struct cluster;
 

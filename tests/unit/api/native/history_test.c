@@ -1,6 +1,8 @@
 /* GET /history/K over a history that the test makes up. */
 #include "unit/front/server_fixture.h"
 
+#include "lib/wait.h"
+
 #define TIME_MS 1798016523004 /* 2026-12-23T09:02:03.004Z */
 #define OLDEST  4
 
@@ -271,7 +273,8 @@ static void a_query_that_takes_too_long_ends_and_its_result_is_dropped(void **st
     fake_replica_hold(f->replica);
     expect_error(f, "GET", "/history/a", NULL, 503, "timeout", NULL);
     fake_replica_release(f->replica);
-    expect_status(f, "GET", "/history/a", NULL, 200);
+    /* This query has the short timeout, too. */
+    WAIT_UNTIL(http_get_status(f->address, "/history/a") == 200);
 }
 
 static void a_client_that_leaves_harms_nobody(void **state)

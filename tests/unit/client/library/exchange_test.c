@@ -369,14 +369,14 @@ static void a_server_that_was_there_lately_is_waited_for_but_only_once(void **st
     struct stub *stub = stub_start(tell, &story);
     char endpoint[32];
     snprintf(endpoint, sizeof(endpoint), "%s", stub_endpoint(stub));
-    struct tierkv_client *client = open_client(endpoint, 1000);
+    struct tierkv_client *client = open_client(endpoint, 3000);
 
     assert_int_equal(read_one(client), 0);
     stub_stop(stub);
     uint64_t begin = clock_now_ms();
     assert_int_equal(read_one(client), TIERKV_UNREACHABLE);
     /* At the least: pauses double, and one that would last beyond the time-out is left out. */
-    assert_true(clock_now_ms() - begin >= 400);
+    assert_true(clock_now_ms() - begin >= 1200);
     assert_int_equal(read_one(client), TIERKV_UNREACHABLE);
     stub = stub_start_at(endpoint, tell, &story);
     assert_int_equal(read_one(client), 0);

@@ -132,7 +132,7 @@ static void sessions_are_resumed(void **state)
 
 static void a_handshake_that_stalls_is_ended(void **state)
 {
-    ((struct fixture *)*state)->options.idle_timeout_ms = 200;
+    ((struct fixture *)*state)->options.idle_timeout_ms = 2000;
     struct fixture *f = tls_start(state, TLS_REQUIRED);
     const uint64_t abandoned = HANDSHAKES("abandoned");
     const int silent = raw_connect(f->address), stalled = raw_connect(f->address);

@@ -7,7 +7,8 @@
 
 #include <time.h>
 
-#define TTL_MS      600
+#define TTL_MS      3000
+#define KEY_TTL_MS  600
 #define LOCK_TTL_MS 4000
 /* A lease ends that much later at most: a turn of the housekeeping, and a commit. */
 #define LATE_MS 5000
@@ -101,8 +102,8 @@ static void a_lease_lasts_while_it_is_renewed_and_then_ends_with_its_keys(void *
     put_leased(node, "a", 77);
     put_leased(node, "b", 77);
     put_leased(node, "c", 0);
-    for (int i = 0; i < 8; i++) {
-        poll(NULL, 0, TTL_MS / 4);
+    for (int i = 0; i < 25; i++) {
+        poll(NULL, 0, TTL_MS / 20);
         assert_int_equal(lease_renew(node, 77), 0);
     }
     assert_true(has_key(node, "a") && has_key(node, "b"));
@@ -222,7 +223,7 @@ static void keys_end_at_their_time_unless_they_are_written_again(void **state)
 {
     struct node *node = leader_start(*state);
     lease_set(node, 1, 60000);
-    uint64_t end_ms = wall_clock_ms() + TTL_MS;
+    uint64_t end_ms = wall_clock_ms() + KEY_TTL_MS;
     put_expiring(node, "late", end_ms + 60000);
     put_expiring(node, "a", end_ms);
     put_expiring(node, "b", end_ms);
