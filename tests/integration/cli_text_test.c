@@ -88,10 +88,12 @@ static void a_completed_key_is_one_word_in_any_quotes(void **state)
     put("g\n>ran $x/y z", "the value");
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
         /* Completion waits only a second for the node, and a busy machine may need more. */
+        uint64_t began_ms = clock_now_ms();
         for (int tries = 0; !line_gets_value(lines[i]); tries++) {
-            if (tries == 20) {
+            if (tries == 20 || clock_now_ms() - began_ms < 1000) {
                 fail_msg("%s: %s", lines[i], terminal.shown);
             }
+            began_ms = clock_now_ms();
         }
     }
 }

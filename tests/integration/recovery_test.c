@@ -99,6 +99,8 @@ static bool has_recovered(struct cluster *cluster, unsigned *starts)
     int status;
     if (cluster_node_ended(cluster, 0, &status)) {
         assert_in_range(++*starts, 2, 5);
+        assert_int_equal(status, 1);
+        assert_int_equal(cluster_logged(cluster, 0, "does not say who it is"), *starts);
         cluster_node_start(cluster, 0);
     }
     return ask(NODE(cluster, 0), "GET /readyz") == 200;
@@ -123,7 +125,7 @@ static void only_a_member_blocks_a_recovery_wherever_it_is(void **state)
     eventually(NODE(known, 0), "GET /livez", 200, "");
     cluster_node_start(cluster, 0);
     assert_int_equal(cluster_node_wait_exit(cluster, 0, WAIT_MS_MAX), 1);
-    assert_true(cluster_logged(cluster, 0, "still answers at") > 0);
+    assert_int_equal(cluster_logged(cluster, 0, "does not say who it is, still answers at"), 1);
     cluster_node_kill(cluster, 1);
 
     /* A node that says who it is; a server of HTTP at a peer address; a node that cannot be asked. */
