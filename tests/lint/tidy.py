@@ -3,9 +3,11 @@
 
 usage, in the root of the sources: tests/lint/tidy.py [OPTION...] FILE...
 """
+import contextlib
 import functools
 import glob
 import hashlib
+import itertools
 import json
 import os
 import re
@@ -13,12 +15,14 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 Command = dict[str, str]
 
 ROOT = os.getcwd()
+WITHOUT_ANALYZER = "-checks=-clang-analyzer-*"
 JOBS = len(os.sched_getaffinity(0))
 PASSED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "tierkv/tidy"
 TIDY = os.path.realpath(shutil.which("clang-tidy") or shutil.which("clang-tidy-14") or "clang-tidy")
@@ -59,31 +63,43 @@ def digest(path: str) -> str:
     return path.replace(ROOT, "") + hashlib.sha256(Path(path).read_bytes()).hexdigest()
 
 
-def passes(file: str, ways: dict[str, Command], inputs: set[str], options: list[str]) -> bool:
+def mark_of(ways: dict[str, Command], inputs: set[str], options: list[str]) -> Path:
+    """It exists once this input has passed."""
     settings = [TIDY, ".clang-tidy", *glob.glob("*/.clang-tidy")]
     key = repr([options, sorted(ways), sorted(map(digest, [*settings, *inputs]))])
-    mark = PASSED / hashlib.sha256(key.encode()).hexdigest()
-    if inputs and mark.exists():
-        return True
-    # A process for each file: the analyzer keeps names of one file when it goes on to the next.
+    return PASSED / hashlib.sha256(key.encode()).hexdigest()
+
+
+def passes(files: dict[str, dict[str, Command]], marks: dict[str, Path], options: list[str]) -> bool:
     with tempfile.TemporaryDirectory() as folder:
-        database(list(ways.values()), folder)
-        if subprocess.run([TIDY, "-quiet", "-p", folder, *options, file], check=False).returncode != 0:
+        database([command for ways in files.values() for command in ways.values()], folder)
+        if subprocess.run([TIDY, "-quiet", "-p", folder, *options, *files], check=False).returncode != 0:
             return False
-    try:
+    with contextlib.suppress(OSError):
         PASSED.mkdir(parents=True, exist_ok=True)
-        mark.touch()
-    except OSError:
-        pass
+        for file in files:
+            marks[file].touch()
     return True
+
+
+def batches(files: list[str], size: int) -> Iterator[list[str]]:
+    """Each is of one folder, so that its files have the same settings."""
+    for _, group in itertools.groupby(sorted(files), lambda file: Path(file).parent):
+        while batch := list(itertools.islice(group, size)):
+            yield batch
 
 
 def main() -> int:
     options = [word for word in sys.argv[1:] if word.startswith("-")]
     files = commands_of([word for word in sys.argv[1:] if not word.startswith("-")])
     inputs = inputs_of([command for ways in files.values() for command in ways.values()])
+    marks = {file: mark_of(ways, inputs.get(file, set()), options) for file, ways in files.items()}
+    due = [file for file in files if file not in inputs or not marks[file].exists()]
+    # The analyzer needs a process for each file: it keeps names of one file when it goes on to the next.
+    size = 20 if WITHOUT_ANALYZER in options else 1
     with ThreadPoolExecutor(JOBS) as pool:
-        runs = [pool.submit(passes, file, files[file], inputs.get(file, set()), options) for file in files]
+        runs = [pool.submit(passes, {file: files[file] for file in batch}, marks, options)
+                for batch in batches(due, size)]
         return 0 if all(run.result() for run in runs) else 1
 
 
