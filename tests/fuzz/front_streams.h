@@ -17,8 +17,8 @@ struct echo {
 };
 
 /* There is no replica to ask: no leader is ever known. */
-void __wrap_loop_view_renew(struct loop *loop);
-void __wrap_loop_view_renew(struct loop *loop)
+void view_keep(struct loop *loop) __asm__("__wrap_loop_view_renew");
+void view_keep(struct loop *loop)
 {
 }
 

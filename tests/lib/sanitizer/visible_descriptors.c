@@ -12,25 +12,25 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-typedef long syscall_function(long number, ...);
+typedef long syscall_function(long sysno, ...);
 
-long syscall(long number, ...)
+long syscall(long sysno, ...)
 {
     long arguments[6]; /* As many as the kernel takes: reading more than were passed is harmless */
     va_list list;
-    va_start(list, number);
+    va_start(list, sysno);
     for (size_t i = 0; i < sizeof(arguments) / sizeof(*arguments); i++) {
         arguments[i] = va_arg(list, long);
     }
     va_end(list);
-    if (number == SYS_close) {
+    if (sysno == SYS_close) {
         return close((int)arguments[0]);
     }
-    if (number == SYS_eventfd2) {
+    if (sysno == SYS_eventfd2) {
         return eventfd((unsigned)arguments[0], (int)arguments[1]);
     }
     syscall_function *next;
     *(void **)&next = dlsym(RTLD_NEXT, "syscall");
-    return next(number, arguments[0], arguments[1], arguments[2], arguments[3], arguments[4],
+    return next(sysno, arguments[0], arguments[1], arguments[2], arguments[3], arguments[4],
                 arguments[5]);
 }
