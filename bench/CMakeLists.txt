@@ -110,47 +110,40 @@ if(TIERKV_JEMALLOC AND TIERKV_JEMALLOC_FOUND)
   endforeach()
 endif()
 
-# Small enough for every run of the tests, large enough for all three tiers and the mover.
-add_test(NAME bench/tierbench
-         COMMAND tierbench run --keys 20000 --value-bytes 512 --hot-bytes 1MiB --warm-bytes 4MiB
-                 --threads 2 --warmup 0.2 --seconds 1)
-set_tests_properties(bench/tierbench PROPERTIES LABELS "integration;concurrent" TIMEOUT 1800)
-# Two policies, a trace, a modelled disk, and the reports for programs.
-add_test(NAME bench/tierbench_trace
-         COMMAND tierbench run --generate scan:requests=20000,keys=2000,period=4000,scan=1000
-                 --requests 20000 --value-bytes 64-4KiB --policy lru,s3fifo --threads 2
-                 --hot-bytes 1MiB --warm-bytes 1MiB --interval 0.1 --target-us 100
-                 --cold-model seek_ms=0.05,mb_per_s=500 --series series.csv)
-add_test(NAME bench/tierbench_json
-         COMMAND tierbench run --keys 2000 --warmup 0 --seconds 0.3 --interval 0.1 --format json)
-set_tests_properties(bench/tierbench_trace bench/tierbench_json
-                     PROPERTIES LABELS "integration;concurrent" TIMEOUT 1800)
-# Every policy, two threads.
-add_test(NAME bench/simulate
-         COMMAND tierbench simulate --generate scan:requests=50000,keys=2000,period=10000,scan=4000
-                 --threads 2)
-set_tests_properties(bench/simulate PROPERTIES LABELS "integration;concurrent" TIMEOUT 1800)
-if(TARGET concurrent_tests)
-  add_dependencies(concurrent_tests tierbench)
+# The gate runs no benchmark, but each must build.
+if(NOT TIERKV_SANITIZE)
+  get_directory_property(programs BUILDSYSTEM_TARGETS)
+  add_dependencies(gate_tests ${programs})
 endif()
 
-add_test(NAME bench/report COMMAND ${PROJECT_SOURCE_DIR}/tests/system/bench/report)
-set_tests_properties(bench/report PROPERTIES LABELS bench TIMEOUT 1800)
+# Small enough for every run of the tests, large enough for all three tiers and the mover.
+set(tierbench $<TARGET_FILE:tierbench>)
+tierkv_test(bench/tierbench "integration;concurrent" 1
+            ${tierbench} run --keys 20000 --value-bytes 512 --hot-bytes 1MiB --warm-bytes 4MiB
+            --threads 2 --warmup 0.2 --seconds 1)
+# Two policies, a trace, a modelled disk, and the reports for programs.
+tierkv_test(bench/tierbench_trace "integration;concurrent" 1
+            ${tierbench} run --generate scan:requests=20000,keys=2000,period=4000,scan=1000
+            --requests 20000 --value-bytes 64-4KiB --policy lru,s3fifo --threads 2
+            --hot-bytes 1MiB --warm-bytes 1MiB --interval 0.1 --target-us 100
+            --cold-model seek_ms=0.05,mb_per_s=500 --series series.csv)
+tierkv_test(bench/tierbench_json "integration;concurrent" 1
+            ${tierbench} run --keys 2000 --warmup 0 --seconds 0.3 --interval 0.1 --format json)
+# Every policy, two threads.
+tierkv_test(bench/simulate "integration;concurrent" 1
+            ${tierbench} simulate --generate scan:requests=50000,keys=2000,period=10000,scan=4000 --threads 2)
+
+set(checks ${PROJECT_SOURCE_DIR}/tests/system/bench)
+tierkv_test(bench/report bench 1 ${checks}/report)
 
 # The parts of bench/server that have most peers, small.
 foreach(part random folder steady growth reads cost hard-disk past)
-  add_test(NAME bench/server_${part}
-           COMMAND ${PROJECT_SOURCE_DIR}/tests/system/bench/server_smoke ${PROJECT_BINARY_DIR} ${part})
-  set_tests_properties(bench/server_${part} PROPERTIES LABELS bench TIMEOUT 1800 PROCESSORS 4)
+  tierkv_test(bench/server_${part} bench 4 ${checks}/server_smoke ${PROJECT_BINARY_DIR} ${part})
 endforeach()
 # It waits most of the time.
 set_tests_properties(bench/server_hard-disk PROPERTIES PROCESSORS 1 SKIP_RETURN_CODE 77)
 
 # Each part of bench/tiers, small: whether it tells its figures, not which.
 foreach(part hot range warm cold stream space memory curve simulate)
-  add_test(NAME bench/tiers_${part}
-           COMMAND ${PROJECT_SOURCE_DIR}/tests/system/bench/tiers_smoke ${PROJECT_BINARY_DIR} ${part})
-  set_tests_properties(bench/tiers_${part} PROPERTIES LABELS bench TIMEOUT 1800 PROCESSORS 2)
+  tierkv_test(bench/tiers_${part} bench 2 ${checks}/tiers_smoke ${PROJECT_BINARY_DIR} ${part})
 endforeach()
-
-tierkv_tests_mark_slow()

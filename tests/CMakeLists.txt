@@ -1,5 +1,4 @@
 # tests/unit/PATH/x_test.c tests PATH/x.c; each is one program. docs/internals/testing.md explains the labels.
-# PROCESSORS counts in halves: 2 for a test that computes, 1 for a test that mostly waits.
 include_directories(${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include
                     ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/tiers ${CMAKE_CURRENT_SOURCE_DIR})
 
@@ -69,22 +68,6 @@ target_link_libraries(client_stub PUBLIC testlib ${libs_client})
 add_library(history_stories OBJECT unit/cluster/history/story.c unit/cluster/history/keeper.c)
 target_link_libraries(history_stories PUBLIC testlib ${libs_cluster})
 
-set(environment "")
-if(TIERKV_SANITIZE MATCHES thread)
-  # ThreadSanitizer leaves too little address space for a map of the default size. What it is to overlook is the
-  # libraries' own.
-  list(APPEND environment "TIERKV_WARM_MAP_BYTES=8GiB"
-       "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/lib/sanitizer/tsan.supp:allocator_may_return_null=1")
-endif()
-
-# tierkv_test(NAME LABELS PROCESSORS COMMAND...). The timeout is against tests that hang: the longest take a minute of
-# processor time, of which a busy machine gives them a tenth.
-function(tierkv_test name labels processors)
-  add_test(NAME ${name} COMMAND ${ARGN} COMMAND_EXPAND_LISTS)
-  set_tests_properties(${name} PROPERTIES LABELS "${labels}" PROCESSORS ${processors} TIMEOUT 1800
-                       ENVIRONMENT "${environment}")
-endfunction()
-
 set(TIERKV_TRACES "" CACHE PATH "Folder of recorded traces and their reference.tsv, for tests; or empty")
 set(traces_folder "${TIERKV_TRACES}")
 if(traces_folder)
@@ -98,7 +81,6 @@ set(single_threaded_tests cluster_log_log_test tiers_cold_scan_test tiers_hot_ta
                           tiers_mover_copies_test tiers_mover_mover_test
                           tiers_profiler_cache_model_test tiers_profiler_profiler_test tiers_scan_test
                           tiers_warm_scrub_test)
-add_custom_target(concurrent_tests)
 
 # These run a second time as in a container, where the kernel refuses io_uring.
 set(tests_without_io_uring
@@ -107,6 +89,13 @@ set(tests_without_io_uring
 add_executable(without_io_uring lib/launch/without_io_uring.c)
 target_link_libraries(without_io_uring PRIVATE testlib)
 
+# These crash or fail at one point after the other. Each has a sample, which tries every n-th point.
+# A sanitizer sees only the sample.
+set(stride_crash_points_test 9)
+set(stride_faults_test 9)
+set(stride_takeover_test 9)
+set(stride_state_switch_test 4)
+
 file(GLOB_RECURSE unit_sources CONFIGURE_DEPENDS unit/*_test.c)
 foreach(source ${unit_sources})
   get_filename_component(name ${source} NAME_WE)
@@ -114,10 +103,6 @@ foreach(source ${unit_sources})
   file(RELATIVE_PATH folder ${CMAKE_CURRENT_SOURCE_DIR}/unit ${folder})
   string(REGEX REPLACE "/.*" "" layer ${folder})
   string(REPLACE "/" "_" program ${folder}_${name})
-  # They calculate, at length, and have little to do with memory.
-  if(TIERKV_SANITIZE AND program MATCHES "(profiler_(cache_model|profiler)|simulate_simulator)_test$")
-    continue()
-  endif()
   add_executable(${program} ${source})
   file(STRINGS ${source} stubs REGEX "include \"unit/client/library/(stub|story)")
   if(stubs)
@@ -159,26 +144,36 @@ foreach(source ${unit_sources})
   # Copying the libraries' debug information is up to half of the time of a link.
   target_link_options(${program} PRIVATE $<$<NOT:$<CONFIG:Debug>>:LINKER:-S>)
   set(labels unit)
+  # They calculate, at length, and have little to do with memory.
+  if(program MATCHES "(profiler_(cache_model|profiler)|simulate_simulator)_test$")
+    list(APPEND labels unsanitized)
+  endif()
+  file(STRINGS ${source} skips REGEX "TESTS_SANITIZED")
+  if(skips)
+    list(APPEND labels partly_unsanitized)
+  endif()
   # Those on faults and simulations run on one thread.
   if(folder MATCHES "${concurrent_folders}" AND NOT faults AND NOT simulated AND NOT program IN_LIST single_threaded_tests
      AND NOT folder MATCHES "^(tiers/policy|base/(form|json)|runtime/settings)$"
      AND NOT program MATCHES "^(base_(base64|duration|utf8|nearest)|runtime_memory)")
     list(APPEND labels concurrent)
-    add_dependencies(concurrent_tests ${program})
   endif()
-  tierkv_test(unit/${folder}/${name} "${labels}" 2 ${program})
-  # Under a sanitizer every ninth point, others in each run. The release build tries them all.
-  if(TIERKV_SANITIZE AND name MATCHES "^(crash_points|faults|takeover)_test$")
-    set_property(TEST unit/${folder}/${name} APPEND PROPERTY ENVIRONMENT TIERKV_POINTS_STRIDE=9)
+  set(test unit/${folder}/${name})
+  set(command $<TARGET_FILE:${program}>)
+  if(DEFINED stride_${name})
+    tierkv_test(${test}_sample "${labels}" 2 env TIERKV_POINTS_STRIDE=${stride_${name}} ${command})
+    list(APPEND labels unsanitized)
   endif()
+  tierkv_test(${test} "${labels}" 2 ${command})
   string(REGEX REPLACE "^tiers_|_test$" "" subject ${program})
-  # A sanitizer sees those that use the fallback directly. The others reach it through them.
-  if(subject IN_LIST tests_without_io_uring
-     AND (NOT TIERKV_SANITIZE OR subject MATCHES "^(uring_uring|cold_reader|cold_write|cluster_log_disk)$"))
-    tierkv_test(unit/${folder}/${name}_without_io_uring "${labels}" 2 without_io_uring $<TARGET_FILE:${program}>)
+  if(subject IN_LIST tests_without_io_uring)
+    # A sanitizer sees those that use the fallback directly. The others reach it through them.
+    if(NOT subject MATCHES "^(uring_uring|cold_reader|cold_write|cluster_log_disk)$")
+      list(APPEND labels unsanitized)
+    endif()
+    tierkv_test(${test}_without_io_uring "${labels}" 2 $<TARGET_FILE:without_io_uring> ${command})
   endif()
 endforeach()
-add_dependencies(concurrent_tests without_io_uring)
 
 target_link_options(cluster_replica_forward_client_test PRIVATE LINKER:--wrap=once_check,--wrap=forward_response_encode)
 target_link_options(cluster_replica_limit_test PRIVATE LINKER:--wrap=quota_counter_turn)
@@ -207,10 +202,6 @@ target_link_libraries(tierkvd_clocks PRIVATE ${tierkvd_libraries})
 target_link_options(tierkvd_clocks PRIVATE LINKER:--wrap=clock_gettime,--wrap=boot_id_read)
 foreach(source ${integration_sources})
   get_filename_component(name ${source} NAME_WE)
-  # A sanitizer needs many times the memory that the test allows a node.
-  if(name MATCHES "^memory(_mix)?_test$" AND TIERKV_SANITIZE)
-    continue()
-  endif()
   add_executable(integration_${name} ${source})
   target_link_libraries(integration_${name} PRIVATE testlib tierkv_client)
   if(name MATCHES "(rights|(valid|repeated)_requests)_test$") # They compare their requests with the tables of the APIs
@@ -223,18 +214,22 @@ foreach(source ${integration_sources})
                              TIERBENCH_PATH="$<TARGET_FILE:tierbench>"
                              BROKEN_PATH="$<TARGET_FILE:tierkvd_broken>")
   add_dependencies(integration_${name} tierkvd tierkvd_broken tierkv tierbench)
-  tierkv_test(integration/${name} integration 1 integration_${name})
+  set(labels integration)
+  if(name MATCHES "crash")
+    list(APPEND labels crash)
+  elseif(name MATCHES "^(api|buffers|cluster|patch|repair|tiers|vanish)_")
+    list(APPEND labels concurrent)
+  elseif(name MATCHES "^memory(_mix)?_test$") # A sanitizer needs many times the memory that they allow a node
+    list(APPEND labels unsanitized)
+  endif()
+  set(processors 1)
   # They keep their nodes under load.
   if(name MATCHES "^(backup.*|crash|full_disk|history|hosts|memory.*|peers_tls|rebuild|rot|tiers|vanish|versions|watch)_test$")
-    set_property(TEST integration/${name} PROPERTY PROCESSORS 2)
+    set(processors 2)
   endif()
-  if(name MATCHES "crash")
-    set_property(TEST integration/${name} APPEND PROPERTY LABELS crash)
-  elseif(name MATCHES "^(api|buffers|cluster|patch|repair|tiers|vanish)_")
-    set_property(TEST integration/${name} APPEND PROPERTY LABELS concurrent)
-    add_dependencies(concurrent_tests integration_${name})
-  endif()
+  tierkv_test(integration/${name} "${labels}" ${processors} $<TARGET_FILE:integration_${name}>)
 endforeach()
+tierkv_test(integration/rot_test_sample "integration;unsanitized" 2 env TIERKV_ROUNDS=4 $<TARGET_FILE:integration_rot_test>)
 target_link_libraries(integration_removed_test PRIVATE ${libs_node}) # It runs a node's joiner, to hold it at one step
 target_link_libraries(integration_backup_damage_test PRIVATE tierkv_backup)
 target_link_libraries(integration_rebuild_test PRIVATE tierkv_tiers)
@@ -263,7 +258,7 @@ target_link_options(chaos_clock_shift PRIVATE -fno-sanitize=all)
 set_target_properties(chaos_clock_shift PROPERTIES LINK_LIBRARIES "")
 target_compile_definitions(chaoslib PRIVATE CLOCK_SHIFT_PATH="$<TARGET_FILE:chaos_clock_shift>")
 add_dependencies(chaos tierkvd chaos_clock_shift)
-tierkv_test(chaos chaos 1 chaos 2)
+tierkv_test(chaos chaos 1 $<TARGET_FILE:chaos> 2)
 set_property(TEST chaos PROPERTY SKIP_RETURN_CODE 77)
 
 # The simulation: real nodes over simulated clocks, disks and networks. Its objects are named before the
@@ -295,13 +290,14 @@ add_executable(sim sim/sim_main.c)
 target_link_libraries(sim PRIVATE simulation_of_nodes)
 # Sanitizers take their time; so many seeds reach everything that is counted.
 if(TIERKV_SANITIZE)
-  tierkv_test(sim/stories unit 4 sim --seeds 40)
+  tierkv_test(sim/stories unit 4 $<TARGET_FILE:sim> --seeds 40)
 else()
-  tierkv_test(sim/stories unit 4 sim --seeds 100 --covers)
-  tierkv_test(sim/few_stories unit 2 sim --seeds 25 --first 101)
+  tierkv_test(sim/stories unit 4 $<TARGET_FILE:sim> --seeds 100 --covers)
+  tierkv_test(sim/few_stories "unit;unsanitized" 2 $<TARGET_FILE:sim> --seeds 10 --first 101)
+  tierkv_test(sim/more_stories unit 4 $<TARGET_FILE:sim> --seeds 40 --first 111)
   add_executable(sim_test sim/sim_test.c)
   target_link_libraries(sim_test PRIVATE simulation_of_nodes)
-  tierkv_test(sim/sim_test unit 2 sim_test)
+  tierkv_test(sim/sim_test unit 2 $<TARGET_FILE:sim_test>)
 endif()
 
 tierkv_test(static/documents static 1 ${CMAKE_CURRENT_SOURCE_DIR}/lint/documents)
@@ -328,8 +324,6 @@ if(NOT TIERKV_SANITIZE)
   tierkv_test(clients/examples clients 1 ${system}/guide/run $<TARGET_FILE:tierkv> ${server} -k edit)
   tierkv_test(clients/rollout clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Rollouts)
   tierkv_test(clients/rollout_return clients 1 ${system}/rollout/run $<TARGET_FILE:tierkv> ${server} Returns)
-  # A failing host must be back within 2 s, which the syncs of other tests could prevent.
-  set_tests_properties(clients/guide clients/rollout_return PROPERTIES RUN_SERIAL ON)
   tierkv_test(clients/tutorial clients 1 ${system}/tutorial/run $<TARGET_FILE:tierkv> ${server})
   tierkv_test(clients/references clients 1 ${system}/references/run --check $<TARGET_FILE:tierkv> ${server}
               $<TARGET_FILE:settings_page>)
@@ -340,18 +334,29 @@ if(NOT TIERKV_SANITIZE)
   foreach(part keys ops rules fleet)
     tierkv_test(browser/console_${part} browser 1 ${system}/browser/run --console ${part} ${server})
   endforeach()
+  tierkv_test(browser/console_sample browser 1 ${system}/browser/run --console keys ${server}
+              -k two_drafts -k second_writer -k odd_names -k reader_of_one_prefix)
 endif()
 
 if(TIERKV_FUZZ)
   add_custom_target(fuzzers)
+  # The gate runs these. For the others it would have to compile most of the server a third time.
+  set(libs_dns_fuzz tierkv_dns)
+  set(libs_form_fuzz tierkv_form)
+  set(libs_formats_fuzz tierkv_formats)
   file(GLOB fuzz_sources CONFIGURE_DEPENDS fuzz/*_fuzz.c)
   foreach(source ${fuzz_sources})
     get_filename_component(name ${source} NAME_WE)
     add_executable(${name} ${source})
     target_compile_options(${name} PRIVATE -fsanitize=fuzzer)
     target_link_options(${name} PRIVATE -fsanitize=fuzzer)
-    target_link_libraries(${name} PRIVATE tierkv_form tierkv_formats tierkv_api tierkv_server tierkv_dns tierkv_replica tierkv_state
-                          tierkv_command tierkv_tiers tierkv_runtime)
+    if(DEFINED libs_${name})
+      target_link_libraries(${name} PRIVATE ${libs_${name}})
+    else()
+      target_link_libraries(${name} PRIVATE ${libs_front})
+      list(APPEND long_tests fuzz/${name})
+    endif()
+    tierkv_test(fuzz/${name} fuzz 1 ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/run $<TARGET_FILE:${name}>)
     add_dependencies(fuzzers ${name})
   endforeach()
   target_link_libraries(trace_fuzz PRIVATE benchlib)
@@ -360,6 +365,13 @@ if(TIERKV_FUZZ)
   target_include_directories(front_fuzz PRIVATE ${PROJECT_SOURCE_DIR}/src/front/http/h2o/internal)
 endif()
 
+# clang-tidy sees only the files of a target. These are otherwise compiled by other presets, or by scripts.
+if(NOT TIERKV_SANITIZE)
+  file(GLOB sources CONFIGURE_DEPENDS fuzz/*.c lib/sanitizer/*.c system/install/*.c ../deploy/packaging/*.c)
+  add_library(only_linted OBJECT EXCLUDE_FROM_ALL ${sources})
+  target_link_libraries(only_linted PRIVATE ${libs_front} benchlib)
+  target_compile_definitions(only_linted PRIVATE PROGRAM="tierkv") # For the tarball's launcher
+  target_include_directories(only_linted PRIVATE ${PROJECT_SOURCE_DIR}/src/front/http/h2o/internal)
+endif()
+
 add_subdirectory(unit/bench/tierbench/plugin)
-add_dependencies(quick_tests sim without_io_uring)
-tierkv_tests_mark_slow()

@@ -2,7 +2,9 @@
  *
  * The damage comes in waves, and each wave heals before the next. In a wave some nodes are *wild*: anything may hit
  * them, so they count as having no copy at all. On the others only single values are hit, and one of them is the
- * *keeper* of each value. So no record is ever damaged on all three. */
+ * *keeper* of each value. So no record is ever damaged on all three.
+ *
+ * TIERKV_ROUNDS makes a sample of the first waves. Four have every kind of damage. */
 #include "lib/damage.h"
 #include "lib/expect.h"
 #include "lib/healing.h"
@@ -553,7 +555,8 @@ static void a_thousand_damaged_places_heal_and_no_client_gets_a_wrong_answer(voi
     assert_int_equal(pthread_create(&reader.thread, NULL, reader_run, NULL), 0);
     reader.runs = true;
 
-    for (size_t i = 0; i < WAVES_N; i++) {
+    const size_t n_waves = environment_number("TIERKV_ROUNDS", WAVES_N);
+    for (size_t i = 0; i < n_waves && i < WAVES_N; i++) {
         const uint64_t began_ms = clock_now_ms();
         (waves[i].upheaval == CALM ? calm_wave_run : wave_run)(&waves[i],
                                                                PLACES_N * (i + 1) / WAVES_N);
@@ -571,9 +574,12 @@ static void a_thousand_damaged_places_heal_and_no_client_gets_a_wrong_answer(voi
         load_acknowledged(load), reader.verdicts[RIGHT], reader.verdicts[UNANSWERED],
         n_met_answered, n_met);
     assert_int_equal(reader.verdicts[ABSENT] + reader.verdicts[WRONG], 0);
-    assert_true(reader.verdicts[RIGHT] > reader.verdicts[UNANSWERED]);
-    /* On a busy machine a peer may be late. */
-    assert_in_range(n_met_answered, n_met - n_met / 20, n_met);
+    assert_true(reader.verdicts[RIGHT] > 0 && n_met_answered > 0);
+    /* On a busy machine a peer may be late, so these shares hold only over the whole run. */
+    if (n_waves >= WAVES_N) {
+        assert_true(reader.verdicts[RIGHT] > reader.verdicts[UNANSWERED]);
+        assert_in_range(n_met_answered, n_met - n_met / 20, n_met);
+    }
 
     load_verify(load, cluster_endpoints(cluster));
     cluster_expect_agreement(cluster);

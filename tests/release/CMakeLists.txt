@@ -2,9 +2,6 @@
 # own programs.
 set(releases 0.1.0 0.2.0 0.3.0 0.4.0 0.5.0)
 
-# For each test; against those that hang.
-set(time_max_s 600)
-
 foreach(test data exposure offer workflow)
   add_executable(release_${test}_test ${test}_test.c)
   target_include_directories(release_${test}_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
@@ -15,18 +12,15 @@ foreach(test data exposure offer workflow)
   add_dependencies(release_${test}_test tierkvd tierkv)
 endforeach()
 foreach(test data exposure)
-  add_test(NAME release/${test} COMMAND release_${test}_test)
-  set_tests_properties(release/${test} PROPERTIES LABELS integration TIMEOUT ${time_max_s})
+  tierkv_test(release/${test} integration 1 $<TARGET_FILE:release_${test}_test>)
 endforeach()
 foreach(release ${releases})
   foreach(test offer workflow)
-    add_test(NAME release/${test}/${release} COMMAND release_${test}_test ${release})
-    set_tests_properties(release/${test}/${release} PROPERTIES LABELS integration TIMEOUT ${time_max_s})
+    tierkv_test(release/${test}/${release} integration 1 $<TARGET_FILE:release_${test}_test> ${release})
   endforeach()
 endforeach()
 target_compile_definitions(release_offer_test PRIVATE BUILD_TREE="${PROJECT_BINARY_DIR}")
 add_dependencies(release_offer_test tierbench)
-add_dependencies(quick_tests release_workflow_test)
 
 # Only tests/release/upgrade starts it, with the program of a former release.
 add_executable(release_upgrade upgrade.c)
@@ -49,15 +43,12 @@ if(NOT TIERKV_SANITIZE)
       else()
         target_link_libraries(${program} PRIVATE tierkv::tiers)
       endif()
-      add_test(NAME release/${release}/${name} COMMAND release_program_test $<TARGET_FILE:${program}>)
-      set_tests_properties(release/${release}/${name} PROPERTIES LABELS integration TIMEOUT ${time_max_s})
+      tierkv_test(release/${release}/${name} "integration;unsanitized" 1 $<TARGET_FILE:release_program_test>
+                  $<TARGET_FILE:${program}>)
     endforeach()
   endforeach()
   add_executable(release_program_test program_test.c)
   target_include_directories(release_program_test PRIVATE ${PROJECT_SOURCE_DIR}/tests)
   target_link_libraries(release_program_test PRIVATE testlib)
   add_dependencies(release_program_test tierkvd)
-  add_dependencies(quick_tests release_program_test)
 endif()
-
-tierkv_tests_mark_slow()

@@ -9,6 +9,7 @@
 #include "cluster/replica/transfer/manifest.h"
 #include "lib/faults/crash_points.h"
 #include "lib/folder_copy.h"
+#include "lib/random.h"
 #include "node/datadir.h"
 
 #include "mover/private.h"
@@ -22,13 +23,7 @@
 
 #define KEYS 40
 
-/* Forks are slow under the sanitizer, which is to see errors of memory and needs no completeness.
- */
-#ifdef __SANITIZE_ADDRESS__
-#define POINTS_STRIDE 4
-#else
-#define POINTS_STRIDE 1
-#endif
+#define POINTS_STRIDE environment_number("TIERKV_POINTS_STRIDE", 1)
 
 struct exchange {
     char folder[TEMP_FOLDER_PATH_BYTES];

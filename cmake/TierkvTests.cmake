@@ -1,0 +1,94 @@
+# Registers tests, and decides which levels of tests/run have them: quick, gate and all.
+# A test has the label of each such level. The target LEVEL_tests builds what those tests need.
+
+foreach(kind slow long timed)
+  set(file ${PROJECT_SOURCE_DIR}/tests/lib/${kind})
+  file(STRINGS ${file} ${kind}_tests REGEX "^[^#]")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+endforeach()
+foreach(level quick gate all)
+  add_custom_target(${level}_tests)
+endforeach()
+
+# What the gate runs under ThreadSanitizer, if it has the label concurrent.
+set(tsan_sample "^unit/tiers/(engine|flush_limit|resize|hot/latch|.*race|reader/reader|heat/heat|profiler/sampler)_test$")
+
+set(test_environment "")
+if(TIERKV_SANITIZE MATCHES thread)
+  # ThreadSanitizer leaves too little address space for a map of the default size. What it is to overlook is the
+  # libraries' own.
+  set(test_environment TIERKV_WARM_MAP_BYTES=8GiB
+      TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/lib/sanitizer/tsan.supp:allocator_may_return_null=1)
+endif()
+
+# Sets `levels` to those that run a test in this build.
+function(tierkv_test_levels name labels)
+  if(name IN_LIST long_tests OR labels MATCHES "bench")
+    set(levels all)
+  elseif(name IN_LIST slow_tests OR labels MATCHES "browser|clients|install")
+    set(levels gate all)
+  else()
+    set(levels quick gate all)
+  endif()
+  if(TIERKV_FUZZ)
+    if(NOT fuzz IN_LIST labels)
+      set(levels "")
+    endif()
+  elseif(TIERKV_SANITIZE MATCHES thread)
+    if(NOT concurrent IN_LIST labels)
+      set(levels "")
+    elseif(NOT name MATCHES "${tsan_sample}")
+      set(levels all)
+    endif()
+  elseif(TIERKV_SANITIZE)
+    if(NOT labels MATCHES "unit|integration")
+      set(levels "")
+    elseif(NOT quick IN_LIST levels AND NOT name STREQUAL integration/valid_requests_test)
+      set(levels all)
+    endif()
+  elseif(quick IN_LIST levels AND labels MATCHES "unit|integration" AND NOT labels MATCHES "unsanitized")
+    list(REMOVE_ITEM levels gate) # It runs them under AddressSanitizer
+  endif()
+  return(PROPAGATE levels)
+endfunction()
+
+# tierkv_test(NAME LABELS PROCESSORS COMMAND...)
+# PROCESSORS counts in halves: 2 for a test that computes, 1 for a test that mostly waits. The command names our
+# programs by $<TARGET_FILE:...>. A test with the label unsanitized exists only in builds without a sanitizer.
+# One with partly_unsanitized skips cases under a sanitizer, so the gate runs it in the release build too.
+function(tierkv_test name labels processors)
+  if(TIERKV_SANITIZE AND unsanitized IN_LIST labels)
+    return()
+  endif()
+  tierkv_test_levels(${name} "${labels}")
+  string(REGEX MATCHALL "TARGET_FILE:[^>]+" programs "${ARGN}")
+  list(TRANSFORM programs REPLACE "TARGET_FILE:" "")
+  foreach(level ${levels})
+    if(programs)
+      add_dependencies(${level}_tests ${programs})
+    endif()
+  endforeach()
+
+  # The longest start first, so that none runs alone at the end.
+  set(order ${long_tests} ${slow_tests})
+  list(FIND order ${name} place)
+  if(place GREATER_EQUAL 0)
+    math(EXPR cost "10000 - ${place}")
+  elseif(unit IN_LIST labels)
+    set(cost 0)
+  else()
+    set(cost 1000)
+  endif()
+  list(APPEND labels ${levels})
+  if(NOT quick IN_LIST levels)
+    list(APPEND labels slow)
+  endif()
+  if(name IN_LIST timed_tests)
+    list(APPEND labels timed)
+  endif()
+
+  add_test(NAME ${name} COMMAND ${PROJECT_SOURCE_DIR}/tests/lib/launch/measured ${name} ${ARGN} COMMAND_EXPAND_LISTS)
+  # The timeout is against tests that hang: the longest take minutes of processor time, on a busy machine.
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" PROCESSORS ${processors} COST ${cost} TIMEOUT 1800
+                       ENVIRONMENT "${test_environment}")
+endfunction()
