@@ -87,8 +87,24 @@ function(tierkv_test name labels processors)
     list(APPEND labels timed)
   endif()
 
+  set_property(GLOBAL APPEND PROPERTY tierkv_tests ${name})
   add_test(NAME ${name} COMMAND ${PROJECT_SOURCE_DIR}/tests/lib/launch/measured ${name} ${ARGN} COMMAND_EXPAND_LISTS)
   # The timeout is against tests that hang: the longest take minutes of processor time, on a busy machine.
   set_tests_properties(${name} PROPERTIES LABELS "${labels}" PROCESSORS ${processors} COST ${cost} TIMEOUT 1800
                        ENVIRONMENT "${test_environment}")
 endfunction()
+
+# A typo in a list would silently change a test's level. Only a build without a sanitizer knows all names.
+function(tierkv_test_lists_check)
+  get_property(known GLOBAL PROPERTY tierkv_tests)
+  foreach(kind slow long timed)
+    foreach(name IN LISTS ${kind}_tests)
+      if(NOT name IN_LIST known)
+        message(SEND_ERROR "tests/lib/${kind}: there is no test '${name}'")
+      endif()
+    endforeach()
+  endforeach()
+endfunction()
+if(TIERKV_TESTS AND NOT TIERKV_SANITIZE)
+  cmake_language(DEFER CALL tierkv_test_lists_check)
+endif()
