@@ -5,7 +5,7 @@
 #include "checkpoint/frame.h"
 #include "engine.h"
 #include "mover/trouble.h"
-#include "warm/readable.h"
+#include "recover/readable.h"
 
 /* Rows that go in place of damaged values: see mend.c. */
 struct checkpoint_mending {

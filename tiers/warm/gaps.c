@@ -216,7 +216,7 @@ static int rows_check(struct warm_view *view, const MDB_val *from, bool behind,
     if (error == 0 && is_there(&gap.before)) {
         error = name_check(view, &gap.before, &doubts);
     }
-    /* A stopgap (warm/reindex_runs.c) hides no key of another run. */
+    /* A stopgap (recover/reindex_runs.c) hides no key of another run. */
     if (error == 0 && is_there(&gap.after) && gap.after.data.mv_size == 1 &&
         !is_of_run(&gap.after.name, from)) {
         doubts = true;

@@ -116,7 +116,7 @@ void warm_namer_block_fail(struct warm_namer *namer, const MDB_val *name, const 
     }
     namer->hides_gap = !warm_gap_name_holds(name, data);
     namer->hidden_run = *(const unsigned char *)name->mv_data;
-    /* A stopgap of warm/reindex_runs.c has no keys before its name. */
+    /* A stopgap of recover/reindex_runs.c has no keys before its name. */
     if (!namer->hides_gap || data->mv_size > 1) {
         block_hidden_tell(namer, name);
     }

@@ -22,7 +22,7 @@ struct warm_view {
     bool is_fresh[WARM_TREES];       /* The cursor belongs to the present snapshot */
     struct warm_leaves *leaves;      /* NULL: none were read */
     struct warm_finger *finger;      /* See warm/find.h. NULL: none */
-    /* See warm/gaps.h. For warm/readable.h, which counts the entries of each run instead. Look-ups pass damaged blocks. */
+    /* See warm/gaps.h. For recover/readable.h, which counts the entries of each run instead. Look-ups pass damaged blocks. */
     bool passes_damage;
     bool twins_differ; /* Some row that it has read is unlike its twin (warm/twins.h) */
     uint64_t leaves_checked[WARM_LEAVES_CHECKED]; /* Hashes of two leaves and the transaction */

@@ -4,9 +4,9 @@
 #ifndef TIERS_WARM_REINDEX_H
 #define TIERS_WARM_REINDEX_H
 
+#include "recover/remains.h"
 #include "warm/block.h"
 #include "warm/private.h"
-#include "warm/remains.h"
 
 /* Of stopgaps, and of what leads to them. A salvage takes no more. */
 #define WARM_REINDEX_PLACES_MAX 1024

@@ -1,17 +1,17 @@
-/* The rows of an earlier format: see warm/reindex.h.
+/* The rows of an earlier format: see recover/reindex.h.
  *
  * Only a run can hide keys. So the sound rows are copied, and then merged into the base. Wherever rows are lost, the base
- * gets a gap between two blocks, and a stopgap in it (warm/reindex_runs.c). A damaged row counts as lost, since its key may
+ * gets a gap between two blocks, and a stopgap in it (recover/reindex_runs.c). A damaged row counts as lost, since its key may
  * be wrong. Sound rows may lie within such a gap, in any number. They get a run of their own, right above the base. */
 #include "base/array.h"
 #include "record/record.h"
+#include "recover/reindex.h"
 #include "warm/filter.h"
 #include "warm/find.h"
 #include "warm/item.h"
 #include "warm/layout.h"
 #include "warm/merge.h"
 #include "warm/merge_range.h"
-#include "warm/reindex.h"
 #include "warm/source.h"
 
 #include <stdlib.h>
@@ -114,7 +114,7 @@ static int row_walk(void *context, const MDB_val *key, size_t len, MDB_val *byte
     return 0;
 }
 
-/* Only the digest tells the tree of a stray (warm/remains.h). System values are never cold or compressed. */
+/* Only the digest tells the tree of a stray (recover/remains.h). System values are never cold or compressed. */
 static bool stray_is_of(enum tiers_space space, const MDB_val *key, const struct warm_item *item)
 {
     return item->cold || item->frame != NULL

@@ -1,5 +1,5 @@
-/* See warm/draft.h. */
-#include "warm/draft.h"
+/* See recover/draft.h. */
+#include "recover/draft.h"
 
 #include "base/file.h"
 #include "warm/vital.h"

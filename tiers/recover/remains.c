@@ -1,6 +1,6 @@
-/* See warm/remains.h. A page is *taken* once a walk has used it, so that no row is found twice. A damaged leaf is not,
+/* See recover/remains.h. A page is *taken* once a walk has used it, so that no row is found twice. A damaged leaf is not,
  * and so the strays include those of its rows that can still be read. */
-#include "warm/remains.h"
+#include "recover/remains.h"
 
 #include "base/array.h"
 #include "base/number.h"

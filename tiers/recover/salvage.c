@@ -1,12 +1,12 @@
-/* See tiers/salvage.h. Writes what warm/readable.h finds to a new index. The caller's thread. */
+/* See tiers/salvage.h. Writes what recover/readable.h finds to a new index. The caller's thread. */
 #include "tiers/salvage.h"
 
 #include "base/error_text.h"
 #include "base/number.h"
-#include "warm/draft.h"
+#include "recover/draft.h"
+#include "recover/readable.h"
 #include "warm/item.h"
 #include "warm/private.h"
-#include "warm/readable.h"
 
 #include <stdlib.h>
 

@@ -12,12 +12,12 @@
 #include "base/file.h"
 #include "base/number.h"
 #include "cold/header.h"
-#include "warm/draft.h"
+#include "recover/draft.h"
+#include "recover/reindex.h"
 #include "warm/filter_file.h"
 #include "warm/find.h"
 #include "warm/item.h"
 #include "warm/layout.h"
-#include "warm/reindex.h"
 #include "warm/twins.h"
 
 #include <errno.h>

@@ -1,11 +1,11 @@
-/* The names that lost rows may have had: see warm/reindex.h.
+/* The names that lost rows may have had: see recover/reindex.h.
  *
  * The key of a long row has only its node and one piece (warm/long_keys.h). The links on the way to it have the other
  * pieces, and a walk meets them earlier. The new index makes its own links. So the tree "values", which is still empty,
  * keeps the old ones meanwhile, by the node that they lead to. A root has a link from the node 0. */
 #include "base/array.h"
 #include "base/number.h"
-#include "warm/reindex.h"
+#include "recover/reindex.h"
 
 #include <stdlib.h>
 

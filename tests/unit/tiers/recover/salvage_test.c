@@ -2,15 +2,15 @@
 #include "lib/test.h"
 
 #include "base/key.h"
-#include "fixture.h"
 #include "lib/random.h"
 #include "tiers/record/ranges.h"
 #include "tiers/record/record.h"
+#include "tiers/recover/readable.h"
 #include "tiers/salvage.h"
 #include "tiers/warm/item.h"
 #include "tiers/warm/merge.h"
 #include "tiers/warm/private.h"
-#include "tiers/warm/readable.h"
+#include "unit/tiers/warm/fixture.h"
 
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,9 +1,9 @@
-/* The long keys of an earlier format: see warm/reindex.h.
+/* The long keys of an earlier format: see recover/reindex.h.
  *
  * A leaf has its whole key, so a lost link alone costs nothing. The links only tell the names of lost leaves. */
+#include "recover/reindex.h"
 #include "warm/item.h"
 #include "warm/layout.h"
-#include "warm/reindex.h"
 
 #include <stdlib.h>
 

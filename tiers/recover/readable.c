@@ -1,9 +1,9 @@
-/* See warm/readable.h.
+/* See recover/readable.h.
  *
  * First each run is read alone, to find its *holes*: the keys between the neighbours of a damaged block. The name of
  * that block ends the hole earlier, unless it may be damaged itself. Then up to three passes go through the newest entries of
  * all keys. The first tells whether the holes hide anything, the second reports, and the third gives the items. */
-#include "warm/readable.h"
+#include "recover/readable.h"
 
 #include "base/array.h"
 #include "base/key.h"

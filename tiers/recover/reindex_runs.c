@@ -1,4 +1,4 @@
-/* The blocks of a new index: see warm/reindex.h.
+/* The blocks of a new index: see recover/reindex.h.
  *
  * A sound block tells its own size, run and name, so its leaf is not needed. A run is *whole* when its blocks have as
  * many entries as the list of runs says. Otherwise it gets a *stopgap* wherever a block may be missing: a row that fails
@@ -6,9 +6,9 @@
 #include "base/array.h"
 #include "base/bytes.h"
 #include "base/number.h"
+#include "recover/reindex.h"
 #include "warm/find.h"
 #include "warm/layout.h"
-#include "warm/reindex.h"
 #include "warm/twins.h"
 
 #include <stdlib.h>

@@ -1,7 +1,6 @@
 /* Damage in LMDB's own pages costs an index that is alone no key. Where rows go too, no look-up gets a wrong answer. */
 #include "lib/test.h"
 
-#include "fixture.h"
 #include "lib/damage.h"
 #include "lib/random.h"
 #include "lib/whole_file.h"
@@ -14,6 +13,7 @@
 #include "tiers/warm/private.h"
 #include "tiers/warm/twins.h"
 #include "tiers/warm/vital.h"
+#include "unit/tiers/warm/fixture.h"
 
 #include <fcntl.h>
 #include <stdio.h>
