@@ -448,6 +448,8 @@ static struct replica_options replica_options_of(struct node *node)
         .version = TIERKV_VERSION,
         .bootstrap = joining_bootstraps(&node->joining),
         .founder = node->joining.founder,
+        .initial_voters = node->joining.initial_voters,
+        .joins_as_observer = config->observer,
         .force_new_cluster = config->force_new_cluster,
         .follows_salvage = node->follows_salvage,
         .restored_cluster_id = node->restored_cluster_id,

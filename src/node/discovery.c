@@ -1,6 +1,8 @@
 /* See discovery.h. Runs on the joiner's thread. */
 #include "node/discovery.h"
 
+#include "cluster/replica/status.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -12,8 +14,22 @@ struct discovery {
     bool first_is_self;
     bool any_in_cluster;
     size_t n_empty;
+    unsigned n_voters;
+    uint64_t voters[REPLICA_MEMBERS_MAX]; /* Incarnations: the list may name a node twice */
     char obstacle[900]; /* Why this node must not found the cluster; empty if it may */
 };
+
+static void voter_count(struct discovery *discovery, uint64_t incarnation)
+{
+    for (unsigned i = 0; i < discovery->n_voters; i++) {
+        if (discovery->voters[i] == incarnation) {
+            return;
+        }
+    }
+    if (discovery->n_voters < REPLICA_MEMBERS_MAX) {
+        discovery->voters[discovery->n_voters++] = incarnation;
+    }
+}
 
 static void address_visit(struct discovery *discovery, const char *address, bool first)
 {
@@ -33,6 +49,10 @@ static void address_visit(struct discovery *discovery, const char *address, bool
     }
     if (answers && options->met != NULL) {
         options->met(options->context, &neighbour);
+    }
+    if (answers && !neighbour.joins_as_observer &&
+        neighbour_list_has(options->initial_cluster, address)) {
+        voter_count(discovery, neighbour.incarnation);
     }
     discovery->any_in_cluster |= answers && !neighbour.empty;
     discovery->n_empty += answers && neighbour.empty;
@@ -67,10 +87,11 @@ static enum discovery_result founding_judge(const struct discovery *discovery, c
     return DISCOVERY_FOUND;
 }
 
-enum discovery_result discovery_run(const struct discovery_options *options, char *ret_reason,
-                                    size_t size)
+enum discovery_result discovery_run(const struct discovery_options *options, unsigned *ret_voters,
+                                    char *ret_reason, size_t size)
 {
-    struct discovery discovery = {.options = options};
+    struct discovery discovery = {
+        .options = options, .n_voters = 1, .voters = {options->incarnation}};
     const char *list = options->endpoints;
     char address[256];
     for (bool first = true; neighbour_list_next(&list, address, sizeof(address)); first = false) {
@@ -83,7 +104,8 @@ enum discovery_result discovery_run(const struct discovery_options *options, cha
     if (discovery.any_in_cluster) {
         return DISCOVERY_JOIN;
     }
-    if (options->founding) {
+    if (options->initial_cluster != NULL) {
+        *ret_voters = discovery.n_voters;
         return founding_judge(&discovery, ret_reason, size);
     }
     if (discovery.n_empty == 0) {

@@ -11,8 +11,8 @@
 
 struct discovery_options {
     struct node_client *node_client;
-    const char *endpoints; /* Client addresses, separated by commas */
-    bool founding;         /* The list begins with initial_cluster */
+    const char *endpoints;       /* Client addresses, separated by commas */
+    const char *initial_cluster; /* The list begins with it. NULL: this node founds nothing */
     const char *http_address;
     uint64_t incarnation;
     /* Called when another node has answered. May be NULL. */
@@ -26,11 +26,12 @@ enum discovery_result {
     DISCOVERY_JOIN,  /* A node is in a cluster, or may be: ask it */
     DISCOVERY_FOUND, /* This node founds the cluster */
     DISCOVERY_WAIT,  /* Neither; `reason` tells what is missing and what would help */
-    DISCOVERY_SILENT /* No TierKV node answers. Never the result if `founding` */
+    DISCOVERY_SILENT /* No TierKV node answers. Never the result with `initial_cluster` */
 };
 
-/* Blocks for at most one second for each address. */
-enum discovery_result discovery_run(const struct discovery_options *options, char *ret_reason,
-                                    size_t size);
+/* Blocks for at most one second for each address. With DISCOVERY_FOUND, *ret_voters is the number of
+ * different nodes in initial_cluster that are to vote. */
+enum discovery_result discovery_run(const struct discovery_options *options, unsigned *ret_voters,
+                                    char *ret_reason, size_t size);
 
 #endif

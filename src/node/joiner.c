@@ -43,6 +43,7 @@ struct joiner {
     bool unanswered;       /* A server took the last request, but did not answer it */
     bool barred;           /* The last request has failed for its identity, or for TLS */
     unsigned missed;       /* How often in a row the leader did not list this node */
+    unsigned n_voters;     /* Of the cluster that this node is to found */
     char reason[1200];     /* Why the last try failed */
     char endpoints[16384]; /* Whom to ask */
 };
@@ -82,15 +83,17 @@ static void discovery_met(void *context, const struct neighbour *neighbour)
 static enum discovery_result cluster_discover(struct joiner *joiner, bool founding)
 {
     const struct joiner_options *options = &joiner->options;
-    const struct discovery_options discovery_options = {.node_client = options->node_client,
-                                                        .endpoints = joiner->endpoints,
-                                                        .founding = founding,
-                                                        .http_address = options->node.http_address,
-                                                        .incarnation = options->node.incarnation,
-                                                        .met = discovery_met,
-                                                        .stopping = discovery_stopping,
-                                                        .context = joiner};
-    return discovery_run(&discovery_options, joiner->reason, sizeof(joiner->reason));
+    const struct discovery_options discovery_options = {
+        .node_client = options->node_client,
+        .endpoints = joiner->endpoints,
+        .initial_cluster = founding ? options->initial_cluster : NULL,
+        .http_address = options->node.http_address,
+        .incarnation = options->node.incarnation,
+        .met = discovery_met,
+        .stopping = discovery_stopping,
+        .context = joiner};
+    return discovery_run(&discovery_options, &joiner->n_voters, joiner->reason,
+                         sizeof(joiner->reason));
 }
 
 /* The leader agrees only if the member is dead, and had this node's addresses. */
@@ -305,7 +308,7 @@ static enum outcome newcomer_try(struct joiner *joiner)
                  "this node forms the cluster when no member of an earlier one has called it for "
                  "three election "
                  "timeouts. If some do, stop them, or recover from one with --force-new-cluster");
-        return options->found(options->context) ? OUTCOME_FOUNDS : OUTCOME_AGAIN;
+        return options->found(options->context, joiner->n_voters) ? OUTCOME_FOUNDS : OUTCOME_AGAIN;
     default:
         return OUTCOME_AGAIN;
     }

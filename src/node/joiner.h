@@ -33,8 +33,8 @@ struct joiner_options {
     /* The setting `initial_cluster`: the nodes of a new cluster, separated by commas. The first one
      * founds it. NULL: this node only joins others. */
     const char *initial_cluster;
-    /* Makes this node found the cluster. Returns false if it cannot. */
-    bool (*found)(void *context);
+    /* Makes this node found the cluster, which is to have so many voters. Returns false if it cannot. */
+    bool (*found)(void *context, unsigned n_voters);
     /* Called when another node has answered. May be NULL. */
     void (*met)(void *context, const struct neighbour *neighbour);
     /* Returns the cluster of this node, or 0 if it has none yet. The joiner then trusts only

@@ -24,6 +24,16 @@
 #define LEAVE_MS_MAX   5000 /* Of each attempt */
 #define LEAVE_ATTEMPTS 2
 
+static unsigned addresses_count(const char *list)
+{
+    char address[256];
+    unsigned n = 0;
+    while (neighbour_list_next(&list, address, sizeof(address))) {
+        n++;
+    }
+    return n;
+}
+
 void joining_prepare(struct joining *joining, const struct config *config, struct tls *tls)
 {
     joining->node_client.tls = tls;
@@ -33,6 +43,9 @@ void joining_prepare(struct joining *joining, const struct config *config, struc
     const char *initial_cluster = config->initial_cluster;
     joining->config = config;
     neighbour_list_next(&initial_cluster, joining->founder, sizeof(joining->founder));
+    if (!joining->founds) { /* For a founder that was stopped right after its restore */
+        joining->initial_voters = addresses_count(config->initial_cluster);
+    }
 }
 
 bool joining_bootstraps(const struct joining *joining)
@@ -101,7 +114,7 @@ static void founding_defer(struct joining *joining)
 
 /* Founds the cluster: the main thread starts the replica again as the founder. Not while members outside
  * initial_cluster, which have kept their data, still call this node. */
-static bool cluster_found(void *context)
+static bool cluster_found(void *context, unsigned n_voters)
 {
     struct joining *joining = context;
     struct replica_status status;
@@ -113,6 +126,7 @@ static bool cluster_found(void *context)
     if (!status.empty || clock_now_ms() < joining->founds_from_ms) {
         return false;
     }
+    joining->initial_voters = n_voters;
     joining->founds = true;
     signals_reopen();
     return true;
@@ -234,7 +248,7 @@ static void solitude_tell(const struct joining *joining, const struct replica_st
 {
     const struct config *config = joining->config;
     if (status->n_members == 1 && status->members[0].raft_id == replica_raft_id(joining->replica) &&
-        !joining->founds && !config->force_new_cluster &&
+        !joining->founds && !status->forming && !config->force_new_cluster &&
         (*config->join != '\0' || strchr(config->initial_cluster, ',') != NULL)) {
         log_warning(
             "this node has a cluster of its own, and joins no other",

@@ -22,6 +22,7 @@ struct joining {
     char founder[256];       /* The first node in initial_cluster; empty if not set */
     char obstacle[512];      /* Why joining_start() has failed */
     uint64_t founds_from_ms; /* Until then, members of an earlier cluster may object */
+    unsigned initial_voters; /* The nodes of initial_cluster, but for those known to be observers */
     bool founds;             /* This node founds the cluster of initial_cluster */
 };
 

@@ -32,6 +32,8 @@ static bool status_parse(const char *text, struct neighbour *ret_neighbour)
                                .cluster_id = status_hex_get(status, "cluster_id"),
                                .run = status_hex_get(status, "run"),
                                .empty = json_is_true(json_object_get(status, "empty"))};
+        ret_neighbour->joins_as_observer =
+            json_is_true(json_object_get(status, "joins_as_observer"));
         char reason[32];
         status_text_get(json_object_get(status, "not_ready"), "reason", reason, sizeof(reason));
         ret_neighbour->wrong_data = strcmp(reason, "wrong_data") == 0;

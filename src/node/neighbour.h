@@ -18,6 +18,7 @@ struct neighbour {
     bool wrong_data;      /* It serves nothing */
     uint64_t run;         /* Differs for each process */
     bool empty;           /* It has no data and waits to join a cluster */
+    bool joins_as_observer;
     char raft_address[256];
     char founder[256]; /* The node that it expects to found the cluster; may be empty */
 };

@@ -73,6 +73,8 @@ enum etcd_error etcd_call_error_of_replica(int status)
         return ETCD_BREAKS_RULE;
     case REPLICA_OVER_QUOTA:
         return ETCD_OVER_QUOTA;
+    case REPLICA_FORMING:
+        return ETCD_FORMING;
     case REPLICA_IMPORTING:
         return ETCD_IMPORTING;
     case REPLICA_BUSY:

@@ -127,6 +127,7 @@ bool etcd_answer_error(h2o_req_t *req, struct loop *loop, int status, const char
         {"not_leader", ETCD_NO_LEADER},
         {"shutting_down", ETCD_STOPPED},
         {"stopped", ETCD_STOPPED},
+        {"forming", ETCD_FORMING},
         {"importing", ETCD_IMPORTING},
         {"no_space", ETCD_NO_SPACE},
         {"too_large", ETCD_TOO_LARGE},

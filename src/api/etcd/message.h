@@ -26,6 +26,8 @@
     X(ETCD_OVER_QUOTA, 8, "etcdserver: a rule's quota is used up")                                 \
     X(ETCD_IMPORTING, 14,                                                                          \
       "etcdserver: an import is filling this cluster: try again when it has ended")                \
+    X(ETCD_FORMING, 14,                                                                            \
+      "etcdserver: the cluster takes no writes until more nodes of initial_cluster have joined")   \
     X(ETCD_COMPACTED, 11, "etcdserver: mvcc: required revision has been compacted")                \
     X(ETCD_FUTURE_REVISION, 11, "etcdserver: mvcc: required revision is a future revision")        \
     X(ETCD_NO_SPACE, 8, "etcdserver: mvcc: database space exceeded")                               \

@@ -561,6 +561,7 @@ static void turn_settle(struct replica *replica)
     timekeeper_turn(replica);
     own_member_register(replica);
     cluster_version_turn(replica);
+    forming_turn(replica);
     change_advance(replica);
     batcher_resume(replica);
     pulse_follow(replica);

@@ -42,6 +42,8 @@
     X(REPLICA_BREAKS_RULE, -50, "a value breaks a rule")                                           \
     X(REPLICA_OVER_QUOTA, -51, "a rule's quota is used up")                                        \
     X(REPLICA_IMPORTING, -60, "an import is filling this cluster: try again when it has ended")    \
+    X(REPLICA_FORMING, -61,                                                                        \
+      "the cluster takes no writes until more nodes of initial_cluster have joined")               \
     X(REPLICA_DAMAGED, -70, "a part of the index is damaged, and has no good copy")                \
     X(REPLICA_KEY_TOO_EARLY, -21,                                                                  \
       "keys of more than 511 bytes need version 0.3 on all members of the cluster")                \

@@ -41,6 +41,10 @@ struct replica_options {
     const char *founder;
     /* If the directory is new: found a cluster of one node. Otherwise wait to join one */
     bool bootstrap;
+    /* If this node founds a cluster: the voters that it is meant to have. It takes no write that fewer than a
+     * majority of them would store: see members/forming.h. 0: as 1 */
+    unsigned initial_voters;
+    bool joins_as_observer; /* Shown in the status while the node is empty, for the founder */
     /* For a majority that is lost for good: this node becomes the only member of a new cluster and
      * keeps all its data. Never start another node of the old cluster with its old directory again.
      * The replica does this once, and again only after a start without this option. It refuses

@@ -166,6 +166,16 @@ static int restored_identity_open(struct replica *replica, char *error_text, siz
     return 0;
 }
 
+/* This node is its only voter. The caller closes it, also after a failure. */
+static int first_configuration_make(const struct replica *replica, unsigned initial_voters,
+                                    struct raft_configuration *ret_configuration)
+{
+    raft_configuration_init(ret_configuration);
+    const int rv = raft_configuration_add(ret_configuration, replica->identity.raft_id,
+                                          replica->options.raft_address, RAFT_VOTER);
+    return rv != 0 ? rv : forming_mark_add(ret_configuration, initial_voters);
+}
+
 /* The log begins after the restored state, with this node as the only voter. */
 static int restored_log_begin(struct replica *replica, raft_index applied)
 {
@@ -173,9 +183,8 @@ static int restored_log_begin(struct replica *replica, raft_index applied)
                                 .term = 1,
                                 .configuration_index = applied,
                                 .cluster_id = replica->options.restored_cluster_id};
-    raft_configuration_init(&base.configuration);
-    int rv = raft_configuration_add(&base.configuration, replica->identity.raft_id,
-                                    replica->options.raft_address, RAFT_VOTER);
+    int rv =
+        first_configuration_make(replica, replica->options.initial_voters, &base.configuration);
     if (rv == 0) {
         rv = backend_restart(&replica->backend, &base);
     }
@@ -193,9 +202,7 @@ static int configure_alone(struct replica *replica, raft_index applied)
         return 0;
     }
     struct raft_configuration only;
-    raft_configuration_init(&only);
-    int rv = raft_configuration_add(&only, replica->identity.raft_id, replica->options.raft_address,
-                                    RAFT_VOTER);
+    int rv = first_configuration_make(replica, founds ? replica->options.initial_voters : 1, &only);
     if (rv == 0) {
         rv = backend_configure(&replica->backend, &only);
     }

@@ -34,6 +34,7 @@
 #include "cluster/replica/members/change.h"
 #include "cluster/replica/members/claims.h"
 #include "cluster/replica/members/cluster_version.h"
+#include "cluster/replica/members/forming.h"
 #include "cluster/replica/members/moved.h"
 #include "cluster/replica/members/own_member.h"
 #include "cluster/replica/members/recovery.h"
@@ -122,6 +123,7 @@ struct replica {
     struct claims claims;                   /* Who gets an address */
     struct admission admission;             /* Which peers may connect */
     struct moved moved;                     /* Members found at new addresses */
+    struct forming forming;                 /* Until enough nodes have joined the founder */
     struct recovery recovery;               /* From a lost majority */
 
     struct transfer_serving servings[TRANSFERS_MAX]; /* The state on its way to other nodes */

@@ -147,6 +147,8 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     const struct raft_configuration *configuration = &driver->raft.configuration;
     status->empty =
         replica->identity.cluster_id == 0 && configuration->n == 0 && driver->applied == 0;
+    status->joins_as_observer = status->empty && replica->options.joins_as_observer;
+    status->forming = forming_is_under_way(replica);
     snprintf(status->raft_address, sizeof(status->raft_address), "%s",
              replica->options.raft_address);
     snprintf(status->founder, sizeof(status->founder), "%s", replica->options.founder);
@@ -169,6 +171,9 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     eraser_status(replica, status);
     import_fill(state_import(replica->state), status);
     for (unsigned i = 0; i < configuration->n && status->n_members < REPLICA_MEMBERS_MAX; i++) {
+        if (forming_is_mark(configuration->servers[i].id)) {
+            continue;
+        }
         struct replica_member *member = &status->members[status->n_members++];
         fill_member(replica, &configuration->servers[i], member);
         status->n_voters += member->role == REPLICA_MEMBER_VOTER;

@@ -94,6 +94,8 @@ struct replica_status {
     bool raft_silent; /* The Raft loop has published nothing for longer than an election timeout */
     bool registered;  /* A voter or an observer whose row in the member table is up to date */
     bool empty;       /* In no cluster and without data: waits to join one */
+    bool joins_as_observer; /* It is empty, and will ask for no vote */
+    bool forming;           /* See members/forming.h */
     struct replica_cold_disk cold_disk;
     char raft_address[256]; /* The address that peers use */
     char founder[256];      /* replica_options.founder */
@@ -202,7 +204,10 @@ void replica_rival_seen(struct replica *replica, uint64_t cluster_id, const char
       "the node's state is more than ten election timeouts behind the leader's")                   \
     X(REPLICA_OBSTACLE_NO_ADDRESS, "no_address", "the leader's client address is not yet known")   \
     X(REPLICA_OBSTACLE_UNCONFIRMED, "unconfirmed",                                                 \
-      "the leader is not confirmed: it is new, or hands over")
+      "the leader is not confirmed: it is new, or hands over")                                     \
+    X(REPLICA_OBSTACLE_FORMING, "forming",                                                         \
+      "the cluster takes no writes until more nodes of initial_cluster have joined: check that "   \
+      "they run, and reach each other's raft_address")
 
 enum replica_obstacle {
 #define X(id, name, sentence) id,

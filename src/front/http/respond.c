@@ -460,6 +460,9 @@ void respond_replica_status(h2o_req_t *req, struct loop *loop, int error, bool w
     case REPLICA_TOO_MANY_IDS:
         respond_unavailable(req, loop, "too_many_ids", replica_strerror(error), not_applied);
         break;
+    case REPLICA_FORMING:
+        respond_unavailable(req, loop, "forming", replica_strerror(error), not_applied);
+        break;
     case REPLICA_IMPORTING:
         respond_unavailable(req, loop, "importing", replica_strerror(error), not_applied);
         break;

@@ -37,6 +37,8 @@ bool replica_is_held_up(const struct replica_status *status, enum replica_obstac
         return status->role == REPLICA_LEADER && !status->leads;
     case REPLICA_OBSTACLE_NO_SPACE:
         return status->no_space;
+    case REPLICA_OBSTACLE_FORMING: /* A node that replays the log passes through that time again */
+        return status->forming && status->caught_up;
     case REPLICA_OBSTACLES_N:
         break;
     }

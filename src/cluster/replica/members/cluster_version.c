@@ -33,6 +33,9 @@ static unsigned version_of_all(const struct replica *replica)
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;
     unsigned lowest = COMMAND_CLUSTER_VERSION_NOW;
     for (unsigned i = 0; i < configuration->n; i++) {
+        if (forming_is_mark(configuration->servers[i].id)) {
+            continue;
+        }
         const struct command_member *row =
             state_member_find(replica->state, configuration->servers[i].id);
         const unsigned version = row != NULL ? cluster_version_of_release(row->version) : 0;
@@ -132,7 +135,8 @@ void cluster_version_turn(struct replica *replica)
     bool is_confirmed = true;
     for (unsigned i = 0; i < configuration->n; i++) {
         const raft_id id = configuration->servers[i].id;
-        is_confirmed &= id == replica->identity.raft_id || row_is_confirmed(replica, id);
+        is_confirmed &=
+            id == replica->identity.raft_id || forming_is_mark(id) || row_is_confirmed(replica, id);
     }
     if (is_confirmed) {
         version_propose(replica, listed);

@@ -93,9 +93,10 @@ int recovery_resume(struct replica *replica, char *error_text, size_t error_text
         return 0;
     }
     const struct raft_configuration *configuration = &replica->driver.raft.configuration;
+    const unsigned n_members = configuration->n - (forming_is_under_way(replica) ? 1 : 0);
     /* The log has the configuration of this node alone, but the state still has the old cluster's
      * id. */
-    if (configuration->n == 1 && configuration->servers[0].id == own->raft_id) {
+    if (n_members == 1 && configuration->servers[0].id == own->raft_id) {
         replica->recovery.due = true;
         return 0;
     }

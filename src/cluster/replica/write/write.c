@@ -27,6 +27,14 @@ static int version_stage(struct replica *replica, struct replica_operation *writ
     return replica->recovery.due ? REPLICA_NO_LEADER : cluster_version_check(replica, write);
 }
 
+static int leader_stage(struct replica *replica)
+{
+    if (!driver_is_leader(&replica->driver)) {
+        return replica_not_leader_status(replica);
+    }
+    return forming_is_under_way(replica) ? REPLICA_FORMING : STAGE_PASS;
+}
+
 static bool is_erasure(const void *command, const void *unused)
 {
     (void)unused;
@@ -50,7 +58,7 @@ static int stage_run(struct replica *replica, struct replica_operation *write,
     case WRITE_VERSION:
         return version_stage(replica, write);
     case WRITE_LEADER:
-        return driver_is_leader(&replica->driver) ? STAGE_PASS : replica_not_leader_status(replica);
+        return leader_stage(replica);
     case WRITE_LOCK:
         return write->wait_ms > 0 && !write->is_dry ? locks_take(replica, write) : STAGE_PASS;
     case WRITE_PRECEDENCE:

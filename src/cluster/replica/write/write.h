@@ -2,7 +2,7 @@
  *
  *   repetition   With `only_repeats`: is its id known, or on its way through the log?
  *   version      Do all members know the command?                      members/cluster_version.h
- *   leader       Does this node lead?
+ *   leader       Does this node lead, and has the cluster formed?       members/forming.h
  *   lock         It may wait behind others for the same lock           locks.h
  *   precedence   It may wait for a contender that has reserved a key   precedence.h
  *   erasures     Are too many unfinished?                              eraser.h
