@@ -98,6 +98,20 @@ void log_disk_files_free(struct log_disk_files *files)
     free(files);
 }
 
+void log_disk_files_copy(const struct log_disk_files *from, struct log_disk_files *to)
+{
+    while (to->n > 0) {
+        drop(to, &to->all[0]);
+    }
+    for (const struct file *file = from->all; file < from->all + from->n; file++) {
+        unsigned char *contents = malloc(file->bytes);
+        assert(contents != NULL);
+        to->all[to->n] = *file;
+        to->all[to->n++].contents = memcpy(contents, file->contents, file->bytes);
+    }
+    memcpy(to->record, from->record, sizeof(to->record));
+}
+
 /* ---- Completion and crashes ---- */
 
 /* False: some are missing. *ret_any: some are stored. */
@@ -276,6 +290,13 @@ bool log_disk_files_damage(struct log_disk_files *files)
         }
     }
     return false;
+}
+
+void log_disk_files_damage_at(struct log_disk_files *files, uint64_t segment, uint64_t offset)
+{
+    const struct file *file = find(files, segment);
+    assert(file != NULL && offset < file->bytes);
+    file->contents[offset] ^= (unsigned char)(1u << random_below(files->random, 8));
 }
 
 /* ---- src/cluster/log/disk.h ---- */

@@ -16,6 +16,8 @@ struct log_disk_files;
 /* log_disk_open finds the disk by the name of its directory, which is borrowed, as is `random`. */
 struct log_disk_files *log_disk_files_new(const char *directory, struct random *random);
 void log_disk_files_free(struct log_disk_files *files);
+/* Replaces the contents of `to`, which is not open, by what is durable on `from`. */
+void log_disk_files_copy(const struct log_disk_files *from, struct log_disk_files *to);
 
 enum log_disk_work { LOG_DISK_WRITE, LOG_DISK_PREPARATION, LOG_DISK_WORKS };
 
@@ -60,5 +62,7 @@ void log_disk_files_lose(struct log_disk_files *files, bool vote, bool write);
 
 /* Changes one bit of a segment that has data. False: there is none. */
 bool log_disk_files_damage(struct log_disk_files *files);
+/* Changes one bit of that byte. */
+void log_disk_files_damage_at(struct log_disk_files *files, uint64_t segment, uint64_t offset);
 
 #endif
