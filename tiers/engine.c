@@ -81,6 +81,24 @@ void engine_fail(struct tiers *tiers, int error, const char *what)
     }
 }
 
+enum tiers_finding engine_finding_of(const struct tiers *tiers, int error)
+{
+    assert(error != 0);
+    if (tiers->cause != TIERS_FOUND_NOTHING) {
+        return tiers->cause;
+    }
+    return error == TIERS_CORRUPT ? TIERS_FOUND_DAMAGED_INDEX : TIERS_FOUND_OTHER;
+}
+
+enum tiers_finding tiers_finding(const struct tiers *tiers)
+{
+    const int error = tiers->stopped;
+    if (error != 0) {
+        return engine_finding_of(tiers, error);
+    }
+    return tiers_index_is_damaged(tiers) ? TIERS_FOUND_DAMAGED_BLOCKS : TIERS_FOUND_NOTHING;
+}
+
 /* ---- Applying ---- */
 
 /* After a miss in hot, the last change of the key is durable. So the newest snapshot has it. The

@@ -26,6 +26,7 @@
 #include "reader/residency.h"
 #include "reader/vacancies.h"
 #include "record/record.h"
+#include "tiers/finding.h"
 #include "tiers/replaced.h"
 #include "tiers/sizes.h"
 #include "tiers/tiers.h"
@@ -169,6 +170,7 @@ struct tiers {
     struct tiers_position applied;
     struct tiers_position durable;
 
+    _Atomic enum tiers_finding cause;  /* Of a failure whose error does not tell it */
     _Atomic int stopped;               /* The error that stopped the engine, or 0 */
     atomic_bool no_space;              /* The last flush found the warm tier's disk or map full */
     atomic_bool hot_has_room;          /* Readers may admit keys that were read only once */
@@ -226,6 +228,8 @@ void engine_event(const struct tiers *tiers, enum tiers_event_level level, const
 /* Stops the engine for good: it returns TIERS_STOPPED from now on. Only the first call is reported.
  * Mover thread. */
 void engine_fail(struct tiers *tiers, int error, const char *what);
+/* For the error that has stopped the engine, or its opening. */
+enum tiers_finding engine_finding_of(const struct tiers *tiers, int error);
 
 /* Everything up to `position` is durable now. Mover thread. */
 void engine_durable(struct tiers *tiers, const struct tiers_position *position);

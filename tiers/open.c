@@ -246,11 +246,15 @@ static int cold_tier_open(struct tiers *tiers, char *error_text, size_t error_te
             .read_depth = depth < DISK_DEPTH_MAX ? depth : DISK_DEPTH_MAX,
             .read_queue =
                 READER_RANGE_DEPTH + (depth > DISK_DEPTH_MAX ? depth - DISK_DEPTH_MAX : 0)};
-        error = owner_check(tiers->warm, tiers->options.warm_dir, &options, segments, n, error_text,
-                            error_text_size);
-        if (error == 0) {
+        bool is_mismatch = false;
+        error = owner_check(tiers->warm, tiers->options.warm_dir, &options, segments, n,
+                            &is_mismatch, error_text, error_text_size);
+        if (is_mismatch) {
+            tiers->cause = TIERS_FOUND_MISMATCH;
+        } else if (error == 0) {
             error = cold_open(&options, known, n, warm_segment_next_id(tiers->warm), &tiers->cold,
                               error_text, error_text_size);
+            tiers->cause = error == TIERS_CORRUPT ? TIERS_FOUND_NO_SEGMENTS : TIERS_FOUND_NOTHING;
         }
     }
     if (error == 0) {
@@ -459,6 +463,7 @@ static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_s
     if (error == 0) {
         error = warm_open(options->warm_dir, options->warm_map_bytes, options->warm_check_bytes_max,
                           &tiers->warm, error_text, error_text_size);
+        tiers->cause = error == TIERS_IO ? TIERS_FOUND_READ_ERROR : TIERS_FOUND_NOTHING;
     }
     const bool is_endured = error == TIERS_CORRUPT && options->repairs &&
                             warm_open_endured(options->warm_dir, options->warm_map_bytes,
@@ -511,12 +516,14 @@ static int parts_open(struct tiers *tiers, char *error_text, size_t error_text_s
     return error == 0 ? fetching_open(tiers) : error;
 }
 
-int engine_open(const struct tiers_options *options, bool mover_thread, struct tiers **ret_tiers,
-                char *error_text, size_t error_text_size)
+static int engine_start(const struct tiers_options *options, bool mover_thread,
+                        struct tiers **ret_tiers, enum tiers_finding *ret_finding, char *error_text,
+                        size_t error_text_size)
 {
     error_text_print(error_text, error_text_size, "out of memory");
     struct tiers *tiers = calloc(1, sizeof(*tiers));
     if (tiers == NULL) {
+        *ret_finding = TIERS_FOUND_OTHER;
         return TIERS_NO_MEMORY;
     }
     tiers->options = *options;
@@ -547,11 +554,26 @@ int engine_open(const struct tiers_options *options, bool mover_thread, struct t
         }
     }
     if (error) {
+        *ret_finding = engine_finding_of(tiers, error);
         engine_free(tiers);
         return error;
     }
+    *ret_finding = tiers_finding(tiers);
     *ret_tiers = tiers;
     return 0;
+}
+
+int engine_open(const struct tiers_options *options, bool mover_thread, struct tiers **ret_tiers,
+                char *error_text, size_t error_text_size)
+{
+    enum tiers_finding ignored;
+    return engine_start(options, mover_thread, ret_tiers, &ignored, error_text, error_text_size);
+}
+
+int tiers_open_finding(const struct tiers_options *options, struct tiers **ret_tiers,
+                       enum tiers_finding *ret_finding, char *error_text, size_t error_text_size)
+{
+    return engine_start(options, true, ret_tiers, ret_finding, error_text, error_text_size);
 }
 
 int tiers_open(const struct tiers_options *options, struct tiers **ret_tiers, char *error_text,

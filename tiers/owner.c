@@ -18,7 +18,6 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#define MARK_NAME  ".store"
 #define MARK_MAGIC "tiers-store 1"
 #define MARK_BYTES 64
 /* So many records in their places are proof enough. */
@@ -28,7 +27,7 @@
 
 static int mark_open(const char *directory, int flags, char ret_path[PATH_MAX])
 {
-    return snprintf(ret_path, PATH_MAX, "%s/" MARK_NAME, directory) < PATH_MAX
+    return snprintf(ret_path, PATH_MAX, "%s/" OWNER_MARK_NAME, directory) < PATH_MAX
                ? file_open(AT_FDCWD, ret_path, flags, 0600)
                : -1;
 }
@@ -248,8 +247,8 @@ static bool is_ahead(struct warm *warm, struct cold *cold, const struct warm_seg
 }
 
 int owner_check(struct warm *warm, const char *warm_dir, const struct cold_options *cold,
-                const struct warm_segment *segments, size_t n, char *error_text,
-                size_t error_text_size)
+                const struct warm_segment *segments, size_t n, bool *ret_is_mismatch,
+                char *error_text, size_t error_text_size)
 {
     const uint64_t mark = mark_read(cold->directory);
     bool is_own = mark != 0 && mark == mark_read(warm_dir);
@@ -269,6 +268,7 @@ int owner_check(struct warm *warm, const char *warm_dir, const struct cold_optio
                          "%s belongs to another store: its segments do not match the index in %s. "
                          "Nothing was changed; check the path and what is mounted there",
                          cold->directory, warm_dir);
+        *ret_is_mismatch = true;
         error = TIERS_CORRUPT;
     } else if (is_ahead(warm, found, segments, n)) {
         error_text_print(
@@ -276,6 +276,7 @@ int owner_check(struct warm *warm, const char *warm_dir, const struct cold_optio
             "%s has newer values than the index in %s, which is an older copy or a replica's. "
             "Nothing was changed; use both directories from the same time",
             cold->directory, warm_dir);
+        *ret_is_mismatch = true;
         error = TIERS_CORRUPT;
     }
     cold_close(found);

@@ -10,13 +10,15 @@
 
 #include "warm/warm.h"
 
+#define OWNER_MARK_NAME ".store"
+
 /* Locks the cold directory until *ret_lock_fd is closed. 0, TIERS_LOCKED, or an error of the file system. */
 int owner_lock(const char *cold_dir, int *ret_lock_fd, char *error_text, size_t error_text_size);
-/* `segments` are those of warm_segments. Changes nothing. 0: the cold tier may be opened. TIERS_CORRUPT: the
- * directory is another store's, or newer than the index. Or an error of either tier. */
+/* `segments` are those of warm_segments. Changes nothing. 0: the cold tier may be opened. TIERS_CORRUPT, and it sets
+ * *ret_is_mismatch: the directory is another store's, or newer than the index. Or an error of either tier. */
 int owner_check(struct warm *warm, const char *warm_dir, const struct cold_options *cold,
-                const struct warm_segment *segments, size_t n, char *error_text,
-                size_t error_text_size);
+                const struct warm_segment *segments, size_t n, bool *ret_is_mismatch,
+                char *error_text, size_t error_text_size);
 /* Marks the directories as a pair, unless they are. After a failure the next owner_check reads records. */
 void owner_mark(const char *warm_dir, const char *cold_dir);
 

@@ -1,4 +1,4 @@
-/* Reindexing: mends damage in LMDB's own pages, for a program that has no other copy of the state.
+/* Reindexing: removes damage from LMDB's own pages, for a program that has no other copy of the state.
  *
  * Those pages only lead to the rows, and each row has its own check. So this finds the rows without them, and copies them to
  * a new file. It needs room for that copy, and may be stopped at any time.
@@ -33,11 +33,16 @@ int tiers_vital_restore(const char *warm_dir, size_t *ret_n_pages);
 
 /* The engine must be closed. Reads the whole index. TIERS_NOT_FOUND: LMDB's pages are sound. After any other error the
  * index is unchanged, and error_text says why. TIERS_CORRUPT: too much is damaged.
+ * A page that cannot be read counts as damaged, if it still fails at the end. Otherwise the result may be TIERS_IO.
  *
  * The caller vouches that no system key is longer than `system_key_bytes_max`. The index counts its long keys, but not by
  * space. So with a limit above TIERS_KEY_BYTES_MAX, a lost key without a name may be vital, which is TIERS_CORRUPT. */
 int tiers_reindex(const char *warm_dir, const char *cold_dir, size_t system_key_bytes_max,
                   struct tiers_reindexed *ret_result, char *error_text, size_t error_text_size);
+/* The same, but a read error costs no key: it returns TIERS_IO instead. For as long as the errors may pass. */
+int tiers_reindex_strict(const char *warm_dir, const char *cold_dir, size_t system_key_bytes_max,
+                         struct tiers_reindexed *ret_result, char *error_text,
+                         size_t error_text_size);
 
 #ifdef __cplusplus
 }

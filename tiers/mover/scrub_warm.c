@@ -5,6 +5,7 @@
  *
  * Failures: damage in the structure may hide keys, and writes may spread it. So the engine stops,
  * and names the page. It may endure a damaged block or item. A damaged value is listed for repair. The pass pauses while many wait for that.
+ * A read that fails is repeated for some seconds. If it still fails, the engine stops, but calls nothing damaged.
  */
 #include "base/number.h"
 #include "damage.h"
@@ -14,8 +15,10 @@
 /* Bytes read in one step, page by page. */
 #define STEP_BYTES (256u << 10)
 /* Between early passes. It grows, because readers meet the same damage again and again. */
-#define HURRY_PAUSE_MS     1000
-#define HURRY_PAUSE_MS_MAX 600000
+#define HURRY_PAUSE_MS      1000
+#define HURRY_PAUSE_MS_MAX  600000
+#define READ_RETRIES        5
+#define READ_RETRY_PAUSE_MS 1000
 
 void mover_scrub_warm_open(struct mover *mover)
 {
@@ -79,6 +82,21 @@ static void hidden_found(void *context, const struct tiers_hidden *hidden)
     damage_hidden_note(((struct tiers *)context)->damage, hidden);
 }
 
+static void step_fail(struct mover *mover, int error, const char *what)
+{
+    struct tiers *tiers = mover->tiers;
+    struct mover_scrub_warm *scrub = &mover->scrub_warm;
+    if (error == TIERS_IO && scrub->read_errors++ < READ_RETRIES) {
+        scrub->retry_ms = engine_now_ms(tiers) + READ_RETRY_PAUSE_MS;
+        engine_event(tiers, TIERS_EVENT_WARNING, "warm_read_failed", "%s; it will try again", what);
+        return;
+    }
+    if (error == TIERS_IO) {
+        tiers->cause = TIERS_FOUND_READ_ERROR;
+    }
+    engine_fail(tiers, error, what);
+}
+
 bool mover_scrub_warm_step(struct mover *mover)
 {
     struct tiers *tiers = mover->tiers;
@@ -91,7 +109,7 @@ bool mover_scrub_warm_step(struct mover *mover)
             number_least(2 * scrub->hurry_pause_ms + HURRY_PAUSE_MS, HURRY_PAUSE_MS_MAX);
         scrub->pass_ms = engine_now_ms(tiers);
     }
-    if (engine_now_ms(tiers) < scrub->pass_ms ||
+    if (engine_now_ms(tiers) < number_most(scrub->pass_ms, scrub->retry_ms) ||
         damage_pending(tiers->damage) >= DAMAGE_PENDING_MANY) {
         return false;
     }
@@ -100,7 +118,7 @@ bool mover_scrub_warm_step(struct mover *mover)
         return false;
     }
     if (error) {
-        engine_fail(tiers, error, "the scrubber cannot open the warm tier's file");
+        step_fail(mover, error, "the scrubber cannot open the warm tier's file");
         return false;
     }
     struct warm_scrub_piece pages;
@@ -110,11 +128,16 @@ bool mover_scrub_warm_step(struct mover *mover)
     }
     error = warm_scrub_step(scrub->pass, STEP_BYTES, &pages);
     pages_tell(mover, &pages);
+    if (error == TIERS_NO_MEMORY) {
+        return false;
+    }
+    if (error != 0 && error != TIERS_NOT_FOUND) {
+        step_fail(mover, error, warm_scrub_error_text(scrub->pass));
+        return false;
+    }
+    scrub->read_errors = 0;
     if (error == TIERS_NOT_FOUND) {
         warm_pass_end(mover);
-    } else if (error != 0 && error != TIERS_NO_MEMORY) {
-        damage_index_note(tiers); /* Also if a page cannot be read */
-        engine_fail(tiers, error, warm_scrub_error_text(scrub->pass));
     }
-    return error == 0 || error == TIERS_NOT_FOUND;
+    return true;
 }

@@ -13,6 +13,8 @@ struct mover_scrub_warm {
     uint64_t pass_ms;        /* Start of the current or next one */
     /* Passes that come early, because others have met damage */
     uint64_t findings_seen, hurry_ms, hurry_pause_ms;
+    unsigned read_errors; /* In a row */
+    uint64_t retry_ms;
 };
 
 void mover_scrub_warm_open(struct mover *mover);

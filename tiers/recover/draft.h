@@ -1,6 +1,6 @@
 /* A new index in a folder beside a damaged one, whose place it takes when it is complete. One thread. */
-#ifndef TIERS_WARM_DRAFT_H
-#define TIERS_WARM_DRAFT_H
+#ifndef TIERS_RECOVER_DRAFT_H
+#define TIERS_RECOVER_DRAFT_H
 
 #include "warm/private.h"
 

@@ -1,6 +1,6 @@
 /* What is left of a damaged index, by the rules of tiers/salvage.h. One thread. It reads the whole snapshot. */
-#ifndef TIERS_WARM_READABLE_H
-#define TIERS_WARM_READABLE_H
+#ifndef TIERS_RECOVER_READABLE_H
+#define TIERS_RECOVER_READABLE_H
 
 #include "tiers/salvage.h"
 #include "warm/copy.h"

@@ -38,6 +38,8 @@ struct segment {
 struct attempt {
     struct warm_reindex reindex;
     const char *warm_dir, *cold_dir, *new_dir;
+    struct warm_unread *unread; /* Of all attempts */
+    bool gives_up_unread;
     bool is_whole;
     struct segment *segments; /* By id */
     size_t n_segments, segments_capacity;
@@ -392,13 +394,15 @@ static int attempt_make(struct attempt *attempt, int fd, const struct way *way,
                         struct tiers_reindexed *ret_result)
 {
     struct warm_reindex *reindex = &attempt->reindex;
-    int error = warm_remains_open(fd, way->age, way->heeds_free_list, &reindex->remains);
+    int error =
+        warm_remains_open(fd, way->age, way->heeds_free_list, attempt->unread, &reindex->remains);
     error = error ? error : index_open(attempt);
     /* The long keys need a second walk through "meta". */
     warm_remains_close(reindex->remains);
     reindex->remains = NULL;
-    error =
-        error ? error : warm_remains_open(fd, way->age, way->heeds_free_list, &reindex->remains);
+    error = error ? error
+                  : warm_remains_open(fd, way->age, way->heeds_free_list, attempt->unread,
+                                      &reindex->remains);
     error = error ? error : warm_reindex_runs(reindex);
     error = error ? error : warm_reindex_rows(reindex);
     error = error ? error : values_copy(reindex);
@@ -419,6 +423,22 @@ static int attempt_make(struct attempt *attempt, int fd, const struct way *way,
     return error ? error : warm_structure_check(attempt->new_dir);
 }
 
+/* Before a loss is accepted. 0: no read has failed, or those pages may go and still fail. */
+static int unread_check(const struct attempt *attempt, int fd)
+{
+    const struct warm_unread *unread = attempt->unread;
+    if (unread->is_incomplete || (unread->n > 0 && !attempt->gives_up_unread)) {
+        return TIERS_IO;
+    }
+    unsigned char *page = malloc(PAGE_MAX);
+    int error = page != NULL ? 0 : TIERS_NO_MEMORY;
+    for (size_t i = 0; i < unread->n && error == 0; i++) {
+        error = file_read(fd, page, unread->page_bytes, unread->offsets[i]) < 0 ? 0 : TIERS_IO;
+    }
+    free(page);
+    return error;
+}
+
 static int index_replace(const struct attempt *blank, int fd, struct tiers_reindexed *ret_result)
 {
     static const struct way ways[] = {{0, true, false}, {0, false, false}, {0, true, true},
@@ -431,18 +451,25 @@ static int index_replace(const struct attempt *blank, int fd, struct tiers_reind
         attempt.new_dir = draft.path;
         error = warm_draft_begin(&draft, attempt.warm_dir);
         error = error ? error : attempt_make(&attempt, fd, &ways[i], ret_result);
+        if (error == 0 && (!attempt.is_whole || ways[i].age > 0 || blank->unread->has_meta_page)) {
+            error = unread_check(blank, fd);
+        }
         error = warm_draft_end(&draft, error, error == 0 && !attempt.is_whole);
     }
-    return error;
+    return error == TIERS_CORRUPT && unread_check(blank, fd) == TIERS_IO ? TIERS_IO : error;
 }
 
-int tiers_reindex(const char *warm_dir, const char *cold_dir, size_t system_key_bytes_max,
-                  struct tiers_reindexed *ret_result, char *error_text, size_t error_text_size)
+static int reindex_run(const char *warm_dir, const char *cold_dir, size_t system_key_bytes_max,
+                       bool gives_up_unread, struct tiers_reindexed *ret_result, char *error_text,
+                       size_t error_text_size)
 {
+    struct warm_unread unread = {0};
     const struct attempt blank = {.reindex.may_have_long_system_keys =
                                       warm_key_is_long(system_key_bytes_max),
                                   .warm_dir = warm_dir,
-                                  .cold_dir = cold_dir};
+                                  .cold_dir = cold_dir,
+                                  .unread = &unread,
+                                  .gives_up_unread = gives_up_unread};
     char path[WARM_PATH_BYTES];
     struct stat status = {0};
     int lock_fd = -1;
@@ -473,5 +500,21 @@ int tiers_reindex(const char *warm_dir, const char *cold_dir, size_t system_key_
     if (fd >= 0) {
         (void)close(fd);
     }
+    free(unread.offsets);
     return error;
+}
+
+int tiers_reindex(const char *warm_dir, const char *cold_dir, size_t system_key_bytes_max,
+                  struct tiers_reindexed *ret_result, char *error_text, size_t error_text_size)
+{
+    return reindex_run(warm_dir, cold_dir, system_key_bytes_max, true, ret_result, error_text,
+                       error_text_size);
+}
+
+int tiers_reindex_strict(const char *warm_dir, const char *cold_dir, size_t system_key_bytes_max,
+                         struct tiers_reindexed *ret_result, char *error_text,
+                         size_t error_text_size)
+{
+    return reindex_run(warm_dir, cold_dir, system_key_bytes_max, false, ret_result, error_text,
+                       error_text_size);
 }

@@ -1,8 +1,8 @@
 /* Shared by the files behind tiers/reindex.h: reindex.c makes the new index, and reindex_runs.c copies its blocks.
  * reindex_rows.c makes more of them from the rows of an earlier format, and reindex_long.c from its long keys.
  * reindex_spans.c tells which names a damaged page may have had. */
-#ifndef TIERS_WARM_REINDEX_H
-#define TIERS_WARM_REINDEX_H
+#ifndef TIERS_RECOVER_REINDEX_H
+#define TIERS_RECOVER_REINDEX_H
 
 #include "recover/remains.h"
 #include "warm/block.h"

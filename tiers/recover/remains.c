@@ -18,6 +18,7 @@ enum use { USE_NONE, USE_FREE, USE_TAKEN };
 
 struct warm_remains {
     struct warm_pages pages;
+    struct warm_unread *unread;
     bool heeds_free_list, has_conflict;
     uint64_t last_page;  /* By the meta page. Walks go by the length of the file */
     unsigned char *uses; /* Two bits for each page */
@@ -59,8 +60,20 @@ static bool may_reach(struct warm_remains *remains, uint64_t page)
 static void page_load(struct warm_remains *remains, uint64_t number, unsigned char *ret_bytes)
 {
     const size_t n = remains->pages.meta.page_bytes;
-    if (warm_pages_read(&remains->pages, ret_bytes, n, number * n) != 0) {
+    struct warm_unread *unread = remains->unread;
+    const int error = warm_pages_read(&remains->pages, ret_bytes, n, number * n);
+    if (error != 0) {
         memset(ret_bytes, 0, n);
+    }
+    if (error != TIERS_IO) {
+        return;
+    }
+    unread->page_bytes = n;
+    unread->has_meta_page |= number < 2;
+    if (array_reserve(&unread->offsets, &unread->capacity, unread->n + 1)) {
+        unread->offsets[unread->n++] = number * n;
+    } else {
+        unread->is_incomplete = true;
     }
 }
 
@@ -367,7 +380,8 @@ static int meta_choose(struct warm_remains *remains, unsigned age)
     return warm_pages_length_check(&remains->pages);
 }
 
-int warm_remains_open(int fd, unsigned age, bool heeds_free_list, struct warm_remains **ret_remains)
+int warm_remains_open(int fd, unsigned age, bool heeds_free_list, struct warm_unread *unread,
+                      struct warm_remains **ret_remains)
 {
     struct warm_remains *remains = calloc(1, sizeof(*remains));
     if (remains == NULL) {
@@ -377,6 +391,7 @@ int warm_remains_open(int fd, unsigned age, bool heeds_free_list, struct warm_re
     const struct warm_remains_visitor free_list = {free_pages_take, span_refuse, remains},
                                       trees = {tree_take, span_refuse, remains};
     remains->pages = (struct warm_pages){.fd = fd, .meta.page_bytes = (uint32_t)page_bytes};
+    remains->unread = unread;
     remains->heeds_free_list = heeds_free_list;
     remains->levels = malloc(WARM_PAGES_DEPTH_MAX * page_bytes);
     int error = remains->levels != NULL ? meta_choose(remains, age) : TIERS_NO_MEMORY;

@@ -135,6 +135,12 @@ int warm_open_damaged(const char *directory, struct warm **ret_warm, char *error
 
 /* Reads a whole index that is closed. 0: it has no damage, or only such as the engine endures. */
 int warm_structure_check(const char *directory);
+/* The same. It also tells whether there is such damage, and describes what it finds. */
+int warm_index_check(const char *directory, bool *ret_has_damaged_blocks, char *error_text,
+                     size_t error_text_size);
+/* Opens a file for reads that bypass the page cache, if the file system can do that. Tries one into `page`, which is
+ * aligned. Returns as file_open does. */
+int warm_uncached_open(const char *path, void *page, size_t page_bytes);
 /* Locks the directory against other processes. The caller closes *ret_fd, which is set after some failures, too. */
 int warm_directory_lock(const char *directory, int *ret_fd, char *error_text,
                         size_t error_text_size);

@@ -68,19 +68,17 @@ struct warm_scrub {
 
 /* ---- Opening ---- */
 
-/* Opens the file so that reads bypass the page cache, if the file system can do that. */
-static int uncached_open(struct warm_scrub *scrub)
+int warm_uncached_open(const char *path, void *page, size_t page_bytes)
 {
-    int fd = file_open(AT_FDCWD, scrub->path, O_RDONLY | O_DIRECT, 0);
+    int fd = file_open(AT_FDCWD, path, O_RDONLY | O_DIRECT, 0);
     if (fd == -1 && errno != EINVAL) {
         return -1;
     }
-    if (fd != -1 && file_read(fd, scrub->memory, scrub->pages.meta.page_bytes, 0) < 0 &&
-        errno == EINVAL) {
+    if (fd != -1 && file_read(fd, page, page_bytes, 0) < 0 && errno == EINVAL) {
         (void)close(fd);
         fd = -1;
     }
-    return fd != -1 ? fd : file_open(AT_FDCWD, scrub->path, O_RDONLY, 0);
+    return fd != -1 ? fd : file_open(AT_FDCWD, path, O_RDONLY, 0);
 }
 
 static int scrub_open(struct warm *warm, bool wipes, struct warm_scrub **ret_scrub)
@@ -107,7 +105,8 @@ static int scrub_open(struct warm *warm, bool wipes, struct warm_scrub **ret_scr
                                        .meta.page_bytes = (uint32_t)page_bytes,
                                        .error_text = scrub->error_text,
                                        .error_text_size = sizeof(scrub->error_text)};
-    scrub->pages.fd = wipes ? file_open(AT_FDCWD, scrub->path, O_RDWR, 0) : uncached_open(scrub);
+    scrub->pages.fd = wipes ? file_open(AT_FDCWD, scrub->path, O_RDWR, 0)
+                            : warm_uncached_open(scrub->path, scrub->memory, page_bytes);
     if (scrub->pages.fd == -1) {
         int error = warm_error(errno);
         free(scrub->memory);

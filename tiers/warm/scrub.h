@@ -55,8 +55,8 @@ typedef void (*warm_scrub_hidden)(void *context, const struct tiers_hidden *hidd
 void warm_scrub_endure(struct warm_scrub *scrub, warm_scrub_hidden hidden);
 
 /* Checks about `bytes` more. 0: there is more. TIERS_NOT_FOUND: the pass is complete, and the next
- * call begins another. TIERS_CORRUPT, TIERS_IO: see warm_scrub_error_text; the scrubber cannot
- * continue. TIERS_NO_MEMORY: call it again. Sets *ret_piece in all cases. */
+ * call begins another. TIERS_CORRUPT, TIERS_IO: see warm_scrub_error_text.
+ * After TIERS_IO and TIERS_NO_MEMORY it may be called again. Sets *ret_piece in all cases. */
 int warm_scrub_step(struct warm_scrub *scrub, uint64_t bytes, struct warm_scrub_piece *ret_piece);
 
 /* One sentence that names the file and the page. */

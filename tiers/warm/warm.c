@@ -624,7 +624,8 @@ static int items_load(struct warm *warm, const char *directory, char *error_text
 
 /* Nobody frees a row that fails its check. But a sound one would be freed by the damaged header of its page. The
  * scrubber tells the two apart. */
-static int pages_endure(struct warm *warm)
+static int pages_endure(struct warm *warm, bool *ret_has_damaged_blocks, char *error_text,
+                        size_t error_text_size)
 {
     struct warm_scrub *scrub = NULL;
     struct warm_scrub_piece piece = {0};
@@ -632,8 +633,12 @@ static int pages_endure(struct warm *warm)
     if (error == 0) {
         warm_scrub_endure(scrub, NULL);
         error = warm_scrub_step(scrub, UINT64_MAX, &piece);
+        if (*warm_scrub_error_text(scrub) != '\0') {
+            error_text_print(error_text, error_text_size, "%s", warm_scrub_error_text(scrub));
+        }
         warm_scrub_close(scrub);
     }
+    *ret_has_damaged_blocks = piece.index_damaged || warm->is_inexact;
     const bool is_endured =
         piece.index_damaged ? warm->runs->totals.rows == 0 : !warm->has_damaged_pages;
     return error != TIERS_NOT_FOUND ? error : is_endured ? 0 : TIERS_CORRUPT;
@@ -678,7 +683,7 @@ static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_
         if (opening == OPEN_ENDURED && (error == 0 || error == TIERS_CORRUPT)) {
             warm->adds_up = true;
             error = warm->runs->totals.rows > 0 ? TIERS_CORRUPT
-                    : warm->has_damaged_pages   ? pages_endure(warm)
+                    : warm->has_damaged_pages   ? pages_endure(warm, &(bool){false}, NULL, 0)
                                                 : 0;
         }
     }
@@ -706,15 +711,22 @@ int warm_open_damaged(const char *directory, struct warm **ret_warm, char *error
     return index_open(directory, 0, UINT64_MAX, OPEN_UNREAD, ret_warm, error_text, error_text_size);
 }
 
-int warm_structure_check(const char *directory)
+int warm_index_check(const char *directory, bool *ret_has_damaged_blocks, char *error_text,
+                     size_t error_text_size)
 {
     struct warm *warm = NULL;
-    int error = warm_open_damaged(directory, &warm, NULL, 0);
+    error_text_print(error_text, error_text_size, "%s/data.mdb does not pass its check", directory);
+    int error = warm_open_damaged(directory, &warm, error_text, error_text_size);
     if (error == 0) {
-        error = pages_endure(warm);
+        error = pages_endure(warm, ret_has_damaged_blocks, error_text, error_text_size);
         warm_close(warm);
     }
     return error;
+}
+
+int warm_structure_check(const char *directory)
+{
+    return warm_index_check(directory, &(bool){false}, NULL, 0);
 }
 
 int warm_open_endured(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
