@@ -1,0 +1,97 @@
+/* See damage_policy.h. A cell lists actions. The node takes the first one that its settings allow, and that it has not
+ * tried. If none is left, it refuses to start. */
+#include "node/damage_policy.h"
+
+#include <assert.h>
+
+#define CHOICES_MAX 3
+
+/* clang-format off */
+#define REFUSE  ACTION_REFUSE
+#define SERVE   ACTION_SERVE
+#define ISOLATE ACTION_ISOLATE
+#define CHECK   ACTION_CHECK
+#define REBUILD ACTION_REBUILD
+#define REINDEX ACTION_REINDEX
+#define LOSSY   ACTION_REINDEX_LOSSY
+#define PREVIEW ACTION_PREVIEW
+#define SALVAGE ACTION_SALVAGE
+#define REJOIN  ACTION_REJOIN
+
+static const enum damage_action table[FINDINGS_N][SOURCES_N][CHOICES_MAX] = {
+    /* sources:                  some             none                       unknown          removed */
+    [FINDING_NOTHING]        = {{SERVE},         {PREVIEW, SALVAGE, SERVE}, {PREVIEW, SERVE}, {SERVE}},
+    [FINDING_NOTE]           = {{CHECK},         {PREVIEW, CHECK},          {PREVIEW, CHECK}, {CHECK}},
+    [FINDING_READ_ERROR]     = {{CHECK},         {CHECK},                   {CHECK},          {CHECK}},
+    [FINDING_STUCK_PAGE]     = {{REBUILD},       {REINDEX, CHECK},          {CHECK},          {REJOIN, REBUILD}},
+    [FINDING_BAD_SECTOR]     = {{REBUILD},       {LOSSY},                   {REFUSE},         {REJOIN, REBUILD}},
+    [FINDING_NO_INDEX]       = {{REBUILD},       {PREVIEW, SERVE},          {REFUSE},         {REJOIN, REBUILD}},
+    [FINDING_DAMAGED_BLOCKS] = {{REBUILD},       {PREVIEW, SALVAGE, SERVE}, {REFUSE},         {REJOIN, REBUILD}},
+    [FINDING_DAMAGED_STATE]  = {{REBUILD},       {REINDEX},                 {REFUSE},         {REJOIN, REBUILD}},
+    [FINDING_NO_SEGMENTS]    = {{REBUILD},       {REFUSE},                  {REFUSE},         {REJOIN, REBUILD}},
+    [FINDING_ORDER]          = {{REBUILD},       {PREVIEW, CHECK},          {REFUSE},         {REJOIN, REBUILD}},
+    /* To rejoin, the node asks the leader: its log may be on the lost disk. */
+    [FINDING_LOST_DISK]      = {{REJOIN},        {REJOIN},                  {REJOIN},         {REJOIN}},
+    [FINDING_WRONG_DATA]     = {{ISOLATE},       {ISOLATE},                 {ISOLATE},        {ISOLATE}},
+    [FINDING_MISMATCH]       = {{REFUSE},        {REFUSE},                  {REFUSE},         {REFUSE}},
+    [FINDING_BAD_LOG]        = {{REFUSE},        {REFUSE},                  {REFUSE},         {REFUSE}},
+    [FINDING_OTHER]          = {{REFUSE},        {REFUSE},                  {REFUSE},         {REFUSE}},
+};
+/* clang-format on */
+
+static bool is_allowed(enum damage_action action, const struct damage_facts *facts)
+{
+    switch (action) {
+    case PREVIEW:
+        return facts->salvage == SALVAGE_PREVIEW;
+    case SALVAGE:
+        return facts->salvage == SALVAGE_ON;
+    case REINDEX:
+    case LOSSY:
+        return facts->salvage != SALVAGE_PREVIEW;
+    case REJOIN:
+        return facts->may_rejoin;
+    default:
+        return true;
+    }
+}
+
+enum damage_action damage_policy_decide(const struct damage_facts *facts)
+{
+    _Static_assert(REFUSE == 0, "it fills the rest of each cell");
+    assert(facts->finding < FINDINGS_N && facts->sources < SOURCES_N);
+    for (size_t i = 0; i < CHOICES_MAX; i++) {
+        const enum damage_action action = table[facts->finding][facts->sources][i];
+        if (is_allowed(action, facts) && (facts->tried & 1u << action) == 0) {
+            return action;
+        }
+    }
+    return REFUSE;
+}
+
+enum damage_finding damage_finding_of(enum tiers_finding finding, uint64_t unreadable_ms)
+{
+    switch (finding) {
+    case TIERS_FOUND_NOTHING:
+        return FINDING_NOTHING;
+    case TIERS_FOUND_READ_ERROR:
+        return FINDING_READ_ERROR;
+    case TIERS_FOUND_UNREADABLE_PAGE:
+        return unreadable_ms >= DAMAGE_BAD_SECTOR_MS ? FINDING_BAD_SECTOR
+               : unreadable_ms >= DAMAGE_STUCK_MS    ? FINDING_STUCK_PAGE
+                                                     : FINDING_READ_ERROR;
+    case TIERS_FOUND_NO_INDEX:
+        return FINDING_NO_INDEX;
+    case TIERS_FOUND_DAMAGED_BLOCKS:
+        return FINDING_DAMAGED_BLOCKS;
+    case TIERS_FOUND_DAMAGED_INDEX:
+        return FINDING_DAMAGED_STATE;
+    case TIERS_FOUND_NO_SEGMENTS:
+        return FINDING_NO_SEGMENTS;
+    case TIERS_FOUND_MISMATCH:
+        return FINDING_MISMATCH;
+    case TIERS_FOUND_OTHER:
+        break;
+    }
+    return FINDING_OTHER;
+}
