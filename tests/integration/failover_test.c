@@ -4,6 +4,9 @@
 
 #include "lib/expect.h"
 
+#include <signal.h>
+#include <sys/wait.h>
+
 static const char *const flags[] = {"--election-timeout=1m", "--heartbeat=50ms", NULL};
 
 #define KILL_MS_MAX 40000
@@ -27,13 +30,6 @@ static void expect_write(struct cluster *cluster, size_t node)
            "POST /v3/kv/put {'key':'YQ==','value':'Yg=='}", 200, "~revision");
 }
 
-/* In an orderly stop, a handover to a node that stops too would wait for the timeout. */
-static void cluster_end(struct cluster *cluster)
-{
-    cluster_kill(cluster);
-    cluster_stop(cluster);
-}
-
 static void a_write_and_a_lock_outlast_the_leader(void **state)
 {
     struct cluster *cluster = cluster_start(3, flags);
@@ -45,7 +41,7 @@ static void a_write_and_a_lock_outlast_the_leader(void **state)
     expect(NODE(cluster, next), "POST /v3/lease/keepalive {'ID':'7'}", 200,
            "{'result':{'TTL':'30'}}");
     eventually(NODE(cluster, next, .follow = true), "POST /lock/one {}", 409, "~locked");
-    cluster_end(cluster);
+    cluster_stop(cluster);
 }
 
 /* The killed leader might live, and renew it for another election timeout. */
@@ -59,7 +55,7 @@ static void a_lease_outlasts_what_the_former_leader_may_renew(void **state)
 
     test_sleep_ms(1500); /* It would have 29 s left at most */
     expect(NODE(cluster, next, .follow = true), "GET /lease/7", 200, "{'left':30}");
-    cluster_end(cluster);
+    cluster_stop(cluster);
 }
 
 static void five_nodes_with_tls_outlast_two_leaders(void **state)
@@ -75,7 +71,45 @@ static void five_nodes_with_tls_outlast_two_leaders(void **state)
         expect_write(cluster, next);
     }
     cluster_expect_agreement(cluster);
-    cluster_end(cluster);
+    cluster_stop(cluster);
+}
+
+/* Node 0 is stopping, and waits for its successor. Both other nodes are paused. */
+static struct cluster *cluster_in_handover(void)
+{
+    struct cluster *cluster = cluster_start(3, flags);
+    cluster_expect_agreement(cluster);
+    eventually(NODE(cluster, 0), "GET /leader", 200, "");
+    for (size_t i = 1; i < 3; i++) {
+        siginfo_t info;
+        cluster_node_signal(cluster, i, SIGSTOP);
+        assert_int_equal(waitid(P_PID, (id_t)cluster_node_pid(cluster, i), &info, WSTOPPED), 0);
+    }
+    cluster_node_signal(cluster, 0, SIGTERM);
+    eventually(NODE(cluster, 0), "GET /leader", 503, "");
+    return cluster;
+}
+
+static void a_stopping_leader_waits_for_no_voter_that_has_ended(void **state)
+{
+    struct cluster *cluster = cluster_in_handover();
+    cluster_node_kill(cluster, 1);
+    cluster_node_kill(cluster, 2);
+    assert_int_equal(cluster_node_wait_exit(cluster, 0, KILL_MS_MAX), 0);
+    cluster_stop(cluster);
+}
+
+/* Of two equal voters, the leader chooses the first. */
+static void another_voter_takes_over_if_the_successor_ends(void **state)
+{
+    struct cluster *cluster = cluster_in_handover();
+    cluster_node_kill(cluster, 1);
+    cluster_node_signal(cluster, 2, SIGCONT);
+    assert_int_equal(cluster_node_wait_exit(cluster, 0, KILL_MS_MAX), 0);
+    assert_int_equal(cluster_wait_leader(cluster), 2);
+    cluster_node_signal(cluster, 2, SIGTERM);
+    assert_int_equal(cluster_node_wait_exit(cluster, 2, KILL_MS_MAX), 0);
+    cluster_stop(cluster);
 }
 
 int main(void)
@@ -85,6 +119,9 @@ int main(void)
         cmocka_unit_test_teardown(a_lease_outlasts_what_the_former_leader_may_renew,
                                   cluster_teardown),
         cmocka_unit_test_teardown(five_nodes_with_tls_outlast_two_leaders, cluster_teardown),
+        cmocka_unit_test_teardown(a_stopping_leader_waits_for_no_voter_that_has_ended,
+                                  cluster_teardown),
+        cmocka_unit_test_teardown(another_voter_takes_over_if_the_successor_ends, cluster_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -170,6 +170,9 @@ int driver_transfer(struct driver *driver, raft_id id)
     if (server == NULL || server->role != RAFT_VOTER || id == driver->raft.id) {
         return RAFT_BADID;
     }
+    if (driver_peer_is_closed(driver, id)) {
+        return 0;
+    }
     driver->successor = id;
     driver->successor_until_ms =
         driver->callbacks->now_ms(driver->context) + driver->raft.election_timeout;

@@ -155,6 +155,7 @@ struct driver_peer {
     struct raft_append_entries_result result;
     uint64_t result_ms;
     bool too_far_behind;
+    bool is_closed; /* See driver_peer_is_closed */
     struct driver_gathered gathered;
     struct driver_flight flight;
     uint64_t beat_ms; /* When it was last sent an AppendEntries that waited behind no other */
@@ -357,6 +358,8 @@ void driver_hurry(struct driver *driver, raft_id id, raft_index index);
 /* Whether this peer has sent a message within the last election timeout, and has a state. True for this node
  * itself. */
 bool driver_peer_answers(const struct driver *driver, raft_id id);
+/* Whether the peer's port was found closed after its last message. */
+bool driver_peer_is_closed(const struct driver *driver, raft_id id);
 /* The last time by which a majority of the voters had answered this node as their leader; 0:
  * never. */
 uint64_t driver_majority_followed_ms(const struct driver *driver);
@@ -368,8 +371,8 @@ uint64_t driver_former_lease_ms(const struct driver *driver);
 
 /* Hands leadership to another voter, once that voter has the whole log and all of it is committed.
  * Meanwhile nothing can be submitted. The driver waits one election timeout for the log, and
- * another for the voter to take over; then it gives up. RAFT_BADID: not another voter.
- * RAFT_NOTLEADER: this node does not lead, or a transfer is under way. */
+ * another for the voter to take over; then it gives up. It does so at once if the voter's port is closed.
+ * RAFT_BADID: not another voter. RAFT_NOTLEADER: this node does not lead, or a transfer is under way. */
 int driver_transfer(struct driver *driver, raft_id id);
 /* Whether a transfer of leadership is under way. */
 bool driver_transferring(const struct driver *driver);

@@ -160,8 +160,28 @@ static void leader_lose_now(struct driver *driver, const char *cause)
     }
 }
 
+/* Does what the core does after an election timeout. The peer may live and still take over, as it may then: see
+ * driver_transfer_check. */
+static void transfer_give_up(struct driver *driver, raft_id id)
+{
+    struct raft *raft = &driver->raft;
+    if (driver->successor == id) {
+        driver->successor = 0;
+    }
+    if (raft->state == RAFT_LEADER && raft->leader_state.transferee == id) {
+        raft->leader_state.transferee = 0;
+        raft->leader_state.transferring = false;
+    }
+}
+
 void driver_peer_refused(struct driver *driver, raft_id id)
 {
+    struct driver_peer *peer =
+        driver_server_find(driver, id) != NULL ? driver_peer(driver, id) : NULL;
+    if (peer != NULL) {
+        peer->is_closed = true;
+        transfer_give_up(driver, id);
+    }
     if (id != 0 && id == followed(driver)) {
         leader_lose_now(driver, "its port is closed");
     }

@@ -471,7 +471,8 @@ void change_advance(struct replica *replica)
         int result = CHANGE_WAITS;
         if (!driver_is_leader(&replica->driver)) {
             result = change_step_elsewhere(replica, change);
-        } else if (leadership_is_established(replica)) {
+        } else if (leadership_is_established(replica) ||
+                   change->operation->type == REPLICA_TRANSFER) {
             result = change_step_here(replica, change);
         }
         if (change->operation == NULL) {

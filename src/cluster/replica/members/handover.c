@@ -3,7 +3,7 @@
  * The driver lets the log come to rest. Then the core sends TimeoutNow to the successor (Ongaro's
  * thesis, 3.10). Meanwhile writes wait in write/batch.c. If the successor does not take over in time,
  * they go on here; otherwise their requesters are sent to the new leader. The step is done once
- * another leader is known. */
+ * another leader is known. Unless the request names a successor, it waits for no voter whose port is closed. */
 #include "cluster/replica/replica_private.h"
 
 /* Chooses among the voters that answer: one that can take writes, if possible, and then the one
@@ -17,7 +17,7 @@ static raft_id best_successor(const struct driver *driver, raft_id except)
         const struct raft_server *server = &driver->raft.configuration.servers[i];
         raft_index match = 0;
         if (server->role != RAFT_VOTER || server->id == driver->raft.id || server->id == except ||
-            !driver_peer_answers(driver, server->id) ||
+            !driver_peer_answers(driver, server->id) || driver_peer_is_closed(driver, server->id) ||
             raft_match_index(&driver->raft, server->id, &match) != 0) {
             continue;
         }
@@ -32,15 +32,16 @@ static raft_id best_successor(const struct driver *driver, raft_id except)
     return best;
 }
 
-static bool has_other_voter(const struct driver *driver)
+/* Whether there is another voter, and a majority of the voters may still run. */
+static bool another_can_win(const struct driver *driver)
 {
+    unsigned n_voters = 0, n_open = 0;
     for (unsigned i = 0; i < driver->raft.configuration.n; i++) {
-        if (driver->raft.configuration.servers[i].role == RAFT_VOTER &&
-            driver->raft.configuration.servers[i].id != driver->raft.id) {
-            return true;
-        }
+        const struct raft_server *server = &driver->raft.configuration.servers[i];
+        n_voters += server->role == RAFT_VOTER;
+        n_open += server->role == RAFT_VOTER && !driver_peer_is_closed(driver, server->id);
     }
-    return false;
+    return n_voters > 1 && n_open > n_voters / 2;
 }
 
 static int handover_begin(struct replica *replica, struct change *change, const char *name)
@@ -65,7 +66,7 @@ static int handover_begin(struct replica *replica, struct change *change, const 
     if (target == 0) {
         target = best_successor(driver, 0);
     }
-    if (target == 0 && driver_newly_elected(driver) && has_other_voter(driver)) {
+    if (target == 0 && driver_newly_elected(driver)) {
         return CHANGE_WAITS;
     }
     if (target == 0) {
@@ -95,9 +96,13 @@ raft_id handover_to_healthy(struct replica *replica)
 int handover_step(struct replica *replica, struct change *change, const char *name)
 {
     const struct driver *driver = &replica->driver;
-    if (!driver_is_leader(driver)) {
-        /* change.c ends the changes that only a leader can make. */
-        return replica_not_leader_status(replica) == REPLICA_NOT_LEADER ? 0 : CHANGE_WAITS;
+    /* change.c ends the changes that only a leader can make. */
+    if (!driver_is_leader(driver) && replica_not_leader_status(replica) == REPLICA_NOT_LEADER) {
+        return 0;
+    }
+    if (*name == '\0' && !another_can_win(driver)) {
+        change_explain(change, "no other voter answers, or too few for an election");
+        return change->handover_to != 0 ? REPLICA_UNKNOWN : REPLICA_CONFLICT;
     }
     if (driver_transferring(driver) || !leadership_is_established(replica)) {
         return CHANGE_WAITS;
