@@ -134,13 +134,20 @@ static bool corrects(const struct replica_join *later, const struct replica_join
                                        strcmp(later->http_address, earlier->http_address) != 0);
 }
 
+/* Whether it is a join under the name of a member with another directory. It only waits to learn why it is refused. */
+static bool awaits_refusal(const struct change *change)
+{
+    return change->operation->type == REPLICA_JOIN && change->asked_nonce != 0 && !change->logged;
+}
+
 /* Whether the removal ends this join of the same node. Otherwise the two would undo each other's
  * work for ever. A repeated replacement does not end itself, but a corrected one does. A node's own
- * request ends none: it may come from another node with that name. */
-static bool ends_join(const struct replica_operation *removal, const struct replica_operation *join)
+ * request ends none that can succeed: it may come from another node with that name. */
+static bool ends_join(const struct replica_operation *removal, const struct change *change)
 {
+    const struct replica_operation *join = change->operation;
     if ((removal->type != REPLICA_REMOVE && removal->type != REPLICA_REPLACE) ||
-        removal->change->is_own || joiner_of(join) == NULL ||
+        (removal->change->is_own && !awaits_refusal(change)) || joiner_of(join) == NULL ||
         strcmp(joiner_of(join), removal->change->name) != 0) {
         return false;
     }
@@ -153,8 +160,7 @@ static void joins_end(struct replica *replica, struct change *removal)
 {
     for (size_t i = 0; i < CHANGES_MAX; i++) {
         struct change *join = &replica->changes.slots[i];
-        if (join == removal || join->operation == NULL ||
-            !ends_join(removal->operation, join->operation)) {
+        if (join == removal || join->operation == NULL || !ends_join(removal->operation, join)) {
             continue;
         }
         removal->join_ended = true;
@@ -181,7 +187,8 @@ static bool contradicts_another(const struct replica *replica,
     for (size_t i = 0; i < CHANGES_MAX; i++) {
         const struct replica_operation *other = replica->changes.slots[i].operation;
         if (other != NULL && other->type != REPLICA_TRANSFER && other->type != operation->type &&
-            strcmp(subject_of(other), subject_of(operation)) == 0 && !ends_join(operation, other)) {
+            strcmp(subject_of(other), subject_of(operation)) == 0 &&
+            !ends_join(operation, &replica->changes.slots[i])) {
             return true;
         }
     }

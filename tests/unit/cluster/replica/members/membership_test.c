@@ -179,6 +179,29 @@ static void a_living_member_keeps_its_name_and_its_place(void **state)
     expect_voters(wait_for_leader(fixture), 3);
 }
 
+/* Each of its joins lasts an election timeout, and the next one may have come by then. */
+static void the_join_of_an_emptied_node_does_not_block_its_leaving(void **state)
+{
+    struct fixture *fixture = *state;
+    struct node *leader = three_nodes(fixture);
+    struct node *emptied = a_follower(fixture, leader);
+    restart_empty(emptied);
+    struct replica_change joining = {.join = join_request(emptied)};
+    struct replica_change leaving = {.join = joining.join, .is_own = true};
+    struct replica_operation *refused = replica_change_new(REPLICA_JOIN, &joining);
+
+    refused->reply = emptied->reply;
+    assert_int_equal(replica_submit(leader->replica, refused), 0);
+    leaving.join.incarnation = 0;
+    snprintf(leaving.name, sizeof(leaving.name), "%s", emptied->name);
+    const int result = change_on_leader(fixture, REPLICA_REMOVE, &leaving);
+    WAIT_UNTIL(inbox_take(emptied->reply) != NULL);
+    assert_int_equal(refused->status, REPLICA_CONFLICT);
+    replica_operation_free(refused);
+    assert_int_equal(result, 0);
+    expect_voters(wait_for_leader(fixture), 2);
+}
+
 static void a_change_that_was_begun_and_lost_has_an_unknown_outcome(void **state)
 {
     struct fixture *fixture = *state;
@@ -319,6 +342,7 @@ int main(void)
         TEST(a_living_member_keeps_its_name_and_its_place),
         TEST(a_change_that_was_begun_and_lost_has_an_unknown_outcome),
         TEST(leadership_is_handed_to_the_voter_that_is_named),
+        TEST(the_join_of_an_emptied_node_does_not_block_its_leaving),
         TEST(a_single_voter_has_nobody_to_hand_over_to),
         TEST(writes_that_wait_during_a_handover_are_sent_to_the_new_leader),
         TEST(a_member_that_moved_is_found_at_its_new_address),
