@@ -34,7 +34,7 @@
 #include "node/lookout.h"
 #include "node/memory.h"
 #include "node/mending.h"
-#include "node/protection.h"
+#include "node/node.h"
 #include "node/rejoin.h"
 #include "node/restore.h"
 #include "node/tracing.h"
@@ -66,64 +66,10 @@
 #define DAMAGED_DRAIN_MS 200
 #define ASK_PAUSE_MS     1000
 
-struct node {
-    struct config config;
-    struct protection protection;
-    struct datadir datadir;
-    bool datadir_opened;
-    atomic_bool signs_later; /* The node was in no cluster when its replica started */
-    bool restored; /* This process has looked after the setting `restore`, and need not again */
-    uint64_t restored_cluster_id;
-    struct access_trace *trace; /* Stays open while the node starts anew; NULL: there is none */
-    struct damage_note damage;
-    bool follows_salvage;    /* See replica_options */
-    struct rebuild *rebuild; /* NULL: none is under way */
-    struct stand_by stand_by;
-    uint64_t rebuilds;
-    enum membership_type standing; /* See must_reopen */
-    uint64_t asked_ms;
-    struct storage storage;
-    struct backups *backups;
-    struct replica *replica;
-    struct http_server *http;
-    struct feed *feed; /* From the replica to the server */
-    struct dns_service dns;
-    struct checker *checker;
-    struct monitor *monitor;
-    struct joining joining;
-    struct lookout *lookout;
-    struct addresses addresses;
-    uint32_t connections_max;
-    struct tiers_cost_tiers tier_prices, tier_latencies;
-    struct memory_budget memory;
-};
+static struct stand_by stand_by;
 
 /* --------------------------------------------------------------------------
  * events of the parts */
-
-/* The main thread takes it from here: see is_to_rebuild. */
-static void on_damaged(void *context, const char *part, const char *reason)
-{
-    damage_note_found(&((struct node *)context)->damage, part, reason);
-}
-
-static void on_replica_damaged(void *context, const char *reason)
-{
-    struct node *node = context;
-    tiers_apply_abandon(node->storage.tiers);
-    on_damaged(node, "raft", reason);
-}
-
-/* An engine that has stopped takes the replica with it. A rebuild has no engine. */
-static void on_replica_failed(void *context, const char *reason)
-{
-    const struct node *node = context;
-    if (node->storage.tiers == NULL ||
-        (!node->damage.is_begun && !tiers_index_is_damaged(node->storage.tiers))) {
-        service_fail("raft", reason);
-    }
-    on_replica_damaged(context, reason);
-}
 
 /* Whether the running node has found its state damaged, and notes that. A sole member serves what it can read, so it
  * gets here only when a part has stopped. */
@@ -152,32 +98,6 @@ static bool must_reopen(void *context)
     return node->standing == MEMBERSHIP_NONE || is_to_rebuild(node);
 }
 
-static void on_upgraded(void *context, unsigned cluster_version)
-{
-    struct node *node = context;
-    char error_text[ERROR_TEXT_BYTES] = "";
-    if (datadir_upgrade(&node->datadir, cluster_version, error_text, sizeof(error_text)) != 0) {
-        log_warning("data directory not marked as upgraded", LOG_TEXT("reason", error_text));
-    }
-}
-
-/* False: the node is in no cluster yet. */
-static bool directory_sign(const struct node *node)
-{
-    char error_text[ERROR_TEXT_BYTES] = "";
-    const int result = datadir_sign(&node->datadir, error_text, sizeof(error_text));
-    if (result < 0) {
-        log_warning("directories not marked as this node's", LOG_TEXT("reason", error_text));
-    }
-    return result != DATADIR_NO_CLUSTER;
-}
-
-static bool directory_sign_later(void *context)
-{
-    const struct node *node = context;
-    return node->signs_later && directory_sign(node);
-}
-
 /* As /readyz says. */
 static bool is_ready(void *context)
 {
@@ -197,12 +117,6 @@ static bool is_ready(void *context)
 
 /* -------------------------------------------------------------------------------------
  * starting */
-
-static int fail_start(const char *what, const char *reason)
-{
-    log_error(what, LOG_TEXT("reason", reason));
-    return -1;
-}
 
 /* As many connections as were asked for must fit. A number that nobody asked
  * for is lowered. */
@@ -224,7 +138,7 @@ static int descriptors_open(struct node *node)
                  "ulimit -n, or with LimitNOFILE= of systemd",
                  (unsigned long long)limit, is_default ? "a node" : "connections_max",
                  (unsigned long long)needed);
-        return fail_start("too few file descriptors", reason);
+        return node_fail("too few file descriptors", reason);
     }
     node->connections_max = (uint32_t)(limit - DESCRIPTORS_RESERVED);
     log_warning("connections_max lowered to what the limit of open files allows",
@@ -232,79 +146,14 @@ static int descriptors_open(struct node *node)
     return 0;
 }
 
-static int directory_open(struct node *node)
-{
-    const struct config *config = &node->config;
-    char error_text[ERROR_TEXT_BYTES] = "";
-    if (protection_open(&node->protection, config, error_text, sizeof(error_text)) != 0) {
-        return fail_start("security not set up", error_text);
-    }
-    joining_prepare(&node->joining, config, node->protection.tls);
-    if (rejoin_prepare(config, &node->joining.node_client, node->standing == MEMBERSHIP_NONE,
-                       error_text, sizeof(error_text)) != 0) {
-        return fail_start("cluster not rejoined", error_text);
-    }
-    if (*config->restore != '\0' && !node->restored &&
-        restore_run(config, node->joining.founds, error_text, sizeof(error_text)) != 0) {
-        return fail_start("backup not restored", error_text);
-    }
-    if (restore_source(config->data_dir, &node->restored_cluster_id, error_text,
-                       sizeof(error_text)) != 0) {
-        return fail_start("data directory not opened", error_text);
-    }
-    node->restored = node->restored_cluster_id != 0;
-    if (datadir_open(config->data_dir, config->cold_dir, &node->datadir, error_text,
-                     sizeof(error_text)) != 0) {
-        return fail_start("data directory not opened", error_text);
-    }
-    node->datadir_opened = true;
-    return protection_store(&node->protection, config, error_text, sizeof(error_text)) == 0
-               ? 0
-               : fail_start("data directory not opened", error_text);
-}
-
-static int trace_open(struct node *node)
-{
-    char error_text[ERROR_TEXT_BYTES] = "";
-    return node->trace != NULL || tracing_open(&node->config, &node->datadir, &node->trace,
-                                               error_text, sizeof(error_text)) == 0
-               ? 0
-               : fail_start("access trace not opened", error_text);
-}
-
 /* The settings that are lists of numbers. The configuration has checked them. */
 static int figures_read(struct node *node)
 {
     if (!tiers_cost_tiers_parse(node->config.tier_prices, &node->tier_prices) ||
         !tiers_cost_tiers_parse(node->config.tier_latencies, &node->tier_latencies)) {
-        return fail_start("tier_prices or tier_latencies", "not three decimal numbers");
+        return node_fail("tier_prices or tier_latencies", "not three decimal numbers");
     }
     return 0;
-}
-
-static unsigned cores(void)
-{
-    cpu_set_t set;
-    if (sched_getaffinity(0, sizeof(set), &set) != 0) {
-        return 1;
-    }
-    return (unsigned)CPU_COUNT(&set);
-}
-
-static unsigned http_loops(const struct node *node)
-{
-    return node->config.http_loops != 0 ? (unsigned)node->config.http_loops : cores();
-}
-
-/* Unflushed writes at which applying pauses. A large hot tier must not make the way back after a
- * crash as long. */
-static uint64_t dirty_bytes_max(const struct node *node)
-{
-    const uint64_t most = 128ull << 20;
-    if (node->config.dirty_bytes_max != 0) {
-        return node->config.dirty_bytes_max;
-    }
-    return node->memory.hot.bytes / 2 < most ? node->memory.hot.bytes / 2 : most;
 }
 
 static bool may_rebuild(struct node *node);
@@ -312,7 +161,7 @@ static bool may_rebuild(struct node *node);
 /* For a step of the start that has met damage. */
 static int fail_damaged(struct node *node, const char *what, const char *reason)
 {
-    on_damaged(node, what, reason);
+    node_on_damaged(node, what, reason);
     return START_DAMAGED;
 }
 
@@ -321,16 +170,16 @@ static int tiers_open_by_settings(struct node *node)
     const struct storage_place place = {.warm_path = node->datadir.warm_path,
                                         .cold_path = node->datadir.cold_path,
                                         .hot_bytes = node->memory.hot.bytes,
-                                        .dirty_bytes_max = dirty_bytes_max(node),
-                                        .cold_chore = directory_sign_later,
-                                        .on_damaged = on_damaged,
+                                        .dirty_bytes_max = node_dirty_bytes_max(node),
+                                        .cold_chore = node_directory_sign_later,
+                                        .on_damaged = node_on_damaged,
                                         .context = node};
     char error_text[ERROR_TEXT_BYTES] = "";
     const int result =
         storage_open(&node->storage, &node->config, &place, error_text, sizeof(error_text));
     if (result != 0) {
         return result == STORAGE_DAMAGED ? fail_damaged(node, "tiers not opened", error_text)
-                                         : fail_start("tiers not opened", error_text);
+                                         : node_fail("tiers not opened", error_text);
     }
     if (tiers_index_is_damaged(node->storage.tiers) && may_rebuild(node)) {
         return fail_damaged(node, "tiers not opened",
@@ -346,65 +195,8 @@ static int tiers_open_by_settings(struct node *node)
     return 0;
 }
 
-/* After a reload. */
-static int tiers_resize_by_settings(void *context, char *error_text, size_t error_text_size)
-{
-    struct node *node = context;
-    const struct config *config = &node->config;
-    const struct memory_budget before = node->memory;
-
-    if (node->rebuild != NULL) {
-        return 0; /* The next start shares the memory anew */
-    }
-    if (memory_reshare(config, http_loops(node), &node->memory, error_text, error_text_size) != 0) {
-        return -1;
-    }
-    const struct storage_place place = {.hot_bytes = node->memory.hot.bytes,
-                                        .dirty_bytes_max = dirty_bytes_max(node)};
-    if (storage_resize(&node->storage, config, &place, error_text, error_text_size) != 0) {
-        node->memory = before;
-        return -1;
-    }
-    memory_allocator_fit(config);
-    return 0;
-}
-
-static int ports_open(struct node *node)
-{
-    char error_text[ERROR_TEXT_BYTES] = "";
-    const char *what =
-        addresses_open(&node->addresses, &node->config, error_text, sizeof(error_text));
-    return what == NULL ? 0 : fail_start(what, error_text);
-}
-
 /* -------------------------------------------------------------------------------------
  * a state from another node */
-
-static int state_begin(void *context, struct replica_state_paths *ret_paths, char *error_text,
-                       size_t error_text_size)
-{
-    struct node *node = context;
-    struct datadir_next next;
-    if (datadir_next(&node->datadir, &next, error_text, error_text_size) != 0) {
-        return -1;
-    }
-    int n = snprintf(ret_paths->warm, sizeof(ret_paths->warm), "%s", next.warm_path);
-    int m = snprintf(ret_paths->cold, sizeof(ret_paths->cold), "%s", next.cold_path);
-    int k = snprintf(ret_paths->manifest, sizeof(ret_paths->manifest), "%s", next.manifest_path);
-    datadir_next_free(&next);
-    if ((size_t)n < sizeof(ret_paths->warm) && (size_t)m < sizeof(ret_paths->cold) &&
-        (size_t)k < sizeof(ret_paths->manifest)) {
-        return 0;
-    }
-    snprintf(error_text, error_text_size, "the data directory's path is too long");
-    return -1;
-}
-
-static int state_commit(void *context, char *error_text, size_t error_text_size)
-{
-    const struct node *node = context;
-    return datadir_next_commit(&node->datadir, error_text, error_text_size);
-}
 
 static void on_changes(void *context, const struct tiers_record *const *records, size_t n,
                        uint64_t revision, const struct tiers_record *const *formers,
@@ -420,82 +212,9 @@ static void on_erased(void *context, uint64_t revision, const void *from, size_t
     erased_add(feed_erased(((struct node *)context)->feed), revision, &keys);
 }
 
-/* The main thread starts the node again. */
-static void state_received(void *context)
-{
-    (void)context;
-    signals_reopen();
-}
-
-static bool on_neighbour_ask(void *context, const char *http_address,
-                             struct replica_neighbour *ret_neighbour)
-{
-    struct node *node = context;
-    return joining_neighbour_ask(&node->joining, http_address, ret_neighbour);
-}
-
-static struct replica_options replica_options_of(struct node *node)
-{
-    const struct config *config = &node->config;
-    struct replica_options options = {
-        .directory = node->datadir.log_path,
-        .former_directory = node->datadir.former_log_path,
-        .identity_path = node->datadir.identity_path,
-        .name = config->node_id,
-        .raft_address = node->addresses.raft_told,
-        .raft_listen = node->addresses.raft.listen,
-        .http_address = node->addresses.http_told,
-        .version = TIERKV_VERSION,
-        .bootstrap = joining_bootstraps(&node->joining),
-        .founder = node->joining.founder,
-        .initial_voters = node->joining.initial_voters,
-        .joins_as_observer = config->observer,
-        .force_new_cluster = config->force_new_cluster,
-        .follows_salvage = node->follows_salvage,
-        .restored_cluster_id = node->restored_cluster_id,
-        .boot_id = boot_id_read(),
-        .neighbour_ask = on_neighbour_ask,
-        .election_timeout_ms = (uint32_t)config->election_timeout,
-        .heartbeat_ms = (uint32_t)config->heartbeat,
-        .operations_max = (uint32_t)config->operations_max,
-        .operations_bytes_max = node->memory.operations.bytes,
-        .entry_bytes_max = config->entry_bytes_max,
-        .entries_in_flight_max = (uint32_t)config->entries_in_flight_max,
-        .log_compression = config->log_compression,
-        .log_cache_bytes = node->memory.log_cache.bytes,
-        .disk_free_bytes_min = config->disk_free_bytes_min,
-        .history_directory = node->datadir.history_path,
-        .history_bytes = config->history_bytes,
-        .history_age_ms = config->history_age,
-        .tiers = node->storage.tiers,
-        .audit = node->protection.audit,
-        .trace = node->trace,
-        .tls = node->protection.tls,
-        .transfer_bytes_per_second_max = config->transfer_bytes_per_second_max,
-        .log_retained_bytes = config->log_retained_bytes,
-        .transfer_log_bytes_max = config->transfer_log_bytes_max,
-        .manifest_path = node->datadir.manifest_path,
-        .state_begin = state_begin,
-        .state_commit = state_commit,
-        .state_received = state_received,
-        .on_changes = on_changes,
-        .on_compacted = etcd_call_compacted,
-        .on_erased = on_erased,
-        .on_upgraded = on_upgraded,
-        .rebuilds = node->rebuilds,
-        .scrub_interval_ms = config->scrub_interval,
-        .scrub_bytes_per_second_max = config->scrub_bytes_per_second_max,
-        .on_damaged = on_replica_damaged,
-        .on_failed = on_replica_failed,
-        .context = node,
-    };
-    memcpy(options.etcd_address, node->addresses.etcd_told, sizeof(options.etcd_address));
-    return options;
-}
-
 static bool may_rebuild(struct node *node)
 {
-    const struct replica_options options = replica_options_of(node);
+    const struct replica_options options = node_replica_options(node);
     return rebuild_is_possible(&options);
 }
 
@@ -505,7 +224,7 @@ static int rebuild_open(struct node *node)
     log_error("the state is damaged: this node gets a new one from another member",
               LOG_TEXT("reason", node->damage.reason));
     (void)storage_close(&node->storage);
-    const struct replica_options options = replica_options_of(node);
+    const struct replica_options options = node_replica_options(node);
     /* Opening would make a new index in the place of a missing one, and repeat a crash (runtime/crash.c). */
     const bool may_open =
         !storage_lacks_index(node->datadir.warm_path, error_text, sizeof(error_text)) &&
@@ -513,29 +232,32 @@ static int rebuild_open(struct node *node)
     node->rebuild =
         rebuild_start(&options, may_open ? node->datadir.warm_path : NULL, node->datadir.cold_path);
     if (node->rebuild == NULL) {
-        return fail_start("rebuild not started", "out of memory or threads");
+        return node_fail("rebuild not started", "out of memory or threads");
     }
-    return stand_by_start(&node->stand_by, node->rebuild, node->addresses.http.listen,
+    return stand_by_start(&stand_by, node->rebuild, node->addresses.http.listen,
                           node->addresses.metrics.listen, node->protection.tls, error_text,
                           sizeof(error_text)) == 0
                ? 0
-               : fail_start("clients cannot be served", error_text);
+               : node_fail("clients cannot be served", error_text);
 }
 
 static int replica_open(struct node *node)
 {
     char error_text[ERROR_TEXT_BYTES] = "";
-    node->feed = feed_new(http_loops(node));
+    node->feed = feed_new(node_http_loops(node));
     if (node->feed == NULL) {
-        return fail_start("raft not started", "out of memory or descriptors");
+        return node_fail("raft not started", "out of memory or descriptors");
     }
-    const struct replica_options options = replica_options_of(node);
+    struct replica_options options = node_replica_options(node);
+    options.on_changes = on_changes;
+    options.on_compacted = etcd_call_compacted;
+    options.on_erased = on_erased;
     if (replica_start(&options, &node->replica, error_text, sizeof(error_text)) != 0) {
         return rebuild_is_needed(&options) || node->damage.is_found
                    ? fail_damaged(node, "raft not started", error_text)
-                   : fail_start("raft not started", error_text);
+                   : node_fail("raft not started", error_text);
     }
-    node->signs_later = !directory_sign(node);
+    node->signs_later = !node_directory_sign(node);
     listeners_close(&node->addresses.raft.reserved);
     storage_lead_to(&node->storage, node->replica);
     joining_await_objection(&node->joining, node->replica);
@@ -550,7 +272,7 @@ static int backups_open_for(struct node *node)
                                             .keep_ms = (uint32_t)node->config.backup_keep};
     return backups_open(&options, &node->backups) == 0
                ? 0
-               : fail_start("backups not prepared", "out of memory");
+               : node_fail("backups not prepared", "out of memory");
 }
 
 static int http_open(struct node *node)
@@ -563,7 +285,7 @@ static int http_open(struct node *node)
         .etcd_listen = serves ? node->addresses.etcd.listen : "",
         .second_listen = node->addresses.consul.listen,
         .metrics_listen = node->addresses.metrics.listen,
-        .loops = http_loops(node),
+        .loops = node_http_loops(node),
         .connections_max = node->connections_max,
         .requests_in_flight_max = (uint32_t)config->requests_in_flight_max,
         .streams_max = (uint32_t)config->http2_streams_max,
@@ -604,7 +326,7 @@ static int http_open(struct node *node)
         .tier_latencies = node->tier_latencies,
     };
     if (http_server_start(&options, &node->http, error_text, sizeof(error_text)) != 0) {
-        return fail_start("clients cannot be served", error_text);
+        return node_fail("clients cannot be served", error_text);
     }
     addresses_release(&node->addresses);
     if (serves && *node->addresses.etcd.listen != '\0') {
@@ -622,8 +344,7 @@ static int http_open(struct node *node)
 static int monitor_open(struct node *node)
 {
     node->monitor = monitor_start(node->replica, node->storage.tiers);
-    return node->monitor != NULL ? 0
-                                 : fail_start("monitor not started", "out of memory or threads");
+    return node->monitor != NULL ? 0 : node_fail("monitor not started", "out of memory or threads");
 }
 
 static int dns_open(struct node *node)
@@ -633,7 +354,7 @@ static int dns_open(struct node *node)
                             node->replica, node->protection.trusts_all, error_text,
                             sizeof(error_text)) == 0
                ? 0
-               : fail_start("DNS queries cannot be served", error_text);
+               : node_fail("DNS queries cannot be served", error_text);
 }
 
 /* Health checks also get the descriptors that clients cannot use. */
@@ -645,7 +366,7 @@ static int checker_open(struct node *node)
                                   node->config.election_timeout);
     return node->checker != NULL
                ? 0
-               : fail_start("health checks not started", "out of memory or descriptors");
+               : node_fail("health checks not started", "out of memory or descriptors");
 }
 
 static int joining_open(struct node *node)
@@ -653,10 +374,10 @@ static int joining_open(struct node *node)
     const char *reason;
     if (joining_start(&node->joining, node->replica, node->addresses.http_told,
                       node->addresses.raft_told, node->addresses.etcd_told, &reason) != 0) {
-        return fail_start("joining not started", reason);
+        return node_fail("joining not started", reason);
     }
     node->lookout = lookout_start(node->replica, &node->joining.node_client, &node->config);
-    return node->lookout != NULL ? 0 : fail_start("lookout not started", "out of memory");
+    return node->lookout != NULL ? 0 : node_fail("lookout not started", "out of memory");
 }
 
 static int node_state_open(struct node *node)
@@ -742,16 +463,16 @@ static int state_open_mended(struct node *node)
     const int mended = mending_reindex(&mending);
     const int result = mended == 0 ? state_open_once(node) : START_DAMAGED;
     return result == START_DAMAGED
-               ? fail_start(node->damage.part, mending_advice(node->damage.reason, mended >= 0))
+               ? node_fail(node->damage.part, mending_advice(node->damage.reason, mended >= 0))
                : result;
 }
 
 /* 0, -1 or START_STOPPED. */
 static int node_open(struct node *node)
 {
-    memory_share(&node->config, http_loops(node), &node->memory);
-    if (figures_read(node) != 0 || descriptors_open(node) != 0 || directory_open(node) != 0 ||
-        ports_open(node) != 0 || trace_open(node) != 0) {
+    memory_share(&node->config, node_http_loops(node), &node->memory);
+    if (figures_read(node) != 0 || descriptors_open(node) != 0 || node_directory_open(node) != 0 ||
+        node_ports_open(node) != 0 || node_trace_open(node) != 0) {
         return -1;
     }
     int result = state_open_once(node);
@@ -793,7 +514,7 @@ static int node_open(struct node *node)
 static int node_close(struct node *node, bool is_final)
 {
     int result = 0;
-    stand_by_stop(&node->stand_by);
+    stand_by_stop(&stand_by);
     node->rebuilds += rebuild_stop(node->rebuild);
     node->rebuild = NULL;
     checker_stop(node->checker);
@@ -827,7 +548,7 @@ static int node_close(struct node *node, bool is_final)
     if (node->damage.is_found && has_run) {
         damage_note_keep(&node->damage); /* The log has all that was not flushed */
     } else if (error != 0) {
-        result = fail_start("last flush failed", tiers_strerror(error));
+        result = node_fail("last flush failed", tiers_strerror(error));
     }
     protection_close(&node->protection);
     if (node->datadir_opened) {
@@ -854,7 +575,7 @@ static int node_run(struct node *node, int argc, char **argv)
                                     .argv = argv,
                                     .is_ready = is_ready,
                                     .must_reopen = must_reopen,
-                                    .apply = tiers_resize_by_settings,
+                                    .apply = node_resize,
                                     .context = node};
     for (;;) {
         const int opened = node_open(node);

@@ -1,0 +1,266 @@
+/* See node.h. */
+#include "node/node.h"
+
+#include "node/boot_id.h"
+#include "node/rejoin.h"
+#include "node/restore.h"
+#include "node/tracing.h"
+#include "runtime/log.h"
+#include "runtime/service.h"
+#include "runtime/signals.h"
+#include "tiers/repair.h"
+
+#include <sched.h>
+#include <stdio.h>
+#include <string.h>
+
+#define ERROR_TEXT_BYTES 512
+
+int node_fail(const char *what, const char *reason)
+{
+    log_error(what, LOG_TEXT("reason", reason));
+    return -1;
+}
+
+/* The main thread takes it from here: see is_to_rebuild. */
+void node_on_damaged(void *context, const char *part, const char *reason)
+{
+    damage_note_found(&((struct node *)context)->damage, part, reason);
+}
+
+static void on_replica_damaged(void *context, const char *reason)
+{
+    struct node *node = context;
+    tiers_apply_abandon(node->storage.tiers);
+    node_on_damaged(node, "raft", reason);
+}
+
+/* An engine that has stopped takes the replica with it. A rebuild has no engine. */
+static void on_replica_failed(void *context, const char *reason)
+{
+    const struct node *node = context;
+    if (node->storage.tiers == NULL ||
+        (!node->damage.is_begun && !tiers_index_is_damaged(node->storage.tiers))) {
+        service_fail("raft", reason);
+    }
+    on_replica_damaged(context, reason);
+}
+
+static void on_upgraded(void *context, unsigned cluster_version)
+{
+    struct node *node = context;
+    char error_text[ERROR_TEXT_BYTES] = "";
+    if (datadir_upgrade(&node->datadir, cluster_version, error_text, sizeof(error_text)) != 0) {
+        log_warning("data directory not marked as upgraded", LOG_TEXT("reason", error_text));
+    }
+}
+
+/* False: the node is in no cluster yet. */
+bool node_directory_sign(const struct node *node)
+{
+    char error_text[ERROR_TEXT_BYTES] = "";
+    const int result = datadir_sign(&node->datadir, error_text, sizeof(error_text));
+    if (result < 0) {
+        log_warning("directories not marked as this node's", LOG_TEXT("reason", error_text));
+    }
+    return result != DATADIR_NO_CLUSTER;
+}
+
+bool node_directory_sign_later(void *context)
+{
+    const struct node *node = context;
+    return node->signs_later && node_directory_sign(node);
+}
+
+static unsigned cores(void)
+{
+    cpu_set_t set;
+    if (sched_getaffinity(0, sizeof(set), &set) != 0) {
+        return 1;
+    }
+    return (unsigned)CPU_COUNT(&set);
+}
+
+unsigned node_http_loops(const struct node *node)
+{
+    return node->config.http_loops != 0 ? (unsigned)node->config.http_loops : cores();
+}
+
+/* Unflushed writes at which applying pauses. A large hot tier must not make the way back after a
+ * crash as long. */
+uint64_t node_dirty_bytes_max(const struct node *node)
+{
+    const uint64_t most = 128ull << 20;
+    if (node->config.dirty_bytes_max != 0) {
+        return node->config.dirty_bytes_max;
+    }
+    return node->memory.hot.bytes / 2 < most ? node->memory.hot.bytes / 2 : most;
+}
+
+/* After a reload. */
+int node_resize(void *context, char *error_text, size_t error_text_size)
+{
+    struct node *node = context;
+    const struct config *config = &node->config;
+    const struct memory_budget before = node->memory;
+
+    if (node->rebuild != NULL) {
+        return 0; /* The next start shares the memory anew */
+    }
+    if (memory_reshare(config, node_http_loops(node), &node->memory, error_text, error_text_size) !=
+        0) {
+        return -1;
+    }
+    const struct storage_place place = {.hot_bytes = node->memory.hot.bytes,
+                                        .dirty_bytes_max = node_dirty_bytes_max(node)};
+    if (storage_resize(&node->storage, config, &place, error_text, error_text_size) != 0) {
+        node->memory = before;
+        return -1;
+    }
+    memory_allocator_fit(config);
+    return 0;
+}
+
+static int state_begin(void *context, struct replica_state_paths *ret_paths, char *error_text,
+                       size_t error_text_size)
+{
+    struct node *node = context;
+    struct datadir_next next;
+    if (datadir_next(&node->datadir, &next, error_text, error_text_size) != 0) {
+        return -1;
+    }
+    int n = snprintf(ret_paths->warm, sizeof(ret_paths->warm), "%s", next.warm_path);
+    int m = snprintf(ret_paths->cold, sizeof(ret_paths->cold), "%s", next.cold_path);
+    int k = snprintf(ret_paths->manifest, sizeof(ret_paths->manifest), "%s", next.manifest_path);
+    datadir_next_free(&next);
+    if ((size_t)n < sizeof(ret_paths->warm) && (size_t)m < sizeof(ret_paths->cold) &&
+        (size_t)k < sizeof(ret_paths->manifest)) {
+        return 0;
+    }
+    snprintf(error_text, error_text_size, "the data directory's path is too long");
+    return -1;
+}
+
+static int state_commit(void *context, char *error_text, size_t error_text_size)
+{
+    const struct node *node = context;
+    return datadir_next_commit(&node->datadir, error_text, error_text_size);
+}
+
+/* The main thread starts the node again. */
+static void state_received(void *context)
+{
+    (void)context;
+    signals_reopen();
+}
+
+static bool on_neighbour_ask(void *context, const char *http_address,
+                             struct replica_neighbour *ret_neighbour)
+{
+    struct node *node = context;
+    return joining_neighbour_ask(&node->joining, http_address, ret_neighbour);
+}
+
+struct replica_options node_replica_options(struct node *node)
+{
+    const struct config *config = &node->config;
+    struct replica_options options = {
+        .directory = node->datadir.log_path,
+        .former_directory = node->datadir.former_log_path,
+        .identity_path = node->datadir.identity_path,
+        .name = config->node_id,
+        .raft_address = node->addresses.raft_told,
+        .raft_listen = node->addresses.raft.listen,
+        .http_address = node->addresses.http_told,
+        .version = TIERKV_VERSION,
+        .bootstrap = joining_bootstraps(&node->joining),
+        .founder = node->joining.founder,
+        .initial_voters = node->joining.initial_voters,
+        .joins_as_observer = config->observer,
+        .force_new_cluster = config->force_new_cluster,
+        .follows_salvage = node->follows_salvage,
+        .restored_cluster_id = node->restored_cluster_id,
+        .boot_id = boot_id_read(),
+        .neighbour_ask = on_neighbour_ask,
+        .election_timeout_ms = (uint32_t)config->election_timeout,
+        .heartbeat_ms = (uint32_t)config->heartbeat,
+        .operations_max = (uint32_t)config->operations_max,
+        .operations_bytes_max = node->memory.operations.bytes,
+        .entry_bytes_max = config->entry_bytes_max,
+        .entries_in_flight_max = (uint32_t)config->entries_in_flight_max,
+        .log_compression = config->log_compression,
+        .log_cache_bytes = node->memory.log_cache.bytes,
+        .disk_free_bytes_min = config->disk_free_bytes_min,
+        .history_directory = node->datadir.history_path,
+        .history_bytes = config->history_bytes,
+        .history_age_ms = config->history_age,
+        .tiers = node->storage.tiers,
+        .audit = node->protection.audit,
+        .trace = node->trace,
+        .tls = node->protection.tls,
+        .transfer_bytes_per_second_max = config->transfer_bytes_per_second_max,
+        .log_retained_bytes = config->log_retained_bytes,
+        .transfer_log_bytes_max = config->transfer_log_bytes_max,
+        .manifest_path = node->datadir.manifest_path,
+        .state_begin = state_begin,
+        .state_commit = state_commit,
+        .state_received = state_received,
+        .on_upgraded = on_upgraded,
+        .rebuilds = node->rebuilds,
+        .scrub_interval_ms = config->scrub_interval,
+        .scrub_bytes_per_second_max = config->scrub_bytes_per_second_max,
+        .on_damaged = on_replica_damaged,
+        .on_failed = on_replica_failed,
+        .context = node,
+    };
+    memcpy(options.etcd_address, node->addresses.etcd_told, sizeof(options.etcd_address));
+    return options;
+}
+
+int node_directory_open(struct node *node)
+{
+    const struct config *config = &node->config;
+    char error_text[ERROR_TEXT_BYTES] = "";
+    if (protection_open(&node->protection, config, error_text, sizeof(error_text)) != 0) {
+        return node_fail("security not set up", error_text);
+    }
+    joining_prepare(&node->joining, config, node->protection.tls);
+    if (rejoin_prepare(config, &node->joining.node_client, node->standing == MEMBERSHIP_NONE,
+                       error_text, sizeof(error_text)) != 0) {
+        return node_fail("cluster not rejoined", error_text);
+    }
+    if (*config->restore != '\0' && !node->restored &&
+        restore_run(config, node->joining.founds, error_text, sizeof(error_text)) != 0) {
+        return node_fail("backup not restored", error_text);
+    }
+    if (restore_source(config->data_dir, &node->restored_cluster_id, error_text,
+                       sizeof(error_text)) != 0) {
+        return node_fail("data directory not opened", error_text);
+    }
+    node->restored = node->restored_cluster_id != 0;
+    if (datadir_open(config->data_dir, config->cold_dir, &node->datadir, error_text,
+                     sizeof(error_text)) != 0) {
+        return node_fail("data directory not opened", error_text);
+    }
+    node->datadir_opened = true;
+    return protection_store(&node->protection, config, error_text, sizeof(error_text)) == 0
+               ? 0
+               : node_fail("data directory not opened", error_text);
+}
+
+int node_ports_open(struct node *node)
+{
+    char error_text[ERROR_TEXT_BYTES] = "";
+    const char *what =
+        addresses_open(&node->addresses, &node->config, error_text, sizeof(error_text));
+    return what == NULL ? 0 : node_fail(what, error_text);
+}
+
+int node_trace_open(struct node *node)
+{
+    char error_text[ERROR_TEXT_BYTES] = "";
+    return node->trace != NULL || tracing_open(&node->config, &node->datadir, &node->trace,
+                                               error_text, sizeof(error_text)) == 0
+               ? 0
+               : node_fail("access trace not opened", error_text);
+}
