@@ -62,7 +62,7 @@ static void health_follows_a_cluster_to_its_end(void **state)
     cluster = cluster_start(3, quick);
     WAIT_UNTIL(SAYS("survive 1 more failure", "health", "-e", cluster_address(cluster, 1)));
     expect(said("% free") ? 1 : 0, "working voters: 3 of 3"); /* This machine's disk may be short */
-    EXPECT(0, "n0\nn1\nn2\n", "complete", "3", "tierkv", "members", "replace", "");
+    EXPECT(0, "n0\nn1\nn2\n", "complete", "4", "tierkv", "-t60s", "members", "replace", "");
 
     cluster_node_signal(cluster, 1, SIGSTOP);
     cluster_node_signal(cluster, 2, SIGSTOP);

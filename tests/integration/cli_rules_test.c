@@ -63,9 +63,10 @@ static void set_changes_only_the_given_fields(void **state)
         "no 2 t rule set '' --secret; no 2 t rule remove a/ --dry-run; no 2 t rule get a/ --secret",
         0, "--format cannot be 'toml'");
     expect("as writer rule set a/ --secret", 4, "admin");
-    expect("export TIERKV_TOKEN_FILE=root.token; t complete 3 tierkv rule get a; t complete 2 "
-           "tierkv rule r",
-           0, "a/\na/\\*.json\nremove\n");
+    expect(
+        "export TIERKV_TOKEN_FILE=root.token; t complete 4 tierkv -t60s rule get a; t complete 2 "
+        "tierkv rule r",
+        0, "a/\na/\\*.json\nremove\n");
     expect(
         "t rule set a/x/ --secret --dry-run; t rule remove a/; no 1 t rule get a/; t rule get a/x/",
         1, "no such rule");

@@ -57,12 +57,13 @@ static const char *tierkv(const char *const arguments[])
     return result.output;
 }
 
-/* Types the keys and Enter at a new shell. Returns whether the line has printed the value. */
+/* Types a get with these keys and Enter at a new shell. Returns whether the line has printed the value. */
 static bool line_gets_value(const char *keys)
 {
     terminal_open((const char *const[]){"/bin/bash", "--norc", "-i", NULL}, &terminal);
     terminal_type(&terminal, "PS1='[rea''dy]' PS2=$PS1; source '" COMPLETION_PATH "'\n");
     terminal_await(&terminal, "[ready]");
+    terminal_type(&terminal, "tierkv -t 60s get ");
     terminal_type(&terminal, keys);
     terminal_type(&terminal, "\n");
     terminal_await(&terminal, "\n");
@@ -75,10 +76,8 @@ static bool line_gets_value(const char *keys)
 
 static void a_completed_key_is_one_word_in_any_quotes(void **state)
 {
-    static const char *const lines[] = {
-        "tierkv get a/\t",   "tierkv get \"a/\t", "tierkv get 'a/\t",
-        "tierkv get b:c=\t", "tierkv get d\\ \t", "tierkv get \"d \"\t",
-        "tierkv get 'e\t",   "tierkv get \"f\t",  "tierkv get g\t\t"};
+    static const char *const lines[] = {"a/\t",     "\"a/\t", "'a/\t", "b:c=\t", "d\\ \t",
+                                        "\"d \"\t", "'e\t",   "\"f\t", "g\t\t"};
     put("a/x $(>ran) `>ran` \\;>ran; '\">ran !! * ~ {a,b} \n\x1b\xc2\x9b \xc3\xa4\xff #",
         "the value");
     put("b:c=d;>ran", "the value");
@@ -87,13 +86,8 @@ static void a_completed_key_is_one_word_in_any_quotes(void **state)
     put("ff\"", "the value");
     put("g\n>ran $x/y z", "the value");
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
-        /* Completion waits only a second for the node, and a busy machine may need more. */
-        uint64_t began_ms = clock_now_ms();
-        for (int tries = 0; !line_gets_value(lines[i]); tries++) {
-            if (tries == 20 || clock_now_ms() - began_ms < 1000) {
-                fail_msg("%s: %s", lines[i], terminal.shown);
-            }
-            began_ms = clock_now_ms();
+        if (!line_gets_value(lines[i])) {
+            fail_msg("%s: %s", lines[i], terminal.shown);
         }
     }
 }
@@ -102,9 +96,9 @@ static void no_key_is_offered_that_would_change_the_line(void **state)
 {
     put("--prefix", "");
     put("'>ran'", "");
-    assert_null(strstr(TIERKV("complete", "bash", "tierkv del ", ""), "--prefix"));
-    assert_null(strstr(TIERKV("complete", "bash", "tierkv del '", ""), ">ran'"));
-    assert_string_equal(TIERKV("complete", "bash", "tierkv del $'", ""), "");
+    assert_null(strstr(TIERKV("complete", "bash", "tierkv -t 60s del ", ""), "--prefix"));
+    assert_null(strstr(TIERKV("complete", "bash", "tierkv -t 60s del '", ""), ">ran'"));
+    assert_string_equal(TIERKV("complete", "bash", "tierkv -t 60s del $'", ""), "");
 }
 
 static void control_characters_reach_no_terminal(void **state)

@@ -181,8 +181,8 @@ static void users_change_their_own_password(void **state)
 static void the_shell_completes_actions_users_and_roles(void **state)
 {
     RUN(0, "remove\nrevoke\nremove-token\n", "complete", "2", "tierkv", "user", "re");
-    RUN(0, "ann\nbob\n", "complete", "3", "tierkv", "user", "show", "");
-    RUN(0, "app\n", "complete", "4", "tierkv", "user", "grant", "bob", "a");
+    RUN(0, "ann\nbob\n", "complete", "4", "tierkv", "-t60s", "user", "show", "");
+    RUN(0, "app\n", "complete", "5", "tierkv", "-t60s", "user", "grant", "bob", "a");
     RUN(0, "write\nwatch\n", "complete", "4", "tierkv", "role", "grant", "app", "w");
     RUN(0, "--no-password\n", "complete", "3", "tierkv", "user", "add", "--no");
 }

@@ -63,7 +63,7 @@ static void keys_print(struct cli *cli, const struct place *place)
                                              .keys_only = 1,
                                              .delimiter = "/"};
     if (identity_read(cli, false) != CLI_OK ||
-        identity_client_open(cli, cli->endpoints, TIMEOUT_MS, &client) != 0) {
+        identity_client_open(cli, cli->endpoints, cli->timeout_ms, &client) != 0) {
         return;
     }
     if (tierkv_list(client, &list, &rows) == 0) {
@@ -96,7 +96,7 @@ static void names_print(struct cli *cli, const char *kind, const struct place *p
 {
     json_t *answer = NULL;
     if (identity_read(cli, false) != CLI_OK ||
-        identity_client_open(cli, cli->endpoints, TIMEOUT_MS, &cli->client) != 0 ||
+        identity_client_open(cli, cli->endpoints, cli->timeout_ms, &cli->client) != 0 ||
         access_ask(cli, (struct access_request){.kind = kind}, &answer) != CLI_OK) {
         return;
     }
@@ -111,7 +111,7 @@ static void members_print(struct cli *cli, const struct place *place)
 {
     char *text;
     if (identity_read(cli, false) != CLI_OK ||
-        identity_client_open(cli, cli->endpoints, TIMEOUT_MS, &cli->client) != 0 ||
+        identity_client_open(cli, cli->endpoints, cli->timeout_ms, &cli->client) != 0 ||
         tierkv_members(cli->client, &text) != 0) {
         return;
     }
@@ -155,6 +155,7 @@ static int word_complete(struct cli *cli, char **words, int at, const struct pla
 {
     const char *word = words[at];
     char *rest = words[at];
+    cli->timeout_ms = TIMEOUT_MS; /* Unless the line has --timeout */
     /* What is being typed, and what follows, is not read as an option. */
     words[at] = NULL;
     int first = cli_options_read(cli, at, words, NULL, true);
