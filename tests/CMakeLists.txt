@@ -195,7 +195,7 @@ add_executable(tierkvd_broken ${PROJECT_SOURCE_DIR}/src/main.c lib/broken/defect
 target_link_libraries(tierkvd_broken PRIVATE ${tierkvd_libraries})
 target_link_options(tierkvd_broken PRIVATE LINKER:--wrap=driver_read_witnessed,--wrap=driver_submit
                     LINKER:--wrap=requests_find,--wrap=command_view_next,--wrap=watcher_add
-                    LINKER:--wrap=clock_gettime,--wrap=tiers_apply_ready)
+                    LINKER:--wrap=clock_gettime,--wrap=tiers_apply_ready,--wrap=knock_is_admitted)
 # The server with clocks that tests set.
 add_executable(tierkvd_clocks ${PROJECT_SOURCE_DIR}/src/main.c lib/broken/clocks.c)
 target_link_libraries(tierkvd_clocks PRIVATE ${tierkvd_libraries})

@@ -93,17 +93,14 @@ static void stranger_run(struct cluster *stranger, const char *http_address,
     eventually(AT(http_address), "GET /readyz", 200, "");
 }
 
-/* Starts node 0 again if it has given up: on a busy machine, a stranger may look like a member that hangs. */
-static bool has_recovered(struct cluster *cluster, unsigned *starts)
+/* After a second, tierkvd takes a stranger for a member that hangs. A busy machine may need longer. */
+static void patient_node_run(struct cluster *cluster, size_t node)
 {
-    int status;
-    if (cluster_node_ended(cluster, 0, &status)) {
-        assert_in_range(++*starts, 2, 5);
-        assert_int_equal(status, 1);
-        assert_int_equal(cluster_logged(cluster, 0, "does not say who it is"), *starts);
-        cluster_node_start(cluster, 0);
-    }
-    return ask(NODE(cluster, 0), "GET /readyz") == 200;
+    assert_int_equal(setenv("BROKEN", "waits for strangers", 1), 0);
+    cluster_use_program(BROKEN_PATH);
+    cluster_node_start(cluster, node);
+    cluster_use_program(NULL);
+    cluster_node_wait_ready(cluster, node);
 }
 
 static void only_a_member_blocks_a_recovery_wherever_it_is(void **state)
@@ -131,9 +128,7 @@ static void only_a_member_blocks_a_recovery_wherever_it_is(void **state)
     /* A node that says who it is; a server of HTTP at a peer address; a node that cannot be asked. */
     stranger_run(known, cluster_address(cluster, 1), cluster_raft_address(cluster, 1));
     stranger_run(unknown, cluster_raft_address(cluster, 2), cluster_raft_address(cluster, 3));
-    cluster_node_start(cluster, 0);
-    unsigned starts = 1;
-    WAIT_UNTIL(has_recovered(cluster, &starts));
+    patient_node_run(cluster, 0);
     cluster_stop(unknown);
     cluster_stop(known);
     cluster_stop(cluster);

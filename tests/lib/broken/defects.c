@@ -40,6 +40,10 @@ int time_really(clockid_t clock, struct timespec *ret_time) __asm__("__real_cloc
 int time_maybe(clockid_t clock, struct timespec *ret_time) __asm__("__wrap_clock_gettime");
 bool ready_really(struct tiers *tiers) __asm__("__real_tiers_apply_ready");
 bool ready_maybe(struct tiers *tiers) __asm__("__wrap_tiers_apply_ready");
+bool knock_really(const char *raft_address, const struct preamble *preamble,
+                  int wait_ms) __asm__("__real_knock_is_admitted");
+bool knock_maybe(const char *raft_address, const struct preamble *preamble,
+                 int wait_ms) __asm__("__wrap_knock_is_admitted");
 
 static atomic_bool is_ahead;
 
@@ -146,6 +150,12 @@ void next_maybe(struct command_view *view, struct command_op *ret_op)
         ret_op->options = COMMAND_GUARD(COMMAND_VERSION, COMMAND_LESS);
         ret_op->flags = UINT64_MAX;
     }
+}
+
+/* A recovery takes no slow stranger for a member that hangs. */
+bool knock_maybe(const char *raft_address, const struct preamble *preamble, int wait_ms)
+{
+    return knock_really(raft_address, preamble, is_broken("waits for strangers") ? 60000 : wait_ms);
 }
 
 /* A client that comes again misses the next change. */

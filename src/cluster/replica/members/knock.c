@@ -17,14 +17,14 @@ static const char greeting[] = "GET / HTTP/1.0\r\n\r\n";
 static const unsigned char empty_hello[] = {22, 3, 1, 0, 4, 1, 0, 0, 0};
 
 /* Sends the bytes, if there are any, and sees what the other side does. */
-static enum knock_result reaction_await(int fd, const void *bytes, size_t n)
+static enum knock_result reaction_await(int fd, const void *bytes, size_t n, int wait_ms)
 {
     struct pollfd readable = {.fd = fd, .events = POLLIN};
     char byte;
     if (n > 0 && send(fd, bytes, n, MSG_NOSIGNAL) < 0) {
         return KNOCK_HANGS_UP;
     }
-    if (poll(&readable, 1, WAIT_SECONDS * 1000) <= 0) {
+    if (poll(&readable, 1, wait_ms) <= 0) {
         return KNOCK_WAITS;
     }
     return recv(fd, &byte, 1, MSG_DONTWAIT) > 0 ? KNOCK_NO_NODE : KNOCK_HANGS_UP;
@@ -32,7 +32,7 @@ static enum knock_result reaction_await(int fd, const void *bytes, size_t n)
 
 /* `listens_first`: whoever speaks or hangs up before the first byte is no node. */
 static enum knock_result socket_knock(const struct addrinfo *address, bool listens_first,
-                                      const void *bytes, size_t n)
+                                      const void *bytes, size_t n, int wait_ms)
 {
     const struct timeval timeout = {.tv_sec = WAIT_SECONDS};
     const int fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -40,16 +40,18 @@ static enum knock_result socket_knock(const struct addrinfo *address, bool liste
         return KNOCK_NO_NODE;
     }
     setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
-    const bool is_kept = connect(fd, address->ai_addr, address->ai_addrlen) == 0 &&
-                         (!listens_first || reaction_await(fd, NULL, 0) == KNOCK_WAITS);
-    const enum knock_result result = is_kept ? reaction_await(fd, bytes, n) : KNOCK_NO_NODE;
+    const bool is_kept =
+        connect(fd, address->ai_addr, address->ai_addrlen) == 0 &&
+        (!listens_first || reaction_await(fd, NULL, 0, WAIT_SECONDS * 1000) == KNOCK_WAITS);
+    const enum knock_result result =
+        is_kept ? reaction_await(fd, bytes, n, wait_ms) : KNOCK_NO_NODE;
     close(fd);
     return result;
 }
 
 /* The first result at an address of the host that may be a node's. */
 static enum knock_result host_knock(const char *raft_address, bool listens_first, const void *bytes,
-                                    size_t n)
+                                    size_t n, int wait_ms)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     struct addrinfo *found;
@@ -61,24 +63,25 @@ static enum knock_result host_knock(const char *raft_address, bool listens_first
     enum knock_result result = KNOCK_NO_NODE;
     for (const struct addrinfo *at = found; at != NULL && result == KNOCK_NO_NODE;
          at = at->ai_next) {
-        result = socket_knock(at, listens_first, bytes, n);
+        result = socket_knock(at, listens_first, bytes, n, wait_ms);
     }
     freeaddrinfo(found);
     return result;
 }
 
-enum knock_result knock(const char *raft_address)
+enum knock_result knock(const char *raft_address, int wait_ms)
 {
-    const enum knock_result result = host_knock(raft_address, true, greeting, sizeof(greeting) - 1);
+    const enum knock_result result =
+        host_knock(raft_address, true, greeting, sizeof(greeting) - 1, wait_ms);
     const bool hangs_up_at_anything =
-        result == KNOCK_HANGS_UP &&
-        host_knock(raft_address, false, empty_hello, sizeof(empty_hello)) == KNOCK_HANGS_UP;
+        result == KNOCK_HANGS_UP && host_knock(raft_address, false, empty_hello,
+                                               sizeof(empty_hello), wait_ms) == KNOCK_HANGS_UP;
     return hangs_up_at_anything ? KNOCK_NO_NODE : result;
 }
 
-bool knock_is_admitted(const char *raft_address, const struct preamble *preamble)
+bool knock_is_admitted(const char *raft_address, const struct preamble *preamble, int wait_ms)
 {
     unsigned char bytes[PREAMBLE_BYTES];
     preamble_encode(preamble, bytes);
-    return host_knock(raft_address, false, bytes, sizeof(bytes)) == KNOCK_WAITS;
+    return host_knock(raft_address, false, bytes, sizeof(bytes), wait_ms) == KNOCK_WAITS;
 }

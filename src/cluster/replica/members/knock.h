@@ -14,9 +14,10 @@ enum knock_result {
     KNOCK_WAITS,
 };
 
-enum knock_result knock(const char *raft_address);
+/* In both calls, the other side has `wait_ms` to answer or to hang up. */
+enum knock_result knock(const char *raft_address, int wait_ms);
 /* Whether a connection that begins with this preamble is kept. A node that runs closes it, unless it is the
  * destination. */
-bool knock_is_admitted(const char *raft_address, const struct preamble *preamble);
+bool knock_is_admitted(const char *raft_address, const struct preamble *preamble, int wait_ms);
 
 #endif

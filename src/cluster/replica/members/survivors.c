@@ -12,6 +12,8 @@
 #define ROWS_MAX (2 * STATE_MEMBERS_MAX)
 /* This node's address, those of the configuration, and for each row its own and a stranger's. */
 #define SETTLED_MAX (1 + STATE_MEMBERS_MAX + 2 * ROWS_MAX)
+/* A slower stranger counts as a member that hangs. That errs on the safe side. */
+#define KNOCK_MS 1000
 
 struct search {
     const struct replica *replica;
@@ -72,7 +74,8 @@ static bool any_member_admits(const struct search *search, const char *raft_addr
     for (size_t i = 0; i < search->n_rows; i++) {
         preamble.destination = search->rows[i].raft_id;
         preamble.incarnation = search->rows[i].incarnation;
-        if (preamble.destination != preamble.source && knock_is_admitted(raft_address, &preamble)) {
+        if (preamble.destination != preamble.source &&
+            knock_is_admitted(raft_address, &preamble, KNOCK_MS)) {
             return true;
         }
     }
@@ -82,8 +85,9 @@ static bool any_member_admits(const struct search *search, const char *raft_addr
 static bool peer_address_has_member(struct search *search, const char *raft_address)
 {
     const enum knock_result result =
-        !claims_is_placeholder(raft_address) && settle(search, raft_address) ? knock(raft_address)
-                                                                             : KNOCK_NO_NODE;
+        !claims_is_placeholder(raft_address) && settle(search, raft_address)
+            ? knock(raft_address, KNOCK_MS)
+            : KNOCK_NO_NODE;
     if (result == KNOCK_NO_NODE ||
         (result == KNOCK_WAITS && !any_member_admits(search, raft_address))) {
         return false;
