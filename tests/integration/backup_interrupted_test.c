@@ -2,36 +2,26 @@
 #include "backup_fixture.h"
 
 #include "lib/http.h"
+#include "lib/wait.h"
 #include "lib/whole_file.h"
 
 #include <signal.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-/* Kills `tierkv backup` in the middle. Returns what it has written. On a busy machine it may be done
- * before that: then it is run again. */
+/* The kernel kills `tierkv backup` in the middle, at a limit on the size of files. Returns what it has written. */
 static off_t backup_interrupt(const struct cluster *cluster)
 {
-    char partial[sizeof(file) + 16], log[sizeof(file) + 16];
+    char partial[sizeof(file) + 16];
     snprintf(partial, sizeof(partial), "%s.partial", file);
-    snprintf(log, sizeof(log), "%s.log", file);
-    for (int i = 0; i < 20; i++) {
-        pid_t pid =
-            process_start((const char *const[]){TIERKV_PATH, "-e", cluster_endpoints(cluster),
-                                                "backup", file, NULL},
-                          log);
-        while (size_of(partial) < 4 << 20 && size_of(file) == 0) {
-            usleep(200);
-        }
-        kill(pid, SIGKILL);
-        process_wait(pid, 60000);
-        if (size_of(file) == 0) {
-            return size_of(partial);
-        }
-        assert_int_equal(unlink(file), 0);
-    }
-    fail_msg("it is always done before it is killed");
-    return 0;
+    signal(SIGXFSZ, SIG_DFL);
+    struct process_result result = process_run_list(
+        WAIT_MS_MAX, "/usr/bin/prlimit", "--core=0", "--fsize=6000000", TIERKV_PATH, "-t", "60s",
+        "-e", cluster_endpoints(cluster), "backup", file, NULL);
+    assert_int_equal(result.status, 128 + SIGXFSZ);
+    process_result_free(&result);
+    assert_int_equal(size_of(file), 0);
+    return size_of(partial);
 }
 
 static void an_interrupted_backup_goes_on_with_the_same_state(void **state)
