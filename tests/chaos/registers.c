@@ -26,6 +26,7 @@ struct key_register {
     struct history_op ops[OPS_MAX];
     char notes[OPS_MAX][24];
     size_t n_ops, n_unknown, n_glances;
+    size_t n_turns; /* Under way */
     /* Reads that may be old. A session is one client with one node, from a start of the node to its end. */
     struct glance {
         struct history_read read;
@@ -36,6 +37,7 @@ struct key_register {
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct key_register *registers[REGISTERS_MAX], *in_use[CLIENTS_N + 1];
 static size_t n_registers;
+static bool seeks_breach, has_breach;
 
 static struct key_register *register_take(size_t place)
 {
@@ -48,8 +50,28 @@ static struct key_register *register_take(size_t place)
         snprintf(reg->key, KEY_BYTES, KEYS "register/%zu", n_registers);
         in_use[place] = registers[n_registers++] = reg;
     }
+    reg->n_turns++;
     pthread_mutex_unlock(&mutex);
     return reg;
+}
+
+/* Between turns the history lacks no write. So nothing that comes later can explain a breach away. */
+static void register_release(struct key_register *reg)
+{
+    pthread_mutex_lock(&mutex);
+    if (--reg->n_turns == 0 && seeks_breach && !has_breach) {
+        has_breach = history_check(reg->ops, reg->n_ops) == HISTORY_NOT_LINEARIZABLE;
+    }
+    pthread_mutex_unlock(&mutex);
+}
+
+bool registers_seek_breach(void)
+{
+    pthread_mutex_lock(&mutex);
+    seeks_breach = true;
+    const bool has = has_breach;
+    pthread_mutex_unlock(&mutex);
+    return has;
 }
 
 static uint64_t now_us(void)
@@ -136,13 +158,12 @@ static void begin(struct client *client)
         free(registers[--n_registers]);
     }
     memset(in_use, 0, sizeof(in_use));
+    seeks_breach = has_breach = false;
 }
 
-static void turn(struct client *client)
+static void register_use(struct client *client, struct key_register *reg, bool is_shared)
 {
     static uint64_t last[CLIENTS_N]; /* What each client has written to its own register */
-    const bool is_shared = client_one_in(client, 4);
-    struct key_register *reg = register_take(is_shared ? CLIENTS_N : client->number);
     const uint64_t value = 1 + client_below(client, VALUES_N);
     struct entry seen;
 
@@ -171,6 +192,15 @@ static void turn(struct client *client)
     }
     store_choose(client);
     get(client, reg, &seen);
+}
+
+static void turn(struct client *client)
+{
+    const bool is_shared = client_one_in(client, 4);
+    struct key_register *reg = register_take(is_shared ? CLIENTS_N : client->number);
+
+    register_use(client, reg, is_shared);
+    register_release(reg);
 }
 
 static void glances_judge(const struct key_register *reg)

@@ -37,6 +37,21 @@ void trial_wait(uint64_t n)
                report_total(SECTION_JUDGED, "transfers") >= transfers);
 }
 
+void trial_wait_breach(void)
+{
+    WAIT_UNTIL(registers_seek_breach());
+}
+
+uint64_t trial_put(void)
+{
+    const struct change change = {.key = KEYS "put", .value = "1"};
+    uint64_t revision = 0;
+
+    store_choose(&own);
+    WAIT_UNTIL(store_write(&own, &change, 1, &revision) == OUTCOME_DONE);
+    return revision;
+}
+
 void trial_kill(size_t node)
 {
     cluster_node_kill(tried, node);

@@ -15,6 +15,10 @@
 void trial_begin(struct cluster *cluster, size_t n_nodes, uint64_t seed, bool on_hosts);
 /* Waits for n more acknowledged writes, a fifth of them transactions. Then the cluster works. */
 void trial_wait(uint64_t n);
+/* For a planted defect that goes on acting: waits until the history of a register shows it. */
+void trial_wait_breach(void);
+/* Writes a key that the watchers follow, and returns the revision. */
+uint64_t trial_put(void);
 /* Kills the node. It may have lost entries that it had shown, so that new sessions begin with it. */
 void trial_kill(size_t node);
 /* A watcher who was away asks this node first for all changes after that revision. Returns when it and

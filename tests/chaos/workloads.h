@@ -28,6 +28,8 @@ void workloads_stop(void);
 void workloads_end(struct client *client);
 
 #define REGISTERS_UNDECIDED "operations on registers, without a verdict"
+/* From the first call on, registers are also checked between turns. Returns whether one was not linearizable. */
+bool registers_seek_breach(void);
 
 /* About so much ballast is in the store, once each of its keys is written. */
 #define BALLAST_BYTES (2u << 20)

@@ -20,12 +20,11 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define NODES          5
-#define FEW            3 /* Where a majority of five shows nothing more */
-#define ROUNDS_MAX     100
-#define FINDING_TRIALS 4 /* Each finds a defect almost always */
-#define SMALL_FS       (192u << 20)
-#define FS_LEFT_BYTES  (1u << 20)
+#define NODES         5
+#define FEW           3 /* Where a majority of five shows nothing more */
+#define ROUNDS_MAX    100
+#define SMALL_FS      (192u << 20)
+#define FS_LEFT_BYTES (1u << 20)
 
 static const char *const flags[] = {"--election-timeout=500ms", "--heartbeat=50ms",
                                     "--request-timeout=2s", NULL};
@@ -278,63 +277,58 @@ static void a_dead_node_is_replaced_under_load(void **state)
 
 /* ---- That breaches are found ---- */
 
-/* Whether clients of a cluster with that defect see it, while its leader is cut off again and
- * again. This leader is slow to notice that nobody hears it: the others have long elected a new
- * one. */
-static bool is_found(const char *defect)
+/* Node 0 is cut off, and takes at least a minute to notice it. The others elect a new leader. They get their short
+ * timeout only after the cut, so that they cannot depose node 0 before it. */
+static struct cluster *cluster_with_two_leaders(const char *defect)
 {
-    struct story story;
-
+    require_hosts();
     assert_int_equal(setenv("BROKEN", defect, 1), 0);
     cluster_use_program(BROKEN_PATH);
-    struct cluster *cluster = cluster_new(FEW, flags);
-    cluster_node_flag(cluster, 0, "--election-timeout=3s");
-    for (size_t node = 0; node < FEW; node++) {
+    struct cluster *cluster = cluster_start(
+        FEW, (const char *const[]){"--election-timeout=1m", flags[1], flags[2], NULL});
+    trial_begin(cluster, FEW, random_seed(), false);
+    trial_wait(50);
+    hosts_isolate(0, HOSTS_SENDS | HOSTS_HEARS);
+    for (size_t node = 1; node < FEW; node++) {
+        trial_kill(node);
+        cluster_node_flag(cluster, node, flags[0]);
         cluster_node_start(cluster, node);
-        cluster_node_wait_ready(cluster, node);
     }
-    story_begin(&story, cluster, FEW, 2);
-    for (uint64_t round = 0; round < story.rounds; round++) {
-        leader_make(cluster, 0);
-        hosts_isolate(0, HOSTS_SENDS | HOSTS_HEARS);
-        leader_wait_successor(cluster, 0, FEW);
-        trial_wait(50);
-        hosts_heal();
-        trial_wait(15);
-    }
-    trial_end();
-    cluster_stop(cluster);
-    cluster_use_program(NULL);
-    return report_total(SECTION_FINDINGS, "not linearizable") > 0;
+    leader_wait_successor(cluster, 0, FEW);
+    return cluster;
 }
 
-/* On a machine that is busy with other work the clients may all come too late to see it. */
-static bool is_found_in_time(const char *defect)
+static void heal_and_judge(struct cluster *cluster)
 {
-    bool found = false;
+    hosts_heal();
+    trial_wait(15);
+    trial_end();
+    cluster_stop(cluster);
+}
 
-    for (int trials = 0; trials < FINDING_TRIALS && !found; trials++) {
-        found = is_found(defect);
-    }
-    return found;
+static void expect_found(const char *defect)
+{
+    struct cluster *cluster = cluster_with_two_leaders(defect);
+    trial_wait_breach();
+    heal_and_judge(cluster);
+    assert_true(report_total(SECTION_FINDINGS, "not linearizable") > 0);
 }
 
 static void a_read_without_a_quorum_is_found(void **state)
 {
-    require_hosts();
-    assert_true(is_found_in_time("read without a quorum"));
+    expect_found("read without a quorum");
 }
 
 static void an_answer_before_the_commit_is_found(void **state)
 {
-    require_hosts();
-    assert_true(is_found_in_time("answer before commit"));
+    expect_found("answer before commit");
 }
 
 static void without_a_defect_nothing_is_found(void **state)
 {
-    require_hosts();
-    assert_false(is_found("no"));
+    struct cluster *cluster = cluster_with_two_leaders("no");
+    trial_wait(50);
+    heal_and_judge(cluster);
     assert_int_equal(report_total(SECTION_FINDINGS, NULL), 0);
 }
 

@@ -20,10 +20,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NODES          3
-#define ROUNDS_MAX     60
-#define WRITES         25 /* During a cut, and after it */
-#define FINDING_TRIALS 4
+#define NODES      3
+#define ROUNDS_MAX 60
+#define WRITES     25 /* During a cut, and after it */
 
 /* More than the log keeps */
 #define BULK_VALUES      8
@@ -177,45 +176,45 @@ static void a_node_that_gets_the_state_leaves_a_leader_that_is_cut_off(void **st
 
 /* ---- That breaches are found ---- */
 
-/* On a machine that is busy with other work the clients may all come too late to see it. `spells`: the clients go on for
- * so many times WRITES after the cut, for a defect that only one write in fifty shows. */
-static void expect_found(const char *defect, enum cut cut, int spells, const char *finding)
+static struct cluster *broken_cluster_cut(const char *defect, enum cut cut)
 {
-    bool found = false;
-
     if (hosts_count() == 0) {
         skip();
     }
     assert_int_equal(setenv("BROKEN", defect, 1), 0);
     cluster_use_program(BROKEN_PATH);
     struct random random = random_new();
-    for (int trials = 0; trials < FINDING_TRIALS && !found; trials++) {
-        struct cluster *cluster = cluster_on_trial(random_next(&random));
-        cut_and_heal(cluster, cut, &random);
-        for (int i = 0; i < spells; i++) {
-            trial_wait(WRITES);
-        }
-        trial_end();
-        found = report_total(SECTION_FINDINGS, finding) > 0;
-        cluster_stop(cluster);
-    }
-    assert_true(found);
+    struct cluster *cluster = cluster_on_trial(random_next(&random));
+    cut_and_heal(cluster, cut, &random);
+    return cluster;
 }
 
+static void expect_found(struct cluster *cluster, const char *finding)
+{
+    trial_end();
+    assert_true(report_total(SECTION_FINDINGS, finding) > 0);
+    cluster_stop(cluster);
+}
+
+/* The clients also repeat writes while the network is whole. */
 static void a_change_that_is_carried_out_again_is_found(void **state)
 {
-    expect_found("request forgotten", CUT_LEADER_HEARS, 10, "not linearizable");
-    assert_true(report_total(SECTION_FINDINGS, "a repeated write is carried out again") > 0);
+    struct cluster *cluster = broken_cluster_cut("request forgotten", CUT_LEADER_HEARS);
+    trial_wait_breach();
+    WAIT_UNTIL(report_total(SECTION_FINDINGS, "a repeated write is carried out again") > 0);
+    expect_found(cluster, "not linearizable");
 }
 
 static void a_token_that_is_not_checked_is_found(void **state)
 {
-    expect_found("token ignored", CUT_LEADER, 0, "a lock has two holders");
+    expect_found(broken_cluster_cut("token ignored", CUT_LEADER), "a lock has two holders");
 }
 
 static void a_watch_that_goes_on_too_late_is_found(void **state)
 {
-    expect_found("watch goes on too late", CUT_LEADER_SENDS, 0, "nodes tell different histories");
+    struct cluster *cluster = broken_cluster_cut("watch goes on too late", CUT_LEADER_SENDS);
+    trial_watch(0, trial_put() - 1); /* It misses a change that the judge knows */
+    expect_found(cluster, "nodes tell different histories");
 }
 
 #define WRITTEN "ax3 bx3 ay7 "
