@@ -56,6 +56,53 @@ static void nodes_with_the_same_initial_cluster_form_one(void **state)
     cluster_stop(cluster);
 }
 
+static void a_founder_that_reaches_no_peer_refuses_writes(void **state)
+{
+    static const struct {
+        const char *request;
+        long status;
+    } refused[] = {{"GET /readyz", 503},
+                   {"PUT /key/a 1", 503},
+                   {"PUT /roles/a {\"grants\":[]}", 503},
+                   {"POST /v3/kv/put {\"key\":\"YQ==\"}", 503},
+                   {"POST /v3/lease/grant {\"TTL\":60}", 503},
+                   {"PUT /v1/kv/a 1", 500},
+                   {"PUT /v1/session/create {}", 500}};
+    struct cluster *cluster = cluster_of_equals("initial-cluster");
+
+    cluster_node_start(cluster, 0);
+    for (size_t i = 1; i < NODES; i++) {
+        cluster_node_flag(cluster, i, textf("--raft-address=127.0.0.1:%u", port_free()));
+        cluster_node_start(cluster, i);
+    }
+    eventually(NODE(cluster, 0), "GET /status", 200,
+               "{'members':3,'not_ready':{'reason':'forming'}}");
+    cluster_wait_logged(cluster, 0, "writes are refused until more nodes", 1);
+    for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++) {
+        expect(NODE(cluster, 0), "%s", refused[i].status, "~more nodes of initial_cluster",
+               refused[i].request);
+    }
+    /* Two of three are enough. */
+    cluster_kill(cluster);
+    cluster_node_drop_flags(cluster, 1, "--raft-address=");
+    cluster_node_start(cluster, 0);
+    cluster_node_run(cluster, 1);
+    eventually(NODE(cluster, 0, .follow = true), "PUT /key/a 1", 200, "");
+    cluster_stop(cluster);
+}
+
+static void a_founder_waits_for_no_observer_in_the_list(void **state)
+{
+    struct cluster *cluster = cluster_of_equals("initial-cluster");
+
+    for (size_t i = 1; i < NODES; i++) {
+        cluster_node_flag(cluster, i, "--observer");
+    }
+    cluster_restart(cluster);
+    expect(NODE(cluster, 0), "PUT /key/a 1", 200, "");
+    cluster_stop(cluster);
+}
+
 static void a_founder_that_lost_its_disk_founds_no_second_cluster(void **state)
 {
     struct cluster *cluster = cluster_of_equals("initial-cluster");
@@ -224,6 +271,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(nodes_with_the_same_initial_cluster_form_one, cluster_teardown),
+        cmocka_unit_test_teardown(a_founder_that_reaches_no_peer_refuses_writes, cluster_teardown),
+        cmocka_unit_test_teardown(a_founder_waits_for_no_observer_in_the_list, cluster_teardown),
         cmocka_unit_test_teardown(a_founder_that_lost_its_disk_founds_no_second_cluster,
                                   cluster_teardown),
         cmocka_unit_test_teardown(the_first_of_initial_cluster_founds_none_if_join_names_one,

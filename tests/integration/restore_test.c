@@ -52,6 +52,7 @@ static void the_first_of_initial_cluster_restores_once_and_the_others_join(void 
     backup_make();
     struct cluster *cluster = cluster_of_equals();
     cluster_restart(cluster);
+    cluster_wait_logged(cluster, 0, "writes are refused until more nodes", 1);
     cluster_wait_logged(cluster, 0, "backup restored", 1);
     for (size_t i = 0; i < NODES; i++) {
         assert_int_equal(cluster_logged(cluster, i, "backup restored"), i == 0);

@@ -48,6 +48,7 @@ struct node {
     uint64_t flush_interval_ms; /* 0: short */
     uint32_t election_timeout_ms;
     bool force_new_cluster;
+    unsigned initial_voters;
     const char *version; /* "test": the cluster uses the commands of release 0.1 alone */
     const struct fixture *fixture;
 };
@@ -192,6 +193,7 @@ static inline int node_try_start(struct node *node, bool bootstrap, char *error,
                                       .http_address = node->http_address,
                                       .version = node->version,
                                       .bootstrap = bootstrap,
+                                      .initial_voters = node->initial_voters,
                                       .force_new_cluster = node->force_new_cluster,
                                       .neighbour_ask = on_neighbour_ask,
                                       .election_timeout_ms = node->election_timeout_ms,

@@ -1,0 +1,90 @@
+/* A new cluster takes writes once its quorum is a majority of the voters that it is meant to have. */
+#include "unit/cluster/replica/nodes_fixture.h"
+
+static struct node *found(struct fixture *fixture, unsigned initial_voters)
+{
+    nodes_know_all(fixture);
+    fixture->nodes[0].initial_voters = initial_voters;
+    struct node *founder = node_lead(fixture, &fixture->nodes[0]);
+    WAIT_UNTIL(status_of(founder).cluster_version > 0);
+    return founder;
+}
+
+static void voter_add(struct fixture *fixture, struct node *node)
+{
+    node_start(node, false);
+    struct replica_change change = {.join = join_request(node)};
+    assert_int_equal(change_on_leader(fixture, REPLICA_JOIN, &change), 0);
+}
+
+static void expect_refusal(struct fixture *fixture, size_t n_voters)
+{
+    struct node *leader = wait_for_leader(fixture);
+    expect_voters(leader, n_voters);
+    assert_int_equal(put(leader, "a", "1"), REPLICA_FORMING);
+}
+
+static void a_list_of_one_waits_for_nobody(void **state)
+{
+    assert_int_equal(put(found(*state, 1), "a", "1"), 0);
+}
+
+static void a_list_of_five_needs_four_voters_whoever_leads(void **state)
+{
+    struct fixture *fixture = *state;
+    struct replica_change transfer = {.name = "node2"};
+
+    found(fixture, 5);
+    for (size_t n = 1; n < 3; n++) {
+        expect_refusal(fixture, n);
+        voter_add(fixture, &fixture->nodes[n]);
+    }
+    assert_int_equal(change_on_leader(fixture, REPLICA_TRANSFER, &transfer), 0);
+    expect_refusal(fixture, 3);
+    voter_add(fixture, &fixture->nodes[3]);
+    put_settled(fixture, "a", "1");
+}
+
+static void a_cluster_that_has_formed_may_shrink(void **state)
+{
+    struct fixture *fixture = *state;
+    struct node *founder = found(fixture, 2);
+
+    expect_refusal(fixture, 1);
+    voter_add(fixture, &fixture->nodes[1]);
+    assert_int_equal(remove_member(fixture, "node2", false, NULL), 0);
+    nodes_stop(fixture);
+    assert_int_equal(put(node_lead(fixture, founder), "a", "1"), 0);
+}
+
+static void a_restart_keeps_the_wait_and_force_new_cluster_ends_it(void **state)
+{
+    struct fixture *fixture = *state;
+    struct node *founder = found(fixture, 3);
+
+    node_stop(founder);
+    node_start(founder, false);
+    expect_refusal(fixture, 1);
+    node_stop(founder);
+    founder->force_new_cluster = true;
+    node_start(founder, false);
+    put_settled(fixture, "a", "1");
+}
+
+static void a_cluster_that_began_without_a_list_ignores_one(void **state)
+{
+    node_stop(found(*state, 0));
+    assert_int_equal(put(found(*state, 3), "a", "1"), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_list_of_one_waits_for_nobody),
+        TEST(a_list_of_five_needs_four_voters_whoever_leads),
+        TEST(a_cluster_that_has_formed_may_shrink),
+        TEST(a_restart_keeps_the_wait_and_force_new_cluster_ends_it),
+        TEST(a_cluster_that_began_without_a_list_ignores_one),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
