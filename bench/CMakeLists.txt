@@ -57,6 +57,7 @@ add_executable(hard_disk disk/hard_disk.c)
 target_include_directories(hard_disk PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
 if(TIERKV_TESTS)
   target_compile_definitions(chaoslib PRIVATE HARD_DISK_PATH="$<TARGET_FILE:hard_disk>")
+  target_include_directories(chaoslib PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
   add_dependencies(chaos hard_disk)
 endif()
 

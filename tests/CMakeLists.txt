@@ -244,7 +244,7 @@ target_compile_options(integration_valid_requests_test PRIVATE -Wno-missing-fiel
 file(GLOB chaos_sources CONFIGURE_DEPENDS chaos/*.c)
 list(FILTER chaos_sources EXCLUDE REGEX "/main\\.c$")
 add_library(chaoslib STATIC ${chaos_sources})
-target_link_libraries(chaoslib PUBLIC testlib tierkv_backup PkgConfig::TIERKV_XXHASH)
+target_link_libraries(chaoslib PUBLIC testlib tierkv_backup tierkv_log PkgConfig::TIERKV_XXHASH)
 target_compile_options(chaoslib PUBLIC ${test_code_options})
 add_executable(chaos chaos/main.c)
 foreach(program chaos integration_history_test integration_hosts_test integration_partition_test)

@@ -6,7 +6,9 @@
  * in the order of arrival. docs/internals/benchmarks.md says what the model leaves out.
  *
  * The file COUNTERS gets a `struct counters`, which is always up to date.
+ * With `--faults FILE` before IMAGE, a test controls the disk through that file: see faults.h.
  * Exit status: 0 mounted, 1 failed, 2 wrong usage, 77 this machine does not allow it. */
+#include "disk/faults.h"
 #include "tierbench/base/clock.h"
 
 #include <errno.h>
@@ -43,6 +45,7 @@ struct disk {
     uint64_t head, free_ns; /* Where and when the last request has ended */
     bool has_written;
     struct counters *counters;
+    struct disk_faults *faults;
 };
 
 static void need(bool holds, int status, const char *what)
@@ -64,6 +67,9 @@ static uint64_t passing_ns(uint64_t bytes)
  * the time of one seek while the host prepares its next request: a disk has a buffer for that. */
 static void head_move(struct disk *disk, uint64_t came_ns, uint64_t offset, uint32_t bytes)
 {
+    if (disk->faults->is_fast) {
+        return;
+    }
     const bool seeks = offset < disk->head || passing_ns(offset - disk->head) >= SEEK_NS;
     const uint64_t ns = (seeks ? SEEK_NS : passing_ns(offset - disk->head)) + passing_ns(bytes);
     const uint64_t earliest_ns = seeks ? came_ns : came_ns - SEEK_NS;
@@ -106,9 +112,11 @@ static void serve_read(struct disk *disk, const struct fuse_in_header *request)
     static char data[REQUEST_BYTES_MAX];
     const struct fuse_read_in *in = (const void *)(request + 1);
     const uint64_t came_ns = clock_now_ns();
-    const bool is_whole = in->size <= sizeof(data) &&
+    const bool fails = disk->faults->reads_fail;
+    const bool is_whole = !fails && in->size <= sizeof(data) &&
                           pread(disk->image_fd, data, in->size, (off_t)in->offset) == in->size;
 
+    disk->faults->n_failed += fails;
     disk->counters->read_bytes += in->size;
     head_move(disk, came_ns, in->offset, in->size);
     reply(disk, request, is_whole ? 0 : EIO, data, in->size);
@@ -237,31 +245,37 @@ static void loop_attach(int fd, char ret_path[32])
     }
 }
 
-static struct counters *counters_map(const char *path)
+static void *file_map(const char *path, int flags, size_t bytes)
 {
-    const int fd = open(path, O_RDWR | O_CREAT | O_TRUNC, 0600);
+    const int fd = open(path, O_RDWR | flags, 0600);
 
-    need(fd >= 0 && ftruncate(fd, sizeof(struct counters)) == 0, EXIT_FAILURE, path);
-    void *counters = mmap(NULL, sizeof(struct counters), PROT_WRITE, MAP_SHARED, fd, 0);
-    need(counters != MAP_FAILED, EXIT_FAILURE, path);
-    return counters;
+    need(fd >= 0 && ftruncate(fd, (off_t)bytes) == 0, EXIT_FAILURE, path);
+    void *map = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    need(map != MAP_FAILED, EXIT_FAILURE, path);
+    return map;
 }
 
 int main(int argc, char **argv)
 {
     struct counters unread = {0};
-    struct disk disk = {.head = NOWHERE};
+    struct disk_faults none = {0};
+    struct disk disk = {.head = NOWHERE, .faults = &none};
     struct stat status;
     char device[32];
 
+    if (argc > 2 && strcmp(argv[1], "--faults") == 0) {
+        disk.faults = file_map(argv[2], 0, sizeof(none));
+        argc -= 2;
+        argv += 2;
+    }
     if (argc < 3 || argc > 4) {
-        fprintf(stderr, "usage: hard_disk IMAGE FOLDER [COUNTERS]\n");
+        fprintf(stderr, "usage: hard_disk [--faults FILE] IMAGE FOLDER [COUNTERS]\n");
         return EXIT_USAGE;
     }
     disk.image_fd = open(argv[1], O_RDWR);
     need(disk.image_fd >= 0 && fstat(disk.image_fd, &status) == 0, EXIT_FAILURE, argv[1]);
     disk.bytes = (uint64_t)status.st_size;
-    disk.counters = argc == 4 ? counters_map(argv[3]) : &unread;
+    disk.counters = argc == 4 ? file_map(argv[3], O_CREAT | O_TRUNC, sizeof(unread)) : &unread;
     loop_attach(server_start(&disk, argv[1]), device);
     /* A new file system would spend its first minutes on zeroing its tables. */
     need(mount(device, argv[2], "ext4", 0, "noinit_itable") == 0, EXIT_FAILURE, argv[2]);

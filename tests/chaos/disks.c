@@ -2,6 +2,7 @@
 #include "chaos/disks.h"
 
 #include "chaos/nodes.h"
+#include "disk/faults.h"
 #include "lib/hosts.h"
 #include "lib/http.h"
 #include "lib/process.h"
@@ -11,14 +12,17 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <ftw.h>
 #include <linux/ioctl.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/sysmacros.h>
 #include <sys/wait.h>
 
 /* <linux/fs.h> has the first two, but does not go with <sys/mount.h>. */
@@ -28,6 +32,7 @@
 #define SHUTDOWN_NO_LOGFLUSH 2
 
 #define DISK_BYTES   (512u << 20) /* Takes memory only for what is written */
+#define TABLES_BYTES (10u << 20)  /* On such a disk, ext4 has its bitmaps and inodes below this */
 #define SLOW_MS_MIN  30
 #define SLOW_MS_MAX  300
 #define MOUNT_MS_MAX 60000
@@ -35,6 +40,9 @@
 
 struct disk {
     char folder[PATH_BYTES], image[PATH_BYTES], filler[PATH_BYTES];
+    char snapshot[PATH_BYTES], faults_path[PATH_BYTES];
+    struct disk_faults *faults; /* That file, mapped */
+    bool is_served;             /* By hard_disk */
     bool is_hard, has_failed;
     uint64_t n_replaced;
 };
@@ -96,22 +104,41 @@ static void guard_start(void)
     _exit(0);
 }
 
-static bool mount_again(const struct disk *disk)
+static bool program_succeeds(const char *const arguments[])
 {
     struct process_result result;
 
-    if (!disk->is_hard) {
-        return hosts_mount_again(disk->folder, disk->image);
-    }
-    process_run((const char *const[]){HARD_DISK_PATH, disk->image, disk->folder, NULL}, NULL, 0,
-                MOUNT_MS_MAX, &result);
-    const bool is_mounted = result.status == 0;
+    process_run(arguments, NULL, 0, MOUNT_MS_MAX, &result);
+    const bool succeeds = result.status == 0;
     fputs(result.errors, stderr);
     process_result_free(&result);
-    return is_mounted;
+    return succeeds;
 }
 
-static bool mount_new(const struct disk *disk)
+static bool mount_served(struct disk *disk)
+{
+    disk->is_served = program_succeeds((const char *const[]){
+        HARD_DISK_PATH, "--faults", disk->faults_path, disk->image, disk->folder, NULL});
+    return disk->is_served;
+}
+
+static bool mount_again(struct disk *disk)
+{
+    return disk->is_hard ? mount_served(disk) : hosts_mount_again(disk->folder, disk->image);
+}
+
+static void faults_map(struct disk *disk)
+{
+    const int fd = open(disk->faults_path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+
+    assert_int_equal(ftruncate(fd, sizeof(*disk->faults)), 0);
+    disk->faults = mmap(NULL, sizeof(*disk->faults), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    assert_true(disk->faults != MAP_FAILED);
+    close(fd);
+    disk->faults->is_fast = !disk->is_hard;
+}
+
+static bool mount_new(struct disk *disk)
 {
     return hosts_mount_small(disk->folder, disk->image, DISK_BYTES) &&
            (!disk->is_hard || (umount(disk->folder) == 0 && mount_again(disk)));
@@ -138,8 +165,11 @@ bool disks_open(const char *folder)
         snprintf(disk->folder, PATH_BYTES, "%s/n%u-%s", base, node, kind);
         snprintf(disk->image, PATH_BYTES, "%s/n%u-%s.image", base, node, kind);
         snprintf(disk->filler, PATH_BYTES, "%s/n%u-%s/filler", base, node, kind);
+        snprintf(disk->snapshot, PATH_BYTES, "%s/n%u-%s.snapshot", base, node, kind);
+        snprintf(disk->faults_path, PATH_BYTES, "%s/n%u-%s.faults", base, node, kind);
         assert_int_equal(mkdir(disk->folder, 0700), 0);
         disk->is_hard = are_cold_disks_hard && i % DISK_KINDS_N == DISK_COLD;
+        faults_map(disk);
         if (!mount_new(disk)) {
             return false;
         }
@@ -246,7 +276,7 @@ bool disk_has_failed(const struct disk *disk)
 static void unmount(struct disk *disk)
 {
     WAIT_UNTIL(umount(disk->folder) == 0);
-    disk->has_failed = false;
+    disk->has_failed = disk->is_served = false;
 }
 
 void disk_remount(struct disk *disk)
@@ -261,4 +291,74 @@ void disk_replace(struct disk *disk)
     assert_int_equal(unlink(disk->image), 0);
     disk->n_replaced++;
     assert_true(mount_new(disk));
+}
+
+/* ---- Read errors that pass ---- */
+
+bool disk_can_fail_reads(const struct disk *disk)
+{
+    return disk->is_served;
+}
+
+bool disk_remount_for_read_errors(struct disk *disk)
+{
+    unmount(disk);
+    assert_true(mount_served(disk) || mount_again(disk));
+    return disk->is_served;
+}
+
+/* If ext4 cannot read its own tables, it stays broken until the next mount. */
+static void tables_cache(const struct disk *disk)
+{
+    char device[32], *tables = malloc(TABLES_BYTES);
+    struct stat status;
+
+    assert_non_null(tables);
+    assert_int_equal(stat(disk->folder, &status), 0);
+    snprintf(device, sizeof(device), "/dev/loop%u", minor(status.st_dev));
+    const int fd = open(device, O_RDONLY | O_CLOEXEC);
+    assert_int_equal(read(fd, tables, TABLES_BYTES), TABLES_BYTES);
+    close(fd);
+    free(tables);
+}
+
+static int file_evict(const char *path, const struct stat *status, int kind, struct FTW *place)
+{
+    const int fd = kind == FTW_F ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+
+    if (fd >= 0) {
+        posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+        close(fd);
+    }
+    return 0;
+}
+
+void disk_read_errors_begin(struct disk *disk)
+{
+    assert_true(disk->is_served);
+    tables_cache(disk);
+    nftw(disk->folder, file_evict, 8, FTW_PHYS);
+    disk->faults->n_failed = 0;
+    disk->faults->reads_fail = true;
+}
+
+uint64_t disk_read_errors_end(struct disk *disk)
+{
+    disk->faults->reads_fail = false;
+    return disk->faults->n_failed;
+}
+
+/* ---- Snapshots ---- */
+
+void disk_snapshot(struct disk *disk)
+{
+    assert_true(program_succeeds(
+        (const char *const[]){"/bin/cp", "--sparse=always", disk->image, disk->snapshot, NULL}));
+}
+
+void disk_revert(struct disk *disk)
+{
+    unmount(disk);
+    assert_int_equal(rename(disk->snapshot, disk->image), 0);
+    assert_true(mount_again(disk));
 }

@@ -41,4 +41,18 @@ bool disk_has_failed(const struct disk *disk);
 void disk_remount(struct disk *disk);
 void disk_replace(struct disk *disk);
 
+/* Whether its reads can be made to fail. That needs FUSE, which costs time, so a disk begins without it. */
+bool disk_can_fail_reads(const struct disk *disk);
+/* Makes that so until the next mount. The node must have ended. False: this machine has no FUSE. */
+bool disk_remount_for_read_errors(struct disk *disk);
+/* Reads of files get I/O errors, but for pages that are mapped or newly written. Writes work, and no byte changes. */
+void disk_read_errors_begin(struct disk *disk);
+/* Returns how many reads have failed. */
+uint64_t disk_read_errors_end(struct disk *disk);
+
+/* Copies a frozen disk. */
+void disk_snapshot(struct disk *disk);
+/* Puts that copy in its place. The node must have ended. */
+void disk_revert(struct disk *disk);
+
 #endif

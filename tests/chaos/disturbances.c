@@ -32,6 +32,7 @@
 #define COPIES_MAX 2
 /* A busy machine causes an election now and then, but not with each of so many tries. */
 #define ELECTION_TRIES 3
+#define SCRUB_MS_MAX   3000 /* A few passes */
 #define HOUR_S         3600
 
 struct blow {
@@ -532,6 +533,88 @@ static void disk_hanging(struct blow *blow)
     disk_thaw(disk);
 }
 
+/* Restarts those nodes whose disk needs a new mount. False: this machine cannot make reads fail. */
+static bool read_errors_prepare(enum disk_kind kind, size_t first, size_t end)
+{
+    bool can_fail = true;
+
+    nodes_expect_ready();
+    for (size_t node = first; node < end && can_fail; node++) {
+        if (!disk_can_fail_reads(disk_of(node, kind))) {
+            node_stop(node);
+            can_fail = disk_remount_for_read_errors(disk_of(node, kind));
+            node_start(node);
+            nodes_expect_ready();
+        }
+    }
+    return can_fail;
+}
+
+/* No stored byte changes, so every node returns with all its data. The victim may also start meanwhile. */
+static void read_errors(struct blow *blow, size_t first, size_t end)
+{
+    if (!read_errors_prepare(blow->disk, first, end)) {
+        report_note("this machine cannot make reads fail");
+        return;
+    }
+    for (size_t node = first; node < end; node++) {
+        node_excuse(node, &(struct excuse){.may_stop = true,
+                                           .restarts = true,
+                                           .may_miss_page = blow->disk == DISK_DATA});
+        disk_read_errors_begin(disk_of(node, blow->disk));
+    }
+    report_note("reads fail");
+    nodes_sleep(between(blow, 500, 2000));
+    if (between(blow, 0, 2) == 0) {
+        node_kill(blow->victim);
+        node_start(blow->victim);
+    }
+    nodes_sleep(between(blow, 500, 2000));
+    if (end - first == 1) {
+        expect_writes(blow, SOME_BYTES);
+    }
+    for (size_t node = first; node < end; node++) {
+        report_count(SECTION_JUDGED, "failed reads of a disk",
+                     disk_read_errors_end(disk_of(node, blow->disk)));
+    }
+    report_note("reads work");
+    for (size_t node = first; node < end; node++) {
+        rot_expect_whole(node, "read errors");
+    }
+}
+
+static void read_errors_one(struct blow *blow)
+{
+    read_errors(blow, blow->victim, blow->victim + 1);
+}
+
+static void read_errors_all(struct blow *blow)
+{
+    read_errors(blow, 0, hosts_count());
+}
+
+/* Both disks go back to the same moment. The victim cannot know what it has confirmed since, so the others first
+ * take that over. */
+static void disks_revert(struct blow *blow)
+{
+    struct disk *data = disk_of(blow->victim, DISK_DATA), *cold = disk_of(blow->victim, DISK_COLD);
+
+    nodes_expect_ready();
+    disk_freeze(data);
+    disk_freeze(cold);
+    disk_snapshot(data);
+    disk_snapshot(cold);
+    disk_thaw(cold);
+    disk_thaw(data);
+    expect_writes(blow, between(blow, 0, 3) == 0 ? BEYOND_TIERS_BYTES : SOME_BYTES);
+    (between(blow, 0, 1) == 0 ? node_kill : node_stop)(blow->victim);
+    disk_revert(data);
+    disk_revert(cold);
+    expect_writes(blow, SOME_BYTES);
+    node_excuse(blow->victim, &(struct excuse){.may_stop = true});
+    rot_expect_working_or_replace(blow->victim, "reverted disks");
+}
+
 /* The files are there all the time: see strike(). Here they meet all that makes a node remove files. */
 static void tidy_up(struct blow *blow)
 {
@@ -579,7 +662,7 @@ static void damage_history(struct blow *blow)
     damage_data(blow, DAMAGE_HISTORY);
 }
 
-/* A node reads these files at its start. A damaged last write of the log looks like one that was cut off, so the
+/* A node reads these files at its start. A zeroed last write of the log looks like one that was cut off, so the
  * others first take over all that the victim has confirmed. */
 static void damage_for_start(struct blow *blow, enum damage_kind kind)
 {
@@ -609,6 +692,61 @@ static void damage_small_file(struct blow *blow)
                                              DAMAGE_HEAT, DAMAGE_OWNERS};
 
     damage_for_start(blow, kinds[between(blow, 0, sizeof(kinds) / sizeof(kinds[0]) - 1)]);
+}
+
+/* Cuts off as many voters as a quorum can spare, but not these two. */
+static void minority_isolate(size_t kept, size_t other_kept)
+{
+    for (size_t node = 0, n = nodes_voters() / 2; n > 0; node++) {
+        if (node != kept && node != other_kept) {
+            hosts_isolate(node, HOSTS_SENDS | HOSTS_HEARS);
+            n--;
+        }
+    }
+}
+
+/* Mostly a bare quorum has the entry, and another of its voters is down while the rest could elect a leader. */
+static void damage_last_entry(struct blow *blow)
+{
+    nodes_expect_ready();
+    const size_t leader = nodes_leader(),
+                 witness = blow->victim != leader ? leader : other_voter(blow);
+
+    if (between(blow, 0, 2) > 0) {
+        minority_isolate(blow->victim, witness);
+        expect_writes(blow, SOME_BYTES);
+        node_signal(witness, SIGKILL);
+        node_kill(blow->victim);
+        node_kill(witness);
+        hosts_heal();
+    } else {
+        (between(blow, 0, 2) == 0 ? node_kill : node_stop)(blow->victim);
+    }
+    rot_damage_last_entry(blow->victim, &blow->random);
+    node_start(blow->victim);
+    nodes_sleep(between(blow, 2 * nodes_election_ms(), 4 * nodes_election_ms()));
+    node_start(witness);
+    rot_expect_whole(blow->victim, "last entry");
+}
+
+/* The leader dies before the victim has found the damage, or once it has. A write may replace the block first. */
+static void rebuild_beside_election(struct blow *blow)
+{
+    leader_choose(blow);
+    const size_t leader = blow->victim, victim = other_voter(blow);
+    const size_t n_rebuilds = node_logged(victim, "state rebuilt");
+    const uint64_t until_ms = clock_now_ms() + (between(blow, 0, 2) > 0 ? SCRUB_MS_MAX : 0);
+
+    rot_damage_index(victim, &blow->random);
+    while (clock_now_ms() < until_ms && node_is_ready(victim)) {
+        nodes_sleep(5);
+    }
+    node_kill(leader);
+    nodes_sleep(between(blow, 0, 3 * nodes_election_ms()));
+    node_start(leader);
+    rot_expect_whole(victim, "index beside an election");
+    report_count(SECTION_JUDGED, "rebuilds beside an election",
+                 node_logged(victim, "state rebuilt") - n_rebuilds);
 }
 
 /* ---- The order ---- */
@@ -652,11 +790,18 @@ static const struct disturbance {
     {"cold disk full", disk_full, 1, false, DISK_COLD},
     {"cold disk failing", disk_failing, 1, false, DISK_COLD},
     {"cold disk hanging", disk_hanging, 1, false, DISK_COLD},
+    {"read errors of a data disk", read_errors_one, 1, false, DISK_DATA},
+    {"read errors of a cold disk", read_errors_one, 1, false, DISK_COLD},
+    {"read errors of all data disks", read_errors_all, 1, false, DISK_DATA},
+    {"read errors of all cold disks", read_errors_all, 1, false, DISK_COLD},
+    {"reverted disks", disks_revert, 2, false, 0},
     {"damaged warm index", damage_warm, 1, false, 0},
     {"damaged segments", damage_segments, 1, false, 0},
     {"damaged history", damage_history, 1, false, 0},
     {"damaged log", damage_log, 1, false, 0},
     {"damaged small file", damage_small_file, 2, false, 0},
+    {"damaged last entry", damage_last_entry, 2, false, 0},
+    {"rebuild beside an election", rebuild_beside_election, 2, false, 0},
 };
 #define DISTURBANCES_N (sizeof(disturbances) / sizeof(disturbances[0]))
 
@@ -715,7 +860,8 @@ static void strike(const struct disturbance *disturbance, uint64_t seed)
     report_note("%s: n%zu, while n%zu leads", blow.name, blow.victim, leader);
     report_count(SECTION_DISTURBANCES, blow.name, 1);
     client_suspect(blow.victim);
-    if (blow.disk == DISK_COLD) {
+    if (blow.disk == DISK_COLD && disturbance->run != read_errors_one &&
+        disturbance->run != read_errors_all) {
         node_excuse_history(blow.victim);
     }
     if (disturbance->may_be_slow && between(&blow, 0, 2) > 0) {

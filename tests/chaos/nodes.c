@@ -55,8 +55,7 @@ static size_t logged_bytes[HOSTS_MAX]; /* Before the last start */
 static pid_t last_pids[HOSTS_MAX];
 static bool is_history_excused[HOSTS_MAX];
 static size_t judged_bytes[HOSTS_MAX]; /* Of its log, for gaps in the history */
-static size_t excused_node;
-static struct excuse excuse;
+static struct excuse excuses[HOSTS_MAX];
 static bool has_tls, hangs;
 
 static __attribute__((format(printf, 2, 3))) void flag_add(size_t node, const char *format, ...)
@@ -179,19 +178,25 @@ static char *last_words(size_t node)
 }
 
 /* Of all assertions, only LMDB's own may fail on a damaged page. */
-static bool signal_is_excused(pid_t pid, int signal, const char *words)
+static bool signal_is_excused(size_t node, int signal, const char *words)
 {
-    return pid == excuse.crashing_pid && pid != 0 &&
+    const pid_t pid = last_pids[node];
+
+    if (signal == SIGBUS && excuses[node].may_miss_page) {
+        return true;
+    }
+    return pid == excuses[node].crashing_pid && pid != 0 &&
            (signal == SIGSEGV || signal == SIGBUS ||
             (signal == SIGABRT && strstr(words, " failed in mdb_") != NULL));
 }
 
 static bool refusal_is_excused(size_t node, const char *words)
 {
-    const size_t length = strlen(excuse.refused_path);
+    const size_t length = strlen(excuses[node].refused_path);
 
-    for (const char *at = words; node == excused_node && length > 0 && *at != '\0'; at++) {
-        if (strncmp(at, excuse.refused_path, length) == 0 && strchr(" \":,", at[length]) != NULL) {
+    for (const char *at = words; length > 0 && *at != '\0'; at++) {
+        if (strncmp(at, excuses[node].refused_path, length) == 0 &&
+            strchr(" \":,", at[length]) != NULL) {
             return true;
         }
     }
@@ -206,11 +211,11 @@ static bool end_judge(size_t node, int status, int wanted)
     char *words = last_words(node), kind[120];
     const bool is_error = strncmp(words, "level=error", strlen("level=error")) == 0;
     const bool names_damage = refusal_is_excused(node, words);
-    const bool is_right =
-        (status == wanted && (is_error || words[0] == '\0')) ||
-        signal_is_excused(last_pids[node], status - 128, words) ||
-        (status == EXIT_FAILURE && is_error &&
-         (has_failed_disk || names_damage || strstr(words, "The node keeps the rest") != NULL));
+    const bool is_right = (status == wanted && (is_error || words[0] == '\0')) ||
+                          signal_is_excused(node, status - 128, words) ||
+                          (status == EXIT_FAILURE && is_error &&
+                           (has_failed_disk || names_damage || excuses[node].may_stop ||
+                            strstr(words, "The node keeps the rest") != NULL));
 
     if (is_right) {
         report_note("n%zu has ended with status %d %s", node, status, words);
@@ -231,10 +236,13 @@ static void supervise(void)
     for (size_t node = 0; node < hosts_count() && cluster != NULL;
          node++) { /* A trial has its own */
         int status;
-        if (cluster_node_running(cluster, node) && cluster_node_ended(cluster, node, &status) &&
-            !end_judge(node, status, -1) && !disk_has_failed(disk_of(node, DISK_DATA)) &&
-            !disk_has_failed(disk_of(node, DISK_COLD)) &&
-            (node != excused_node || excuse.refused_path[0] == '\0')) {
+        if (!cluster_node_running(cluster, node) || !cluster_node_ended(cluster, node, &status)) {
+            continue;
+        }
+        const bool stays_down =
+            end_judge(node, status, -1) || disk_has_failed(disk_of(node, DISK_DATA)) ||
+            disk_has_failed(disk_of(node, DISK_COLD)) || excuses[node].refused_path[0] != '\0';
+        if (!stays_down || excuses[node].restarts) {
             node_start(node);
         }
     }
@@ -250,6 +258,11 @@ void node_start(size_t node)
         cluster_node_start(cluster, node);
         last_pids[node] = cluster_node_pid(cluster, node);
     }
+}
+
+size_t node_logged(size_t node, const char *text)
+{
+    return cluster_logged(cluster, node, text);
 }
 
 pid_t node_pid(size_t node)
@@ -323,9 +336,8 @@ void node_excuse_history(size_t node)
 
 void node_excuse(size_t node, const struct excuse *next)
 {
-    history_judge(node, node == excused_node && excuse.allows_gap);
-    excused_node = node;
-    excuse = *next;
+    history_judge(node, excuses[node].allows_gap);
+    excuses[node] = *next;
 }
 
 void nodes_close(void)

@@ -11,9 +11,12 @@
 
 #include <limits.h>
 
-/* What damage to its files allows a node. */
+/* What a fault of its disks allows a node. */
 struct excuse {
     pid_t crashing_pid; /* LMDB has no checksums: this process may crash on a damaged page */
+    bool may_stop;      /* With status 1 and any error */
+    bool restarts;      /* After an excused end, as under systemd. Otherwise it stays down */
+    bool may_miss_page; /* A mapped page that cannot be read ends any of its processes by SIGBUS */
     bool allows_gap;    /* In its history */
     char refused_path
         [PATH_MAX]; /* It may end with status 1 and an error that names this file, and stays down */
@@ -36,6 +39,8 @@ uint64_t nodes_election_ms(void);
 /* Whether they run release 0.2, which lacks rejoin and leave-on-stop. */
 bool nodes_predate_rejoin(void);
 
+/* How often the text is in its log. */
+size_t node_logged(size_t node, const char *text);
 /* 0: it does not run. */
 pid_t node_pid(size_t node);
 /* These do nothing if the node does not run. */
@@ -55,7 +60,7 @@ void node_leave(size_t node);
 void node_return(size_t node);
 /* From now on the node may lose its history. Otherwise only a state transfer is a reason for that. */
 void node_excuse_history(size_t node);
-/* Holds until the next call, which must be for the same node and end it by an empty excuse. */
+/* Holds until the next call for that node. An empty excuse ends it. */
 void node_excuse(size_t node, const struct excuse *next);
 /* Restarts on each host the node that `nodes` names for it, unless it runs there. Waits until all know the new
  * addresses. Until all nodes are back on their own hosts, the number of a node means its host everywhere. */
