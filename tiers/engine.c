@@ -21,6 +21,7 @@
 #include "mover/trouble.h"
 #include "profiler/profiler.h"
 #include "tiers/backlog.h"
+#include "warm/gaps.h"
 #include "warm/written.h"
 
 #include <assert.h>
@@ -71,6 +72,8 @@ void engine_fail(struct tiers *tiers, int error, const char *what)
     /* First, so that whoever gets TIERS_STOPPED can learn the cause. */
     if (error == TIERS_CORRUPT) {
         damage_index_note(tiers);
+    } else if (error == TIERS_IO && warm_gap_was_unread()) {
+        tiers->cause = TIERS_FOUND_READ_ERROR;
     }
     if (!atomic_compare_exchange_strong(&tiers->stopped, &running, error)) {
         return;
@@ -95,6 +98,9 @@ enum tiers_finding tiers_finding(const struct tiers *tiers)
     const int error = tiers->stopped;
     if (error != 0) {
         return engine_finding_of(tiers, error);
+    }
+    if (warm_gap_was_unread()) {
+        return TIERS_FOUND_READ_ERROR;
     }
     return tiers_index_is_damaged(tiers) ? TIERS_FOUND_DAMAGED_BLOCKS : TIERS_FOUND_NOTHING;
 }

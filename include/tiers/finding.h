@@ -26,7 +26,8 @@ enum tiers_finding {
 /* As tiers_open. Sets *ret_finding in all cases. */
 int tiers_open_finding(const struct tiers_options *options, struct tiers **ret_tiers,
                        enum tiers_finding *ret_finding, char *error_text, size_t error_text_size);
-/* What an open engine has met in its index, or why it has stopped. Any thread. */
+/* What an open engine has met in its index, or why it has stopped. Any thread.
+ * A read error that has not stopped the engine is told only to the thread that has met it, such as the applier. */
 enum tiers_finding tiers_finding(const struct tiers *tiers);
 
 /* Reads the whole index from its disk, and checks it. The engine must be closed. Changes no data. Unless it finds

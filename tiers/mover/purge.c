@@ -224,8 +224,10 @@ static int slack_step(struct mover *mover)
         return TIERS_BUSY;
     }
     error = warm_scrub_step(purge->wiper, WIPED_BYTES, &piece);
+    if (error == TIERS_IO) {
+        mover->tiers->cause = TIERS_FOUND_READ_ERROR; /* Only a check can tell more */
+    }
     if ((error == TIERS_CORRUPT && !damage_endure(mover->tiers, error)) || error == TIERS_IO) {
-        damage_index_note(mover->tiers);
         engine_fail(mover->tiers, error, warm_scrub_error_text(purge->wiper));
     }
     if (error == TIERS_NOT_FOUND) {

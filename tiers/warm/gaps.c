@@ -14,6 +14,18 @@
 
 /* ---- The pages ---- */
 
+static _Thread_local bool was_unread;
+
+bool warm_gap_was_unread(void)
+{
+    return was_unread;
+}
+
+void warm_gap_forget(void)
+{
+    was_unread = false;
+}
+
 /* An empty one is open. */
 struct bound {
     size_t len;
@@ -108,6 +120,7 @@ static int leaves_check(const struct warm_view *view, const MDB_val *key)
             path_check(&pages, &tree, page, warm_val(own.high.bytes, own.high.len), false, &beside);
     }
     free(page);
+    was_unread = error == TIERS_IO;
     return error;
 }
 

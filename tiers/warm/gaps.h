@@ -29,5 +29,9 @@ int warm_gap_find(struct warm_view *view, const MDB_val *from, bool behind, stru
  * check; empty if the run has seemed to end. 0, TIERS_CORRUPT, TIERS_IO or TIERS_NO_MEMORY. Both functions follow a
  * seek in the tree, and move its cursor. */
 int warm_gap_check(struct warm_view *view, const MDB_val *from, bool behind, const MDB_val *found);
+/* Whether this thread could not read the pages for its last check. It tells that TIERS_IO from one of a write. */
+bool warm_gap_was_unread(void);
+/* For a thread that opens another index. */
+void warm_gap_forget(void);
 
 #endif

@@ -16,6 +16,7 @@
 #include "warm/cursor.h"
 #include "warm/filter.h"
 #include "warm/filter_file.h"
+#include "warm/gaps.h"
 #include "warm/layout.h"
 #include "warm/merge.h"
 #include "warm/private.h"
@@ -701,6 +702,7 @@ static int index_open(const char *directory, uint64_t map_bytes, uint64_t check_
 int warm_open(const char *directory, uint64_t map_bytes, uint64_t check_bytes_max,
               struct warm **ret_warm, char *error_text, size_t error_text_size)
 {
+    warm_gap_forget();
     return index_open(directory, map_bytes, check_bytes_max, OPEN_SOUND, ret_warm, error_text,
                       error_text_size);
 }
