@@ -205,6 +205,13 @@ int cold_scan_read(struct cold_scan *scan, struct cold_item *ret_item);
 void cold_scan_return(struct cold_scan *scan);
 /* Bytes that the scan has read from the disk. */
 uint64_t cold_scan_bytes_read(const struct cold_scan *scan);
+/* Whether the scan has seen the bytes that it reported as damaged. If not, a later one may find them intact. */
+enum cold_sight {
+    COLD_SAW_ALL,
+    COLD_SAW_READ_ERRORS,
+    COLD_SAW_SHORT_FILE,
+};
+enum cold_sight cold_scan_sight(const struct cold_scan *scan);
 
 /* Any thread. Opens a segment's file for reading through the page cache. The caller owns *ret_fd.
  * TIERS_STALE: no such segment. TIERS_NO_MEMORY: out of descriptors. TIERS_ACCESS, TIERS_IO. */

@@ -321,6 +321,23 @@ uint64_t cold_files_after(struct cold_files *files, uint64_t id, uint64_t but)
     return found;
 }
 
+/* Segments are deleted by name. So a verdict on an open file would otherwise hit the good copy in its place. */
+void cold_files_follow(struct cold_files *files, const struct cold_file *file)
+{
+    char name[COLD_NAME_BYTES];
+    struct stat opened, named;
+    cold_name_print(file->id, name);
+    if (fstat(file->fd, &opened) != 0 || fstatat(files->directory_fd, name, &named, 0) != 0 ||
+        opened.st_ino == named.st_ino || (uint64_t)named.st_size < file->bytes) {
+        return;
+    }
+    const int fd = open_maybe_direct(files, name, O_RDONLY);
+    if (fd != -1) {
+        (void)dup3(fd, file->fd, O_CLOEXEC);
+        (void)close(fd);
+    }
+}
+
 void cold_files_cut(struct cold_files *files, const struct cold_file *file)
 {
     char name[COLD_NAME_BYTES];

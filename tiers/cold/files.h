@@ -87,6 +87,8 @@ void cold_files_sweep(struct cold_files *files);
 bool cold_files_deleted(struct cold_files *files, const struct cold_file *file);
 /* Any thread. The lowest id above `id` of a segment with a durable size, except `but`; 0: none. */
 uint64_t cold_files_after(struct cold_files *files, uint64_t id, uint64_t but);
+/* Mover. If another file of full size has taken the name of this acquired one, all its users read that from now on. */
+void cold_files_follow(struct cold_files *files, const struct cold_file *file);
 /* Mover. Cuts off the bytes beyond the durable size. */
 void cold_files_cut(struct cold_files *files, const struct cold_file *file);
 

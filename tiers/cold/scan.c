@@ -21,9 +21,10 @@
 
 struct cold_scan {
     struct scan_window window;
-    uint64_t position; /* Of the next record; while `end` is set, of the current one */
-    uint64_t end;      /* Of the current record, by its header; 0: there is none */
-    uint64_t resume;   /* After damage: first possible place of the next record; else 0 */
+    uint64_t position;     /* Of the next record; while `end` is set, of the current one */
+    uint64_t end;          /* Of the current record, by its header; 0: there is none */
+    uint64_t resume;       /* After damage: first possible place of the next record; else 0 */
+    bool lacks_dictionary; /* The disk could not read it */
 };
 
 static struct cold *cold_of(const struct cold_scan *scan)
@@ -98,6 +99,7 @@ static int record_decode(struct cold_scan *scan, uint64_t position, uint64_t end
         return cold_fail(cold_of(scan), status, "out of memory for a dictionary");
     }
     if (status != 0) {
+        scan->lacks_dictionary |= status == TIERS_IO || status == TIERS_ACCESS;
         return scan_window_corrupt(&scan->window, position,
                                    "the dictionary of a record is missing or damaged");
     }
@@ -221,6 +223,15 @@ void cold_scan_close(struct cold_scan *scan)
 uint64_t cold_scan_bytes_read(const struct cold_scan *scan)
 {
     return scan->window.bytes_read;
+}
+
+enum cold_sight cold_scan_sight(const struct cold_scan *scan)
+{
+    if (scan->window.is_short) {
+        return COLD_SAW_SHORT_FILE;
+    }
+    return scan->window.unreadable > 0 || scan->lacks_dictionary ? COLD_SAW_READ_ERRORS
+                                                                 : COLD_SAW_ALL;
 }
 
 /* Moves to the next record, and makes the window hold it. */

@@ -136,7 +136,7 @@ static int window_read(struct scan_window *window, uint64_t end)
         }
         if (result == 0) {
             window->file_bytes = from;
-            window->cut = true;
+            window->cut = window->is_short = true;
             return scan_window_corrupt(window, from, "the file ends there");
         }
         if (result > 0) {
@@ -237,6 +237,7 @@ int scan_window_open(struct scan_window *window, struct cold *cold, uint64_t id)
         return cold_fail(cold, status, "cannot open cold segment %016" PRIx64 " in %s", id,
                          cold->files.directory);
     }
+    cold_files_follow(&cold->files, window->file);
     window->memory = aligned_alloc(COLD_HUGE_PAGE_BYTES, MEMORY_BYTES);
     if (window->memory == NULL) {
         cold_files_release(&cold->files, window->file);

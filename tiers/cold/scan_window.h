@@ -27,6 +27,7 @@ struct scan_window {
     uint64_t readable_from; /* Behind the last block that the disk could not read; 0: it could */
     unsigned unreadable;    /* Number of such blocks */
     bool cut;               /* The file is too short, and the caller does not know yet */
+    bool is_short;          /* Whether or not the caller knows */
     uint64_t bytes_read;
     bool reads_ahead;
     struct scan_ahead ahead[COLD_SCAN_READS_AHEAD]; /* Used in turns */

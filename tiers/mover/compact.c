@@ -159,6 +159,16 @@ static enum trouble_try try_of(int error)
     return error == TIERS_CORRUPT || error == TIERS_IO ? TROUBLE_UNREAD : TROUBLE_POSTPONED;
 }
 
+/* For a scan that has reached its end, and has left live records behind. */
+static enum trouble_try try_of_scan(const struct cold_scan *scan)
+{
+    const enum cold_sight sight = cold_scan_sight(scan);
+    if (sight == COLD_SAW_READ_ERRORS) {
+        return cold_scan_bytes_read(scan) > 0 ? TROUBLE_READ_ERRORS : TROUBLE_UNREAD;
+    }
+    return sight == COLD_SAW_SHORT_FILE ? TROUBLE_MISSING : TROUBLE_DAMAGED;
+}
+
 static void segment_failed(struct mover *mover, uint64_t id, int error, enum trouble_try tried)
 {
     engine_event(mover->tiers, TIERS_EVENT_ERROR, "segment_unreadable",
@@ -200,8 +210,7 @@ static bool compaction_begin(struct mover *mover, const struct warm_segment *seg
     if (compaction != NULL) {
         compaction_free(mover, compaction);
     }
-    /* TIERS_CORRUPT: the file is gone, so that nothing is left to save. */
-    segment_failed(mover, id, error, error == TIERS_CORRUPT ? TROUBLE_SALVAGED : try_of(error));
+    segment_failed(mover, id, error, error == TIERS_CORRUPT ? TROUBLE_MISSING : try_of(error));
     return false;
 }
 
@@ -227,6 +236,7 @@ static void compaction_end(struct mover *mover)
     struct compaction *compaction = mover->compaction.current;
     uint64_t id = compaction->segment;
     unsigned damages = compaction->damages;
+    const enum trouble_try tried = try_of_scan(compaction->scan);
     bool dropped = false;
     /* The file's space is free only when nobody has it open. */
     mover_scan_close(mover, compaction->scan);
@@ -242,7 +252,7 @@ static void compaction_end(struct mover *mover)
     } else if (dropped) {
         mover_trouble_forget(mover, id);
     } else {
-        mover_trouble_note(mover, id, TROUBLE_SALVAGED);
+        mover_trouble_note(mover, id, tried);
         mover_compact_soon(mover);
         failure_note(mover, TIERS_CORRUPT);
         engine_event(mover->tiers, TIERS_EVENT_ERROR, "segment_kept",

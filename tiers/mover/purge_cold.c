@@ -5,7 +5,8 @@
  * other segments stay as they are. Reads count against the limit of compaction.
  *
  * Failures: a full or suspended disk makes the purge wait. Damaged records do not keep a segment: their keys get
- * markers (warm/item.h). A segment that cannot be read to its end or rewritten is noted as kept, and the others follow.
+ * markers (warm/item.h). No earlier verdict counts for that: compaction reads the segment again. A segment that is
+ * missing, or cannot be read or rewritten, is noted as kept, and the others follow.
  */
 #include "mover/private.h"
 #include "warm/purge.h"
@@ -145,6 +146,7 @@ static int rewrite_begin(struct mover *mover, uint64_t id)
         cold_segment_delete(mover->tiers->cold, id);
         mover_cold_leave(mover);
     } else {
+        mover_trouble_doubt(mover, id);
         mover_compact_want(mover, id);
     }
     return 0;

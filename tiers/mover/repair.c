@@ -5,7 +5,7 @@
  *
  * A damaged cold record may not tell its key. So compaction first saves the segment's intact records
  * (mover/trouble.h). The search then walks the index, and lists the keys that still point into that segment.
- * One walk serves all such segments. No member has a kept version as its value, so that becomes a marker at once.
+ * One walk serves all such segments. No member has a kept version as its value, so that becomes a marker without a purge.
  *
  * Failures: without space or memory the work rests, and good copies answer reads from memory. */
 #include "damage.h"
@@ -165,6 +165,14 @@ struct search {
     struct warm_write *write; /* NULL until a pointer becomes a marker */
 };
 
+static bool is_given_up(enum trouble_try tried, enum trouble_search wanted, bool is_kept)
+{
+    if (is_kept) {
+        return tried == TROUBLE_DAMAGED || tried == TROUBLE_MISSING;
+    }
+    return tried == TROUBLE_DAMAGED && wanted == TROUBLE_CONDEMNED;
+}
+
 static int item_search(struct mover *mover, struct search *search, struct warm_item *item)
 {
     const struct mover_repair *repair = &mover->repair;
@@ -180,9 +188,8 @@ static int item_search(struct mover *mover, struct search *search, struct warm_i
         damage_note(mover->tiers, repair->space, repair->key, repair->key_len, item);
         error = 0;
     }
-    if (is_kept ? wanted == TROUBLE_NOT_SEARCHED ||
-                      !mover_trouble_is_salvaged(mover, item->location.segment)
-                : wanted != TROUBLE_CONDEMNED) {
+    if (wanted == TROUBLE_NOT_SEARCHED ||
+        !is_given_up(mover_trouble_tried(mover, item->location.segment), wanted, is_kept)) {
         return error;
     }
     warm_item_lose(item);

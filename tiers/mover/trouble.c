@@ -69,7 +69,9 @@ void mover_trouble_note(struct mover *mover, uint64_t segment, enum trouble_try 
         const uint64_t wait_ms = trouble->wait_ms == 0 ? WAIT_MS_MIN : 2 * trouble->wait_ms;
         trouble->wait_ms = wait_ms < WAIT_MS_MAX ? wait_ms : WAIT_MS_MAX;
         trouble->retry_ms = now_ms + trouble->wait_ms;
-        trouble->tried = tried;
+        const bool lasts =
+            read_failures_note(&trouble->failures, tried == TROUBLE_READ_ERRORS, now_ms);
+        trouble->tried = lasts ? TROUBLE_DAMAGED : tried;
         search_want(trouble, TROUBLE_SEARCHED);
     }
     thread_unlock(&mover->thread);
@@ -80,9 +82,20 @@ bool mover_trouble_is_noted(struct mover *mover, uint64_t segment)
     return trouble_get(mover, segment).segment != 0;
 }
 
-bool mover_trouble_is_salvaged(struct mover *mover, uint64_t segment)
+enum trouble_try mover_trouble_tried(struct mover *mover, uint64_t segment)
 {
-    return trouble_get(mover, segment).tried == TROUBLE_SALVAGED;
+    return trouble_get(mover, segment).tried;
+}
+
+void mover_trouble_doubt(struct mover *mover, uint64_t segment)
+{
+    thread_lock(&mover->thread);
+    struct mover_trouble *trouble = trouble_find(&mover->troubles, segment);
+    if (trouble != NULL) {
+        trouble->retry_ms = trouble->wait_ms = 0;
+        trouble->tried = is_kept(trouble) ? TROUBLE_UNREAD : trouble->tried;
+    }
+    thread_unlock(&mover->thread);
 }
 
 void mover_trouble_forget(struct mover *mover, uint64_t segment)
@@ -117,12 +130,12 @@ bool mover_trouble_condemn(struct mover *mover, uint64_t segment)
 {
     thread_lock(&mover->thread);
     struct mover_trouble *trouble = trouble_find(&mover->troubles, segment);
-    const bool is_salvaged = trouble != NULL && trouble->tried == TROUBLE_SALVAGED;
-    if (is_salvaged && trouble->searched != TROUBLE_CONDEMNED) {
+    const bool is_damaged = trouble != NULL && trouble->tried == TROUBLE_DAMAGED;
+    if (is_damaged && trouble->searched != TROUBLE_CONDEMNED) {
         search_want(trouble, TROUBLE_CONDEMNED);
     }
     thread_unlock(&mover->thread);
-    return is_salvaged;
+    return is_damaged;
 }
 
 bool mover_troubles_search_begin(struct mover *mover, bool all)

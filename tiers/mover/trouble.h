@@ -2,9 +2,14 @@
  *
  * Whoever meets damage notes the segment. Compaction then saves its intact records. If live records are left, the
  * segment is *kept*, and a search lists their keys for repair (mover/repair.h). It goes when the last one has been
- * repaired or replaced. Until then compaction tries it again from time to time. */
+ * repaired or replaced. Until then compaction tries it again from time to time.
+ *
+ * Only a purge gives current values up, and only those that it has just found damaged. A file that is missing or
+ * short may come back, and read errors may pass. */
 #ifndef TIERS_MOVER_TROUBLE_H
 #define TIERS_MOVER_TROUBLE_H
+
+#include "base/read_failures.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -19,7 +24,9 @@ enum trouble_try {
     TROUBLE_UNTRIED,
     TROUBLE_POSTPONED, /* It has failed for a reason outside the segment */
     TROUBLE_UNREAD,    /* It could not read to the end. Intact records may be left */
-    TROUBLE_SALVAGED,  /* Only damaged records are left */
+    TROUBLE_READ_ERRORS, /* The disk has read only some blocks. If that lasts, the others count as damaged */
+    TROUBLE_MISSING, /* The file or its end is not there */
+    TROUBLE_DAMAGED, /* Only damaged records are left */
 };
 
 /* What the search under way does with the keys that point into a segment. */
@@ -36,6 +43,7 @@ struct mover_troubles {
         uint64_t retry_ms;
         uint64_t wait_ms; /* Before the last try; 0: there was none */
         enum trouble_try tried;
+        struct read_failures failures;
         enum trouble_search wanted, searched; /* By the next search, and by the one under way */
     } segments[MOVER_TROUBLES_MAX];
     size_t n;
@@ -44,13 +52,15 @@ struct mover_troubles {
 /* With TROUBLE_UNTRIED, any thread. */
 void mover_trouble_note(struct mover *mover, uint64_t segment, enum trouble_try tried);
 bool mover_trouble_is_noted(struct mover *mover, uint64_t segment); /* Any thread */
-bool mover_trouble_is_salvaged(struct mover *mover, uint64_t segment);
+enum trouble_try mover_trouble_tried(struct mover *mover, uint64_t segment);
+/* Makes the next try due, and forgets what the last one has found. */
+void mover_trouble_doubt(struct mover *mover, uint64_t segment);
 void mover_trouble_forget(struct mover *mover, uint64_t segment);
 /* Whether it is too early to try the segment again. */
 bool mover_trouble_waits(struct mover *mover, uint64_t segment, uint64_t now_ms);
 /* A segment to try now; 0: none. */
 uint64_t mover_trouble_due(struct mover *mover, uint64_t now_ms);
-/* Gives up the damaged records of a salvaged segment. False: it is not salvaged. */
+/* Gives up the damaged records of a segment. False: the last try has not found TROUBLE_DAMAGED. */
 bool mover_trouble_condemn(struct mover *mover, uint64_t segment);
 
 /* Whether a segment wants a search. With `all`, each kept one does. */

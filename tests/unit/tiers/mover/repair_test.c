@@ -1,6 +1,8 @@
 /* Damaged values are listed by whoever finds them, and good copies replace them. The model is the other member. */
 #include "unit/tiers/cold/story.h"
 
+#include "base/read_failures.h"
+#include "lib/whole_file.h"
 #include "tiers/cold/header.h"
 #include "tiers/cold_disk.h"
 #include "tiers/purge.h"
@@ -641,6 +643,119 @@ static void a_purge_removes_a_damaged_segment_and_its_value_is_repaired_later(vo
     expect_whole(story);
 }
 
+/* ---- A purge needs proof ---- */
+
+/* Whether it is done after so many steps. No member has a copy. */
+static bool purge_ends(struct story *story, unsigned steps, uint64_t step_ms)
+{
+    assert_int_equal(tiers_purge(story->f->tiers, 1, "key/", 4, "key0", 4), 0);
+    for (; steps > 0 && tiers_purged(story->f->tiers) == 0; steps--) {
+        time_pass(story, step_ms);
+        attempts_make(story, false);
+    }
+    return tiers_purged(story->f->tiers) == 1;
+}
+
+enum absence { MISSING, SHORT, ZEROED };
+
+/* The segment has a dead record to purge. It comes back as a new file, long before compaction would try it again. */
+static void segment_comes_back(struct story *story, enum absence absence)
+{
+    struct fixture *f = story->f;
+    char path[PATH_BYTES];
+    size_t size;
+    story_begin(story);
+    const size_t number = key_in(story, true);
+    const uint64_t segment = item_of(f, number).location.segment;
+    model_delete_group(f->tiers, story->model, number);
+    assert_int_equal(tiers_flush(f->tiers), 0);
+    fixture_close(f);
+    segment_path(f, segment, path);
+    char *bytes = whole_file_read(path, &size);
+    if (absence == ZEROED) {
+        segment_zero(f, segment, 0, INT32_MAX);
+    } else {
+        assert_int_equal(absence == SHORT ? truncate(path, 10000) : unlink(path), 0);
+    }
+    f->options.repairs = true;
+    f->options.scrub_interval_ms = 3600000;
+    fixture_open(f, false);
+    attend(story);
+    time_pass(story, 1000);
+    assert_true(attempts_make(story, false) > 0);
+    if (absence != ZEROED) {
+        assert_false(purge_ends(story, 6, READ_FAILURES_LASTING_MS));
+        assert_true(tiers_purge_is_stuck(f->tiers));
+    }
+    (void)unlink(path);
+    whole_file_write(path, bytes, size);
+    free(bytes);
+    assert_true(purge_ends(story, 300, 1000));
+    assert_int_equal(access(path, F_OK), -1);
+    model_expect_all(story->model, f->tiers);
+}
+
+static void a_purge_waits_for_a_missing_segment(void **state)
+{
+    segment_comes_back(*state, MISSING);
+}
+
+static void a_purge_waits_for_the_end_of_a_segment(void **state)
+{
+    segment_comes_back(*state, SHORT);
+}
+
+static void a_purge_reads_the_copy_that_has_replaced_a_damaged_segment(void **state)
+{
+    segment_comes_back(*state, ZEROED);
+}
+
+static bool sector_refuse(void *context, const struct uring_op *op, uint32_t *length, int *result)
+{
+    const struct stat *bad = context;
+    const uint64_t offset = 4 * COLD_BLOCK_BYTES;
+    struct stat file;
+    *result = -EIO;
+    return op->kind == URING_READ && fstat(op->fd, &file) == 0 && file.st_ino == bad->st_ino &&
+           op->offset <= offset && offset < op->offset + op->length;
+}
+
+static void sector_fail(struct story *story)
+{
+    static struct stat bad;
+    static const struct uring_faults hook = {.context = &bad, .before = sector_refuse};
+    char path[PATH_BYTES];
+    segment_path(story->f, item_of(story->f, key_in(story, true)).location.segment, path);
+    assert_int_equal(stat(path, &bad), 0);
+    uring_faults_set(&hook);
+}
+
+static void a_purge_loses_nothing_to_read_errors_that_pass(void **state)
+{
+    static const struct uring_faults all_fail = {.before = reads_refuse};
+    struct story *story = *state;
+    story_begin(story);
+    sector_fail(story);
+    bool has_ended = purge_ends(story, 20, 1000);
+    uring_faults_set(&all_fail); /* However long that lasts */
+    has_ended |= purge_ends(story, 6, READ_FAILURES_LASTING_MS);
+    uring_faults_set(NULL);
+    assert_false(has_ended);
+    assert_true(purge_ends(story, 20, READ_FAILURES_LASTING_MS));
+    model_expect_all(story->model, story->f->tiers);
+}
+
+static void a_purge_gives_up_a_sector_that_stays_bad(void **state)
+{
+    struct story *story = *state;
+    story_begin(story);
+    sector_fail(story);
+    const bool has_ended = purge_ends(story, 100, READ_FAILURES_LASTING_MS / 20);
+    uring_faults_set(NULL);
+    assert_true(has_ended);
+    assert_in_range(fixture_stats(story->f).lost_values, 1, 3);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -664,6 +779,11 @@ int main(void)
         TEST(a_directory_without_any_of_its_segments_is_refused),
         TEST(more_damaged_values_than_the_list_holds_are_all_repaired),
         TEST(a_purge_removes_a_damaged_segment_and_its_value_is_repaired_later),
+        TEST(a_purge_waits_for_a_missing_segment),
+        TEST(a_purge_waits_for_the_end_of_a_segment),
+        TEST(a_purge_reads_the_copy_that_has_replaced_a_damaged_segment),
+        TEST(a_purge_loses_nothing_to_read_errors_that_pass),
+        TEST(a_purge_gives_up_a_sector_that_stays_bad),
     };
     return cmocka_run_group_tests_name("mover_repair", tests, NULL, NULL);
 }
