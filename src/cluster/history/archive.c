@@ -121,9 +121,10 @@ static int volumes_open(struct archive *archive, const uint64_t *numbers, size_t
     for (volumes[n] = archive->writer.volume; first > 0; first--) {
         struct volume *volume = &volumes[first - 1];
         error = volume_open(archive->folder, numbers[first - 1], volume);
-        if (volume_is_damage(error) &&
-            volume_open_damaged(archive->folder, numbers[first - 1], volume + 1, volume) == 0) {
-            error = 0;
+        if (volume_is_damage(error)) {
+            const int second =
+                volume_open_damaged(archive->folder, numbers[first - 1], volume + 1, volume);
+            error = second == -EBADMSG ? error : second; /* A failed read removes nothing */
         }
         if (error != 0) {
             break;

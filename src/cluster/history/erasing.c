@@ -2,6 +2,7 @@
 #include "cluster/history/erasing.h"
 
 #include "base/clock.h"
+#include "base/number.h"
 #include "cluster/history/notes.h"
 #include "runtime/log.h"
 
@@ -9,6 +10,9 @@
 
 /* So many erasures do not wait for a copy. */
 #define HELD_MAX (ERASURES_MAX / 4)
+/* Between two sweeps of a volume whose reads fail. */
+#define PAUSE_MS_MIN 1000
+#define PAUSE_MS_MAX 60000
 
 int erasing_open(struct erasing *erasing, const struct past *present)
 {
@@ -146,6 +150,11 @@ int erasing_step(struct erasing *erasing, struct past *present, uint64_t until_m
         }
         error = sweep_step(&erasing->sweep, present, suspect, &erasing->patches, present->is_marked,
                            until_ms);
+        if (error == -EAGAIN) {
+            erasing->pause_ms = number_least(2 * erasing->pause_ms + PAUSE_MS_MIN, PAUSE_MS_MAX);
+            return ERASING_UNREAD;
+        }
+        erasing->pause_ms = suspect.volume->sweep == VOLUME_CLEAN ? 0 : erasing->pause_ms;
         if (error == -ENOSPC || (error == -EBADMSG && present->is_marked)) {
             return error == -ENOSPC ? ERASING_NO_ROOM : damage_remove(suspect);
         }

@@ -19,6 +19,7 @@ struct erasing {
     uint64_t done, pass;     /* Serials: of the note, and the last one of the pass */
     struct sweep sweep;
     struct patches patches;
+    uint64_t pause_ms; /* See ERASING_UNREAD */
     /* The owner sets it: a copy is coming, so no pass begins. The next one then covers the copy, too */
     bool is_held;
 };
@@ -35,8 +36,10 @@ bool erasing_begins(const struct erasing *erasing, const struct past *present);
 uint64_t erasing_covered(const struct erasing *erasing, const struct past *present);
 /* Before the pasts are closed. */
 void erasing_close(struct erasing *erasing);
-/* Works until about that time. ERASING_NO_ROOM: the disk is too full for a draft, and nothing is lost. */
+/* Works until about that time. ERASING_NO_ROOM: the disk is too full for a draft, and nothing is lost.
+ * ERASING_UNREAD: reads have failed, and nothing is lost either. Try again after `pause_ms`. */
 #define ERASING_NO_ROOM 1
+#define ERASING_UNREAD  2
 int erasing_step(struct erasing *erasing, struct past *present, uint64_t until_ms);
 
 #endif

@@ -1,6 +1,7 @@
 /* See healing.h. */
 #include "cluster/history/healing.h"
 
+#include "base/clock.h"
 #include "base/number.h"
 #include "cluster/history/ends.h"
 #include "cluster/history/eras.h"
@@ -172,12 +173,23 @@ int healing_note_check(struct healing *healing, const char *directory, const cha
     return note_write(directory, name, number);
 }
 
+static bool ends_stay_unreadable(struct healing *healing, const struct past *present)
+{
+    bool has_failed = false;
+    for (const struct past *past = present; past != NULL && !has_failed; past = past->older) {
+        has_failed = ends_check(past) == -EIO;
+    }
+    return read_failures_note(&healing->ends_failures, has_failed, clock_now_ms());
+}
+
 int healing_files_check(struct healing *healing, struct past *present)
 {
+    const bool has_bad_sector = ends_stay_unreadable(healing, present);
     int error = 0;
     for (struct past *past = present; past != NULL && error == 0; past = past->older) {
         const char *directory = past->archive.options.directory;
-        if (volume_is_damage(ends_check(past))) {
+        const int found = ends_check(past);
+        if (found == -EBADMSG || (found == -EIO && has_bad_sector)) {
             damage_tell(healing, directory, HISTORY_ENDS_NAME);
             healing_loss_note(healing, present);
             healing->wants_copy = true;

@@ -23,7 +23,8 @@ struct healing {
     bool wants_copy;
     bool has_cut; /* The last entries were damaged or missing at the start. The log may have them */
     bool has_doubt;
-    uint64_t retry_at_ms, pause_ms; /* For lost volumes. 0: there are none */
+    uint64_t retry_at_ms, pause_ms;     /* For lost volumes. 0: there are none */
+    struct read_failures ends_failures; /* Of the file `ends` of any past */
 };
 
 /* eras_open, with options that have an inventory. Logs and counts the files that are missing. */

@@ -676,6 +676,12 @@ static void erase_step(struct history *history)
         error = erasing_step(&history->erasing, &history->past, began_ms + ERASE_STEP_MS);
     }
     history->erase_at_ms = 2 * clock_now_ms() - began_ms;
+    if (error == ERASING_UNREAD) {
+        log_warning("a file of the history cannot be read now: it is kept, and read again",
+                    LOG_TEXT("directory", history->options.directory));
+        history->erase_at_ms += history->erasing.pause_ms;
+        error = 0;
+    }
     if (error == ERASING_NO_ROOM) {
         if (began_ms >= history->erase_warn_at_ms) {
             log_warning(

@@ -223,6 +223,7 @@ static int hole_keep(const struct step *step, uint64_t upto)
                                     sweep->revision, upto + 1);
     found_sort(&found);
     sweep->is_spoiled |= volume_is_damage(error);
+    sweep->reader.has_read_error |= error == -EIO;
     error = error == 0 && !sweep->is_spoiled ? writer_add_lost(&sweep->draft, &found, upto)
             : volume_is_damage(error)        ? 0
                                              : error;
@@ -284,6 +285,28 @@ static int volume_begin(const struct step *step)
                           : 0;
 }
 
+/* Reads the beginning of the draft, past the page cache. */
+static bool disk_reads(const struct sweep *sweep)
+{
+    _Alignas(BLOCK_BYTES) unsigned char block[BLOCK_BYTES];
+    const int fd = file_open_direct(sweep->draft.folder, VOLUME_SWEPT, O_RDONLY, BLOCK_BYTES);
+    return fd >= 0 && file_close(fd, file_read(fd, block, sizeof(block), 0) > 0 ? 0 : -1) == 0;
+}
+
+/* Whether the end of this sweep would give up entries that a later one may read. */
+static bool must_read_again(const struct step *step, bool erases)
+{
+    const struct sweep *sweep = step->sweep;
+    struct volume *volume = step->at.volume;
+    const bool has_failed = sweep->reader.has_read_error;
+    const bool lasts =
+        read_failures_note(&volume->failures, has_failed && disk_reads(sweep), clock_now_ms());
+    const bool gives_up = step->at.part == PART_ARCHIVE
+                              ? sweep->lost != 0 && (sweep->has_patched || erases)
+                              : sweep->revision < volume->last_revision;
+    return gives_up && has_failed && !lasts;
+}
+
 /* The draft of a damaged volume is complete. */
 static int mending_end(const struct step *step, bool erases)
 {
@@ -294,6 +317,11 @@ static int mending_end(const struct step *step, bool erases)
         step->patches->state = PATCHES_WANTED;
         volume->is_patched = true;
         return 0;
+    }
+    if (must_read_again(step, erases)) {
+        patches_clear(step->patches);
+        volume->is_patched = false;
+        return -EAGAIN;
     }
     const bool publishes = !sweep->is_spoiled && (sweep->lost == 0 || sweep->has_patched || erases);
     int error = sweep->is_spoiled && erases ? -EBADMSG : 0;

@@ -29,7 +29,8 @@ struct sweep {
  * damaged volume needs patches that are idle, or ready for it. `erases`: its damaged bytes must go, even without patches.
  *
  * 0, also if the volume stays suspect: it is damaged, or wants patches. -EBADMSG: only with `erases`, if it cannot be
- * rewritten. After that and -ENOSPC the archive is as it was. Or another negative errno number. */
+ * rewritten. -EAGAIN: it would give up entries after read errors that may pass (base/read_failures.h). After these
+ * and -ENOSPC the archive is as it was. Or another negative errno number. */
 int sweep_step(struct sweep *sweep, struct past *present, struct past_volume at,
                struct patches *patches, bool erases, uint64_t until_ms);
 /* Removes the draft and frees the memory. It is then as at its beginning. */

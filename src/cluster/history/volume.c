@@ -85,16 +85,16 @@ int volume_open(int folder, uint64_t number, struct volume *ret_volume)
     return 0;
 }
 
-/* One that was never finished has no block of a directory. */
-static bool has_directory(int fd, uint64_t number, uint64_t blocks)
+/* One that was never finished has no block of a directory. 0, -EBADMSG, or the error of a read. */
+static int directory_find(int fd, uint64_t number, uint64_t blocks)
 {
     unsigned char block[BLOCK_BYTES];
-    for (uint64_t i = 1; i < blocks && i <= DIRECTORY_LOOKS; i++) {
-        if (block_read(fd, number, blocks - i, block) == 0) {
-            return true;
-        }
+    int result = -EBADMSG;
+    for (uint64_t i = 1; i < blocks && i <= DIRECTORY_LOOKS && result != 0; i++) {
+        const int error = block_read(fd, number, blocks - i, block);
+        result = error != -EBADMSG ? error : result;
     }
-    return false;
+    return result;
 }
 
 int volume_open_damaged(int folder, uint64_t number, const struct volume *next,
@@ -109,9 +109,13 @@ int volume_open_damaged(int folder, uint64_t number, const struct volume *next,
         return -errno;
     }
     const off_t bytes = lseek(fd, 0, SEEK_END);
-    if (number + 1 != next->number || bytes < 0 ||
-        !has_directory(fd, number, (uint64_t)bytes / BLOCK_BYTES) ||
-        file_read(fd, first, sizeof(first), 0) != sizeof(first) ||
+    const ssize_t n = bytes >= 0 ? file_read(fd, first, sizeof(first), 0) : -1;
+    const int error = n >= 0 ? directory_find(fd, number, (uint64_t)bytes / BLOCK_BYTES) : -errno;
+    if (error != 0) {
+        close(fd);
+        return error;
+    }
+    if (number + 1 != next->number || n != sizeof(first) ||
         log_origin_decode(number, first, sizeof(first), &origin) != 0 ||
         origin.bytes < sizeof(uint64_t) || origin.index > next->index) {
         close(fd);
@@ -236,6 +240,7 @@ int entry_load(struct entry_reader *reader, const struct volume *volume, uint64_
     struct log_group group;
     int error = entry_read(reader, volume, position, &outcome, &group);
     if (error != 0) {
+        reader->has_read_error |= error == -EIO;
         return error;
     }
     const struct log_entry stored = group.entry;
@@ -286,7 +291,7 @@ int entry_hole_skip(struct entry_reader *reader, const struct volume *volume, bo
     for (uint64_t at = *position + 8; at < volume->entries_end; at += BLOCK_BYTES) {
         size_t n, needed;
         struct log_group group;
-        (void)volume_read(volume, at, bytes, sizeof(bytes), &n);
+        reader->has_read_error |= volume_read(volume, at, bytes, sizeof(bytes), &n) != 0;
         for (size_t i = 0; i < n && i < BLOCK_BYTES; i += 8) {
             if (!log_group_decode(volume->number, bytes + i, n - i, &group, &needed) &&
                 needed == 0) {

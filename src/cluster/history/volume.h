@@ -13,6 +13,7 @@
 #ifndef TIERKV_CLUSTER_HISTORY_VOLUME_H
 #define TIERKV_CLUSTER_HISTORY_VOLUME_H
 
+#include "base/read_failures.h"
 #include "cluster/history/tree.h"
 #include "cluster/log/log.h"
 #include "state/command/outcome.h"
@@ -50,10 +51,11 @@ struct volume {
 
     /* See healing.h. None of it is stored */
     enum { VOLUME_SOUND, VOLUME_DOUBTED, VOLUME_DAMAGED, VOLUME_LOST } health;
-    bool is_told;          /* Its damage is logged and counted */
-    bool is_patched;       /* The patches are its own */
-    uint64_t lost;         /* The last revision that no member could give; or 0 */
-    uint64_t scrub_offset; /* 1 + how far the scrubber is; 0: it has nothing to do here */
+    bool is_told;                  /* Its damage is logged and counted */
+    bool is_patched;               /* The patches are its own */
+    uint64_t lost;                 /* The last revision that no member could give; or 0 */
+    uint64_t scrub_offset;         /* 1 + how far the scrubber is; 0: it has nothing to do here */
+    struct read_failures failures; /* Of its sweeps */
 };
 
 static inline bool volume_is_damage(int error)
@@ -100,6 +102,7 @@ struct entry_reader {
     size_t capacity;
     uint64_t memory_position; /* With an entry in memory: what `memory` has of its volume */
     size_t memory_bytes;
+    bool has_read_error; /* The disk has failed any of its reads */
     struct command_entry_view entry;
     size_t entry_bytes;                      /* Decompressed, with its outcome */
     size_t stored_bytes;                     /* As in the file, without that */

@@ -28,6 +28,7 @@ static int all_open(void **state)
 
 static int all_close(void **state)
 {
+    file_faults_set(NULL);
     keeper_close(&own);
     keeper_close(&other);
     story_close(&story);
@@ -303,6 +304,74 @@ static void a_replaced_value_that_was_lost_costs_that_version_only(void **unused
     keeper_check(&own);
 }
 
+static int reads_refuse(void *context, const struct file_op *op)
+{
+    return op->kind == FILE_READ ? EIO : 0;
+}
+
+/* Whether the sweeps pause because of read errors. No member answers. */
+static bool sweeps_pause(void)
+{
+    int result = 0;
+    while (result == 0 && erasing_is_due(&own.erasing, &own.past)) {
+        result = erasing_step(&own.erasing, &own.past, 0);
+        if (own.erasing.patches.state == PATCHES_WANTED) {
+            patches_fetch(NULL);
+        }
+    }
+    assert_true(result == 0 || result == ERASING_UNREAD);
+    return result == ERASING_UNREAD;
+}
+
+static void read_errors_that_pass_cost_nothing(void **unused)
+{
+    static const struct file_faults faults = {.before = reads_refuse};
+    const struct history_span keys = {"none", "nonf", 4, 4};
+    begin(512 << 10, 200);
+    const uint64_t oldest = past_oldest(&own.past);
+    assert_true(own.past.ends_bytes > 0);
+    for (unsigned erases = 0; erases <= 1; erases++) {
+        if (erases) {
+            erasures_add(&own.erasing.waiting, 1, past_end(&own.past), story.last, &keys);
+        }
+        file_faults_set(&faults);
+        assert_true(scrub_all() > 0);
+        assert_int_equal(healing_files_check(&healing, &own.past), 0);
+        assert_true(sweeps_pause());
+        file_faults_set(NULL);
+        mend(NULL);
+        assert_int_equal(healing_survey(&healing, &own.past, healing.retry_at_ms), 0);
+        mend(NULL);
+        assert_int_equal(scrub_all(), 0);
+        assert_int_equal(own.erasing.done, erases);
+        assert_false(healing.wants_copy);
+        assert_int_equal(past_oldest(&own.past), oldest);
+    }
+    keeper_check(&own);
+}
+
+static int first_entry_refuse(void *context, const struct file_op *op)
+{
+    return op->kind == FILE_READ && op->offset == VOLUME_FIRST ? EIO : 0;
+}
+
+static void a_shelf_goes_without_a_sector_that_stays_bad(void **unused)
+{
+    static const struct file_faults faults = {.before = first_entry_refuse};
+    begin(512 << 10, 200);
+    struct volume *volume = &own.past.replaced.archive.volumes[0];
+    volume->sweep = VOLUME_SUSPECT;
+    file_faults_set(&faults);
+    for (unsigned i = 0; i < READ_FAILURES_LASTING_TRIES; i++) {
+        assert_true(sweeps_pause());
+    }
+    volume->failures.first_ms -= READ_FAILURES_LASTING_MS;
+    assert_false(sweeps_pause());
+    file_faults_set(NULL);
+    assert_int_equal(scrub_all(), 0);
+    assert_true(healing.wants_copy);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, all_open, all_close)
 
 int main(void)
@@ -315,6 +384,8 @@ int main(void)
         TEST(a_lost_entry_costs_no_other_and_holds_up_no_erasure),
         TEST(a_copy_goes_around_a_lost_entry),
         TEST(a_shelf_goes_without_its_damage_and_wants_a_copy),
+        TEST(read_errors_that_pass_cost_nothing),
+        TEST(a_shelf_goes_without_a_sector_that_stays_bad),
         TEST(a_start_tells_damage_in_the_newest_volume),
         TEST(a_replaced_value_that_was_lost_costs_that_version_only)};
     return cmocka_run_group_tests(tests, NULL, NULL);
