@@ -599,10 +599,13 @@ static const char *loss_find(struct opening *opening)
         return "the data of cold_dir is lost, or its disk is not mounted";
     }
     struct pairing *pairing = &opening->pairing;
-    return pairing_read(pairing) == 0 && pairing->owner.id != 0 &&
-                   pairing->owner.id == pairing->cold_owner.id && pairing_check(pairing) != 0
-               ? "data_dir or cold_dir is an older copy"
-               : NULL;
+    if (pairing_read(pairing) != 0 || pairing->owner.id == 0 ||
+        pairing->owner.id != pairing->cold_owner.id) {
+        return NULL;
+    }
+    const int checked = pairing_check(pairing);
+    return checked != 0 && checked != PAIRING_UNREAD ? "data_dir or cold_dir is an older copy"
+                                                     : NULL;
 }
 
 const char *datadir_loss(const char *directory, const char *cold_directory)
@@ -615,6 +618,42 @@ const char *datadir_loss(const char *directory, const char *cold_directory)
     return loss;
 }
 
+/* Takes the lock, and writes a block to its file. */
+static int lock_try(const struct opening *opening, const char *directory)
+{
+    static const char block[4096];
+    char path[PATH_MAX];
+    int fd = -1;
+    snprintf(path, sizeof(path), "%s/lock", directory);
+    const int was_there = exists(opening, path);
+    if (was_there < 0 || lock_take(opening, directory, &fd) != 0) {
+        return -1;
+    }
+    const int result = file_write(fd, block, sizeof(block), 0) == 0 && file_sync(fd) == 0
+                           ? 0
+                           : fail_errno(opening, "write to", path);
+    (void)(was_there ? file_truncate(fd, 0) : file_unlink(AT_FDCWD, path));
+    close(fd);
+    return result;
+}
+
+/* Whether both can be made, locked and written. It leaves nothing in the way of a disk that is yet to be mounted. */
+static int directories_try(const struct opening *opening)
+{
+    const char *data = opening->datadir.directory, *cold = opening->datadir.cold_directory;
+    const bool makes_data = exists(opening, data) == 0, makes_cold = exists(opening, cold) == 0;
+    const bool are_usable = directory_make(opening, data) == 0 && lock_try(opening, data) == 0 &&
+                            directory_make(opening, cold) == 0 && apart_check(opening) == 0 &&
+                            lock_try(opening, cold) == 0;
+    if (makes_cold) {
+        (void)file_folder_remove(cold);
+    }
+    if (makes_data) {
+        (void)file_folder_remove(data);
+    }
+    return are_usable ? 0 : -1;
+}
+
 int datadir_member_check(const char *directory, const char *cold_directory,
                          const struct datadir_member *member, char *error_text,
                          size_t error_text_size)
@@ -622,8 +661,9 @@ int datadir_member_check(const char *directory, const char *cold_directory,
     struct opening opening;
     const int result =
         opening_begin(&opening, directory, cold_directory, error_text, error_text_size) == 0 &&
-                pairing_read(&opening.pairing) == 0 && pairing_roles_check(&opening.pairing) == 0
-            ? pairing_member_check(&opening.pairing, member)
+                pairing_read(&opening.pairing) == 0 && pairing_roles_check(&opening.pairing) == 0 &&
+                pairing_member_check(&opening.pairing, member) == 0
+            ? directories_try(&opening)
             : -1;
     opening_close(&opening);
     return result;

@@ -99,7 +99,8 @@ struct datadir_member {
     const char *name;
     uint64_t cluster_id;
 };
-/* Whether that member may give up the data in the cold directory. Returns 0, or -1 with the reason. */
+/* Whether that member may give up the data in the cold directory, and could then make, lock and write both
+ * directories. Returns 0, or -1 with the reason. */
 int datadir_member_check(const char *directory, const char *cold_directory,
                          const struct datadir_member *member, char *error_text,
                          size_t error_text_size);

@@ -99,7 +99,7 @@ static int history_check(const struct pairing *pairing)
     char advice[PATH_MAX + 160];
     if (replica_stored_read(datadir->identity_path, "", datadir->history_path, &stored,
                             pairing->own->error_text, pairing->own->error_text_size) != 0) {
-        return -1;
+        return PAIRING_UNREAD;
     }
     const uint64_t last_index =
         stored.history_index != 0 ? log_files_last_index(datadir->log_path) : 0;

@@ -21,7 +21,8 @@ struct pairing {
 int pairing_read(struct pairing *pairing);
 /* Refuses each directory in the role of the other. */
 int pairing_roles_check(const struct pairing *pairing);
-/* For a data directory that has a state. */
+/* For a data directory that has a state. PAIRING_UNREAD, also with a sentence: a file cannot be read. */
+#define PAIRING_UNREAD (-2)
 int pairing_check(const struct pairing *pairing);
 /* For a data directory that may be lost: whether the cold one may be given up as that member's. */
 int pairing_member_check(const struct pairing *pairing, const struct datadir_member *member);

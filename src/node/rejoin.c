@@ -1,6 +1,7 @@
 /* See rejoin.h. */
 #include "node/rejoin.h"
 
+#include "base/file.h"
 #include "cluster/replica/replica.h"
 #include "node/datadir.h"
 #include "node/neighbour.h"
@@ -15,6 +16,8 @@
 #define ASK_TIMEOUT_MS 1000
 /* In election timeouts. The leader takes one to find the member dead. */
 #define LEAVE_TIMEOUTS 10
+/* A disk was mounted during the search for the leader. */
+#define DATA_IS_BACK 1
 
 static bool never(void *context)
 {
@@ -58,6 +61,7 @@ static uint64_t leader_find(const struct config *config, struct node_client *nod
     }
 }
 
+/* 0, -1 with the reason, or DATA_IS_BACK. */
 static int place_give_up(const struct config *config, struct node_client *node_client,
                          struct datadir_member *member, char *ret_reason, size_t size)
 {
@@ -65,9 +69,13 @@ static int place_give_up(const struct config *config, struct node_client *node_c
         .name = config->node_id,
         .http_address = *config->http_address != '\0' ? config->http_address : config->http_listen,
         .raft_address = *config->raft_address != '\0' ? config->raft_address : config->raft_listen};
+    const bool had_loss = rejoin_loss(config) != NULL;
     struct membership membership;
     member->cluster_id =
         leader_find(config, node_client, member->cluster_id, PROBES_MAX, &membership);
+    if (had_loss && rejoin_loss(config) == NULL) {
+        return DATA_IS_BACK;
+    }
     if (membership.type == MEMBERSHIP_UNKNOWN) {
         snprintf(ret_reason, size, "%s%s", membership.stranger,
                  *membership.stranger != '\0' ? " belongs to another cluster"
@@ -101,22 +109,43 @@ enum membership_type rejoin_ask(const struct config *config, struct node_client 
     return membership.type;
 }
 
-int rejoin_prepare(const struct config *config, struct node_client *node_client,
-                   bool replaces_rebuild, char *error_text, size_t error_text_size)
+static bool may_have(const struct config *config, const char *name)
 {
-    const char *loss = replaces_rebuild ? "its state is damaged, and it is no longer a member"
-                       : config->rejoin ? datadir_loss(config->data_dir, config->cold_dir)
-                                        : NULL;
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/%s", config->data_dir, name);
+    return file_exists(path, NULL, 0) != 0;
+}
+
+/* A state that differs from the cluster's may have writes that no other member has. */
+static bool is_kept_for_operator(const struct config *config)
+{
+    return may_have(config, "node.differs") && may_have(config, "node.wrong");
+}
+
+const char *rejoin_loss(const struct config *config)
+{
+    return config->rejoin && !is_kept_for_operator(config)
+               ? datadir_loss(config->data_dir, config->cold_dir)
+               : NULL;
+}
+
+int rejoin_run(const struct config *config, struct node_client *node_client, const char *loss,
+               char *error_text, size_t error_text_size)
+{
     char reason[384];
     struct replica_stored stored;
-    if (loss == NULL) {
+    if (is_kept_for_operator(config)) {
         return 0;
     }
     if (stored_read(config, &stored, error_text, error_text_size) != 0) {
         return -1;
     }
     struct datadir_member member = {.name = config->node_id, .cluster_id = stored.cluster_id};
-    if (place_give_up(config, node_client, &member, reason, sizeof(reason)) != 0) {
+    const int result = place_give_up(config, node_client, &member, reason, sizeof(reason));
+    if (result == DATA_IS_BACK) {
+        return 0;
+    }
+    if (result != 0) {
         snprintf(error_text, error_text_size, "%s. The node keeps the rest, because %s", loss,
                  reason);
         return -1;
@@ -124,4 +153,12 @@ int rejoin_prepare(const struct config *config, struct node_client *node_client,
     log_warning("this node deletes the rest of its data, and joins again",
                 LOG_TEXT("reason", loss));
     return datadir_empty(config->data_dir, config->cold_dir, &member, error_text, error_text_size);
+}
+
+int rejoin_prepare(const struct config *config, struct node_client *node_client,
+                   bool replaces_rebuild, char *error_text, size_t error_text_size)
+{
+    const char *loss = replaces_rebuild ? "its state is damaged, and it is no longer a member"
+                                        : rejoin_loss(config);
+    return loss != NULL ? rejoin_run(config, node_client, loss, error_text, error_text_size) : 0;
 }

@@ -3,6 +3,7 @@
  *
  * The order keeps acknowledged writes safe. Once the removal is committed, a quorum of the other voters has every
  * entry before it. Until then nothing is deleted, and neither is a cold directory that is not this member's.
+ * The node stays a member if it could not use both directories afterwards.
  * Main thread, before the data directory opens. */
 #ifndef TIERKV_NODE_REJOIN_H
 #define TIERKV_NODE_REJOIN_H
@@ -14,6 +15,12 @@
 /* During a rebuild: asks the leader once whether the node was removed, so that no member would send it a state. Without
  * the setting it counts as a member. */
 enum membership_type rejoin_ask(const struct config *config, struct node_client *node_client);
+/* Why the data is of no use. NULL without the setting, and if the data is whole, absent, unreadable now, or kept for the
+ * operator because it differs from the cluster's. */
+const char *rejoin_loss(const struct config *config);
+/* Leaves and deletes for that reason, unless the data comes back meanwhile. 0, or -1 with one sentence. */
+int rejoin_run(const struct config *config, struct node_client *node_client, const char *loss,
+               char *error_text, size_t error_text_size);
 /* Does nothing without the setting, or if the data is whole or absent. 0, or -1 with the reason. */
 int rejoin_prepare(const struct config *config, struct node_client *node_client,
                    bool replaces_rebuild, char *error_text, size_t error_text_size);

@@ -5,6 +5,7 @@
 #include "lib/temp_folder.h"
 #include "lib/whole_file.h"
 #include "node/datadir.h"
+#include "node/owner.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -123,6 +124,36 @@ static void a_new_directory_leaves_the_cold_files_of_any_state_alone(void **unus
     }
     struct datadir datadir = open_datadir(cold);
     datadir_close(&datadir);
+}
+
+static void a_member_leaves_only_if_it_can_use_both_directories(void **unused)
+{
+    const struct datadir_member member = {.name = "n1", .cluster_id = 1};
+    char below[2 * PATH_BYTES], text[512];
+    snprintf(below, sizeof(below), "%s/tierkv", cold);
+    assert_int_equal(datadir_member_check(data, below, &member, text, sizeof(text)), -1);
+    assert_non_null(strstr(text, below));
+    assert_int_equal(datadir_member_check(data, cold, &member, text, sizeof(text)), 0);
+    assert_true(access(data, F_OK) != 0 && access(cold, F_OK) != 0);
+    struct datadir datadir = open_datadir(cold);
+    assert_int_equal(datadir_member_check(data, cold, &member, text, sizeof(text)), -1);
+    assert_non_null(strstr(text, "in use by another process"));
+    datadir_close(&datadir);
+}
+
+/* A disk may get another device number at each mount. The node then reads its identity, as it does in a copy. */
+static void an_identity_that_cannot_be_read_is_no_loss(void **unused)
+{
+    char path[2 * PATH_BYTES];
+    struct owner owner;
+    struct datadir datadir = open_datadir(cold);
+    datadir_close(&datadir);
+    assert_int_equal(owner_read(data, &owner), 0);
+    owner.place++;
+    assert_int_equal(owner_write(data, &owner), 0);
+    snprintf(path, sizeof(path), "%s/node", data);
+    assert_int_equal(symlink("node", path), 0);
+    assert_null(datadir_loss(data, cold));
 }
 
 /* A link to itself stands for every error but that of an absent file: root is refused no access. */
@@ -552,6 +583,8 @@ int main(void)
         TEST(an_exchange_that_was_interrupted_leaves_the_live_state),
         TEST(states_take_numbers_that_the_operator_does_not_use),
         TEST(adoption_removes_nothing_and_lets_the_live_state_be_replaced),
+        TEST(a_member_leaves_only_if_it_can_use_both_directories),
+        TEST(an_identity_that_cannot_be_read_is_no_loss),
         TEST(an_older_copy_of_the_data_directory_is_refused),
         TEST(a_cold_directory_of_a_release_is_no_data_directory_and_not_that_of_a_marked_one),
     };
