@@ -229,6 +229,8 @@ static void a_state_that_differs_is_found_although_the_indexes_differ(void **sta
     put_past_mark();
 
     node_start(2, "misreads a key, and stalls");
+    assert_int_equal(cluster_node_wait_exit(cluster, 2, WAIT_MS_MAX), 1);
+    node_start(2, "");
     WAIT_UNTIL(health_says(3, "n2: its state hash differs from that of most members"));
     for (size_t node = 0; node < 3; node++) {
         WAIT_UNTIL(http_metric(cluster_address(cluster, node), "tierkv_state_differs") ==

@@ -10,7 +10,8 @@ static void read_done(void *owner, int status, raft_index index)
     operation->index = index;
     if (status == RAFT_SHUTDOWN) {
         status = REPLICA_SHUTDOWN;
-    } else if (status != 0) {
+    } else if (status != 0 || !agreement_holds(&replica->agreement)) {
+        operation->index = 0;
         status = replica_not_leader_status(replica);
     }
     operation_return(replica, operation, status);
@@ -37,7 +38,11 @@ void dispatch_take_from(struct replica *replica, struct replica_operation *opera
     }
     switch (operation->type) {
     case REPLICA_WRITE:
-        write_take(replica, operation);
+        if (driver_is_leader(&replica->driver) && !agreement_holds(&replica->agreement)) {
+            operation_return(replica, operation, REPLICA_NO_LEADER);
+        } else {
+            write_take(replica, operation);
+        }
         break;
     case REPLICA_READ_INDEX:
         read_take(replica, operation, from);

@@ -49,10 +49,16 @@ raft_id leadership_leader(const struct replica *replica)
     return replica->has_wrong_data || leader_is_silent(replica) ? 0 : id;
 }
 
+uint64_t leadership_lease_until_ms(const struct replica *replica)
+{
+    return agreement_holds(&replica->agreement)
+               ? leader_lease_until_ms(&replica->leader_lease, &replica->driver)
+               : 0;
+}
+
 bool leadership_has_lease(const struct replica *replica)
 {
-    return leader_lease_until_ms(&replica->leader_lease, &replica->driver) >
-           replica_now_ms(replica);
+    return leadership_lease_until_ms(replica) > replica_now_ms(replica);
 }
 
 bool leadership_is_established(const struct replica *replica)

@@ -11,6 +11,8 @@ enum replica_role leadership_role(const struct replica *replica);
 raft_id leadership_leader(const struct replica *replica);
 /* Whether this node leads, and its lease holds. */
 bool leadership_has_lease(const struct replica *replica);
+/* As leader_lease_until_ms. A leader whose state is disputed has no lease. */
+uint64_t leadership_lease_until_ms(const struct replica *replica);
 /* Whether this node leads and has applied all entries of earlier leaders. Only then does it know
  * the member table. */
 bool leadership_is_established(const struct replica *replica);

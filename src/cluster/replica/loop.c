@@ -227,6 +227,7 @@ static int entry_apply(void *context, raft_index index, raft_term term, enum raf
         brake_charge(&replica->throttle.applying, bytes);
         truncate_applied(replica, bytes);
     }
+    agreement_applied(replica);
     if (index % PULSE_MARK_ENTRIES == 0) {
         pulse_mark(replica);
     }
@@ -546,6 +547,7 @@ static void writes_turn(struct replica *replica)
 /* Handles the results of the last wait. */
 static void turn_settle(struct replica *replica)
 {
+    agreement_turn(replica);
     queue_flush(&replica->queue);
     leader_lease_turn(&replica->leader_lease, &replica->driver, replica_now_ms(replica));
     if (replica->driver.closing || replica->driver.failed) {

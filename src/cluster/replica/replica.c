@@ -320,6 +320,7 @@ static int raft_open(struct replica *replica, char *error_text, size_t error_tex
         snprintf(error_text, error_text_size, "access trace: out of memory");
         return -1;
     }
+    agreement_open(replica);
     int rv = wire_start(replica->wire, replica->identity.raft_id, replica->options.raft_address);
     if (rv != 0) {
         snprintf(error_text, error_text_size, "cannot listen for peers: %s", uv_strerror(rv));

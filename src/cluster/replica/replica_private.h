@@ -16,6 +16,7 @@
 #include "cluster/replica/forward/confirm.h"
 #include "cluster/replica/forward/mail.h"
 #include "cluster/replica/forward/server.h"
+#include "cluster/replica/health/agreement.h"
 #include "cluster/replica/health/catch_up.h"
 #include "cluster/replica/health/health.h"
 #include "cluster/replica/health/pulse.h"
@@ -77,9 +78,10 @@ struct replica {
     struct state *state;
     struct wire *wire; /* The network between nodes */
     struct thread thread;
-    uint64_t run;        /* Random number of this start */
-    bool was_member;     /* See replica_was_member */
-    bool has_wrong_data; /* See replica_has_wrong_data */
+    uint64_t run;         /* Random number of this start */
+    bool was_member;      /* See replica_was_member */
+    bool has_wrong_data;  /* See replica_has_wrong_data */
+    bool has_other_state; /* The data is wrong because its state differs */
 
     struct identity identity; /* Who this node is */
     struct replica_loop loop; /* The Raft loop and its handles */
@@ -107,6 +109,7 @@ struct replica {
     struct health health;           /* Whether this node can take writes */
     struct roll_call roll_call;     /* Which peers do not answer the leader */
     struct pulse pulse;             /* Whether this node is heard, and agrees with the others */
+    struct agreement agreement;     /* Whether its state is the cluster's */
     struct rival rival;             /* Another cluster of the same origin */
     struct leases leases;           /* How long the leases of keys still last */
     struct timekeeper timekeeper;   /* The clock by which keys end */

@@ -130,10 +130,12 @@ static void status_fill(const struct replica *replica, struct replica_status *st
                                       : replica_now_ms(replica) - replica->catch_up.last_contact_ms;
     }
     status->proposals_waiting = atomic_load(&replica->queue.limit.n);
-    status->caught_up = atomic_load(&replica->catch_up.current_ms) != 0;
+    status->caught_up =
+        atomic_load(&replica->catch_up.current_ms) != 0 && agreement_holds(&replica->agreement);
     status->unheard = pulse_is_unheard(replica, status->leader_id);
     status->clock_skew_ms = replica->pulse.clock_skew_ms;
-    status->state_differs = replica->pulse.state_differs;
+    status->state_differs = replica->pulse.state_differs || replica->has_other_state ||
+                            !agreement_holds(&replica->agreement);
     status->rival = replica->rival.known;
     status->origin_id = state_cluster_id_before(replica->state);
     status->removed = atomic_load(&replica->status.removed);
@@ -184,7 +186,7 @@ static void status_fill(const struct replica *replica, struct replica_status *st
 /* Renews the lease for other threads. True: leadership began or ended. */
 static bool leadership_renew(struct replica *replica)
 {
-    uint64_t until_ms = leader_lease_until_ms(&replica->leader_lease, &replica->driver);
+    uint64_t until_ms = leadership_lease_until_ms(replica);
     uint64_t before_ms = atomic_exchange(&replica->status.leads_until_ms, until_ms);
     return (until_ms != 0) != (before_ms != 0);
 }

@@ -114,8 +114,11 @@
       "Choose the cluster that goes on, and stop all nodes of the other. Keep the directories of " \
       "both: each may have writes that the other lacks.")                                          \
     X(HASH, "state_differs", false,                                                                \
-      "Copy the directories of both, and report this as a bug. Then empty and replace the member " \
-      "that differs from most others.")
+      "Start all members: a majority stops the one that differs. Otherwise copy the directories "  \
+      "of both, and see \"A member's state differs\" in the manual.")                              \
+    X(OUTVOTED, "state_differs", true,                                                             \
+      "Stop it, and copy its directories: they may have writes that no other member has. Its "     \
+      "file node.wrong has the cause and the next steps.")
 
 enum finding {
 #define X(id, code, disables, advice) FINDING_##id,
@@ -245,6 +248,10 @@ static bool presence_judge(struct judge *judge, const struct survey_node *node)
         note(judge, FINDING_FOREIGN, "a node of the other cluster answers at its address");
     } else if (node->error == 0 && !row_says(status, "id", judge->name)) {
         note(judge, FINDING_FOREIGN, "the node %s answers at its address", row_text(status, "id"));
+    } else if (has_reason(node, "wrong_data") &&
+               json_is_true(json_object_get(status, "state_differs"))) {
+        note(judge, FINDING_OUTVOTED,
+             "its state hash differs from that of most members, so it serves nothing");
     } else if (has_reason(node, "wrong_data")) {
         note(judge, FINDING_WRONG_DATA, "its data is not what the cluster expects");
     } else if (has_reason(node, "rebuilding")) {

@@ -8,6 +8,7 @@
  *   driver.c           the step
  *   start.c            start and stop
  *   receive.c          messages, before the step
+ *   dissent.c          leaders whose log contradicts the state
  *   send.c             messages to peers
  *   flight.c           entries that are under way
  *   gather.c           messages that can wait for more
@@ -21,6 +22,7 @@
 #ifndef TIERKV_CLUSTER_RAFT_DRIVER_DRIVER_H
 #define TIERKV_CLUSTER_RAFT_DRIVER_DRIVER_H
 
+#include "cluster/raft/driver/dissent.h"
 #include "cluster/raft/driver/log_cache.h"
 #include "cluster/raft/driver/pace.h"
 
@@ -245,6 +247,7 @@ struct driver {
     struct driver_peer peers[DRIVER_PEERS_MAX];
     size_t n_peers;
     struct driver_failover failover;
+    struct driver_dissent dissent;
     uint64_t nonce; /* Number of the newest read round */
     uint64_t nonce_ms;
     struct driver_reads unconfirmed;    /* They wait for a round */

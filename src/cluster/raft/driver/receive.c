@@ -221,7 +221,7 @@ static bool is_vote_of_no_use(const struct driver *driver, const struct raft_mes
 
 void driver_receive(struct driver *driver, struct raft_message *message)
 {
-    if (driver->closing || driver->failed) {
+    if (driver->closing || driver->failed || driver_dissents(driver, message)) {
         message_free(message);
         return;
     }

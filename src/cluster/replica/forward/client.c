@@ -292,7 +292,16 @@ static void answered_return(struct replica *replica)
     while (answered->first != NULL &&
            answered->first->operation->index <= replica->driver.applied) {
         struct request *request = request_remove(answered, &answered->first);
-        request_return(replica, request, request->operation->status);
+        struct replica_operation *operation = request->operation;
+        if (operation->type != REPLICA_READ_INDEX || operation->status != 0 ||
+            agreement_allows_read(replica, operation->index, operation->present)) {
+            request_return(replica, request, operation->status);
+            continue;
+        }
+        /* The leader may be the wrong one, and soon have a successor. */
+        operation->index = 0;
+        replica->client.again_ms = replica_now_ms(replica) + AGAIN_MS;
+        request_repeat(replica, request);
     }
 }
 

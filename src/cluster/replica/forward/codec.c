@@ -222,12 +222,14 @@ bool forward_response_encode(struct forward_batch *batch, uint64_t number,
     }
     little_endian_put(frame, (uint32_t)-operation->status, 4);
     little_endian_put(frame + 8, operation->index, 8);
+    if (write || operation->type == REPLICA_READ_INDEX) {
+        little_endian_put(frame + 24, operation->present, 8);
+    }
     if (!write) {
         return true;
     }
     little_endian_put(frame + 4, operation->refused_at, 4);
     little_endian_put(frame + 16, operation->revision, 8);
-    little_endian_put(frame + 24, operation->present, 8);
     little_endian_put(frame + 32, n_counts, 4);
     for (size_t i = 0; i < n_counts; i++) {
         little_endian_put(frame + RESPONSE_BYTES + 4 * i, operation->counts[i], 4);
@@ -334,6 +336,7 @@ bool forward_response_decode(const unsigned char *frame, size_t bytes, bool adde
         }
         return true;
     }
+    operation->present = little_endian_get(frame + 24, 8);
     if (operation->type == REPLICA_READ_INDEX) {
         return true;
     }
@@ -346,6 +349,5 @@ bool forward_response_decode(const unsigned char *frame, size_t bytes, bool adde
     operation->refused_at = (uint32_t)little_endian_get(frame + 4, 4);
     operation->refused_at -= added && operation->refused_at > 0;
     operation->revision = little_endian_get(frame + 16, 8);
-    operation->present = little_endian_get(frame + 24, 8);
     return counts_read(frame, bytes, added, operation);
 }

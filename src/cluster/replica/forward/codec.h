@@ -9,6 +9,8 @@
  *   u64 waited_ms, if it waits or contends. Optional: 0.2.0 neither writes nor reads it
  *   u64 contender, if it is one. Optional: releases before 0.4 neither write nor read it
  *
+ * With a read index, `present` is the fingerprint of the leader's state at that index (health/agreement.h), or 0.
+ *
  * About a lease, the response has ttl_ms and left_ms in the places of revision and present, and in place of
  * the counts the owner's text and the keys. Before each of these stands its size, u32. refused_at tells
  * whether there are more keys.

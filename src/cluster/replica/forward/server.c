@@ -52,6 +52,9 @@ void forward_server_close(struct replica *replica)
 
 static void operation_returned(struct replica *replica, struct replica_operation *operation)
 {
+    if (operation->type == REPLICA_READ_INDEX) {
+        operation->present = pulse_read_fingerprint(replica, operation->index);
+    }
     done_append(replica, (struct response *)(void *)operation);
 }
 

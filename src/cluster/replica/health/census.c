@@ -4,6 +4,9 @@
 #include <assert.h>
 #include <stdlib.h>
 
+/* A member that cannot tell its state at a ballot's index gets another chance after this time. */
+#define BALLOT_MS 3000
+
 struct census_row *census_row(struct census *census, uint64_t raft_id, uint64_t now_ms)
 {
     size_t i = 0;
@@ -76,4 +79,56 @@ bool census_differs(const struct census *census, const struct census_row *row)
                                                           : 0;
     }
     return (row->state == CENSUS_UNLIKE_LEADER) == (for_leader >= 0);
+}
+
+bool census_disputes_leader(const struct census *census, bool was_disputed)
+{
+    size_t n_like = 0, n_unlike = 0;
+    for (const struct census_row *row = census->rows; row < census->rows + census->n; row++) {
+        n_like += row->role == CENSUS_VOTER && row->state == CENSUS_LIKE_LEADER;
+        n_unlike += row->role == CENSUS_VOTER && row->state == CENSUS_UNLIKE_LEADER;
+    }
+    return 2 * n_like <= census->n_voters && (n_unlike > 0 || was_disputed);
+}
+
+bool census_ballot_open(struct census *census, uint64_t index, uint64_t now_ms)
+{
+    assert(index != 0);
+    if (census->ballot_index == index ||
+        (census->ballot_index != 0 && now_ms - census->ballot_ms < BALLOT_MS)) {
+        return false;
+    }
+    census->ballot_index = index;
+    census->ballot_ms = now_ms;
+    for (size_t i = 0; i < census->n; i++) {
+        census->rows[i].fingerprint = 0;
+    }
+    return true;
+}
+
+/* Most voters decide. Most members do so between two halves of the voters, and beside a sole voter: one node's word
+ * never stops another. */
+static bool wins(const struct census *census, uint64_t fingerprint)
+{
+    size_t n_voters = 0, n_observers = 0;
+    for (const struct census_row *row = census->rows; row < census->rows + census->n; row++) {
+        n_voters += row->fingerprint == fingerprint && row->role == CENSUS_VOTER;
+        n_observers += row->fingerprint == fingerprint && row->role == CENSUS_OBSERVER;
+    }
+    assert(n_voters <= census->n_voters && n_observers <= census->n_observers);
+    if (census->n_voters > 1 && 2 * n_voters != census->n_voters) {
+        return 2 * n_voters > census->n_voters;
+    }
+    const size_t n = n_voters + n_observers;
+    return n > 1 && 2 * n > census->n_voters + census->n_observers;
+}
+
+uint64_t census_ballot_winner(const struct census *census)
+{
+    for (const struct census_row *row = census->rows; row < census->rows + census->n; row++) {
+        if (row->fingerprint != 0 && wins(census, row->fingerprint)) {
+            return row->fingerprint;
+        }
+    }
+    return 0;
 }

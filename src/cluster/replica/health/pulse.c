@@ -18,16 +18,18 @@
 /* Far beyond any clock. Sums of such times do not overflow. */
 #define TIME_MS_MAX (INT64_C(1) << 56)
 
-enum { FLAG_HAS_CLOCK = 1, FLAG_SKEWED = 2, FLAG_COMPARED = 4, FLAG_DIFFERS = 8 };
+/* DIFFERS: from most members. UNLIKE: the leader. */
+enum { FLAG_HAS_CLOCK = 1, FLAG_SKEWED = 2, FLAG_COMPARED = 4, FLAG_DIFFERS = 8, FLAG_UNLIKE = 16 };
 enum {
     PULSE_FLAGS,
     PULSE_AHEAD,
     PULSE_ERROR,
     PULSE_POSITION,
     PULSE_MARK = PULSE_POSITION + 3,
-    PULSE_WORDS = PULSE_MARK + 3
+    PULSE_VOTE = PULSE_MARK + 3,
+    PULSE_WORDS = PULSE_VOTE + 2
 };
-enum { ECHO_FLAGS, ECHO_WALL, ECHO_SKEW, ECHO_WORDS };
+enum { ECHO_FLAGS, ECHO_WALL, ECHO_SKEW, ECHO_BALLOT, ECHO_WINNER, ECHO_WORDS };
 
 /* ---- Frames ---- */
 
@@ -125,7 +127,7 @@ static void unheard_set(struct replica *replica, bool unheard)
     replica->pulse.unheard = unheard;
 }
 
-/* ---- The leader ---- */
+/* ---- States ---- */
 
 static struct tiers_position *mark_before(struct pulse *pulse, uint64_t index)
 {
@@ -139,28 +141,102 @@ void pulse_mark(struct replica *replica)
     *mark_before(&replica->pulse, position.index) = position;
 }
 
-/* False: this node does not know its own state at the index of that position. */
-static bool position_compare(struct replica *replica, const unsigned char *frame, size_t at,
-                             struct census_row *row)
+/* 0: this node does not know its own state at that index. */
+static uint64_t fingerprint_at(struct replica *replica, uint64_t index)
 {
-    const uint64_t index = word_at(frame, at);
-    struct tiers_position own;
-    tiers_position_applied(replica->tiers, &own);
-    if (own.index != index) {
-        own = *mark_before(&replica->pulse, index);
+    const struct tiers_position *mark = mark_before(&replica->pulse, index);
+    return index != 0 && mark->index == index
+               ? agreement_fingerprint(mark->revision, mark->state_hash)
+               : agreement_fingerprint_at(&replica->agreement, index);
+}
+
+static struct agreement_sample sample_at(const unsigned char *frame, size_t i)
+{
+    return (struct agreement_sample){
+        word_at(frame, i), agreement_fingerprint(word_at(frame, i + 1), word_at(frame, i + 2))};
+}
+
+/* ---- The leader ---- */
+
+static void roles_count(struct replica *replica)
+{
+    struct census *census = &replica->pulse.census;
+    const struct raft_configuration *configuration = &replica->driver.raft.configuration;
+    census->n_voters = census->n_observers = 0;
+    for (unsigned i = 0; i < configuration->n; i++) {
+        census->n_voters += configuration->servers[i].role == RAFT_VOTER;
+        census->n_observers += configuration->servers[i].role == RAFT_STANDBY;
     }
-    if (index == 0 || own.index != index) {
+    for (struct census_row *row = census->rows; row < census->rows + census->n; row++) {
+        const struct raft_server *server = driver_server_find(&replica->driver, row->raft_id);
+        row->role = server == NULL || server->role == RAFT_SPARE ? CENSUS_SPARE
+                    : server->role == RAFT_VOTER                 ? CENSUS_VOTER
+                                                                 : CENSUS_OBSERVER;
+    }
+}
+
+static void ballot_tell(struct replica *replica, raft_id to, uint64_t winner)
+{
+    const uint64_t echo[ECHO_WORDS] = {
+        [ECHO_BALLOT] = replica->pulse.census.ballot_index, [ECHO_WINNER] = winner};
+    words_send(replica, FORWARD_ECHO, to, 0, 0, echo, ECHO_WORDS);
+}
+
+/* Acts on the states of the census. Returns the ballot's winner, or 0. */
+static uint64_t ballot_count(struct replica *replica)
+{
+    struct census *census = &replica->pulse.census;
+    roles_count(replica);
+    agreement_dispute(replica,
+                      census_disputes_leader(census, !agreement_holds(&replica->agreement)));
+    const uint64_t winner = census_ballot_winner(census);
+    for (size_t i = 0; winner != 0 && i < census->n; i++) {
+        struct census_row *row = &census->rows[i];
+        if (row->fingerprint == 0 || row->fingerprint == winner || row->is_outvoted) {
+            continue;
+        }
+        row->is_outvoted = true;
+        state_tell(replica, name_of(replica, row->raft_id), true);
+        if (row->raft_id == replica->identity.raft_id) {
+            agreement_outvote(replica, census->ballot_index);
+        } else {
+            ballot_tell(replica, row->raft_id, winner);
+        }
+    }
+    return winner;
+}
+
+/* Compares a member's state with this node's, and takes it as a vote. True: it is news, and they are unlike. */
+static bool sample_take(struct replica *replica, struct census_row *row,
+                        struct agreement_sample sample)
+{
+    struct census *census = &replica->pulse.census;
+    const uint64_t own = fingerprint_at(replica, sample.index);
+    if (sample.index == 0 || sample.fingerprint == 0) {
         return false;
     }
-    row->state = own.revision == word_at(frame, at + 1) && own.state_hash == word_at(frame, at + 2)
-                     ? CENSUS_LIKE_LEADER
-                     : CENSUS_UNLIKE_LEADER;
-    return true;
+    const bool is_news = own != 0 && sample.index >= row->compared_index;
+    const bool is_unlike = is_news && own != sample.fingerprint;
+    if (is_news) {
+        row->compared_index = sample.index;
+        row->state = is_unlike ? CENSUS_UNLIKE_LEADER : CENSUS_LIKE_LEADER;
+    }
+    if (is_unlike && census_ballot_open(census, sample.index, replica_now_ms(replica))) {
+        census->rows[0].fingerprint = own;
+        for (size_t i = 1; i < census->n; i++) {
+            ballot_tell(replica, census->rows[i].raft_id, 0);
+        }
+    }
+    if (sample.index == census->ballot_index) {
+        row->fingerprint = sample.fingerprint;
+    }
+    return is_unlike;
 }
 
 /* Takes the pulse into the census, and writes the verdicts into the echo. */
 static void member_judge(struct replica *replica, struct census_row *row,
-                         const unsigned char *frame, uint64_t echo[static ECHO_WORDS])
+                         const unsigned char *frame, size_t n_words,
+                         uint64_t echo[static ECHO_WORDS])
 {
     const struct census *census = &replica->pulse.census;
     const uint64_t flags = word_at(frame, PULSE_FLAGS);
@@ -180,16 +256,23 @@ static void member_judge(struct replica *replica, struct census_row *row,
         row->differs = !row->differs;
         state_tell(replica, name_of(replica, row->raft_id), row->differs);
     }
-    if (!position_compare(replica, frame, PULSE_POSITION, row)) {
-        (void)position_compare(replica, frame, PULSE_MARK, row);
+    bool is_unlike = sample_take(replica, row, sample_at(frame, PULSE_POSITION));
+    if (n_words >= PULSE_WORDS) {
+        const struct agreement_sample vote = {word_at(frame, PULSE_VOTE),
+                                              word_at(frame, PULSE_VOTE + 1)};
+        is_unlike |= sample_take(replica, row, vote);
     }
+    is_unlike |= sample_take(replica, row, sample_at(frame, PULSE_MARK));
+    echo[ECHO_FLAGS] |= is_unlike ? FLAG_UNLIKE : 0;
+    echo[ECHO_BALLOT] = census->ballot_index;
+    echo[ECHO_WINNER] = ballot_count(replica);
     if (row->state != CENSUS_NOT_COMPARED) {
         echo[ECHO_FLAGS] |= FLAG_COMPARED | (census_differs(census, row) ? FLAG_DIFFERS : 0);
     }
 }
 
 static void pulse_answer(struct replica *replica, raft_id from, uint64_t run, uint64_t number,
-                         const unsigned char *frame)
+                         const unsigned char *frame, size_t n_words)
 {
     struct pulse *pulse = &replica->pulse;
     uint64_t echo[ECHO_WORDS] = {[ECHO_WALL] = clock_wall_ms()};
@@ -198,7 +281,7 @@ static void pulse_answer(struct replica *replica, raft_id from, uint64_t run, ui
                                  ? census_row(&pulse->census, from, replica_now_ms(replica))
                                  : NULL;
     if (row != NULL) {
-        member_judge(replica, row, frame, echo);
+        member_judge(replica, row, frame, n_words, echo);
     }
     if ((word_at(frame, PULSE_FLAGS) & FLAG_HAS_CLOCK) == 0) { /* It has had no echo yet */
         timekeeper_tell(replica, from);
@@ -235,6 +318,7 @@ static void leader_judge(struct replica *replica)
     if (has_states) {
         state_judge(replica, census_differs(census, own));
     }
+    (void)ballot_count(replica);
 }
 
 /* ---- The other members ---- */
@@ -256,7 +340,9 @@ static void pulse_send(struct replica *replica)
                                          position.state_hash,
                                          mark->index,
                                          mark->revision,
-                                         mark->state_hash};
+                                         mark->state_hash,
+                                         pulse->vote.index,
+                                         pulse->vote.fingerprint};
     words_send(replica, FORWARD_PULSE, pulse->leader, replica->run, clock_now_ms(), words,
                PULSE_WORDS);
 }
@@ -283,6 +369,36 @@ static void echo_take(struct replica *replica, uint64_t sent_ms, const unsigned 
     if ((flags & FLAG_COMPARED) != 0) {
         state_judge(replica, (flags & FLAG_DIFFERS) != 0);
     }
+    if ((flags & FLAG_UNLIKE) != 0) {
+        agreement_dispute(replica, true);
+    }
+}
+
+/* Votes as soon as this node has applied the ballot's entry. */
+static void vote_cast(struct replica *replica)
+{
+    struct agreement_sample *vote = &replica->pulse.vote;
+    if (vote->index == 0 || vote->fingerprint != 0) {
+        return;
+    }
+    vote->fingerprint = fingerprint_at(replica, vote->index);
+    if (vote->fingerprint != 0) {
+        pulse_send(replica);
+    }
+}
+
+/* The node compares for itself: it may have another state than the one that the leader has heard of. */
+static void ballot_take(struct replica *replica, uint64_t index, uint64_t winner)
+{
+    struct agreement_sample *vote = &replica->pulse.vote;
+    if (vote->index != index) {
+        *vote = (struct agreement_sample){.index = index};
+    }
+    vote_cast(replica);
+    if (winner != 0 && vote->fingerprint != 0 && vote->fingerprint != winner) {
+        state_tell(replica, replica->identity.name, true);
+        agreement_outvote(replica, index);
+    }
 }
 
 /* ---- Both ---- */
@@ -292,18 +408,31 @@ void pulse_receive(struct replica *replica, const struct forward_frame *frame)
     if (frame->from == replica->identity.raft_id) {
         return;
     }
-    if (frame->kind == FORWARD_PULSE && frame->bytes / 8 >= PULSE_WORDS &&
+    const size_t n_words = frame->bytes / 8;
+    if (frame->kind == FORWARD_PULSE && n_words >= PULSE_VOTE &&
         driver_is_leader(&replica->driver)) {
-        pulse_answer(replica, frame->from, frame->run, frame->number, frame->payload);
-    } else if (frame->kind == FORWARD_ECHO && frame->bytes / 8 >= ECHO_WORDS &&
-               frame->run == replica->run && frame->from == replica->pulse.leader) {
+        pulse_answer(replica, frame->from, frame->run, frame->number, frame->payload, n_words);
+    }
+    if (frame->kind != FORWARD_ECHO || frame->from != replica->pulse.leader) {
+        return;
+    }
+    if (n_words >= ECHO_BALLOT && frame->run == replica->run) {
         echo_take(replica, frame->number, frame->payload);
+    }
+    if (n_words >= ECHO_WORDS) {
+        ballot_take(replica, word_at(frame->payload, ECHO_BALLOT),
+                    word_at(frame->payload, ECHO_WINNER));
     }
 }
 
 static bool has_pulses(const struct replica *replica)
 {
     return state_cluster_version(replica->state) >= VERSION_OF_PULSES;
+}
+
+uint64_t pulse_read_fingerprint(const struct replica *replica, uint64_t index)
+{
+    return has_pulses(replica) ? agreement_fingerprint_at(&replica->agreement, index) : 0;
 }
 
 bool pulse_is_unheard(const struct replica *replica, raft_id leader)
@@ -322,16 +451,27 @@ void pulse_follow(struct replica *replica)
 {
     struct pulse *pulse = &replica->pulse;
     const raft_id leader = leadership_leader(replica);
+    const bool follows = leader != 0 && leader != replica->identity.raft_id;
     if (leader == pulse->leader) {
+        const bool is_disputed = !agreement_holds(&replica->agreement);
+        if (follows && is_disputed && !pulse->has_told_dispute) {
+            pulse_send(replica);
+        }
+        pulse->has_told_dispute = is_disputed;
+        vote_cast(replica);
         return;
     }
     pulse->leader = leader;
     pulse->turns = pulse->turns_unanswered = 0;
     pulse->clock.is_known = false;
     pulse->census.n = 0;
+    pulse->census.ballot_index = 0;
+    pulse->vote = (struct agreement_sample){0};
     pulse->is_answered = !has_pulses(replica);
-    if (leader != 0 && leader != replica->identity.raft_id && has_pulses(replica)) {
+    if (follows && has_pulses(replica)) {
         pulse_send(replica);
+    } else if (leader != 0 && has_pulses(replica)) {
+        leader_judge(replica); /* So the first pulses count, which come before the first commit */
     }
 }
 
@@ -357,7 +497,7 @@ void pulse_turn(struct replica *replica)
         unheard_set(replica, true);
     }
     pulse->turns_unanswered += is_due || pulse->turns_unanswered > 0;
-    if (is_due || !pulse->is_answered) {
+    if (is_due || !pulse->is_answered || !agreement_holds(&replica->agreement)) {
         pulse_send(replica);
     }
 }

@@ -7,16 +7,21 @@
  *   flags: see pulse.c                             flags
  *   its clock by the last echo: ahead_ms, error_ms the leader's wall clock
  *   its position: index, revision, state hash      the member's skew_ms
- *   the same at its last mark
+ *   the same at its last mark                      the ballot: index, the winner's fingerprint
+ *   its vote in the ballot: index, fingerprint
+ *
+ * Releases up to 0.5.0 neither write nor read the words of the ballot. News of a ballot goes to all members at once, as
+ * an echo of the run 0, which they ignore.
  *
  * States are compared only at the same log index. A cluster at rest has one index. For a busy one, each node
- * remembers its position at the marks: the multiples of PULSE_MARK_ENTRIES.
+ * remembers its last positions (agreement.h), and older ones at the marks: the multiples of PULSE_MARK_ENTRIES.
  *
  * Needs cluster version 3. A lost message does no harm, and a verdict stays until others overrule it. Raft loop. */
 #ifndef TIERKV_CLUSTER_REPLICA_HEALTH_PULSE_H
 #define TIERKV_CLUSTER_REPLICA_HEALTH_PULSE_H
 
 #include "cluster/replica/forward/transport.h"
+#include "cluster/replica/health/agreement.h"
 #include "cluster/replica/health/census.h"
 #include "tiers/tiers.h"
 
@@ -36,13 +41,17 @@ struct pulse {
     struct census_clock clock; /* By the last echo of this leader */
     unsigned clock_doubts, state_doubts; /* Echoes in a row that contradict the verdict */
     struct census census;                /* Of the leader */
+    struct agreement_sample vote;        /* This node's state at the index of the leader's ballot */
+    bool has_told_dispute;
     struct tiers_position marks[PULSE_MARKS];
     struct forward_batch batch;
 };
 
 /* Whether that leader has yet to answer this node, or has not done so for three election timeouts. */
 bool pulse_is_unheard(const struct replica *replica, raft_id leader);
-/* Once in each turn of the loop. A new leader gets a pulse at once. */
+/* What the leader tells with a read index. 0 in a cluster without pulses: nothing would end a dispute there. */
+uint64_t pulse_read_fingerprint(const struct replica *replica, uint64_t index);
+/* Once in each turn of the loop. A new leader, a vote and a dispute cause a pulse at once. */
 void pulse_follow(struct replica *replica);
 /* Every REPLICA_HOUSEKEEPING_MS. */
 void pulse_turn(struct replica *replica);

@@ -45,7 +45,7 @@ void history_sharing_send(struct replica *replica, enum forward_kind kind, raft_
 void history_sharing_receive(struct replica *replica, const struct forward_frame *frame)
 {
     const struct bytes_reader reader = bytes_reader_of(frame->payload, frame->bytes);
-    if (replica->sharing.has_ended || replica->has_wrong_data ||
+    if (replica->sharing.has_ended || replica->has_wrong_data || !agreement_allows_copy(replica) ||
         frame->from == replica->identity.raft_id ||
         driver_server_find(&replica->driver, frame->from) == NULL) {
         return;

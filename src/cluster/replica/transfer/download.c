@@ -189,8 +189,8 @@ bool download_finish(struct download *download, bool (*is_wanted)(struct downloa
     bool ok = options->state_begin(options->context, &paths, download->reason,
                                    sizeof(download->reason)) == 0 &&
               state_receive(download, &paths) && (is_wanted == NULL || is_wanted(download));
-    if (ok && download->manifest.term != 0 &&
-        file_replace(paths.manifest, download->encoded, download->encoded_bytes) != 0) {
+    if (ok && manifest_store(paths.manifest, download->manifest.term, download->encoded,
+                             download->encoded_bytes) != 0) {
         ok = download_fail(download, "%s: %s", paths.manifest, strerror(errno));
     }
     if (ok) {

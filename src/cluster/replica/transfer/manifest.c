@@ -5,6 +5,7 @@
 #include "base/file.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -99,4 +100,30 @@ int manifest_load(const char *path, struct manifest *ret_manifest)
                                : RAFT_IOERR;
     free(bytes);
     return rv;
+}
+
+int manifest_store(const char *path, raft_term term, const void *bytes, size_t n)
+{
+    if (term != 0) {
+        return file_replace(path, bytes, n);
+    }
+    char draft_path[PATH_MAX];
+    snprintf(draft_path, sizeof(draft_path), "%s.new", path);
+    const int fd = file_open(AT_FDCWD, draft_path, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    if (fd < 0 || file_close(fd, file_write(fd, bytes, n, 0) == 0 ? file_sync(fd) : -1) != 0) {
+        return -1;
+    }
+    return file_parent_sync(draft_path);
+}
+
+bool manifest_lacks_term(const char *path, raft_index index)
+{
+    char draft_path[PATH_MAX];
+    unsigned char header[HEADER_BYTES + 1];
+    snprintf(draft_path, sizeof(draft_path), "%s.new", path);
+    const ssize_t n = file_load(AT_FDCWD, draft_path, header, sizeof(header));
+    if (n < 0) {
+        return errno != ENOENT;
+    }
+    return n == HEADER_BYTES && little_endian_get(header + 24, 8) == index;
 }

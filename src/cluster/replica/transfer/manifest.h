@@ -17,6 +17,7 @@
 #define TIERKV_CLUSTER_REPLICA_TRANSFER_MANIFEST_H
 
 #include <raft.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -36,10 +37,15 @@ void manifest_close(struct manifest *manifest);
 int manifest_encode(const struct manifest *manifest, void **ret_bytes, size_t *ret_n);
 /* 0, RAFT_MALFORMED or RAFT_NOMEM. */
 int manifest_decode(const void *bytes, size_t n, struct manifest *ret_manifest);
-/* Also accepts the term 0, by which a follower says that it does not know the term. Such a manifest is never stored. */
+/* Also accepts the term 0, by which a follower says that it does not know the term. */
 int manifest_decode_sent(const void *bytes, size_t n, struct manifest *ret_manifest);
 
 /* 0. RAFT_NOTFOUND: there is no file. RAFT_MALFORMED. RAFT_NOMEM. RAFT_IOERR with errno. */
 int manifest_load(const char *path, struct manifest *ret_manifest);
+/* Stores the encoded manifest durably. One with the term 0 stays a draft, PATH.new, since no log can begin at it. 0, or
+ * -1 with errno. */
+int manifest_store(const char *path, raft_term term, const void *bytes, size_t n);
+/* Whether the state at this index may have come with such a manifest. */
+bool manifest_lacks_term(const char *path, raft_index index);
 
 #endif

@@ -238,10 +238,19 @@ static void slot_free(struct transfer_serving *serving)
     memset(serving, 0, sizeof(*serving));
 }
 
+/* A follower's first read index compares its state with the leader's. Without a leader nobody can tell, and the
+ * election may need the node that asks. */
+static bool may_send(const struct replica *replica)
+{
+    return agreement_allows_copy(replica) && !tiers_index_is_damaged(replica->tiers) &&
+           (driver_is_leader(&replica->driver) || leadership_leader(replica) == 0 ||
+            atomic_load(&replica->catch_up.current_ms) != 0);
+}
+
 void transfer_serve(struct replica *replica, const struct preamble *preamble, int fd)
 {
     struct transfer_serving *serving = slot_for(replica, preamble->source);
-    if (serving == NULL || tiers_index_is_damaged(replica->tiers) ||
+    if (serving == NULL || !may_send(replica) ||
         driver_server_find(&replica->driver, preamble->source) == NULL) {
         close(fd);
         return;
@@ -381,13 +390,23 @@ raft_index transfer_serve_hold(struct replica *replica)
     return least;
 }
 
-void transfer_serve_stop(struct replica *replica)
+void transfer_serve_cancel(struct replica *replica)
 {
     for (size_t i = 0; i < TRANSFERS_MAX; i++) {
         struct transfer_serving *serving = &replica->servings[i];
         if (serving->thread.started) {
             thread_ask_to_stop(&serving->thread);
             shutdown(serving->link.fd, SHUT_RDWR);
+        }
+    }
+}
+
+void transfer_serve_stop(struct replica *replica)
+{
+    transfer_serve_cancel(replica);
+    for (size_t i = 0; i < TRANSFERS_MAX; i++) {
+        struct transfer_serving *serving = &replica->servings[i];
+        if (serving->thread.started) {
             thread_join(&serving->thread);
             link_close(&serving->link);
         }

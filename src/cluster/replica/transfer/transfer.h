@@ -62,6 +62,8 @@ void transfer_serve_poll(struct replica *replica);
 raft_index transfer_serve_hold(struct replica *replica);
 /* Ends the threads. Raft loop, or any thread after the loop has ended. */
 void transfer_serve_stop(struct replica *replica);
+/* Breaks off the transfers that are under way, and does not wait for their threads. */
+void transfer_serve_cancel(struct replica *replica);
 
 /* ---- Receiving: fetch.c ---- */
 

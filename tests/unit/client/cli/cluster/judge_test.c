@@ -29,6 +29,8 @@ static const struct story {
     {"b", "warning 0 b:lost_data", .status = "{\"empty\":true}"},
     {"b", "warning 0 b:lost_data", .error = TIERKV_REFUSED, .reason = "refused"},
     {"b", "warning 0 b:wrong_data", .reason = "wrong_data"},
+    {"b", "critical 0 b:state_differs", .status = "{\"state_differs\":true}",
+     .reason = "wrong_data"},
     {"b", "warning 0 b:foreign", .status = "{\"id\":\"c\"}"},
     {"b", "warning 0 b:foreign", .status = "{\"cluster_id\":\"2\",\"state_hash\":\"2\"}"},
     {"b", "warning 0 b:cut_off", .row = "{\"lastContactMs\":5001}"},

@@ -3,6 +3,7 @@
 
 #include "lib/test.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #define MEMBERS 5
@@ -67,6 +68,63 @@ static void the_state_that_differs_from_most_is_named(void **state)
     }
 }
 
+/* A letter is a state, and `x` one that is not told. Capitals are voters. */
+static void census_fill(struct census *census, const char *members)
+{
+    for (const char *at = members; *at != '\0'; at++) {
+        struct census_row *row = census_row(census, census->n + 1, 0);
+        const int told = tolower(*at);
+        row->role = told != *at ? CENSUS_VOTER : CENSUS_OBSERVER;
+        row->fingerprint = told != 'x' ? (uint64_t)told : 0;
+        row->state = told == 'x'   ? CENSUS_NOT_COMPARED
+                     : told == 'a' ? CENSUS_LIKE_LEADER
+                                   : CENSUS_UNLIKE_LEADER;
+        census->n_voters += row->role == CENSUS_VOTER;
+        census->n_observers += row->role == CENSUS_OBSERVER;
+    }
+}
+
+static void only_a_majority_with_one_state_wins_a_ballot(void **state)
+{
+    static const struct {
+        const char *members;
+        char winner;
+        bool disputes_leader;
+    } cases[] = {
+        {"AAB", 'a', false}, {"ABB", 'b', true},    {"ABX", 0, true},   {"ABC", 0, true},
+        {"AXX", 0, false},   {"AB", 0, true},       {"ABa", 'a', true}, {"ABb", 'b', true},
+        {"ABbx", 0, true},   {"AABB", 0, true},     {"AABXX", 0, true}, {"AAABB", 'a', false},
+        {"ABBXX", 0, true},  {"ABBBX", 'b', true},  {"Ab", 0, false},   {"Aab", 'a', false},
+        {"Abb", 'b', false}, {"AAbbb", 'a', false}, {"ABXbbb", 0, true}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct census census = {0};
+        census_fill(&census, cases[i].members);
+        assert_int_equal(census_ballot_winner(&census), cases[i].winner);
+        assert_int_equal(census_disputes_leader(&census, false), cases[i].disputes_leader);
+    }
+}
+
+static void silence_ends_no_dispute(void **state)
+{
+    struct census census = {0};
+    census_fill(&census, "AXX");
+    assert_true(census_disputes_leader(&census, true));
+    census.rows[1].state = CENSUS_LIKE_LEADER;
+    assert_false(census_disputes_leader(&census, true));
+}
+
+static void votes_count_only_in_their_own_ballot(void **state)
+{
+    struct census census = {0};
+    assert_true(census_ballot_open(&census, 7, 100));
+    census_fill(&census, "AAB");
+    assert_false(census_ballot_open(&census, 8, 101));
+    assert_false(census_ballot_open(&census, 7, 100000));
+    assert_int_equal(census_ballot_winner(&census), 'a');
+    assert_true(census_ballot_open(&census, 8, 100000));
+    assert_int_equal(census_ballot_winner(&census), 0);
+}
+
 static void silent_members_make_room(void **state)
 {
     struct census census = {0};
@@ -85,6 +143,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_clock_that_differs_from_most_is_named),
         cmocka_unit_test(the_state_that_differs_from_most_is_named),
+        cmocka_unit_test(only_a_majority_with_one_state_wins_a_ballot),
+        cmocka_unit_test(silence_ends_no_dispute),
+        cmocka_unit_test(votes_count_only_in_their_own_ballot),
         cmocka_unit_test(silent_members_make_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
