@@ -2,6 +2,7 @@
  * addresses find each other. */
 #include "lib/expect.h"
 #include "lib/port.h"
+#include "lib/process.h"
 #include "lib/temp_folder.h"
 
 #include <pthread.h>
@@ -82,6 +83,13 @@ static void a_founder_that_reaches_no_peer_refuses_writes(void **state)
         expect(NODE(cluster, 0), "%s", refused[i].status, "~more nodes of initial_cluster",
                refused[i].request);
     }
+    struct process_result health;
+    process_run(
+        (const char *const[]){TIERKV_PATH, "-e", cluster_endpoints(cluster), "health", NULL}, NULL,
+        0, WAIT_MS_MAX, &health);
+    assert_non_null(strstr(health.output, "more nodes of initial_cluster"));
+    assert_null(strstr(health.output, "has no data"));
+    process_result_free(&health);
     /* Two of three are enough. */
     cluster_kill(cluster);
     cluster_node_drop_flags(cluster, 1, "--raft-address=");

@@ -244,6 +244,7 @@ static void split_judge(struct judge *judge)
 static bool presence_judge(struct judge *judge, const struct survey_node *node)
 {
     const json_t *status = node->status;
+    const bool is_empty = json_is_true(json_object_get(status, "empty"));
     if (is_rival(judge->survey, node)) {
         note(judge, FINDING_FOREIGN, "a node of the other cluster answers at its address");
     } else if (node->error == 0 && !row_says(status, "id", judge->name)) {
@@ -257,7 +258,9 @@ static bool presence_judge(struct judge *judge, const struct survey_node *node)
     } else if (has_reason(node, "rebuilding")) {
         judge->has_rebuild = true;
         note(judge, FINDING_REBUILDING, "it replaces its damaged state: %s", node->cause);
-    } else if (json_is_true(json_object_get(status, "empty"))) {
+    } else if (is_empty && has_reason(judge->survey->view, "forming")) {
+        note(judge, FINDING_CUT_OFF, "it has asked to join, but the leader has not reached it");
+    } else if (is_empty) {
         note(judge, FINDING_LOST_DATA, "it runs, but has no data");
     } else if (has_reason(node, "refused")) {
         note(judge, FINDING_LOST_DATA, "the cluster refuses it: %s", node->cause);
