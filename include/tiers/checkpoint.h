@@ -100,6 +100,15 @@ int tiers_checkpoint_install_with(const char *warm_dir, const char *cold_dir,
                                   tiers_checkpoint_report lost, void *lost_context,
                                   struct tiers_position *ret_position, char *error_text,
                                   size_t error_text_size);
+/* Learns the size of all cold segments before the first one is stored. The index is stored by then. Returns 0, or a
+ * negative code that ends the installation. */
+typedef int (*tiers_checkpoint_room)(void *context, uint64_t cold_bytes);
+/* As tiers_checkpoint_install_with, but also asks `room`. All three functions get `context`. */
+int tiers_checkpoint_install_within(const char *warm_dir, const char *cold_dir,
+                                    tiers_checkpoint_source source, tiers_checkpoint_report lost,
+                                    tiers_checkpoint_room room, void *context,
+                                    struct tiers_position *ret_position, char *error_text,
+                                    size_t error_text_size);
 /* As tiers_checkpoint_install, but takes damaged values as they are: reads of their keys will fail. For a stream that
  * is the last copy of its state. */
 int tiers_checkpoint_salvage(const char *warm_dir, const char *cold_dir,

@@ -279,6 +279,7 @@ static int install_run(const char *warm_dir, const char *cold_dir, tiers_checkpo
                                            .context = &install,
                                            .reader = {.source = source, .context = context},
                                            .findings = choices.findings,
+                                           .room = choices.room,
                                            .takes_damage = choices.takes_damage,
                                            .error_text = error_text,
                                            .error_text_size = error_text_size},
@@ -321,6 +322,18 @@ int tiers_checkpoint_install_with(const char *warm_dir, const char *cold_dir,
 {
     const struct checkpoint_receiver choices = {
         .findings = {.lost = lost, .context = lost_context}};
+    return install_run(warm_dir, cold_dir, source, context, choices, ret_position, error_text,
+                       error_text_size);
+}
+
+int tiers_checkpoint_install_within(const char *warm_dir, const char *cold_dir,
+                                    tiers_checkpoint_source source, tiers_checkpoint_report lost,
+                                    tiers_checkpoint_room room, void *context,
+                                    struct tiers_position *ret_position, char *error_text,
+                                    size_t error_text_size)
+{
+    const struct checkpoint_receiver choices = {.findings = {.lost = lost, .context = context},
+                                                .room = room};
     return install_run(warm_dir, cold_dir, source, context, choices, ret_position, error_text,
                        error_text_size);
 }

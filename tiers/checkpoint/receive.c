@@ -123,6 +123,7 @@ static int row_take(struct checkpoint_receiver *receiver, enum warm_copy_table t
         receiver->n_open_inline += is_open && !item->cold;
         error = is_open ? 0 : checkpoint_inline_check(receiver, (enum tiers_space)table, row);
     }
+    receiver->segment_bytes += table == WARM_COPY_SEGMENTS ? row->segment.bytes : 0;
     receiver->rows++;
     return error ? error : receiver->keeper->row(receiver, table, row, is_open);
 }
@@ -153,11 +154,17 @@ static int rows_end(struct checkpoint_receiver *receiver)
         return 0;
     }
     receiver->has_all_rows = true;
-    return receiver->digests == receiver->position.state_hash
-               ? receiver->keeper->rows_end(receiver)
-               : checkpoint_fail(
-                     receiver, TIERS_CORRUPT,
-                     "the received state does not match the state hash of the checkpoint");
+    if (receiver->digests != receiver->position.state_hash) {
+        return checkpoint_fail(
+            receiver, TIERS_CORRUPT,
+            "the received state does not match the state hash of the checkpoint");
+    }
+    const int error = receiver->keeper->rows_end(receiver);
+    if (error || receiver->room == NULL) {
+        return error;
+    }
+    const int refusal = receiver->room(receiver->reader.context, receiver->segment_bytes);
+    return refusal ? checkpoint_fail(receiver, refusal, "the cold segments have no room") : 0;
 }
 
 /* ---- Segments ---- */

@@ -33,13 +33,14 @@ struct checkpoint_receiver {
     void *context;
     struct checkpoint_reader reader;
     struct tiers_checkpoint_findings findings;
-    bool takes_damage; /* Damaged values are no failure */
+    tiers_checkpoint_room room; /* May be NULL. It gets the context of the reader */
+    bool takes_damage;          /* Damaged values are no failure */
     char *error_text;
     size_t error_text_size;
 
     struct tiers_position position;
     uint64_t n_open_inline;
-    uint64_t rows, digests, cold_bytes, n_damaged;
+    uint64_t rows, digests, cold_bytes, segment_bytes, n_damaged;
     bool has_all_rows;
     struct warm_dictionaries dictionaries;
     struct warm_decoder decoder;

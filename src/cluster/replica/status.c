@@ -142,7 +142,9 @@ static void status_fill(const struct replica *replica, struct replica_status *st
     status->wrong_data = replica->has_wrong_data;
     status->too_far_behind = replica->catch_up.too_far_behind;
     status->no_space = atomic_load(&replica->health.no_space);
-    memcpy(status->refusal, replica->health.refusal, sizeof(status->refusal));
+    const bool only_lags = status->too_far_behind && !status->no_space;
+    const char *refusal = only_lags ? transfer_fetch_shortage(replica) : replica->health.refusal;
+    memcpy(status->refusal, refusal, strlen(refusal) + 1);
     status->disk_hangs = replica->health.disk_hangs;
     status->cold_disk = replica->health.cold_disk;
     status->registered = own_member_is_registered(replica);

@@ -71,7 +71,9 @@ const char *replica_obstacle_sentence(enum replica_obstacle obstacle)
 const char *replica_obstacle_cause(const struct replica_status *status,
                                    enum replica_obstacle obstacle)
 {
-    const char *cause = obstacle == REPLICA_OBSTACLE_NO_SPACE    ? status->refusal
+    const bool is_of_room = obstacle == REPLICA_OBSTACLE_NO_SPACE ||
+                            (obstacle == REPLICA_OBSTACLE_TOO_FAR_BEHIND && !status->no_space);
+    const char *cause = is_of_room                               ? status->refusal
                         : obstacle == REPLICA_OBSTACLE_COLD_DISK ? status->cold_disk.cause
                         : obstacle == REPLICA_OBSTACLE_REFUSED   ? status->join_refusal
                                                                  : "";

@@ -3,8 +3,8 @@
 
 #include "base/bytes.h"
 #include "base/clock.h"
-#include "base/disk.h"
 #include "base/file.h"
+#include "base/number.h"
 #include "cluster/replica/transfer/last_copies.h"
 #include "cluster/replica/transfer/transfer.h"
 #include "runtime/address.h"
@@ -13,12 +13,14 @@
 #include "tiers/checkpoint.h"
 
 #include <errno.h>
+#include <libgen.h>
 #include <netdb.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 
 #define RETRY_MS_LEAST 200
 #define RETRY_MS_MOST  5000
@@ -116,10 +118,50 @@ static int stream_read(void *context, void *bytes, size_t n)
 static int state_read(void *context, void *bytes, size_t n)
 {
     struct download *download = context;
-    struct statvfs fs;
-    return statvfs(download->options->directory, &fs) != 0 || disk_free_bytes(&fs) >= LEAVES_BYTES
-               ? stream_read(context, bytes, n)
-               : SOURCE_LARGE;
+    if (shortage_free_bytes(download->data_disk.directory) < LEAVES_BYTES) {
+        shortage_note(&download->shortage, &download->data_disk, 0, clock_now_ms());
+        return SOURCE_LARGE;
+    }
+    return stream_read(context, bytes, n);
+}
+
+static bool has_one_disk(const struct download *download)
+{
+    struct stat data, cold;
+    return stat(download->data_disk.directory, &data) == 0 &&
+           stat(download->cold_disk.directory, &cold) == 0 && data.st_dev == cold.st_dev;
+}
+
+/* See tiers_checkpoint_room. */
+static int cold_room_check(void *context, uint64_t cold_bytes)
+{
+    struct download *download = context;
+    const struct shortage_disk *disk = &download->cold_disk;
+    const uint64_t rest_bytes = cold_bytes + (has_one_disk(download) ? LEAVES_BYTES : 0);
+    const uint64_t free_bytes = shortage_free_bytes(disk->directory);
+    if (free_bytes >= rest_bytes) {
+        return 0;
+    }
+    const uint64_t taken_bytes = disk->free_bytes - number_least(free_bytes, disk->free_bytes);
+    shortage_note(&download->shortage, disk, taken_bytes + rest_bytes, clock_now_ms());
+    return SOURCE_LARGE;
+}
+
+/* Looks at the folder that contains `path`, since that outlasts the attempt. */
+static void disk_look(const char *path, struct shortage_disk *ret_disk)
+{
+    char copy[PATH_MAX];
+    snprintf(copy, sizeof(copy), "%s", path);
+    snprintf(ret_disk->directory, sizeof(ret_disk->directory), "%s", dirname(copy));
+    ret_disk->free_bytes = shortage_free_bytes(ret_disk->directory);
+    ret_disk->at_ms = clock_now_ms();
+}
+
+static const struct shortage_disk *fuller_disk(const struct download *download)
+{
+    const struct shortage_disk *data = &download->data_disk, *cold = &download->cold_disk;
+    return shortage_free_bytes(cold->directory) < shortage_free_bytes(data->directory) ? cold
+                                                                                       : data;
 }
 
 static bool manifest_receive(struct download *download)
@@ -147,6 +189,9 @@ static bool manifest_receive(struct download *download)
 
 bool download_begin(struct download *download)
 {
+    if (shortage_lasts(&download->shortage, clock_now_ms())) {
+        return download_fail(download, "%s", download->shortage.text);
+    }
     return sender_call(download) && manifest_receive(download);
 }
 
@@ -159,14 +204,16 @@ static bool state_receive(struct download *download, const struct replica_state_
 {
     struct tiers_position position = {0};
     char reason[400] = "";
-    int error =
-        tiers_checkpoint_install_with(paths->warm, paths->cold, state_read, download, marker_note,
-                                      download, &position, reason, sizeof(reason));
+    disk_look(download->options->directory, &download->data_disk);
+    disk_look(paths->cold, &download->cold_disk);
+    int error = tiers_checkpoint_install_within(paths->warm, paths->cold, state_read, marker_note,
+                                                cold_room_check, download, &position, reason,
+                                                sizeof(reason));
+    if (error == TIERS_NO_SPACE) {
+        shortage_note(&download->shortage, fuller_disk(download), 0, clock_now_ms());
+    }
     if (error == SOURCE_LARGE || error == TIERS_NO_SPACE) {
-        return download_fail(download,
-                             "the disk of %s%s%s has no space for the new state beside the old one",
-                             download->options->directory, error == SOURCE_LARGE ? "" : " or of ",
-                             error == SOURCE_LARGE ? "" : paths->cold);
+        return download_fail(download, "%s", download->shortage.text);
     }
     if (error == MARKER_REFUSED) {
         return false;

@@ -7,6 +7,7 @@
 #include "cluster/replica/options.h"
 #include "cluster/replica/transfer/link.h"
 #include "cluster/replica/transfer/manifest.h"
+#include "cluster/replica/transfer/shortage.h"
 
 #include <stdio.h>
 
@@ -17,7 +18,8 @@ struct download {
     const char *closed_warm, *closed_cold; /* Otherwise its directories; NULL: it cannot be read */
     struct preamble preamble;
     char address[256];
-    struct link link; /* Begins with the descriptor -1, which the thread's lock guards */
+    struct link link;         /* Begins with the descriptor -1, which the thread's lock guards */
+    struct shortage shortage; /* As the attempt before has left it */
 
     _Atomic uint64_t waits_since_ms; /* For the sender, by clock_now_ms; 0: it does not wait */
     struct manifest manifest;
@@ -25,10 +27,11 @@ struct download {
     size_t encoded_bytes;
     FILE *markers;   /* Of the received state: see last_copies.h. NULL: it has none */
     bool is_damaged; /* Bytes had a wrong checksum */
+    struct shortage_disk data_disk, cold_disk;
     char reason[512];
 };
 
-/* Calls the sender, and receives its manifest. */
+/* Calls the sender, and receives its manifest. While a shortage lasts, it fails without a call. */
 bool download_begin(struct download *download);
 /* Receives the state, and makes it the one of the next start. Values that it lacks come from the present
  * state, if that has them. `is_wanted` has the last word, and may be NULL. */

@@ -24,12 +24,14 @@
 
 /* How long a former leader may be silent. */
 #define FORMER_SILENT_MS_MAX 2000
+#define ROOM_LOOK_MS         1000
 
 struct transfer_fetch {
     struct download download; /* First: a download of a fetch is this one */
     struct replica *replica;
     raft_id leader;
-    bool deserted; /* Cancelled because another node leads. Only the loop uses it */
+    bool deserted;           /* Cancelled because another node leads. Only the loop uses it */
+    _Atomic bool has_called; /* It does not wait for room */
     _Atomic bool ended;
     bool succeeded;
     bool has_state; /* The leader's state is not newer than this node's */
@@ -50,6 +52,11 @@ static bool is_still_newer(struct download *download)
 static bool fetch_all(struct transfer_fetch *fetch)
 {
     struct download *download = &fetch->download;
+    if (shortage_lasts(&download->shortage, clock_now_ms())) {
+        return false;
+    }
+    atomic_store(&fetch->has_called, true);
+    log_info("state is being fetched", LOG_TEXT("leader", download->address));
     if (!download_begin(download)) {
         return false;
     }
@@ -91,6 +98,7 @@ static struct transfer_fetch *fetch_new(struct replica *replica, raft_id leader,
     fetch->leader = leader;
     fetch->download.options = &replica->options;
     fetch->download.link.fd = -1;
+    fetch->download.shortage = replica->fetching.shortage;
     snprintf(fetch->download.address, sizeof(fetch->download.address), "%s", address);
     struct preamble preamble = {.kind = PREAMBLE_STATE,
                                 .source = replica->identity.raft_id,
@@ -117,7 +125,6 @@ void transfer_fetch(struct replica *replica)
     if (fetch == NULL) {
         return;
     }
-    log_info("state is being fetched", LOG_TEXT("leader", address));
     if (thread_start(&fetch->download.thread, "transfer", fetch_run, fetch) == 0) {
         fetching->fetch = fetch;
     } else {
@@ -171,7 +178,10 @@ void transfer_fetch_poll(struct replica *replica)
     }
     thread_join(&fetch->download.thread);
     fetching->fetch = NULL;
-    if (fetch->succeeded || log_follows(replica, fetch)) {
+    fetching->shortage = fetch->download.shortage;
+    if (!atomic_load(&fetch->has_called)) {
+        fetching->after_ms = replica_now_ms(replica) + ROOM_LOOK_MS;
+    } else if (fetch->succeeded || log_follows(replica, fetch)) {
         log_info(fetch->succeeded ? "state received: starting on it"
                                   : "state already present: starting with a log that continues it");
         fetching->done = true;
@@ -185,6 +195,14 @@ void transfer_fetch_poll(struct replica *replica)
                                                        : fetch->download.reason));
     }
     fetch_free(fetch);
+}
+
+const char *transfer_fetch_shortage(const struct replica *replica)
+{
+    const struct transfer_fetching *fetching = &replica->fetching;
+    const bool waits = fetching->fetch == NULL || !atomic_load(&fetching->fetch->has_called);
+    _Static_assert(sizeof(fetching->shortage.text) <= REPLICA_REFUSAL_BYTES, "for the status");
+    return waits ? fetching->shortage.text : "";
 }
 
 void transfer_fetch_stop(struct replica *replica)

@@ -18,6 +18,7 @@
 #include "cluster/peer/preamble.h"
 #include "cluster/peer/window.h"
 #include "cluster/replica/transfer/link.h"
+#include "cluster/replica/transfer/shortage.h"
 
 #include <raft.h>
 #include <stdatomic.h>
@@ -73,6 +74,7 @@ struct transfer_fetching {
     bool done;                    /* A newer state is stored, for the next start */
     uint64_t after_ms, pause_ms;  /* When the next attempt may begin, and the pause before it */
     uint64_t n_damaged;           /* Attempts that ended with a wrong checksum */
+    struct shortage shortage;     /* As the last attempt has left it */
 };
 
 /* Raft loop. Begins a transfer, unless one is under way, one has just failed, or this node cannot
@@ -80,6 +82,8 @@ struct transfer_fetching {
 void transfer_fetch(struct replica *replica);
 /* Raft loop, after a wake-up. */
 void transfer_fetch_poll(struct replica *replica);
+/* Raft loop. For which room this node waits; empty: for none. */
+const char *transfer_fetch_shortage(const struct replica *replica);
 void transfer_fetch_stop(struct replica *replica);
 
 /* ---- Both: transfer.c ---- */

@@ -7,6 +7,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/statvfs.h>
 
 #define VALUE_BYTES 4096
 /* What memory has, segments of 512 KiB that are kept to be used again, and one more each. */
@@ -105,6 +106,46 @@ static void a_follower_that_was_away_for_long_gets_the_state_and_goes_on(void **
     put_settled(fixture, "after", "3");
     wait_for_agreement(fixture);
     assert_int_equal(away->begun, 1);
+}
+
+static _Atomic bool cold_disk_is_full;
+
+/* Answers in the system's place. Only the folder of a node's second state can seem full. */
+int statvfs(const char *path, struct statvfs *ret_disk)
+{
+    const int fd = open(path, O_PATH | O_CLOEXEC);
+    if (fd < 0) {
+        return -1;
+    }
+    const int result = fstatvfs(fd, ret_disk);
+    close(fd);
+    if (cold_disk_is_full && strstr(path, "/state1") != NULL) {
+        ret_disk->f_bavail = 0;
+    }
+    return result;
+}
+
+static bool waits_for_room(struct node *node)
+{
+    struct replica_status status;
+    replica_status(node->replica, &status);
+    return strstr(replica_obstacle_cause(&status, REPLICA_OBSTACLE_TOO_FAR_BEHIND),
+                  "it has 0 MiB free, and needs") != NULL;
+}
+
+static void a_follower_without_room_says_so_and_goes_on_once_it_has_some(void **state)
+{
+    struct fixture *fixture = *state;
+    struct node *leader;
+    struct node *away = leave_behind(fixture, &leader);
+    cold_disk_is_full = true;
+    node_start(away, false);
+    WAIT_UNTIL(waits_for_room(away) || away->state_received);
+    const bool has_waited = !away->state_received;
+    cold_disk_is_full = false;
+    assert_true(has_waited);
+    wait_for_state(away);
+    wait_for_agreement(fixture);
 }
 
 /* As long as the disk holds what it lacks. */
@@ -374,6 +415,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(a_follower_that_was_away_for_long_gets_the_state_and_goes_on),
+        TEST(a_follower_without_room_says_so_and_goes_on_once_it_has_some),
         TEST(a_follower_that_was_away_is_continued_from_the_log_on_disk),
         TEST(a_new_node_that_the_log_cannot_serve_joins_by_the_state),
         TEST(writes_go_on_during_a_transfer_and_are_not_missed),
