@@ -6,6 +6,7 @@
 #include "lib/expect.h"
 #include "lib/process.h"
 #include "lib/rights.h"
+#include "lib/whole_file.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -424,6 +425,33 @@ static void a_lost_value_stops_nothing_that_does_not_need_it(void **state)
     cluster_stop(cluster);
 }
 
+static void an_import_writes_and_deletes_lost_values(void **state)
+{
+    char path[1024];
+    cluster = cluster_start(1, flags);
+    const struct http_request node = NODE(cluster, 0);
+    seed = random_seed();
+    const struct victim lost[] = {victim_of(0), victim_of(1)};
+    for (size_t i = 0; i < 2; i++) {
+        expect(node, "POST /txn {'then':[{'put':'%s','value_base64':'%s'}]}", 200, "", lost[i].key,
+               lost[i].value_base64);
+    }
+    expect(node, "PUT /key/w/same 1", 200, "");
+    cluster_node_stop(cluster, 0);
+    damage(0, &lost[0]);
+    damage(0, &lost[1]);
+    cluster_node_run(cluster, 0);
+    cluster_wait_leader(cluster);
+    snprintf(path, sizeof(path), "%s.properties", cluster_directory(cluster, 0));
+    whole_file_write_text(path, "00000=\nsame=1\n");
+    COMMAND_EXPECT(1, "+ w/00000\t(lost)", "diff", path, "--into=w/");
+    COMMAND_EXPECT(0, "- w/00001\t(lost)", "import", path, "--into=w/", "--delete", "--dry-run");
+    COMMAND_EXPECT(0, "", "import", path, "--into=w/", "--delete");
+    COMMAND_EXPECT(0, "", "diff", path, "--into=w/");
+    expect(node, "GET /key/w/00001", 404, "");
+    cluster_stop(cluster);
+}
+
 /* Node 0 is the only voter, and node 1 has the only good copies. */
 static void a_value_is_lost_only_when_no_member_is_left_to_answer(void **state)
 {
@@ -487,6 +515,7 @@ int main(void)
         cmocka_unit_test_teardown(on_a_single_node_only_those_keys_fail, cluster_teardown),
         cmocka_unit_test_teardown(a_lost_value_stops_nothing_that_does_not_need_it,
                                   cluster_teardown),
+        cmocka_unit_test_teardown(an_import_writes_and_deletes_lost_values, cluster_teardown),
         cmocka_unit_test_teardown(the_command_line_asks_the_other_endpoints, cluster_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

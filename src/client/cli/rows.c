@@ -38,11 +38,56 @@ void rows_close(struct rows *rows)
     free(rows->next);
 }
 
+static bool is_loss(const struct rows *rows, int status)
+{
+    return status == TIERKV_UNAVAILABLE &&
+           strcmp(tierkv_client_error_code(rows->cli->client), "corrupt") == 0;
+}
+
+/* A key that was deleted meanwhile stays without a value, too. Its revision then fails as a condition. */
+static int value_read(const struct rows *rows, struct tierkv_row *row)
+{
+    struct tierkv_row *whole = NULL;
+    const int status = tierkv_get_row(rows->cli->client, row->key, row->key_len,
+                                      rows->options.level, rows->options.revision, &whole);
+    if (status != 0) {
+        return status == TIERKV_NOT_FOUND || is_loss(rows, status) ? 0 : status;
+    }
+    const struct tierkv_row listed = *row;
+    *row = *whole;
+    *whole = listed;
+    tierkv_row_free(whole);
+    return 0;
+}
+
+static int page_read(struct rows *rows, struct tierkv_rows **ret_page)
+{
+    if (!rows->reads_singly) {
+        const int status = tierkv_list(rows->cli->client, &rows->options, ret_page);
+        if (!rows->takes_lost || rows->options.keys_only || !is_loss(rows, status)) {
+            return status;
+        }
+        rows->reads_singly = true;
+        rows->options.keys_only = 1;
+    }
+    struct tierkv_rows *page = NULL;
+    int status = tierkv_list(rows->cli->client, &rows->options, &page);
+    for (size_t i = 0; status == 0 && i < page->n; i++) {
+        status = value_read(rows, &page->rows[i]);
+    }
+    if (status != 0) {
+        tierkv_rows_free(page);
+        return status;
+    }
+    *ret_page = page;
+    return 0;
+}
+
 static int page_next(struct rows *rows)
 {
     struct tierkv_rows *page = NULL;
     rows->options.next = rows->next;
-    int status = tierkv_list(rows->cli->client, &rows->options, &page);
+    int status = page_read(rows, &page);
     if (status != 0) {
         rows->status = status;
         return rows->silent ? CLI_UNAVAILABLE : cli_report(rows->cli, status);
@@ -144,8 +189,8 @@ int row_compare(const struct tierkv_row *a, const struct tierkv_row *b)
 
 bool row_equal(const struct tierkv_row *a, const struct tierkv_row *b, bool with_flags)
 {
-    return a->value_len == b->value_len && memcmp(a->value, b->value, a->value_len) == 0 &&
-           (!with_flags || a->flags == b->flags);
+    return a->value != NULL && b->value != NULL && a->value_len == b->value_len &&
+           memcmp(a->value, b->value, a->value_len) == 0 && (!with_flags || a->flags == b->flags);
 }
 
 /* ---- Files ---- */
@@ -203,7 +248,9 @@ static void side_print(char sign, const struct tierkv_row *row, bool is_hidden, 
     printf("%c ", sign);
     cli_print_line(row->key, row->key_len, SIZE_MAX);
     putchar('\t');
-    if (is_hidden) {
+    if (row->value == NULL) {
+        fputs("(lost)", stdout);
+    } else if (is_hidden) {
         fputs(RULEBOOK_MASK, stdout);
     } else if (is_summed_up) {
         lines_summary_write(stdout, row->value, row->value_len);

@@ -16,7 +16,10 @@ struct rows {
     size_t at;
     uint64_t revision; /* Of the state; known after the first rows_next */
     bool silent; /* Failures of the cluster are not reported. The next rows_next tries again */
-    int status;  /* TIERKV_ code of the last failure */
+    /* A lost value is no failure: its row has the value NULL. Later rows may then be newer than `revision` */
+    bool takes_lost;
+    bool reads_singly; /* A page had a lost value, so each value takes a request */
+    int status;        /* TIERKV_ code of the last failure */
     /* With a delimiter: rows_next calls this for each beginning of keys that are not listed. NULL: they
      * are left out */
     void (*beginning)(void *context, const char *text);
@@ -49,7 +52,7 @@ int cli_file_fail(const char *path, const char *format, ...) __attribute__((form
 
 /* By the order of keys: less than 0, 0 or more than 0. */
 int row_compare(const struct tierkv_row *a, const struct tierkv_row *b);
-/* Whether they have the same value. */
+/* Whether they have the same value. A lost one equals none. */
 bool row_equal(const struct tierkv_row *a, const struct tierkv_row *b, bool with_flags);
 
 /* Prints a line with - and one with +, and below them the changed lines of a value that has several. The rows have the

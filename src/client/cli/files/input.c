@@ -305,6 +305,7 @@ static int part_compare(struct cli *cli, const struct input *part, bool is_whole
     const struct tierkv_row *own = part->rows, *end = own + part->n, *stored = NULL;
     struct rows rows;
     rows_open(&rows, cli, part->prefix, part->prefix_len, 0);
+    rows.takes_lost = true;
     int code = rows_next(&rows, &stored);
     while (code == CLI_OK && (own < end || (is_whole && stored != NULL))) {
         const int order = own == end ? 1 : stored == NULL ? -1 : row_compare(own, stored);
@@ -352,6 +353,7 @@ static int part_survey(struct cli *cli, const struct input *part, struct input_o
     struct rows rows;
     rows_open(&rows, cli, part->prefix, part->prefix_len, 0);
     rows.options.keys_only = !part->is_env;
+    rows.takes_lost = true;
     int code = rows_next(&rows, &stored);
     for (size_t i = 0; code == CLI_OK && stored != NULL; code = rows_next(&rows, &stored)) {
         const uint32_t place = shape_place_of_flags(stored->flags);

@@ -148,10 +148,20 @@ static int stored_add(struct cli *cli, struct future *future)
     struct rows rows;
     int code;
     rows_open(&rows, cli, form->prefix, strlen(form->prefix), 0);
-    rows.silent = true;
+    rows.silent = rows.takes_lost = true;
     while ((code = rows_next(&rows, &row)) == CLI_OK && row != NULL) {
+        if (!stays(cli, future->input, row)) {
+            continue;
+        }
+        if (row->value == NULL) {
+            fputs("tierkv: a rule needs a value that is lost: write or delete ", stderr);
+            cli_write_line(stderr, row->key, row->key_len, SIZE_MAX);
+            fputc('\n', stderr);
+            code = CLI_UNAVAILABLE;
+            break;
+        }
         const struct form_key key = rulebook_key(row);
-        if (!stays(cli, future->input, row) || !form_rule_is_setting(form, &key)) {
+        if (!form_rule_is_setting(form, &key)) {
             continue;
         }
         if (!row_to_setting(row, form_rule_folder(form, row->key, row->key_len),
