@@ -42,6 +42,19 @@ int history_folder_eras(const char *directory, uint64_t **ret_numbers, size_t *r
 
 /* ---- Moving ---- */
 
+static int numbers_move(const char *from, const char *to, const uint64_t *numbers, size_t n)
+{
+    char source[PATH_MAX], target[PATH_MAX];
+    for (size_t i = 0; i < n; i++) {
+        const unsigned long long number = numbers[i];
+        if (file_rename(AT_FDCWD, PATH_MAKE(source, "%s/" VOLUME_NAME, from, number),
+                        PATH_MAKE(target, "%s/" VOLUME_NAME, to, number)) != 0) {
+            return -errno;
+        }
+    }
+    return 0;
+}
+
 static int volumes_move(const char *from, const char *to)
 {
     char source[PATH_MAX], target[PATH_MAX];
@@ -55,12 +68,8 @@ static int volumes_move(const char *from, const char *to)
         return -errno;
     }
     int error = numbers_list(from, VOLUME_SUFFIX, &numbers, &n);
-    for (size_t i = 0; i < n && error == 0; i++) {
-        const unsigned long long number = numbers[i];
-        error = file_rename(AT_FDCWD, PATH_MAKE(source, "%s/" VOLUME_NAME, from, number),
-                            PATH_MAKE(target, "%s/" VOLUME_NAME, to, number)) == 0
-                    ? 0
-                    : -errno;
+    if (error == 0) {
+        error = numbers_move(from, to, numbers, n);
     }
     if (error == 0 && access(PATH_MAKE(source, "%s/" HISTORY_ENDS_NAME, from), F_OK) == 0 &&
         file_rename(AT_FDCWD, source, PATH_MAKE(target, "%s/" HISTORY_ENDS_NAME, to)) != 0) {
@@ -101,6 +110,45 @@ int history_folder_set_aside(const char *directory)
     const char *next = PATH_MAKE(to, "%s" NEXT, directory);
     error = error == 0 && lacks != 0 ? note_write(next, NOTE_LACKS, lacks) : error;
     return error == 0 ? history_folder_publish(directory, next, &number) : error;
+}
+
+/* The era has no shelves, so it lacks what its changes have replaced. */
+static int era_make(const char *directory, const char *from, const uint64_t *numbers, size_t n)
+{
+    char path[PATH_MAX];
+    const char *draft = PATH_MAKE(path, HISTORY_COPY_PATH, directory);
+    int error = history_folder_remove(draft);
+    if (error != 0) {
+        return error;
+    }
+    if (file_folder_make(AT_FDCWD, draft, 0700) != 0 && errno != EEXIST) {
+        return -errno;
+    }
+    if ((error = note_write(draft, NOTE_LACKS, UINT64_MAX)) != 0 ||
+        (error = numbers_move(from, draft, numbers, n)) != 0) {
+        return error;
+    }
+    if (file_path_sync(draft) != 0 || file_path_sync(from) != 0) {
+        return -errno;
+    }
+    return history_folder_publish(directory, draft, &(uint64_t){0});
+}
+
+int history_folder_split(const char *directory, const char *past)
+{
+    char path[PATH_MAX];
+    const char *from = PATH_MAKE(path, "%s%s", directory, past);
+    uint64_t *numbers;
+    size_t n;
+    int error = numbers_list(from, VOLUME_SUFFIX, &numbers, &n);
+    for (size_t first = 0, i = 1; i < n && error == 0; i++) {
+        if (numbers[i] != numbers[i - 1] + 1) {
+            error = era_make(directory, from, numbers + first, i - first);
+            first = i;
+        }
+    }
+    free(numbers);
+    return error;
 }
 
 bool history_folder_is_torn(const char *directory)

@@ -45,6 +45,9 @@ int history_folder_publish(const char *directory, const char *draft, uint64_t *r
 int history_folder_set_aside(const char *directory);
 /* Whether that was interrupted, and must be repeated before any file is read. */
 bool history_folder_is_torn(const char *directory);
+/* Makes an era of the archive's volumes before each missing one, which an opening would remove. `past` is "" or the
+ * path of an era below the directory. Nothing may be open. A crash meanwhile loses those volumes. */
+int history_folder_split(const char *directory, const char *past);
 /* Removes a history with its eras, or one era. The directory may be absent. */
 int history_folder_remove(const char *directory);
 

@@ -89,6 +89,11 @@ int healing_open(struct healing *healing, struct past *present,
     struct inventory_missing missing;
     *present = (struct past){.archive.folder = -1};
     int error = inventory_open(options->inventory, options->directory, &missing);
+    for (size_t i = 0; i < missing.n && error == 0; i++) {
+        const struct inventory_row *row = &missing.gaps[i].row;
+        error = row->name[0] == '\0' ? history_folder_split(options->directory, row->past) : 0;
+        error = error == -ENOSPC ? 0 : error; /* A full disk costs the oldest volumes anyway */
+    }
     error = error == 0 ? eras_open(present, options) : error;
     if (error == 0 && missing.is_damaged) {
         damage_tell(healing, options->directory, HISTORY_INVENTORY_NAME);

@@ -112,6 +112,30 @@ static void any_missing_file_is_one_finding_and_wants_a_copy(void **state)
     }
 }
 
+static void a_volume_that_is_away_for_one_start_costs_no_change(void **unused)
+{
+    char away[PATH_MAX];
+    snprintf(away, sizeof(away), "%s", path_of("away"));
+    assert_int_equal(rename(path_of("0000000000000003.history"), away), 0);
+    assert_int_equal(restart(), 1);
+    keeper_check(&own);
+    assert_int_equal(rename(away, path_of("0000000000000003.history")), 0);
+    assert_int_equal(restart(), 0);
+    keeper_check(&own);
+    for (size_t i = 0; i < story.n_changes; i++) {
+        const struct story_change *change = &story.changes[i];
+        struct history_query query = {.key = tiers_record_key(change->record),
+                                      .key_len = change->record->key_len,
+                                      .before = change->revision + 1,
+                                      .n_max = 1,
+                                      .bytes_max = 1};
+        assert_int_equal(history_versions_find(&own.past, &query), 0);
+        assert_int_equal(query.versions.n, 1);
+        assert_int_equal(query.versions.versions->revision, change->revision);
+        history_versions_free(&query.versions);
+    }
+}
+
 static void a_missing_era_wants_a_copy(void **unused)
 {
     assert_int_equal(history_folder_remove(path_of(ERA)), 0);
@@ -184,6 +208,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_missing_file_is_one_finding_and_wants_a_copy),
+        TEST(a_volume_that_is_away_for_one_start_costs_no_change),
         TEST(a_missing_era_wants_a_copy),
         TEST(the_log_may_bring_the_newest_volumes_again),
         TEST(a_restored_era_without_its_end_does_not_reach_the_present),
